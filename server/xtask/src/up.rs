@@ -30,11 +30,13 @@ pub struct Options {
     pub data: Option<PathBuf>,
     /// First three bytes of the cluster's loopback network.
     pub net: [u8; 3],
+    /// How to build the program.
+    pub profile: Profile,
 }
 
 impl Default for Options {
     fn default() -> Self {
-        Self { agents: 1, fresh: false, data: None, net: [127, 0, 0] }
+        Self { agents: 1, fresh: false, data: None, net: [127, 0, 0], profile: Profile::Quick }
     }
 }
 
@@ -56,12 +58,13 @@ impl Options {
             };
             match flag {
                 "--fresh" => options.fresh = true,
+                "--release" => options.profile = Profile::Release,
                 "--agents" => options.agents = agents(&value_of("a number of agents")?)?,
                 "--data" => options.data = Some(PathBuf::from(value_of("a folder")?)),
                 "--net" => options.net = net(&value_of("a network such as 127.0.1.0/24")?)?,
                 unknown => {
                     return Err(Failure::new(format!(
-                        "`cargo xtask up` does not know `{unknown}`; it takes --agents N, --data DIR, --net 127.0.N.0/24 and --fresh"
+                        "`cargo xtask up` does not know `{unknown}`; it takes --agents N, --data DIR, --net 127.0.N.0/24, --fresh and --release"
                     )));
                 }
             }
@@ -110,7 +113,7 @@ pub(crate) fn run(workspace: &Workspace, options: &Options) -> Result<()> {
              Start one with `systemctl start docker`, or install it with `apt-get install docker.io`."
         );
     }
-    let program = build(workspace, Profile::Release)?;
+    let program = build(workspace, options.profile)?;
     let mut local = command(workspace, &program, options);
     Err(Failure::new(format!("could not start {}: {}", program.display(), local.exec())))
 }
@@ -118,9 +121,13 @@ pub(crate) fn run(workspace: &Workspace, options: &Options) -> Result<()> {
 /// Builds the browser code and the server that embeds it; returns the path of the server.
 pub fn build(workspace: &Workspace, profile: Profile) -> Result<PathBuf> {
     // In a terminal, cargo shows below each line how many crates are left.
-    println!("step 1 of 2: the consoles' scripts");
+    println!("step 1 of 3: the libraries and the consoles' scripts (two thirds of a first build)");
+    if profile != Profile::Ci {
+        compile_side_by_side(workspace, profile)?;
+    }
+    println!("step 2 of 3: the consoles' files");
     let bundle = web::build(workspace, profile, &execute)?;
-    println!("step 2 of 2: the server");
+    println!("step 3 of 3: the server");
     let mut cargo = workspace.cargo();
     cargo
         .args(["build", "--package", "ekiden", "--profile", profile.name()])
@@ -133,6 +140,23 @@ pub fn build(workspace: &Workspace, profile: Profile) -> Result<PathBuf> {
     }
     execute(&mut cargo)?;
     Ok(workspace.program(profile, "ekiden"))
+}
+
+/// Compiles the server's largest libraries at the same time as the browser code, much of which can use only one core.
+fn compile_side_by_side(workspace: &Workspace, profile: Profile) -> Result<()> {
+    let mut libraries = workspace.cargo();
+    libraries.args(["build", "--lib", "--profile", profile.name()]);
+    // `ekiden` has no library. It is named so that the others get the features that it needs.
+    for package in ["ekiden", "app", "containerizer", "coordination", "marathon-core", "store"] {
+        libraries.args(["--package", package]);
+    }
+    std::thread::scope(|scope| {
+        // Two progress bars would overwrite each other.
+        let quietly = |cargo: &mut Command| execute(cargo.arg("--quiet"));
+        let browser = scope.spawn(move || web::compile(workspace, profile, &quietly));
+        execute(&mut libraries)?;
+        browser.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)).map(drop)
+    })
 }
 
 /// The commit that is checked out; `None` in a copy without history.
@@ -187,10 +211,16 @@ mod tests {
 
     #[test]
     fn flags_take_their_value_after_a_blank_or_an_equals_sign() {
-        let wanted =
-            Options { agents: 3, fresh: true, data: Some("here".into()), net: [127, 0, 7] };
+        let wanted = Options {
+            agents: 3,
+            fresh: true,
+            data: Some("here".into()),
+            net: [127, 0, 7],
+            ..Options::default()
+        };
         assert_eq!(parse("--agents 3 --fresh --data here --net 127.0.7.0/24").unwrap(), wanted);
         assert_eq!(parse("--agents=3 --fresh --data=here --net=127.0.7.0/24").unwrap(), wanted);
+        assert_eq!(parse("--release").unwrap().profile, Profile::Release);
         assert_eq!(parse("").unwrap(), Options::default());
     }
 
@@ -222,8 +252,13 @@ mod tests {
     #[test]
     fn the_cluster_is_started_by_one_command() {
         let workspace = Workspace::locate().unwrap();
-        let options =
-            Options { agents: 2, fresh: true, data: Some("/data".into()), net: [127, 0, 9] };
+        let options = Options {
+            agents: 2,
+            fresh: true,
+            data: Some("/data".into()),
+            net: [127, 0, 9],
+            ..Options::default()
+        };
         let line = crate::command::line(&command(&workspace, Path::new("ekiden"), &options));
         assert_eq!(line, "ekiden local --agents 2 --net 127.0.9.0/24 --data /data --fresh");
     }

@@ -31,7 +31,7 @@ pub(crate) type Runner<'a> = &'a dyn Fn(&mut Command) -> Result<()>;
 /// Folder of a profile's bundle.
 pub(crate) fn folder(workspace: &Workspace, profile: Profile) -> PathBuf {
     workspace.target().join(match profile {
-        Profile::Release | Profile::Package => "ekiden-bundle",
+        Profile::Quick | Profile::Release | Profile::Package => "ekiden-bundle",
         Profile::Ci => "ekiden-bundle-ci",
     })
 }
@@ -42,7 +42,8 @@ pub(crate) fn build(workspace: &Workspace, profile: Profile, run: Runner<'_>) ->
     let folder = folder(workspace, profile);
     let mut bundle = workspace.cargo();
     // Without optimisation, the bundler would take minutes to compress the files.
-    bundle.args(["run", "--quiet", "--package", "bundle", "--profile", Profile::Ci.name(), "--"]);
+    let bundler = if profile == Profile::Ci { Profile::Ci } else { Profile::Quick };
+    bundle.args(["run", "--package", "bundle", "--profile", bundler.name(), "--"]);
     bundle.arg("--wasm").arg(wasm).arg("--out").arg(&folder);
     bundle.arg("--style").arg(workspace.root().join("style/main.css"));
     bundle.arg("--public").arg(workspace.root().join("app/public"));
@@ -72,7 +73,8 @@ pub(crate) fn check(workspace: &Workspace, profile: Profile) -> Result<Command> 
     })
 }
 
-fn compile(workspace: &Workspace, profile: Profile, run: Runner<'_>) -> Result<PathBuf> {
+/// Compiles the browser code and returns the path of the wasm file.
+pub(crate) fn compile(workspace: &Workspace, profile: Profile, run: Runner<'_>) -> Result<PathBuf> {
     let (mut cargo, target) = match compiler(workspace)? {
         Compiler::Rustup => (workspace.cargo(), workspace.target().to_path_buf()),
         Compiler::Debian => (debian_cargo(workspace), debian_target(workspace)),

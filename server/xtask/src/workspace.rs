@@ -75,7 +75,9 @@ impl Workspace {
 /// The sets of build settings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Profile {
-    /// For users who build Ekiden themselves.
+    /// For a first cluster: lightly optimised, to compile quickly.
+    Quick,
+    /// For benchmarks and `cargo install`.
     Release,
     /// For packages: with link-time optimisation, which takes much longer.
     Package,
@@ -87,6 +89,7 @@ impl Profile {
     /// The host profile in the root manifest; cargo names the output folder after it.
     pub(crate) fn name(self) -> &'static str {
         match self {
+            Self::Quick => "quick",
             Self::Release => "release",
             Self::Package => "dist",
             Self::Ci => "ci",
@@ -96,7 +99,7 @@ impl Profile {
     /// The profile for the browser code.
     pub(crate) fn wasm(self) -> &'static str {
         match self {
-            Self::Release | Self::Package => "wasm-release",
+            Self::Quick | Self::Release | Self::Package => "wasm-release",
             Self::Ci => "wasm-dev",
         }
     }
