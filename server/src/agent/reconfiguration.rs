@@ -110,7 +110,7 @@ impl Offered {
         }
         match self.write(file) {
             Err(error) if error.is_disk_full() => {
-                warn!("could not store what the agent offers: {error}");
+                warn!("could not save the agent's resources and attributes: {error}");
                 Ok(())
             }
             written => written,

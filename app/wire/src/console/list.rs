@@ -48,7 +48,7 @@ pub enum Direction {
 pub struct ListQuery {
     /// Text to search for in all displayed values, ignoring case; empty for every row.
     pub q: String,
-    /// A single state, named as in the list; empty for every state.
+    /// Shows only rows in this state; empty for all.
     pub state: String,
     /// Name of the column to sort by; empty for the default order.
     pub sort: String,

@@ -176,7 +176,7 @@ impl Unpacking {
     /// Makes a folder writable for the agent's user until everything is unpacked; returns its path without links.
     fn open_up(&self, below: &Path) -> io::Result<PathBuf> {
         let path = confined::path_in(&self.sandbox, below)?;
-        // The mode is set by path, since even the owner may not be allowed to open the folder. That is safe, because
+        // Set the mode by path, since the folder may be unreadable even for its owner. That is safe, because
         // the folder was created just now and cannot have been replaced by a link.
         if fs::symlink_metadata(&path)?.is_dir() {
             fs::set_permissions(&path, fs::Permissions::from_mode(0o700))?;

@@ -32,9 +32,8 @@ impl Marathon {
 
     /// Keeps instances that already run the wanted configuration, as if they had been launched with the new version.
     ///
-    /// An upgrade that is reverted, by a rollback or by hand, thus replaces only the instances that it had
-    /// already replaced. It can even finish if there is no room for a second instance, because the host port
-    /// is fixed or the cluster is full.
+    /// So reverting an upgrade replaces only the instances that were already upgraded. That works even without room
+    /// for a second instance (a fixed host port, a full cluster).
     pub(super) fn keep_matching_instances(&mut self, plan: &DeploymentPlan) {
         for Intent { app, original, target } in &plan.intents {
             let (Some(original), Some(target)) = (original, target) else { continue };

@@ -31,7 +31,7 @@ pub(super) fn is_counted(instance: &Instance, configuration: Timestamp) -> bool 
     is_somewhere && instance.version >= configuration
 }
 
-/// Whether one more instance beside `placed` may run where `offer` comes from.
+/// Whether the constraints allow another instance on the offer's agent, given those in `placed`.
 pub(super) fn are_met<'a>(
     definition: &VersionedRunSpec,
     offer: &Offer,

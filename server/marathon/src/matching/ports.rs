@@ -71,8 +71,7 @@ fn wanted(networking: &Networking) -> Vec<Wanted> {
 
 /// The port at which a task is reachable, for each declared port: `$PORT0` and so on.
 ///
-/// This is the host port or, without one, the container port. Without either, it is a
-/// number derived from the task's id.
+/// The host port if there is one, else the container port, else a number derived from the task's id.
 pub(crate) fn effective(networking: &Networking, task: &Task) -> Vec<u16> {
     let mappings = networking.port_mappings().unwrap_or_default();
     let declared = |index: usize| mappings.get(index).map_or(0, |port| port.container_port);

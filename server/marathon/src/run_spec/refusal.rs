@@ -10,7 +10,7 @@ use super::Message;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
     /// The request has no body.
-    #[error("no content to read")]
+    #[error("the request body is empty")]
     Empty,
     /// The body is not JSON.
     #[error("malformed JSON: {0}")]

@@ -1,0 +1,109 @@
+//! Leader elections in the client tree, in the layout that tools written for Mesos and Marathon expect.
+//!
+//! Every candidate owns an ephemeral sequential node, and the owner of the lowest number leads. Nothing else
+//! decides.
+//! Sources: apache/mesos: src/master/contender/zookeeper.cpp; apache/curator: curator-recipes, LeaderLatch.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use model::Epoch;
+
+use crate::{SessionId, StateMachine, name};
+
+/// The elections held by the platform.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum Election {
+    /// The Mesos master: `/mesos/json.info_%010d` with the `MasterInfo` as JSON.
+    Mesos,
+    /// Marathon: `/marathon/leader-curator/_c_<uuid>-latch-%010d` with its host and port.
+    Marathon,
+}
+
+/// The election node of the current leader.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Leader {
+    /// Its path.
+    pub node: Arc<str>,
+    /// The session that owns it.
+    pub session: Option<SessionId>,
+    /// Its czxid, which is higher than that of every earlier leader.
+    pub epoch: Epoch,
+    /// Its data, which tells where the leader is.
+    pub content: Bytes,
+}
+
+impl Election {
+    /// Both elections.
+    pub const ALL: [Self; 2] = [Self::Mesos, Self::Marathon];
+
+    /// The folders that the election needs, parents first. The last one holds the candidates' nodes.
+    pub const fn folders(self) -> &'static [&'static str] {
+        match self {
+            Self::Mesos => &["/mesos"],
+            Self::Marathon => &["/marathon", "/marathon/leader-curator"],
+        }
+    }
+
+    /// The path of a candidate's node without its number. `unique` distinguishes the latches of one process.
+    pub fn candidate(self, unique: u128) -> String {
+        match self {
+            Self::Mesos => "/mesos/json.info_".to_owned(),
+            Self::Marathon => {
+                let hex = format!("{unique:032x}");
+                let uuid =
+                    [&hex[..8], &hex[8..12], &hex[12..16], &hex[16..20], &hex[20..]].join("-");
+                format!("/marathon/leader-curator/_c_{uuid}-latch-")
+            }
+        }
+    }
+
+    /// The number of a candidate's node; `None` for any other node.
+    fn number(self, name: &str) -> Option<u32> {
+        let number = match self {
+            Self::Mesos => name.strip_prefix("json.info_")?,
+            Self::Marathon => name.rsplit_once("latch-")?.1,
+        };
+        number.parse().ok()
+    }
+
+    /// The leader according to `state`.
+    pub fn leader(self, state: &StateMachine) -> Option<Leader> {
+        let folder = *self.folders().last()?;
+        let children = &state.client().get(folder)?.children;
+        let lowest = children
+            .iter()
+            .filter_map(|child| Some((self.number(name(child))?, child)))
+            .min_by_key(|(number, _)| *number)?
+            .1;
+        let path: Arc<str> = format!("{folder}/{lowest}").into();
+        let node = state.client().get(&path)?;
+        Some(Leader {
+            node: path,
+            session: node.ephemeral_owner,
+            epoch: Epoch(node.czxid.as_u64()),
+            content: node.data.clone(),
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_candidates_have_a_number() {
+        assert_eq!(Election::Mesos.number("json.info_0000000012"), Some(12));
+        assert_eq!(Election::Mesos.number("log_replicas"), None);
+        let latch = "_c_0f9d3c5e-0000-0000-0000-000000000000-latch-0000000003";
+        assert_eq!(Election::Marathon.number(latch), Some(3));
+    }
+
+    #[test]
+    fn a_latch_is_named_as_curator_names_it() {
+        assert_eq!(
+            Election::Marathon.candidate(0x0f9d_3c5e_1234_4321_8888_0123_4567_89ab),
+            "/marathon/leader-curator/_c_0f9d3c5e-1234-4321-8888-0123456789ab-latch-"
+        );
+    }
+}

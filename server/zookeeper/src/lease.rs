@@ -1,0 +1,156 @@
+//! Lease timing: how long a process may act, and when its session is closed.
+//!
+//! There is one pure state machine for each side. [`Holder`] runs in the process that holds the lease and
+//! says how long it may act. [`Deadlines`] runs on the raft leader and says which sessions must be closed.
+//! Neither reads a clock: callers pass times read from the boot-time clock of their own machine.
+//!
+//! Invariant: a holder's lease expires before the raft leader closes its session for silence, however long a
+//! message is delayed or a process is paused, as long as no clock drifts by more than 10 %.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use model::Instant;
+
+use crate::SessionId;
+
+#[cfg(test)]
+mod tests;
+
+/// The intervals of raft and of leases. All are fixed parts of the election time-out, which must be the same on
+/// every master.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Timing {
+    /// How long a voter that has heard from the raft leader refuses to vote for another one.
+    pub election_timeout: Duration,
+}
+
+impl Default for Timing {
+    fn default() -> Self {
+        Self { election_timeout: Duration::from_millis(400) }
+    }
+}
+
+impl Timing {
+    /// How often the raft leader contacts an idle follower.
+    pub fn heartbeat_interval(self) -> Duration {
+        self.election_timeout / 5
+    }
+
+    /// How often a process renews its lease.
+    pub fn renewal_interval(self) -> Duration {
+        self.election_timeout / 4
+    }
+
+    /// Length of the raft leader's own lease, counted from when it asked a quorum to confirm it.
+    pub fn quorum_lease(self) -> Duration {
+        self.election_timeout * 4 / 5
+    }
+
+    /// Length of any other node's lease, counted from when it sent the last renewal that was granted.
+    pub fn renewal_lease(self) -> Duration {
+        self.election_timeout * 6 / 5
+    }
+
+    /// How long after receiving its last renewal the raft leader closes a session.
+    pub fn session_timeout(self) -> Duration {
+        self.election_timeout * 3 / 2
+    }
+
+    /// How long work that involves a disk may make no progress before it counts as stuck.
+    pub fn stall_timeout(self) -> Duration {
+        self.election_timeout * 5
+    }
+}
+
+/// The lease of one process.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct Holder {
+    until: Instant,
+}
+
+impl Holder {
+    /// Extends the lease after a response to the request that was sent at `sent`. Late and reordered
+    /// responses never shorten it.
+    pub fn confirmed(&mut self, sent: Instant, length: Duration) {
+        self.until = self.until.max(sent + length);
+    }
+
+    /// Ends the lease, because the session is closed.
+    pub fn ended(&mut self) {
+        self.until = Instant::ZERO;
+    }
+
+    /// When the lease expires. From this moment on the process must not act.
+    pub const fn until(&self) -> Instant {
+        self.until
+    }
+
+    /// Whether the process may act at `now`.
+    pub fn is_held(&self, now: Instant) -> bool {
+        now < self.until
+    }
+}
+
+/// The times at which the raft leader closes the sessions of other nodes.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Deadlines {
+    timing: Timing,
+    by_session: BTreeMap<SessionId, Deadline>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Deadline {
+    at: Instant,
+    /// Closing the session was proposed and may commit at any moment.
+    is_closing: bool,
+}
+
+impl Deadlines {
+    /// The deadlines of a new raft leader, which gives every session the full time-out.
+    pub fn new(timing: Timing) -> Self {
+        Self { timing, by_session: BTreeMap::new() }
+    }
+
+    /// Updates the list of open sessions. A new session gets the full time-out from `now`; one that is no
+    /// longer open is forgotten.
+    pub fn observe(&mut self, open: impl IntoIterator<Item = SessionId>, now: Instant) {
+        let fresh = Deadline { at: now + self.timing.session_timeout(), is_closing: false };
+        let mut before = std::mem::take(&mut self.by_session);
+        for session in open {
+            self.by_session.insert(session, before.remove(&session).unwrap_or(fresh));
+        }
+    }
+
+    /// Extends the deadline of a session whose renewal was received at `now`. Returns false if the renewal must be
+    /// refused, because the session is unknown or being closed.
+    pub fn renewed(&mut self, session: SessionId, now: Instant) -> bool {
+        match self.by_session.get_mut(&session) {
+            Some(Deadline { at, is_closing: false }) => {
+                *at = (*at).max(now + self.timing.session_timeout());
+                true
+            }
+            Some(Deadline { is_closing: true, .. }) | None => false,
+        }
+    }
+
+    /// Counts the time-out of the former raft leader's session from when this node last heard of that leader. After
+    /// an election that time is usually over already.
+    pub fn outvoted(&mut self, session: SessionId, last_heard: Instant) {
+        if let Some(deadline) = self.by_session.get_mut(&session) {
+            deadline.at = deadline.at.min(last_heard + self.timing.session_timeout());
+        }
+    }
+
+    /// Notes that closing the session was proposed. If that has not been applied at `until`, the session is due again.
+    pub fn closing(&mut self, session: SessionId, until: Instant) {
+        if let Some(deadline) = self.by_session.get_mut(&session) {
+            *deadline = Deadline { at: until, is_closing: true };
+        }
+    }
+
+    /// The sessions that must be closed now, sorted by id.
+    pub fn due(&self, now: Instant) -> impl Iterator<Item = SessionId> {
+        self.by_session.iter().filter(move |(_, deadline)| deadline.at <= now).map(|(id, _)| *id)
+    }
+}

@@ -1,0 +1,177 @@
+//! Tests both state machines on their own, and against each other under delays, pauses and clock drift.
+
+use proptest::prelude::*;
+
+use super::*;
+
+const SESSION: SessionId = SessionId(7);
+const OTHER: SessionId = SessionId(8);
+
+fn at(millis: u64) -> Instant {
+    Instant::from_millis(millis)
+}
+
+#[test]
+fn a_lease_counts_from_the_question_and_not_from_its_answer() {
+    let mut lease = Holder::default();
+    assert!(!lease.is_held(Instant::ZERO));
+    lease.confirmed(at(1_000), Timing::default().quorum_lease());
+    assert!(lease.is_held(at(1_319)) && !lease.is_held(at(1_320)));
+    lease.confirmed(at(1_100), Timing::default().renewal_lease());
+    assert!(lease.is_held(at(1_579)) && !lease.is_held(at(1_580)));
+    // The response to an older request arrives late.
+    lease.confirmed(at(1_050), Timing::default().renewal_lease());
+    assert_eq!(lease.until(), at(1_580));
+    lease.ended();
+    assert!(!lease.is_held(at(0)));
+}
+
+#[test]
+fn a_session_is_due_when_its_time_without_renewal_is_over() {
+    let mut deadlines = Deadlines::default();
+    deadlines.observe([SESSION, OTHER], at(0));
+    deadlines.renewed(SESSION, at(300));
+    assert_eq!(deadlines.due(at(599)).count(), 0);
+    assert_eq!(deadlines.due(at(600)).collect::<Vec<_>>(), [OTHER]);
+    assert_eq!(deadlines.due(at(900)).collect::<Vec<_>>(), [SESSION, OTHER]);
+}
+
+#[test]
+fn seeing_a_session_again_gives_it_no_new_time_and_a_closed_one_is_forgotten() {
+    let mut deadlines = Deadlines::default();
+    deadlines.observe([SESSION, OTHER], at(0));
+    deadlines.observe([SESSION], at(500));
+    assert_eq!(deadlines.due(at(600)).collect::<Vec<_>>(), [SESSION]);
+    deadlines.renewed(OTHER, at(500));
+    deadlines.observe([SESSION, OTHER], at(700));
+    assert_eq!(deadlines.due(at(1_299)).collect::<Vec<_>>(), [SESSION]);
+}
+
+#[test]
+fn a_session_that_is_being_closed_cannot_be_renewed() {
+    let mut deadlines = Deadlines::default();
+    deadlines.observe([SESSION], at(0));
+    assert!(deadlines.renewed(SESSION, at(700)) && !deadlines.renewed(OTHER, at(700)));
+    deadlines.closing(SESSION, at(2_000));
+    assert!(!deadlines.renewed(SESSION, at(1_400)));
+}
+
+#[test]
+fn a_close_that_was_proposed_is_not_proposed_again_before_it_is_given_up() {
+    let mut deadlines = Deadlines::default();
+    deadlines.observe([SESSION], at(0));
+    deadlines.closing(SESSION, at(5_600));
+    deadlines.observe([SESSION], at(1_200));
+    assert_eq!(deadlines.due(at(5_599)).count(), 0);
+    assert_eq!(deadlines.due(at(5_600)).collect::<Vec<_>>(), [SESSION]);
+}
+
+#[test]
+fn the_former_leaders_session_is_timed_from_its_last_message() {
+    let mut deadlines = Deadlines::default();
+    deadlines.observe([SESSION, OTHER], at(590));
+    deadlines.outvoted(SESSION, at(10));
+    assert_eq!(deadlines.due(at(609)).count(), 0);
+    assert_eq!(deadlines.due(at(610)).collect::<Vec<_>>(), [SESSION]);
+}
+
+/// One renewal of the lease, in real time: how long the holder waits before sending it, how long it travels,
+/// and whether it is lost.
+#[derive(Debug, Clone)]
+struct Renewal {
+    pause: u64,
+    there: u64,
+    is_lost: bool,
+}
+
+fn renewal() -> impl Strategy<Value = Renewal> {
+    // The holder may be paused (SIGSTOP, a sleeping machine), and messages may be slow or lost.
+    let pause = prop_oneof![8 => 80..120_u64, 1 => 120..2_000_u64];
+    let travel = prop_oneof![8 => 0..20_u64, 1 => 0..1_500_u64];
+    (pause, travel, prop::bool::weighted(0.1)).prop_map(|(pause, there, is_lost)| Renewal {
+        pause,
+        there,
+        is_lost,
+    })
+}
+
+/// The reading of a clock at a real time in microseconds. The clock runs at `rate` per mille.
+fn shown(true_us: u64, rate: u64, offset: u64) -> Instant {
+    Instant::from_nanos(true_us * rate + offset)
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(2_000))]
+
+    #[test]
+    fn no_session_is_closed_while_its_holder_may_act(
+        renewals in prop::collection::vec(renewal(), 1..30),
+        holder_rate in 900..=1_100_u64, leader_rate in 900..=1_100_u64,
+        holder_offset in 0..1_u64 << 40, leader_offset in 0..1_u64 << 40,
+    ) {
+        let mut receipts = Vec::new();
+        let mut now = 0;
+        for renewal in &renewals {
+            now += renewal.pause * 1_000;
+            if !renewal.is_lost {
+                receipts.push(now + renewal.there * 1_000);
+            }
+        }
+        receipts.sort_unstable();
+        // The leader checks every 10 ms and closes the session once. From then on the holder must not act.
+        let mut deadlines = Deadlines::default();
+        deadlines.observe([SESSION], shown(0, leader_rate, leader_offset));
+        let end = now + 4_000_000;
+        let mut receipts = receipts.into_iter().peekable();
+        let closed = (0..end).step_by(10_000).find(|look| {
+            while let Some(receipt) = receipts.next_if(|receipt| receipt <= look) {
+                deadlines.renewed(SESSION, shown(receipt, leader_rate, leader_offset));
+            }
+            deadlines.due(shown(*look, leader_rate, leader_offset)).next().is_some()
+        });
+        let closed = closed.expect("renewals stop, so the session must be closed");
+        let held = replay(&renewals, closed, holder_rate, holder_offset);
+        prop_assert!(!held, "the holder may still act at {closed} us");
+    }
+
+    #[test]
+    fn a_quorums_lease_ends_before_another_node_can_come_to_lead(
+        acknowledged in 0..10_000_u64, travel in 0..1_000_u64,
+        holder_rate in 900..=1_100_u64, other_rate in 900..=1_100_u64,
+    ) {
+        // A follower that acknowledges at `acknowledged + travel` votes for nobody else before its leader
+        // lease of 400 ms has passed on its own clock.
+        let received = (acknowledged + travel) * 1_000;
+        let stands = received + 400 * 1_000 * 1_000 / other_rate;
+        let mut lease = Holder::default();
+        lease.confirmed(shown(acknowledged * 1_000, holder_rate, 0), Timing::default().quorum_lease());
+        prop_assert!(!lease.is_held(shown(stands, holder_rate, 0)));
+    }
+
+    #[test]
+    fn a_lease_never_gets_shorter_by_an_answer(
+        answers in prop::collection::vec((0..10_000_u64, any::<bool>()), 1..40)
+    ) {
+        let mut lease = Holder::default();
+        for (sent, is_quorum) in answers {
+            let before = lease.until();
+            let by = if is_quorum { Timing::default().quorum_lease() } else { Timing::default().renewal_lease() };
+            lease.confirmed(at(sent), by);
+            prop_assert!(lease.until() >= before && lease.is_held(at(sent)));
+        }
+    }
+}
+
+/// Whether the holder may act at the real time `closed`, given the renewals that were received before it.
+fn replay(renewals: &[Renewal], closed: u64, rate: u64, offset: u64) -> bool {
+    let mut lease = Holder::default();
+    let mut now = 0;
+    for renewal in renewals {
+        now += renewal.pause * 1_000;
+        if !renewal.is_lost && now + renewal.there * 1_000 <= closed {
+            // However late the response arrives, the lease counts from when the renewal was sent.
+            lease.confirmed(shown(now, rate, offset), Timing::default().renewal_lease());
+        }
+    }
+    lease.is_held(shown(closed, rate, offset))
+}
