@@ -49,7 +49,9 @@ fn page_title(text: String) -> String {
 
 #[component]
 fn ClusterRoutes() -> impl IntoView {
+    Toasts::provide();
     view! {
+        <ToastHost/>
         <Routes fallback=NotFound>
             <Route path=path!("/") view=cluster::HomePage/>
             <Route path=path!("/ui") view=cluster::HomePage/>

@@ -69,6 +69,7 @@ impl Cluster {
             fresh: false,
             data: Some(data.path().to_path_buf()),
             net: network.start(),
+            ..Options::default()
         };
         Ok(Self {
             program: program()?,
@@ -80,6 +81,11 @@ impl Cluster {
             hosts: None,
             process: None,
         })
+    }
+
+    /// Sets the number of masters for the next start.
+    pub fn set_masters(&mut self, masters: u8) {
+        self.options.masters = Some(masters);
     }
 
     /// Sets an environment variable, such as a flag of the agents, for the next start.
@@ -116,6 +122,7 @@ impl Cluster {
     pub async fn run(&mut self) -> Result<()> {
         ensure!(self.process.is_none(), "the cluster is already running");
         let log = fs::OpenOptions::new().create(true).append(true).open(self.log())?;
+        let starts = self.printed().matches("Ctrl-C").count();
         let mut command = self.command()?;
         // The cluster ends when this pipe closes, however the test ends.
         command.arg("--follow_stdin").stdin(Stdio::piped());
@@ -133,7 +140,13 @@ impl Cluster {
                 // logs.
                 ensure!(end.is_none(), "`ekiden local` exited: {end:?}");
             }
-            let slaves = curl::get(&self.master("/slaves")).await?.expect(200)?;
+            let is_single =
+                self.options.masters.is_none() && !self.data().join("master-2").exists();
+            ensure!(
+                is_single || self.printed().matches("Ctrl-C").count() > starts,
+                "not all masters are ready"
+            );
+            let slaves = curl::get_from_leader(&self.master("/slaves")).await?.expect(200)?;
             let active = slaves["slaves"]
                 .as_array()
                 .map_or(0, |slaves| slaves.iter().filter(|slave| slave["active"] == true).count());

@@ -58,6 +58,14 @@ pub async fn get(url: &str) -> Result<Reply> {
     curl(&[url]).await
 }
 
+/// Like [`get`], but follows a master's redirect to the leader.
+pub async fn get_from_leader(url: &str) -> Result<Reply> {
+    match get(url).await? {
+        Reply { status: 307, headers, .. } => get(&format!("http:{}", headers["location"])).await,
+        reply => Ok(reply),
+    }
+}
+
 /// Sends `body` as JSON.
 pub async fn send(method: &str, url: &str, body: &Value) -> Result<Reply> {
     curl(&["-X", method, url, "-H", "Content-Type: application/json", "-d", &body.to_string()])

@@ -97,7 +97,7 @@ pub async fn unpack(name: &str) -> Result<Cluster> {
 /// tasks.
 pub async fn told(cluster: &Cluster) -> Result<Value> {
     let info = get(&cluster.marathon("/v2/info")).await?.expect(200)?;
-    let slaves = get(&cluster.master("/slaves")).await?.expect(200)?;
+    let slaves = crate::curl::get_from_leader(&cluster.master("/slaves")).await?.expect(200)?;
     let mut apps = Vec::new();
     for id in [BOXED, PLAIN, ASLEEP] {
         let definition = definition(cluster.app(id).await?);
@@ -159,6 +159,7 @@ pub async fn make(name: &str) -> Result<()> {
     for file in ["history.sqlite", "history.sqlite-wal", "history.sqlite-shm"] {
         let _ = fs::remove_file(cluster.data().join("master-1").join(file));
     }
+    cluster.set_masters(3);
     cluster.run().await?;
     live(&cluster).await?;
     let mut told = told(&cluster).await?;

@@ -53,6 +53,18 @@ impl OwnMachine {
         Ok(Self { _holder: holder, pid, program: cluster::program()?, folder })
     }
 
+    /// Id of the process that holds the namespace.
+    pub fn pid(&self) -> u32 {
+        self.pid
+    }
+
+    /// Runs a shell command in this namespace.
+    pub async fn run(&self, line: &str) -> Result<()> {
+        let output = self.command("sh").args(["-ec", line]).output().await?;
+        ensure!(output.status.success(), "`{line}`: {}", String::from_utf8_lossy(&output.stderr));
+        Ok(())
+    }
+
     /// Path of the program under test.
     pub fn program(&self) -> &Path {
         &self.program

@@ -110,7 +110,7 @@ pub(crate) async fn start(
         None => info!(
             "started a new agent in {}; registering with {}",
             work_dir.path().display(),
-            config.master
+            config.masters.join(", ")
         ),
     }
 
@@ -120,7 +120,7 @@ pub(crate) async fn start(
     let (inbox, commands) = mpsc::channel(INBOX);
     let (publisher, snapshot) = watch::channel(Arc::new(core.snapshot()));
     let master =
-        link::Master { address: config.master.clone(), secret: config.cluster_secret.clone() };
+        link::Masters { addresses: config.masters.clone(), secret: config.cluster_secret.clone() };
     let link = Link::spawn(master, inbox.clone(), &tracker, stop.clone());
     let prober = Prober::new(inside, inbox.clone(), tracker.clone(), stop.clone());
     let fetcher = fetcher(&config, &work_dir)?;
@@ -131,14 +131,14 @@ pub(crate) async fn start(
     let preparing = Preparing { fetcher, images };
     let containers = Containers::new(engines, preparing, inbox, tracker.clone(), stop.clone());
     let label = ("ekiden.agent-dir", work_dir.identity().to_owned());
-    let ports = EffectRunner::new(clock, link, containers, prober, label, stop.clone());
+    let ports = EffectRunner::new(link, containers, prober, label, stop.clone());
     tracker.spawn(until_stopped(
         sandboxes::collect(work_dir.path().to_owned(), config.retention, clock, snapshot.clone()),
         stop.clone(),
     ));
     let api = Api::new(&config, work_dir.path().to_owned(), started, clock, snapshot);
     let mut driver = Driver {
-        core,
+        pipeline: runtime::Pipeline::new(core),
         clock,
         journal,
         work_dir,

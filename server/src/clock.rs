@@ -20,6 +20,11 @@ impl Clock {
         Instant::from_nanos(secs.saturating_mul(1_000_000_000).saturating_add(nanos))
     }
 
+    /// Both clocks, for a core.
+    pub(crate) fn read(self) -> runtime::Now {
+        runtime::Now { instant: self.now(), wall: self.wall() }
+    }
+
     /// Wall-clock time.
     pub(crate) fn wall(self) -> Timestamp {
         let time = clock_gettime(ClockId::Realtime);

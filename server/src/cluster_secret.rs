@@ -3,14 +3,14 @@
 //! Each side sends a nonce and answers the other's with an HMAC over both. So the secret itself is never sent, and a
 //! proof is valid only for one side of one connection. This authenticates the peer; it does not encrypt the traffic.
 
-mod hmac;
-
 use std::fmt;
 use std::fs::File;
 use std::io::{self, Read as _};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
+use hmac::{Hmac, KeyInit as _, Mac as _};
+use sha2::Sha256;
 use subtle::ConstantTimeEq as _;
 
 use crate::durable;
@@ -178,7 +178,28 @@ impl ClusterSecret {
             Side::Agent => b"ekiden-agent-link/1 agent",
             Side::Master => b"ekiden-agent-link/1 master",
         };
-        Proof(hmac::sha256(&self.0, &[side, &nonces.agent.0, &nonces.master.0]))
+        self.sign(&[side, &nonces.agent.0, &nonces.master.0])
+    }
+
+    /// The HMAC of the concatenated `parts`.
+    pub(crate) fn sign(&self, parts: &[&[u8]]) -> Proof {
+        let mac = Hmac::<Sha256>::new_from_slice(&self.0).expect("HMAC takes keys of any length");
+        Proof(parts.iter().fold(mac, Hmac::chain_update).finalize().into_bytes().into())
+    }
+
+    /// A key that all masters of one cluster know and web pages do not, even if the cluster has no secret.
+    pub(crate) fn of_masters(secret: Option<&Self>, cluster: u64) -> Self {
+        Self(
+            secret
+                .unwrap_or(&Self([0; SECRET_BYTES]))
+                .sign(&[b"ekiden-masters/1", &cluster.to_be_bytes()])
+                .0,
+        )
+    }
+
+    /// The secret itself, for the peer port.
+    pub(crate) fn bytes(&self) -> [u8; SECRET_BYTES] {
+        self.0
     }
 
     /// Whether `proof` is valid for `side`. Compares in constant time.

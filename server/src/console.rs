@@ -47,6 +47,9 @@ pub(crate) struct ConsoleConfig {
     pub(crate) wall_ms: Arc<dyn Fn() -> u64 + Send + Sync>,
     /// Ends the event streams.
     pub(crate) stop: CancellationToken,
+    /// Token that every form carries; a form without it is rejected. All masters have the same, so that an open form
+    /// survives a failover.
+    pub(crate) form_token: Arc<str>,
     /// Marathon's public API, which the forms of the application console call; `None` on the cluster console.
     pub(crate) marathon: Option<Router>,
 }
@@ -68,6 +71,11 @@ fn told(no_space: Option<coordination::NoSpace>) -> (bool, Option<String>) {
         Some(coordination::NoSpace::DiskFull) => (true, None),
         Some(why @ coordination::NoSpace::Failed(_)) => (false, Some(why.to_string())),
     }
+}
+
+/// The masters that the pages list: none, unless there are several.
+pub(crate) fn masters(cluster: Option<&coordination::Cluster>) -> Vec<wire::members::Member> {
+    cluster.map(crate::members::describe).filter(|masters| masters.len() > 1).unwrap_or_default()
 }
 
 /// Data source of a console, available to its pages through the Leptos context.
@@ -99,8 +107,6 @@ struct Site {
     backend: Backend,
     config: ConsoleConfig,
     bundle: Bundle,
-    /// Token that every form of this process carries; a form without it is rejected.
-    form_token: Arc<str>,
 }
 
 /// The cluster console, `/` and `/ui/…`, for port 5050.
@@ -138,8 +144,7 @@ fn router(
     let _ = any_spawner::Executor::init_tokio();
     let stop = config.stop.clone();
     let files = api::files_routes(backend.files());
-    let form_token = security::nonce().into();
-    let site = Site { backend, config, bundle: assets::bundle(), form_token };
+    let site = Site { backend, config, bundle: assets::bundle() };
     root.route("/ui", get(pages::page))
         .route("/ui/", get(pages::page))
         .route("/ui/{*path}", get(pages::page))

@@ -1,30 +1,21 @@
-//! Runs a pure state machine: applies commands, commits the durable writes they cause, then performs the
-//! other effects in order.
+//! The tokio loop around the [`Pipeline`] of a leader: it feeds in commands, proposes the writes of each batch, and
+//! carries out the effects of those that have committed.
 //!
-//! The driver applies the commands waiting in its inbox as one batch and proposes all durable writes of the
-//! batch together. The batch's other effects and its snapshot are held back until that proposal has
-//! committed; meanwhile the next batches are already applied and proposed. Batches are released in order:
-//! first the snapshot, so that clients can read their own writes, then the effects.
+//! Invariant: while the lease is not held, the driver applies and releases nothing, but keeps its core. If a write
+//! fails, the driver ends and drops the core with its uncommitted state.
 //!
-//! Invariant: no effect leaves this task before the writes it depends on have committed. If a write fails,
-//! the driver ends and drops the core with its uncommitted state. While the leader lease is not held, the
-//! driver is suspended: it applies and releases nothing, keeps its core, and continues once the lease is
-//! held again. While the disk is full, the HTTP layer rejects external changes before they reach the
-//! driver. Writes that the core triggers itself still go into what is left of the current log segment, one
-//! batch at a time. A batch that does not fit is held back, and no further commands are taken, until there
-//! is room.
-//!
-//! The driver knows nothing about the domain, HTTP or raft; those are behind [`Core`], [`EffectHandlers`] and
+//! The driver knows nothing about the domain, HTTP, raft or disks; those are behind [`Core`], [`EffectHandlers`] and
 //! [`Journal`].
 
-use std::collections::VecDeque;
 use std::future::Future;
 use std::sync::Arc;
 
-use coordination::{Fence, Leadership, Lease, PendingWrite, Session, Storage, WriteError, Zxid};
+use coordination::{Fence, Leadership, Lease, PendingWrite, Session, WriteError, Zxid};
 use futures_util::StreamExt as _;
+use futures_util::future::OptionFuture;
 use futures_util::stream::FuturesOrdered;
-use model::{Instant, RecordWrite};
+use model::RecordWrite;
+use runtime::{BATCH_COMMANDS, Now, Pipeline, Released};
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
@@ -34,33 +25,29 @@ mod thread;
 
 pub(crate) use thread::start;
 
-/// Maximum number of commands applied as one batch.
-const BATCH: usize = 1_024;
-/// Maximum number of batches whose writes have not committed yet.
-const IN_FLIGHT: usize = 8;
-/// A batch is closed once its writes reach this size, which is well below the limit for one proposal.
-const BATCH_BYTES: usize = 16 << 20;
-
-/// A state machine that decides what must happen; the driver makes it happen.
-pub(crate) trait Core: Send + 'static {
-    /// Input of the state machine.
-    type Command: Send + 'static;
-    /// Action that the driver performs.
-    type Effect: Send + 'static;
-    /// State published to readers.
-    type Snapshot: Send + Sync + 'static;
-
-    /// Applies one command at `now`; deterministic, and never blocks.
-    fn apply(&mut self, now: Instant, command: Self::Command) -> Vec<Self::Effect>;
-
-    /// Returns the state for readers; cheap, because its maps are shared.
-    fn snapshot(&self) -> Self::Snapshot;
+/// A core that stores records and can run on a thread of its own.
+pub(crate) trait Core:
+    runtime::Core<
+        Write = RecordWrite,
+        Command: Send,
+        Effect: Send,
+        Timer: Send,
+        Snapshot: Send + Sync,
+    > + Send
+    + 'static
+{
 }
 
-/// Separates durable writes from other effects.
-pub(crate) trait Persisting: Sized {
-    /// Returns the write if this effect is one, and the effect itself as the error otherwise.
-    fn into_write(self) -> Result<RecordWrite, Self>;
+impl<C> Core for C where
+    C: runtime::Core<
+            Write = RecordWrite,
+            Command: Send,
+            Effect: Send,
+            Timer: Send,
+            Snapshot: Send + Sync,
+        > + Send
+        + 'static
+{
 }
 
 /// Performs effects.
@@ -77,17 +64,12 @@ pub(crate) trait Journal: Send + Sync + 'static {
     /// Resolves to the outcome of one proposal.
     type Pending: Future<Output = Result<Zxid, WriteError>> + Send + 'static;
 
-    /// Proposes writes that commit all or nothing. Their place in the log order is fixed when this returns.
+    /// Proposes writes that commit all or nothing. Returns once they are admitted and their order is fixed.
     fn propose(&self, writes: Vec<RecordWrite>) -> impl Future<Output = Self::Pending> + Send;
 
     /// Lease under which the writer may act; always held by default, for journals without an election.
     fn lease(&self) -> Lease {
         Lease::always()
-    }
-
-    /// Whether there is room for writes; unlimited by default.
-    fn storage(&self) -> Storage {
-        Storage::endless()
     }
 }
 
@@ -113,15 +95,11 @@ impl Journal for Fenced {
     type Pending = PendingWrite;
 
     async fn propose(&self, writes: Vec<RecordWrite>) -> PendingWrite {
-        self.session.propose(&self.fence, writes).await
+        self.session.propose_when_admitted(&self.fence, writes).await
     }
 
     fn lease(&self) -> Lease {
         self.lease.clone()
-    }
-
-    fn storage(&self) -> Storage {
-        self.session.storage().clone()
     }
 }
 
@@ -191,18 +169,6 @@ pub(crate) struct Inbox<C: Core> {
     lease: Lease,
 }
 
-impl<C: Core> Inbox<C> {
-    /// Waits for commands unless some are left from the last batch; returns false once every handle is gone.
-    async fn fill(&mut self, waiting: &mut VecDeque<C::Command>) -> bool {
-        if waiting.is_empty() {
-            let mut taken = Vec::new();
-            self.commands.recv_many(&mut taken, BATCH).await;
-            waiting.extend(taken);
-        }
-        !waiting.is_empty()
-    }
-}
-
 /// Creates the handle and the inbox of `core`, whose state must have committed. At most `capacity` commands
 /// may wait.
 pub(crate) fn channel<C: Core>(core: &C, capacity: usize, lease: Lease) -> (Handle<C>, Inbox<C>) {
@@ -227,127 +193,73 @@ pub(crate) enum Ended {
 ///
 /// Dropping the future also ends the driver, for instance when leadership is lost. Proposals in flight may
 /// still commit then, as after a crash.
-pub(crate) async fn run<C, P, J>(
-    mut core: C,
+pub(crate) async fn run<C: Core>(
+    (core, first_effects): (C, Vec<C::Effect>),
     mut inbox: Inbox<C>,
-    mut ports: P,
-    journal: J,
-    now: impl Fn() -> Instant + Send,
+    mut handlers: impl EffectHandlers<Effect = C::Effect>,
+    journal: impl Journal,
+    clock: impl Fn() -> Now + Send + Sync,
     stop: CancellationToken,
-) -> Ended
-where
-    C: Core,
-    C::Effect: Persisting,
-    P: EffectHandlers<Effect = C::Effect>,
-    J: Journal,
-{
-    let mut in_flight = FuturesOrdered::new();
-    let mut waiting = VecDeque::new();
-    let (lease, storage) = (inbox.lease.clone(), journal.storage());
-    // The batch whose writes are not proposed yet, normally for no longer than one iteration.
-    let mut held: Option<(Batch<C::Effect>, C::Snapshot)> = None;
+) -> Ended {
+    let mut pipeline = Pipeline::new(core);
+    let propose = |writes: Vec<_>| (!writes.is_empty()).then(|| Box::pin(journal.propose(writes)));
+    // No further batch is applied until this one is admitted, which keeps the writes in order.
+    let mut proposing = propose(pipeline.begin_with(first_effects));
+    let mut proposed = FuturesOrdered::new();
     loop {
-        let held_bytes = held.as_ref().map_or(0, |(batch, _)| batch.bytes);
+        let (may_apply, has_commands) =
+            (proposing.is_none() && !pipeline.is_full(), pipeline.has_commands());
         tokio::select! {
             biased;
             () = stop.cancelled() => return Ended::Stopped,
-            Some(batch) = in_flight.next() => {
-                let (effects, snapshot) = match batch {
-                    Ok(batch) => batch,
-                    Err(error) => return Ended::WriteFailed(error),
-                };
-                if !is_held_before(&lease, &stop).await {
-                    return Ended::Stopped;
-                }
-                inbox.published.send_replace(Arc::new(snapshot));
-                for effect in effects {
-                    ports.release(effect);
+            Some(outcome) = proposed.next() => match outcome {
+                Ok(_) => pipeline.committed(),
+                Err(error) => return Ended::WriteFailed(error),
+            },
+            Some(pending) = OptionFuture::from(proposing.as_mut()) => {
+                proposing = None;
+                proposed.push_back(pending);
+            }
+            () = inbox.lease.held(), if pipeline.can_release() || (may_apply && has_commands) => {
+                match pipeline.release() {
+                    Some(Released { snapshot, effects }) => {
+                        inbox.published.send_replace(Arc::new(snapshot));
+                        effects.into_iter().for_each(|effect| handlers.release(effect));
+                    }
+                    None => proposing = propose(pipeline.apply_batch(&clock)),
                 }
             }
-            // While the disk is full, propose one batch at a time, so that the free space is measured after
-            // each.
-            () = storage.wait_for_space(held_bytes),
-                if held.is_some() && (in_flight.is_empty() || !storage.is_full()) =>
-            {
-                if let Some((Batch { writes, effects, .. }, snapshot)) = held.take() {
-                    let pending = journal.propose(writes).await;
-                    in_flight.push_back(committed(Some(pending), effects, snapshot));
-                }
-            }
-            is_open = inbox.fill(&mut waiting), if held.is_none() && in_flight.len() < IN_FLIGHT => {
+            is_open = receive(&mut pipeline, &mut inbox.commands, &clock), if may_apply && !has_commands => {
                 if !is_open {
                     return Ended::Unused;
                 }
-                if !is_held_before(&lease, &stop).await {
-                    return Ended::Stopped;
-                }
-                let batch = apply_batch(&mut core, &mut waiting, &now);
-                if batch.writes.is_empty() {
-                    in_flight.push_back(committed(None, batch.effects, core.snapshot()));
-                } else {
-                    held = Some((batch, core.snapshot()));
-                }
             }
         }
     }
 }
 
-/// Waits until the lease is held; returns false if the driver is stopped first.
-async fn is_held_before(lease: &Lease, stop: &CancellationToken) -> bool {
-    if lease.is_held() {
-        return true;
-    }
-    tokio::select! {
-        biased;
-        () = stop.cancelled() => false,
-        () = lease.held() => true,
-    }
-}
-
-/// Writes and effects of the commands applied as one batch.
-struct Batch<E> {
-    writes: Vec<RecordWrite>,
-    /// Total size of the writes.
-    bytes: usize,
-    /// All other effects.
-    effects: Vec<E>,
-}
-
-/// Applies commands until their writes reach `BATCH_BYTES`, and separates the writes from the other effects.
-fn apply_batch<C: Core>(
-    core: &mut C,
-    waiting: &mut VecDeque<C::Command>,
-    now: impl Fn() -> Instant,
-) -> Batch<C::Effect>
-where
-    C::Effect: Persisting,
-{
-    let mut batch = Batch { writes: Vec::new(), bytes: 0, effects: Vec::new() };
-    while batch.bytes < BATCH_BYTES
-        && let Some(command) = waiting.pop_front()
-    {
-        for effect in core.apply(now(), command) {
-            match effect.into_write() {
-                Ok(write) => {
-                    let value = write.value.as_ref().map_or(0, bytes::Bytes::len);
-                    batch.bytes += write.path.len() + value;
-                    batch.writes.push(write);
-                }
-                Err(other) => batch.effects.push(other),
-            }
+/// Waits until `pipeline` has commands, from the channel or from its timers. Returns false once the channel is closed.
+/// Nothing is lost if the future is dropped.
+pub(crate) async fn receive<C: runtime::Core>(
+    pipeline: &mut Pipeline<C>,
+    commands: &mut mpsc::Receiver<C::Command>,
+    clock: impl Fn() -> Now,
+) -> bool {
+    while !pipeline.has_commands() {
+        let pause = pipeline.next_timer().map(|at| at.duration_since(clock().instant));
+        let mut received = Vec::new();
+        tokio::select! {
+            biased;
+            count = commands.recv_many(&mut received, BATCH_COMMANDS) => if count == 0 {
+                return false;
+            },
+            // Tokio would round a pause of zero up to a millisecond.
+            () = tokio::task::yield_now(), if pause.is_some_and(|pause| pause.is_zero()) => {}
+            Some(()) = OptionFuture::from(pause.map(tokio::time::sleep)) => {}
         }
+        // Commands go first, because one of them may be what a time-out was waiting for.
+        pipeline.push(received);
+        pipeline.fire_timers(clock().instant);
     }
-    batch
-}
-
-/// Returns the effects and the snapshot of a batch once its writes have committed.
-async fn committed<E, S>(
-    pending: Option<impl Future<Output = Result<Zxid, WriteError>>>,
-    effects: Vec<E>,
-    snapshot: S,
-) -> Result<(Vec<E>, S), WriteError> {
-    if let Some(write) = pending {
-        write.await?;
-    }
-    Ok((effects, snapshot))
+    true
 }

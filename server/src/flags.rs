@@ -7,6 +7,7 @@
 
 mod agent;
 mod bytes;
+mod cluster;
 mod container_dns;
 mod declare;
 mod duration;
@@ -24,12 +25,14 @@ mod packaged;
 mod place;
 mod reasons;
 mod reference;
+mod topology;
 mod value;
 mod words;
 mod zookeeper;
 
 pub(crate) use agent::AgentFlags;
 pub(crate) use bytes::FlagBytes;
+pub(crate) use cluster::{ClusterCommand, MemberCommand};
 pub(crate) use container_dns::FlagContainerDns;
 pub(crate) use declare::FlagSet;
 pub(crate) use duration::FlagDuration;
@@ -41,9 +44,9 @@ pub(crate) use level::{MarathonLevel, MesosLevel};
 pub(crate) use local::{LocalCommand, LocalFlags};
 pub(crate) use marathon::MarathonFlags;
 pub(crate) use master::MasterFlags;
-pub(crate) use place::{MasterAddress, ZkUrl, split_credentials};
+pub(crate) use place::{MasterAddress, PEER_PORT, Server, ZkUrl, split_credentials};
 pub(crate) use reference::{completions, write_manual_pages};
-pub(crate) use zookeeper::ZooKeeperFiles;
+pub(crate) use topology::Topology;
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -72,6 +75,8 @@ pub(crate) enum Command {
     Agent(Words),
     /// Runs a whole cluster on this machine, with one loopback address for each node.
     Local(LocalFlags),
+    #[command(flatten)]
+    Cluster(ClusterCommand),
     /// Prints the completion script for a shell.
     Completions {
         /// The shell that reads the script.
@@ -138,7 +143,7 @@ pub(crate) static AGENT: Program = Program {
 pub(crate) struct MasterNode {
     pub(crate) mesos: MasterFlags,
     pub(crate) marathon: MarathonFlags,
-    pub(crate) zookeeper: ZooKeeperFiles,
+    pub(crate) topology: Topology,
 }
 
 /// Valid flags, and the messages to log about them once logging is set up.
@@ -179,7 +184,10 @@ pub(crate) fn master(sources: &Sources) -> Result<Read<MasterNode>, Stop> {
         layers.problems.extend(mesos.iter().flat_map(MasterFlags::problems));
         layers.problems.extend(marathon.iter().flat_map(MarathonFlags::problems));
         layers.warnings.extend(marathon.iter().flat_map(MarathonFlags::warnings));
-        Some(MasterNode { mesos: mesos?, marathon: marathon?, zookeeper })
+        let topology = Topology::new(mesos.as_ref()?, zookeeper, &mut layers.problems);
+        layers.warnings.extend(topology.warning());
+        let mesos = MasterFlags { quorum: Some(topology.quorum()), ..mesos? };
+        Some(MasterNode { mesos, marathon: marathon?, topology })
     })
 }
 

@@ -7,6 +7,7 @@
 
 mod changes;
 mod http;
+mod sharing;
 mod tasks;
 #[cfg(test)]
 mod tests;
@@ -19,6 +20,7 @@ use store::{History, Settings, Writer};
 
 pub(crate) use self::changes::follow as follow_changes;
 pub(crate) use self::http::{apps_routes, cluster_routes};
+pub(crate) use self::sharing::share;
 pub(crate) use self::tasks::{Earlier, follow as follow_tasks};
 
 use crate::clock::Clock;

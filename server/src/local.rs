@@ -1,6 +1,6 @@
 //! `ekiden local`: a whole cluster on this machine, with each node as a child process on its own loopback address.
 //!
-//! The master has the address .1 and the agents have .11 and up in one /24 of 127.0.0.0/8, all on the standard ports.
+//! Masters have the addresses from .1 and agents those from .11 in one /24 of 127.0.0.0/8, on the standard ports.
 //! Data, logs and the control socket are in one folder. A node that exits on its own is reported but not restarted; use
 //! `ekiden local start NODE` for that. When this process ends, for whatever reason, its nodes end too, because they
 //! watch a pipe on their standard input. Containers keep running, and the next start finds them again.
@@ -68,8 +68,14 @@ impl Cluster {
         // Ask before the file can be replaced: after that, the system reports the path of the deleted file.
         let program =
             std::env::current_exe().context("cannot determine the path of this program")?;
-        let plans = Plan::all(&flags);
         let data = DataFolder::open(&flags.data)?;
+        let existing = data.masters().pop().filter(|_| !flags.fresh).unwrap_or(1);
+        anyhow::ensure!(
+            *flags.masters.get_or_insert(existing) >= existing,
+            "the cluster in {} has {existing} masters; start all of them, or start anew with --fresh",
+            data.path().display()
+        );
+        let plans = Plan::all(&flags);
         preflight::ports_are_free(&plans).await?;
         let docker = containers::engine_answers(&flags.docker_socket).await;
         if flags.fresh {
@@ -118,7 +124,7 @@ impl Cluster {
         mut ends: mpsc::Receiver<Ended>,
     ) -> anyhow::Result<()> {
         let mut stop = std::pin::pin!(shutdown::requested(self.flags.follow_stdin));
-        let ready = preflight::ready(self.flags.clone());
+        let ready = preflight::ready(self.flags.clone(), self.data.masters());
         let mut ready = std::pin::pin!(tokio::time::timeout(READY, ready));
         let mut announced = false;
         loop {
@@ -152,6 +158,11 @@ impl Cluster {
         let master = self.flags.net.host(1);
         say(&format!("cluster console       http://{master}:5050/"));
         say(&format!("application console   http://{master}:8080/ui/"));
+        let others: Vec<_> =
+            self.flags.master_hosts().skip(1).map(|host| host.to_string()).collect();
+        if !others.is_empty() {
+            say(&format!("also on               {}", others.join(", ")));
+        }
         say(&format!("data and logs         {}", self.data.path().display()));
         say("Ctrl-C stops the cluster; its containers and data stay.");
     }

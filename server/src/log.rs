@@ -63,8 +63,8 @@ impl From<&AgentFlags> for LogConfig {
 impl LogConfig {
     /// The filter to use if `RUST_LOG` is not set.
     fn directives(&self) -> String {
-        let raft = self.level.min(LevelFilter::WARN);
-        let mut directives = format!("{},openraft={raft}", self.level);
+        // Openraft reports every heartbeat that fails. `coordination` says once what an operator needs to know.
+        let mut directives = format!("{},openraft=off", self.level);
         if let Some(level) = self.marathon {
             directives += &format!(",ekiden::marathon={level},marathon_core={level}");
         }
@@ -145,12 +145,12 @@ mod tests {
     #[test]
     fn levels_are_those_of_the_flags() {
         let config = LogConfig::default();
-        assert_eq!(config.directives(), "info,openraft=warn");
+        assert_eq!(config.directives(), "info,openraft=off");
         let level = LevelFilter::ERROR;
         let config = LogConfig { level, marathon: Some(LevelFilter::DEBUG), ..config };
         assert_eq!(
             config.directives(),
-            "error,openraft=error,ekiden::marathon=debug,marathon_core=debug"
+            "error,openraft=off,ekiden::marathon=debug,marathon_core=debug"
         );
     }
 }

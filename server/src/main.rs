@@ -13,16 +13,17 @@ mod driver;
 mod durable;
 mod flags;
 mod history;
+mod leader;
 mod local;
 mod log;
 mod marathon;
 mod master;
+mod members;
 mod memory;
 mod nodes;
 mod probe;
 mod readiness;
 mod shutdown;
-mod unreadable;
 mod web;
 
 use std::ffi::OsString;
@@ -57,6 +58,7 @@ fn main() -> ExitCode {
         }
         Command::Agent(words) => flags::agent(&Sources::of_process(words.words)).map(Task::Agent),
         Command::Local(flags) => Ok(Task::Local(flags)),
+        Command::Cluster(command) => return manage(command),
         Command::Completions { shell } => Err(Stop::Answer(flags::completions(shell))),
         Command::ManualPages { folder } => Err(match flags::write_manual_pages(&folder) {
             Ok(()) => Stop::Answer(String::new()),
@@ -105,6 +107,18 @@ fn end(stop: Stop) -> ExitCode {
     }
 }
 
+/// Runs a command that manages the cluster, and prints its result.
+#[tokio::main(flavor = "current_thread")]
+async fn manage(command: flags::ClusterCommand) -> ExitCode {
+    match members::commands::run(command).await {
+        Ok(text) => end(Stop::Answer(text)),
+        Err(error) => {
+            let _ = writeln!(std::io::stderr(), "error: {error:#}");
+            ExitCode::FAILURE
+        }
+    }
+}
+
 fn run(task: Task) -> ExitCode {
     let log = match &task {
         Task::Master(read) => LogConfig::from(&*read.flags),
@@ -125,7 +139,7 @@ fn run(task: Task) -> ExitCode {
         match task {
             Task::Master(read) => {
                 read.log();
-                nodes::master(*read.flags).await
+                Box::pin(nodes::master(*read.flags)).await
             }
             Task::Agent(read) => {
                 read.log();

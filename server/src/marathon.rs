@@ -3,7 +3,6 @@
 //! `marathon_core` makes the decisions. This module campaigns for leadership, loads the stored records, runs the core
 //! while this process leads, sends its calls to the Mesos master and delivers its events to readers.
 
-mod alarm;
 mod config;
 mod core;
 mod event_stream;
@@ -29,6 +28,7 @@ pub(crate) use handle::{AskError, Handle};
 
 use crate::clock::Clock;
 use crate::history::apps_routes;
+use crate::members::Backups;
 use handle::Replies;
 use leading::Candidate;
 
@@ -50,6 +50,7 @@ pub(crate) fn start(
     tracker: &TaskTracker,
     stop: CancellationToken,
     history: History,
+    backups: Backups,
 ) -> Service {
     let (core, leading) = watch::channel(None);
     let (replies, events) = (Replies::default(), Events::new(config.event_stream_capacity));
@@ -64,10 +65,25 @@ pub(crate) fn start(
         events.clone(),
         storage,
     );
-    let api = http::Api::new(Arc::new(handle.clone()), stop.clone()).with_history(history.clone());
-    let candidate = Candidate { session, config, clock, core, replies, events, stop };
+    let abdication = Arc::default();
+    let api = http::Api::new(Arc::new(handle.clone()), stop.clone())
+        .with_history(history.clone())
+        .with_abdication(Arc::clone(&abdication), backups);
+    let candidate = Candidate {
+        session: session.clone(),
+        config,
+        clock,
+        core,
+        replies,
+        events,
+        abdication,
+        stop: stop.clone(),
+    };
     // If this task dies, no part of Marathon works. It only ends when `stop` is cancelled.
-    tracker.spawn(candidate.run().instrument(tracing::info_span!("marathon")));
+    tracker.spawn(
+        crate::leader::campaign(candidate, session, stop)
+            .instrument(tracing::info_span!("marathon")),
+    );
     Service { router: http::router(api, apps_routes(history)), handle }
 }
 

@@ -4,8 +4,8 @@
 //! need the leader redirect to it or answer that there is none. Each leadership recovers a new
 //! `master_core::Master` from the stored records and drops it at the end; then the process campaigns again.
 
+mod address;
 mod config;
-mod core;
 mod election;
 mod http;
 mod leading;
@@ -13,7 +13,6 @@ mod links;
 mod ports;
 mod replies;
 mod streams;
-mod timers;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,11 +26,15 @@ use tokio_util::task::TaskTracker;
 
 use crate::clock::Clock;
 
+pub(crate) use self::address::address;
 pub(crate) use self::config::MasterConfig;
 use self::leading::Leading;
 
 /// How long a request waits for a suspended leader to regain its lease.
 const LEASE_WAIT: Duration = Duration::from_secs(1);
+
+/// How often such a request checks whether a new leader has loaded its records.
+const RECOVERY_POLL: Duration = Duration::from_millis(2);
 
 /// What a running master provides to the rest of the process.
 pub(crate) struct Service {
@@ -82,13 +85,17 @@ impl Shared {
         self.leading.load().as_ref().is_some_and(|leading| !leading.handle.lease().is_held())
     }
 
-    /// Gives a suspended leader a moment to regain its lease, so that a short stall is not an error for
-    /// clients.
+    /// Gives a leader a moment to load its records or to regain its lease, so that neither is an error for clients.
     pub(crate) async fn settled(&self) {
-        if let Some(leading) = self.leading.load_full() {
-            let held = leading.handle.lease().held();
-            let _ = tokio::time::timeout(LEASE_WAIT, held).await;
-        }
+        let settled = async {
+            while self.leading.load().is_none() && http::is_recovering(self) {
+                tokio::time::sleep(RECOVERY_POLL).await;
+            }
+            if let Some(leading) = self.leading.load_full() {
+                leading.handle.lease().held().await;
+            }
+        };
+        let _ = tokio::time::timeout(LEASE_WAIT, self.stop.run_until_cancelled(settled)).await;
     }
 }
 
@@ -112,6 +119,13 @@ pub(crate) fn start(
         stop,
         config,
     });
-    tracker.spawn(election::stand(session, Arc::clone(&shared), publish));
+    let ours = ours.merge(http::leader_route(session.clone(), shared.stop.clone()));
+    let candidate = election::Candidate {
+        session: session.clone(),
+        shared: Arc::clone(&shared),
+        publish,
+        id: election::new_id(),
+    };
+    tracker.spawn(crate::leader::campaign(candidate, session, shared.stop.clone()));
     Service { router: http::router(shared, ours), handle: MasterHandle { published } }
 }

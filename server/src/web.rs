@@ -4,12 +4,14 @@
 //! front of the routes. [`listen::serve`] accepts only a `Site`, so no route can be reached without them.
 
 mod body;
+pub(crate) mod client;
 mod guard;
 mod jsonp;
 pub(crate) mod listen;
 mod names;
 mod origin;
 pub(crate) mod query;
+pub(crate) mod relay;
 mod site;
 #[cfg(test)]
 mod tests;
@@ -21,3 +23,9 @@ pub(crate) use jsonp::json;
 pub(crate) use names::AllowedHost;
 pub(crate) use origin::AllowedOrigin;
 pub(crate) use site::Site;
+
+/// `HOST:PORT`, with brackets around an IPv6 address.
+pub(crate) fn authority(host: &str, port: impl std::fmt::Display) -> String {
+    let host = host.trim_matches(['[', ']']);
+    if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
+}

@@ -6,6 +6,7 @@
 //! * [`marathon`]: the JSON of Marathon's API.
 //! * [`console`]: the JSON of the consoles' own API.
 //! * [`history`]: the JSON of the history API on both ports.
+//! * [`members`]: the JSON about the masters of a cluster.
 //! * [`json_text`]: explanations for invalid JSON.
 //! * [`recordio`]: the framing of the v1 event streams and of the agent link.
 //!
@@ -21,5 +22,6 @@ pub mod json_text;
 #[cfg(feature = "v1")]
 pub mod link;
 pub mod marathon;
+pub mod members;
 pub mod mesos;
 pub mod recordio;

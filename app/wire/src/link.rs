@@ -25,5 +25,8 @@ pub const NONCE: &str = "ekiden-nonce";
 /// Header with the master's proof in hexadecimal digits.
 pub const PROOF: &str = "ekiden-proof";
 
+/// Header of the master's response with the epoch of its leadership.
+pub const EPOCH: &str = "ekiden-epoch";
+
 /// Maximum size of a frame. The connection is closed if the other side announces a larger one.
 pub const MAX_FRAME: usize = 16 * 1024 * 1024;

@@ -18,6 +18,7 @@ use std::sync::Arc;
 
 use imbl::OrdMap;
 use model::{AgentId, Epoch, FrameworkId, Instant, TaskId, TaskState, Timestamp};
+use runtime::{Core, Now, Output};
 use wire::mesos::v1;
 
 use crate::command::{Command, Timer};
@@ -65,6 +66,37 @@ pub struct Agent {
     launch_failures: u64,
     /// Wall-clock time of the command being applied.
     wall: Timestamp,
+}
+
+impl Core for Agent {
+    type Command = Command;
+    type Effect = Effect;
+    type Write = Record;
+    type Timer = Timer;
+    type Snapshot = Snapshot;
+
+    fn handle(&mut self, now: Now, command: Command) -> Vec<Effect> {
+        tracing::debug!(command = command.name(), "command");
+        self.apply(now.instant, now.wall, command)
+    }
+
+    fn snapshot(&self) -> Self::Snapshot {
+        Self::snapshot(self)
+    }
+
+    #[expect(clippy::wildcard_enum_match_arm, reason = "every other effect is for the driver")]
+    fn classify(effect: Effect) -> Output<Self::Write, Self::Timer, Effect> {
+        match effect {
+            // The journal takes batches of any size.
+            Effect::Journal(record) => Output::Write(record, 0),
+            Effect::ArmTimer { at, timer } => Output::Timer(at, timer),
+            other => Output::Other(other),
+        }
+    }
+
+    fn timer_fired(timer: Timer) -> Command {
+        Command::TimerFired(timer)
+    }
 }
 
 impl Agent {

@@ -5,21 +5,23 @@
 
 use std::fmt::Write as _;
 
+use runtime::Seeded;
+
 /// A stream of version 4 UUIDs.
 #[derive(Debug, Clone)]
 pub(crate) struct Uuids {
-    state: [u64; 2],
+    state: [Seeded; 2],
 }
 
 impl Uuids {
     pub(crate) fn new(seed: [u64; 2]) -> Self {
-        Self { state: seed }
+        Self { state: seed.map(Seeded::new) }
     }
 
     pub(crate) fn next(&mut self) -> [u8; 16] {
         let mut bytes = [0; 16];
         for (half, state) in bytes.chunks_exact_mut(8).zip(&mut self.state) {
-            half.copy_from_slice(&split_mix(state).to_be_bytes());
+            half.copy_from_slice(&state.next_u64().to_be_bytes());
         }
         bytes[6] = (bytes[6] & 0x0f) | 0x40;
         bytes[8] = (bytes[8] & 0x3f) | 0x80;
@@ -37,15 +39,6 @@ impl Uuids {
         }
         text
     }
-}
-
-/// Source: Steele, Lea, Flood: "Fast splittable pseudorandom number generators" (SplitMix64).
-fn split_mix(state: &mut u64) -> u64 {
-    *state = state.wrapping_add(0x9e37_79b9_7f4a_7c15);
-    let mut mixed = *state;
-    mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-    mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-    mixed ^ (mixed >> 31)
 }
 
 #[cfg(test)]

@@ -14,12 +14,16 @@
 use std::collections::VecDeque;
 use std::error::Error;
 use std::fs::File;
+use std::net::TcpListener;
 use std::os::unix::fs::FileExt as _;
 use std::path::Path;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use coordination::{Config, Election, Leadership, Node, NodeId, SNAPSHOT_LOG_BYTES, Session};
+use coordination::{
+    Config, Election, Leadership, Node, NodeId, Role, SNAPSHOT_LOG_BYTES, Session, Tcp,
+};
 use futures_util::future::try_join_all;
 use model::{RecordWrite, Timestamp};
 
@@ -108,7 +112,7 @@ fn record(index: usize) -> RecordWrite {
 }
 
 async fn measure(folder: &Path, writes: usize, entries: usize) -> Outcome {
-    println!("| commits of one voter | ours | floor, same run |\n|---|---|---|");
+    println!("| commits | ours | floor, same run |\n|---|---|---|");
     let data = folder.join("node");
     let node = started(&data, "first start, leading", SNAPSHOT_LOG_BYTES).await?;
     let session = node.session();
@@ -119,6 +123,7 @@ async fn measure(folder: &Path, writes: usize, entries: usize) -> Outcome {
     }
     drop(leadership);
     node.shutdown().await;
+    three_voters(folder, writes).await?;
     restarts(&folder.join("log"), "with the log alone", u64::MAX, entries).await?;
     restarts(&folder.join("snapshot"), "with a snapshot", 4 << 20, entries).await
 }
@@ -158,6 +163,59 @@ async fn one_proposer(
         &format!("{}, {:.1} x one commit", batches.text(), batches.p50() / commits.p50()),
         "goal 20 x one commit",
     );
+    Ok(())
+}
+
+/// Three nodes in this process, which talk over TCP and share one disk.
+async fn three_voters(folder: &Path, writes: usize) -> Outcome {
+    let (mut listeners, mut masters) = (Vec::new(), coordination::Masters::new());
+    for node in (1..=3).map(NodeId) {
+        let listener = TcpListener::bind("127.0.0.1:0")?;
+        masters.insert(node, listener.local_addr()?.to_string());
+        listeners.push((node, listener));
+    }
+    let nodes = try_join_all(listeners.into_iter().map(|(node, listener)| {
+        Node::start(Config {
+            network: Some(Arc::new(Tcp::new(listener, None))),
+            address: masters[&node].clone(),
+            masters: masters.clone(),
+            ..Config::new(node, folder.join(node.to_string()), Timestamp::default)
+        })
+    }))
+    .await?;
+    let members = nodes[0]
+        .cluster()
+        .members()
+        .wait_for(|all| all.iter().filter(|it| it.role.votes()).count() == 3)
+        .await?
+        .clone();
+    for (role, name) in [(Role::Leader, "the raft leader"), (Role::Follower, "a follower")] {
+        let session = nodes
+            [members.iter().position(|it| it.role == role).ok_or("a role is missing")?]
+        .session();
+        let leadership = session.campaign(Election::Mesos, Bytes::new()).await?;
+        let (mut plain, mut floor, mut commits) =
+            (Plain::create(folder, writes)?, Vec::new(), Vec::new());
+        for index in 0..writes {
+            // The third voter may still be syncing the last entry, which would slow the floor down.
+            tokio::time::sleep(Duration::from_millis(1)).await;
+            floor.push(plain.write()?);
+            let begin = Instant::now();
+            session.write(&leadership.fence, vec![record(index)]).await?;
+            commits.push(begin.elapsed());
+        }
+        let floor = Samples::of(floor);
+        let goal = format!(
+            "fdatasync {}; goal 3 x p50 + 0.3 ms = {:.2} ms",
+            floor.text(),
+            3.0 * floor.p50() + 0.3
+        );
+        row(
+            &format!("a commit of three voters, proposed on {name}"),
+            &Samples::of(commits).text(),
+            &goal,
+        );
+    }
     Ok(())
 }
 

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
+use tokio_util::sync::CancellationToken;
 use zookeeper_core::{Operation, SessionId};
 
 use crate::log::Purpose;
@@ -19,7 +20,8 @@ pub(crate) struct Candidacy {
     pub(crate) storage: Storage,
     /// The runtime on which the node is deleted.
     pub(crate) runtime: Handle,
-    is_withdrawn: bool,
+    /// Cancelled before the node is deleted. Another master may learn of the deletion first, and take over.
+    pub(crate) withdrawn: CancellationToken,
 }
 
 impl Candidacy {
@@ -31,15 +33,16 @@ impl Candidacy {
         storage: Storage,
         runtime: Handle,
     ) -> Self {
-        Self { node, session, proposer, storage, runtime, is_withdrawn: false }
+        Self { node, session, proposer, storage, runtime, withdrawn: CancellationToken::new() }
     }
 
     /// Starts deleting the node, which continues even if the returned handle is dropped. Returns `None` if
     /// the deletion was started before.
     pub(crate) fn withdraw(&mut self) -> Option<JoinHandle<()>> {
-        if std::mem::replace(&mut self.is_withdrawn, true) {
+        if self.withdrawn.is_cancelled() {
             return None;
         }
+        self.withdrawn.cancel();
         let (proposer, storage) = (self.proposer.clone(), self.storage.clone());
         Some(self.runtime.spawn(withdraw(proposer, storage, Arc::clone(&self.node))))
     }
@@ -66,7 +69,6 @@ async fn withdraw(proposer: Proposer, storage: Storage, node: Arc<str>) {
                 WriteError::Refused(_)
                 | WriteError::TooLarge { .. }
                 | WriteError::AfterFailure
-                | WriteError::NotLeading
                 | WriteError::Stopped,
             ) => return,
         }

@@ -1,12 +1,21 @@
 //! Configuration of a coordination node.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use model::{Instant, Timestamp};
 use rustix::time::{ClockId, clock_gettime};
-use zookeeper_core::NodeId;
+use tokio::sync::watch;
+use zookeeper_core::lease::Timing;
+use zookeeper_core::{NEWEST_FORMAT, NodeId};
+
+use crate::execution::Execution;
+use crate::peer::Network;
+
+/// Masters by number, each with the `HOST:PORT` of its peer port.
+pub type Masters = BTreeMap<NodeId, String>;
 
 /// Size of one segment of the raft log in bytes.
 pub const SEGMENT_BYTES: u64 = 64 << 20;
@@ -20,6 +29,23 @@ pub struct Config {
     pub node: NodeId,
     /// Folder for all data of the node; created if it does not exist.
     pub data_dir: PathBuf,
+    /// Connects this node with the others. Without it the node stays alone.
+    pub network: Option<Arc<dyn Network>>,
+    /// `HOST:PORT` under which the others reach this node.
+    pub address: String,
+    /// The masters that found the cluster. Once it exists, they only say where to look for it. With fewer than two,
+    /// this node founds a cluster alone.
+    pub masters: Masters,
+    /// Whether this node may take part in founding a cluster. If not, it waits until it can join one.
+    pub may_found: bool,
+    /// Receives what a start is waiting for, as a sentence for the operator.
+    pub waiting_for: watch::Sender<Option<String>>,
+    /// The intervals of raft and of leases.
+    pub timing: Timing,
+    /// Newest entry format that this node announces. Only tests choose an older one, to act as an older version.
+    pub newest_format: u16,
+    /// Where the node's work runs.
+    pub execution: Execution,
     /// Reads the wall clock, which is used only for times that people and clients see.
     pub wall_clock: Arc<dyn Fn() -> Timestamp + Send + Sync>,
     /// Reads the boot-time clock, which keeps running while the machine sleeps. Leases depend on this clock
@@ -52,12 +78,28 @@ impl Config {
         Self {
             node,
             data_dir: data_dir.into(),
+            network: None,
+            address: String::new(),
+            masters: Masters::new(),
+            may_found: true,
+            waiting_for: watch::Sender::default(),
+            timing: Timing::default(),
+            newest_format: NEWEST_FORMAT,
+            execution: Execution::Threads,
             wall_clock: Arc::new(wall_clock),
             boot_clock: Arc::new(boot_time),
             segment_bytes: SEGMENT_BYTES,
             snapshot_log_bytes: SNAPSHOT_LOG_BYTES,
             exit_after_durable_write: None,
             stall_durable_writes_for: None,
+        }
+    }
+
+    /// Tells the operator what the start is waiting for, unless that was said already.
+    pub(crate) fn report_waiting(&self, sentence: &str) {
+        if self.waiting_for.borrow().as_deref() != Some(sentence) {
+            tracing::warn!("{sentence}");
+            self.waiting_for.send_replace(Some(sentence.to_owned()));
         }
     }
 }

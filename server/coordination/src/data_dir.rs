@@ -2,7 +2,9 @@
 //!
 //! ```text
 //! lock       locked with flock while a process uses the folder; contains its process id
-//! identity   format, cluster id and node number, written once
+//! identity   format, cluster id and raft id, written once
+//! newcomer   exists from the first start until the node has founded or joined a cluster
+//! timing     the election time-out of the last start, if that was ever changed
 //! log/       segments of the raft log, the vote, and how far the log was acknowledged
 //! snapshots/ the newest three snapshots of the state
 //! ```
@@ -12,7 +14,13 @@ use std::io::{self, Read as _, Seek as _, Write as _};
 use std::path::{Path, PathBuf};
 
 use rustix::fs::{FlockOperation, flock};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 use zookeeper_core::NodeId;
+use zookeeper_core::lease::Timing;
+
+use crate::founding::Newcomer;
+use crate::raft::{RaftId, node_of};
 
 /// Why a data folder cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -36,7 +44,9 @@ pub enum DataDirError {
         source: io::Error,
     },
     /// It belongs to another node.
-    #[error("data folder `{path}` belongs to node {found}, but this is node {wanted}")]
+    #[error(
+        "data folder `{path}` belongs to master {found}, but this is master {wanted}; correct `myid` or choose another folder"
+    )]
     OtherNode {
         /// The folder.
         path: PathBuf,
@@ -55,40 +65,138 @@ pub enum DataDirError {
     },
 }
 
+/// Which member of which cluster a folder belongs to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Identity {
+    /// The random id of the cluster.
+    pub(crate) cluster: u64,
+    pub(crate) id: RaftId,
+    /// Whether this member has founded the cluster. Only the founder may write the first entry of the log.
+    pub(crate) is_founder: bool,
+}
+
+/// The number of the master whose data is in `folder`, if there is any.
+pub fn stored_node(folder: &Path) -> Option<NodeId> {
+    let text = fs::read_to_string(folder.join("identity")).ok()?;
+    Identity::parse(&text).ok().map(|identity| node_of(identity.id))
+}
+
+impl Identity {
+    /// Format 2 marks a member that has joined. Versions that know only format 1 would run it as a cluster of its own.
+    fn parse(text: &str) -> Result<Self, &'static str> {
+        let mut words = text.split_whitespace();
+        let is_founder = match (words.next(), words.next()) {
+            (Some("ekiden-node"), Some("1")) => true,
+            (Some("ekiden-node"), Some("2")) => false,
+            _ => return Err("has a format that this version does not support"),
+        };
+        let cluster = words.next().and_then(|word| u64::from_str_radix(word, 16).ok());
+        let id = words.next().and_then(|word| word.parse().ok());
+        let (cluster, id) = cluster.zip(id).ok_or("does not name a cluster and a node")?;
+        Ok(Self { cluster, id, is_founder })
+    }
+}
+
 /// A data folder that this process has locked until the value is dropped.
 #[derive(Debug)]
 pub(crate) struct DataDir {
     path: PathBuf,
-    cluster: u64,
     /// The lock is released when the file is closed, even if the process is killed.
     _lock: File,
 }
 
 impl DataDir {
-    /// Creates the folder if it does not exist, locks it, and reads its identity or gives it one.
-    pub(crate) fn open(path: &Path, node: NodeId) -> Result<Self, DataDirError> {
+    /// Creates the folder if it does not exist, and locks it.
+    pub(crate) fn open(path: &Path) -> Result<Self, DataDirError> {
         fs::create_dir_all(path).map_err(failed("create", path))?;
-        let lock = lock(path)?;
-        let identity = path.join("identity");
-        let cluster = match fs::read_to_string(&identity) {
-            Ok(text) => known_cluster(path, &identity, &text, node)?,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                if path.join("log").exists() {
-                    return Err(DataDirError::Identity { path: identity, what: "is missing" });
-                }
-                let cluster = rand::random();
-                write_identity(path, &identity, cluster, node)
-                    .map_err(failed("write", &identity))?;
-                cluster
-            }
-            Err(error) => return Err(failed("read", &identity)(error)),
-        };
-        Ok(Self { path: path.to_owned(), cluster, _lock: lock })
+        Ok(Self { path: path.to_owned(), _lock: lock(path)? })
     }
 
-    /// The random id of the cluster.
-    pub(crate) fn cluster(&self) -> u64 {
-        self.cluster
+    /// The identity, which must be that of `node`; `None` if the folder belongs to no cluster yet.
+    pub(crate) fn identity(&self, node: NodeId) -> Result<Option<Identity>, DataDirError> {
+        let invalid = |what| DataDirError::Identity { path: self.path.join("identity"), what };
+        let Some(bytes) = self.read("identity")? else {
+            return if self.log().exists() { Err(invalid("is missing")) } else { Ok(None) };
+        };
+        let identity = Identity::parse(&String::from_utf8_lossy(&bytes)).map_err(invalid)?;
+        match node_of(identity.id) {
+            found if found == node => Ok(Some(identity)),
+            found => Err(DataDirError::OtherNode { path: self.path.clone(), found, wanted: node }),
+        }
+    }
+
+    pub(crate) fn set_identity(&self, identity: Identity) -> Result<(), DataDirError> {
+        let Identity { cluster, id, is_founder } = identity;
+        let format = if is_founder { 1 } else { 2 };
+        self.write("identity", format!("ekiden-node {format} {cluster:016x} {id}\n").as_bytes())
+    }
+
+    /// What this node has told others while it had no cluster.
+    pub(crate) fn newcomer(&self) -> Result<Option<Newcomer>, DataDirError> {
+        self.load("newcomer")
+    }
+
+    pub(crate) fn set_newcomer(&self, newcomer: &Newcomer) -> Result<(), DataDirError> {
+        self.store("newcomer", newcomer)
+    }
+
+    /// The timing with which this node last ran.
+    pub(crate) fn timing(&self) -> Result<Timing, DataDirError> {
+        Ok(self
+            .load("timing")?
+            .map_or_else(Timing::default, |election_timeout| Timing { election_timeout }))
+    }
+
+    pub(crate) fn set_timing(&self, timing: Timing) -> Result<(), DataDirError> {
+        self.store("timing", &timing.election_timeout)
+    }
+
+    /// Records that founding or joining is complete.
+    pub(crate) fn remove_newcomer(&self) -> Result<(), DataDirError> {
+        let path = self.path.join("newcomer");
+        fs::remove_file(&path)
+            .and_then(|()| File::open(&self.path)?.sync_all())
+            .map_err(failed("remove", &path))
+    }
+
+    pub(crate) fn has_log(&self) -> bool {
+        fs::read_dir(self.log()).is_ok_and(|mut files| files.next().is_some())
+    }
+
+    fn load<T: DeserializeOwned>(&self, name: &str) -> Result<Option<T>, DataDirError> {
+        let decoded = self.read(name)?.map(|bytes| postcard::from_bytes(&bytes));
+        decoded
+            .transpose()
+            .map_err(|_| DataDirError::Identity { path: self.path.join(name), what: "is damaged" })
+    }
+
+    fn store(&self, name: &str, value: &impl Serialize) -> Result<(), DataDirError> {
+        self.write(
+            name,
+            &postcard::to_stdvec(value).expect("numbers and text can always be encoded"),
+        )
+    }
+
+    fn read(&self, name: &str) -> Result<Option<Vec<u8>>, DataDirError> {
+        let path = self.path.join(name);
+        match fs::read(&path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+            read => read.map(Some).map_err(failed("read", &path)),
+        }
+    }
+
+    /// Replaces a file atomically and durably.
+    fn write(&self, name: &str, content: &[u8]) -> Result<(), DataDirError> {
+        let path = self.path.join(name);
+        let temporary = path.with_extension("new");
+        let write = || {
+            let mut file = File::create(&temporary)?;
+            file.write_all(content)?;
+            file.sync_all()?;
+            fs::rename(&temporary, &path)?;
+            File::open(&self.path)?.sync_all()
+        };
+        write().map_err(failed("write", &path))
     }
 
     /// Folder of the raft log.
@@ -142,37 +250,6 @@ fn lock(folder: &Path) -> Result<File, DataDirError> {
     Ok(file)
 }
 
-fn known_cluster(
-    folder: &Path,
-    identity: &Path,
-    text: &str,
-    node: NodeId,
-) -> Result<u64, DataDirError> {
-    let unreadable = |what| DataDirError::Identity { path: identity.to_owned(), what };
-    let mut words = text.split_whitespace();
-    if (words.next(), words.next()) != (Some("ekiden-node"), Some("1")) {
-        return Err(unreadable("has a format that this version does not support"));
-    }
-    let cluster = words.next().and_then(|word| u64::from_str_radix(word, 16).ok());
-    let found = words.next().and_then(|word| word.parse().ok()).map(NodeId);
-    let (Some(cluster), Some(found)) = (cluster, found) else {
-        return Err(unreadable("does not name a cluster and a node"));
-    };
-    if found != node {
-        return Err(DataDirError::OtherNode { path: folder.to_owned(), found, wanted: node });
-    }
-    Ok(cluster)
-}
-
-fn write_identity(folder: &Path, identity: &Path, cluster: u64, node: NodeId) -> io::Result<()> {
-    let temporary = folder.join("identity.new");
-    let mut file = File::create(&temporary)?;
-    writeln!(file, "ekiden-node 1 {cluster:016x} {node}")?;
-    file.sync_all()?;
-    fs::rename(&temporary, identity)?;
-    File::open(folder)?.sync_all()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -180,19 +257,24 @@ mod tests {
     #[test]
     fn a_folder_serves_one_process_at_a_time() {
         let folder = tempfile::tempdir().unwrap();
-        let held = DataDir::open(folder.path(), NodeId(1)).unwrap();
-        let error = DataDir::open(folder.path(), NodeId(1)).unwrap_err().to_string();
+        let held = DataDir::open(folder.path()).unwrap();
+        let error = DataDir::open(folder.path()).unwrap_err().to_string();
         assert!(error.contains(&format!("process {}", std::process::id())), "{error}");
         drop(held);
-        DataDir::open(folder.path(), NodeId(1)).unwrap();
+        DataDir::open(folder.path()).unwrap();
     }
 
     #[test]
     fn a_folder_keeps_its_cluster_and_refuses_another_node() {
         let folder = tempfile::tempdir().unwrap();
-        let cluster = DataDir::open(folder.path(), NodeId(1)).unwrap().cluster();
-        assert_eq!(DataDir::open(folder.path(), NodeId(1)).unwrap().cluster(), cluster);
-        let error = DataDir::open(folder.path(), NodeId(2)).unwrap_err();
+        let data_dir = DataDir::open(folder.path()).unwrap();
+        assert_eq!(data_dir.identity(NodeId(1)).unwrap(), None);
+        for (id, is_founder) in [(1, true), (257, false)] {
+            let identity = Identity { cluster: 7, id, is_founder };
+            data_dir.set_identity(identity).unwrap();
+            assert_eq!(data_dir.identity(NodeId(1)).unwrap(), Some(identity));
+        }
+        let error = data_dir.identity(NodeId(2)).unwrap_err();
         assert!(matches!(error, DataDirError::OtherNode { found: NodeId(1), .. }), "{error}");
     }
 
@@ -200,7 +282,8 @@ mod tests {
     fn a_log_without_identity_is_refused() {
         let folder = tempfile::tempdir().unwrap();
         fs::create_dir(folder.path().join("log")).unwrap();
-        let error = DataDir::open(folder.path(), NodeId(1)).unwrap_err().to_string();
+        let error =
+            DataDir::open(folder.path()).unwrap().identity(NodeId(1)).unwrap_err().to_string();
         assert!(error.ends_with("is missing"), "{error}");
     }
 }

@@ -1,188 +1,225 @@
-//! Maintains the lease and the session of this process: renews the raft lease periodically, closes the
-//! sessions of silent nodes, and opens a new session if this process's own was closed.
+//! Maintains the lease and the session of this process: reports to the raft leader periodically, and opens a session
+//! whenever the process has none.
 //!
-//! The lease of the raft leader starts when it sends a read index request, which raft answers once a quorum
-//! has confirmed that this node still leads. It is timed on the boot-time clock instead of raft's clock,
-//! which stops while the machine sleeps. With a single voter, the node is its own quorum.
+//! Leases are timed on the boot-time clock instead of raft's clock, which stops while the machine sleeps. A node that
+//! cannot keep up with the log, or whose disk is full, lets its session end, so that a healthy one leads.
 
-use std::collections::BTreeSet;
-use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::OptionFuture;
 use model::Instant;
-use openraft::async_runtime::WatchReceiver as _;
-use openraft::errors::Fatal;
-use openraft::{ReadPolicy, ServerState};
+use rand::RngExt as _;
 use tokio::time::{MissedTickBehavior, interval, timeout};
-use tracing::{error, warn};
-use zookeeper_core::{Command, Entry, NodeId, SessionId, StateMachine};
+use tracing::{error, info, warn};
+use zookeeper_core::lease::Holder;
+use zookeeper_core::{Command, Election, Leader, SessionId};
 
-use crate::lease::{Confirmed, Deadlines, Holder, QUORUM_LEASE, RENEWED_EVERY};
-use crate::node::WallClock;
-use crate::raft::{Proposal, Published, Raft};
+use crate::cluster::{Member, has_healthy_majority};
+use crate::grants::{Renewal, Report};
+use crate::peer::Message;
+use crate::raft::{LeaderId, node_of};
+use crate::replica::Replica;
 use crate::session_lease::SessionLease;
+use crate::submitter::{Submitted, Submitter};
 
-/// How long the lease may be missing before that is logged. A shorter lapse resolves itself: the keeper or
-/// raft had to wait for the CPU or the disk, and the leaders were suspended for that long.
+/// How long the lease may be missing before that is logged. A shorter lapse resolves itself: the masters elected
+/// a new raft leader, or this one had to wait for the CPU or the disk.
 const LAPSE_WORTH_SAYING: Duration = Duration::from_secs(1);
-/// Time-out of the keeper's own proposals, after which it tries again.
-const PROPOSED_WITHIN: Duration = Duration::from_secs(5);
 
 /// The task that maintains the lease and the session.
 pub(crate) struct LeaseKeeper {
-    pub(crate) node: NodeId,
-    pub(crate) raft: Raft,
-    pub(crate) wall_clock: WallClock,
-    pub(crate) published: Arc<Published>,
-    pub(crate) session_lease: Arc<SessionLease>,
-}
-
-impl fmt::Debug for LeaseKeeper {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("LeaseKeeper").field("node", &self.node).finish_non_exhaustive()
-    }
+    replica: Arc<Replica>,
+    session_lease: Arc<SessionLease>,
+    submitter: Submitter,
+    lease: Holder,
+    /// The session that is being opened.
+    opening: Option<(SessionId, Submitted)>,
+    has_had_session: bool,
+    /// An index that this node has to apply, and when it learned that the index is committed.
+    target: Option<(u64, Instant)>,
+    /// The last raft leader that has answered, and when.
+    contact: Option<(LeaderId, Instant)>,
 }
 
 /// Generates the id of a new session.
 ///
 /// Clients read the id as a signed number, in which zero means "no owner", so it is always positive.
 pub(crate) fn new_session() -> SessionId {
-    SessionId(rand::random::<u64>() >> 1 | 1)
+    SessionId(crate::random::generator().random::<u64>() >> 1 | 1)
+}
+
+impl Drop for LeaseKeeper {
+    fn drop(&mut self) {
+        self.end_lease();
+        self.session_lease.ended().cancel();
+    }
 }
 
 impl LeaseKeeper {
-    /// Maintains the lease until raft has stopped.
-    pub(crate) async fn run(self) {
-        let _ended = self.session_lease.ended().clone().drop_guard();
-        let mut metrics = self.raft.server_metrics();
-        let mut ticks = interval(RENEWED_EVERY);
+    pub(crate) fn new(
+        replica: Arc<Replica>,
+        session_lease: Arc<SessionLease>,
+        submitter: Submitter,
+    ) -> Self {
+        let lease = Holder::default();
+        Self {
+            replica,
+            session_lease,
+            submitter,
+            lease,
+            opening: None,
+            has_had_session: false,
+            target: None,
+            contact: None,
+        }
+    }
+
+    /// Maintains the lease until the future is dropped.
+    pub(crate) async fn run(mut self) {
+        let replica = Arc::clone(&self.replica);
+        let mut ticks = interval(replica.config.timing.renewal_interval());
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let mut lease = Holder::default();
         let mut lapse = Lapse::default();
-        let mut next_session = None;
-        let mut deadlines = None;
         loop {
-            tokio::select! {
-                _ = ticks.tick() => {}
-                changed = metrics.changed() => {
-                    if changed.is_err() {
-                        break;
-                    }
-                }
-            }
+            let leader = replica.leader();
             // Renew the lease before checking it: most lapses found here only mean that this task was not
             // woken in time.
-            self.renew(&mut lease, &mut next_session).await;
-            self.look_at_lease(&mut lapse);
-            let voters = {
-                let metrics = metrics.borrow_watched();
-                let leads = metrics.state == ServerState::Leader;
-                leads.then(|| metrics.membership_config.membership().voter_ids().collect())
-            };
-            self.close_silent(voters, &mut deadlines);
-        }
-        lease.ended();
-        self.session_lease.hold(&lease);
-        self.session_lease.notice_lapse();
-        if let Err(reason) = &self.raft.metrics().borrow_watched().running_state
-            && !matches!(reason, Fatal::Stopped)
-        {
-            error!("raft has stopped: {reason}");
-        }
-    }
-
-    /// Renews the lease once, and opens a new session if this process has none.
-    async fn renew(&self, lease: &mut Holder, next_session: &mut Option<SessionId>) {
-        let sent = self.session_lease.now();
-        if !self.is_confirmed().await {
-            return;
-        }
-        let state = self.published.state();
-        let session = self.session_lease.session();
-        if state.session(session).is_some() {
-            lease.confirmed(sent, Confirmed::ByQuorum);
-            self.session_lease.hold(lease);
-            return;
-        }
-        lease.ended();
-        self.session_lease.hold(lease);
-        self.session_lease.notice_lapse();
-        if self.session_lease.is_closing() {
-            return;
-        }
-        // Keep the id until the session is open, because an attempt that timed out may still commit.
-        let next = *next_session.get_or_insert_with(new_session);
-        if state.session(next).is_some() {
-            warn!(session.id = %next, "session {session} was closed and replaced by session {next}");
-            *next_session = None;
-            self.session_lease.reopened(next);
-            return;
-        }
-        if self.is_superseded(&state) {
-            if !self.session_lease.identity().borrow().is_superseded {
-                error!(
-                    "another process of node {} has started; this one will not lead again",
-                    self.node
-                );
-                self.session_lease.superseded();
+            if let Some(leader) = leader
+                && let Some(renewal) = self.renew(leader).await
+            {
+                self.keep_session(&renewal).await;
+                self.publish_members(renewal.members);
+                self.follow(renewal.leaders.unwrap_or_default());
+            } else if self.contact.is_some_and(|(_, at)| self.is_long_ago(at)) {
+                self.publish_members(Vec::new());
             }
+            if self.has_had_session {
+                self.look_at_lease(&mut lapse);
+            }
+            let opened = OptionFuture::from(self.opening.as_mut().map(|(_, opened)| opened));
+            tokio::select! {
+                _ = ticks.tick() => {}
+                () = replica.leader_changed(leader) => {}
+                Some(outcome) = opened => match self.opening.take() {
+                    Some((session, _)) if outcome.is_ok() => self.opened(session),
+                    Some(_) | None => return,
+                },
+            }
+        }
+    }
+
+    /// Reports to the raft leader, and extends the lease if it agrees.
+    async fn renew(&mut self, leader: LeaderId) -> Option<Renewal> {
+        let (report, replica) = (self.report(), &self.replica);
+        let (timing, sent) = (replica.config.timing, replica.now());
+        let (renewal, length) = if leader.node_id == replica.identity.id {
+            let renewal = replica.grant(leader.node_id, report).await.ok()?;
+            replica.close_expired_sessions();
+            (renewal, timing.quorum_lease())
+        } else {
+            let call = replica.peers.call(leader.node_id, Message::Renew(report));
+            tokio::select! {
+                renewal = timeout(timing.quorum_lease(), call) => (renewal.ok()?.ok()?, timing.renewal_lease()),
+                () = replica.leader_changed(Some(leader)) => return None,
+            }
+        };
+        if renewal.is_granted {
+            self.lease.confirmed(sent, length);
+            self.session_lease.hold(&self.lease);
+        }
+        if self.contact.replace((leader, sent)).is_none_or(|(before, _)| before != leader) {
+            info!("master {} is the raft leader in term {}", node_of(leader.node_id), leader.term);
+        }
+        Some(renewal)
+    }
+
+    fn report(&self) -> Report {
+        let applied = self.replica.published.index();
+        let is_stuck =
+            self.target.is_some_and(|(index, since)| applied < index && self.is_long_ago(since));
+        let is_fit = !is_stuck && !self.should_stand_back(&self.replica.members.borrow());
+        Report {
+            session: is_fit.then(|| self.session_lease.session()),
+            applied,
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            newest_format: self.replica.config.newest_format,
+            is_disk_full: self.replica.log.storage().is_full(),
+        }
+    }
+
+    /// Whether this node's disk is full while the others can do without it. Otherwise it leads, so that reads work.
+    fn should_stand_back(&self, members: &[Member]) -> bool {
+        self.replica.log.storage().is_full()
+            && has_healthy_majority(members, self.replica.config.node)
+    }
+
+    fn is_long_ago(&self, time: Instant) -> bool {
+        self.replica.now() >= time + self.replica.config.timing.stall_timeout()
+    }
+
+    /// Starts opening a session if this process has none and is fit to lead.
+    async fn keep_session(&mut self, renewal: &Renewal) {
+        let newest = (renewal.committed, self.replica.now());
+        if self.replica.published.index() < self.target.get_or_insert(newest).0 {
             return;
         }
-        let open = Command::OpenSession { session: next, node: self.node };
-        if let Err(problem) = propose_in_time(&self.raft, &self.wall_clock, open).await {
-            warn!("session {session} was closed, and a new one could not be opened: {problem}");
-        }
-    }
-
-    /// Whether raft confirms that this node leads and has applied everything that was committed by then.
-    async fn is_confirmed(&self) -> bool {
-        let confirmed = async {
-            let linearizer = self.raft.get_read_linearizer(ReadPolicy::ReadIndex).await.ok()?;
-            linearizer.await_ready(&self.raft).await.ok()
-        };
-        matches!(timeout(QUORUM_LEASE, confirmed).await, Ok(Some(_)))
-    }
-
-    /// Whether a newer process of this node has opened a session.
-    fn is_superseded(&self, state: &StateMachine) -> bool {
-        state.sessions().any(|(_, session)| session.node == self.node && session.is_platform())
-    }
-
-    /// Closes the sessions of other nodes that have been silent for too long. `voters` are the voters of the
-    /// cluster if this node is the raft leader, and `None` if it is not.
-    ///
-    /// Renewals are not sent over the network yet, so the silence of another voter means nothing, and its
-    /// session stays open.
-    fn close_silent(&self, voters: Option<BTreeSet<u64>>, deadlines: &mut Option<Deadlines>) {
-        let Some(voters) = voters else {
-            *deadlines = None;
+        self.target = Some(newest);
+        let (state, node) = (self.replica.published.state(), self.replica.config.node);
+        if self.opening.is_some() || state.session(self.session_lease.session()).is_some() {
             return;
-        };
-        let (state, own, now) =
-            (self.published.state(), self.session_lease.session(), self.session_lease.now());
-        let others = state
-            .sessions()
-            .filter(|(id, session)| {
-                let is_other = *id != own && session.node != self.node;
-                is_other && session.is_platform() && !voters.contains(&session.node.0)
-            })
-            .map(|(id, _)| id);
-        let deadlines = deadlines.get_or_insert_default();
-        deadlines.observe(others, now);
-        let due: Vec<_> = deadlines.due(now).collect();
-        for session in due {
-            warn!(session.id = %session, "closing session {session}, because its node is silent");
-            deadlines.closing(session, now + PROPOSED_WITHIN);
-            // Runs in its own task, so that a slow disk does not cost this node its lease.
-            let (raft, wall_clock) = (self.raft.clone(), Arc::clone(&self.wall_clock));
-            tokio::spawn(async move {
-                let close = Command::CloseSession { session };
-                if let Err(problem) = propose_in_time(&raft, &wall_clock, close).await {
-                    warn!("could not close session {session}: {problem}");
-                }
-            });
         }
+        self.end_lease();
+        let is_superseded = self.session_lease.identity().borrow().is_superseded;
+        if is_superseded
+            || self.session_lease.is_closing()
+            || !renewal.is_founded
+            || self.should_stand_back(&renewal.members)
+        {
+            return;
+        }
+        if self.has_had_session
+            && state.sessions().any(|(_, session)| session.node == node && session.is_platform())
+        {
+            error!("another process of master {node} has started; this one will not lead again");
+            self.session_lease.superseded();
+            return;
+        }
+        let session = new_session();
+        let proposal = self.replica.proposal(Command::OpenSession { session, node });
+        self.opening = Some((session, self.submitter.submit(proposal).await));
+    }
+
+    fn opened(&mut self, session: SessionId) {
+        if std::mem::replace(&mut self.has_had_session, true) {
+            let closed = self.session_lease.session();
+            warn!(session.id = %session, "session {closed} was closed and replaced by session {session}");
+        }
+        self.session_lease.reopened(session);
+    }
+
+    fn end_lease(&mut self) {
+        self.lease.ended();
+        self.session_lease.hold(&self.lease);
+        self.session_lease.notice_lapse();
+    }
+
+    /// Publishes leaders that this node's log does not have yet, so that it can still pass requests on to them.
+    fn follow(&self, leaders: [Option<Leader>; 2]) {
+        for (election, leader) in Election::ALL.into_iter().zip(leaders) {
+            let Some(leader) = leader else { continue };
+            let status = self.replica.published.election_status(election);
+            let is_newer =
+                status.leader.borrow().as_ref().is_none_or(|known| known.epoch < leader.epoch);
+            // This node itself must not start leading before it has applied the log that far.
+            if is_newer && leader.session != Some(self.session_lease.session()) {
+                status.publish(Some(leader));
+            }
+        }
+    }
+
+    fn publish_members(&self, members: Vec<Member>) {
+        crate::raft::replace_if_other(&self.replica.members, members);
     }
 
     /// Suspends the leaders of this node while it has no lease, and logs a warning if that lasts.
@@ -192,7 +229,7 @@ impl LeaseKeeper {
         match lapse.look(now, self.session_lease.is_held()) {
             Some(LapseReport::Lasts(time)) => warn!(
                 "this node has been unable to renew its lease for {time:?}; until it can, it launches nothing and \
-                 answers no requests; check for an overloaded CPU or disk"
+                 answers no requests; check its CPU and disk, and whether it reaches the other masters"
             ),
             Some(LapseReport::Ended(time)) => warn!(
                 "this node has its lease again; for {time:?} it launched nothing and answered no requests"
@@ -229,28 +266,6 @@ impl Lapse {
         self.is_said |= is_due;
         is_due.then_some(LapseReport::Lasts(time))
     }
-}
-
-/// Like [`propose`], but gives up after [`PROPOSED_WITHIN`]. The command may still be applied later.
-async fn propose_in_time(
-    raft: &Raft,
-    wall_clock: &WallClock,
-    command: Command,
-) -> Result<(), String> {
-    timeout(PROPOSED_WITHIN, propose(raft, wall_clock, command))
-        .await
-        .unwrap_or_else(|_| Err("timed out waiting for the commit".to_owned()))
-}
-
-/// Proposes a command other than a session's write, and waits until it is applied.
-pub(crate) async fn propose(
-    raft: &Raft,
-    wall_clock: &WallClock,
-    command: Command,
-) -> Result<(), String> {
-    let entry = Entry { time: wall_clock(), command };
-    let proposal = Proposal::new(&entry).map_err(|error| error.to_string())?;
-    raft.client_write(proposal).await.map(|_| ()).map_err(|error| error.to_string())
 }
 
 #[cfg(test)]

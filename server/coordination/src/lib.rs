@@ -4,43 +4,57 @@
 //! take part in elections, load their records and write them. Once a write is acknowledged, its entry is in
 //! the log, synced to disk, applied, and visible to every later [`Session::load`] of this process.
 //!
-//! All raft types stay inside this crate. Only a single voter is supported so far: there is no transport
-//! between masters, and node sessions are not renewed over the network. Leases work already: a leader that
-//! raft has not confirmed for a third of a second is suspended until it is confirmed again ([`Lease`]).
+//! Every node can write: its writes go to the raft leader, and are sent again if that changes. The leader of an
+//! election may act only while the raft leader keeps renewing its node's lease ([`Lease`]). [`Cluster`] lists and
+//! changes the members. All raft types stay inside this crate.
+
 #![forbid(unsafe_code)]
 #![deny(missing_docs)]
 
+mod backup;
 mod candidacy;
 mod client;
+mod cluster;
 mod config;
 mod data_dir;
-mod election;
+mod execution;
 mod features;
-pub mod lease;
+mod founding;
+mod grants;
 mod lease_keeper;
 mod log;
+mod membership;
 mod node;
+mod peer;
 mod proposer;
 mod raft;
+mod random;
+mod replica;
 mod session;
 mod session_lease;
 mod snapshot;
 mod storage;
+mod submitter;
 mod subscription;
 
+pub use backup::{RestoreError, restore};
 pub use client::Multi;
-pub use config::{Config, SEGMENT_BYTES, SNAPSHOT_LOG_BYTES};
-pub use data_dir::DataDirError;
-pub use election::Election;
+pub use cluster::{Cluster, ClusterError, EntryId, Member, Progress, Role};
+pub use config::{Config, Masters, SEGMENT_BYTES, SNAPSHOT_LOG_BYTES};
+pub use data_dir::{DataDirError, stored_node};
+pub use execution::{Execution, Stepped};
 pub use features::CLUSTER_RECORD;
 pub use log::LogError;
+pub use membership::MemberChange;
 pub use node::{Node, StartError};
+pub use peer::{Handler, Network, Tcp};
 pub use proposer::{MAX_CHANGE_BYTES, MAX_ENTRY_BYTES, PendingWrite, WriteError};
 pub use session::{Leadership, Loaded, Session, SessionError};
 pub use session_lease::Lease;
 pub use storage::{NoSpace, Storage};
 pub use subscription::{Event, QUEUE as EVENT_QUEUE, Subscription};
+pub use zookeeper_core::lease::Timing;
 pub use zookeeper_core::{
-    Change, ChangeKind, CreateMode, ErrorCode, Fence, MAX_RECORD_BYTES, Namespace, NodeId,
-    OperationResult, RecordError, Refusal, SessionId, Stat, Znode, Zxid,
+    Change, ChangeKind, CreateMode, Election, ErrorCode, Fence, Leader, MAX_RECORD_BYTES,
+    Namespace, NodeId, OperationResult, RecordError, Refusal, SessionId, Stat, Znode, Zxid,
 };

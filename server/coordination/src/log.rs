@@ -30,11 +30,12 @@ use std::path::PathBuf;
 
 pub(crate) use disk::{Disk, FileDisk};
 pub(crate) use format::Seed;
+pub(crate) use index::weight;
 pub(crate) use segment::sync_folder;
 pub(crate) use store::{LogBounds, LogStore, Purpose};
 #[cfg(test)]
 pub(crate) use writer::Request;
-pub(crate) use writer::WriterHandle;
+pub(crate) use writer::{WriterHandle, lock};
 
 /// Why an operation on the log or on a snapshot failed.
 #[derive(Debug, thiserror::Error)]

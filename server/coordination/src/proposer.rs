@@ -5,12 +5,10 @@
 //!
 //! Invariant: the writes of one leadership that commit are a prefix of those that were requested. An invalid
 //! write is refused here, before it gets a place in the log, and then all later writes of that leadership are
-//! refused too. The same happens after a write that raft has lost. When the state machine refuses the fence
-//! of a write, that leadership is over for good.
+//! refused too. When the state machine refuses the fence of a write, that leadership is over for good.
 //!
 //! A change is proposed only once the log has room for all of it.
 
-mod consensus;
 #[cfg(test)]
 mod tests;
 
@@ -36,8 +34,7 @@ use crate::raft::{Proposal, Published};
 use crate::session_lease::SessionLease;
 use crate::storage::{LogSpace, NoSpace, Reservation};
 
-use consensus::Consensus;
-pub(crate) use consensus::unapplied;
+use crate::submitter::{Submitted, Submitter};
 
 /// Maximum size of one log entry in bytes.
 pub const MAX_ENTRY_BYTES: usize = 4 << 20;
@@ -71,14 +68,11 @@ pub enum WriteError {
         bytes: usize,
     },
     /// An earlier write of the same leadership failed, and this one may depend on it.
-    #[error("an earlier write of this leadership failed")]
+    #[error("not written, because an earlier write by this leader failed")]
     AfterFailure,
     /// There is no room for another log segment.
     #[error(transparent)]
     NoSpace(#[from] NoSpace),
-    /// This node is no longer the raft leader.
-    #[error("this node no longer leads the cluster")]
-    NotLeading,
     /// The node was shut down, or raft stopped.
     #[error("the coordination node has stopped")]
     Stopped,
@@ -122,7 +116,7 @@ pub(crate) struct Changes {
 
 impl Changes {
     /// Estimated size of the changes in the log, in bytes.
-    fn bytes(&self) -> u64 {
+    pub(crate) fn bytes(&self) -> u64 {
         /// Estimated encoding overhead of one record or operation.
         const FRAME: usize = 64;
         let records = self.records.iter().map(|record| size(record) + FRAME);
@@ -193,8 +187,8 @@ impl Inbox {
 }
 
 /// State of the proposing task.
-pub(crate) struct Proposals<C> {
-    pub(crate) raft: C,
+pub(crate) struct Proposals {
+    pub(crate) submitter: Submitter,
     pub(crate) log: LogStore,
     pub(crate) session_lease: Arc<SessionLease>,
     pub(crate) published: Arc<Published>,
@@ -287,13 +281,11 @@ fn is_lasting(error: &WriteError) -> bool {
     !matches!(error, WriteError::Refused(Refusal::Failed { .. }))
 }
 
-impl<C: Consensus> Proposals<C> {
+impl Proposals {
     /// Proposes writes until every [`Proposer`] is gone.
     pub(crate) async fn run(self, mut inbox: Inbox) {
         let mut next_sequence = 0;
         let mut in_flight = InFlight::new(Arc::clone(&self.published));
-        // The raft leadership under which all writes in flight were proposed.
-        let mut leader = self.raft.leader();
         loop {
             tokio::select! {
                 biased;
@@ -301,12 +293,6 @@ impl<C: Consensus> Proposals<C> {
                 ask = inbox.0.recv(), if in_flight.writes.len() < IN_FLIGHT => {
                     let Some(Ask { changes, reservation, answer }) = ask else { break };
                     let leadership = changes.fence.as_ref().map(|fence| Arc::clone(&fence.node));
-                    if self.raft.leader() != leader {
-                        // Earlier writes may be lost. Wait for their outcomes, so that writes that depend on
-                        // a lost one are refused.
-                        in_flight.settle().await;
-                        leader = self.raft.leader();
-                    }
                     if !self.log.space().has_space(in_flight.bytes + reservation.bytes()) {
                         // Once no write is in flight, the remaining room is known exactly.
                         in_flight.settle().await;
@@ -324,7 +310,7 @@ impl<C: Consensus> Proposals<C> {
                         answered: in_flight.unanswered.first().copied().unwrap_or(sequence),
                     };
                     let proposed = match self.admit(&changes, reservation.bytes()).await {
-                        Ok(()) => self.propose(number, changes, leader.as_ref()).await,
+                        Ok(()) => self.propose(number, changes).await,
                         Err(refused) => Err(refused),
                     };
                     match proposed {
@@ -359,9 +345,7 @@ impl<C: Consensus> Proposals<C> {
         &self,
         number: Number,
         changes: Changes,
-        leader: Option<&C::Leader>,
-    ) -> Result<impl Future<Output = Result<Done, WriteError>> + use<C>, WriteError> {
-        let leader = leader.ok_or(WriteError::NotLeading)?;
+    ) -> Result<impl Future<Output = Result<Done, WriteError>> + use<>, WriteError> {
         let Changes { fence, operations, records, .. } = changes;
         let level = features::level(&self.published.state()).unwrap_or(1);
         let limit = if level >= CHUNKS_SINCE { CHUNK_BYTES } else { MAX_CHANGE_BYTES };
@@ -369,13 +353,13 @@ impl<C: Consensus> Proposals<C> {
         let records = parts.pop().unwrap_or_default();
         let session = self.session_lease.session();
         let Number { sequence, answered } = number;
-        let chunks = self.stage(session, sequence, parts, leader).await?;
+        let chunks = self.stage(session, sequence, parts).await?;
         let write = Write { session, sequence, answered, fence, operations, records };
         let command = match chunks {
             0 => Command::Write(write),
             chunks => Command::WriteStaged { write, chunks },
         };
-        let applied = self.send(command, leader).await?;
+        let applied = self.send(command).await?;
         Ok(async move { done(applied.await?) })
     }
 
@@ -385,7 +369,6 @@ impl<C: Consensus> Proposals<C> {
         session: SessionId,
         sequence: u64,
         parts: Vec<Vec<RecordWrite>>,
-        leader: &C::Leader,
     ) -> Result<u32, WriteError> {
         let mut in_flight = FuturesUnordered::new();
         let mut count = 0;
@@ -395,7 +378,7 @@ impl<C: Consensus> Proposals<C> {
                 in_flight.next().await;
             }
             let chunk = Chunk { session, sequence, index, records };
-            let sent = self.send(Command::Stage(chunk), leader).await?;
+            let sent = self.send(Command::Stage(chunk)).await?;
             in_flight.push(sent);
             count = index + 1;
         }
@@ -403,14 +386,14 @@ impl<C: Consensus> Proposals<C> {
     }
 
     /// Proposes one entry. Its place in the log is fixed when this returns.
-    async fn send(&self, command: Command, leader: &C::Leader) -> Result<C::Applied, WriteError> {
+    async fn send(&self, command: Command) -> Result<Submitted, WriteError> {
         let entry = Entry { time: (self.wall_clock)(), command };
         let proposal = Proposal::new(&entry).map_err(|_| WriteError::Stopped)?;
         let bytes = proposal.body.len();
         if bytes > MAX_ENTRY_BYTES {
             return Err(WriteError::TooLarge { bytes });
         }
-        self.raft.propose(proposal, leader).await
+        Ok(self.submitter.submit(proposal).await)
     }
 }
 
@@ -446,10 +429,9 @@ fn cut(records: Vec<RecordWrite>, limit: usize) -> Vec<Vec<RecordWrite>> {
     parts
 }
 
-fn done(outcome: Option<Outcome>) -> Result<Done, WriteError> {
+fn done(outcome: Outcome) -> Result<Done, WriteError> {
     match outcome {
-        Some(Outcome::Applied { zxid, results }) => Ok(Done { zxid, results }),
-        Some(Outcome::Refused(refusal)) => Err(WriteError::Refused(refusal)),
-        None => Err(WriteError::Stopped),
+        Outcome::Applied { zxid, results } => Ok(Done { zxid, results }),
+        Outcome::Refused(refusal) => Err(WriteError::Refused(refusal)),
     }
 }

@@ -1,17 +1,20 @@
 //! The openraft integration except for the log: types, state machine, transport and timing.
 
 mod network;
+mod runtime;
 mod state;
 
 use std::fmt;
+use std::time::Duration;
 
 use bytes::Bytes;
-use openraft::{Config, SnapshotPolicy};
+use openraft::{Config, SnapshotPolicy, StepDownPolicy};
 use serde::{Deserialize, Serialize};
-use zookeeper_core::{Entry, NEWEST_FORMAT, Outcome};
+use zookeeper_core::lease::Timing;
+use zookeeper_core::{Entry, NEWEST_FORMAT, NodeId, Outcome};
 
-pub(crate) use network::NoPeers;
-pub(crate) use state::{Image, Published, StateStore};
+pub(crate) use network::RaftNetwork;
+pub(crate) use state::{Image, Published, StateStore, replace_if_other};
 
 openraft::declare_raft_types!(
     /// The types used with openraft.
@@ -20,10 +23,32 @@ openraft::declare_raft_types!(
         R = Applied,
         NodeId = u64,
         Node = openraft::BasicNode,
+        AsyncRuntime = runtime::Seedable,
 );
 
 /// The raft node of this process.
 pub(crate) type Raft = openraft::Raft<TypeConfig, StateStore>;
+
+pub(crate) type Vote = openraft::type_config::alias::VoteOf<TypeConfig>;
+pub(crate) type LogId = openraft::type_config::alias::LogIdOf<TypeConfig>;
+/// One raft leadership: a term and the node that won it. Later leaderships are greater.
+pub(crate) type LeaderId = openraft::type_config::alias::LeaderIdOf<TypeConfig>;
+
+/// A member's id in raft. Raft must never see an id again with an empty log, so a replaced member gets a new one.
+pub(crate) type RaftId = u64;
+
+/// Masters are numbered from 1 to 255, as in ZooKeeper.
+pub(crate) const NODE_NUMBERS: u64 = 256;
+
+/// The raft id of a master that has been replaced `incarnation` times.
+pub(crate) const fn raft_id(node: NodeId, incarnation: u64) -> RaftId {
+    node.0 + NODE_NUMBERS * incarnation
+}
+
+/// The master that a raft id belongs to.
+pub(crate) const fn node_of(id: RaftId) -> NodeId {
+    NodeId(id % NODE_NUMBERS)
+}
 
 /// Newest entry format that this version can apply.
 pub(crate) const ENTRY_FORMAT: u16 = NEWEST_FORMAT;
@@ -75,12 +100,17 @@ impl fmt::Display for Proposal {
 /// A follower starts an election after its leader lease (the upper election time-out) plus a random time
 /// between both bounds. A restarted leader must be elected again, because its state may be older than what it
 /// had acknowledged.
-pub(crate) fn config(cluster_name: String) -> Config {
+pub(crate) fn config(cluster_name: String, timing: Timing) -> Config {
+    let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
     Config {
         cluster_name,
-        heartbeat_interval: 80,
-        election_timeout_min: 200,
-        election_timeout_max: 400,
+        heartbeat_interval: millis(timing.heartbeat_interval()),
+        election_timeout_min: millis(timing.election_timeout / 2),
+        election_timeout_max: millis(timing.election_timeout),
+        // A leader that can send but not receive must fall silent at times, or its followers never elect another.
+        quorum_loss_probe_interval: Some(millis(timing.election_timeout * 2)),
+        // A leader hands over before it is removed.
+        removed_leader_step_down: StepDownPolicy::Never,
         install_snapshot_timeout: 120_000,
         backoff: "50ms 100ms 200ms ..500ms".to_owned(),
         // Snapshots and purges are triggered by the size of the log, not by its number of entries; see
@@ -89,7 +119,8 @@ pub(crate) fn config(cluster_name: String) -> Config {
         max_in_snapshot_log_to_keep: u64::MAX,
         enable_pre_vote: Some(true),
         enable_leader_restore: Some(false),
-        allow_log_reversion: Some(false),
+        // Otherwise a follower that was started on an old copy of its folder would make the leader panic.
+        allow_log_reversion: Some(true),
         ..Config::default()
     }
 }
@@ -100,7 +131,7 @@ mod tests {
 
     #[test]
     fn the_timing_is_accepted_by_raft() {
-        let config = config("ekiden".into()).validate().unwrap();
+        let config = config("ekiden".into(), Timing::default()).validate().unwrap();
         assert_eq!(config.enable_leader_restore, Some(false));
         assert_eq!(config.snapshot_policy, SnapshotPolicy::Never);
     }

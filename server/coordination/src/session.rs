@@ -4,16 +4,16 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use model::{Epoch, RecordWrite};
+use rand::RngExt as _;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use zookeeper_core::{
-    CreateMode, ErrorCode, Fence, Namespace, Operation, OperationResult, Refusal, SessionId,
-    StateMachine, Znode, Zxid,
+    CreateMode, Election, ErrorCode, Fence, Leader, Namespace, Operation, OperationResult, Refusal,
+    SessionId, StateMachine, Znode, Zxid,
 };
 
 use crate::candidacy::Candidacy;
-use crate::election::{Election, Leader};
 use crate::log::Purpose;
 use crate::proposer::{Changes, PendingWrite, Proposer, WriteError};
 use crate::raft::Published;
@@ -68,9 +68,8 @@ impl Session {
             // otherwise stay behind and could become the leader. The task runs to its end and drops the
             // candidacy, which deletes the node.
             let (session, content) = (self.clone(), content.clone());
-            let session_lease =
-                self.runtime.spawn(async move { session.stand(election, content).await });
-            let candidacy = session_lease.await.map_err(|_| SessionError::Stopped)??;
+            let created = self.runtime.spawn(async move { session.stand(election, content).await });
+            let candidacy = created.await.map_err(|_| SessionError::Stopped)??;
             if let Some(candidacy) = candidacy
                 && let Some(leadership) = self.until_elected(election, candidacy).await?
             {
@@ -119,7 +118,11 @@ impl Session {
                 )
             });
             if let Some((epoch, fence)) = own {
-                let lease = Lease::new(Arc::clone(&self.session_lease), fence.clone());
+                let lease = Lease::new(
+                    Arc::clone(&self.session_lease),
+                    fence.clone(),
+                    candidacy.withdrawn.clone(),
+                );
                 tokio::select! {
                     () = lease.held() => {
                         let ended = ended.clone();
@@ -146,7 +149,7 @@ impl Session {
         election: Election,
         content: Bytes,
     ) -> Result<Option<Candidacy>, SessionError> {
-        let candidate: Arc<str> = election.candidate(rand::random()).into();
+        let candidate: Arc<str> = election.candidate(crate::random::generator().random()).into();
         loop {
             let state = self.published.state();
             let missing =
@@ -207,7 +210,8 @@ impl Session {
     ///
     /// # Errors
     /// If the write was refused, nothing was changed. A refused fence means that the leadership is over.
-    /// After [`WriteError::Stopped`] the write may still be applied at the next start.
+    /// There are two exceptions: after [`WriteError::Stopped`] the write may still be applied later, and after
+    /// [`Refusal::SessionClosed`] an earlier attempt may have been applied just before the session ended.
     pub async fn write(&self, fence: &Fence, writes: Vec<RecordWrite>) -> Result<Zxid, WriteError> {
         self.propose(fence, writes).await.await
     }
@@ -219,9 +223,26 @@ impl Session {
         self.proposer.propose(Changes { fence, records: writes, ..Changes::default() }).await
     }
 
+    /// Like [`Self::propose`], but waits until the log has space for the write, however long that takes. This is for
+    /// writes that cannot be refused, such as the end of a task.
+    pub async fn propose_when_admitted(
+        &self,
+        fence: &Fence,
+        writes: Vec<RecordWrite>,
+    ) -> PendingWrite {
+        let changes = Changes { fence: Some(fence.clone()), records: writes, ..Changes::default() };
+        self.storage.wait_for_space(usize::try_from(changes.bytes()).unwrap_or(usize::MAX)).await;
+        self.proposer.propose(changes).await
+    }
+
     /// The data of the leader's election node; `None` while there is no leader.
     pub fn leader(&self, election: Election) -> watch::Receiver<Option<Bytes>> {
         self.published.election_status(election).content.subscribe()
+    }
+
+    /// The leader's election node, with its epoch; `None` while there is no leader.
+    pub fn election(&self, election: Election) -> watch::Receiver<Option<Leader>> {
+        self.published.election_status(election).leader.subscribe()
     }
 
     /// The id of the session, as `ephemeralOwner` shows it. It changes when a closed session is replaced.

@@ -11,9 +11,9 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use model::Instant;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
+use zookeeper_core::lease::Holder;
 use zookeeper_core::{Fence, SessionId};
 
-use crate::lease::Holder;
 use crate::raft::Published;
 
 /// Reads the boot-time clock.
@@ -33,6 +33,8 @@ pub(crate) struct SessionLease {
     published: Arc<Published>,
     /// When the lease expires, in nanoseconds on the boot-time clock.
     until: AtomicU64,
+    /// The id of the last session that this process has asked to close.
+    given_up: AtomicU64,
     /// Whether the lease was held at the last check. Waiters subscribe to it.
     held_at_last_check: watch::Sender<bool>,
     identity: watch::Sender<Identity>,
@@ -57,6 +59,7 @@ impl SessionLease {
             clock,
             published,
             until: AtomicU64::new(0),
+            given_up: AtomicU64::new(0),
             held_at_last_check: watch::Sender::new(false),
             identity: watch::Sender::new(Identity { session, is_superseded: false }),
             is_closing: AtomicBool::new(false),
@@ -102,6 +105,14 @@ impl SessionLease {
         }
     }
 
+    /// Stops acting for the current session, and returns its id. This must come before asking to close the session,
+    /// because another master may learn of that first, and take over.
+    pub(crate) fn give_up(&self) -> SessionId {
+        let session = self.session();
+        self.given_up.store(session.0, Ordering::Release);
+        session
+    }
+
     /// Switches the process to a new session.
     pub(crate) fn reopened(&self, session: SessionId) {
         self.identity.send_replace(Identity { session, is_superseded: false });
@@ -134,11 +145,16 @@ pub struct Lease(Option<Arc<Leased>>);
 struct Leased {
     session_lease: Arc<SessionLease>,
     fence: Fence,
+    withdrawn: CancellationToken,
 }
 
 impl Lease {
-    pub(crate) fn new(session_lease: Arc<SessionLease>, fence: Fence) -> Self {
-        Self(Some(Arc::new(Leased { session_lease, fence })))
+    pub(crate) fn new(
+        session_lease: Arc<SessionLease>,
+        fence: Fence,
+        withdrawn: CancellationToken,
+    ) -> Self {
+        Self(Some(Arc::new(Leased { session_lease, fence, withdrawn })))
     }
 
     /// A lease that is always held, for components that do not take part in an election.
@@ -148,8 +164,13 @@ impl Lease {
 
     /// Whether the leader may act right now.
     pub fn is_held(&self) -> bool {
-        let Some(Leased { session_lease, fence }) = self.0.as_deref() else { return true };
-        session_lease.is_held() && session_lease.published.state().check_fence(fence).is_ok()
+        let Some(Leased { session_lease, fence, withdrawn }) = self.0.as_deref() else {
+            return true;
+        };
+        session_lease.is_held()
+            && !withdrawn.is_cancelled()
+            && session_lease.given_up.load(Ordering::Acquire) != fence.session.0
+            && session_lease.published.state().check_fence(fence).is_ok()
     }
 
     /// Resolves as soon as the leader may act: immediately if it may already, never if its leadership is over.

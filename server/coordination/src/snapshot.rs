@@ -8,11 +8,12 @@
 //! name was complete once, so if it is invalid it was damaged later. A damaged newest snapshot is skipped
 //! only if the log still reaches back to an older one.
 
-mod format;
+pub(crate) mod format;
 mod scheduler;
 
 #[cfg(test)]
 mod tests;
+mod transfer;
 
 use std::any::Any;
 use std::fs::{self, File};
@@ -24,10 +25,12 @@ use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-use crate::log::{LogBounds, LogError, sync_folder};
+use crate::execution::Execution;
+use crate::log::{LogBounds, LogError, lock, sync_folder};
 use crate::raft::Image;
 
 pub(crate) use scheduler::SnapshotScheduler;
+pub(crate) use transfer::Part;
 
 /// How many snapshots are kept.
 pub(crate) const KEPT: usize = 3;
@@ -48,8 +51,10 @@ struct Shared {
     stop: CancellationToken,
     /// The task that decides when a snapshot is due.
     scheduler: Mutex<Option<JoinHandle<()>>>,
-    /// Keeps the folder locked while a thread may still write to it.
-    _guard: Box<dyn Any + Send + Sync>,
+    /// Keeps the folder locked until the node stops. A thread that writes holds a clone.
+    guard: Mutex<Option<Arc<dyn Any + Send + Sync>>>,
+    incoming: Mutex<Option<transfer::Incoming>>,
+    execution: Execution,
 }
 
 #[derive(Debug, Default)]
@@ -81,6 +86,7 @@ impl Snapshots {
     pub(crate) fn open(
         folder: &Path,
         cluster: u64,
+        execution: Execution,
         guard: impl Send + Sync + 'static,
     ) -> Result<Self, LogError> {
         let kept = match make(folder) {
@@ -95,7 +101,9 @@ impl Snapshots {
             files: Mutex::new(files),
             stop: CancellationToken::new(),
             scheduler: Mutex::default(),
-            _guard: Box::new(guard),
+            guard: Mutex::new(Some(Arc::new(guard))),
+            incoming: Mutex::default(),
+            execution,
         })))
     }
 
@@ -143,7 +151,9 @@ impl Snapshots {
             let gap = LogError::Damaged { path: snapshot.path.clone(), offset: 0, what };
             return Err(damage.unwrap_or(gap));
         }
-        if log.last < image.applied {
+        // A snapshot from the leader is ahead of the log at first, but the leader's vote was stored before it.
+        let has_vote = log.vote.map(|vote| vote.leader_id) >= image.applied.map(|id| id.leader_id);
+        if log.last < image.applied && !has_vote {
             let last = log.last.map_or_else(|| "nothing".to_owned(), |id| id.index().to_string());
             let what = format!(
                 "the log ends with {last}, but the snapshot includes the entries up to {}",
@@ -170,13 +180,16 @@ impl Snapshots {
 
     /// Writes a snapshot on a separate thread and waits for it. Only one is written at a time.
     pub(crate) async fn save(&self, image: Image) -> Result<(), LogError> {
-        let snapshots = self.clone();
+        if let Execution::Stepped(_) = self.0.execution {
+            return self.write(&image);
+        }
+        let (snapshots, guard) = (self.clone(), lock(&self.0.guard).clone());
         let (finished, done) = oneshot::channel();
         let thread = std::thread::Builder::new().name("snapshot".into()).spawn(move || {
             lower_priority();
             let result = snapshots.write(&image);
             // Drop the guard before reporting the result, so that the folder is unlocked by then.
-            drop((snapshots, image));
+            drop((snapshots, guard, image));
             let _ = finished.send(result);
         });
         thread.map_err(LogError::io("start the snapshot thread for", &self.0.folder))?;
@@ -192,7 +205,7 @@ impl Snapshots {
             return Ok(());
         }
         make(&self.0.folder)?;
-        let path = self.0.folder.join(format!("{index:020}.snapshot"));
+        let path = self.path_of(index);
         let temporary = path.with_extension("new");
         let written = self.write_file(image, &temporary).and_then(|bytes| {
             fs::rename(&temporary, &path)?;
@@ -208,6 +221,10 @@ impl Snapshots {
         })?;
         self.keep(Kept { index, bytes, path });
         Ok(())
+    }
+
+    fn path_of(&self, index: u64) -> PathBuf {
+        self.0.folder.join(format!("{index:020}.snapshot"))
     }
 
     fn write_file(&self, image: &Image, path: &Path) -> io::Result<u64> {
@@ -230,6 +247,9 @@ impl Snapshots {
             let mut files = self.files();
             gone.extend(files.surplus.drain(..).filter(|path| *path != snapshot.path));
             files.kept.push(snapshot);
+            // A snapshot from the leader may overtake one that this node is writing.
+            files.kept.sort_by_key(|kept| kept.index);
+            files.kept.dedup_by_key(|kept| kept.index);
             let surplus = files.kept.len().saturating_sub(KEPT);
             gone.extend(files.kept.drain(..surplus).map(|kept| kept.path));
         }
@@ -269,7 +289,7 @@ impl Snapshots {
         *self.0.scheduler.lock().unwrap_or_else(PoisonError::into_inner) = Some(scheduler);
     }
 
-    /// Stops the keeper and cancels a snapshot that is being written, whose file is removed.
+    /// Stops the scheduler and cancels a snapshot that is being written, whose file is removed.
     pub(crate) async fn close(&self) {
         self.0.stop.cancel();
         let scheduler = self.0.scheduler.lock().unwrap_or_else(PoisonError::into_inner).take();
@@ -277,6 +297,7 @@ impl Snapshots {
             // It ends on its own. If it panicked, that does not matter any more.
             let _ = scheduler.await;
         }
+        lock(&self.0.guard).take();
     }
 
     /// Returns a guard that cancels the writing of a snapshot when it is dropped.

@@ -5,14 +5,15 @@
 use std::fmt;
 
 use model::Timestamp;
+use runtime::Seeded;
 
 /// Offset between the start of the Gregorian calendar (type-1 uuids) and 1970, in 100 ns.
 const GREGORIAN_OFFSET: u64 = 0x01b2_1dd2_1381_4000;
 
-/// A seeded generator of numbers and uuids (SplitMix64).
+/// A seeded generator of numbers and uuids.
 #[derive(Clone)]
 pub struct Entropy {
-    state: u64,
+    state: Seeded,
     node: u64,
 }
 
@@ -23,18 +24,14 @@ impl Entropy {
     pub fn new(seed: u128) -> Self {
         // The multicast bit marks a node id that is not a hardware address (RFC 9562, section 6.10).
         Self {
-            state: seed as u64,
+            state: Seeded::new(seed as u64),
             node: ((seed >> 64) as u64 & 0xffff_ffff_ffff) | 0x0100_0000_0000,
         }
     }
 
     /// The next 64 bits.
     pub fn next_u64(&mut self) -> u64 {
-        self.state = self.state.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut mixed = self.state;
-        mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        mixed ^ (mixed >> 31)
+        self.state.next_u64()
     }
 
     /// A number below `bound`; 0 when `bound` is 0.

@@ -21,6 +21,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use model::{AppId, InstanceId, Instant, RequestId, Timestamp};
+use runtime::{Core, Now, Output};
 use wire::marathon::Event;
 
 use crate::backoff::Backoffs;
@@ -79,6 +80,45 @@ pub struct Marathon {
     stepping: BTreeSet<DeploymentId>,
     /// Apps whose queue entry may have changed.
     requeued: BTreeSet<AppId>,
+}
+
+/// How far the wall clock may move against the monotonic one before the core follows it.
+const WALL_CLOCK_TOLERANCE_MS: u64 = 100;
+
+impl Core for Marathon {
+    type Command = Command;
+    type Effect = Effect;
+    type Write = model::RecordWrite;
+    type Timer = ();
+    type Snapshot = Snapshot;
+
+    fn handle(&mut self, now: Now, command: Command) -> Vec<Effect> {
+        // Following the clock means visiting every instance.
+        if self.state.clock.read(now.instant).as_millis().abs_diff(now.wall.as_millis())
+            > WALL_CLOCK_TOLERANCE_MS
+        {
+            self.now = self.now.max(now.instant);
+            self.read_wall_clock(now.wall);
+        }
+        self.apply(now.instant, command)
+    }
+
+    fn snapshot(&self) -> Self::Snapshot {
+        Self::snapshot(self)
+    }
+
+    #[expect(clippy::wildcard_enum_match_arm, reason = "every other effect is for the driver")]
+    fn classify(effect: Effect) -> Output<Self::Write, Self::Timer, Effect> {
+        match effect {
+            Effect::Persist(write) => write.into(),
+            Effect::WakeAt(at) => Output::Timer(at, ()),
+            other => Output::Other(other),
+        }
+    }
+
+    fn timer_fired((): ()) -> Command {
+        Command::Tick
+    }
 }
 
 impl Marathon {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use allocator::Allocator;
 use imbl::OrdMap;
 use model::{Instant, OfferId, RequestId, Timestamp};
+use runtime::{Core, Now, Output};
 use tracing::trace;
 use wire::link::{MasterFrame, master_frame};
 use wire::mesos::v1::scheduler::Event;
@@ -50,6 +51,56 @@ pub struct Master {
     filters_end_armed: Option<Instant>,
 }
 
+impl Core for Master {
+    type Command = Command;
+    type Effect = Effect;
+    type Write = model::RecordWrite;
+    type Timer = Timer;
+    type Snapshot = Snapshot;
+
+    fn handle(&mut self, now: Now, command: Command) -> Vec<Effect> {
+        (self.now, self.wall) = (now.instant, now.wall);
+        trace!(?command, "applying");
+        match command {
+            Command::AgentFrame { link, frame } => self.agent_frame(link, *frame),
+            Command::LinkClosed { link } => self.link_closed(link),
+            Command::Subscribe { stream, subscribe } => self.subscribe(stream, *subscribe),
+            Command::Call { request, stream, call } => self.call(request, stream.as_ref(), *call),
+            Command::StreamClosed { stream } => self.stream_closed(&stream),
+            Command::Teardown { request, framework } => self.operator_teardown(request, &framework),
+            Command::Storage { is_full } => self.is_storage_full = is_full,
+            Command::Timer(timer) => self.timer(timer),
+        }
+        std::mem::take(&mut self.effects)
+    }
+
+    /// Runs one allocation cycle for all resources that the batch has freed.
+    fn end_batch(&mut self) -> Vec<Effect> {
+        if self.allocator.is_due() && !self.is_allocation_armed {
+            self.allocate();
+        }
+        self.arm_allocation();
+        std::mem::take(&mut self.effects)
+    }
+
+    fn snapshot(&self) -> Self::Snapshot {
+        Self::snapshot(self)
+    }
+
+    #[expect(clippy::wildcard_enum_match_arm, reason = "every other effect is for the driver")]
+    fn classify(effect: Effect) -> Output<Self::Write, Self::Timer, Effect> {
+        match effect {
+            Effect::Persist(write) => write.into(),
+            Effect::ArmTimer { at, timer } => Output::Timer(at, timer),
+            other => Output::Other(other),
+        }
+    }
+
+    fn timer_fired(timer: Timer) -> Command {
+        Command::Timer(timer)
+    }
+}
+
 impl Master {
     /// Creates a master without agents and frameworks, elected at `wall`.
     pub fn new(config: Config, now: Instant, wall: Timestamp) -> Self {
@@ -71,23 +122,12 @@ impl Master {
         }
     }
 
-    /// Applies one command and returns the effects to perform.
+    /// Applies one command outside a batch, and returns the effects to perform. Offers follow with a timer.
     ///
     /// `now` is used for time-outs and never goes back; `wall` is the same moment for people to read.
     /// Deterministic: equal state, times and command give equal state and effects.
     pub fn apply(&mut self, now: Instant, wall: Timestamp, command: Command) -> Vec<Effect> {
-        (self.now, self.wall) = (now, wall);
-        trace!(?command, "applying");
-        match command {
-            Command::AgentFrame { link, frame } => self.agent_frame(link, *frame),
-            Command::LinkClosed { link } => self.link_closed(link),
-            Command::Subscribe { stream, subscribe } => self.subscribe(stream, *subscribe),
-            Command::Call { request, stream, call } => self.call(request, stream.as_ref(), *call),
-            Command::StreamClosed { stream } => self.stream_closed(&stream),
-            Command::Teardown { request, framework } => self.operator_teardown(request, &framework),
-            Command::Storage { is_full } => self.is_storage_full = is_full,
-            Command::Timer(timer) => self.timer(timer),
-        }
+        self.effects = self.handle(Now { instant: now, wall }, command);
         self.arm_allocation();
         std::mem::take(&mut self.effects)
     }

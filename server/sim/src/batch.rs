@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use coordination::Election;
 use marathon_core::Command as Heard;
 use marathon_core::command::StatusUpdate;
 use marathon_core::effect::Call;
@@ -22,10 +23,8 @@ use wire::mesos::v1::offer::{Operation, operation};
 use wire::mesos::v1::scheduler::call::{Accept, Subscribe, Type as CallType};
 use wire::mesos::v1::scheduler::event::Type;
 
-use crate::election;
 use crate::event::{Event, Message, Place, Side};
 use crate::network::Kind as ConnectionKind;
-use crate::store::Role as Election;
 use crate::world::World;
 
 /// Interval at which it checks its tasks.
@@ -127,7 +126,7 @@ impl World {
     }
 
     fn subscribe_batch(&mut self) {
-        let leader = election::leader(&self.store.state, Election::Mesos).map(|leader| leader.node);
+        let leader = self.leading_master();
         let Some(node) = leader.filter(|node| self.is_responsive(Place::Node(*node))) else {
             return;
         };

@@ -28,17 +28,19 @@ pub enum Bug {
     EngineRestarts,
     /// A container's name depends on the process that creates it.
     ContainerRenamed,
-    /// A new leader loads the state without the last change before its election.
+    /// A new leader loads the state before its campaign instead of after it.
     LoadsTooEarly,
     /// Marathon's kill calls are never sent.
     KillDropped,
     /// Frames on one link overtake one another.
     LinkReorders,
+    /// A voter that restarts helps to replace the raft leader whose lease it has just extended.
+    VoterForgetsLease,
 }
 
 impl Bug {
     /// All bugs.
-    pub const ALL: [Self; 13] = [
+    pub const ALL: [Self; 14] = [
         Self::ReleaseBeforeDurable,
         Self::JournalAfterEngine,
         Self::AcknowledgementDropped,
@@ -52,5 +54,6 @@ impl Bug {
         Self::LoadsTooEarly,
         Self::KillDropped,
         Self::LinkReorders,
+        Self::VoterForgetsLease,
     ];
 }

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use coordination::Election;
 use marathon_core::Command;
 use marathon_core::command::{AfterKill, AppChange, ChangeApps, KillTasks, TaskSelection};
 use marathon_core::effect::Reply;
@@ -13,7 +14,6 @@ use model::{AppId, RequestId};
 use serde_json::{Value, json};
 
 use crate::event::{Event, Place};
-use crate::store::Role;
 use crate::world::World;
 
 /// What a client knows about an app: its instances and its mark, or `None` if the app does not exist.
@@ -126,7 +126,7 @@ impl World {
 
     /// Reads an app. A process without a lease does not answer from its state.
     fn client_reads(&mut self, node: usize, app: &AppId) {
-        if self.holds_lease(node) {
+        if self.holds_lease(node, Election::Marathon) {
             self.trace.note(self.now, || format!("client: reads {app} from node {node}"));
             self.check_read(node, app);
         }
@@ -135,7 +135,7 @@ impl World {
     fn request(&mut self, node: usize, app: AppId, known: Known) {
         self.client.requests += 1;
         let request = RequestId(self.client.requests);
-        let Some(lead) = self.lead_of(node, Role::Marathon) else { return };
+        let Some(lead) = self.lead_of(node, Election::Marathon) else { return };
         let (command, outcome) = match known {
             None => {
                 let (spec, outcome) = self.new_definition(&app);

@@ -5,16 +5,13 @@
 
 use std::sync::Arc;
 
-use agent_core::Timer as AgentTimer;
-use master_core::{StreamId, Timer as MasterTimer};
-use model::Instant;
+use coordination::Election;
+use master_core::StreamId;
 use wire::link::{AgentFrame, MasterFrame};
 use wire::mesos::v1::scheduler::{Call, Event as SchedulerEvent};
-use zookeeper_core::{Outcome, SessionId};
 
 use crate::faults::Fault;
 use crate::machine::jobs::{EngineAnswer, EngineCall, JobId};
-use crate::store::{Origin, Role};
 
 /// A process that can crash, pause and restart.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -73,16 +70,8 @@ pub(crate) enum Event {
         boot: u64,
         what: EngineEvent,
     },
-    /// A log entry has reached the replicated state machine.
-    Commit {
-        node: usize,
-        proposal: u64,
-    },
-    /// The raft leader finds that a node has been silent for too long.
-    LeaseEnds {
-        node: usize,
-        session: SessionId,
-    },
+    /// The masters' coordination advances.
+    Tick,
     Deliver {
         connection: u64,
         to: Side,
@@ -130,42 +119,11 @@ pub(crate) enum Event {
 
 #[derive(Debug)]
 pub(crate) enum NodeEvent {
-    Answer {
-        proposal: u64,
-        origin: Origin,
-        outcome: Outcome,
-    },
-    /// The process asks the other nodes to confirm its lease.
-    Renew,
-    /// The other nodes have confirmed the renewal sent at this time.
-    Renewed {
-        sent: Instant,
-        session: SessionId,
-    },
-    /// Check whether the elections have changed.
-    Look,
-    Stand(Role),
-    /// The log cannot grow, so a candidacy was refused.
-    NoSpace(Role),
     /// The disk has become full, or has free space again.
     Storage,
-    /// Retry the withdrawal of a candidacy.
-    Withdraw(Arc<str>),
     /// The driver of a leadership applies the waiting commands.
     Drive {
-        role: Role,
-        lead: u64,
-    },
-    Timer {
-        lead: u64,
-        timer: MasterTimer,
-    },
-    Alarm {
-        lead: u64,
-        generation: u64,
-    },
-    WallClock {
-        lead: u64,
+        role: Election,
     },
     Subscribe {
         lead: u64,
@@ -185,7 +143,6 @@ pub(crate) enum NodeEvent {
 pub(crate) enum AgentEvent {
     Drive,
     Connect,
-    Timer(AgentTimer),
     Engine(JobId, EngineAnswer),
     /// A job repeats its call to the engine.
     Retry(JobId),

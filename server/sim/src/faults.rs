@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use coordination::Election;
 use model::Instant;
 
 use crate::batch::Batch;
@@ -9,7 +10,6 @@ use crate::event::{Event, Place, Side};
 use crate::machine::Machine;
 use crate::machine::engine::Container;
 use crate::node::Node;
-use crate::store::Role;
 use crate::world::World;
 
 /// A fault.
@@ -22,7 +22,7 @@ pub(crate) enum Fault {
     /// A machine loses power.
     PowerOff(usize),
     /// A leadership ends, but its process continues.
-    Depose(usize, Role),
+    Depose(usize, Election),
     /// The link of an agent breaks.
     CutLink(usize),
     /// The link of an agent breaks, and both sides notice at once.
@@ -45,6 +45,8 @@ pub(crate) enum Fault {
     FillDisk(usize),
     /// A node is cut off from the other nodes, while agents and frameworks still reach it.
     Deafen(usize),
+    /// Something goes wrong with the network between the masters, or with a disk or a clock of theirs.
+    DisturbMasters,
     /// The wall clock jumps.
     JumpClock,
 }
@@ -64,7 +66,8 @@ pub(crate) struct Faults {
 impl World {
     /// Chooses the size of the world and plans all faults.
     pub(crate) fn plan(&mut self) {
-        let nodes = if self.random.percent(40) { 2 } else { 1 };
+        let nodes = self.masters.hosts.len();
+        self.schedule(self.now + self.masters.tick, Event::Tick);
         let machines = self.random.between(2, 3);
         for node in 0..nodes {
             self.nodes.push(Node::default());
@@ -104,14 +107,14 @@ impl World {
     fn draw_fault(&mut self) -> Fault {
         let node = self.random.index(self.nodes.len());
         let machine = self.random.index(self.machines.len());
-        match self.random.below(100) {
+        match self.random.below(110) {
             0..16 => Fault::Kill(Place::Node(node)),
             16..36 => Fault::Kill(Place::Agent(machine)),
             36..42 => Fault::Pause(Place::Node(node)),
             42..47 => Fault::Pause(Place::Agent(machine)),
             47..55 => Fault::PowerOff(machine),
-            55..60 => Fault::Depose(node, Role::Mesos),
-            60..65 => Fault::Depose(node, Role::Marathon),
+            55..60 => Fault::Depose(node, Election::Mesos),
+            60..65 => Fault::Depose(node, Election::Marathon),
             65..72 => Fault::CutLink(machine),
             72..78 => Fault::Isolate(machine),
             78..83 => Fault::CutStream(node),
@@ -122,7 +125,8 @@ impl World {
             94..95 => Fault::StopEngine(machine),
             95..97 => Fault::FillDisk(node),
             97..99 => Fault::Deafen(node),
-            _ => Fault::JumpClock,
+            99 => Fault::JumpClock,
+            _ => Fault::DisturbMasters,
         }
     }
 
@@ -194,9 +198,13 @@ impl World {
             }
             Fault::Deafen(node) => {
                 // The leading node is the most interesting one.
-                let leading =
-                    (0..self.nodes.len()).find(|node| self.lead_of(*node, Role::Mesos).is_some());
+                let leading = (0..self.nodes.len())
+                    .find(|node| self.lead_of(*node, Election::Mesos).is_some());
                 self.deafen(leading.unwrap_or(node));
+            }
+            Fault::DisturbMasters => {
+                let what = self.masters.disturb();
+                self.trace.note(self.now, || what);
             }
             Fault::JumpClock => {
                 let jump = i64::try_from(self.random.below(7_200_000)).unwrap_or(0) - 3_600_000;
@@ -259,8 +267,7 @@ impl World {
                 let paused_until = &mut self.nodes[node].paused_until;
                 // Never shorten a pause, or the events that already wait would lose their order.
                 *paused_until = (*paused_until).max(Some(until));
-                let session = self.nodes[node].proposer.session;
-                self.expect_silence(node, session);
+                self.masters.hosts[node].paused_until = paused_until.unwrap_or(until);
             }
             Place::Agent(machine) if self.machines[machine].agent.is_some() => {
                 let paused_until = &mut self.machines[machine].paused_until;
@@ -276,10 +283,8 @@ impl World {
         if self.nodes.len() == 1 || !self.nodes[node].is_up {
             return; // A single node is its own quorum.
         }
-        let length = self.random.millis(2_500, 8_000);
-        self.nodes[node].deaf_until = Some(self.now + length);
-        let session = self.nodes[node].proposer.session;
-        self.expect_silence(node, session);
+        let length = self.random.millis(4_000, 12_000);
+        self.masters.isolate(node, length);
         let millis = u64::try_from(length.as_millis()).unwrap_or(0);
         for machine in 0..self.machines.len() {
             for _ in 0..6 {

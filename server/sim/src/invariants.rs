@@ -5,19 +5,24 @@ mod capacity;
 mod convergence;
 mod definitions;
 mod epochs;
+pub(crate) mod fences;
+pub(crate) mod leases;
+pub(crate) mod log_matching;
+pub(crate) mod reads;
 mod resources;
 mod started;
 mod terminal;
+pub(crate) mod terms;
 mod updates;
+pub(crate) mod writes;
 
+use coordination::Election;
 use marathon_core::Command;
 
 use self::epochs::Epochs;
 use self::started::Started;
 use self::terminal::Terminal;
 use self::updates::Updates;
-use crate::election;
-use crate::store::Role;
 use crate::world::World;
 
 /// State that the invariants keep between steps.
@@ -32,10 +37,7 @@ pub(crate) struct Checks {
 impl World {
     /// Whether this process really leads Marathon, and does not just believe that it does.
     fn truly_leads_marathon(&self, node: usize) -> bool {
-        let leader = election::leader(&self.store.state, Role::Marathon);
-        leader.is_some_and(|leader| {
-            leader.node == node && leader.session == self.nodes[node].proposer.session
-        })
+        self.nodes[node].seat(Election::Marathon).holds_lease()
     }
 
     /// Runs after Marathon has published a state.

@@ -1,10 +1,9 @@
 //! Simulates the whole platform in one thread: the real cores of master, Marathon and agents, with faults
 //! chosen by a seed.
 //!
-//! The cores, the replicated state machine and the wire formats are those of production. The drivers
-//! (`driver`, `node`, `machine`), networks, disks, engines, clocks and clients are simulated; they give the
-//! guarantees of `server/src` and no stronger ones. The invariants, one file each, are checked after every
-//! step. In the end all faults heal and everything must settle as ordered.
+//! The cores, their pipelines, the wire formats and all of `coordination` are those of production. Connections, disks,
+//! engines, clocks and clients are simulated. The invariants, one file each, are checked after every step. In the end
+//! all faults heal and everything must settle as ordered. [`consensus`] looks at the masters alone, and more closely.
 //!
 //! The same seed always gives the same run: nothing here depends on clocks, memory addresses or hash order.
 #![forbid(unsafe_code)]
@@ -12,17 +11,17 @@
 mod batch;
 mod bug;
 mod client;
+pub mod consensus;
 mod driver;
-mod election;
 mod event;
 mod faults;
 mod invariants;
-mod lease;
 mod machine;
+mod masters;
 mod network;
 mod node;
 mod random;
-mod store;
+mod seat;
 mod trace;
 mod world;
 
@@ -63,7 +62,7 @@ pub struct Failure {
 impl std::fmt::Display for Failure {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let Violation { invariant, found } = &self.violation;
-        write!(f, "seed {}: {invariant}: {found} (cargo xtask sim --seed {})", self.seed, self.seed)
+        write!(f, "seed {}: {invariant}: {found}", self.seed)
     }
 }
 

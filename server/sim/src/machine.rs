@@ -10,7 +10,7 @@ pub(crate) mod jobs;
 pub(crate) mod journal;
 pub(crate) mod link;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use agent_core::{Agent, Command, Effect, Settings};
@@ -25,15 +25,14 @@ use self::jobs::{Job, JobId};
 use self::journal::Journal;
 use self::link::LinkClient;
 use crate::bug::Bug;
+use crate::driver::Driver;
 use crate::event::{AgentEvent, Event, Place};
 use crate::world::World;
 
 /// The process of an agent.
 #[derive(Debug)]
 pub(crate) struct AgentProcess {
-    pub(crate) core: Agent,
-    inbox: VecDeque<Command>,
-    is_woken: bool,
+    pub(crate) driver: Driver<Agent>,
     link: LinkClient,
     jobs: BTreeMap<JobId, Job>,
     jobs_begun: JobId,
@@ -117,15 +116,13 @@ impl World {
         known.journal.rewrite(&core.checkpoint());
         let effects = core.start();
         known.agent = Some(AgentProcess {
-            core,
-            inbox: VecDeque::new(),
-            is_woken: false,
+            driver: Driver::new(core, effects),
             link: LinkClient::default(),
             jobs: BTreeMap::new(),
             jobs_begun: 0,
         });
         self.agent_event(machine, AgentEvent::Connect);
-        self.perform_agent(machine, effects);
+        self.perform_agent(machine);
     }
 
     /// Crashes the agent process; its containers keep running.
@@ -163,49 +160,46 @@ impl World {
         match what {
             AgentEvent::Drive => self.drive_agent(machine),
             AgentEvent::Connect => self.connect_agent(machine),
-            AgentEvent::Timer(timer) => self.tell_agent(machine, Command::TimerFired(timer)),
             AgentEvent::Engine(job, answer) => self.engine_answered(machine, job, answer),
             AgentEvent::Retry(job) => self.ask_engine(machine, job),
         }
     }
 
     pub(crate) fn tell_agent(&mut self, machine: usize, command: Command) {
-        let delay = self.random.micros(1, 300);
-        let incarnation = self.machines[machine].incarnation;
         let Some(agent) = &mut self.machines[machine].agent else { return };
-        agent.inbox.push_back(command);
-        if !std::mem::replace(&mut agent.is_woken, true) {
-            let what = AgentEvent::Drive;
-            self.schedule(self.now + delay, Event::Agent { machine, incarnation, what });
+        let found = self.check.acknowledgement(&command);
+        agent.driver.pipeline.push([command]);
+        self.fail_if(found);
+        self.wake_agent(machine);
+    }
+
+    fn wake_agent(&mut self, machine: usize) {
+        let (reaction, incarnation) =
+            (self.random.micros(1, 300), self.machines[machine].incarnation);
+        let Some(agent) = &mut self.machines[machine].agent else { return };
+        if let Some(delay) = agent.driver.plan_turn(self.now, reaction) {
+            self.schedule(
+                self.now + delay,
+                Event::Agent { machine, incarnation, what: AgentEvent::Drive },
+            );
         }
     }
 
     fn drive_agent(&mut self, machine: usize) {
-        let (now, wall) = (self.now, self.wall());
-        let Some(agent) = &mut self.machines[machine].agent else { return };
-        agent.is_woken = false;
-        let commands = std::mem::take(&mut agent.inbox);
-        let mut effects = Vec::new();
-        for command in commands {
-            let seen = self.check.acknowledgement(&command);
-            effects.extend(agent.core.apply(now, wall, command));
-            if seen.is_some() {
-                return self.fail_if(seen);
-            }
+        let now = self.clocks();
+        if self.machines[machine].agent.as_mut().is_some_and(|agent| agent.driver.turn(now)) {
+            self.check_agent(machine);
+            self.perform_agent(machine);
         }
-        self.check_agent(machine);
-        self.perform_agent(machine, effects);
+        self.wake_agent(machine);
     }
 
-    /// Writes the journal first, then performs the other effects one by one.
-    fn perform_agent(&mut self, machine: usize, effects: Vec<Effect>) {
-        let (mut records, mut others) = (Vec::new(), Vec::new());
-        for effect in effects {
-            match effect {
-                Effect::Journal(record) => records.push(record),
-                other => others.push(other),
-            }
-        }
+    /// Writes the journal of the last batch, then performs its other effects one by one.
+    fn perform_agent(&mut self, machine: usize) {
+        let Some(AgentProcess { driver, .. }) = &mut self.machines[machine].agent else { return };
+        let records = std::mem::take(&mut driver.writes);
+        driver.pipeline.committed();
+        let others = driver.pipeline.release().map(|released| released.effects).unwrap_or_default();
         let is_late = self.options.bug == Some(Bug::JournalAfterEngine);
         if !is_late && !self.write_journal(machine, &records) {
             return;
@@ -240,7 +234,7 @@ impl World {
 
     fn perform_one(&mut self, machine: usize, effect: Effect) {
         match effect {
-            Effect::Journal(_) => {}
+            Effect::Journal(_) | Effect::ArmTimer { .. } => {}
             Effect::Send(connection, frame) => {
                 if let Some(agent_frame::Body::UpdateStatus(update)) = &frame.body {
                     self.note_update(machine, update);
@@ -280,11 +274,6 @@ impl World {
             Effect::FindEnd(name) => self.tell_agent(machine, Command::EndFound(name, None)),
             Effect::FindProcesses => {
                 self.tell_agent(machine, Command::ProcessesFound(Vec::new()));
-            }
-            Effect::ArmTimer { at, timer } => {
-                let incarnation = self.machines[machine].incarnation;
-                let what = AgentEvent::Timer(timer);
-                self.schedule(at.max(self.now), Event::Agent { machine, incarnation, what });
             }
             Effect::Exit(reason) => {
                 self.fail("agents", format!("agent {machine} exits by itself: {reason}"));

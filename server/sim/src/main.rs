@@ -1,10 +1,13 @@
 //! `sim --seeds A..B` runs many seeds and prints those that fail; `sim --seed N` replays one seed and
-//! prints its trace if it fails. `--bug NAME` before either switches a bug on.
+//! prints its trace if it fails. `--bug NAME` before either switches a bug on. With `consensus` as the first
+//! word, only the masters are simulated.
 #![expect(clippy::print_stdout, reason = "a command-line tool prints to stdout")]
 
 use std::process::ExitCode;
 
-use sim::{Bug, Options, run};
+use sim::{Bug, Failure, Options, Report};
+
+type Simulation = fn(u64, Options) -> Result<Report, Box<Failure>>;
 
 /// Seeds to run by default.
 const SEEDS: std::ops::Range<u64> = 0..2_000;
@@ -12,7 +15,11 @@ const SEEDS: std::ops::Range<u64> = 0..2_000;
 fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let words: Vec<&str> = arguments.iter().map(String::as_str).collect();
-    let (bug, words) = match words.as_slice() {
+    let (run, words): (Simulation, _) = match words.as_slice() {
+        ["consensus", rest @ ..] => (sim::consensus::run, rest),
+        words => (sim::run, words),
+    };
+    let (bug, words) = match words {
         ["--bug", name, rest @ ..] => match Bug::ALL.iter().find(|bug| format!("{bug:?}") == *name)
         {
             Some(bug) => (Some(*bug), rest),
@@ -22,13 +29,13 @@ fn main() -> ExitCode {
     };
     let options = Options { bug, traces: false };
     match words {
-        [] => many(SEEDS, options),
+        [] => many(run, SEEDS, options),
         ["--seeds", range] => match parse_range(range) {
-            Some(seeds) => many(seeds, options),
+            Some(seeds) => many(run, seeds, options),
             None => usage(),
         },
         ["--seed", seed] => match seed.parse() {
-            Ok(seed) => replay(seed, options),
+            Ok(seed) => replay(run, seed, options),
             Err(_) => usage(),
         },
         _ => usage(),
@@ -37,7 +44,9 @@ fn main() -> ExitCode {
 
 fn usage() -> ExitCode {
     let bugs = Bug::ALL.map(|bug| format!("{bug:?}")).join(", ");
-    println!("usage: sim [--bug NAME] [--seeds A..B | --seed N]; available bugs: {bugs}");
+    println!(
+        "usage: sim [consensus] [--bug NAME] [--seeds A..B | --seed N]; available bugs: {bugs}"
+    );
     ExitCode::FAILURE
 }
 
@@ -46,7 +55,7 @@ fn parse_range(text: &str) -> Option<std::ops::Range<u64>> {
     Some(from.parse().ok()?..to.parse().ok()?)
 }
 
-fn many(seeds: std::ops::Range<u64>, options: Options) -> ExitCode {
+fn many(run: Simulation, seeds: std::ops::Range<u64>, options: Options) -> ExitCode {
     let (mut failed, mut events, mut slowest) = (0_u64, 0, (std::time::Duration::ZERO, 0));
     let count = seeds.end.saturating_sub(seeds.start);
     for seed in seeds {
@@ -69,7 +78,7 @@ fn many(seeds: std::ops::Range<u64>, options: Options) -> ExitCode {
     if failed == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
-fn replay(seed: u64, options: Options) -> ExitCode {
+fn replay(run: Simulation, seed: u64, options: Options) -> ExitCode {
     match run(seed, Options { traces: true, ..options }) {
         Ok(report) => {
             println!(

@@ -1,39 +1,22 @@
-//! A master node: one process with the Mesos master and Marathon, its session and its two elections.
-//!
-//! Modelled on `server/src/master/election.rs` and `server/src/marathon/leading.rs`: campaign, lead, lose
-//! the leadership or fail to write, drop the core with its uncommitted state, campaign again.
+//! A master node: one process with a coordination node, and the Mesos master and Marathon while it leads them.
 
 pub(crate) mod disk;
 pub(crate) mod marathon;
 pub(crate) mod master;
 pub(crate) mod scheduler;
 
-use std::sync::Arc;
 use std::time::Duration;
 
-use model::Instant;
-use zookeeper_core::{Fence, OperationResult, Outcome, SessionId};
+use coordination::Election;
+use model::{Instant, RecordWrite};
 
 use self::disk::Disk;
 use self::marathon::MarathonLead;
 use self::master::MasterLead;
 use crate::bug::Bug;
-use crate::driver::Proposing;
-use crate::election::{self, Leader};
 use crate::event::{Event, NodeEvent, Place};
-use crate::store::{Origin, Proposer, Role};
+use crate::seat::{Change, Seat, host_of};
 use crate::world::World;
-
-/// Role of a process in an election.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(crate) enum Seat {
-    #[default]
-    Out,
-    /// The candidate's election node is being created.
-    Standing,
-    Candidate(Arc<str>),
-    Leading(Arc<str>),
-}
 
 /// A node and its process.
 #[derive(Debug, Default)]
@@ -41,47 +24,48 @@ pub(crate) struct Node {
     pub(crate) is_up: bool,
     pub(crate) incarnation: u64,
     pub(crate) paused_until: Option<Instant>,
-    /// Until when the process is cut off from the other nodes: it does not see elections, and its entries wait.
-    pub(crate) deaf_until: Option<Instant>,
-    /// Leaders known to the process.
-    known: [Option<Leader>; 2],
+    /// The leading Mesos master, as far as the process knows.
+    pub(crate) known_master: Option<usize>,
     pub(crate) disk: Disk,
-    /// When the lease of the process expires.
-    pub(crate) lease_until: Option<Instant>,
-    /// When the raft leader last heard from the process.
-    pub(crate) renewed_at: Instant,
     /// Number of steps until the process crashes.
     pub(crate) fuse: Option<u64>,
-    /// Session that the first entry of the process opens.
-    pub(crate) opening: Option<SessionId>,
-    pub(crate) proposer: Proposer,
-    pub(crate) seats: [Seat; 2],
+    seats: [Seat; 2],
     pub(crate) master: Option<MasterLead>,
     pub(crate) marathon: Option<MarathonLead>,
 }
 
-fn index(role: Role) -> usize {
-    match role {
-        Role::Mesos => 0,
-        Role::Marathon => 1,
+impl Node {
+    pub(crate) fn seat(&self, role: Election) -> &Seat {
+        &self.seats[role as usize]
+    }
+
+    /// The writes that a leadership has yet to propose.
+    fn writes(&mut self, role: Election) -> Option<&mut Vec<RecordWrite>> {
+        match role {
+            Election::Mesos => Some(&mut self.master.as_mut()?.driver.writes),
+            Election::Marathon => Some(&mut self.marathon.as_mut()?.driver.writes),
+        }
+    }
+
+    fn committed(&mut self, role: Election) {
+        match role {
+            Election::Mesos => self.master.iter_mut().for_each(|it| it.driver.pipeline.committed()),
+            Election::Marathon => {
+                self.marathon.iter_mut().for_each(|it| it.driver.pipeline.committed())
+            }
+        }
     }
 }
 
 impl World {
     pub(crate) fn start_node(&mut self, node: usize) {
-        if self.nodes[node].is_up {
-            return;
-        }
-        self.trace.note(self.now, || format!("node {node}: starts"));
-        self.store.term += 1;
         let process = &mut self.nodes[node];
-        process.is_up = true;
-        process.incarnation += 1;
-        process.paused_until = None;
-        process.fuse = None;
-        process.seats = [Seat::Out, Seat::Out];
-        process.known = Role::ALL.map(|role| election::leader(&self.store.state, role));
-        self.open_session(node);
+        if !std::mem::replace(&mut process.is_up, true) {
+            process.incarnation += 1;
+            process.fuse = None;
+            self.trace.note(self.now, || format!("node {node}: starts"));
+            self.masters.start(node);
+        }
     }
 
     /// Crashes the process, which loses everything in memory.
@@ -90,251 +74,170 @@ impl World {
             return;
         }
         self.trace.note(self.now, || format!("node {node}: crashes"));
-        self.leave_proposals(node);
+        self.masters.crash(node);
         self.orphan_connections(Place::Node(node), false);
-        let process = &mut self.nodes[node];
-        process.is_up = false;
-        process.fuse = None;
-        process.paused_until = None;
-        process.lease_until = None;
-        process.master = None;
-        process.marathon = None;
-        let session = process.proposer.session.take().or(process.opening);
+        let Node { incarnation, disk, .. } = std::mem::take(&mut self.nodes[node]);
+        self.nodes[node] = Node { incarnation, disk, ..Node::default() };
         self.client_lost(node, None);
-        self.expect_silence(node, session);
         self.schedule(self.now + restart_after, Event::StartNode(node));
     }
 
     pub(crate) fn node_event(&mut self, node: usize, what: NodeEvent) {
         match what {
-            NodeEvent::Answer { proposal, origin, outcome } => {
-                self.answered(node, proposal);
-                self.answer(node, proposal, origin, outcome);
-            }
-            NodeEvent::Renew => self.renew_lease(node),
-            NodeEvent::Renewed { sent, session } => self.lease_renewed(node, sent, session),
-            NodeEvent::Look => self.look(node),
-            NodeEvent::Stand(role) => self.stand(node, role),
-            NodeEvent::NoSpace(role) => self.no_space(node, role),
-            NodeEvent::Storage => self.storage_seen(node),
-            NodeEvent::Withdraw(path) => self.propose_delete(node, path),
-            NodeEvent::Drive { role: Role::Mesos, lead } => self.drive_master(node, lead),
-            NodeEvent::Drive { role: Role::Marathon, lead } => self.drive_marathon(node, lead),
-            NodeEvent::Timer { lead, timer } => {
-                if self.nodes[node].master.as_ref().is_some_and(|master| master.lead == lead) {
-                    self.tell_master(node, master_core::Command::Timer(timer));
-                }
-            }
-            NodeEvent::Alarm { lead, generation } => self.alarm(node, lead, generation),
-            NodeEvent::WallClock { lead } => self.tell_wall_clock(node, lead),
+            NodeEvent::Storage => self.tell_storage(node),
+            NodeEvent::Drive { role } if !self.holds_lease(node, role) => {}
+            NodeEvent::Drive { role: Election::Mesos } => self.drive_master(node),
+            NodeEvent::Drive { role: Election::Marathon } => self.drive_marathon(node),
             NodeEvent::Subscribe { lead } => self.subscribe(node, lead),
             NodeEvent::CallAnswered { lead, number, is_ok } => {
-                self.call_answered(node, lead, number, is_ok);
+                self.call_answered(node, lead, number, is_ok)
             }
             NodeEvent::CallOverdue { lead, number } => {
-                self.call_answered(node, lead, number, false);
+                self.call_answered(node, lead, number, false)
             }
         }
     }
 
-    fn answer(&mut self, node: usize, proposal: u64, origin: Origin, outcome: Outcome) {
-        match (origin, outcome) {
-            (Origin::Opening, _) => {
-                self.nodes[node].proposer.session = self.nodes[node].opening.take();
-                self.renew_lease(node);
-                for role in Role::ALL {
-                    self.stand(node, role);
-                }
+    /// Advances the coordination nodes, and lets each process react to what its own has done.
+    pub(crate) fn tick(&mut self) {
+        self.schedule(self.now + self.masters.tick, Event::Tick);
+        let found = self.masters.step().err();
+        self.fail_if(found);
+        for node in 0..self.nodes.len() {
+            if let Some(reason) = self.masters.failure(node) {
+                self.fail("masters", format!("node {node} has stopped: {reason}"));
             }
-            (Origin::Candidacy(role), Outcome::Applied { results, .. }) => {
-                let Some(OperationResult::Created { path, .. }) = results.last() else { return };
-                self.nodes[node].seats[index(role)] = Seat::Candidate(Arc::clone(path));
-                self.look(node);
-            }
-            // Another candidate has created the folders in the meantime, or the session is closed.
-            (Origin::Candidacy(role), Outcome::Refused(_)) => {
-                self.nodes[node].seats[index(role)] = Seat::Out;
-                self.later_node(node, Duration::from_millis(50), NodeEvent::Stand(role));
-            }
-            (Origin::Batch(role, lead), Outcome::Applied { .. }) => {
-                self.batch_committed(node, role, lead, proposal);
-            }
-            (Origin::Batch(role, lead), Outcome::Refused(refusal)) => {
-                if self.lead_of(node, role) == Some(lead) {
-                    self.trace.note(self.now, || {
-                        format!("node {node}: {role:?} cannot write: {refusal}")
-                    });
-                    self.end_leadership(node, role);
-                }
-            }
-            (Origin::Nobody, _) => {}
-        }
-    }
-
-    fn no_space(&mut self, node: usize, role: Role) {
-        self.nodes[node].seats[index(role)] = Seat::Out;
-        self.later_node(node, Duration::from_millis(500), NodeEvent::Stand(role));
-    }
-
-    fn stand(&mut self, node: usize, role: Role) {
-        if self.nodes[node].seats[index(role)] != Seat::Out
-            || self.nodes[node].proposer.session.is_none()
-        {
-            return;
-        }
-        self.nodes[node].seats[index(role)] = Seat::Standing;
-        if !self.nodes[node].disk.takes_reserve() {
-            let delay = self.random.micros(10, 300);
-            return self.later_node(node, delay, NodeEvent::NoSpace(role));
-        }
-        let operations = election::candidacy(&self.store.state, role, node);
-        self.propose(node, Origin::Candidacy(role), None, operations, Vec::new());
-    }
-
-    /// Checks who leads, and takes over or ends leaderships accordingly.
-    pub(crate) fn look(&mut self, node: usize) {
-        if let Some(until) = self.deaf_until(node) {
-            let delay = until.duration_since(self.now) + self.random.micros(10, 30_000);
-            self.later_node(node, delay, NodeEvent::Look);
-            return;
-        }
-        let Some(session) = self.nodes[node].proposer.session else { return };
-        if self.store.state.session(session).is_none() {
-            // The session was closed while this process was silent, so the process restarts.
-            let pause = self.random.millis(10, 500);
-            self.crash_node(node, pause);
-            return;
-        }
-        for role in Role::ALL {
-            if !self.nodes[node].is_up {
-                return; // It crashed while taking over a leadership.
-            }
-            let leader = election::leader(&self.store.state, role);
-            self.nodes[node].known[index(role)].clone_from(&leader);
-            match self.nodes[node].seats[index(role)].clone() {
-                Seat::Candidate(path) => {
-                    if let Some(leader) = leader.filter(|leader| leader.path == path) {
-                        self.nodes[node].seats[index(role)] = Seat::Leading(Arc::clone(&path));
-                        let fence = Fence { session, node: path, epoch: leader.epoch };
-                        self.lead(node, role, fence);
-                    }
-                }
-                Seat::Leading(path) => {
-                    if leader.is_none_or(|leader| leader.path != path) {
-                        self.end_leadership(node, role);
-                    }
-                }
-                Seat::Out | Seat::Standing => {}
-            }
-            if role == Role::Mesos {
+            let Some(session) =
+                self.masters.session(node).filter(|_| self.is_responsive(Place::Node(node)))
+            else {
+                continue;
+            };
+            let master = session.election(Election::Mesos).borrow().as_ref().and_then(host_of);
+            if std::mem::replace(&mut self.nodes[node].known_master, master) != master {
                 self.master_may_have_changed(node);
             }
-        }
-    }
-
-    fn lead(&mut self, node: usize, role: Role, fence: Fence) {
-        self.trace
-            .note(self.now, || format!("node {node}: leads {role:?}, epoch {}", fence.epoch.0));
-        match role {
-            Role::Mesos => self.lead_mesos(node, fence),
-            Role::Marathon => self.lead_marathon(node, fence),
-        }
-    }
-
-    /// Continues the work of a leadership after something it waited for has happened.
-    pub(crate) fn go_on(&mut self, node: usize, role: Role, lead: u64) {
-        match role {
-            Role::Mesos => self.go_on_master(node, lead),
-            Role::Marathon => self.go_on_marathon(node, lead),
-        }
-    }
-
-    /// Returns the driver of a leadership and the fence for its writes.
-    fn proposer(
-        &mut self,
-        node: usize,
-        role: Role,
-        lead: u64,
-    ) -> Option<(&mut dyn Proposing, &Fence)> {
-        let node = &mut self.nodes[node];
-        match role {
-            Role::Mesos => {
-                node.master.as_mut().filter(|master| master.lead == lead).map(MasterLead::proposer)
+            for role in Election::ALL {
+                while let Some(change) =
+                    self.nodes[node].seats[role as usize].poll(&mut self.masters, node, role)
+                {
+                    self.seat_changed(node, role, change);
+                }
+                self.go_on(node, role);
             }
-            Role::Marathon => node
-                .marathon
-                .as_mut()
-                .filter(|marathon| marathon.lead == lead)
-                .map(MarathonLead::proposer),
         }
     }
 
-    /// Proposes the batch that a leadership holds back, if there is one and the log has room for it.
-    fn propose_batch(&mut self, node: usize, role: Role, lead: u64) {
-        let is_full = self.nodes[node].disk.is_full;
-        let Some((proposer, _)) = self.proposer(node, role, lead) else { return };
-        let Some(bytes) = proposer.bytes_to_propose(is_full) else { return };
-        if !self.has_room_for(node, bytes) || !self.burn(Place::Node(node)) {
+    fn seat_changed(&mut self, node: usize, role: Election, change: Change) {
+        match change {
+            Change::Elected { fence, state, state_before_campaign } => {
+                self.trace.note(self.now, || {
+                    format!("node {node}: leads {role:?}, epoch {}", fence.epoch.0)
+                });
+                let state = if self.options.bug == Some(Bug::LoadsTooEarly) {
+                    state_before_campaign
+                } else {
+                    state
+                };
+                match role {
+                    Election::Mesos => self.lead_mesos(node, fence, &state),
+                    Election::Marathon => self.lead_marathon(node, &state),
+                }
+            }
+            Change::Committed(_) if self.options.bug == Some(Bug::ReleaseBeforeDurable) => {}
+            Change::Committed(_) => self.nodes[node].committed(role),
+            Change::Deposed => self.end_leadership(node, role),
+        }
+    }
+
+    /// Proposes and releases whatever has become possible, and schedules the driver's next turn.
+    pub(crate) fn go_on(&mut self, node: usize, role: Election) {
+        let Some(lead) = self.lead_of(node, role) else { return };
+        self.propose_batch(node, role);
+        match role {
+            Election::Mesos => self.release_master_batches(node, lead),
+            Election::Marathon => self.release_marathon_batches(node, lead),
+        }
+        self.wake(node, role);
+    }
+
+    fn wake(&mut self, node: usize, role: Election) {
+        let (now, reaction, process) =
+            (self.now, self.random.micros(1, 400), &mut self.nodes[node]);
+        let delay = match role {
+            Election::Mesos => {
+                process.master.as_mut().and_then(|it| it.driver.plan_turn(now, reaction))
+            }
+            Election::Marathon => {
+                process.marathon.as_mut().and_then(|it| it.driver.plan_turn(now, reaction))
+            }
+        };
+        if let Some(delay) = delay {
+            self.later_node(node, delay, NodeEvent::Drive { role });
+        }
+    }
+
+    /// Proposes the batch that a leadership holds back, if there is one and the disk has room for it.
+    fn propose_batch(&mut self, node: usize, role: Election) {
+        let Some(writes) = self.nodes[node].writes(role).filter(|writes| !writes.is_empty()) else {
+            return;
+        };
+        let bytes = writes
+            .iter()
+            .map(|write| write.path.len() + write.value.as_ref().map_or(0, bytes::Bytes::len))
+            .sum();
+        if !self.nodes[node].disk.takes(bytes) || !self.burn(Place::Node(node)) {
             return;
         }
-        let Some((proposer, fence)) = self.proposer(node, role, lead) else { return };
-        let (writes, fence) = (proposer.writes_to_propose(), fence.clone());
-        let origin = Origin::Batch(role, lead);
-        let Some(proposal) = self.propose(node, origin, Some(fence), Vec::new(), writes) else {
-            return self.end_leadership(node, role);
-        };
-        let early = self.options.bug == Some(Bug::ReleaseBeforeDurable);
-        if let Some((proposer, _)) = self.proposer(node, role, lead) {
-            proposer.proposed(Some(proposal).filter(|_| !early));
+        let writes = self.nodes[node].writes(role).map(std::mem::take).unwrap_or_default();
+        self.trace.note(self.now, || {
+            format!(
+                "node {node}: writes {:?}",
+                writes.iter().map(|it| &it.path).collect::<Vec<_>>()
+            )
+        });
+        let unfenced = (self.options.bug == Some(Bug::FenceNotChecked)).then_some(role);
+        self.nodes[node].seats[role as usize].propose(&self.masters, node, writes, unfenced);
+        if self.options.bug == Some(Bug::ReleaseBeforeDurable) {
+            self.nodes[node].committed(role);
         }
     }
 
-    fn batch_committed(&mut self, node: usize, role: Role, lead: u64, proposal: u64) {
-        match role {
-            Role::Mesos => self.master_committed(node, lead, proposal),
-            Role::Marathon => self.marathon_committed(node, lead, proposal),
-        }
+    /// Whether a process may currently act as the leader.
+    pub(crate) fn holds_lease(&self, node: usize, role: Election) -> bool {
+        matches!(
+            self.options.bug,
+            Some(Bug::LeaseNotChecked | Bug::EpochNotChecked | Bug::FenceNotChecked)
+        ) || self.nodes[node].seat(role).holds_lease()
     }
 
-    /// Returns the leader that the process knows.
-    pub(crate) fn known_leader(&self, node: usize, role: Role) -> Option<Leader> {
-        self.nodes[node].known[index(role)].clone()
-    }
-
-    /// Returns until when a process is cut off from the others, if it is.
-    pub(crate) fn deaf_until(&self, node: usize) -> Option<Instant> {
-        self.nodes[node].deaf_until.filter(|until| *until > self.now)
+    /// The node that really leads Mesos.
+    pub(crate) fn leading_master(&self) -> Option<usize> {
+        host_of(&self.masters.winner(Election::Mesos)?)
     }
 
     /// Returns the number of a process's leadership.
-    pub(crate) fn lead_of(&self, node: usize, role: Role) -> Option<u64> {
+    pub(crate) fn lead_of(&self, node: usize, role: Election) -> Option<u64> {
         match role {
-            Role::Mesos => self.nodes[node].master.as_ref().map(|master| master.lead),
-            Role::Marathon => self.nodes[node].marathon.as_ref().map(|marathon| marathon.lead),
+            Election::Mesos => self.nodes[node].master.as_ref().map(|master| master.lead),
+            Election::Marathon => self.nodes[node].marathon.as_ref().map(|marathon| marathon.lead),
         }
     }
 
-    /// Ends a leadership and drops its core; the process campaigns again after a pause.
-    pub(crate) fn end_leadership(&mut self, node: usize, role: Role) {
+    /// Ends a leadership and drops its core; the process then campaigns again.
+    pub(crate) fn end_leadership(&mut self, node: usize, role: Election) {
         self.trace.note(self.now, || format!("node {node}: no longer leads {role:?}"));
-        let pause = match role {
-            Role::Mesos => {
+        match role {
+            Election::Mesos => {
                 self.close_all_of_master(node);
                 self.nodes[node].master = None;
-                Duration::from_millis(500)
             }
-            Role::Marathon => {
+            Election::Marathon => {
                 self.end_subscription(node, false);
-                let lead = self.lead_of(node, Role::Marathon);
+                let lead = self.lead_of(node, Election::Marathon);
                 self.client_lost(node, lead);
                 self.nodes[node].marathon = None;
-                Duration::from_millis(250)
             }
-        };
-        let seat = std::mem::take(&mut self.nodes[node].seats[index(role)]);
-        if let Seat::Leading(path) | Seat::Candidate(path) = seat {
-            self.propose_delete(node, path);
         }
-        self.later_node(node, pause, NodeEvent::Stand(role));
+        self.nodes[node].seats[role as usize] = Seat::Out;
     }
 }

@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use coordination::Timing;
 use model::{Instant, Timestamp};
+use runtime::Now;
 
 use crate::batch::Batch;
 use crate::bug::Bug;
@@ -12,16 +14,19 @@ use crate::event::{Event, NodeEvent, Place};
 use crate::faults::Faults;
 use crate::invariants::Checks;
 use crate::machine::Machine;
+use crate::masters::Masters;
 use crate::network::Connection;
 use crate::node::Node;
 use crate::random::Random;
-use crate::store::Store;
 use crate::trace::Trace;
 
 /// Wall-clock time at which a world starts, in milliseconds since 1970.
 const BEGINNING: i64 = 1_700_000_000_000;
 /// Maximum number of events. No run needs that many, so reaching it means an endless loop.
 const MOST_EVENTS: u64 = 3_000_000;
+
+/// Slower than in production, because the heartbeats of minutes would take most of the time of a run.
+const TIMING: Timing = Timing { election_timeout: Duration::from_secs(2) };
 
 /// Options of a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -41,6 +46,16 @@ pub struct Violation {
     pub found: String,
 }
 
+impl Violation {
+    pub(crate) fn unless(
+        holds: bool,
+        invariant: &'static str,
+        found: impl FnOnce() -> String,
+    ) -> Result<(), Self> {
+        if holds { Ok(()) } else { Err(Self { invariant, found: found() }) }
+    }
+}
+
 /// The state of the whole simulation.
 #[derive(Debug)]
 pub(crate) struct World {
@@ -54,7 +69,7 @@ pub(crate) struct World {
     pub(crate) wall_offset: i64,
     /// Last number given to a connection or a leadership.
     pub(crate) minted: u64,
-    pub(crate) store: Store,
+    pub(crate) masters: Masters,
     pub(crate) nodes: Vec<Node>,
     pub(crate) machines: Vec<Machine>,
     pub(crate) connections: BTreeMap<u64, Connection>,
@@ -69,16 +84,19 @@ pub(crate) struct World {
 impl World {
     /// Creates a world in which nothing runs yet; its first events start the processes.
     pub(crate) fn new(seed: u64, options: Options) -> Self {
+        let (mut random, now) = (Random::new(seed), Instant::from_secs(1_000));
+        let count = random.pick(&[1, 1, 1, 1, 3, 3, 3, 3, 3, 5]).unwrap_or(1);
+        let masters = Masters::new(random.next(), count, TIMING, now);
         let mut world = Self {
             options,
-            now: Instant::from_secs(1_000),
+            now,
             queue: BTreeMap::new(),
             sequence: 0,
             events: 0,
-            random: Random::new(seed),
+            random,
             wall_offset: 0,
             minted: 0,
-            store: Store::default(),
+            masters,
             nodes: Vec::new(),
             machines: Vec::new(),
             connections: BTreeMap::new(),
@@ -96,6 +114,19 @@ impl World {
     pub(crate) fn wall(&self) -> Timestamp {
         let passed = i64::try_from(self.now.as_millis()).unwrap_or(i64::MAX);
         Timestamp::from_millis(BEGINNING + passed + self.wall_offset)
+    }
+
+    pub(crate) fn clocks(&self) -> Now {
+        Now { instant: self.now, wall: self.wall() }
+    }
+
+    /// The first world that has a single node.
+    #[cfg(test)]
+    pub(crate) fn with_one_node() -> Self {
+        (0..100)
+            .map(|seed| Self::new(seed, Options::default()))
+            .find(|world| world.nodes.len() == 1)
+            .unwrap()
     }
 
     pub(crate) fn schedule(&mut self, at: Instant, event: Event) {
@@ -188,8 +219,7 @@ impl World {
             Event::StartNode(_)
             | Event::StartAgent(_)
             | Event::Engine { .. }
-            | Event::Commit { .. }
-            | Event::LeaseEnds { .. }
+            | Event::Tick
             | Event::Client
             | Event::Batch
             | Event::Fault(_)
@@ -246,8 +276,7 @@ impl World {
                     self.engine_event(machine, what);
                 }
             }
-            Event::Commit { node, proposal } => self.commit(node, proposal),
-            Event::LeaseEnds { node, session } => self.lease_ends(node, session),
+            Event::Tick => self.tick(),
             Event::Deliver { connection, to, message } => self.deliver(connection, to, message),
             Event::Notice { connection, side } => self.notice(connection, side),
             Event::CallArrives { node, caller, stream, call } => {

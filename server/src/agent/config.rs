@@ -24,8 +24,8 @@ pub(crate) struct AgentConfig {
     pub(crate) port: u16,
     /// Name of the machine in offers and consoles.
     pub(crate) hostname: String,
-    /// Address of the master, as `HOST:PORT`.
-    pub(crate) master: String,
+    /// `HOST:PORT` of each master; never empty.
+    pub(crate) masters: Vec<String>,
     /// Secret that agent and master prove to each other; without one the master must be on loopback.
     pub(crate) cluster_secret: Option<Arc<ClusterSecret>>,
     /// Folder that holds the sandboxes and the journal.

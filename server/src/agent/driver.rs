@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use agent_core::{Agent, Command, Effect, Entry, Record, Snapshot};
+use runtime::{Pipeline, Released};
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
@@ -15,9 +16,6 @@ use super::journal::{self, Journal};
 use super::ports::EffectRunner;
 use super::work_dir::{self, WorkDir};
 use crate::clock::Clock;
-
-/// Maximum number of commands per batch. The driver takes what is queued and never waits for a batch to fill up.
-const BATCH: usize = 1_024;
 
 /// Pause between attempts to write to a full disk.
 const RETRY: Duration = Duration::from_secs(1);
@@ -42,7 +40,7 @@ impl Error {
 
 /// The driver and the state that it owns.
 pub(super) struct Driver {
-    pub(super) core: Agent,
+    pub(super) pipeline: Pipeline<Agent>,
     pub(super) clock: Clock,
     pub(super) journal: Journal,
     pub(super) work_dir: WorkDir,
@@ -60,43 +58,26 @@ impl Driver {
     /// Runs until `stop` is cancelled.
     pub(super) async fn run(&mut self) -> Result<(), Error> {
         let records = std::mem::take(&mut self.first_records).into_iter().map(Effect::Journal);
-        let effects = records.chain(self.core.start()).collect();
-        self.release(effects).await?;
-        let mut batch = Vec::with_capacity(BATCH);
-        loop {
-            tokio::select! {
-                biased;
-                () = self.stop.cancelled() => return Ok(()),
-                timer = self.ports.next_timer() => batch.push(Command::TimerFired(timer)),
-                taken = self.commands.recv_many(&mut batch, BATCH) => if taken == 0 { return Ok(()) },
+        let mut records =
+            self.pipeline.begin_with(records.chain(self.pipeline.core().start()).collect());
+        let clock = self.clock;
+        // If the agent is stopped before a batch is journalled, none of its effects may begin.
+        while self.written(&records).await? {
+            self.pipeline.committed();
+            self.make_short().await?;
+            if let Some(Released { snapshot, effects }) = self.pipeline.release() {
+                self.publisher.send_replace(Arc::new(snapshot));
+                effects.into_iter().for_each(|effect| self.ports.release(effect));
             }
-            let (now, wall) = (self.clock.now(), self.clock.wall());
-            let mut effects = Vec::new();
-            let told = self.look_at_disk();
-            for command in told.into_iter().chain(batch.drain(..)) {
-                debug!(command = command.name(), "command");
-                effects.extend(self.core.apply(now, wall, command));
+            let received =
+                crate::driver::receive(&mut self.pipeline, &mut self.commands, || clock.read());
+            if self.stop.run_until_cancelled(received).await != Some(true) {
+                break;
             }
-            self.release(effects).await?;
-        }
-    }
-
-    async fn release(&mut self, effects: Vec<Effect>) -> Result<(), Error> {
-        let mut records = Vec::new();
-        let mut others = Vec::with_capacity(effects.len());
-        for effect in effects {
-            match effect {
-                Effect::Journal(record) => records.push(record),
-                other => others.push(other),
+            if let Some(command) = self.look_at_disk() {
+                self.pipeline.push_front(command);
             }
-        }
-        if !self.written(&records).await? {
-            return Ok(()); // Stopped before the batch was journalled, so none of its effects may begin.
-        }
-        self.make_short().await?;
-        self.publisher.send_replace(Arc::new(self.core.snapshot()));
-        for effect in others {
-            self.ports.release(effect);
+            records = self.pipeline.apply_batch(|| clock.read());
         }
         Ok(())
     }
@@ -153,7 +134,7 @@ impl Driver {
         if !self.journal.is_long() || !self.has_room {
             return Ok(());
         }
-        match self.journal.rewrite(&self.core.checkpoint()).await {
+        match self.journal.rewrite(&self.pipeline.core().checkpoint()).await {
             Err(error) if error.is_disk_full() => {
                 debug!("could not compact the journal: {error}");
                 Ok(())

@@ -5,7 +5,7 @@
 //! synced. When the agent starts, and when the journal has grown long, it is compacted: the shortest equivalent journal
 //! is written and synced as a new file.
 //!
-//! Behind its end the file holds a reserve of disk space, so that existing tasks can still be journalled on a full
+//! The file reserves disk space after its last record, so that existing tasks can still be journalled on a full
 //! disk. New tasks are accepted only while the reserve is intact ([`Journal::has_room`]).
 
 mod format;

@@ -3,7 +3,9 @@
 //!
 //! There is one connection at a time. Connections are numbered, and frames for an older one are dropped. The state
 //! machine decides what to send and what a frame means. A link that has worked is reopened at once; failed attempts are
-//! retried after 100 ms, doubling to 2 s, with jitter.
+//! retried after 100 ms, doubling to 2 s, with jitter. News of a newer leader ends a link, an attempt or a pause at once.
+
+mod detector;
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -24,9 +26,10 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::{debug, info, warn};
-use wire::link::{AgentFrame, MAX_FRAME, MasterFrame, NONCE, PATH, PROOF, PROTOCOL, split};
+use wire::link::{AgentFrame, EPOCH, MAX_FRAME, MasterFrame, NONCE, PATH, PROOF, PROTOCOL, split};
 use wire::recordio;
 
+use self::detector::Detector;
 use crate::cluster_secret::{ClusterSecret, Nonce, Nonces, Proof, Side};
 
 /// Capacity of two queues: orders to the link's task, and frames that a slow master has yet to read. If one overflows,
@@ -75,16 +78,20 @@ enum Error {
     Frame(#[from] recordio::Malformed),
     #[error("could not decode a frame: {0}")]
     Message(#[from] prost::DecodeError),
+    #[error("it does not lead; the leader is at {0}")]
+    Redirected(String),
+    #[error("another master has been elected")]
+    Replaced,
     #[error("the master closed the connection")]
     Closed,
-    #[error("the master does not read frames as fast as they are sent")]
+    #[error("the master is reading too slowly")]
     Overrun,
 }
 
-/// The master's address, and the secret that authenticates it.
-pub(super) struct Master {
-    /// `HOST:PORT`.
-    pub(super) address: String,
+/// The masters' addresses, and the secret that authenticates them.
+pub(super) struct Masters {
+    /// `HOST:PORT` of each; never empty.
+    pub(super) addresses: Vec<String>,
     /// Secret that both ends prove to each other; without one the master must be on loopback.
     pub(super) secret: Option<Arc<ClusterSecret>>,
 }
@@ -99,7 +106,7 @@ pub(super) struct Link {
 impl Link {
     /// Starts the link's task, which runs until `stop` is cancelled.
     pub(super) fn spawn(
-        master: Master,
+        masters: Masters,
         inbox: mpsc::Sender<Command>,
         tracker: &TaskTracker,
         stop: CancellationToken,
@@ -107,7 +114,8 @@ impl Link {
         let (orders, waiting) = mpsc::channel(QUEUE);
         let (lost, losses) = watch::channel(ConnectionId(0));
         let mut client = Client {
-            master,
+            detector: Detector::start(masters.addresses, tracker, &stop),
+            secret: masters.secret,
             inbox,
             orders: waiting,
             losses,
@@ -153,8 +161,15 @@ async fn order_is_lost(losses: &mut watch::Receiver<ConnectionId>, connection: C
     }
 }
 
+/// A new connection to the leader of this epoch.
+struct Opened {
+    stream: TokioIo<Upgraded>,
+    epoch: u64,
+}
+
 struct Client {
-    master: Master,
+    detector: Detector,
+    secret: Option<Arc<ClusterSecret>>,
     inbox: mpsc::Sender<Command>,
     orders: mpsc::Receiver<Order>,
     losses: watch::Receiver<ConnectionId>,
@@ -168,54 +183,70 @@ struct Client {
 impl Client {
     async fn run(&mut self) {
         loop {
-            let retry_after = match self.connect().await {
-                Ok(stream) => match self.hold(stream).await {
+            let address = self.detector.next_address();
+            let newer = self.detector.leader_other_than(&address);
+            let connected = tokio::select! {
+                connected = self.connect(&address) => connected,
+                () = newer => continue,
+            };
+            let retry_after = match connected {
+                Ok(opened) => match self.hold(&address, opened).await {
                     Some(retry_after) => retry_after,
                     None => return, // The driver has ended.
                 },
+                Err(Error::Redirected(leader)) if self.detector.redirect(&leader) => continue,
                 Err(error) => {
                     if self.failures == 0 {
-                        let master = &self.master.address;
-                        warn!("could not connect to the master at {master}; retrying: {error}");
+                        warn!("could not connect to the master at {address}; retrying: {error}");
                     }
                     self.failures = self.failures.saturating_add(1);
                     None
                 }
             };
-            tokio::time::sleep(retry_after.unwrap_or_else(|| pause(self.failures))).await;
+            tokio::select! {
+                () = tokio::time::sleep(retry_after.unwrap_or_else(|| pause(self.failures))) => {}
+                () = self.detector.has_news(), if retry_after.is_none() => self.failures = self.failures.min(1),
+            }
         }
     }
 
     /// Runs one connection until it ends. Returns `None` if the driver has ended, otherwise the time that the master
     /// wants the agent to wait before it reconnects, if any.
-    async fn hold(&mut self, stream: TokioIo<Upgraded>) -> Option<Option<Duration>> {
+    async fn hold(
+        &mut self,
+        address: &str,
+        Opened { stream, epoch }: Opened,
+    ) -> Option<Option<Duration>> {
         self.last += 1;
         let connection = ConnectionId(self.last);
-        debug!("connected to the master at {}", self.master.address);
+        debug!("connected to the master at {address}");
         // Drop the orders in the queue: they are for earlier connections, and would leave less room for new ones.
         while self.orders.try_recv().is_ok() {}
         self.inbox.send(Command::LinkOpened(connection)).await.ok()?;
-        let (frames, outcome) = self.talk(connection, stream).await;
+        let (frames, outcome) =
+            self.talk(connection, stream, self.detector.leader_after(epoch)).await;
         self.inbox.send(Command::LinkClosed(connection)).await.ok()?;
         // A refusal is a single frame, so only a link that received more than that has worked. It is reopened at once.
         self.failures = if frames > 1 { 0 } else { self.failures.saturating_add(1) };
         match outcome {
             Ok(retry_after) => Some(retry_after),
             Err(error) => {
-                info!("lost the link to the master at {}: {error}", self.master.address);
+                info!("lost the link to the master at {address}: {error}");
                 Some(None)
             }
         }
     }
 
-    async fn connect(&self) -> Result<TokioIo<Upgraded>, Error> {
-        tokio::time::timeout(CONNECT_TIMEOUT, self.upgrade()).await.map_err(|_| Error::TimedOut)?
+    async fn connect(&self, address: &str) -> Result<Opened, Error> {
+        tokio::time::timeout(CONNECT_TIMEOUT, self.upgrade(address))
+            .await
+            .map_err(|_| Error::TimedOut)?
     }
 
-    async fn upgrade(&self) -> Result<TokioIo<Upgraded>, Error> {
-        let stream = TcpStream::connect(&self.master.address).await?;
+    async fn upgrade(&self, address: &str) -> Result<Opened, Error> {
+        let stream = TcpStream::connect(address).await?;
         stream.set_nodelay(true)?;
-        let nonce = match &self.master.secret {
+        let nonce = match &self.secret {
             None if !stream.peer_addr()?.ip().is_loopback() => return Err(Error::NeedsSecret),
             None => None,
             Some(secret) => Some((secret, Nonce::random())),
@@ -225,7 +256,7 @@ impl Client {
         // This task drives the HTTP connection until the upgrade takes it over or fails.
         let driven = self.tracker.spawn(connection.with_upgrades());
         let mut request = http::Request::get(PATH)
-            .header(header::HOST, &self.master.address)
+            .header(header::HOST, address)
             .header(header::CONNECTION, "upgrade")
             .header(header::UPGRADE, PROTOCOL);
         if let Some((_, nonce)) = nonce {
@@ -235,6 +266,14 @@ impl Client {
             .body(Empty::<Bytes>::new())
             .map_err(|error| std::io::Error::new(std::io::ErrorKind::InvalidInput, error))?;
         let response = sender.send_request(request).await?;
+        let text = |name: &str| response.headers().get(name)?.to_str().ok();
+        if let Some(leader) =
+            text("location").and_then(|to| to.strip_prefix("//")?.strip_suffix(PATH))
+        {
+            return Err(Error::Redirected(leader.to_owned()));
+        }
+        // Masters that send no epoch are of a version that had no failover.
+        let epoch = text(EPOCH).and_then(|epoch| epoch.parse().ok()).unwrap_or(u64::MAX);
         if response.status() != StatusCode::SWITCHING_PROTOCOLS {
             let status = response.status();
             let body = response.into_body().collect().await?.to_bytes();
@@ -251,7 +290,7 @@ impl Client {
         if let Some(Proof(proof)) = proof {
             stream.write_all(&proof).await?;
         }
-        Ok(stream)
+        Ok(Opened { stream, epoch })
     }
 
     /// Exchanges frames until the connection ends or the agent closes it. Also returns the number of frames received.
@@ -259,6 +298,7 @@ impl Client {
         &mut self,
         connection: ConnectionId,
         stream: TokioIo<Upgraded>,
+        replaced: impl Future<Output = ()>,
     ) -> (u64, Result<Option<Duration>, Error>) {
         let (mut reader, mut writer) = tokio::io::split(stream);
         let mut decoder = recordio::Decoder::new(MAX_FRAME);
@@ -266,12 +306,14 @@ impl Client {
         let mut outgoing = Outgoing::new(connection);
         let mut orders = Vec::new();
         let mut heard = 0;
+        let mut replaced = std::pin::pin!(replaced);
         loop {
             outgoing.make_ready();
             tokio::select! {
                 () = order_is_lost(&mut self.losses, connection) => {
                     return (heard, Err(Error::Overrun));
                 }
+                () = &mut replaced => return (heard, Err(Error::Replaced)),
                 read = reader.read_buf(&mut incoming) => {
                     match read {
                         Ok(0) => return (heard, Err(Error::Closed)),

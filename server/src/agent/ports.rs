@@ -1,50 +1,41 @@
 //! Carries out the agent's effects without blocking the driver.
 //!
-//! Frames go to the link's queue, container work runs in separate tasks, and timers go into a queue that the driver
-//! polls.
+//! Frames go to the link's queue, and container work runs in separate tasks.
 
-use std::collections::BTreeMap;
-
-use agent_core::{Effect, Timer};
-use model::Instant;
+use agent_core::Effect;
 use tokio_util::sync::CancellationToken;
-use tracing::{error, info};
+use tracing::info;
 
 use super::engine::Containers;
 use super::link::Link;
 use super::prober::Prober;
-use crate::clock::Clock;
 
 /// Everything outside the core that its effects act on.
 pub(super) struct EffectRunner {
-    clock: Clock,
     link: Link,
     containers: Containers,
     prober: Prober,
     /// Name and value of the label by which the engine finds the containers of this work directory.
     label: (&'static str, String),
-    /// Armed timers by due time; the number keeps two with the same due time apart.
-    timers: BTreeMap<(Instant, u64), Timer>,
-    armed: u64,
     stop: CancellationToken,
 }
 
 impl EffectRunner {
     pub(super) fn new(
-        clock: Clock,
         link: Link,
         containers: Containers,
         prober: Prober,
         label: (&'static str, String),
         stop: CancellationToken,
     ) -> Self {
-        Self { clock, link, containers, prober, label, timers: BTreeMap::new(), armed: 0, stop }
+        Self { link, containers, prober, label, stop }
     }
 
     /// Carries out an effect, or hands it to the component responsible.
     pub(super) fn release(&mut self, effect: Effect) {
         match effect {
-            Effect::Journal(_) => error!("a journal record bypassed the journal"),
+            // The pipeline has taken these out.
+            Effect::Journal(_) | Effect::ArmTimer { .. } => {}
             Effect::Send(connection, frame) => self.link.send(connection, frame),
             Effect::CloseLink { connection, reason, retry_after } => {
                 info!("closing the link to the master: {reason}");
@@ -64,25 +55,9 @@ impl EffectRunner {
             Effect::FindContainers => self.containers.find(self.label.0, self.label.1.clone()),
             Effect::FindEnd(name) => self.containers.find_end(name),
             Effect::FindProcesses => self.containers.find_processes(),
-            Effect::ArmTimer { at, timer } => {
-                self.armed += 1;
-                self.timers.insert((at, self.armed), timer);
-            }
             Effect::Exit(message) => {
                 info!("the agent is shutting down: {message}");
                 self.stop.cancel();
-            }
-        }
-    }
-
-    /// Waits for the next timer; forever if none is armed.
-    pub(super) async fn next_timer(&mut self) -> Timer {
-        loop {
-            let now = self.clock.now();
-            match self.timers.first_entry() {
-                None => std::future::pending().await,
-                Some(first) if first.key().0 <= now => return first.remove(),
-                Some(first) => tokio::time::sleep(first.key().0.duration_since(now)).await,
             }
         }
     }

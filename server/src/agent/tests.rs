@@ -77,7 +77,7 @@ fn config(folder: &TempDir, master: &Master, engine: Engine) -> AgentConfig {
         advertised_ip: IpAddr::from([127, 0, 0, 91]),
         port: 5051,
         hostname: "node1".to_owned(),
-        master: master.address(),
+        masters: vec![master.address()],
         cluster_secret: None,
         work_dir: folder.path().join("work"),
         resources: Resources::parse("cpus:4;mem:1024;disk:1000;ports:[31000-31999]").unwrap(),

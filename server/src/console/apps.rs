@@ -77,6 +77,7 @@ pub(crate) struct AppsConsole {
     marathon: Arc<dyn Marathon>,
     files: MasterFiles,
     history: Option<History>,
+    masters: Option<coordination::Cluster>,
     output: output::LastLines,
 }
 
@@ -89,12 +90,17 @@ impl std::fmt::Debug for AppsConsole {
 impl AppsConsole {
     /// Creates a console over `marathon`; `files` reads sandboxes through the leading master.
     pub(crate) fn new(marathon: Arc<dyn Marathon>, files: MasterFiles) -> Self {
-        Self { marathon, files, history: None, output: output::LastLines::default() }
+        Self { marathon, files, history: None, masters: None, output: output::LastLines::default() }
     }
 
     /// Adds the history, so that the console also shows deployments and tasks that have ended.
     pub(crate) fn with_history(self, history: History) -> Self {
         Self { history: Some(history), ..self }
+    }
+
+    /// Adds the cluster, so that the console also shows its masters.
+    pub(crate) fn with_masters(self, cluster: coordination::Cluster) -> Self {
+        Self { masters: Some(cluster), ..self }
     }
 
     /// Latest state and the current time.
@@ -176,7 +182,12 @@ impl AppsBackend for AppsConsole {
             let (snapshot, now) = self.state()?;
             let mut list = list::apps(&snapshot, now, &query);
             self.add_output(&snapshot, &mut list.page.rows).await;
-            Ok(AppList { disk_full, log_problem, ..list })
+            Ok(AppList {
+                disk_full,
+                log_problem,
+                masters: super::masters(self.masters.as_ref()),
+                ..list
+            })
         })
     }
 

@@ -48,6 +48,8 @@ pub(crate) struct ProcessFacts {
     pub(crate) open_without_credentials: bool,
     /// Tells whether there is room to store changes.
     pub(crate) storage: coordination::Storage,
+    /// The cluster of masters that it belongs to.
+    pub(crate) masters: Option<coordination::Cluster>,
 }
 
 /// Backend of the cluster console, in a process that runs a master.
@@ -118,7 +120,7 @@ impl ClusterConsole {
     fn files_of(&self, agent: &str) -> Result<String, ConsoleError> {
         let snapshot = self.published.borrow().clone().ok_or_else(no_leader)?;
         let known = snapshot.agents.get(&AgentId::from(agent)).ok_or_else(|| no_agent(agent))?;
-        Ok(format!("http://{}/files", rows::host_and_port(known.ip(), known.port())))
+        Ok(format!("http://{}/files", crate::web::authority(known.ip(), known.port())))
     }
 }
 

@@ -23,6 +23,9 @@ const SPACING: Duration = Duration::from_millis(100);
 /// Interval between heartbeats on an idle stream.
 const BEAT: Duration = Duration::from_secs(15);
 
+/// How soon a browser opens a broken stream again. By itself it would take longer than a failover does.
+const RECONNECT: Duration = Duration::from_secs(1);
+
 /// How often each topic was marked.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Marks {
@@ -65,7 +68,9 @@ impl ChangeFeed {
 pub(super) fn routes(changes: Changes, stop: CancellationToken) -> Router {
     let open = move |headers: HeaderMap| {
         let last = headers.get("last-event-id").and_then(|id| id.to_str().ok()?.parse().ok());
-        let events = events(changes.clone(), last, stop.clone());
+        let retry = stream::iter([Ok(Event::default().retry(RECONNECT))]);
+        let events =
+            futures_util::StreamExt::chain(retry, events(changes.clone(), last, stop.clone()));
         async {
             Sse::new(events).keep_alive(
                 KeepAlive::new().interval(BEAT).event(Event::default().event(HEARTBEAT).data("{}")),

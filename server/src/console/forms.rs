@@ -146,7 +146,7 @@ pub(super) async fn post(
     };
     let fields = Fields::of(&body.to_bytes());
     let is_ours = is_from_here(&head.headers, &boot.origin)
-        && bool::from(fields.get("token").as_bytes().ct_eq(site.form_token.as_bytes()));
+        && bool::from(fields.get("token").as_bytes().ct_eq(site.config.form_token.as_bytes()));
     if !is_ours {
         let message = "this form does not come from a page of this server, or the server has restarted since: reload the page and try again".to_owned();
         return refuse(site, boot, head, StatusCode::FORBIDDEN, Refused { message, again: None })

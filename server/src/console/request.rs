@@ -37,7 +37,7 @@ pub(super) fn boot(site: &Site, headers: &HeaderMap) -> Boot {
         now_ms: (site.config.wall_ms)(),
         deployments: 0,
         has_script: site.bundle.program.is_some(),
-        form_token: site.form_token.to_string(),
+        form_token: site.config.form_token.to_string(),
         refused: None,
     }
 }

@@ -152,6 +152,7 @@ fn facts() -> Overview {
         },
         open_without_credentials: false,
         history_problem: None,
+        masters: Vec::new(),
         disk_full: false,
         log_problem: None,
     }

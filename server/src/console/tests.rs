@@ -15,6 +15,7 @@ use super::{ChangeFeed, ConsoleConfig, cluster_router};
 
 pub(super) fn config() -> ConsoleConfig {
     ConsoleConfig {
+        form_token: super::security::nonce().into(),
         cluster_port: 5050,
         apps_port: 8080,
         deadline: Duration::from_millis(50),

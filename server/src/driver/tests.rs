@@ -1,5 +1,6 @@
 //! Tests of the driver with a core that adds numbers, on a real node with one voter.
 
+use std::convert::Infallible;
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Mutex;
@@ -7,6 +8,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 
 use coordination::{Config, Election, Leadership, Node, NodeId};
 use model::{Instant, RecordWrite, Timestamp};
+use runtime::Output;
 use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 
@@ -36,12 +38,14 @@ enum AdderEffect {
     Answer(oneshot::Sender<u64>, u64),
 }
 
-impl Core for Adder {
+impl runtime::Core for Adder {
     type Command = Add;
     type Effect = AdderEffect;
+    type Write = RecordWrite;
+    type Timer = Infallible;
     type Snapshot = u64;
 
-    fn apply(&mut self, _now: Instant, command: Add) -> Vec<AdderEffect> {
+    fn handle(&mut self, _: Now, command: Add) -> Vec<AdderEffect> {
         let sum = |core: &mut Self, amount| {
             core.sum += amount;
             core.sum
@@ -67,14 +71,16 @@ impl Core for Adder {
     fn snapshot(&self) -> u64 {
         self.sum
     }
-}
 
-impl Persisting for AdderEffect {
-    fn into_write(self) -> Result<RecordWrite, Self> {
-        match self {
-            Self::Persist(write) => Ok(write),
-            answer @ Self::Answer(..) => Err(answer),
+    fn classify(effect: AdderEffect) -> Output<RecordWrite, Infallible, AdderEffect> {
+        match effect {
+            AdderEffect::Persist(write) => write.into(),
+            answer @ AdderEffect::Answer(..) => Output::Other(answer),
         }
+    }
+
+    fn timer_fired(timer: Infallible) -> Self::Command {
+        match timer {}
     }
 }
 
@@ -136,7 +142,8 @@ fn run_adder(journal: impl Journal) -> Running {
     let (handle, inbox) = channel(&core, 2_048, journal.lease());
     let (sender, answers) = mpsc::unbounded_channel();
     let stop = CancellationToken::new();
-    let driver = run(core, inbox, Answers(sender), journal, || Instant::ZERO, stop.clone());
+    let driver =
+        run((core, Vec::new()), inbox, Answers(sender), journal, Now::default, stop.clone());
     Running { handle, answers, ended: tokio::spawn(driver), stop }
 }
 
@@ -167,7 +174,7 @@ impl Journal for Gate {
             *waiting.lock().unwrap() -= 1;
             match write {
                 Some(write) => write.await,
-                None => Err(WriteError::NotLeading),
+                None => Err(WriteError::Stopped),
             }
         })
     }
@@ -278,7 +285,7 @@ async fn a_failed_write_ends_the_driver_and_nothing_of_it_gets_out() {
     proposals_made(&proposed, 2).await;
     let third = add(&running.handle, Add::Lightly).await;
     open.add_permits(1);
-    assert_eq!(running.ended.await.unwrap(), Ended::WriteFailed(WriteError::NotLeading));
+    assert_eq!(running.ended.await.unwrap(), Ended::WriteFailed(WriteError::Stopped));
     assert!(second.await.is_err() && third.await.is_err());
     assert_eq!(*running.handle.snapshot(), 1);
     assert_eq!(running.answers.recv().await, Some(1));
@@ -359,7 +366,7 @@ async fn a_batch_is_one_proposal_whatever_its_size_and_ends_before_it_is_too_lar
     }
     let (sender, _released) = mpsc::unbounded_channel();
     let stop = CancellationToken::new();
-    let driver = run(core, inbox, Answers(sender), gate, || Instant::ZERO, stop.clone());
+    let driver = run((core, Vec::new()), inbox, Answers(sender), gate, Now::default, stop.clone());
     let running = tokio::spawn(driver);
     for (sum, answer) in (1..).zip(answers) {
         assert_eq!(answer.await.unwrap(), sum);

@@ -18,30 +18,18 @@ pub(crate) struct Running {
 }
 
 /// Calls [`run`] on another thread, until `stop` is cancelled or the driver ends.
-pub(crate) fn start<C, P, J>(
-    core: C,
+pub(crate) fn start<C: Core>(
+    recovered: (C, Vec<C::Effect>),
     inbox: Inbox<C>,
-    ports: P,
-    journal: J,
-    now: impl Fn() -> Instant + Send + 'static,
+    handlers: impl EffectHandlers<Effect = C::Effect>,
+    journal: impl Journal,
+    clock: impl Fn() -> Now + Send + Sync + 'static,
     stop: &CancellationToken,
-) -> Running
-where
-    C: Core,
-    C::Effect: Persisting,
-    P: EffectHandlers<Effect = C::Effect>,
-    J: Journal,
-{
+) -> Running {
     let stop = stop.child_token();
     let (runtime, stopped) = (Runtime::current(), stop.clone());
     let driver = spawn_blocking(move || {
-        runtime.block_on(async {
-            tokio::select! {
-                biased;
-                () = stopped.cancelled() => Ended::Stopped,
-                ended = run(core, inbox, ports, journal, now, stopped.clone()) => ended,
-            }
-        })
+        runtime.block_on(run(recovered, inbox, handlers, journal, clock, stopped))
     });
     Running { driver, stop }
 }

@@ -24,7 +24,7 @@ pub(super) use unsupported::UNSUPPORTED;
 flags! {
     /// Flags of the Mesos agent.
     pub(crate) struct AgentFlags {
-        /// Address of the master: `HOST:PORT`, or `zk://HOST:2181/mesos` for port 5050 on that machine.
+        /// The masters: `HOST:PORT,HOST:PORT`, or `zk://HOST:2181,HOST:2181/mesos` for port 5050 on those machines.
         master: MasterAddress;
         /// Address to listen on; host ports of containers are published on it too. By default the agent listens on all
         /// addresses if `--hostname` names an address of this machine that other machines can reach, and on 127.0.0.1
@@ -120,7 +120,7 @@ flags! {
         container_logger_max_stderr_size: FlagBytes = "0B";
         /// Number of rotated files to keep of each.
         container_logger_rotate: u32 = "9";
-        /// Time between stopping a container and killing it, unless something else specifies one.
+        /// Time between stopping a container and killing it, unless its task sets another.
         executor_shutdown_grace_period: FlagDuration = "5secs";
         /// Number of ended tasks to remember for each framework.
         max_completed_executors_per_framework: usize = "150";

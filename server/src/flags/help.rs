@@ -166,9 +166,8 @@ A value `file:///PATH` is read from that file; flags that take JSON also accept 
 All problems are reported at once, before any port is opened, and the program exits with status 2. The log starts with
 the effective values and their sources; secrets are masked. `GET /flags` shows the values while the program runs.
 
-## One master
+## The masters
 
-A cluster has only one master so far. `--zk=zk://HOST:2181/mesos`, `--quorum=1` and a `zoo.cfg` with one `server.N` line
-work. More than one server is refused, because there would be no failover. The master stores its state itself and does
-not contact a ZooKeeper server.
+`--zk`, `--quorum`, and the `server.N` lines of `zoo.cfg` with `myid` name the masters: see
+[Three masters](masters.md). They store the state themselves and do not contact a ZooKeeper server.
 ";

@@ -10,6 +10,9 @@ use clap::{Args, Subcommand};
 #[derive(Debug, Clone, Args)]
 #[command(rename_all = "snake_case", args_conflicts_with_subcommands = true)]
 pub(crate) struct LocalFlags {
+    /// Number of masters; their addresses start at .1. By default as many as the data directory has, or one.
+    #[arg(long, value_parser = clap::value_parser!(u8).range(1..=i64::from(Self::MAX_MASTERS)))]
+    pub(crate) masters: Option<u8>,
     /// Number of agents; their addresses start at .11.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u8).range(0..=200))]
     pub(crate) agents: u8,
@@ -82,6 +85,13 @@ impl LoopbackNet {
 }
 
 impl LocalFlags {
+    pub(crate) const MAX_MASTERS: u8 = 9;
+
+    /// The addresses of the masters.
+    pub(crate) fn master_hosts(&self) -> impl Iterator<Item = Ipv4Addr> {
+        (1..=self.masters.unwrap_or(1)).map(|number| self.net.host(number))
+    }
+
     /// The requested containerizers, or both by default.
     pub(crate) fn containerizers(&self) -> &str {
         self.containerizers.as_deref().unwrap_or("docker,mesos")

@@ -19,8 +19,8 @@ pub(super) use unsupported::UNSUPPORTED;
 flags! {
     /// Flags of Marathon.
     pub(crate) struct MarathonFlags {
-        /// Address of the Mesos master, `zk://HOST:2181/mesos` or `HOST:PORT`. Marathon uses the master in its own
-        /// process, so an address on another machine is reported.
+        /// Address of the Mesos master, `zk://HOST:2181/mesos` or `HOST:PORT`. Marathon always uses the leading master
+        /// of its own cluster, so any other address is reported.
         master: Option<MasterAddress>;
         /// Address of Marathon: `zk://HOST:2181/marathon`. This process stores the state itself; a ZooKeeper server is
         /// neither needed nor contacted.

@@ -9,7 +9,7 @@ use std::time::Duration;
 use allocator::MinimumAllocatable;
 
 use super::declare::flags;
-use super::value::{FlagValue, List, Written};
+use super::value::{List, Written};
 use super::{FlagDuration, MesosLevel, ZkUrl};
 use crate::history::Bounds;
 use crate::web::AllowedHost;
@@ -35,11 +35,21 @@ flags! {
         /// Resolves the address of this machine to a host name if `--hostname` is not set.
         // Compat: on by default in Mesos, whose clients then need a DNS server that knows every machine.
         hostname_lookup: bool = "false";
-        /// Address of the master: `zk://HOST:2181/mesos`, with the only machine that runs it. This process stores the
-        /// state itself; a ZooKeeper server is neither needed nor contacted.
+        /// The machines of all masters, in the same order on each: `zk://HOST:2181,HOST:2181,HOST:2181/mesos`. The
+        /// masters store the state themselves; a ZooKeeper server is neither needed nor contacted.
         zk: Option<ZkUrl>;
-        /// Number of masters that must agree: 1, because a cluster has only one master so far.
-        quorum: Quorum = "1";
+        /// Number of masters that must agree. If given, it must be the smallest majority: 2 of 3, or 3 of 5.
+        quorum: Option<usize>;
+        /// Number of this master, from 1 to 255. By default it comes from ZooKeeper's file `myid`, or from the position
+        /// of this machine in `--zk`.
+        myid: Option<u8>;
+        /// Port on which the masters talk to each other, unless `zoo.cfg` names one.
+        peer_port: u16 = "2888";
+        /// With an empty work directory, waits for the existing cluster and never founds a new one.
+        join: bool = "false";
+        /// How long the masters wait for a silent leader, from 100ms to 10secs; a failover takes about twice as long. It
+        /// must be the same on all masters, and at least ten times the round trip between them.
+        election_timeout: FlagDuration = "400ms";
         /// Additional names under which browsers and clients reach this machine, such as `ekiden.example.com` or
         /// `*.example.com`, separated by commas; `*` accepts any name. Addresses, names without a dot, private domains
         /// such as `.internal` and the machine's own names always work.
@@ -48,8 +58,8 @@ flags! {
         cluster: Option<String> => free_text();
         /// Directory for the replicated log and the history.
         work_dir: PathBuf = "/var/lib/ekiden/master";
-        /// File with 32 random bytes that agents on other machines must know. If it is not set and other machines can
-        /// reach the master, the master creates `cluster_secret` in its work directory.
+        /// File with 32 random bytes that all masters and agents must know, unless they are on one machine. By default
+        /// `cluster_secret` in the work directory, which the first master creates.
         cluster_secret_file: Option<PathBuf> => variables(&["EKIDEN_CLUSTER_SECRET_FILE"]);
         /// Interval between pings of an agent, from 1secs to 15mins.
         // Compat: 15 s in the original, which notices a lost machine after 75 s.
@@ -96,26 +106,6 @@ flags! {
     }
 }
 
-/// Value of `--quorum`, which can only be 1.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Quorum;
-
-impl FlagValue for Quorum {
-    fn parse(text: &str) -> Result<Self, String> {
-        match u32::parse(text)? {
-            1 => Ok(Self),
-            0 => Err("at least one master must agree; give 1".to_owned()),
-            wanted => {
-                Err(format!("there is only one master so far, so {wanted} can never agree; give 1"))
-            }
-        }
-    }
-
-    fn shown(&self) -> String {
-        "1".to_owned()
-    }
-}
-
 impl MasterFlags {
     /// Finds flags that contradict each other or are out of range.
     pub(super) fn problems(&self) -> Vec<String> {
@@ -128,6 +118,14 @@ impl MasterFlags {
             problems.push(format!(
                 "`--agent_ping_timeout={}`: must be between 1secs and 15mins",
                 self.agent_ping_timeout
+            ));
+        }
+        if !(Duration::from_millis(100)..=Duration::from_secs(10))
+            .contains(&self.election_timeout.0)
+        {
+            problems.push(format!(
+                "`--election_timeout={}`: must be between 100ms and 10secs",
+                self.election_timeout
             ));
         }
         for (name, number) in [

@@ -1,29 +1,82 @@
-//! Addresses of the master: `zk://…` URLs and `HOST:PORT`, both of which lead to the only master.
+//! Addresses of the masters: `zk://…` URLs and lists of `HOST:PORT`.
+
+use std::fmt;
+use std::net::Ipv6Addr;
 
 use super::value::FlagValue;
 
 /// Port of a Mesos master, unless another one is given.
 const MASTER_PORT: u16 = 5050;
+const ZOOKEEPER_PORT: u16 = 2181;
+/// Port on which masters talk to each other, unless another one is given.
+pub(crate) const PEER_PORT: u16 = 2888;
 
-/// `zk://HOST:PORT/PATH` with one server.
-///
-/// A cluster has only one master so far. A URL with several servers promises a failover that would not happen, so it is
-/// refused.
+/// A host and a port.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Server {
+    /// A name, or an address without brackets.
+    pub(crate) host: String,
+    pub(crate) port: u16,
+}
+
+impl Server {
+    /// Parses `HOST` or `HOST:PORT`.
+    pub(crate) fn parse(text: &str, default_port: u16) -> Result<Self, String> {
+        let wanted = || format!("`{text}` is not a `HOST` or `HOST:PORT`");
+        let (host, port) = match text.rsplit_once(':') {
+            // An IPv6 address without a port ends with its bracket.
+            Some((host, port)) if !text.ends_with(']') => {
+                (host, port.parse().map_err(|_| wanted())?)
+            }
+            Some(_) | None => (text, default_port),
+        };
+        let host = host.strip_prefix('[').and_then(|host| host.strip_suffix(']')).unwrap_or(host);
+        let is_name = (1..=253).contains(&host.len())
+            && host.chars().all(|c| c.is_ascii_alphanumeric() || "-._".contains(c));
+        if !is_name && host.parse::<Ipv6Addr>().is_err() {
+            return Err(wanted());
+        }
+        Ok(Self { host: host.to_owned(), port })
+    }
+
+    fn list(text: &str, default_port: u16) -> Result<Vec<Self>, String> {
+        let items = text.split(',').map(str::trim).filter(|item| !item.is_empty());
+        let bare =
+            items.map(|item| item.strip_prefix("http://").unwrap_or(item).trim_end_matches('/'));
+        let servers =
+            bare.map(|item| Self::parse(item, default_port)).collect::<Result<Vec<_>, _>>()?;
+        if servers.is_empty() { Err("it does not name a server".to_owned()) } else { Ok(servers) }
+    }
+}
+
+impl fmt::Display for Server {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&crate::web::authority(&self.host, self.port))
+    }
+}
+
+/// `zk://HOST:PORT,HOST:PORT/PATH`, which names the machines of the masters.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ZkUrl {
-    server: String,
+    /// The servers as they were written.
+    text: String,
+    servers: Vec<Server>,
     path: String,
 }
 
 impl ZkUrl {
-    /// Name or address of the server, without its port.
-    pub(crate) fn host(&self) -> &str {
-        host_of(&self.server)
+    pub(crate) fn servers(&self) -> &[Server] {
+        &self.servers
     }
 
-    /// The same server with another path.
+    /// The same machines with another port.
+    pub(crate) fn on_port(&self, port: u16) -> impl Iterator<Item = Server> {
+        self.servers.iter().map(move |server| Server { host: server.host.clone(), port })
+    }
+
+    /// The same servers with another path.
     pub(crate) fn with_path(&self, path: &str) -> Self {
-        Self { server: self.server.clone(), path: path.to_owned() }
+        Self { path: path.to_owned(), ..self.clone() }
     }
 }
 
@@ -33,16 +86,16 @@ impl FlagValue for ZkUrl {
         let rest = text.strip_prefix("zk://").ok_or_else(wanted)?;
         // Credentials are ignored: they protect ZooKeeper nodes, which only the platform itself can write here.
         let (_, rest) = split_credentials(rest);
-        let (servers, path) = rest.split_once('/').unwrap_or((rest, ""));
-        let servers = one_server(servers, |server| format!("zk://{server}/{path}"))?;
-        if host_of(servers).is_empty() {
-            return Err(wanted());
-        }
-        Ok(Self { server: servers.to_owned(), path: format!("/{path}") })
+        let (text, path) = rest.split_once('/').unwrap_or((rest, ""));
+        Ok(Self {
+            text: text.to_owned(),
+            servers: Server::list(text, ZOOKEEPER_PORT)?,
+            path: format!("/{path}"),
+        })
     }
 
     fn shown(&self) -> String {
-        format!("zk://{}{}", self.server, self.path)
+        format!("zk://{}{}", self.text, self.path)
     }
 }
 
@@ -57,44 +110,28 @@ pub(crate) fn split_credentials(rest: &str) -> (Option<&str>, &str) {
     }
 }
 
-/// The only server in a list. The error says what to do if there are several.
-fn one_server(servers: &str, alone: impl Fn(&str) -> String) -> Result<&str, String> {
-    let all: Vec<&str> = servers.split(',').filter(|server| !server.is_empty()).collect();
-    match all.as_slice() {
-        [server] => Ok(*server),
-        [] => Err("it does not name a server".to_owned()),
-        [first, ..] => Err(format!(
-            "it names {} servers, but a cluster has only one master so far; name only the machine that runs it, as in `{}`, on all machines",
-            all.len(),
-            alone(first)
-        )),
-    }
-}
-
-fn host_of(server: &str) -> &str {
-    match server.rsplit_once(':') {
-        // An IPv6 address without a port ends with its bracket.
-        Some((host, port)) if port.chars().all(|c| c.is_ascii_digit()) => host,
-        Some(_) | None => server,
-    }
-}
-
-/// Value of `--master`: `HOST:PORT`, `http://HOST:PORT`, or `zk://HOST:PORT/mesos`.
+/// Value of `--master`: a list of `HOST:PORT` or `http://HOST:PORT`, or a `zk://` URL.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct MasterAddress {
     text: String,
-    address: String,
+    servers: Vec<Server>,
 }
 
 impl MasterAddress {
-    /// `HOST:PORT` of the master's API.
-    pub(crate) fn address(&self) -> &str {
-        &self.address
+    /// The masters on these hosts, with the standard port.
+    pub(crate) fn of(hosts: impl Iterator<Item = impl ToString>) -> Self {
+        let servers: Vec<_> =
+            hosts.map(|host| Server { host: host.to_string(), port: MASTER_PORT }).collect();
+        Self { text: servers.iter().map(Server::to_string).collect::<Vec<_>>().join(","), servers }
     }
 
-    /// Name or address of the master.
-    pub(crate) fn host(&self) -> &str {
-        host_of(&self.address)
+    pub(crate) fn servers(&self) -> &[Server] {
+        &self.servers
+    }
+
+    /// `HOST:PORT` of each master's API; never empty.
+    pub(crate) fn addresses(&self) -> Vec<String> {
+        self.servers.iter().map(Server::to_string).collect()
     }
 }
 
@@ -102,18 +139,12 @@ impl FlagValue for MasterAddress {
     fn parse(text: &str) -> Result<Self, String> {
         if text.starts_with("zk://") {
             let url = ZkUrl::parse(text)?;
-            // The URL gives the host of the master, but not its port; only `HOST:PORT` can specify another port.
-            let address = format!("{}:{MASTER_PORT}", url.host());
-            return Ok(Self { text: url.shown(), address });
+            // The URL gives the hosts of the masters, but not their ports; only `HOST:PORT` can specify another port.
+            return Ok(Self { text: url.shown(), servers: url.on_port(MASTER_PORT).collect() });
         }
-        let server = text.strip_prefix("http://").unwrap_or(text).trim_end_matches('/');
-        let server = one_server(server, str::to_owned)?;
-        if server.contains(['/', '@', ' ']) || server.ends_with(':') || host_of(server).is_empty() {
-            return Err("expected `HOST:PORT` or `zk://HOST:PORT/mesos`".to_owned());
-        }
-        let has_port = host_of(server) != server;
-        let address = if has_port { server.to_owned() } else { format!("{server}:{MASTER_PORT}") };
-        Ok(Self { text: text.to_owned(), address })
+        let servers = Server::list(text, MASTER_PORT)
+            .map_err(|_| "expected `HOST:PORT` or `zk://HOST:PORT/mesos`")?;
+        Ok(Self { text: text.to_owned(), servers })
     }
 
     fn shown(&self) -> String {
@@ -134,21 +165,18 @@ mod tests {
             ("zk://182.48.115.233:2181/mesos", "182.48.115.233:5050"),
             ("zk://user:secret@master-1/mesos", "master-1:5050"),
             ("zk://[::1]:2181/mesos", "[::1]:5050"),
+            ("zk://a:2181,b:2181/mesos", "a:5050 b:5050"),
+            ("http://a:1/, b,", "a:1 b:5050"),
             ("[::1]", "[::1]:5050"),
         ] {
-            assert_eq!(MasterAddress::parse(text).unwrap().address(), address, "{text}");
+            assert_eq!(
+                MasterAddress::parse(text).unwrap().addresses().join(" "),
+                address,
+                "{text}"
+            );
         }
         for wrong in ["", "zk://", "zk:///mesos", "https://a/b", "a b", ":5050"] {
             assert!(MasterAddress::parse(wrong).is_err(), "{wrong}");
-        }
-    }
-
-    #[test]
-    fn several_masters_are_refused_with_the_cure() {
-        let guide = "zk://182.48.115.233:2181,182.48.115.235:2181,182.48.115.236:2181/mesos";
-        for error in [ZkUrl::parse(guide).unwrap_err(), MasterAddress::parse(guide).unwrap_err()] {
-            assert!(error.contains("names 3 servers"), "{error}");
-            assert!(error.contains("`zk://182.48.115.233:2181/mesos`"), "{error}");
         }
     }
 

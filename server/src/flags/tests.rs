@@ -109,10 +109,10 @@ fn the_packaged_settings_start_a_master_and_an_agent_for_this_machine_alone() {
     let variables = vec![("EKIDEN_CONFIG_ROOT".to_owned(), root)];
     let sources = Sources { words: Vec::new(), variables };
     let master = *master(&sources).unwrap().flags;
-    assert_eq!(master.mesos.zk.as_ref().map(ZkUrl::host), Some("localhost"));
+    assert_eq!(master.mesos.zk.as_ref().unwrap().servers()[0].host, "localhost");
     assert_eq!((master.mesos.ip, &master.mesos.hostname), (None, &None));
     let agent = *agent(&sources).unwrap().flags;
-    assert_eq!(agent.master.address(), "localhost:5050");
+    assert_eq!(agent.master.addresses(), ["localhost:5050"]);
     assert_eq!((agent.ip, &agent.hostname), (None, &None));
 }
 
@@ -151,7 +151,7 @@ fn the_command_line_beats_the_environment_and_that_the_files() {
         "flags from files: `7` in ",
         "flags from the command line: `--cluster=of the words`",
         "`MESOS_PORT=5252`",
-        "flags at their defaults: --hostname_lookup=false --quorum=1",
+        "flags at their defaults: --hostname_lookup=false --peer_port=2888",
     ] {
         assert!(told.contains(part), "{part}: {told}");
     }
@@ -257,7 +257,7 @@ fn a_value_may_lie_in_a_file() {
         &format!("--work_dir=file://{zk}.d"),
     ])
     .agent();
-    assert_eq!(agent.master.address(), "127.0.0.1:5050");
+    assert_eq!(agent.master.addresses(), ["127.0.0.1:5050"]);
     assert_eq!(agent.resources.value, model::Resources::parse("cpus:3;mem:64").unwrap());
     assert_eq!(agent.executor_environment_variables.unwrap().value.0.len(), 1);
     assert_eq!(agent.work_dir, Path::new(&format!("{zk}.d")));
@@ -374,17 +374,35 @@ fn with_one_master(text: &str) -> String {
 }
 
 #[test]
-fn the_guides_three_masters_are_refused_with_everything_that_has_to_change() {
-    let problems = guide("master-1").problems();
-    for file in ["etc/mesos/zk", "mesos-master/quorum", "conf/master", "conf/zk", "zoo.cfg"] {
-        let about = problems.iter().find(|problem| problem.contains(file));
-        let about = about.unwrap_or_else(|| panic!("nothing about {file}: {problems:#?}"));
-        assert!(about.contains("one master so far"), "{about}");
+fn the_guides_files_name_three_masters() {
+    let start = guide("master-1");
+    assert_eq!(start.warnings(), [""; 0]);
+    let topology = start.master().topology;
+    assert_eq!((topology.myid, topology.quorum()), (Some(1), 2));
+    assert_eq!(topology.masters[&3].to_string(), "182.48.115.236:2888");
+    assert_eq!(guide("slave-1").agent().master.addresses()[2], "182.48.115.236:5050");
+}
+
+#[test]
+fn an_impossible_list_of_masters_is_refused_in_one_sentence() {
+    let two = "server.1=a:2888:3888\nserver.2=b:2888:3888\n";
+    for (words, zoo, cure) in [
+        ("--zk=zk://a,b,c/mesos --quorum=1", "", "which is 3; give 2"),
+        ("--zk=zk://a,b,c/mesos --quorum=3", "", "which is 3; give 2"),
+        ("--quorum=2", "", "which is 1; give 1"),
+        ("--zk=zk://a:1,a:2,c/mesos", "", "two masters would use a:2888"),
+        ("--zk=zk://0.0.0.0,b,c/mesos", "", "its real address"),
+        ("--zk=zk://a，b/mesos", "", "is not a `HOST`"),
+        ("--zk=zk://a,b,c/mesos", two, "list the same masters in both"),
+        ("--myid=3", two, "no master with that number"),
+        ("--join", "", "needs the list"),
+        ("", "server.1=a:1:2\nserver.1=b:1:2\n", "the same number"),
+        ("", "server.1=a:1:2:observer\n", "observers are not supported"),
+    ] {
+        let words: Vec<_> = words.split_whitespace().collect();
+        let problems = Start::with(&words).file("/etc/zookeeper/conf/zoo.cfg", zoo).problems();
+        assert!(matches!(&problems[..], [one] if one.contains(cure)), "{words:?}: {problems:?}");
     }
-    assert_eq!(problems.len(), 5, "{problems:#?}");
-    let slave = guide("slave-1");
-    let problems = problems_of(agent(&slave.sources()));
-    assert!(problems[0].contains("etc/mesos/zk: it names 3 servers"), "{problems:#?}");
 }
 
 #[test]
@@ -403,17 +421,17 @@ fn the_guides_files_start_one_master_and_its_agent_however_they_were_saved() {
         };
         let start = on("master-1").file("/etc/mesos-master/cluster", "demo\n");
         assert_eq!(start.warnings(), [""; 0], "{at}");
-        let MasterNode { mesos, marathon, zookeeper } = start.master();
+        let MasterNode { mesos, marathon, topology } = start.master();
         assert_eq!(mesos.hostname.as_deref(), Some("182.48.115.233"));
         assert_eq!(mesos.cluster.as_deref(), Some("demo"));
-        assert_eq!(zookeeper.server.as_deref(), Some("182.48.115.233"));
+        assert_eq!(topology.masters[&1].host, "182.48.115.233");
         let config = marathon.config(&mesos, "another");
         assert_eq!(config.hostname, "182.48.115.233");
         assert_eq!(config.master, "zk://182.48.115.233:2181/mesos");
         assert_eq!(config.zk, "zk://182.48.115.233:2181/marathon");
 
         let agent = on("slave-1").agent();
-        assert_eq!(agent.master.address(), "182.48.115.233:5050");
+        assert_eq!(agent.master.addresses(), ["182.48.115.233:5050"]);
         assert_eq!(agent.hostname.as_deref(), Some("182.48.115.237"));
         assert!(agent.containerizers.value.runs_commands);
     }

@@ -123,7 +123,7 @@ macro_rules! numbers {
     )+};
 }
 
-numbers!(u16, u32, u64, usize);
+numbers!(u8, u16, u32, u64, usize);
 
 /// Types that are parsed with `FromStr` and printed with `Display`.
 macro_rules! written_as_shown {

@@ -3,58 +3,49 @@
 //! The master replaces the ZooKeeper ensemble, so these files matter only for the members of the cluster. Their
 //! time-outs, limits and directories are ignored.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use super::file;
+use super::{Server, file};
 
 /// What the files say about the cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct ZooKeeperFiles {
-    /// Host in the only `server.N` line, if there is one.
-    pub(crate) server: Option<String>,
-}
-
-/// One `server.N=HOST:PORT:PORT` line.
-#[derive(Debug, PartialEq, Eq)]
-struct Server {
-    number: u8,
-    host: String,
+    /// The `server.N` lines, each with its first port.
+    pub(crate) servers: BTreeMap<u8, Server>,
+    /// The number of this machine's line.
+    pub(crate) myid: Option<u8>,
 }
 
 /// Reads `etc/zookeeper/conf/zoo.cfg` below `root`, and `myid` in its data directory.
 pub(super) fn read(root: &Path, problems: &mut Vec<String>) -> ZooKeeperFiles {
     let path = root.join("etc/zookeeper/conf/zoo.cfg");
     let Some(text) = text_of(&path, problems) else { return ZooKeeperFiles::default() };
-    let mut servers = Vec::new();
+    let mut servers = BTreeMap::new();
     let mut folder = None;
     for (name, value) in file::settings(&text).filter_map(setting) {
-        match name.strip_prefix("server.") {
-            Some(number) => match server(number, value) {
-                Some(server) => servers.push(server),
-                None => problems.push(format!(
-                    "`{name}={value}` in {}: expected a line such as `server.1=10.0.0.1:2888:3888`",
-                    path.display()
-                )),
-            },
-            None if name == "dataDir" => folder = Some(PathBuf::from(value)),
-            None => {}
+        if name == "dataDir" {
+            folder = Some(PathBuf::from(value));
         }
+        let Some(number) = name.strip_prefix("server.") else { continue };
+        let problem = match server(number, value) {
+            None => "expected a line such as `server.1=10.0.0.1:2888:3888`",
+            Some(_) if value.contains(":observer") => {
+                "observers are not supported; remove the line"
+            }
+            Some((number, server)) => match servers.insert(number, server) {
+                Some(_) => "an earlier line has the same number; give each server its own",
+                None => continue,
+            },
+        };
+        problems.push(format!("`{name}={value}` in {}: {problem}", path.display()));
     }
-    if servers.len() > 1 {
-        problems.push(format!(
-            "{} names {} servers, but a cluster has only one master so far; keep only the `server.N` line of the machine that runs it",
-            path.display(),
-            servers.len()
-        ));
-        return ZooKeeperFiles::default();
-    }
-    let server = servers.pop();
     // Without a `server.N` line the number has no meaning, and packages install a file that contains no number.
-    if let Some((folder, server)) = folder.zip(server.as_ref()) {
+    let myid = folder.filter(|_| !servers.is_empty()).and_then(|folder| {
         let myid = root.join(folder.strip_prefix("/").unwrap_or(&folder)).join("myid");
-        check_number(&myid, &path, server, problems);
-    }
-    ZooKeeperFiles { server: server.map(|server| server.host) }
+        own_number(&myid, &path, &servers, problems)
+    });
+    ZooKeeperFiles { servers, myid }
 }
 
 /// Splits a line into `name` and `value`.
@@ -63,34 +54,36 @@ fn setting(line: &str) -> Option<(&str, &str)> {
     Some((name.trim(), value.trim()))
 }
 
-fn server(number: &str, value: &str) -> Option<Server> {
+fn server(number: &str, value: &str) -> Option<(u8, Server)> {
     let number = number.parse().ok().filter(|number| *number > 0)?;
     let (host, ports) = match value.strip_prefix('[') {
         Some(rest) => rest.split_once("]:")?,
         None => value.split_once(':')?,
     };
     let first = ports.split([':', ';']).next()?;
-    first.parse::<u16>().ok()?;
-    (!host.is_empty()).then(|| Server { number, host: host.to_owned() })
+    let port = first.parse().ok()?;
+    (!host.is_empty()).then(|| (number, Server { host: host.to_owned(), port }))
 }
 
-/// Checks that `myid` contains the number of this machine's `server.N` line.
-fn check_number(myid: &Path, config: &Path, server: &Server, problems: &mut Vec<String>) {
-    let Some(text) = text_of(myid, problems) else { return };
+/// Reads `myid`, which must contain the number of a `server.N` line.
+fn own_number(
+    myid: &Path,
+    config: &Path,
+    servers: &BTreeMap<u8, Server>,
+    problems: &mut Vec<String>,
+) -> Option<u8> {
+    let text = text_of(myid, problems)?;
     let text = file::settings(&text).next().unwrap_or_default();
-    match text.parse::<u8>() {
-        Ok(number) if number == server.number => {}
-        Ok(number @ 1..) => problems.push(format!(
-            "{} contains {number}, but the only server in {} is `server.{}`; both must name this machine",
+    problems.push(match text.parse::<u8>() {
+        Ok(number) if servers.contains_key(&number) => return Some(number),
+        Ok(number @ 1..) => format!(
+            "{} contains {number}, but there is no `server.{number}` in {}; both must name this machine",
             myid.display(),
             config.display(),
-            server.number
-        )),
-        Ok(0) | Err(_) => problems.push(format!(
-            "`{text}` in {}: expected a whole number from 1 to 255",
-            myid.display()
-        )),
-    }
+        ),
+        Ok(0) | Err(_) => format!("`{text}` in {}: expected a whole number from 1 to 255", myid.display()),
+    });
+    None
 }
 
 /// The text of a file that may be missing.
@@ -117,7 +110,7 @@ mod tests {
 
     #[test]
     fn servers_are_read_in_each_form_of_the_original() {
-        let host = |value| server("1", value).map(|server| server.host);
+        let host = |value| server("1", value).map(|server| server.1.host);
         assert_eq!(host("182.48.115.233:2888:3888").as_deref(), Some("182.48.115.233"));
         assert_eq!(host("master-1:2888:3888:participant;2181").as_deref(), Some("master-1"));
         assert_eq!(host("[::1]:2888:3888").as_deref(), Some("::1"));
@@ -145,7 +138,7 @@ mod tests {
         put("etc/zookeeper/conf/zoo.cfg", "dataDir=/data\nserver.2=master-2:2888:3888\n");
         assert!(problems()[0].contains("from 1 to 255"));
         put("data/myid", "1\n");
-        assert!(problems()[0].contains("contains 1, but the only server"));
+        assert!(problems()[0].contains("contains 1, but there is no `server.1`"));
         put("data/myid", "2\n");
         assert!(problems().is_empty());
     }

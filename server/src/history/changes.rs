@@ -22,7 +22,7 @@ use wire::marathon::{ApiPost, DeploymentPlan, Event};
 use crate::clock::Clock;
 use crate::marathon::Handle;
 
-/// How long the file may take to open before a leadership starts without its content.
+/// How long a new leader waits for the history file before starting without it.
 const OPENING: Duration = Duration::from_secs(5);
 /// Number of callers to remember until their deployment starts, which happens in the same batch.
 const CALLERS: usize = 64;

@@ -8,6 +8,7 @@ use rustix::fs::{FlockOperation, flock};
 
 use crate::cluster_secret::ClusterSecret;
 use crate::durable;
+use crate::flags::LocalFlags;
 
 const SECRET: &str = "cluster_secret";
 
@@ -96,6 +97,13 @@ impl DataFolder {
     /// The `work_dir` of one node.
     pub(super) fn work_dir(&self, node: &str) -> PathBuf {
         self.path.join(node)
+    }
+
+    /// The numbers of the masters that have data here, in order.
+    pub(super) fn masters(&self) -> Vec<u8> {
+        let has_data =
+            |n: &u8| coordination::stored_node(&self.work_dir(&format!("master-{n}"))).is_some();
+        (1..=LocalFlags::MAX_MASTERS).filter(has_data).collect()
     }
 
     /// The `work_dir`s of all agents that have ever run in this folder.

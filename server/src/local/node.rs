@@ -12,7 +12,7 @@ use tokio::process::{ChildStdin, Command};
 use tokio::sync::{mpsc, watch};
 
 use super::data::DataFolder;
-use crate::flags::LocalFlags;
+use crate::flags::{LocalFlags, PEER_PORT};
 
 /// How long a node may take after SIGTERM before it gets SIGKILL.
 const PATIENCE: Duration = Duration::from_secs(15);
@@ -28,14 +28,18 @@ pub(super) struct Plan {
 impl Plan {
     /// All nodes that the flags ask for.
     pub(super) fn all(flags: &LocalFlags) -> Vec<Self> {
-        let master =
-            Self { name: "master-1".into(), address: flags.net.host(1), ports: vec![5050, 8080] };
+        let ports = [5050, 8080].into_iter().chain((flags.masters > Some(1)).then_some(PEER_PORT));
+        let masters = (1..).zip(flags.master_hosts()).map(|(n, address)| Self {
+            name: format!("master-{n}"),
+            address,
+            ports: ports.clone().collect(),
+        });
         let agents = (1..=flags.agents).map(|n| Self {
             name: format!("agent-{n}"),
             address: flags.net.host(10 + n),
             ports: vec![5051],
         });
-        std::iter::once(master).chain(agents).collect()
+        masters.chain(agents).collect()
     }
 
     /// The node with this name. If there is none, the error lists the nodes of the cluster.
@@ -67,13 +71,20 @@ impl Plan {
             format!("--config_root={}", data.path().display()),
             "--follow_stdin".to_owned(),
         ];
+        let masters = |port| {
+            flags.master_hosts().map(|host| format!("{host}:{port}")).collect::<Vec<_>>().join(",")
+        };
         if self.is_agent() {
-            arguments.push(format!("--master={}:5050", flags.net.host(1)));
+            arguments.push(format!("--master={}", masters(5050)));
             arguments.push(format!("--docker_socket={}", flags.docker_socket.display()));
             arguments.push(format!("--cluster_label={}", data.cluster()));
             arguments.push(format!("--containerizers={}", flags.containerizers()));
         } else {
             arguments.push("--cluster=local".to_owned());
+            if flags.masters > Some(1) {
+                arguments.push(format!("--zk=zk://{}/mesos", masters(2181)));
+                arguments.push(format!("--join={}", !data.masters().is_empty()));
+            }
         }
         arguments
     }

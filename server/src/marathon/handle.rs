@@ -120,7 +120,16 @@ impl Handle {
         if core.send(command(expected.request)).await.is_err() {
             return Err(AskError::NotLeading);
         }
-        expected.reply().await.ok_or(AskError::LeadershipLost)
+        // A leader that is cut off from the other masters never learns that it was replaced.
+        let cut_off = async {
+            while tokio::time::timeout(LEASE_WAIT, core.lease().held()).await.is_ok() {
+                core.lease().lapsed().await;
+            }
+        };
+        tokio::select! {
+            reply = expected.reply() => reply.ok_or(AskError::LeadershipLost),
+            () = cut_off => Err(AskError::LeadershipLost),
+        }
     }
 
     /// Subscribes to events from now on.

@@ -6,6 +6,7 @@
 //!
 //! Invariant: handlers have no state of their own, so two processes would give the same answer.
 
+mod abdication;
 mod app_form;
 mod apps;
 mod backend;
@@ -43,6 +44,7 @@ use wire::marathon::PostedApp;
 
 pub(crate) use backend::Backend;
 
+use self::abdication::Abdication;
 use self::error::ApiError;
 use crate::web::query;
 
@@ -61,6 +63,7 @@ pub(crate) struct Api {
     heartbeat: Duration,
     /// Source of older app versions.
     history: Option<History>,
+    abdication: Option<Abdication>,
 }
 
 impl std::fmt::Debug for Api {
@@ -73,7 +76,7 @@ impl Api {
     /// Creates an API on top of `backend`; event streams end when `stop` is cancelled.
     pub(crate) fn new(backend: Arc<dyn Backend>, stop: CancellationToken) -> Self {
         let (leader_wait, heartbeat) = (LEADER_WAIT, events::HEARTBEAT);
-        Self { backend, stop, leader_wait, heartbeat, history: None }
+        Self { backend, stop, leader_wait, heartbeat, history: None, abdication: None }
     }
 
     /// Reads older versions of apps from `history`.

@@ -6,7 +6,6 @@
 
 mod calls;
 mod connection;
-mod master;
 
 use std::time::Duration;
 
@@ -24,10 +23,10 @@ use self::calls::Backlog;
 pub(super) use self::calls::{Calls, Outgoing, calls};
 use self::connection::{Connection, ConnectionError, Subscription};
 use super::config::MarathonConfig;
-use crate::driver;
+use crate::{driver, master};
 
 /// Pause after a failed subscription, doubling up to [`LONGEST_PAUSE`].
-const FIRST_PAUSE: Duration = Duration::from_millis(100);
+const FIRST_PAUSE: Duration = Duration::from_millis(20);
 /// Longest pause between attempts to subscribe.
 const LONGEST_PAUSE: Duration = Duration::from_secs(5);
 /// Longest pause between attempts to send a call to a busy master.
@@ -78,8 +77,10 @@ impl Scheduler {
                 return;
             }
             warn!(master = %address, "subscription to the Mesos master `{address}` ended: {ended}");
-            tokio::time::sleep(pause).await;
-            pause = (pause * 2).min(LONGEST_PAUSE);
+            pause = tokio::select! {
+                () = tokio::time::sleep(pause) => (pause * 2).min(LONGEST_PAUSE),
+                () = changed(&mut self.master, &address) => FIRST_PAUSE,
+            };
         }
     }
 
@@ -100,7 +101,11 @@ impl Scheduler {
         let framework = self.core.snapshot().framework.clone();
         let call = subscribe_call(&self.config, framework.as_ref());
         let connection = Connection::new(address);
-        let subscription = match connection.subscribe(&call).await {
+        let subscribed = tokio::select! {
+            subscribed = connection.subscribe(&call) => subscribed,
+            () = changed(&mut self.master, address) => return (false, Ended::MasterChanged),
+        };
+        let subscription = match subscribed {
             Ok(subscription) => subscription,
             Err(error) => return (false, error.into()),
         };

@@ -117,7 +117,15 @@ impl Cluster {
         let config = MarathonConfig::new("127.0.0.1", 8080);
         // This history is neither written nor read.
         let (history, _) = store::open(store::Settings::new(folder.join("h"), Arc::new(|| 0)));
-        let service = start(session, config, Clock, &tracker, stop.clone(), history);
+        let service = start(
+            session,
+            config,
+            Clock,
+            &tracker,
+            stop.clone(),
+            history,
+            Backups::new(node.cluster(), folder),
+        );
         Self { master, calls: received, node, _master_leads: leads, service, stop, tracker }
     }
 

@@ -18,11 +18,11 @@ struct Address {
 }
 
 /// `host:port` of the master; `None` if the content is not a `MasterInfo`.
-pub(super) fn address(content: &[u8]) -> Option<String> {
+pub(crate) fn address(content: &[u8]) -> Option<String> {
     let info: MasterInfo = serde_json::from_slice(content).ok()?;
     match info.address {
         Some(Address { ip, hostname, port }) => {
-            Some(format!("{}:{port}", ip.or(hostname).or(info.hostname)?))
+            Some(crate::web::authority(&ip.or(hostname).or(info.hostname)?, port))
         }
         None => Some(format!("{}:{}", info.hostname?, info.port?)),
     }

@@ -1,102 +1,73 @@
-//! Campaigns for leadership, leads, and campaigns again.
+//! The Mesos master as a candidate: what it announces, loads and runs.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use bytes::Bytes;
-use coordination::{Election, Leadership, Session, SessionError};
+use coordination::{Election, Leadership, Session};
 use master_core::{Master, Recovery, Snapshot, record};
 use model::MasterId;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
-use tracing::{debug, error, info, warn};
+use tracing::{debug, error, info};
 
 use super::Shared;
 use super::leading::Leading;
 use super::ports::MasterPorts;
-use crate::driver::{self, EffectHandlers as _, Ended, Fenced, Journal};
-use crate::unreadable::Unreadable;
+use crate::driver::{self, Ended, Fenced, Journal};
+use crate::leader;
 
 /// Maximum number of commands waiting for the driver.
 const INBOX: usize = 16_384;
-/// Pause before campaigning again, unless the stored state could not be read.
-const PAUSE: Duration = Duration::from_millis(500);
 
 type Publish = watch::Sender<Option<Arc<Snapshot>>>;
 
-/// Campaigns for leadership repeatedly until the process stops.
-pub(crate) async fn stand(session: Session, shared: Arc<Shared>, publish: Publish) {
-    let mut unreadable = Unreadable::default();
-    while !shared.stop.is_cancelled() {
-        // A new id for each leadership, so that ids minted in two of them differ.
-        let id = MasterId::new(uuid::Uuid::new_v4().to_string());
-        let content = match serde_json::to_vec(&shared.config.info(&id)) {
-            Ok(content) => Bytes::from(content),
-            Err(error) => {
-                error!("cannot write this master's MasterInfo as JSON: {error}");
-                return;
-            }
-        };
-        let campaign = tokio::select! {
-            () = shared.stop.cancelled() => return,
-            campaign = session.campaign(Election::Mesos, content) => campaign,
-        };
-        let pause = match campaign {
-            Ok(leadership) => {
-                lead(&session, leadership, &id, &shared, &publish, &mut unreadable).await
-            }
-            Err(error @ (SessionError::Superseded | SessionError::Stopped)) => {
-                error!("this master has stopped campaigning for leadership: {error}");
-                return;
-            }
-            Err(error) => {
-                warn!("campaign for leadership failed, retrying: {error}");
-                PAUSE
-            }
-        };
-        tokio::select! {
-            () = shared.stop.cancelled() => {}
-            () = tokio::time::sleep(pause) => {}
-        }
-    }
+/// The Mesos master of this process.
+pub(super) struct Candidate {
+    pub(super) session: Session,
+    pub(super) shared: Arc<Shared>,
+    pub(super) publish: Publish,
+    /// The master's id in the current campaign.
+    pub(super) id: MasterId,
 }
 
-/// Leads until the leadership is over; returns how long to wait before the next campaign.
-async fn lead(
-    session: &Session,
-    leadership: Leadership,
-    id: &MasterId,
-    shared: &Arc<Shared>,
-    publish: &Publish,
-    unreadable: &mut Unreadable,
-) -> Duration {
-    info!(master.id = %id, "master `{id}` elected as leader, epoch {}", leadership.epoch.0);
-    let config = shared.config.core(id, leadership.epoch);
-    let loaded = session.load(record::PREFIX);
-    let records = loaded.iter().map(|(path, value)| (path, value.as_ref()));
-    let (now, wall) = (shared.clock.now(), shared.clock.wall());
-    let recovery = match Master::recover(config, now, wall, records) {
-        Ok(recovery) => recovery,
-        Err(error) => {
-            let reason = format!("{:#}", anyhow::Error::from(error));
-            if unreadable.note(&reason) {
-                error!(
-                    "cannot lead, because the stored state could not be recovered: {reason}; \
-                     will keep trying, but not report this again"
-                );
-            }
-            return unreadable.pause();
-        }
-    };
-    *unreadable = Unreadable::default();
-    let journal = Fenced::new(session.clone(), &leadership);
-    tokio::select! {
-        () = serve(recovery, journal, shared, publish) => {}
-        () = leadership.lost() => warn!("this master is no longer the leader"),
+/// Each leadership has its own id, so that ids minted in two of them differ.
+pub(super) fn new_id() -> MasterId {
+    MasterId::new(uuid::Uuid::new_v4().to_string())
+}
+
+impl leader::Candidate for Candidate {
+    const NAME: &str = "this Mesos master";
+    const ELECTION: Election = Election::Mesos;
+    type Core = Recovery;
+
+    fn announce(&mut self) -> Bytes {
+        self.id = new_id();
+        serde_json::to_vec(&self.shared.config.info(&self.id))
+            .expect("a MasterInfo always serialises to JSON")
+            .into()
     }
-    shared.leading.store(None);
-    publish.send_replace(None);
-    PAUSE
+
+    fn recover(&self, leadership: &Leadership) -> anyhow::Result<Recovery> {
+        let Shared { config, clock, .. } = &*self.shared;
+        let loaded = self.session.load(record::PREFIX);
+        let records = loaded.iter().map(|(path, value)| (path, value.as_ref()));
+        Ok(Master::recover(
+            config.core(&self.id, leadership.epoch),
+            clock.now(),
+            clock.wall(),
+            records,
+        )?)
+    }
+
+    async fn lead(&self, recovery: Recovery, leadership: &Leadership) {
+        let journal = Fenced::new(self.session.clone(), leadership);
+        tokio::select! {
+            () = serve(recovery, journal, &self.shared, &self.publish) => {}
+            () = leadership.lost() => {}
+        }
+        self.shared.leading.store(None);
+        self.publish.send_replace(None);
+    }
 }
 
 /// Cancels the token of a leadership when dropped, however the leadership ends.
@@ -116,25 +87,20 @@ pub(crate) async fn serve<J: Journal>(
     publish: &Publish,
 ) {
     let Recovery { master, effects } = recovery;
-    // Recovery may have taken a while, so its effects also wait for the lease.
-    journal.lease().held().await;
     let (handle, inbox) = driver::channel(&master, INBOX, journal.lease());
     let over = Over(shared.stop.child_token());
-    let leading = Leading::new(handle, shared.clock, shared.tracker.clone(), over.0.clone());
-    let mut ports = MasterPorts::new(Arc::clone(&leading));
-    for effect in effects {
-        ports.release(effect);
-    }
+    let leading = Leading::new(handle, shared.tracker.clone(), over.0.clone());
+    let ports = MasterPorts::new(Arc::clone(&leading));
     shared.leading.store(Some(Arc::clone(&leading)));
-    let (clock, storage) = (shared.clock, journal.storage());
-    let mut driver = driver::start(master, inbox, ports, journal, move || clock.now(), &over.0);
+    let (clock, storage) = (shared.clock, shared.storage.clone());
+    let mut driver =
+        driver::start((master, effects), inbox, ports, journal, move || clock.read(), &over.0);
     tokio::select! {
         ended = driver.ended() => match ended {
             Ended::Stopped => info!("the master is stopping"),
             Ended::Unused => {}
             Ended::WriteFailed(error) => error!("the master could not store its state: {error}"),
         },
-        () = Arc::clone(&leading).run_timers() => {}
         () = leading.tell_storage(storage) => {}
         () = republish(&leading, publish) => {}
     }

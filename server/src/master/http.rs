@@ -6,6 +6,7 @@
 
 mod answer;
 mod classic;
+mod leader;
 mod link;
 mod metrics;
 mod paths;
@@ -21,6 +22,7 @@ use axum::response::Response;
 use axum::routing::{any, get};
 use tower_http::set_header::SetResponseHeaderLayer;
 
+pub(super) use self::leader::route as leader_route;
 use self::paths::Endpoint;
 use super::Shared;
 
@@ -36,6 +38,11 @@ pub(crate) fn router(shared: Arc<Shared>, ours: Router) -> Router {
         .merge(ours.with_state(()))
         .layer(SetResponseHeaderLayer::if_not_present(header::SERVER, server))
         .with_state(shared)
+}
+
+/// Whether this process is elected, but has not loaded its records yet.
+pub(super) fn is_recovering(shared: &Shared) -> bool {
+    matches!(answer::leader(shared), answer::Leader::Recovering)
 }
 
 async fn dispatch(State(shared): Server, request: Request) -> Response {

@@ -9,12 +9,9 @@ use model::RequestId;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use super::core::Stamped;
 use super::links::Links;
 use super::replies::Replies;
 use super::streams::Streams;
-use super::timers::Timers;
-use crate::clock::Clock;
 use crate::driver::{Busy, Handle};
 
 /// How long a call waits for room in the core's inbox.
@@ -27,8 +24,6 @@ pub(crate) struct Leading {
     pub(crate) streams: Streams,
     pub(crate) links: Links,
     pub(crate) replies: Replies,
-    pub(crate) timers: Timers,
-    pub(crate) clock: Clock,
     pub(crate) tracker: TaskTracker,
     /// Cancelled when the leadership ends.
     pub(crate) over: CancellationToken,
@@ -37,7 +32,6 @@ pub(crate) struct Leading {
 impl Leading {
     pub(crate) fn new(
         handle: Handle<Master>,
-        clock: Clock,
         tracker: TaskTracker,
         over: CancellationToken,
     ) -> Arc<Self> {
@@ -46,8 +40,6 @@ impl Leading {
             streams: Streams::default(),
             links: Links::default(),
             replies: Replies::default(),
-            timers: Timers::default(),
-            clock,
             tracker,
             over,
         })
@@ -58,16 +50,12 @@ impl Leading {
         self.handle.snapshot()
     }
 
-    fn stamp(&self, command: Command) -> Stamped {
-        Stamped { wall: self.clock.wall(), command }
-    }
-
     /// Sends a command, waiting while the inbox is full.
     ///
     /// # Errors
     /// When the leadership is over.
     pub(crate) async fn send(&self, command: Command) -> Result<(), Busy> {
-        self.handle.send(self.stamp(command)).await
+        self.handle.send(command).await
     }
 
     /// Sends a command in the background, for callers that must not block.
@@ -106,19 +94,6 @@ impl Leading {
             }
             told = is_full;
             storage.changed().await;
-        }
-    }
-
-    /// Sends due timers back to the core until the leadership is over.
-    pub(crate) async fn run_timers(self: Arc<Self>) {
-        loop {
-            let timer = tokio::select! {
-                () = self.over.cancelled() => return,
-                timer = self.timers.next(|| self.clock.now()) => timer,
-            };
-            if self.send(Command::Timer(timer)).await.is_err() {
-                return;
-            }
         }
     }
 }

@@ -40,9 +40,8 @@ impl EffectHandlers for MasterPorts {
                 }
             }
             Effect::CloseLink { link } => leading.links.close(link),
-            Effect::ArmTimer { at, timer } => leading.timers.arm(at, timer),
-            // The driver has already taken the writes out.
-            Effect::Persist(_) => {}
+            // The pipeline has taken these out.
+            Effect::Persist(_) | Effect::ArmTimer { .. } => {}
         }
     }
 }

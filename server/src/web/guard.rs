@@ -24,6 +24,8 @@ use axum::response::{IntoResponse as _, Response};
 use super::names::{AllowedHost, Machine, Names};
 use super::origin::{self, AllowedOrigin, Origin, text};
 use super::query::Query;
+use super::relay;
+use crate::cluster_secret::ClusterSecret;
 
 const FORWARDED_HOST: HeaderName = HeaderName::from_static("x-forwarded-host");
 const FORWARDED_PORT: HeaderName = HeaderName::from_static("x-forwarded-port");
@@ -34,6 +36,8 @@ const SEC_FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Access {
     names: Names,
+    /// The key with which other masters vouch for requests that they pass on.
+    masters_key: Option<Arc<ClusterSecret>>,
     pub(super) origins: Vec<AllowedOrigin>,
 }
 
@@ -92,7 +96,12 @@ impl Access {
         allowed_hosts: Vec<AllowedHost>,
         origins: Vec<AllowedOrigin>,
     ) -> Self {
-        Self { names: Names::new(&Machine::this(), ip, allowed_hosts), origins }
+        Self { names: Names::new(&Machine::this(), ip, allowed_hosts), origins, masters_key: None }
+    }
+
+    /// Accepts the requests that another master has checked and signed with `key`.
+    pub(crate) fn trusting(self, key: Arc<ClusterSecret>) -> Self {
+        Self { masters_key: Some(key), ..self }
     }
 
     /// Adds the name of a member of the cluster, given as `HOST` or `HOST:PORT`.
@@ -210,9 +219,12 @@ pub(crate) fn forwarded(headers: &HeaderMap) -> (&'static str, &str) {
 /// Answers 403 to requests that a page of another site could have caused.
 pub(super) async fn admit(
     State(access): State<Arc<Access>>,
-    request: Request,
+    mut request: Request,
     next: Next,
 ) -> Response {
+    if access.masters_key.as_ref().is_some_and(|key| relay::accept(key, &mut request)) {
+        return next.run(request).await;
+    }
     match access.check(request.method(), request.uri(), request.headers()) {
         Ok(()) => next.run(request).await,
         Err(refusal) => refuse(request.headers(), &refusal),

@@ -31,7 +31,8 @@ const MESOS_STREAM: HeaderName = HeaderName::from_static("mesos-stream-id");
 
 /// Paths that are handled on the main threads, as event streams are. Load balancers use them as health checks, and
 /// agents and frameworks keep their connections open on them.
-const ALWAYS_PROMPT: [&str; 9] = [
+const ALWAYS_PROMPT: [&str; 10] = [
+    wire::members::LEADER_PATH,
     wire::link::PATH,
     "/ping",
     "/health",

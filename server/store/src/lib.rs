@@ -8,6 +8,7 @@
 //! running work, so a damaged one is set aside and a new one is created.
 #![forbid(unsafe_code)]
 
+mod export;
 mod file;
 mod insert;
 mod prune;
@@ -15,6 +16,7 @@ mod read;
 mod record;
 mod writer;
 
+pub use export::{Bookmark, Export};
 pub use read::{DeploymentFilter, Page, PageQuery, ReadError, TaskFilter, VersionFilter};
 pub use record::{Caller, DeploymentRecord, Outcome, Record, TaskRecord, VersionRecord};
 pub use writer::{History, Settings, Status, Writer, open};

@@ -216,12 +216,12 @@ impl History {
         newest.fetch_one(&self.readers()?).await.map_err(|error| self.failed(error))
     }
 
-    fn readers(&self) -> Result<SqlitePool, ReadError> {
+    pub(crate) fn readers(&self) -> Result<SqlitePool, ReadError> {
         self.shared.readers().ok_or(ReadError::Closed)
     }
 
     /// Converts the error, and tells the writer if the file is damaged.
-    fn failed(&self, error: sqlx::Error) -> ReadError {
+    pub(crate) fn failed(&self, error: sqlx::Error) -> ReadError {
         if is_damage(&error) {
             self.shared.is_damaged.store(true, Ordering::Relaxed);
         }

@@ -3,10 +3,11 @@
 //! Every record has a position that orders it within the history and makes it unique. Times are milliseconds since the
 //! Unix epoch.
 
+use serde::{Deserialize, Serialize};
 use sqlx::FromRow;
 
 /// Something to be recorded.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum Record {
     /// A task has ended.
     Task(Box<TaskRecord>),
@@ -25,7 +26,7 @@ pub enum Record {
 }
 
 /// A task that ended, as the leading master recorded it. Its position is (`epoch`, `sequence`).
-#[derive(Debug, Clone, Default, PartialEq, Eq, FromRow)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, FromRow, Serialize, Deserialize)]
 pub struct TaskRecord {
     /// Epoch of the leader that recorded it.
     pub epoch: i64,
@@ -66,7 +67,7 @@ pub struct TaskRecord {
 }
 
 /// Who requested a change, as far as that is known.
-#[derive(Debug, Clone, Default, PartialEq, Eq, FromRow)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, FromRow, Serialize, Deserialize)]
 pub struct Caller {
     /// Address of the client.
     pub client_ip: Option<String>,
@@ -75,7 +76,7 @@ pub struct Caller {
 }
 
 /// A definition of an app. Its position is (`version_ms`, `app_id`).
-#[derive(Debug, Clone, Default, PartialEq, Eq, FromRow)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, FromRow, Serialize, Deserialize)]
 pub struct VersionRecord {
     /// The version, which is the time of the change; later changes never have a smaller one.
     pub version_ms: i64,
@@ -91,7 +92,7 @@ pub struct VersionRecord {
 }
 
 /// A deployment. Its position is (`version_ms`, `deployment_id`).
-#[derive(Debug, Clone, Default, PartialEq, Eq, FromRow)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, FromRow, Serialize, Deserialize)]
 pub struct DeploymentRecord {
     /// Version of the root group that it creates, which is when it was requested.
     pub version_ms: i64,
@@ -116,7 +117,7 @@ pub struct DeploymentRecord {
 }
 
 /// The outcome of a deployment. Success and failure are final.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Outcome {
     /// The deployment is still running.
     #[default]

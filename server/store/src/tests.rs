@@ -603,3 +603,32 @@ async fn read_back(records: Vec<(i64, i64, u8)>, limit: u32) -> Result<(), TestC
     running.stop().await;
     Ok(())
 }
+
+#[tokio::test]
+async fn an_export_has_every_record_once_and_later_the_end_of_an_old_deployment() {
+    let (folder, now) = (tempfile::tempdir().unwrap(), std::sync::Arc::new(AtomicI64::new(60_000)));
+    let clock = std::sync::Arc::clone(&now);
+    let now_ms = std::sync::Arc::new(move || clock.load(std::sync::atomic::Ordering::SeqCst));
+    let running = start(Settings { now_ms, ..settings(folder.path()) });
+    let round = async |mut from: Bookmark, count: usize| {
+        let mut all = Vec::new();
+        loop {
+            let Export { records, next } = running.history.export(from).await.ok()?;
+            all.extend(records);
+            from = next;
+            if !next.has_more() {
+                return (all.len() == count).then_some((all, next));
+            }
+        }
+    };
+    let mut records = vec![deployment(Outcome::Running, None)];
+    records.extend((0..1_200).map(|number| task(1, number, &number.to_string())));
+    records.iter().for_each(|record| running.history.record(record.clone()));
+    let (all, bookmark) = running.until(async || round(Bookmark::default(), 1_201).await).await;
+    assert_eq!(all, records);
+    now.store(70_000, std::sync::atomic::Ordering::SeqCst);
+    let ended = deployment(Outcome::Succeeded, Some(70_000));
+    running.history.record(ended.clone());
+    assert_eq!(running.until(async || round(bookmark, 1).await).await.0, [ended]);
+    running.stop().await;
+}

@@ -4,7 +4,7 @@ use std::future::Future;
 use std::path::PathBuf;
 use std::pin::pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::time::Duration;
 
 use sqlx::SqliteConnection;
@@ -88,6 +88,8 @@ pub(crate) struct Shared {
     readers: watch::Sender<Option<SqlitePool>>,
     /// Set when a reader has found the file damaged.
     pub(crate) is_damaged: AtomicBool,
+    /// When the writer last took the newest waiting records and then stored them; at first, when it was created.
+    pub(crate) stored_ms: AtomicI64,
     status: watch::Sender<Status>,
     /// Notified whenever the writer has taken records from the queue, and when it has ended.
     taken: Notify,
@@ -197,6 +199,7 @@ pub fn open(settings: Settings) -> (History, Writer) {
     let shared = Arc::new(Shared {
         readers: watch::Sender::new(None),
         is_damaged: AtomicBool::new(false),
+        stored_ms: AtomicI64::new((settings.now_ms)()),
         status: watch::Sender::new(Status::default()),
         taken: Notify::new(),
     });
@@ -235,6 +238,7 @@ impl Writer {
 
     /// Stores a batch in one transaction, or skips it.
     async fn store(&mut self, batch: &mut Vec<Record>) {
+        let caught_up_ms = self.queue.is_empty().then(|| (self.settings.now_ms)());
         let mut outcome = self.try_store(batch).await;
         if outcome.as_ref().is_err_and(is_damage) {
             // The damaged file was set aside; the new one takes the batch.
@@ -242,6 +246,12 @@ impl Writer {
         }
         match outcome {
             Ok(()) => {
+                // The value must change with every batch, because an export that finds it unchanged reads nothing.
+                let before = self.shared.stored_ms.load(Ordering::Relaxed);
+                self.shared.stored_ms.store(
+                    caught_up_ms.filter(|ms| *ms != before).unwrap_or(before + 1),
+                    Ordering::Release,
+                );
                 self.is_refused = false;
                 self.shared.is_well();
                 self.prune().await;

@@ -35,7 +35,8 @@ pub use workspace::Workspace;
 const USAGE: &str = "\
 usage: cargo xtask <command>
 
-  up [--agents N] [--data DIR] [--fresh]   build all, start a cluster on this machine, print the consoles' addresses
+  up [--masters N] [--agents N]            build all, start a cluster on this machine, print the consoles' addresses
+     [--data DIR] [--fresh] [--release]
      [--net 127.0.N.0/24]
   test                                     every check, as CI runs it; changes no file
   bench [JOURNEY ...]                      measure the journeys and their lower bounds and print the tables: no-op, docker, agent,

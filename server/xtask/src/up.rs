@@ -22,6 +22,8 @@ pub use crate::workspace::Profile;
 /// What to start.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Options {
+    /// Number of masters; `None` means as many as the data folder has, or one.
+    pub masters: Option<u8>,
     /// Number of agents; their addresses start at `.11`.
     pub agents: u8,
     /// Whether to start with an empty cluster.
@@ -36,7 +38,14 @@ pub struct Options {
 
 impl Default for Options {
     fn default() -> Self {
-        Self { agents: 1, fresh: false, data: None, net: [127, 0, 0], profile: Profile::Quick }
+        Self {
+            masters: None,
+            agents: 1,
+            fresh: false,
+            data: None,
+            net: [127, 0, 0],
+            profile: Profile::Quick,
+        }
     }
 }
 
@@ -59,12 +68,15 @@ impl Options {
             match flag {
                 "--fresh" => options.fresh = true,
                 "--release" => options.profile = Profile::Release,
-                "--agents" => options.agents = agents(&value_of("a number of agents")?)?,
+                "--agents" => options.agents = count(flag, &value_of("a number of agents")?, 200)?,
+                "--masters" => {
+                    options.masters = Some(count(flag, &value_of("a number of masters")?, 9)?)
+                }
                 "--data" => options.data = Some(PathBuf::from(value_of("a folder")?)),
                 "--net" => options.net = net(&value_of("a network such as 127.0.1.0/24")?)?,
                 unknown => {
                     return Err(Failure::new(format!(
-                        "`cargo xtask up` does not know `{unknown}`; it takes --agents N, --data DIR, --net 127.0.N.0/24, --fresh and --release"
+                        "`cargo xtask up` does not know `{unknown}`; it takes --masters N, --agents N, --data DIR, --net 127.0.N.0/24, --fresh and --release"
                     )));
                 }
             }
@@ -83,9 +95,9 @@ impl Options {
     }
 }
 
-fn agents(text: &str) -> Result<u8> {
-    text.parse().ok().filter(|count| (1..=200).contains(count)).ok_or_else(|| {
-        Failure::new(format!("`--agents` takes a number from 1 to 200, but got `{text}`"))
+fn count(flag: &str, text: &str, most: u8) -> Result<u8> {
+    text.parse().ok().filter(|count| (1..=most).contains(count)).ok_or_else(|| {
+        Failure::new(format!("`{flag}` takes a number from 1 to {most}, but got `{text}`"))
     })
 }
 
@@ -175,6 +187,9 @@ pub fn command(workspace: &Workspace, program: &Path, options: &Options) -> Comm
         .args(["--agents", &options.agents.to_string(), "--net", &options.net_text()])
         .arg("--data")
         .arg(data);
+    if let Some(masters) = options.masters {
+        local.args(["--masters", &masters.to_string()]);
+    }
     if options.fresh {
         local.arg("--fresh");
     }
@@ -184,9 +199,9 @@ pub fn command(workspace: &Workspace, program: &Path, options: &Options) -> Comm
 /// Fails before the long build if a port that the cluster needs is taken.
 fn check_ports(options: &Options) -> Result<()> {
     let agents = (0..options.agents).map(|agent| (options.address(11 + agent), 5051));
-    for address in
-        [(options.address(1), 5050), (options.address(1), 8080)].into_iter().chain(agents)
-    {
+    let masters = (1..=options.masters.unwrap_or(1))
+        .flat_map(|master| [5050, 8080].map(|port| (options.address(master), port)));
+    for address in masters.chain(agents) {
         if let Err(error) = TcpListener::bind(address) {
             let (ip, port) = address;
             return Err(Failure::new(match error.kind() {
@@ -221,6 +236,7 @@ mod tests {
         assert_eq!(parse("--agents 3 --fresh --data here --net 127.0.7.0/24").unwrap(), wanted);
         assert_eq!(parse("--agents=3 --fresh --data=here --net=127.0.7.0/24").unwrap(), wanted);
         assert_eq!(parse("--release").unwrap().profile, Profile::Release);
+        assert_eq!(parse("--masters 3").unwrap().masters, Some(3));
         assert_eq!(parse("").unwrap(), Options::default());
     }
 
@@ -231,7 +247,8 @@ mod tests {
             ("--agents none", "from 1 to 200"),
             ("--net 10.0.0.0/24", "loopback network"),
             ("--net 127.0.0.1", "loopback network"),
-            ("--masters 3", "does not know `--masters`"),
+            ("--masters 10", "from 1 to 9"),
+            ("--slaves 3", "does not know `--slaves`"),
         ] {
             let failure = parse(line).unwrap_err().to_string();
             assert!(failure.contains(words) && !failure.contains('\n'), "{line}: {failure}");

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use model::Epoch;
+use serde::{Deserialize, Serialize};
 
 use crate::{SessionId, StateMachine, name};
 
@@ -21,7 +22,7 @@ pub enum Election {
 }
 
 /// The election node of the current leader.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Leader {
     /// Its path.
     pub node: Arc<str>,

@@ -14,8 +14,10 @@
 #![warn(clippy::wildcard_enum_match_arm)]
 
 mod change;
+mod election;
 mod entry;
 mod error;
+pub mod lease;
 mod machine;
 mod operation;
 mod ownership;
@@ -28,6 +30,7 @@ mod znode;
 mod zxid;
 
 pub use change::{Change, ChangeKind, Namespace};
+pub use election::{Election, Leader};
 pub use entry::{Chunk, Command, Entry, NEWEST_FORMAT, Outcome, Refusal, Write};
 pub use error::ErrorCode;
 pub use machine::{Piece, RestoreError, Restoring, StateMachine, Stored, StoredNode};

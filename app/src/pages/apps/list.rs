@@ -18,7 +18,7 @@ use super::new::NewApp;
 use super::place;
 use crate::api;
 use crate::boot::Boot;
-use crate::components::{Crumb, Crumbs, Find, Icon, ListLinks, PageTitle};
+use crate::components::{Crumb, Crumbs, Find, Icon, ListLinks, Masters, PageTitle};
 use crate::i18n::AppWords;
 use crate::i18n::apps::phrases;
 use crate::live::{Live, live_page};
@@ -116,6 +116,7 @@ fn list(live: Live<AppList>) -> impl IntoView {
                 {move || {
                     if is_empty.get() { view! { <Empty/> }.into_any() } else { view! { <Table live=live rows=rows/> }.into_any() }
                 }}
+                <Masters masters=live.pick(|list| list.masters.clone()) leads=|master| master.leads_marathon/>
             </main>
         </div>
         <ActionDialogs app=String::new() facts=facts/>

@@ -8,7 +8,7 @@ use super::tasks::TaskTable;
 use crate::api;
 use crate::api::cluster::HomeQuery;
 use crate::boot::Boot;
-use crate::components::{CopyButton, Icon, PageTitle, TimeAgo};
+use crate::components::{CopyButton, Icon, Masters, PageTitle, TimeAgo};
 use crate::format;
 use crate::i18n::{ClusterWords, ShellWords, phrases};
 use crate::live::{Live, live_page};
@@ -46,6 +46,7 @@ fn home(live: Live<Home>) -> impl IntoView {
                     <span class="kid dim">{id}<CopyButton text=id/></span>
                 </div>
                 <Stats facts=overview/>
+                <Masters masters=live.pick(|home| home.overview.masters.clone()) leads=|master| master.leads_mesos/>
                 <TaskTable scope=TaskScope::Active prefix="" page=live.pick(|home| home.active.clone())/>
                 <TaskTable scope=TaskScope::Unreachable prefix="u-" page=live.pick(|home| home.unreachable.clone())/>
                 <TaskTable scope=TaskScope::Completed prefix="c-" page=live.pick(|home| home.completed.clone())/>

@@ -176,7 +176,7 @@ pub struct AppDetail {
     pub last_config_change_ms: u64,
     /// The app's entry in the launch queue, if instances are waiting.
     pub queue: Option<QueueItem>,
-    /// Since when they have been waiting, in milliseconds since the Unix epoch.
+    /// When the instances began to wait, in milliseconds since the Unix epoch.
     pub waiting_since_ms: Option<u64>,
     /// The latest failure of a task.
     pub last_failure: Option<TaskFailure>,

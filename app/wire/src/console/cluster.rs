@@ -131,6 +131,9 @@ pub struct Overview {
     /// Whether the log's disk is full. Changes are then rejected, while reads still work.
     #[serde(default)]
     pub disk_full: bool,
+    /// The masters, if there are several.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub masters: Vec<crate::members::Member>,
     /// Another reason why the log cannot grow, with the same effect.
     #[serde(default)]
     pub log_problem: Option<String>,

@@ -1,44 +1,9 @@
 //! A minimal HTTP/1.1 client over a plain socket, so that the benchmarks measure the server and not the client.
 
-use anyhow::{Context, Result, bail, ensure};
-use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
+use anyhow::{Result, bail};
+pub(crate) use end2end::plain_http::{exchange, request};
+use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
-
-/// Sends one request on `stream` and returns the status and the body. The connection is not reused.
-pub(crate) async fn exchange(
-    mut stream: impl AsyncRead + AsyncWrite + Unpin,
-    host: &str,
-    method: &str,
-    path: &str,
-    body: &str,
-) -> Result<(u16, String)> {
-    let request = format!(
-        "{method} {path} HTTP/1.1\r\nHost: {host}\r\nConnection: close\r\nContent-Type: application/json\r\nContent-Length: {}\r\n\r\n{body}",
-        body.len()
-    );
-    stream.write_all(request.as_bytes()).await?;
-    let mut answer = Vec::new();
-    stream.read_to_end(&mut answer).await?;
-    let answer = String::from_utf8_lossy(&answer);
-    let (head, body) =
-        answer.split_once("\r\n\r\n").context("the response has no header section")?;
-    let status =
-        head.split_whitespace().nth(1).context("the response has no status code")?.parse()?;
-    Ok((status, body.to_owned()))
-}
-
-/// Sends one request to `authority` (`host:port`) and fails unless the status is 2xx.
-pub(crate) async fn request(
-    authority: &str,
-    method: &str,
-    path: &str,
-    body: &str,
-) -> Result<String> {
-    let stream = TcpStream::connect(authority).await?;
-    let (status, answer) = exchange(stream, authority, method, path, body).await?;
-    ensure!((200..300).contains(&status), "{method} {path} returned {status}: {answer}");
-    Ok(answer)
-}
 
 /// Marathon's event stream.
 pub(crate) struct Events(BufReader<TcpStream>);

@@ -8,6 +8,7 @@
 mod client;
 mod commands;
 mod engine;
+mod failover;
 mod floor;
 mod journeys;
 mod log_tail;
@@ -39,11 +40,12 @@ enum Journey {
     Swarm(Option<usize>),
     Commands,
     Master,
+    Failover,
     Bundle,
 }
 
 impl Journey {
-    const ALL: [Self; 9] = [
+    const ALL: [Self; 10] = [
         Self::NoOp,
         Self::Docker,
         Self::Agent,
@@ -52,6 +54,7 @@ impl Journey {
         Self::Swarm(None),
         Self::Commands,
         Self::Master,
+        Self::Failover,
         Self::Bundle,
     ];
 
@@ -65,6 +68,7 @@ impl Journey {
             Self::Swarm(_) => "swarm",
             Self::Commands => "commands",
             Self::Master => "master",
+            Self::Failover => "failover",
             Self::Bundle => "bundle",
         }
     }
@@ -79,6 +83,7 @@ impl Journey {
             Self::Swarm(most) => swarm::comparison(most).await,
             Self::Commands => commands::launches().await,
             Self::Master => restarts::master().await,
+            Self::Failover => failover::rows().await,
             Self::Bundle => machine::bundle_bytes(),
         }
     }

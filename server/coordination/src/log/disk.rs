@@ -7,6 +7,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use super::LogError;
+use crate::config::Config;
+use crate::execution::Execution;
 
 /// Exit status of a process that ends after the durable write chosen with `--exit_after_durable_write`.
 pub(crate) const EXIT_AFTER_WRITE: i32 = 86;
@@ -19,6 +21,11 @@ const ROOM_RETRY: Duration = Duration::from_secs(1);
 
 /// Fills files, makes data durable, and ends the process when that fails. Clones are the same disk.
 pub(crate) trait Disk: Clone + Send + 'static {
+    /// Where the work on this disk runs.
+    fn execution(&self) -> Execution {
+        Execution::Threads
+    }
+
     /// Fills a new file with zeros. Fails if there is no room.
     fn fill(&mut self, file: &mut File, bytes: u64) -> io::Result<()>;
 
@@ -77,14 +84,22 @@ pub(crate) struct FileDisk {
     exits_after: Option<u64>,
     /// Syncs block while this file exists, for tests of a slow disk.
     stands_still_for: Option<PathBuf>,
+    execution: Execution,
 }
 
 impl FileDisk {
-    /// A disk with the faults set in the configuration: it exits the process with status [`EXIT_AFTER_WRITE`]
-    /// as soon as `exits_after` groups are durable, and blocks syncs while the file `stands_still_for`
-    /// exists.
-    pub(crate) fn with_faults(exits_after: Option<u64>, stands_still_for: Option<PathBuf>) -> Self {
-        Self { exits_after, stands_still_for }
+    /// The disk of a node, with the faults that its configuration asks for.
+    pub(crate) fn new(config: &Config) -> Self {
+        Self {
+            exits_after: config.exit_after_durable_write,
+            stands_still_for: config.stall_durable_writes_for.clone(),
+            execution: config.execution.clone(),
+        }
+    }
+
+    #[cfg(test)]
+    pub(crate) fn exiting_after(writes: u64) -> Self {
+        Self { exits_after: Some(writes), ..Self::default() }
     }
 
     fn stand_still(&self) {
@@ -99,6 +114,10 @@ impl FileDisk {
 }
 
 impl Disk for FileDisk {
+    fn execution(&self) -> Execution {
+        self.execution.clone()
+    }
+
     fn fill(&mut self, file: &mut File, bytes: u64) -> io::Result<()> {
         let zeros = vec![0; 1 << 20];
         let mut left = bytes;

@@ -78,7 +78,7 @@ impl LogIndex {
     /// Drops the entries up to `upto` from memory. Their segments stay until the purge is on disk.
     pub(crate) fn purge(&mut self, upto: LogIdOf<TypeConfig>) {
         self.purged = self.purged.max(Some(upto));
-        self.last = self.last.max(Some(upto));
+        self.last = self.last.filter(|last| last.index() > upto.index()).or(self.purged);
         while self.newest.front().is_some_and(|entry| entry.index() <= upto.index()) {
             self.newest_bytes -= self.newest.pop_front().as_ref().map_or(0, weight);
         }
@@ -162,6 +162,30 @@ impl LogIndex {
             .cloned()
             .collect();
         Found { on_disk, disk_range, in_memory }
+    }
+
+    /// Where to end a read of `wanted` so that it has about `bytes`, but at least one entry.
+    pub(crate) fn end_within(&self, wanted: Range<u64>, bytes: usize) -> u64 {
+        let memory_begin = self.newest.front().map_or(wanted.end, |entry| entry.index());
+        let end = if let Some(skip) = wanted.start.checked_sub(memory_begin) {
+            let mut total = 0;
+            let entries = self.newest.iter().skip(usize::try_from(skip).unwrap_or(usize::MAX));
+            let fitting = entries.take_while(|entry| {
+                total += weight(entry);
+                total <= bytes && entry.index() < wanted.end
+            });
+            wanted.start + fitting.count() as u64
+        } else {
+            let from = self.locations.partition_point(|location| location.last < wanted.start);
+            let Some(first) = self.locations.get(from) else { return wanted.end };
+            let is_near = |location: &&Location| {
+                location.segment == first.segment
+                    && location.offset < first.offset + bytes as u64
+                    && location.first < wanted.end
+            };
+            self.locations.range(from..).take_while(is_near).last().unwrap_or(first).last + 1
+        };
+        end.max(wanted.start + 1).min(wanted.end)
     }
 
     fn locations_of(&self, range: &Range<u64>) -> Vec<(Location, Arc<File>)> {

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use super::segment::{Segment, create, path_of, sync_folder};
 use super::{Disk, LogError};
+use crate::execution::Execution;
 use crate::storage::{LogSpace, NoSpace};
 
 /// How long to wait before retrying a segment that could not be created.
@@ -23,11 +24,12 @@ enum Order {
 }
 
 /// Creates segments ahead of time and deletes old ones, on a separate thread.
-#[derive(Debug)]
 pub(crate) struct Preparer {
     orders: Option<Sender<Order>>,
     ready: Receiver<Segment>,
     thread: Option<JoinHandle<()>>,
+    /// Takes the place of the thread in a stepped execution, and is called after each order.
+    step: Option<Box<dyn FnMut() + Send>>,
 }
 
 impl Preparer {
@@ -46,26 +48,33 @@ impl Preparer {
         let wanted = next.saturating_sub(1);
         let mut work =
             Work { disk, folder, segment_bytes, next, wanted, space, incoming, finished, unused };
+        if let Execution::Stepped(_) = work.disk.execution() {
+            let step = Box::new(move || work.step());
+            return Ok(Self { orders: Some(orders), ready, thread: None, step: Some(step) });
+        }
         let thread =
             std::thread::Builder::new().name("log-segments".into()).spawn(move || work.run())?;
-        Ok(Self { orders: Some(orders), ready, thread: Some(thread) })
+        Ok(Self { orders: Some(orders), ready, thread: Some(thread), step: None })
     }
 
     /// Orders the segments up to this number.
-    pub(crate) fn order(&self, number: u64) {
+    pub(crate) fn order(&mut self, number: u64) {
         self.send(Order::Make(number));
     }
 
     /// Has segments deleted whose entries are all purged. The purge must be durable already.
-    pub(crate) fn remove(&self, numbers: Vec<u64>) {
+    pub(crate) fn remove(&mut self, numbers: Vec<u64>) {
         if !numbers.is_empty() {
             self.send(Order::Remove(numbers));
         }
     }
 
-    fn send(&self, order: Order) {
+    fn send(&mut self, order: Order) {
         if let Some(orders) = &self.orders {
             let _ = orders.send(order);
+        }
+        if let Some(step) = &mut self.step {
+            step();
         }
     }
 
@@ -118,9 +127,7 @@ impl<D: Disk> Work<D> {
                 self.incoming.recv_timeout(pause)
             };
             match order {
-                Ok(Order::Make(number)) => self.wanted = self.wanted.max(number),
-                // Deleting segments is what frees space.
-                Ok(Order::Remove(numbers)) => self.remove(numbers),
+                Ok(order) => self.take(order),
                 Err(RecvTimeoutError::Timeout) => {}
                 Err(RecvTimeoutError::Disconnected) => return,
             }
@@ -131,6 +138,22 @@ impl<D: Disk> Work<D> {
                     Making::Stop => return,
                 };
             }
+        }
+    }
+
+    /// Carries out the waiting orders without blocking.
+    fn step(&mut self) {
+        while let Ok(order) = self.incoming.try_recv() {
+            self.take(order);
+        }
+        while self.next <= self.wanted && matches!(self.make(), Making::Made) {}
+    }
+
+    fn take(&mut self, order: Order) {
+        match order {
+            Order::Make(number) => self.wanted = self.wanted.max(number),
+            // Deleting segments is what frees space.
+            Order::Remove(numbers) => self.remove(numbers),
         }
     }
 

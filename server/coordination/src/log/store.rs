@@ -22,8 +22,12 @@ use super::segment::{create, list, sync_folder};
 use super::vote_file::VoteFile;
 use super::writer::{Group, Request, Writer, WriterHandle, lock, read_entries};
 use super::{Disk, LogError};
+use crate::execution::Execution;
 use crate::raft::TypeConfig;
 use crate::storage::{LogSpace, NoSpace, Storage};
+
+/// Approximate size of the entries that are read at once, and sent to a follower in one message.
+const READ_BYTES: usize = 1 << 20;
 
 /// The log of one node. Clones share it.
 #[derive(Debug, Clone)]
@@ -53,6 +57,8 @@ pub(crate) struct LogBounds {
     pub(crate) purged: Option<LogIdOf<TypeConfig>>,
     /// The last entry.
     pub(crate) last: Option<LogIdOf<TypeConfig>>,
+    /// The stored vote.
+    pub(crate) vote: Option<VoteOf<TypeConfig>>,
     /// The file in which the log ends.
     pub(crate) end_path: PathBuf,
     /// Byte offset of the end in that file.
@@ -65,6 +71,7 @@ pub(crate) struct LogReader {
     index: Arc<Mutex<LogIndex>>,
     cluster: u64,
     folder: Arc<Path>,
+    execution: Execution,
 }
 
 impl LogStore {
@@ -109,9 +116,10 @@ impl LogStore {
         let space = LogSpace::new(segment_bytes, segment_bytes - position, spares.len() as u64);
         let ordered = current.number + spares.len() as u64;
         let end = (current.path.clone(), position);
+        let execution = disk.execution();
         let threads = || -> io::Result<WriterHandle> {
             let (folder, next) = (folder.to_owned(), ordered + 1);
-            let preparer =
+            let mut preparer =
                 Preparer::start(disk.clone(), folder, segment_bytes, next, space.clone())?;
             preparer.remove(unused);
             let (requests, incoming) = channel();
@@ -132,17 +140,11 @@ impl LogStore {
                 index: Arc::clone(&index),
                 group: Group::default(),
             };
-            std::thread::Builder::new().name("log-writer".into()).spawn(move || {
-                let closed = writer.run(&incoming);
-                drop(guard);
-                if let Some(closed) = closed {
-                    let _ = closed.send(());
-                }
-            })?;
+            writer.spawn(incoming, guard)?;
             Ok(WriterHandle(requests))
         };
         let requests = threads().map_err(LogError::io("start the log threads for", folder))?.into();
-        let reader = LogReader { index, cluster, folder: PathBuf::from(folder).into() };
+        let reader = LogReader { index, cluster, folder: PathBuf::from(folder).into(), execution };
         Ok(Self { reader, requests, growth, space, end })
     }
 
@@ -150,7 +152,8 @@ impl LogStore {
     pub(crate) fn bounds(&self) -> LogBounds {
         let LogState { last_purged_log_id, last_log_id } = lock(&self.reader.index).state();
         let (end_path, end_offset) = self.end.clone();
-        LogBounds { purged: last_purged_log_id, last: last_log_id, end_path, end_offset }
+        let vote = lock(&self.reader.index).vote;
+        LogBounds { vote, purged: last_purged_log_id, last: last_log_id, end_path, end_offset }
     }
 
     /// Counts what the opened log holds after this entry as growth.
@@ -194,6 +197,27 @@ impl LogStore {
             Purpose::Change => self.space.make_space(bytes, &self.requests).await,
             Purpose::Election => self.space.is_exhausted().map_or(Ok(()), Err),
         }
+    }
+
+    /// Like [`Self::make_space`], for entries that another node has admitted. They may be an election, so they may use
+    /// as much as one. The rest of the reserve keeps the writer from blocking, so that this node can still vote.
+    pub(crate) async fn admit_replicated(&self, bytes: usize) -> Result<(), NoSpace> {
+        match self.make_space(bytes as u64, Purpose::Change).await {
+            Ok(()) => Ok(()),
+            Err(_) => self.make_space(bytes as u64, Purpose::Election).await,
+        }
+    }
+
+    /// Makes the log continue the snapshot that ends with `last`. It may not, if the process ended right after it had
+    /// received that snapshot from the leader.
+    pub(crate) async fn continue_from(&mut self, last: LogIdOf<TypeConfig>) -> io::Result<()> {
+        let purged = self.bounds().purged;
+        let found = self.reader.try_get_log_entries(last.index()..=last.index()).await?;
+        if purged == Some(last) || found.first().is_some_and(|entry| entry.log_id == last) {
+            return Ok(());
+        }
+        self.truncate_after(purged).await?;
+        self.purge(last).await
     }
 
     /// Writes everything that is pending and closes the log.
@@ -286,12 +310,20 @@ impl RaftLogReader<TypeConfig> for LogReader {
             return Ok(in_memory);
         }
         let (cluster, folder) = (self.cluster, Arc::clone(&self.folder));
-        let read = tokio::task::spawn_blocking(move || {
-            read_entries(cluster, &folder, &on_disk, &disk_range)
-        });
-        let mut entries = read.await.map_err(io::Error::other)?.map_err(io::Error::other)?;
+        let read =
+            self.execution.blocking(move || read_entries(cluster, &folder, &on_disk, &disk_range));
+        let mut entries = read.await?.map_err(io::Error::other)?;
         entries.extend(in_memory);
         Ok(entries)
+    }
+
+    async fn limited_get_log_entries(
+        &mut self,
+        start: u64,
+        end: u64,
+    ) -> Result<Vec<EntryOf<TypeConfig>>, io::Error> {
+        let end = lock(&self.index).end_within(start..end, READ_BYTES);
+        self.try_get_log_entries(start..end).await
     }
 
     async fn read_vote(&mut self) -> Result<Option<VoteOf<TypeConfig>>, io::Error> {
@@ -346,7 +378,11 @@ impl RaftLogStorage<TypeConfig> for LogStore {
 
     async fn truncate_after(&mut self, last: Option<LogIdOf<TypeConfig>>) -> Result<(), io::Error> {
         lock(&self.reader.index).truncate(last);
-        self.ask(Request::Truncate(last))
+        self.ask(Request::Truncate(last))?;
+        // Until the writer has caught up, it would mistake new entries for the written ones with the same indexes.
+        let (flushed, done) = oneshot::channel();
+        self.ask(Request::Flush(flushed))?;
+        done.await.map_err(|_| io::Error::other("the raft log is closed"))
     }
 
     async fn purge(&mut self, upto: LogIdOf<TypeConfig>) -> Result<(), io::Error> {

@@ -257,3 +257,18 @@ async fn entries_that_memory_dropped_are_read_from_disk_also_across_a_truncation
     assert_eq!(entries, [entry(2, 700 << 10), entry(3, 700 << 10), entry(4, 10), entry(5, 10)]);
     assert_eq!(indexes(&log).await, (1..=14).collect::<Vec<_>>());
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_read_for_a_follower_is_limited_by_bytes_in_memory_and_on_disk() {
+    let entries: Vec<_> = (1..=30).map(|index| entry(index, 200_000)).collect();
+    let mut memory = super::index::LogIndex::default();
+    memory.append(&entries);
+    assert_eq!([1 << 20, 1].map(|bytes| memory.end_within(3..31, bytes)), [8, 4]);
+
+    let folder = tempfile::tempdir().unwrap();
+    let mut log =
+        LogStore::open(FileDisk::default(), folder.path(), CLUSTER, 16 << 20, ()).unwrap();
+    append(&mut log, entries).await;
+    let read = log.get_log_reader().await.limited_get_log_entries(1, 31).await.unwrap();
+    assert_eq!(read.len(), 6);
+}

@@ -21,6 +21,7 @@ use super::segment::Segment;
 use super::vote_file::VoteFile;
 use super::{Disk, LogError};
 use crate::config::SEGMENT_BYTES;
+use crate::execution::Execution;
 use crate::proposer::MAX_ENTRY_BYTES;
 use crate::raft::TypeConfig;
 use crate::storage::{LogSpace, NoSpace};
@@ -43,6 +44,8 @@ pub(crate) enum Request {
     /// Records what is committed. It is written with the next group, without a sync of its own: after a crash, an
     /// unsynced group in front of a complete one could not be told from damage.
     Committed(Option<LogIdOf<TypeConfig>>),
+    /// Reports once all earlier requests are durable.
+    Flush(oneshot::Sender<()>),
     /// Makes a vote durable.
     Vote(VoteOf<TypeConfig>, oneshot::Sender<()>),
     /// Makes sure that this many segments ahead of the current one exist or are ordered.
@@ -103,43 +106,62 @@ pub(crate) struct Group {
 /// The writer stops: the disk failed, or the log is closed.
 struct Stop;
 
-pub(crate) fn lock(index: &Mutex<LogIndex>) -> MutexGuard<'_, LogIndex> {
-    index.lock().unwrap_or_else(PoisonError::into_inner)
+/// Locks a mutex. A panic ends the process anyway, so poisoning is ignored.
+pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl<D: Disk> Writer<D> {
-    /// Runs until the log is closed or every sender is gone. Returns the channel on which the caller of a
-    /// close is waiting, if any.
-    pub(crate) fn run(mut self, requests: &Receiver<Request>) -> Option<oneshot::Sender<()>> {
-        self.serve(requests);
-        self.space.closed();
-        self.group.closed.take()
-    }
-
-    fn serve(&mut self, requests: &Receiver<Request>) {
+    /// Handles requests until the log is closed or every sender is gone, and then drops `guard`.
+    pub(crate) fn spawn(
+        mut self,
+        requests: Receiver<Request>,
+        guard: impl Send + 'static,
+    ) -> std::io::Result<()> {
         self.order_spare();
-        while let Ok(first) = requests.recv() {
-            let mut next = Ok(first);
-            loop {
-                match next {
-                    Ok(request) => {
-                        if self.take(request).is_err() {
-                            return;
-                        }
-                    }
-                    Err(TryRecvError::Empty) => break,
-                    Err(TryRecvError::Disconnected) => {
-                        let _ = self.flush();
-                        return;
-                    }
-                }
-                next = requests.try_recv();
+        match self.disk.execution() {
+            Execution::Threads => {
+                std::thread::Builder::new().name("log-writer".into()).spawn(move || {
+                    while self.step(requests.recv().map_err(Into::into), &requests).is_ok() {}
+                    self.end(guard);
+                })?;
             }
-            if self.flush().is_err() {
-                return;
+            Execution::Stepped(stepped) => {
+                tokio::spawn(async move {
+                    while self.step(requests.try_recv(), &requests).is_ok() {
+                        (stepped.disk_step)().await;
+                    }
+                    self.end(guard);
+                });
             }
         }
-        let _ = self.finish();
+        Ok(())
+    }
+
+    /// Handles `next` and all requests that are waiting behind it.
+    fn step(
+        &mut self,
+        mut next: Result<Request, TryRecvError>,
+        requests: &Receiver<Request>,
+    ) -> Result<(), Stop> {
+        loop {
+            match next {
+                Ok(request) => self.take(request)?,
+                Err(TryRecvError::Empty) => return self.flush(),
+                Err(TryRecvError::Disconnected) => return self.finish().and(Err(Stop)),
+            }
+            next = requests.try_recv();
+        }
+    }
+
+    /// Answers a request to close only after the folder is free for the next process.
+    fn end(mut self, guard: impl Sized) {
+        self.space.closed();
+        let closed = self.group.closed.take();
+        drop((self, guard));
+        if let Some(closed) = closed {
+            let _ = closed.send(());
+        }
     }
 
     fn take(&mut self, request: Request) -> Result<(), Stop> {
@@ -157,6 +179,10 @@ impl<D: Disk> Writer<D> {
                 self.encode(&Item::Purge(upto))?;
             }
             Request::Committed(committed) => self.group.committed = Some(committed),
+            Request::Flush(flushed) => {
+                self.flush()?;
+                let _ = flushed.send(());
+            }
             Request::Vote(vote, saved) => {
                 self.flush()?;
                 let vote_file = &mut self.vote_file;

@@ -1,7 +1,5 @@
 //! How changes are split into entries, and how a failed write affects the writes after it.
 
-use std::sync::atomic::{AtomicU64, Ordering};
-
 use zookeeper_core::{MAX_RECORD_BYTES, MAX_STAGED_BYTES, NodeId};
 
 use super::*;
@@ -59,30 +57,6 @@ fn a_chunk_with_the_largest_record_fits_into_an_entry_and_a_change_into_what_may
     assert_eq!(u64::try_from(MAX_CHANGE_BYTES), Ok(MAX_STAGED_BYTES));
 }
 
-/// Stands in for raft: the test reads each proposal and decides its outcome.
-#[derive(Clone)]
-struct Scripted {
-    leader: Arc<AtomicU64>,
-    proposed: mpsc::UnboundedSender<(Entry, u64, Decide)>,
-}
-
-type Decide = oneshot::Sender<Result<Option<Outcome>, WriteError>>;
-
-impl Consensus for Scripted {
-    type Leader = u64;
-    type Applied = BoxFuture<'static, Result<Option<Outcome>, WriteError>>;
-
-    fn leader(&self) -> Option<u64> {
-        Some(self.leader.load(Ordering::SeqCst))
-    }
-
-    async fn propose(&self, proposal: Proposal, leader: &u64) -> Result<Self::Applied, WriteError> {
-        let (decide, decided) = oneshot::channel();
-        self.proposed.send((proposal.entry().unwrap(), *leader, decide)).unwrap();
-        Ok(Box::pin(async move { decided.await.unwrap_or(Err(WriteError::Stopped)) }))
-    }
-}
-
 /// The state of a cluster whose only write has made these changes to the client tree.
 fn published(operations: Vec<Operation>) -> Arc<Published> {
     let published = Published::new();
@@ -106,8 +80,7 @@ fn published(operations: Vec<Operation>) -> Arc<Published> {
 /// The proposing task with a real log, which is used only to check for room.
 struct Scene {
     proposer: Proposer,
-    leader: Arc<AtomicU64>,
-    proposed: mpsc::UnboundedReceiver<(Entry, u64, Decide)>,
+    proposed: mpsc::Receiver<crate::submitter::Submission>,
     log: LogStore,
     folder: tempfile::TempDir,
 }
@@ -123,16 +96,16 @@ impl Scene {
         let session_lease =
             Arc::new(SessionLease::new(SessionId(1), clock, Arc::clone(&published)));
         let (proposer, inbox) = Proposer::channel(log.space().clone());
-        let (leader, (sender, proposed)) = (Arc::<AtomicU64>::default(), mpsc::unbounded_channel());
+        let (submitter, proposed) = Submitter::channel();
         let proposals = Proposals {
-            raft: Scripted { leader: Arc::clone(&leader), proposed: sender },
+            submitter,
             log: log.clone(),
             session_lease,
             published,
             wall_clock: Arc::new(|| Timestamp::from_millis(0)),
         };
         tokio::spawn(proposals.run(inbox));
-        Self { proposer, leader, proposed, log, folder }
+        Self { proposer, proposed, log, folder }
     }
 
     async fn ask(&self, fence: Option<&str>, path: &str, bytes: usize) -> PendingWrite {
@@ -149,15 +122,15 @@ impl Scene {
         self.proposer.propose(changes).await
     }
 
-    /// The next proposal: the path of its first record, its leadership, and a channel to decide its outcome.
-    async fn next(&mut self) -> (String, u64, Decide) {
-        let (entry, leader, decide) = self.proposed.recv().await.unwrap();
-        let records = match entry.command {
+    /// The next proposal: the path of its first record, and a channel to decide its outcome.
+    async fn next(&mut self) -> (String, oneshot::Sender<Outcome>) {
+        let (proposal, decide) = self.proposed.recv().await.unwrap();
+        let records = match proposal.entry().unwrap().command {
             Command::Write(write) | Command::WriteStaged { write, .. } => write.records,
             Command::Stage(chunk) => chunk.records,
             other => panic!("{other:?}"),
         };
-        (records[0].path.clone(), leader, decide)
+        (records[0].path.clone(), decide)
     }
 
     /// Gives the task time to do everything it can.
@@ -168,27 +141,27 @@ impl Scene {
     }
 }
 
-fn applied() -> Result<Option<Outcome>, WriteError> {
-    Ok(Some(Outcome::Applied { zxid: Zxid::default(), results: Vec::new() }))
+fn applied() -> Outcome {
+    Outcome::Applied { zxid: Zxid::default(), results: Vec::new() }
 }
 
 #[tokio::test]
-async fn after_a_write_that_raft_lost_the_leadership_writes_nothing_more() {
+async fn after_a_write_that_failed_the_leadership_writes_nothing_more() {
     let mut scene = Scene::new();
     let one = scene.ask(Some("/one"), "/a", 1).await;
-    let (path, _, lose) = scene.next().await;
+    let (path, lose) = scene.next().await;
     assert_eq!(path, "/a/0");
-    // The node leads again before anybody has noticed, and the next write is already waiting.
-    lose.send(Err(WriteError::NotLeading)).unwrap();
+    let refusal = Refusal::Incomplete { sequence: 0, chunks: 1 };
+    lose.send(Outcome::Refused(refusal.clone())).unwrap();
     let next = scene.ask(Some("/one"), "/b", 1).await;
     let other = scene.ask(Some("/two"), "/c", 1).await;
     let unfenced = scene.ask(None, "/d", 1).await;
     for expected in ["/c/0", "/d/0"] {
-        let (path, _, decide) = scene.next().await;
+        let (path, decide) = scene.next().await;
         assert_eq!(path, expected, "the first leadership must propose nothing more");
         decide.send(applied()).unwrap();
     }
-    assert_eq!(one.await, Err(WriteError::NotLeading));
+    assert_eq!(one.await, Err(WriteError::Refused(refusal)));
     assert_eq!(next.await, Err(WriteError::AfterFailure));
     assert!(other.await.is_ok() && unfenced.await.is_ok());
     // Later writes of the first leadership are refused too.
@@ -217,42 +190,15 @@ async fn an_operation_that_was_refused_ends_no_leadership_and_a_lost_chunk_does(
         (Refusal::Incomplete { sequence: 1, chunks: 1 }, false),
     ] {
         let refused = scene.ask(Some("/one"), "/a", 1).await;
-        let (_, _, decide) = scene.next().await;
-        decide.send(Ok(Some(Outcome::Refused(refusal.clone())))).unwrap();
+        let (_, decide) = scene.next().await;
+        decide.send(Outcome::Refused(refusal.clone())).unwrap();
         let next = scene.ask(Some("/one"), "/b", 1).await;
         assert_eq!(refused.await, Err(WriteError::Refused(refusal)));
         if goes_on {
-            let (_, _, decide) = scene.next().await;
+            let (_, decide) = scene.next().await;
             decide.send(applied()).unwrap();
         }
         assert_eq!(next.await.is_ok(), goes_on);
-    }
-}
-
-#[tokio::test]
-async fn what_was_proposed_in_one_time_of_leadership_is_settled_before_the_next_is_used() {
-    let mut scene = Scene::new();
-    for (term, first) in [(1, Err(WriteError::NotLeading)), (2, applied())] {
-        let node = format!("/{term}");
-        let one = scene.ask(Some(&node), "/a", 1).await;
-        let (_, before, decide) = scene.next().await;
-        assert_eq!(before, term - 1);
-        scene.leader.store(term, Ordering::SeqCst);
-        let two = scene.ask(Some(&node), "/b", 1).await;
-        scene.rest().await;
-        assert!(
-            scene.proposed.try_recv().is_err(),
-            "the outcome of the first write is not known yet"
-        );
-        let is_applied = first.is_ok();
-        decide.send(first).unwrap();
-        assert_eq!(one.await.is_ok(), is_applied);
-        if is_applied {
-            let (_, now, decide) = scene.next().await;
-            assert_eq!(now, term);
-            decide.send(applied()).unwrap();
-        }
-        assert_eq!(two.await.is_ok(), is_applied);
     }
 }
 
@@ -263,7 +209,7 @@ async fn apply_all(scene: &mut Scene, pending: PendingWrite) -> (usize, Result<Z
     loop {
         tokio::select! {
             result = &mut pending => return (count, result),
-            (_, _, decide) = scene.next() => {
+            (_, decide) = scene.next() => {
                 count += 1;
                 // Nobody waits for the outcome of a chunk.
                 let _ = decide.send(applied());
@@ -301,7 +247,7 @@ async fn a_change_that_fits_only_when_those_before_it_are_written_waits_for_them
     std::fs::create_dir(scene.folder.path().join("0000000002.new")).unwrap();
     let one = scene.ask(Some("/one"), "/one", 1 << 19).await;
     let two = scene.ask(Some("/one"), "/two", 5 << 19).await;
-    let (path, _, decide) = scene.next().await;
+    let (path, decide) = scene.next().await;
     assert_eq!(path, "/one/0");
     scene.rest().await;
     assert!(scene.proposed.try_recv().is_err());

@@ -1,70 +1,145 @@
-//! The transport of a node that is the only voter and has no peers.
+//! Sends raft's requests to other masters.
 
-use std::future::Future;
+use std::sync::Arc;
+use std::time::Duration;
 
-use openraft::anyerror::AnyError;
 use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{RPCOption, RaftNetworkFactory, RaftNetworkV2};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse,
 };
-use openraft::type_config::alias::{SnapshotOf, VoteOf};
-use openraft::{BasicNode, OptionalSend};
+use openraft::type_config::alias::SnapshotOf;
+use openraft::{AnyError, BasicNode, OptionalSend};
 
-use super::TypeConfig;
-use super::state::Image;
+use super::{Image, RaftId, TypeConfig, Vote};
+use crate::peer::{Appended, Ballot, CallError, Message, Peers, VoteKind};
+use crate::snapshot::Snapshots;
 
-/// Creates connections on which every request fails. That includes pre-votes, so an isolated node never
-/// grants its own.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct NoPeers;
+/// How long a follower may take to check and install a snapshot after its last part.
+const INSTALLED_WITHIN: Duration = Duration::from_secs(120);
 
-impl RaftNetworkFactory<TypeConfig> for NoPeers {
-    type Network = Self;
+/// Creates a [`Client`] for each member.
+#[derive(Clone)]
+pub(crate) struct RaftNetwork {
+    pub(crate) peers: Arc<Peers>,
+    pub(crate) snapshots: Snapshots,
+}
 
-    async fn new_client(&mut self, _target: u64, _node: &BasicNode) -> Self {
-        *self
+/// Sends requests to one member.
+pub(crate) struct Client {
+    peers: Arc<Peers>,
+    snapshots: Snapshots,
+    target: RaftId,
+}
+
+impl RaftNetworkFactory<TypeConfig> for RaftNetwork {
+    type Network = Client;
+
+    async fn new_client(&mut self, target: RaftId, _node: &BasicNode) -> Client {
+        let Self { peers, snapshots } = self.clone();
+        Client { peers, snapshots, target }
     }
 }
 
-fn unreachable() -> Unreachable<TypeConfig> {
-    Unreachable::new(&AnyError::error("this node is the only voter and has no peers"))
+fn unreachable(error: CallError) -> Unreachable<TypeConfig> {
+    Unreachable::new(&AnyError::error(error))
 }
 
-impl RaftNetworkV2<TypeConfig> for NoPeers {
+impl Client {
+    async fn ask_for_vote(
+        &self,
+        request: VoteRequest<TypeConfig>,
+        kind: VoteKind,
+    ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
+        let message = Message::Vote { vote: request.vote, last: request.last_log_id, kind };
+        let ballot: Ballot = self.peers.call(self.target, message).await.map_err(unreachable)?;
+        Ok(VoteResponse::new(ballot.vote, ballot.last, ballot.is_granted))
+    }
+
+    /// Sends the snapshot's file part by part. Returns the follower's vote.
+    async fn send_snapshot(&self, vote: Vote, index: u64) -> Result<Vote, CallError> {
+        let mut outgoing = self.snapshots.outgoing(index).await?;
+        loop {
+            let part = outgoing.next().await?;
+            let is_last = part.is_last;
+            let patience = match is_last {
+                // The follower has to parse the whole file.
+                true => INSTALLED_WITHIN.min(self.peers.timing.stall_timeout() * outgoing.parts()),
+                false => self.peers.timing.stall_timeout(),
+            };
+            let message = Message::Snapshot { vote, part };
+            let theirs = self.peers.call_within(self.target, message, patience).await?;
+            if is_last || theirs != vote {
+                return Ok(theirs);
+            }
+        }
+    }
+}
+
+impl RaftNetworkV2<TypeConfig> for Client {
     type SnapshotData = Image;
 
     async fn append_entries(
         &mut self,
-        _request: AppendEntriesRequest<TypeConfig>,
+        request: AppendEntriesRequest<TypeConfig>,
         _option: RPCOption,
     ) -> Result<AppendEntriesResponse<TypeConfig>, RPCError<TypeConfig>> {
-        Err(unreachable().into())
+        let AppendEntriesRequest { vote, prev_log_id, entries, leader_commit } = request;
+        let message =
+            Message::Append { vote, previous: prev_log_id, entries, committed: leader_commit };
+        Ok(match self.peers.call(self.target, message).await.map_err(unreachable)? {
+            Appended::All => AppendEntriesResponse::Success,
+            Appended::UpTo(last) => AppendEntriesResponse::PartialSuccess(last),
+            Appended::Conflict => AppendEntriesResponse::Conflict,
+            Appended::HigherVote(vote) => AppendEntriesResponse::HigherVote(vote),
+        })
     }
 
     async fn vote(
         &mut self,
-        _request: VoteRequest<TypeConfig>,
+        request: VoteRequest<TypeConfig>,
         _option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
-        Err(unreachable().into())
+        let kind =
+            if request.leadership_transfer { VoteKind::Transfer } else { VoteKind::Election };
+        self.ask_for_vote(request, kind).await
     }
 
     async fn pre_vote(
         &mut self,
-        _request: VoteRequest<TypeConfig>,
+        request: VoteRequest<TypeConfig>,
         _option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
-        Err(unreachable().into())
+        self.ask_for_vote(request, VoteKind::PreVote).await
     }
 
     async fn full_snapshot(
         &mut self,
-        _vote: VoteOf<TypeConfig>,
-        _snapshot: SnapshotOf<TypeConfig, Image>,
-        _cancel: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
+        vote: Vote,
+        snapshot: SnapshotOf<TypeConfig, Image>,
+        cancel: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
         _option: RPCOption,
     ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
-        Err(StreamingError::Unreachable(unreachable()))
+        tokio::select! {
+            closed = cancel => Err(closed.into()),
+            sent = self.send_snapshot(vote, snapshot.snapshot.index().unwrap_or(0)) => {
+                Ok(SnapshotResponse { vote: sent.map_err(unreachable)? })
+            }
+        }
+    }
+
+    async fn transfer_leader(
+        &mut self,
+        request: TransferLeaderRequest<TypeConfig>,
+        _option: RPCOption,
+    ) -> Result<TransferLeaderResponse<TypeConfig>, RPCError<TypeConfig>> {
+        let message = Message::Transfer {
+            vote: *request.from_leader(),
+            to: *request.to_node_id(),
+            last: request.last_log_id().copied(),
+        };
+        self.peers.call::<()>(self.target, message).await.map_err(unreachable)?;
+        Ok(Ok(()))
     }
 }

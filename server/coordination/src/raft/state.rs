@@ -18,10 +18,9 @@ use openraft::storage::{EntryResponder, RaftStateMachine};
 use openraft::type_config::alias::{LogIdOf, SnapshotMetaOf, SnapshotOf, StoredMembershipOf};
 use openraft::{EntryPayload, OptionalSend, RaftSnapshotBuilder};
 use tokio::sync::watch;
-use zookeeper_core::StateMachine;
+use zookeeper_core::{Election, Leader, StateMachine};
 
-use super::{Applied, TypeConfig};
-use crate::election::{Election, Leader};
+use super::{Applied, LeaderId, LogId, TypeConfig};
 use crate::subscription::Subscriptions;
 
 /// The state at one log position; a clone costs O(1).
@@ -36,9 +35,32 @@ pub(crate) struct Image {
 #[derive(Debug)]
 pub(crate) struct Published {
     state: ArcSwap<StateMachine>,
+    /// Where in the log that state is. Changes after the state.
+    pub(crate) position: watch::Sender<Position>,
     pub(crate) subscriptions: Subscriptions,
     mesos: ElectionStatus,
     marathon: ElectionStatus,
+}
+
+/// How far the log is applied.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Position {
+    pub(crate) applied: Option<LogId>,
+    /// The raft leader before the one that wrote the last applied entry; unknown after a snapshot.
+    pub(crate) former_leader: Option<LeaderId>,
+}
+
+impl Position {
+    pub(crate) fn index(&self) -> u64 {
+        self.applied.map_or(0, |id| id.index())
+    }
+
+    fn advance(&mut self, to: LogId) {
+        let before = self.applied.replace(to).map(|id| id.leader_id);
+        if before != Some(to.leader_id) {
+            self.former_leader = before;
+        }
+    }
 }
 
 /// The leader of one election.
@@ -52,6 +74,7 @@ impl Published {
     pub(crate) fn new() -> Arc<Self> {
         Arc::new(Self {
             state: ArcSwap::default(),
+            position: watch::Sender::default(),
             subscriptions: Subscriptions::default(),
             mesos: ElectionStatus::default(),
             marathon: ElectionStatus::default(),
@@ -71,24 +94,44 @@ impl Published {
         }
     }
 
+    /// Index of the last applied entry.
+    pub(crate) fn index(&self) -> u64 {
+        self.position.borrow().index()
+    }
+
+    /// Waits until the entry with this index is applied.
+    pub(crate) async fn applied(&self, index: u64) {
+        // The sender is a part of `self`, so the channel cannot close.
+        let _ = self.position.subscribe().wait_for(|position| position.index() >= index).await;
+    }
+
+    fn replace(&self, image: &Image) {
+        self.publish(&image.state);
+        self.position.send_replace(Position { applied: image.applied, former_leader: None });
+        self.subscriptions.replaced();
+    }
+
     fn publish(&self, state: &StateMachine) {
         let before = self.state.swap(Arc::new(state.clone()));
         if before.client().is_same(state.client()) {
             return;
         }
         for election in Election::ALL {
-            let election_status = self.election_status(election);
-            let leader = election.leader(state);
-            let content = leader.as_ref().map(|leader| leader.content.clone());
-            // Publish the content first, so that a new leader is already shown as the leader when it learns
-            // of its election.
-            replace_if_other(&election_status.content, content);
-            replace_if_other(&election_status.leader, leader);
+            self.election_status(election).publish(election.leader(state));
         }
     }
 }
 
-fn replace_if_other<T: PartialEq>(sender: &watch::Sender<T>, value: T) {
+impl ElectionStatus {
+    pub(crate) fn publish(&self, leader: Option<Leader>) {
+        // The content comes first, so that a new leader is already shown as the leader when it learns of its election.
+        replace_if_other(&self.content, leader.as_ref().map(|leader| leader.content.clone()));
+        replace_if_other(&self.leader, leader);
+    }
+}
+
+/// Publishes `value`, and wakes the readers only if it is new.
+pub(crate) fn replace_if_other<T: PartialEq>(sender: &watch::Sender<T>, value: T) {
     sender.send_if_modified(|current| {
         let is_other = *current != value;
         if is_other {
@@ -113,7 +156,7 @@ impl StateStore {
 
     /// Starts with the state of a snapshot that was read from disk.
     pub(crate) fn restored(published: Arc<Published>, image: Image) -> Self {
-        published.publish(&image.state);
+        published.replace(&image);
         Self {
             image: image.clone(),
             snapshot: Arc::new(ArcSwap::from_pointee(Some(image))),
@@ -128,8 +171,16 @@ impl StateStore {
 
     /// Registers a snapshot that is on disk as the one to give to raft.
     pub(crate) fn set_snapshot(&self, image: Image) {
-        self.snapshot.store(Arc::new(Some(image)));
+        keep_newer(&self.snapshot, &image);
     }
+}
+
+/// Replaces the snapshot, unless the leader has installed a newer one while this one was being written.
+fn keep_newer(snapshot: &ArcSwap<Option<Image>>, image: &Image) {
+    snapshot.rcu(|kept| match &**kept {
+        Some(newer) if newer.applied > image.applied => Arc::clone(kept),
+        Some(_) | None => Arc::new(Some(image.clone())),
+    });
 }
 
 impl Image {
@@ -138,7 +189,7 @@ impl Image {
         self.applied.as_ref().map(LogIdOf::<TypeConfig>::index)
     }
 
-    fn snapshot(self) -> SnapshotOf<TypeConfig, Self> {
+    pub(crate) fn snapshot(self) -> SnapshotOf<TypeConfig, Self> {
         let meta = SnapshotMetaOf::<TypeConfig> {
             last_log_id: self.applied,
             last_membership: self.membership.clone(),
@@ -162,10 +213,12 @@ impl RaftStateMachine<TypeConfig> for StateStore {
         Strm: Stream<Item = Result<EntryResponder<TypeConfig>, io::Error>> + Unpin + OptionalSend,
     {
         let mut answers = Vec::new();
+        let mut position = *self.published.position.borrow();
         let mut changed = Vec::new();
         while let Some((entry, responder)) = entries.try_next().await? {
             let id = entry.log_id();
             self.image.applied = Some(id);
+            position.advance(id);
             if let Some(membership) = entry.payload.get_membership() {
                 self.image.membership = StoredMembershipOf::<TypeConfig>::new(Some(id), membership);
             }
@@ -183,6 +236,7 @@ impl RaftStateMachine<TypeConfig> for StateStore {
             }
         }
         self.published.publish(&self.image.state);
+        self.published.position.send_replace(position);
         for (zxid, changes) in changed {
             self.published.subscriptions.changed(zxid, &changes);
         }
@@ -212,8 +266,7 @@ impl RaftStateMachine<TypeConfig> for StateStore {
     ) -> Result<(), io::Error> {
         self.image = image.clone();
         self.snapshot.store(Arc::new(Some(image)));
-        self.published.publish(&self.image.state);
-        self.published.subscriptions.replaced();
+        self.published.replace(&self.image);
         Ok(())
     }
 
@@ -235,7 +288,7 @@ impl RaftSnapshotBuilder<TypeConfig> for ImageBuilder {
     type SnapshotData = Image;
 
     async fn build_snapshot(&mut self) -> Result<SnapshotOf<TypeConfig, Image>, io::Error> {
-        self.snapshot.store(Arc::new(Some(self.image.clone())));
+        keep_newer(&self.snapshot, &self.image);
         Ok(self.image.clone().snapshot())
     }
 }

@@ -63,7 +63,7 @@ fn encoded(kind: u8, value: &impl Serialize) -> io::Result<Vec<u8>> {
 }
 
 /// Writes an image. `go_on` is called before each full frame and aborts the writing by returning an error.
-pub(super) fn write(
+pub(crate) fn write(
     image: &Image,
     cluster: u64,
     mut out: impl Write,
@@ -102,7 +102,7 @@ fn header_checksum(header: &[u8]) -> u32 {
 }
 
 /// Reads an image that [`write`] wrote, and checks that nothing follows it.
-pub(super) fn read(path: &Path, cluster: u64, input: impl Read) -> Result<Image, LogError> {
+pub(crate) fn read(path: &Path, cluster: u64, input: impl Read) -> Result<Image, LogError> {
     let mut reading = Reading { path, cluster, input, offset: 0, number: 0 };
     reading.header()?;
     let position: Position = match reading.frame()?.split_first() {

@@ -26,6 +26,8 @@ pub(crate) struct SnapshotScheduler {
     /// Growth of the log, in bytes, after which the next snapshot is due. If the last snapshot is larger than
     /// this, its size is used instead.
     pub(crate) log_bytes: u64,
+    /// The share of that growth after which this node writes its snapshot.
+    pub(crate) stagger_percent: u64,
 }
 
 impl SnapshotScheduler {
@@ -49,7 +51,8 @@ impl SnapshotScheduler {
         // Growth is counted from the snapshot that this process started from.
         let mut written_at = 0;
         loop {
-            let due = self.log_bytes.max(self.snapshots.newest_bytes());
+            let due =
+                self.log_bytes.max(self.snapshots.newest_bytes()) / 100 * self.stagger_percent;
             self.log.grown_to(written_at + due).await;
             let position = self.log.growth();
             let image = self.raft.with_state_machine(|state: &mut StateStore| {
@@ -81,8 +84,8 @@ impl SnapshotScheduler {
         set.await.map_err(|_| Ended)?;
         self.raft.trigger().snapshot().await.map_err(|_| Ended)?;
         let wait = self.raft.wait(Some(NOTICED_WITHIN));
-        let held_at_last_check = |metrics: &RaftMetrics<TypeConfig>| metrics.snapshot >= applied;
-        match wait.metrics(held_at_last_check, "raft has registered the snapshot").await {
+        let is_registered = |metrics: &RaftMetrics<TypeConfig>| metrics.snapshot >= applied;
+        match wait.metrics(is_registered, "raft has registered the snapshot").await {
             Ok(_) => {}
             Err(WaitError::Timeout(..)) => {
                 // The process may have been paused. The snapshot is valid, and the log is purged after the

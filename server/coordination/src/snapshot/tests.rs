@@ -41,11 +41,11 @@ fn image(index: u64, records: usize) -> Image {
 
 fn bounds(purged: Option<u64>, last: u64) -> LogBounds {
     let (end_path, end_offset) = (PathBuf::from("/log/1.segment"), 77);
-    LogBounds { purged: purged.map(id), last: Some(id(last)), end_path, end_offset }
+    LogBounds { vote: None, purged: purged.map(id), last: Some(id(last)), end_path, end_offset }
 }
 
 fn open(folder: &Path) -> Snapshots {
-    Snapshots::open(folder, CLUSTER, ()).unwrap()
+    Snapshots::open(folder, CLUSTER, Execution::Threads, ()).unwrap()
 }
 
 fn names(folder: &Path) -> BTreeSet<String> {
@@ -189,7 +189,9 @@ async fn a_byte_that_is_flipped_zeroed_or_cut_anywhere_is_refused_with_file_and_
     refused(&longer, whole.len());
     fs::write(&file, &whole).unwrap();
     assert!(open(folder.path()).restore(&bounds(Some(5), 35)).unwrap().is_some());
-    let error = Snapshots::open(folder.path(), 1, ()).unwrap().restore(&bounds(Some(5), 35));
+    let error = Snapshots::open(folder.path(), 1, Execution::Threads, ())
+        .unwrap()
+        .restore(&bounds(Some(5), 35));
     assert!(error.unwrap_err().to_string().contains("another cluster"));
 }
 

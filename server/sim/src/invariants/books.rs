@@ -40,11 +40,10 @@ mod tests {
     use std::sync::Arc;
 
     use super::*;
-    use crate::world::Options;
 
     #[test]
     fn a_wrong_sum_is_found() {
-        let mut world = World::new(5, Options::default());
+        let mut world = World::with_one_node();
         while world.nodes[0].master.as_ref().is_none_or(|m| m.published.agents.is_empty()) {
             world.run_until(world.now + std::time::Duration::from_millis(100));
         }

@@ -86,11 +86,10 @@ mod tests {
     use model::InstanceId;
 
     use super::*;
-    use crate::world::Options;
 
     #[test]
     fn an_instance_too_many_is_found() {
-        let mut world = World::new(5, Options::default());
+        let mut world = World::with_one_node();
         while world.nodes[0].marathon.as_ref().is_none_or(|m| m.published.instances.is_empty()) {
             world.run_until(world.now + std::time::Duration::from_millis(100));
         }

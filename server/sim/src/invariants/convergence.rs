@@ -4,12 +4,12 @@
 use std::collections::BTreeMap;
 
 use agent_core::Phase;
+use coordination::Election;
 use marathon_core::Snapshot;
 use marathon_core::instance::{Condition, Goal};
 use model::TaskId;
 
 use crate::event::Place;
-use crate::store::Role;
 use crate::world::World;
 
 impl World {
@@ -20,16 +20,13 @@ impl World {
         if let Some(place) = places.find(|place| !self.is_responsive(*place)) {
             return Err(format!("{place:?} is not running"));
         }
-        let sessions = self.nodes.iter().map(|node| node.proposer.session);
-        if sessions.flatten().filter(|s| self.store.state.session(*s).is_some()).count()
-            < self.nodes.len()
-        {
-            return Err("a node has no session".to_owned());
+        if !self.masters.is_whole() {
+            return Err("not all masters vote and reach each other".to_owned());
         }
         let leading =
             |role| (0..self.nodes.len()).filter(move |n| self.lead_of(*n, role).is_some());
         let (masters, marathons): (Vec<_>, Vec<_>) =
-            (leading(Role::Mesos).collect(), leading(Role::Marathon).collect());
+            (leading(Election::Mesos).collect(), leading(Election::Marathon).collect());
         let ([_], [node]) = (masters.as_slice(), marathons.as_slice()) else {
             return Err(format!(
                 "expected one leader each, found nodes {masters:?} for the master and {marathons:?} for Marathon"
@@ -131,7 +128,7 @@ impl World {
             let Some(agent) = &machine.agent else {
                 return Err(format!("agent {number} is down"));
             };
-            let snapshot = agent.core.snapshot();
+            let snapshot = agent.driver.pipeline.core().snapshot();
             if !snapshot.is_registered {
                 return Err(format!("agent {number} is not registered"));
             }

@@ -24,7 +24,7 @@ impl World {
     /// Runs after each turn of an agent.
     pub(crate) fn check_agent(&mut self, machine: usize) {
         let Some(agent) = &self.machines[machine].agent else { return };
-        let snapshot = agent.core.snapshot();
+        let snapshot = agent.driver.pipeline.core().snapshot();
         let master = snapshot.master.as_ref().filter(|_| snapshot.is_registered);
         let epochs = &mut self.check.epochs;
         let Some(epoch) = master.and_then(|master| epochs.of_masters.get(&master.id)).copied()

@@ -103,7 +103,7 @@ impl World {
             framework: update.framework_id.value.as_str().into(),
             task: update.status.task_id.value.as_str().into(),
         };
-        let snapshot = agent.core.snapshot();
+        let snapshot = agent.driver.pipeline.core().snapshot();
         let Some(task) = snapshot.tasks.get(&key) else { return };
         let Some(uuid) = update.status.uuid.as_ref() else { return };
         let is_remembered = task.updates.iter().any(|pending| pending.uuid.as_ref() == Some(uuid));

@@ -6,9 +6,7 @@ use agent_core::{Command, ConnectionId};
 use wire::link::{AgentFrame, agent_frame};
 
 use crate::bug::Bug;
-use crate::election;
 use crate::event::{AgentEvent, Event, Message, Place, Side};
-use crate::store::Role;
 use crate::world::World;
 
 const FIRST_RETRY: Duration = Duration::from_millis(100);
@@ -26,7 +24,7 @@ pub(crate) struct LinkClient {
 
 impl World {
     pub(crate) fn connect_agent(&mut self, machine: usize) {
-        let leader = election::leader(&self.store.state, Role::Mesos).map(|leader| leader.node);
+        let leader = self.leading_master();
         let any = self.random.index(self.nodes.len());
         // The agent may not know the current leader yet.
         let node = leader.filter(|_| self.random.percent(50)).unwrap_or(any);

@@ -2,18 +2,18 @@
 
 use std::collections::BTreeMap;
 
+use coordination::{Election, Fence, Loaded};
 use master_core::{Command, Config, Effect, LinkId, Master, Reply, Snapshot, StreamId, record};
 use model::{MasterId, RequestId};
+use runtime::Released;
 use wire::link::MasterFrame;
 use wire::link::master_frame::Body;
 use wire::mesos::v1::MasterInfo;
 use wire::mesos::v1::scheduler::Call;
-use zookeeper_core::Fence;
 
-use crate::driver::{Driver, Proposing};
+use crate::driver::Driver;
 use crate::event::{Caller, Event, Message, NodeEvent, Place, Side};
 use crate::network::Kind;
-use crate::store::Role;
 use crate::world::World;
 
 /// One leadership of the Mesos master.
@@ -21,7 +21,7 @@ use crate::world::World;
 pub(crate) struct MasterLead {
     pub(crate) lead: u64,
     pub(crate) fence: Fence,
-    driver: Driver<Master>,
+    pub(super) driver: Driver<Master>,
     pub(crate) links: BTreeMap<LinkId, u64>,
     opened_links: u64,
     pub(crate) streams: BTreeMap<StreamId, u64>,
@@ -33,22 +33,16 @@ pub(crate) struct MasterLead {
     is_told_full: bool,
 }
 
-impl MasterLead {
-    pub(crate) fn proposer(&mut self) -> (&mut dyn Proposing, &Fence) {
-        (&mut self.driver, &self.fence)
-    }
-}
-
 impl World {
-    pub(crate) fn lead_mesos(&mut self, node: usize, fence: Fence) {
+    pub(crate) fn lead_mesos(&mut self, node: usize, fence: Fence, state: &Loaded) {
         self.minted += 1;
         let lead = self.minted;
         let id = MasterId::new(format!("M{lead}"));
         self.check.epochs.elected(id.as_str(), fence.epoch);
         let info = MasterInfo { id: id.to_string(), port: 5_050, ..MasterInfo::default() };
         let config = Config::new(info, fence.epoch);
-        let records = self.load(record::PREFIX);
-        let records = records.iter().map(|(path, value)| (path.as_str(), value.as_ref()));
+        let records = state.iter().filter(|(path, _)| path.starts_with(record::PREFIX));
+        let records = records.map(|(path, value)| (path, value.as_ref()));
         let recovery = match Master::recover(config, self.now, self.wall(), records) {
             Ok(recovery) => recovery,
             Err(error) => {
@@ -59,7 +53,7 @@ impl World {
         self.nodes[node].master = Some(MasterLead {
             lead,
             fence,
-            driver: Driver::new(recovery.master),
+            driver: Driver::new(recovery.master, recovery.effects),
             links: BTreeMap::new(),
             opened_links: 0,
             streams: BTreeMap::new(),
@@ -68,7 +62,6 @@ impl World {
             published,
             is_told_full: false,
         });
-        self.release_master(node, lead, recovery.effects);
         self.disk_changed(node);
     }
 
@@ -84,56 +77,28 @@ impl World {
     /// Queues a command for the leading master of a node; the driver applies it in its next turn.
     pub(crate) fn tell_master(&mut self, node: usize, command: Command) {
         let Some(master) = &mut self.nodes[node].master else { return };
-        master.driver.push(command);
-        self.wake_master(node);
+        master.driver.pipeline.push([command]);
+        self.wake(node, Election::Mesos);
     }
 
-    fn wake_master(&mut self, node: usize) {
-        let delay = self.random.micros(1, 400);
+    pub(super) fn drive_master(&mut self, node: usize) {
+        let now = self.clocks();
         let Some(master) = &mut self.nodes[node].master else { return };
-        if master.driver.has_work() && !std::mem::replace(&mut master.driver.is_woken, true) {
-            let what = NodeEvent::Drive { role: Role::Mesos, lead: master.lead };
-            self.later_node(node, delay, what);
+        if master.driver.turn(now) {
+            let snapshot = master.driver.pipeline.core().snapshot();
+            self.check_books(&snapshot);
         }
+        self.go_on(node, Election::Mesos);
     }
 
-    pub(crate) fn drive_master(&mut self, node: usize, lead: u64) {
-        let (now, wall) = (self.now, self.wall());
-        let Some(master) = self.nodes[node].master.as_mut().filter(|m| m.lead == lead) else {
-            return;
-        };
-        master.driver.is_woken = false;
-        if !master.driver.has_work() || !self.holds_lease(node) {
-            return;
-        }
-        let Some(master) = self.nodes[node].master.as_mut() else { return };
-        master.driver.apply_waiting(now, wall);
-        let snapshot = master.driver.core.snapshot();
-        self.check_books(&snapshot);
-        self.go_on_master(node, lead);
-    }
-
-    /// Releases, proposes and applies whatever has become possible.
-    pub(crate) fn go_on_master(&mut self, node: usize, lead: u64) {
-        self.release_master_batches(node, lead);
-        self.propose_batch(node, Role::Mesos, lead);
-        self.release_master_batches(node, lead);
-        self.wake_master(node);
-    }
-
-    pub(crate) fn master_committed(&mut self, node: usize, lead: u64, proposal: u64) {
-        if let Some(master) = self.nodes[node].master.as_mut().filter(|m| m.lead == lead) {
-            master.driver.committed(proposal);
-            self.go_on_master(node, lead);
-        }
-    }
-
-    fn release_master_batches(&mut self, node: usize, lead: u64) {
-        while self.holds_lease(node) {
+    pub(super) fn release_master_batches(&mut self, node: usize, lead: u64) {
+        while self.holds_lease(node, Election::Mesos) {
             let Some(master) = self.nodes[node].master.as_mut().filter(|m| m.lead == lead) else {
                 return;
             };
-            let Some((snapshot, effects)) = master.driver.release() else { return };
+            let Some(Released { snapshot, effects }) = master.driver.pipeline.release() else {
+                return;
+            };
             master.published = snapshot;
             self.release_master(node, lead, effects);
         }
@@ -141,17 +106,17 @@ impl World {
 
     fn release_master(&mut self, node: usize, lead: u64, effects: Vec<Effect>) {
         for effect in effects {
-            if !self.burn(Place::Node(node)) || self.lead_of(node, Role::Mesos) != Some(lead) {
+            if !self.burn(Place::Node(node)) || self.lead_of(node, Election::Mesos) != Some(lead) {
                 return;
             }
-            self.perform_master(node, lead, effect);
+            self.perform_master(node, effect);
         }
     }
 
-    fn perform_master(&mut self, node: usize, lead: u64, effect: Effect) {
+    fn perform_master(&mut self, node: usize, effect: Effect) {
         let Some(master) = &mut self.nodes[node].master else { return };
         match effect {
-            Effect::Persist(_) => {}
+            Effect::Persist(_) | Effect::ArmTimer { .. } => {}
             Effect::Reply { to, reply } => {
                 if let Some(caller) = master.replies.remove(&to) {
                     let is_ok = matches!(reply, Reply::Accepted | Reply::Done);
@@ -182,11 +147,6 @@ impl World {
                     self.send(connection, Side::Remote, Message::Fin);
                     self.tell_master(node, Command::LinkClosed { link });
                 }
-            }
-            Effect::ArmTimer { at, timer } => {
-                let incarnation = self.nodes[node].incarnation;
-                let what = NodeEvent::Timer { lead, timer };
-                self.schedule(at.max(self.now), Event::Node { node, incarnation, what });
             }
         }
     }

@@ -6,6 +6,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use coordination::Election;
 use marathon_core::Command;
 use marathon_core::effect::Call;
 use marathon_core::scheduler_api::{call_to_v1, offer_from_v1, status_from_v1};
@@ -19,7 +20,6 @@ use wire::mesos::v1::scheduler::event::Type;
 
 use crate::event::{Caller, Event, Message, NodeEvent, Place, Side};
 use crate::network;
-use crate::store::Role;
 use crate::world::World;
 
 /// Pause after a failed subscription; doubles up to [`LONGEST_PAUSE`].
@@ -54,24 +54,23 @@ struct Subscription {
 impl World {
     /// Subscribes to the leading master, or waits until there is one.
     pub(crate) fn subscribe(&mut self, node: usize, lead: u64) {
-        let leader = self.known_leader(node, Role::Mesos);
+        let leader = self.nodes[node].known_master;
         let Some(marathon) = self.nodes[node].marathon.as_mut().filter(|m| m.lead == lead) else {
             return;
         };
         if marathon.scheduler.subscription.is_some() {
             return;
         }
-        let Some(leader) = leader else {
+        let Some(master) = leader else {
             marathon.scheduler.waits_for_master = true;
             return;
         };
         marathon.scheduler.waits_for_master = false;
         let framework = marathon.published.framework.clone();
-        let master = leader.node;
         let is_open = self.is_responsive(Place::Node(master));
         // A subscription is stored before it is answered, which a full disk prevents.
         let is_open = is_open && !self.nodes[master].disk.is_full;
-        let Some(master_lead) = self.lead_of(master, Role::Mesos).filter(|_| is_open) else {
+        let Some(master_lead) = self.lead_of(master, Election::Mesos).filter(|_| is_open) else {
             return self.subscription_failed(node, lead);
         };
         let stream = StreamId::new(format!("stream-{}", self.random.next()));
@@ -119,13 +118,13 @@ impl World {
 
     /// Resubscribes if another master leads now.
     pub(crate) fn master_may_have_changed(&mut self, node: usize) {
-        let leader = self.known_leader(node, Role::Mesos);
+        let leader = self.nodes[node].known_master;
         let Some(marathon) = &self.nodes[node].marathon else { return };
         let lead = marathon.lead;
         match &marathon.scheduler.subscription {
             // Only addresses are compared, so a master that is elected again looks the same.
             Some(subscription) => {
-                let is_same = leader.is_some_and(|leader| leader.node == subscription.node);
+                let is_same = leader == Some(subscription.node);
                 if !is_same {
                     self.end_subscription(node, true);
                 }

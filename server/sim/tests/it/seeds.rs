@@ -10,7 +10,7 @@ fn hold(seeds: Range<u64>) -> Vec<Report> {
     for seed in seeds {
         match run(seed, Options::default()) {
             Ok(report) => reports.push(report),
-            Err(failure) => failures.push(failure.to_string()),
+            Err(failure) => failures.push(format!("{failure} (cargo xtask sim --seed {seed})")),
         }
     }
     assert!(failures.is_empty(), "{}", failures.join("\n"));

@@ -151,6 +151,7 @@ pub(super) fn apps(snapshot: &Snapshot, now: Instant, query: &AppsQuery) -> AppL
         found: sums,
         is_connected: snapshot.master.is_some(),
         disk_full: false,
+        masters: Vec::new(),
         log_problem: None,
     }
 }

@@ -16,11 +16,6 @@ use super::ProcessFacts;
 /// Number of ended tasks shown on an agent's page.
 const COMPLETED_SHOWN: usize = 50;
 
-/// `host:port`, with brackets where the host is an IPv6 address.
-pub(super) fn host_and_port(host: &str, port: i32) -> String {
-    if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
-}
-
 fn ms(time: Timestamp) -> u64 {
     u64::try_from(time.as_millis()).unwrap_or(0)
 }
@@ -61,7 +56,7 @@ fn leader(snapshot: &Snapshot) -> String {
     let named = master.hostname.clone().filter(|name| !name.is_empty());
     let host =
         named.unwrap_or_else(|| std::net::Ipv4Addr::from(master.ip.to_ne_bytes()).to_string());
-    host_and_port(&host, i32::try_from(master.port).unwrap_or(5050))
+    crate::web::authority(&host, i32::try_from(master.port).unwrap_or(5050))
 }
 
 /// Facts shown beside the tables.
@@ -90,6 +85,7 @@ pub(super) fn overview(snapshot: &Snapshot, facts: &ProcessFacts) -> Overview {
         },
         open_without_credentials: facts.open_without_credentials,
         history_problem: None,
+        masters: crate::console::masters(facts.masters.as_ref()),
         disk_full,
         log_problem,
     }
@@ -250,7 +246,7 @@ fn agent_row(agent: &Agent) -> AgentRow {
     AgentRow {
         id: agent.id.to_string(),
         host: agent.hostname().to_owned(),
-        address: host_and_port(agent.ip(), agent.port()),
+        address: crate::web::authority(agent.ip(), agent.port()),
         state: if agent.is_connected() { AgentState::Active } else { AgentState::Deactivated },
         attributes: attributes(agent.info()),
         total: amount(&agent.total),
@@ -270,7 +266,7 @@ fn unreachable_row(agent: &UnreachableAgent) -> AgentRow {
     AgentRow {
         id: agent.record.id.to_string(),
         host: host.clone(),
-        address: host_and_port(ip, description.address.port),
+        address: crate::web::authority(ip, description.address.port),
         state: AgentState::Unreachable,
         attributes: attributes(&description.info),
         registered_ms: Some(ms(agent.record.admitted_at)),

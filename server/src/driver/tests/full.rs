@@ -1,6 +1,6 @@
 //! Tests of the driver while the disk is full.
 
-use coordination::NoSpace;
+use coordination::{NoSpace, Storage};
 
 use super::*;
 
@@ -14,12 +14,8 @@ impl Journal for OnFullDisk {
     type Pending = PendingWrite;
 
     async fn propose(&self, writes: Vec<RecordWrite>) -> PendingWrite {
-        assert!(!self.storage.is_full(), "a write was proposed while the disk was full");
+        self.storage.wait_for_segment().await;
         self.inner.propose(writes).await
-    }
-
-    fn storage(&self) -> Storage {
-        self.storage.clone()
     }
 }
 

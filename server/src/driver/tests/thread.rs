@@ -17,23 +17,27 @@ struct Work {
 
 enum Nothing {}
 
-impl Core for Slow {
+impl runtime::Core for Slow {
     type Command = Work;
     type Effect = Nothing;
+    type Write = RecordWrite;
+    type Timer = Infallible;
     type Snapshot = ();
 
-    fn apply(&mut self, _now: Instant, Work { begun, is_noticed, done }: Work) -> Vec<Nothing> {
+    fn handle(&mut self, _: Now, Work { begun, is_noticed, done }: Work) -> Vec<Nothing> {
         let _ = begun.send(());
         let _ = done.send(is_noticed.recv_timeout(Duration::from_secs(10)).is_ok());
         Vec::new()
     }
 
     fn snapshot(&self) {}
-}
 
-impl Persisting for Nothing {
-    fn into_write(self) -> Result<RecordWrite, Self> {
-        Err(self)
+    fn classify(effect: Nothing) -> Output<RecordWrite, Infallible, Nothing> {
+        match effect {}
+    }
+
+    fn timer_fired(timer: Infallible) -> Self::Command {
+        match timer {}
     }
 }
 
@@ -53,7 +57,7 @@ impl Journal for NoJournal {
     type Pending = Ready<Result<Zxid, WriteError>>;
 
     async fn propose(&self, _writes: Vec<RecordWrite>) -> Self::Pending {
-        ready(Err(WriteError::NotLeading))
+        ready(Err(WriteError::Stopped))
     }
 }
 
@@ -61,7 +65,7 @@ impl Journal for NoJournal {
 async fn while_a_core_works_at_a_long_command_the_runtime_serves_others() {
     let (handle, inbox) = channel(&Slow, 8, Lease::always());
     let stop = CancellationToken::new();
-    let driver = start(Slow, inbox, NoPorts, NoJournal, || Instant::ZERO, &stop);
+    let driver = start((Slow, Vec::new()), inbox, NoPorts, NoJournal, Now::default, &stop);
     let (begun, has_begun) = oneshot::channel();
     let (notice, is_noticed) = mpsc::channel();
     let (done, is_done) = oneshot::channel();

@@ -10,7 +10,7 @@ const NO_CALLBACKS: &[&str] =
 const NO_REPORTERS: &[&str] = &["metrics are not pushed anywhere; read them from `/metrics`"];
 const NO_HISTOGRAMS: &[&str] = &["the metrics do not include histograms"];
 const NO_PROXY: &[&str] =
-    &["there is only one Marathon, so requests are never forwarded to another"];
+    &["requests are forwarded over plain HTTP, and wait for as long as the leader leads"];
 const NO_ZK_NODES: &[&str] = &["the state is stored in this process's own log, not in ZooKeeper"];
 const NO_LOST_TASKS: &[&str] =
     &["the unreachable strategy of an app defines when its lost instances are expunged"];
@@ -33,7 +33,7 @@ pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
     Flag::ignored("app_info_module_execution_context_size", NO_TUNING),
     Flag::ignored("artifact_store", &["there is no `/v2/artifacts`; let apps fetch their files from a web server"]),
     Flag::ignored("assets_path", &["the console is built into the program"]),
-    Flag::ignored("backup_location", &["no backup is written; copy the work directory of the stopped master instead"]),
+    Flag::ignored("backup_location", &["no backup is written before an upgrade; run `ekiden backup FILE` instead"]),
     Flag::ignored("checkpoint", &["tasks always keep running when the agent's process ends"]).switch("true"),
     Flag::ignored("default_accepted_resource_roles", &["apps without `acceptedResourceRoles` use unreserved resources"]).default("*"),
     Flag::ignored("default_info_service_execution_context_size", NO_TUNING),

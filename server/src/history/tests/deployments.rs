@@ -27,8 +27,15 @@ impl Platform {
         let node = Node::start(config).await.unwrap();
         let (stop, past) = (process.stop.clone(), process.history.clone());
         let config = MarathonConfig::new("127.0.0.1", 8080);
-        let service =
-            marathon::start(node.session(), config, Clock, &process.tracker, stop.clone(), past);
+        let service = marathon::start(
+            node.session(),
+            config,
+            Clock,
+            &process.tracker,
+            stop.clone(),
+            past,
+            crate::members::Backups::new(node.cluster(), folder),
+        );
         let follow = follow_changes(service.handle.clone(), process.history.clone(), Clock);
         process.tracker.spawn(async move {
             tokio::select! {

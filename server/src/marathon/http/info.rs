@@ -127,7 +127,7 @@ pub(super) async fn leader(
             let leader = leader.ok_or_else(|| ApiError::missing("There is no leader"))?;
             Ok(Json(LeaderResponse { leader }).into_response())
         }
-        Method::DELETE => Err(ApiError::not_built(&method, &uri)),
+        Method::DELETE => api.abdicate(&uri).await,
         _ => Err(ApiError::method_not_allowed()),
     }
 }

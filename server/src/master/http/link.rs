@@ -47,6 +47,7 @@ pub(super) async fn open(State(shared): State<Arc<Shared>>, mut request: Request
     let mut response = Response::new(Body::empty());
     *response.status_mut() = StatusCode::SWITCHING_PROTOCOLS;
     say_protocol(response.headers_mut());
+    response.headers_mut().insert(wire::link::EPOCH, leading.snapshot().config.epoch.0.into());
     if let Some(challenge) = &challenge {
         challenge.say(response.headers_mut());
     }

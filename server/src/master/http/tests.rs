@@ -92,12 +92,12 @@ fn follower_on(storage: coordination::Storage) -> Cluster {
 
 /// A process whose master leads.
 async fn cluster() -> Cluster {
-    cluster_on(Immediately).await
+    cluster_on(Immediately, coordination::Storage::endless()).await
 }
 
 /// A process whose master leads and writes to `journal`.
-async fn cluster_on(journal: impl Journal) -> Cluster {
-    let mut cluster = follower_on(journal.storage());
+async fn cluster_on(journal: impl Journal, storage: coordination::Storage) -> Cluster {
+    let mut cluster = follower_on(storage);
     let core = cluster.shared.config.core(&MasterId::new("m"), Epoch(7));
     let (now, wall) = (Clock.now(), Clock.wall());
     let recovery: Recovery = master_core::Master::recover(core, now, wall, []).unwrap();

@@ -9,7 +9,7 @@ fn access() -> Access {
         vec![PROXY.parse().unwrap(), "*.example.org".parse().unwrap()],
     );
     let origins = vec!["https://trusted.example".parse().unwrap()];
-    Access { names, origins }.with_member("master1:5050")
+    Access { names, origins, masters_key: None }.with_member("master1:5050")
 }
 
 fn check(method: &str, uri: &str, headers: &[(&str, &str)]) -> Result<(), Refusal> {

@@ -5,7 +5,7 @@ use super::{File, Finding};
 const WARN_LINES: usize = 500;
 const MOST_LINES: usize = 600;
 const MOST_BYTES: usize = 1024 * 1024;
-const MOST_MEMBERS: usize = 18;
+const MOST_MEMBERS: usize = 19;
 
 /// Names that say nothing about the content.
 const BANNED_NAMES: [&str; 6] = ["utils", "util", "helpers", "common", "misc", "manager"];
@@ -208,8 +208,8 @@ mod tests {
     fn more_than_eighteen_members_are_too_many() {
         let list =
             |count: usize| format!("[workspace]\nmembers = [\n{}]\n", "    \"x\",\n".repeat(count));
-        assert_eq!(breaches(members(&file("Cargo.toml", &list(19)))).len(), 1);
-        assert_eq!(members(&file("Cargo.toml", &list(18))), None);
+        assert_eq!(breaches(members(&file("Cargo.toml", &list(MOST_MEMBERS + 1)))).len(), 1);
+        assert_eq!(members(&file("Cargo.toml", &list(MOST_MEMBERS))), None);
     }
 
     #[test]

@@ -3,7 +3,8 @@
 use super::{File, Finding};
 
 /// The pure crates, which make the decisions.
-const PURE: [&str; 6] = [
+const PURE: [&str; 7] = [
+    "server/runtime",
     "server/model",
     "server/allocator",
     "server/master",
@@ -13,12 +14,13 @@ const PURE: [&str; 6] = [
 ];
 
 /// What a pure crate may depend on: other pure crates, `wire`, and crates that only compute.
-const ALLOWED: [&str; 25] = [
+const ALLOWED: [&str; 26] = [
     "agent-core",
     "allocator",
     "master-core",
     "marathon-core",
     "model",
+    "runtime",
     "wire",
     "zookeeper-core",
     "base64",

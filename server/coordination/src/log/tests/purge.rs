@@ -133,3 +133,16 @@ async fn a_segment_that_is_missing_at_the_beginning_or_at_the_end_is_refused() {
     assert_eq!(indexes(&log).await, (31..=61).collect::<Vec<_>>());
     log.close().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_log_that_does_not_lead_to_the_snapshot_starts_anew_after_it() {
+    for (snapshot, kept) in [(id(1, 5), 10), (id(2, 5), 0), (id(2, 20), 0)] {
+        let folder = tempfile::tempdir().unwrap();
+        let mut log = filled(folder.path(), 10).await;
+        log.continue_from(snapshot).await.unwrap();
+        log.close().await;
+        let log = open(folder.path()).unwrap();
+        assert_eq!(indexes(&log).await.len(), kept, "{snapshot}");
+        assert_eq!(log.bounds().last, Some(if kept == 0 { snapshot } else { id(1, 10) }));
+    }
+}

@@ -184,7 +184,6 @@ async fn no_path_answers_html() {
         ("PUT", "/v2/groups", 501, "PUT /v2/groups is not supported yet"),
         ("GET", "/v2/groups/none", 404, "Group '/none' does not exist"),
         ("POST", "/v2/pods", 501, "POST /v2/pods is not supported yet"),
-        ("DELETE", "/v2/leader", 501, "DELETE /v2/leader is not supported yet"),
         ("DELETE", "/v2/apps", 405, "Method Not Allowed"),
         ("POST", "/v2/apps/nginx", 405, "Method Not Allowed"),
         ("POST", "/v2/events", 405, "Method Not Allowed"),

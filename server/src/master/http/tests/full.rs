@@ -4,26 +4,11 @@ use coordination::{NoSpace, Storage};
 
 use super::*;
 
-/// Commits at once, and reports the disk state that the test sets.
-struct OnDisk(Storage);
-
-impl Journal for OnDisk {
-    type Pending = std::future::Ready<Result<coordination::Zxid, coordination::WriteError>>;
-
-    async fn propose(&self, _: Vec<RecordWrite>) -> Self::Pending {
-        std::future::ready(Ok(coordination::Zxid::default()))
-    }
-
-    fn storage(&self) -> Storage {
-        self.0.clone()
-    }
-}
-
 #[tokio::test]
 async fn on_a_full_disk_subscriptions_and_teardowns_answer_503_with_the_reason_until_there_is_room()
 {
     let (full, is_full) = watch::channel(None);
-    let cluster = cluster_on(OnDisk(Storage::new(is_full))).await;
+    let cluster = cluster_on(Immediately, Storage::new(is_full)).await;
     let (stream, mut events) = cluster.subscribe(JSON).await;
     let framework = events.next().await.subscribed.unwrap().framework_id.value;
     full.send_replace(Some(NoSpace::DiskFull));

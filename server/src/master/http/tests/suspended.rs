@@ -36,7 +36,7 @@ async fn a_suspended_master_answers_as_if_nobody_led_and_goes_on_with_its_state(
     let config = Config { segment_bytes: 1 << 20, boot_clock, ..config };
     let node = Node::start(config).await.unwrap();
     let leadership = node.session().campaign(Election::Mesos, Bytes::new()).await.unwrap();
-    let cluster = cluster_on(Leased(leadership.lease())).await;
+    let cluster = cluster_on(Leased(leadership.lease()), coordination::Storage::endless()).await;
     let info = cluster.shared.config.info(&MasterId::new("m"));
     cluster.leader.send_replace(Some(serde_json::to_vec(&info).unwrap().into()));
     let (stream, mut events) = cluster.subscribe(JSON).await;

@@ -1,0 +1,90 @@
+//! The masters of the cluster, as both consoles show them.
+
+use leptos::prelude::*;
+use wire::members::{Member, Role};
+
+use super::{Icon, Toasts};
+use crate::format;
+use crate::i18n::ClusterWords;
+
+/// A panel with all masters; nothing if the list is empty. `leads` picks the master that serves this console, and a
+/// notification appears when that changes.
+#[component]
+pub fn Masters(masters: Memo<Vec<Member>>, leads: fn(&Member) -> bool) -> impl IntoView {
+    let (words, toasts) = (ClusterWords::here(), Toasts::here());
+    Effect::new(move |before: Option<Option<u64>>| {
+        let before = before.flatten();
+        let Some(leader) = masters.get().into_iter().find(leads) else { return before };
+        if before.is_some_and(|before| before != leader.id) {
+            toasts.show(format!("{}{}", words.new_leader, host(&leader)), None);
+        }
+        Some(leader.id)
+    });
+    move || masters.with(|masters| (!masters.is_empty()).then(|| panel(words, masters, leads)))
+}
+
+fn host(member: &Member) -> &str {
+    member.address.rsplit_once(':').map_or(&member.address, |(host, _)| host)
+}
+
+fn panel(words: &'static ClusterWords, masters: &[Member], leads: fn(&Member) -> bool) -> AnyView {
+    let serving = masters.iter().filter(|member| member.is_in_service()).count();
+    let tone = if serving == masters.len() { "ok" } else { "warn" };
+    let count = format!("{} {serving} / {}", words.in_service, masters.len());
+    let rows: Vec<_> = masters.iter().map(|member| row(words, member, leads(member))).collect();
+    view! {
+        <section class="panel masters" data-testid="masters">
+            <div class="panel-head">
+                <h2>{words.masters}</h2>
+                <span class="grow"></span>
+                <span class=format!("badge {tone}")><Icon name=tone/>{count}</span>
+            </div>
+            <table class="tbl to-cards">
+                <caption class="sr">{words.masters}</caption>
+                <thead>
+                    <tr>
+                        <th scope="col">{words.member_address}</th>
+                        <th scope="col">{words.member_role}</th>
+                        <th scope="col">{words.member_leads}</th>
+                        <th scope="col" class="num">{words.member_lag}</th>
+                        <th scope="col">{words.member_version}</th>
+                    </tr>
+                </thead>
+                <tbody>{rows}</tbody>
+            </table>
+        </section>
+    }
+    .into_any()
+}
+
+fn row(words: &'static ClusterWords, member: &Member, leads: bool) -> AnyView {
+    const NONE: &str = "–";
+    let (class, role) = match (member.role, &member.status) {
+        (Role::Invited, _) => ("badge", words.role_invited),
+        (_, None) => ("badge warn", words.unreachable),
+        (_, Some(status)) if status.disk_full => ("badge warn", words.member_disk_full),
+        (Role::Learner, _) => ("badge", words.role_learner),
+        (Role::Leader, _) => ("", words.role_leader),
+        (Role::Follower, _) => ("dim", words.role_follower),
+    };
+    let services = match (member.leads_mesos, member.leads_marathon) {
+        (true, true) => "Mesos, Marathon",
+        (true, false) => "Mesos",
+        (false, true) => "Marathon",
+        (false, false) => NONE,
+    };
+    let status = member.status.as_ref();
+    let lag = status.map_or_else(|| NONE.to_owned(), |status| format::count(status.lag));
+    let version = status.map_or(NONE, |status| &status.version).to_owned();
+    let (host, number) = (host(member).to_owned(), format!(" #{}", member.id));
+    view! {
+        <tr>
+            <td class="head"><span class=if leads { "sash" } else { "no-sash" }>{host}</span><span class="muted">{number}</span></td>
+            <td data-l=words.member_role><span class=class>{role}</span></td>
+            <td data-l=words.member_leads>{services}</td>
+            <td data-l=words.member_lag class="num">{lag}</td>
+            <td data-l=words.member_version>{version}</td>
+        </tr>
+    }
+    .into_any()
+}

@@ -1,0 +1,154 @@
+//! How long three masters are out of service when a leader is killed, cut off or stopped.
+
+use std::cell::Cell;
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use end2end::ensemble::{Ensemble, Fault, Leaders, MASTERS, PATIENCE, ask, get, next};
+use runtime::Seeded;
+use serde_json::{Value, json};
+use tokio::time::{Instant, sleep, timeout};
+
+use crate::{Row, median};
+
+const ROUNDS: usize = 10;
+const POLL: Duration = Duration::from_millis(5);
+/// Lets a master that has just started become ready to vote, and the agent find it.
+const SETTLING: Duration = Duration::from_millis(600);
+
+/// The victims, by whether they lead raft, Mesos and Marathon.
+const VICTIMS: [(&str, [bool; 3]); 4] = [
+    ("the raft leader", [true, false, false]),
+    ("the Mesos leader", [false, true, false]),
+    ("the Marathon leader", [false, false, true]),
+    ("the leader of all three", [true, true, true]),
+];
+
+struct Bench {
+    cluster: Ensemble,
+    random: Seeded,
+    apps: usize,
+}
+
+pub(crate) async fn rows() -> Result<Vec<Row>> {
+    let mut bench =
+        Bench { cluster: Ensemble::start("noop").await?, random: Seeded::new(1), apps: 0 };
+    let mut rows = Vec::new();
+    for (how, fault) in [("kill -9 of", Fault::Kill), ("link cut of", Fault::CutLink)] {
+        for (whom, roles) in VICTIMS {
+            let (mut ours, mut floor) = (Vec::new(), Vec::new());
+            for _ in 0..ROUNDS {
+                let victim = bench.arrange(roles).await?;
+                floor.push(bench.launch(next(victim), Instant::now()).await?);
+                let began = Instant::now();
+                bench.cluster.inflict(fault, victim).await?;
+                ours.push(bench.launch(next(victim), began).await?);
+            }
+            let floor = format!("without a fault {}; goal 1 s, at worst 2 s", median(floor));
+            rows.push(Row {
+                what: format!("{how} {whom}, until the next app runs"),
+                ours: median(ours),
+                floor,
+            });
+        }
+    }
+    let (mut stops, mut restarts) = (Vec::new(), Vec::new());
+    for _ in 0..ROUNDS {
+        let victim = bench.arrange([true; 3]).await?;
+        stops.push(longest_gap(next(victim), bench.cluster.inflict(Fault::Stop, victim)).await?);
+        restarts.push(bench.rolling_restart().await?);
+    }
+    for (what, gaps, goal) in [
+        ("planned stop of the leader of all three", stops, 100),
+        ("rolling restart", restarts, 300),
+    ] {
+        rows.push(Row {
+            what: format!("{what}, longest gap between writes"),
+            ours: median(gaps),
+            floor: format!("goal {goal} ms"),
+        });
+    }
+    Ok(rows)
+}
+
+impl Bench {
+    /// Moves leaderships around until one master has exactly these roles, and returns it.
+    async fn arrange(&mut self, roles: [bool; 3]) -> Result<usize> {
+        loop {
+            let Leaders { raft, mesos, marathon } = self.cluster.heal().await?;
+            match MASTERS
+                .into_iter()
+                .find(|master| [raft == *master, mesos == *master] == roles[..2])
+            {
+                Some(victim) if (marathon == victim) == roles[2] => {
+                    // The random part keeps the fault from always coming at the same point between two heartbeats.
+                    sleep(SETTLING + Duration::from_millis(self.random.next_u64() % 100)).await;
+                    if self.cluster.leaders().await? == (Leaders { raft, mesos, marathon }) {
+                        return Ok(victim);
+                    }
+                }
+                Some(_) => drop(ask(marathon, 8080, "DELETE", "/v2/leader", &Value::Null).await),
+                None => {
+                    self.cluster
+                        .inflict(Fault::Stop, MASTERS[usize::try_from(self.random.next_u64() % 3)?])
+                        .await?
+                }
+            }
+        }
+    }
+
+    /// Creates an app through `master`, and returns the milliseconds from `began` until its task runs.
+    async fn launch(&mut self, master: usize, began: Instant) -> Result<f64> {
+        self.apps += 1;
+        let (path, app) = (
+            format!("/v2/apps/a{}?force=true", self.apps),
+            json!({"cmd": "true", "cpus": 0.01, "mem": 16}),
+        );
+        let launched = async {
+            while ask(master, 8080, "PUT", &path, &app).await.is_err() {
+                sleep(POLL).await;
+            }
+            while !get(master, 8080, &path).await.is_ok_and(|it| it["app"]["tasksRunning"] == 1) {
+                sleep(POLL).await;
+            }
+        };
+        timeout(PATIENCE, launched).await.with_context(|| self.cluster.logs())?;
+        Ok(began.elapsed().as_secs_f64() * 1e3)
+    }
+
+    async fn rolling_restart(&mut self) -> Result<f64> {
+        self.cluster.heal().await?;
+        let mut longest = 0.0_f64;
+        for master in MASTERS {
+            let restart = async {
+                self.cluster.inflict(Fault::Stop, master).await?;
+                self.cluster.heal().await.map(drop)
+            };
+            longest = longest.max(longest_gap(next(master), restart).await?);
+        }
+        Ok(longest)
+    }
+}
+
+/// Writes through `master` during `event`, and returns the longest time between two successes in milliseconds.
+async fn longest_gap(master: usize, event: impl Future<Output = Result<()>>) -> Result<f64> {
+    let is_over = Cell::new(false);
+    let writing = async {
+        let (mut last, mut longest) = (Instant::now(), Duration::ZERO);
+        loop {
+            let (was_over, app) =
+                (is_over.get(), json!({"cmd": format!("echo '{last:?}'"), "instances": 0}));
+            if ask(master, 8080, "PUT", "/v2/apps/writes?force=true", &app).await.is_ok() {
+                longest = longest.max(std::mem::replace(&mut last, Instant::now()).elapsed());
+                if was_over {
+                    return longest.as_secs_f64() * 1e3;
+                }
+            }
+        }
+    };
+    let (outcome, gap) = tokio::join!(
+        async { event.await.inspect(|()| is_over.set(true)) },
+        timeout(PATIENCE, writing)
+    );
+    outcome.and(gap.context("writes did not resume"))
+}

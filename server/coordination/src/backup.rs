@@ -1,0 +1,99 @@
+//! Backups: the whole replicated state in the format of a snapshot, and how a new cluster starts from one.
+
+use std::fs::File;
+use std::io::{self, BufReader};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use model::RecordWrite;
+use openraft::Membership;
+use openraft::storage::RaftLogStorage as _;
+use openraft::type_config::alias::StoredMembershipOf;
+use zookeeper_core::{Command, Entry, StateMachine};
+
+use crate::config::Config;
+use crate::data_dir::{DataDir, DataDirError};
+use crate::features;
+use crate::founding::{Newcomer, new_cluster};
+use crate::log::LogError;
+use crate::membership::Roster;
+use crate::node::open_stores;
+use crate::raft::{Image, LeaderId, LogId, Vote};
+use crate::replica::cluster_write;
+use crate::snapshot::format;
+
+/// Takes the place of the cluster's id, because a backup belongs to none.
+const NO_CLUSTER: u64 = 0;
+
+/// Why a backup was not restored.
+#[derive(Debug, thiserror::Error)]
+pub enum RestoreError {
+    /// The file is not a complete backup.
+    #[error("cannot read the backup")]
+    Backup(#[source] LogError),
+    /// A newer version wrote the backup.
+    #[error("{0}")]
+    Newer(String),
+    /// Restoring never overwrites data.
+    #[error("`{0}` already holds the data of a master; move it away, or choose another folder")]
+    NotEmpty(PathBuf),
+    /// The folder cannot be used.
+    #[error(transparent)]
+    DataDir(#[from] DataDirError),
+    /// The new files cannot be written.
+    #[error(transparent)]
+    Write(#[from] LogError),
+}
+
+pub(crate) fn encode(image: &Image) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    format::write(image, NO_CLUSTER, &mut bytes, || Ok(()))?;
+    Ok(bytes)
+}
+
+/// Fills an empty data folder from a backup. The node that starts there founds a new cluster with that state. Blocks on
+/// disk I/O.
+///
+/// # Errors
+/// If the backup is damaged or the folder is not empty; nothing is changed then. Also if the folder cannot be written.
+pub async fn restore(backup: &Path, config: &Config) -> Result<(), RestoreError> {
+    let file = File::open(backup).map_err(LogError::io("open", backup));
+    let old = file.and_then(|file| format::read(backup, NO_CLUSTER, BufReader::new(file)));
+    let old = old.map_err(RestoreError::Backup)?;
+    features::level(&old.state).map_err(RestoreError::Newer)?;
+    let data_dir = Arc::new(DataDir::open(&config.data_dir)?);
+    if !matches!(data_dir.identity(config.node), Ok(None)) {
+        return Err(RestoreError::NotEmpty(config.data_dir.clone()));
+    }
+    let identity = new_cluster(config.node);
+    let leader = LeaderId { term: first_term(&old, config), node_id: identity.id };
+    let applied = Some(LogId::new(leader, 1));
+    let membership = Membership::new_with_defaults(vec![[identity.id].into()], []);
+    let membership = StoredMembershipOf::<crate::raft::TypeConfig>::new(applied, membership);
+    let state = without_old_masters(old.state, leader.term, config);
+    let (mut log, snapshots) = open_stores(config, &data_dir, identity.cluster)?;
+    snapshots.save(Image { state, applied, membership }).await?;
+    let vote = Vote::new_committed(leader.term, leader.node_id);
+    log.save_vote(&vote).await.map_err(LogError::io("write", data_dir.log()))?;
+    log.close().await;
+    data_dir.set_newcomer(&Newcomer::new(config, None))?;
+    // This comes last, because a folder without it is refused.
+    Ok(data_dir.set_identity(identity)?)
+}
+
+/// Agents refuse a master with a lower epoch than one that they have followed, and the term is the high half of an
+/// epoch. Nobody knows how many elections the old cluster held after the backup, so the term follows the clock: one for
+/// every ten seconds since 1970, which fits until the year 2650.
+fn first_term(old: &Image, config: &Config) -> u64 {
+    let by_clock = u64::try_from((config.wall_clock)().as_millis() / 10_000).unwrap_or(0);
+    by_clock.max(old.applied.map_or(0, |id| id.leader_id.term) + 1_000)
+}
+
+fn without_old_masters(mut state: StateMachine, term: u64, config: &Config) -> StateMachine {
+    let mut commands = cluster_write(RecordWrite::delete(Roster::PATH));
+    commands.extend(state.sessions().map(|(session, _)| Command::CloseSession { session }));
+    for command in commands {
+        state.apply(term, &Entry { time: (config.wall_clock)(), command });
+    }
+    state
+}

@@ -1,0 +1,229 @@
+//! The cluster of masters as operators see and change it.
+
+use std::fmt;
+use std::sync::{Arc, Weak};
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+use sha2::{Digest as _, Sha256};
+use tokio::runtime::Handle;
+use tokio::sync::watch;
+use zookeeper_core::{Election, NodeId, Zxid};
+
+use crate::membership::MemberChange;
+use crate::peer::{Handler, Message};
+use crate::raft::{Published, node_of};
+use crate::replica::{Replica, Unavailable};
+
+/// One master, as the raft leader sees it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Member {
+    /// Its number.
+    pub node: NodeId,
+    /// `HOST:PORT` of its peer port.
+    pub address: String,
+    /// Its role in raft.
+    pub role: Role,
+    /// What it has last reported; `None` if it is silent.
+    pub progress: Option<Progress>,
+}
+
+/// A master's role in raft, which is independent of the elections of Mesos and Marathon.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Role {
+    /// Orders all writes.
+    Leader,
+    /// Stores all writes and votes.
+    Follower,
+    /// Is copying the data, and does not vote yet.
+    Learner,
+    /// Has not been started yet.
+    Invited,
+}
+
+/// The state of a running master.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Progress {
+    /// How many log entries it is behind the leader.
+    pub lag: u64,
+    /// Its version of Ekiden.
+    pub version: String,
+    /// Newest entry format that it understands.
+    pub newest_format: u16,
+    /// Whether its log cannot grow.
+    pub is_disk_full: bool,
+}
+
+/// Identifies an entry of the log.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct EntryId {
+    /// Its position.
+    pub index: u64,
+    /// The term in which it was written.
+    pub term: u64,
+    /// Raft's id of the leader that wrote it.
+    pub leader: u64,
+}
+
+impl Role {
+    /// Whether the master counts for the quorum.
+    pub const fn votes(self) -> bool {
+        matches!(self, Self::Leader | Self::Follower)
+    }
+}
+
+impl Member {
+    /// Whether it is running and can store writes.
+    pub fn is_healthy(&self) -> bool {
+        self.progress.as_ref().is_some_and(|progress| !progress.is_disk_full)
+    }
+}
+
+/// Whether writes can commit without the master `apart_from`.
+pub(crate) fn has_healthy_majority(members: &[Member], apart_from: NodeId) -> bool {
+    let voters = || members.iter().filter(|member| member.role.votes());
+    voters().filter(|member| member.node != apart_from && member.is_healthy()).count()
+        > voters().count() / 2
+}
+
+/// Why a request to the cluster failed.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum ClusterError {
+    /// The request is wrong, and nothing was changed.
+    #[error("{0}")]
+    Refused(String),
+    /// The cluster did not answer. A change may still take effect.
+    #[error("{0}")]
+    Unavailable(String),
+}
+
+/// Reads and changes the cluster that a node belongs to. Cheap to clone.
+#[derive(Clone)]
+pub struct Cluster {
+    replica: Weak<Replica>,
+    id: u64,
+    node: NodeId,
+    members: watch::Receiver<Vec<Member>>,
+    published: Arc<Published>,
+    runtime: Handle,
+}
+
+impl fmt::Debug for Cluster {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Cluster").field("node", &self.node).finish_non_exhaustive()
+    }
+}
+
+impl Cluster {
+    pub(crate) fn new(replica: &Arc<Replica>, runtime: Handle) -> Self {
+        let (members, published) = (replica.members.subscribe(), Arc::clone(&replica.published));
+        Self {
+            replica: Arc::downgrade(replica),
+            id: replica.identity.cluster,
+            node: replica.config.node,
+            members,
+            published,
+            runtime,
+        }
+    }
+
+    /// The random id that the cluster got when it was founded.
+    pub fn id(&self) -> u64 {
+        self.id
+    }
+
+    /// The number of this master.
+    pub fn node(&self) -> NodeId {
+        self.node
+    }
+
+    /// All masters, sorted by number. Empty while this one has no contact with a raft leader.
+    pub fn members(&self) -> watch::Receiver<Vec<Member>> {
+        self.members.clone()
+    }
+
+    /// The master that leads an election.
+    pub fn winner(&self, election: Election) -> Option<NodeId> {
+        let state = self.published.state();
+        Some(state.session(election.leader(&state)?.session?)?.node)
+    }
+
+    /// The last entry that this master has applied.
+    pub fn applied(&self) -> EntryId {
+        let applied = self.published.position.borrow().applied;
+        applied.map_or_else(EntryId::default, |id| EntryId {
+            index: id.index(),
+            term: id.leader_id.term,
+            leader: id.leader_id.node_id,
+        })
+    }
+
+    /// A hash of the whole state, which is the same on all masters at the same zxid. Costs O(n).
+    pub fn digest(&self) -> (Zxid, [u8; 32]) {
+        let state = self.published.state();
+        let pieces = state.pieces().map(|piece| postcard::to_stdvec(&piece).unwrap_or_default());
+        (state.zxid(), pieces.fold(Sha256::new(), Sha256::chain_update).finalize().into())
+    }
+
+    /// Stores a change of the members. The cluster carries it out in the background.
+    ///
+    /// # Errors
+    /// If the change is wrong or would cost the quorum, or if there is no raft leader.
+    pub async fn change(&self, change: MemberChange) -> Result<(), ClusterError> {
+        let changed = self.run(|replica| async move {
+            match replica.remote_leader()? {
+                None => replica.change_members(&change).await,
+                Some(leader) => Ok(replica.peers.call(leader, Message::Change(change)).await?),
+            }
+        });
+        changed.await?.map_err(ClusterError::Refused)
+    }
+
+    /// Returns a backup for [`crate::restore`]. It includes every write that was acknowledged before the call.
+    ///
+    /// # Errors
+    /// If there is no raft leader, or if this master is far behind it.
+    pub async fn backup(&self) -> Result<Vec<u8>, ClusterError> {
+        self.run(|replica| async move {
+            replica.catch_up().await?;
+            let image = replica.image().await?;
+            Ok(replica.config.execution.blocking(move || crate::backup::encode(&image)).await??)
+        })
+        .await
+    }
+
+    /// Sets what answers [`Self::query`] on this master. It runs on raft's runtime, so it must hand real work elsewhere.
+    pub fn answer_queries(&self, handler: Handler) {
+        if let Some(replica) = self.replica.upgrade() {
+            replica.queries.get_or_init(|| handler);
+        }
+    }
+
+    /// Sends a request to another master over the peer port, for data that is not in the log.
+    ///
+    /// # Errors
+    /// If that master does not answer.
+    pub async fn query(&self, node: NodeId, request: Bytes) -> Result<Bytes, ClusterError> {
+        self.run(move |replica| async move {
+            let id = replica.roster().joined().find(|id| node_of(*id) == node);
+            let id = id.ok_or_else(|| Unavailable::new("that master is not a member"))?;
+            Ok(replica.peers.call(id, Message::Query(request)).await?)
+        })
+        .await
+    }
+
+    /// Runs `work` on the node's runtime, to its end even if the caller gives up.
+    async fn run<T: Send + 'static, F>(
+        &self,
+        work: impl FnOnce(Arc<Replica>) -> F,
+    ) -> Result<T, ClusterError>
+    where
+        F: Future<Output = Result<T, Unavailable>> + Send + 'static,
+    {
+        let stopping = || ClusterError::Unavailable("this master is stopping".to_owned());
+        let task = self.runtime.spawn(work(self.replica.upgrade().ok_or_else(stopping)?));
+        task.await
+            .map_err(|_| stopping())?
+            .map_err(|reason| ClusterError::Unavailable(reason.to_string()))
+    }
+}

@@ -1,0 +1,126 @@
+//! How a master with an empty folder gets into a cluster.
+//!
+//! It asks all configured masters for their status, again and again. If one of them has a cluster, it applies to join.
+//! Otherwise the empty masters choose one founder: each pledges itself, durably and for good, to one with a lower number.
+//! A master that has not pledged, and whom a majority supports directly or through others, creates the cluster with
+//! itself as the only voter. The others then join it like any later member.
+//!
+//! Invariant: there is at most one founder, because no master supports two, and two majorities always overlap.
+
+mod decision;
+
+use std::sync::Arc;
+
+use rand::RngExt as _;
+use serde::{Deserialize, Serialize};
+use tracing::info;
+use zookeeper_core::NodeId;
+
+use self::decision::{Decision, decide};
+use crate::config::{Config, Masters};
+use crate::data_dir::{DataDir, Identity};
+use crate::membership::{Admission, Application};
+use crate::node::StartError;
+use crate::peer::{self, Network, Request, Service, Status};
+use crate::random;
+
+/// Number of rounds after which the operator is told why a start takes longer.
+const QUIET_ROUNDS: u32 = 5;
+
+/// A master that belongs to no cluster yet.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Newcomer {
+    pub(crate) node: NodeId,
+    /// Random id of its data folder, by which the cluster notices if the folder is emptied later.
+    pub(crate) folder: u64,
+    pub(crate) masters: Masters,
+    /// The master that it supports as the founder.
+    pub(crate) pledge: Option<NodeId>,
+}
+
+impl Newcomer {
+    /// Continues where an earlier process has stopped. A pledge is valid only for the list that it was made for.
+    pub(crate) fn new(config: &Config, earlier: Option<Self>) -> Self {
+        let (node, masters) = (config.node, config.masters.clone());
+        let folder = earlier.as_ref().map_or_else(|| random::generator().random(), |it| it.folder);
+        let same = earlier.filter(|earlier| earlier.node == node && earlier.masters == masters);
+        Self { node, folder, masters, pledge: same.and_then(|earlier| earlier.pledge) }
+    }
+}
+
+/// The identity of the founder of a new cluster.
+pub(crate) fn new_cluster(node: NodeId) -> Identity {
+    Identity { cluster: random::generator().random(), id: node.0, is_founder: true }
+}
+
+/// Founds or joins a cluster, however long that takes. The caller stores the identity.
+pub(crate) async fn find_cluster(
+    config: &Config,
+    data_dir: &Arc<DataDir>,
+    service: &Service,
+    mut own: Newcomer,
+) -> Result<Identity, StartError> {
+    let is_alone = config.may_found && config.masters.len() < 2;
+    let Some(network) = config.network.as_deref().filter(|_| !is_alone) else {
+        return Ok(new_cluster(config.node));
+    };
+    let mut may_found = config.may_found;
+    let mut round = 0_u32;
+    loop {
+        let answers = peer::survey(network, &config.masters, config.timing).await;
+        let waiting_for = match decide(&own, may_found, &answers) {
+            Decision::Found => {
+                info!("founding a cluster of {} masters", config.masters.len());
+                return Ok(new_cluster(config.node));
+            }
+            Decision::Pledge(founder) => {
+                own.pledge = Some(founder);
+                let (data_dir, stored) = (Arc::clone(data_dir), own.clone());
+                config.execution.blocking(move || data_dir.set_newcomer(&stored)).await??;
+                service.announce(Status::Empty(own.clone()));
+                continue;
+            }
+            Decision::Join(members) => {
+                // The cluster does not cease to exist when its members fall silent.
+                may_found = false;
+                let member = members[round as usize % members.len()];
+                match apply(config, network, member, &own).await {
+                    Admission::Admitted(identity) => return Ok(identity),
+                    Admission::Refused(reason) => return Err(StartError::Refused(reason)),
+                    Admission::Postponed(reason) => reason,
+                }
+            }
+            // Of two masters that disagree, the one that was started later gives up.
+            Decision::Conflict(reason) if round == 0 => return Err(StartError::Refused(reason)),
+            Decision::Conflict(reason) | Decision::Wait(reason) => reason,
+        };
+        round = round.saturating_add(1);
+        if round > QUIET_ROUNDS {
+            config.report_waiting(&waiting_for);
+        }
+        tokio::time::sleep(config.timing.renewal_interval()).await;
+    }
+}
+
+async fn apply(
+    config: &Config,
+    network: &dyn Network,
+    member: NodeId,
+    own: &Newcomer,
+) -> Admission {
+    let request = Request::Join(Application {
+        node: own.node,
+        address: config.address.clone(),
+        folder: own.folder,
+        newest_format: config.newest_format,
+    });
+    let reply = peer::request(
+        network,
+        &config.masters[&member],
+        &request,
+        config.timing.stall_timeout() * 2,
+    );
+    reply.await.unwrap_or_else(|error| {
+        Admission::Postponed(format!("waiting to join the cluster: {error}"))
+    })
+}

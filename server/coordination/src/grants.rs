@@ -1,0 +1,218 @@
+//! The raft leader's side of leases: it grants renewals and closes the sessions of silent nodes. Voters have a part
+//! too: they elect no other leader while the lease of the last one may be valid.
+//!
+//! Invariant: a renewal is granted only if a quorum has confirmed the leader since the renewal arrived. Otherwise a
+//! deposed leader would go on extending a lease that its successor considers expired.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use model::Instant;
+use serde::{Deserialize, Serialize};
+use tracing::{debug, warn};
+use zookeeper_core::lease::Deadlines;
+use zookeeper_core::{Command, Election, Leader, SessionId};
+
+use crate::cluster::{Member, Progress, Role};
+use crate::log::lock;
+use crate::membership::Roster;
+use crate::raft::{LeaderId, RaftId, node_of};
+use crate::replica::{Replica, Unavailable};
+
+/// What a member tells the raft leader at every renewal.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct Report {
+    /// The session to renew, if the member is fit to lead.
+    pub(crate) session: Option<SessionId>,
+    pub(crate) applied: u64,
+    pub(crate) version: String,
+    pub(crate) newest_format: u16,
+    pub(crate) is_disk_full: bool,
+}
+
+/// The raft leader's answer to a [`Report`].
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Renewal {
+    pub(crate) is_granted: bool,
+    /// Whether enough founders have joined for the cluster to start working.
+    pub(crate) is_founded: bool,
+    /// How far the log is committed.
+    pub(crate) committed: u64,
+    pub(crate) members: Vec<Member>,
+    /// The leaders of [`Election::ALL`], for a member that is unfit and may not learn of them from its log.
+    pub(crate) leaders: Option<[Option<Leader>; 2]>,
+}
+
+/// What this node has promised to others.
+#[derive(Debug)]
+pub(crate) struct Grants {
+    /// When this node last acknowledged a leader. A process that starts assumes that its predecessor has just done so.
+    heard_leader_at: Instant,
+    /// When this node last asked a quorum for a lease of its own.
+    asked_quorum_at: Instant,
+    leading: Option<Leading>,
+    /// The leadership that this node has last handed over.
+    given_up: Option<LeaderId>,
+    /// The last report of each member, and when it arrived.
+    reports: BTreeMap<RaftId, (Instant, Progress)>,
+}
+
+/// This node's newest raft leadership.
+#[derive(Debug)]
+struct Leading {
+    id: LeaderId,
+    confirmed_at: Instant,
+    deadlines: Deadlines,
+}
+
+impl Grants {
+    pub(crate) fn new(now: Instant) -> Self {
+        Self {
+            heard_leader_at: now,
+            asked_quorum_at: now,
+            leading: None,
+            given_up: None,
+            reports: BTreeMap::new(),
+        }
+    }
+}
+
+impl Replica {
+    /// Must be called before a message of the leader is acknowledged.
+    pub(crate) fn heard_leader(&self) {
+        lock(&self.grants).heard_leader_at = self.now();
+    }
+
+    /// Whether every lease that rests on this voter has expired. Openraft has a similar rule, but forgets it at a
+    /// restart, at a transfer, and when a leader is deposed.
+    pub(crate) fn may_vote(&self) -> bool {
+        let (grants, timing, now) = (lock(&self.grants), self.config.timing, self.now());
+        now >= grants.heard_leader_at + timing.election_timeout
+            && now >= grants.asked_quorum_at + timing.quorum_lease()
+    }
+
+    /// Stops asking for leases in the current leadership. Raft never resumes one that it has begun to hand over, so if
+    /// the successor fails, this node must become free to vote for another.
+    pub(crate) fn give_up_leading(&self) {
+        lock(&self.grants).given_up = self.leader();
+    }
+
+    /// Answers the report of a member, which may be this node itself.
+    pub(crate) async fn grant(&self, from: RaftId, report: Report) -> Result<Renewal, Unavailable> {
+        if self.leader().is_none_or(|leader| Some(leader) == lock(&self.grants).given_up) {
+            return Err(Unavailable::no_leader());
+        }
+        let session = report.session;
+        self.note_report(from, report);
+        let confirmed = self.confirm().await?;
+        let mut grants = lock(&self.grants);
+        let deadlines = self.deadlines_of(confirmed.leader_id, &mut grants)?;
+        let (state, roster) = (self.published.state(), self.roster());
+        let is_granted = session.is_some_and(|session| match from == self.identity.id {
+            true => state.session(session).is_some(),
+            false => roster.includes(from) && deadlines.renewed(session, self.now()),
+        });
+        Ok(Renewal {
+            is_granted,
+            is_founded: roster.is_founded(self.voters().len()),
+            committed: confirmed.index(),
+            members: self.describe(&roster, &grants),
+            leaders: session
+                .is_none()
+                .then(|| Election::ALL.map(|election| election.leader(&state))),
+        })
+    }
+
+    fn note_report(&self, from: RaftId, report: Report) {
+        let Report { applied, version, newest_format, is_disk_full, .. } = report;
+        let lag = self.published.index().saturating_sub(applied);
+        let (mut grants, now) = (lock(&self.grants), self.now());
+        grants.reports.insert(from, (now, Progress { lag, version, newest_format, is_disk_full }));
+        if from == self.identity.id {
+            grants.asked_quorum_at = now;
+        }
+    }
+
+    /// Updates and returns the deadlines of a leadership that a quorum has just confirmed.
+    fn deadlines_of<'a>(
+        &self,
+        id: LeaderId,
+        grants: &'a mut Grants,
+    ) -> Result<&'a mut Deadlines, Unavailable> {
+        let (state, timing, now) = (self.published.state(), self.config.timing, self.now());
+        let others = || {
+            state
+                .sessions()
+                .filter(|(_, session)| session.is_platform() && session.node != self.config.node)
+        };
+        grants.leading.take_if(|earlier| earlier.id < id);
+        let is_new = grants.leading.is_none();
+        let leading = grants.leading.get_or_insert_with(|| Leading {
+            id,
+            confirmed_at: now,
+            deadlines: Deadlines::new(timing),
+        });
+        if leading.id != id {
+            return Err(Unavailable::no_leader());
+        }
+        leading.deadlines.observe(others().map(|(id, _)| id), now);
+        if is_new {
+            let former =
+                self.published.position.borrow().former_leader.map(|id| node_of(id.node_id));
+            for (id, _) in others().filter(|(_, session)| Some(session.node) == former) {
+                leading.deadlines.outvoted(id, grants.heard_leader_at);
+            }
+        } else if now >= leading.confirmed_at + timing.quorum_lease() {
+            // This node was stalled or had no quorum, so the others had no chance to renew.
+            for (id, _) in others() {
+                leading.deadlines.renewed(id, now);
+            }
+        }
+        leading.confirmed_at = now;
+        Ok(&mut leading.deadlines)
+    }
+
+    /// Closes the sessions that had expired when a quorum last confirmed this node.
+    pub(crate) fn close_expired_sessions(self: &Arc<Self>) {
+        let mut grants = lock(&self.grants);
+        let Some(Leading { id, confirmed_at, deadlines }) = &mut grants.leading else { return };
+        let state = self.published.state();
+        for session in deadlines.due(*confirmed_at).collect::<Vec<_>>() {
+            let Some(node) = state.session(session).map(|session| session.node) else { continue };
+            warn!(session.id = %session, "master {node} did not renew its session in time; closing it");
+            deadlines.closing(session, *confirmed_at + self.config.timing.stall_timeout());
+            // Runs in its own task, so that a slow disk does not cost this node its lease.
+            let (replica, leader) = (Arc::clone(self), *id);
+            tokio::spawn(async move {
+                if let Err(reason) =
+                    replica.commit_as(leader, vec![Command::CloseSession { session }]).await
+                {
+                    debug!("could not close session {session}: {reason}");
+                }
+            });
+        }
+    }
+
+    /// The members as this node sees them while it is the raft leader.
+    pub(crate) fn describe(&self, roster: &Roster, grants: &Grants) -> Vec<Member> {
+        let (voters, now) = (self.voters(), self.now());
+        let members = roster.seats().map(|(id, seat)| {
+            let report = grants
+                .reports
+                .get(&id)
+                .filter(|(at, _)| now < *at + self.config.timing.session_timeout());
+            let role = if id == self.identity.id {
+                Role::Leader
+            } else if voters.contains(&id) {
+                Role::Follower
+            } else if seat.has_joined() {
+                Role::Learner
+            } else {
+                Role::Invited
+            };
+            let progress = report.map(|(_, progress)| progress.clone());
+            Member { node: node_of(id), address: seat.address.clone(), role, progress }
+        });
+        members.collect()
+    }
+}

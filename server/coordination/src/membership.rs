@@ -1,0 +1,161 @@
+//! Who is a member. Operators and joining masters change the [`Roster`], and the raft leader then brings raft's own
+//! membership in line with it (`reconciler.rs`). So a change that was acknowledged is finished by whichever node leads.
+
+mod discovery;
+mod reconciler;
+mod roster;
+
+use std::collections::BTreeSet;
+
+use openraft::async_runtime::WatchReceiver as _;
+use serde::{Deserialize, Serialize};
+use tracing::info;
+use zookeeper_core::NodeId;
+
+pub(crate) use self::discovery::discover;
+pub(crate) use self::reconciler::reconcile;
+pub use self::roster::MemberChange;
+use self::roster::NotAdmitted;
+pub(crate) use self::roster::Roster;
+use crate::data_dir::Identity;
+use crate::features;
+use crate::log::lock;
+use crate::peer::Message;
+use crate::raft::{RaftId, node_of};
+use crate::replica::{Replica, Unavailable};
+
+/// The request of an empty master to join.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct Application {
+    pub(crate) node: NodeId,
+    pub(crate) address: String,
+    pub(crate) folder: u64,
+    pub(crate) newest_format: u16,
+}
+
+/// The answer to an [`Application`].
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) enum Admission {
+    Admitted(Identity),
+    /// The master should apply again later.
+    Postponed(String),
+    Refused(String),
+}
+
+/// What to tell a member whose data is gone.
+pub(crate) fn lost_data(node: NodeId) -> String {
+    format!(
+        "master {node} has joined the cluster before, but its data is gone; run `ekiden member replace {node}` on \
+         another master, then empty this one's data folder except for `cluster_secret` and start it"
+    )
+}
+
+impl Replica {
+    /// The roster, which for a master that has always been alone lists only that master.
+    pub(crate) fn roster(&self) -> Roster {
+        match Roster::read(&self.published.state()) {
+            stored if stored.is_empty() && self.identity.is_founder => Roster::founding(
+                self.config.node,
+                &[(self.config.node, self.config.address.clone())].into(),
+            ),
+            stored => stored,
+        }
+    }
+
+    /// The former members that raft no longer needs.
+    pub(crate) fn retired(&self) -> BTreeSet<RaftId> {
+        let metrics = self.raft.server_metrics().borrow_watched().clone();
+        let membership = metrics.committed_membership_config.membership();
+        self.roster().retired().filter(|id| membership.get_node(id).is_none()).collect()
+    }
+
+    /// Passes an application on to the raft leader. Without one, a master that has lost its data can still be told so.
+    pub(crate) async fn relay_application(
+        &self,
+        application: Application,
+    ) -> Result<Admission, Unavailable> {
+        let Application { node, folder, .. } = application;
+        let relayed = async {
+            match self.remote_leader()? {
+                None => self.admit(&application).await,
+                Some(leader) => Ok(self.peers.call(leader, Message::Join(application)).await?),
+            }
+        };
+        relayed.await.or_else(|reason| match self.roster().admit(node, folder) {
+            Err(NotAdmitted::LostItsData) => Ok(Admission::Refused(lost_data(node))),
+            Ok(_) | Err(NotAdmitted::NotInvited) => Err(reason),
+        })
+    }
+
+    /// Decides an application. Only the raft leader can.
+    pub(crate) async fn admit(&self, application: &Application) -> Result<Admission, Unavailable> {
+        let Application { node, address, folder, newest_format } = application;
+        self.edit_roster(|roster| {
+            if features::level(&self.published.state()).is_ok_and(|level| level > *newest_format) {
+                return Admission::Refused("the cluster runs a newer version of Ekiden; upgrade this master".to_owned());
+            }
+            // The newcomer's first session would close that of its predecessor, whose lease may still be valid.
+            let has_session = self.published.state().sessions().any(|(_, it)| it.node == *node && it.is_platform());
+            if has_session && !roster.joined().any(|id| node_of(id) == *node) {
+                return Admission::Postponed(format!("waiting for the session of the former master {node} to end"));
+            }
+            match roster.admit(*node, *folder) {
+                Ok(id) => Admission::Admitted(Identity { id, is_founder: false, ..self.identity }),
+                Err(NotAdmitted::LostItsData) => Admission::Refused(lost_data(*node)),
+                Err(NotAdmitted::NotInvited) => Admission::Postponed(format!(
+                    "waiting to be added to the cluster: run `ekiden member add {node} {address}` on one of its masters"
+                )),
+            }
+        })
+        .await
+    }
+
+    /// Applies an operator's change. Only the raft leader can.
+    pub(crate) async fn change_members(
+        &self,
+        change: &MemberChange,
+    ) -> Result<Result<(), String>, Unavailable> {
+        self.edit_roster(|roster| {
+            let members = self.describe(roster, &lock(&self.grants));
+            roster.change(change, &members)
+        })
+        .await
+    }
+
+    /// Calls `edit` with the newest roster, and stores the roster if that has changed it.
+    pub(crate) async fn edit_roster<T>(
+        &self,
+        edit: impl FnOnce(&mut Roster) -> T,
+    ) -> Result<T, Unavailable> {
+        let _alone = self.roster_lock.lock().await;
+        let leader = self.confirm().await?.leader_id;
+        let before = self.roster();
+        let mut roster = before.clone();
+        let outcome = edit(&mut roster);
+        if roster != before {
+            self.write_as(leader, roster.into_record()).await?;
+            self.roster_changed.notify_one();
+        }
+        Ok(outcome)
+    }
+
+    /// Raises the feature level to what all members understand. Only the raft leader can.
+    pub(crate) async fn raise_feature_level(&self) -> Result<(), Unavailable> {
+        let higher = || {
+            let supported =
+                features::supported_by(&self.describe(&self.roster(), &lock(&self.grants)))?;
+            (supported > features::level(&self.published.state()).ok()?).then_some(supported)
+        };
+        if higher().is_none() {
+            return Ok(());
+        }
+        // No older master may join between the decision and the write.
+        let _alone = self.roster_lock.lock().await;
+        let leader = self.confirm().await?.leader_id;
+        if let Some(level) = higher() {
+            self.write_as(leader, features::record(level)).await?;
+            info!("raised the cluster's feature level to {level}");
+        }
+        Ok(())
+    }
+}

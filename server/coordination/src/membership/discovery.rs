@@ -1,0 +1,90 @@
+//! While a member is out of contact with any other, it asks all known addresses who is there. That is how it finds
+//! members that have moved, and how it learns that it no longer belongs to the cluster.
+
+use std::io::ErrorKind;
+use std::sync::Arc;
+
+use crate::config::Masters;
+use crate::peer::{self, CallError, Network, Status};
+use crate::replica::Replica;
+
+/// Runs until the future is dropped, or until this node has to stop.
+pub(crate) async fn discover(replica: Arc<Replica>) {
+    let Some(network) = replica.config.network.as_deref() else { return };
+    loop {
+        if !replica.is_in_contact() {
+            let mut others = replica.roster().addresses();
+            others.retain(|_, address| {
+                replica.config.masters.values().all(|listed| listed != address)
+            });
+            let (configured, stored) = tokio::join!(
+                replica.survey(network, &replica.config.masters),
+                replica.survey(network, &others)
+            );
+            if let Err(reason) = configured.and(stored) {
+                replica.expelled.get_or_init(|| reason);
+                let _ = replica.raft.shutdown().await;
+                return;
+            }
+        }
+        tokio::time::sleep(replica.config.timing.election_timeout).await;
+    }
+}
+
+impl Replica {
+    fn is_in_contact(&self) -> bool {
+        let members = self.members.borrow();
+        members.iter().all(|member| member.progress.is_some())
+            && !self.roster().joined().any(|id| self.peers.is_unreachable(id))
+            && members.iter().any(|member| member.node == self.config.node)
+            && self.roster().includes(self.identity.id)
+    }
+
+    /// Fails if a listed master may have a cluster of its own. A lone voter would otherwise work beside it.
+    pub(crate) async fn check_for_rivals(&self, network: &dyn Network) -> Result<(), String> {
+        let masters = &self.config.masters;
+        for (listed, answer) in peer::survey(network, masters, self.config.timing).await {
+            let address = &masters[&listed];
+            match answer {
+                Ok(Status::Member { identity, .. })
+                    if identity.cluster != self.identity.cluster =>
+                {
+                    return Err(format!(
+                        "the master at {address} belongs to another cluster, and clusters cannot be merged; keep the \
+                         data of one, and start the other masters with empty data folders"
+                    ));
+                }
+                Err(CallError::Network(error)) if error.kind() == ErrorKind::PermissionDenied => {
+                    return Err(format!("cannot work with the master at {address}: {error}"));
+                }
+                Ok(_) | Err(_) => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// Asks `masters` for their status. Fails with the reason if this node must not run.
+    async fn survey(&self, network: &dyn Network, masters: &Masters) -> Result<(), String> {
+        let node = self.config.node;
+        let mut foreign = Vec::new();
+        for (listed, answer) in peer::survey(network, masters, self.config.timing).await {
+            let Ok(Status::Member { identity, retired }) = answer else { continue };
+            if identity.cluster != self.identity.cluster {
+                foreign.push(identity.cluster);
+            } else if retired.contains(&self.identity.id) {
+                return Err(format!(
+                    "master {node} was removed from the cluster, or replaced; to use this machine again, start it with an empty data folder"
+                ));
+            } else {
+                self.peers.found(identity.id, masters[&listed].clone());
+            }
+        }
+        let is_majority =
+            |cluster| foreign.iter().filter(|other| *other == cluster).count() > masters.len() / 2;
+        if masters.len() > 1 && *masters == self.config.masters && foreign.iter().any(is_majority) {
+            return Err("the data folder belongs to another cluster than that of the other masters; start with an \
+                 empty folder to join them, or correct the list of masters".to_owned());
+        }
+        Ok(())
+    }
+}

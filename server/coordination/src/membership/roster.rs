@@ -1,0 +1,294 @@
+//! The roster: which masters should be members, where they are, and with which data folder each has joined.
+
+use std::collections::BTreeMap;
+
+use model::RecordWrite;
+use serde::{Deserialize, Serialize};
+use zookeeper_core::{NodeId, StateMachine};
+
+use crate::cluster::{Member, Role};
+use crate::config::Masters;
+use crate::raft::{NODE_NUMBERS, RaftId, node_of, raft_id};
+
+/// A change that an operator asks for.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum MemberChange {
+    /// Invites a new master, whose peer port has this `HOST:PORT`.
+    Add(NodeId, String),
+    /// Lets a master that has lost its data join again, optionally at a new address.
+    Replace(NodeId, Option<String>),
+    /// Removes a master.
+    Remove(NodeId),
+}
+
+/// The masters of a cluster. Empty if the cluster has never had more than one.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Roster(BTreeMap<NodeId, Seat>);
+
+/// The stored form of the roster. Append new variants at the end.
+#[derive(Serialize, Deserialize)]
+enum Stored {
+    V1(BTreeMap<NodeId, Seat>),
+}
+
+/// The entry of one master.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Seat {
+    pub(crate) address: String,
+    /// How many masters have had this number before.
+    incarnation: u64,
+    /// Whether the master counts for the majority that a new cluster waits for.
+    is_original: bool,
+    stage: Stage,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+enum Stage {
+    Invited,
+    /// The founder has never applied, so its folder has no id here.
+    Joined {
+        folder: Option<u64>,
+    },
+    /// The seat stays, so that its raft id is never used again.
+    Removed,
+}
+
+/// Why a master cannot join.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum NotAdmitted {
+    NotInvited,
+    /// It may have voted and acknowledged writes, and no longer knows that.
+    LostItsData,
+}
+
+impl Seat {
+    pub(crate) fn has_joined(&self) -> bool {
+        matches!(self.stage, Stage::Joined { .. })
+    }
+}
+
+impl Roster {
+    /// Path of the record in the `platform` namespace.
+    pub(crate) const PATH: &str = "/cluster/members";
+
+    /// The roster of a new cluster, in which only the founder has joined.
+    pub(crate) fn founding(founder: NodeId, masters: &Masters) -> Self {
+        let seat = |(node, address): (&NodeId, &String)| {
+            let stage =
+                if *node == founder { Stage::Joined { folder: None } } else { Stage::Invited };
+            (*node, Seat { address: address.clone(), incarnation: 0, is_original: true, stage })
+        };
+        Self(masters.iter().map(seat).collect())
+    }
+
+    pub(crate) fn read(state: &StateMachine) -> Self {
+        let Some(record) = state.platform().get(Self::PATH) else { return Self::default() };
+        let Stored::V1(seats) = postcard::from_bytes(&record.value)
+            .expect("a newer form of the roster is written only once all members can read it");
+        Self(seats)
+    }
+
+    pub(crate) fn into_record(self) -> RecordWrite {
+        let value = postcard::to_stdvec(&Stored::V1(self.0))
+            .expect("numbers and text can always be encoded");
+        RecordWrite::put(Self::PATH, value)
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// The seats that were not removed.
+    pub(crate) fn seats(&self) -> impl Iterator<Item = (RaftId, &Seat)> {
+        let seats = self.0.iter().filter(|(_, seat)| seat.stage != Stage::Removed);
+        seats.map(|(node, seat)| (raft_id(*node, seat.incarnation), seat))
+    }
+
+    /// The members that raft should have.
+    pub(crate) fn joined(&self) -> impl Iterator<Item = RaftId> {
+        self.seats().filter(|(_, seat)| seat.has_joined()).map(|(id, _)| id)
+    }
+
+    pub(crate) fn includes(&self, id: RaftId) -> bool {
+        self.joined().any(|joined| joined == id)
+    }
+
+    /// The members that were removed or replaced.
+    pub(crate) fn retired(&self) -> impl Iterator<Item = RaftId> {
+        self.0.iter().flat_map(|(node, seat)| {
+            (0..seat.incarnation + u64::from(seat.stage == Stage::Removed))
+                .map(|old| raft_id(*node, old))
+        })
+    }
+
+    /// All addresses. A removed master is included, because raft may need its vote for the removal.
+    pub(crate) fn addresses(&self) -> Masters {
+        self.0.iter().map(|(node, seat)| (*node, seat.address.clone())).collect()
+    }
+
+    /// Whether this many voters may start working. The founder alone must not: its loss would lose acknowledged writes.
+    pub(crate) fn is_founded(&self, voters: usize) -> bool {
+        voters > self.seats().filter(|(_, seat)| seat.is_original).count() / 2
+    }
+
+    /// Lets a master join with this folder. Applying again with the same folder changes nothing.
+    pub(crate) fn admit(&mut self, node: NodeId, folder: u64) -> Result<RaftId, NotAdmitted> {
+        let seat = self.0.get_mut(&node).ok_or(NotAdmitted::NotInvited)?;
+        let joined = Stage::Joined { folder: Some(folder) };
+        match seat.stage {
+            Stage::Removed => Err(NotAdmitted::NotInvited),
+            Stage::Joined { .. } if seat.stage != joined => Err(NotAdmitted::LostItsData),
+            Stage::Joined { .. } | Stage::Invited => {
+                seat.stage = joined;
+                Ok(raft_id(node, seat.incarnation))
+            }
+        }
+    }
+
+    /// Applies a change, or says why that would be wrong while the members are as described.
+    pub(crate) fn change(
+        &mut self,
+        change: &MemberChange,
+        members: &[Member],
+    ) -> Result<(), String> {
+        let find = |node| {
+            let member = members.iter().find(|member| member.node == node);
+            member.ok_or_else(|| {
+                format!("there is no master {node}; `ekiden member list` shows the masters")
+            })
+        };
+        match change {
+            MemberChange::Add(node, _) if !(1..NODE_NUMBERS).contains(&node.0) => {
+                Err(format!("masters have numbers from 1 to 255, not {node}"))
+            }
+            MemberChange::Add(node, address) => match find(*node) {
+                Ok(member) if member.address == *address && member.role == Role::Invited => Ok(()),
+                Ok(member) => Err(format!(
+                    "master {node} already exists at {}; choose another number, or use `ekiden member replace`",
+                    member.address
+                )),
+                Err(_) => self.invite(*node, address),
+            },
+            MemberChange::Replace(node, address) => {
+                let member = find(*node)?;
+                if member.progress.is_some() {
+                    return Err(format!("master {node} is running; stop it before you replace it"));
+                }
+                self.invite(*node, address.as_ref().unwrap_or(&member.address))
+            }
+            MemberChange::Remove(node) => {
+                find(*node)?;
+                check_quorum_without(*node, members)?;
+                self.0.entry(*node).and_modify(|seat| seat.stage = Stage::Removed);
+                // The cluster must keep working with the rest, even if some of the founders never came.
+                self.0.values_mut().for_each(|seat| seat.is_original = false);
+                Ok(())
+            }
+        }
+    }
+
+    fn invite(&mut self, node: NodeId, address: &str) -> Result<(), String> {
+        if let Some((id, _)) =
+            self.seats().find(|(id, seat)| seat.address == address && node_of(*id) != node)
+        {
+            return Err(format!("{address} is already the address of master {}", node_of(id)));
+        }
+        let incarnation = self.0.get(&node).map_or(0, |seat| seat.incarnation + 1);
+        self.0.insert(
+            node,
+            Seat {
+                address: address.to_owned(),
+                incarnation,
+                is_original: false,
+                stage: Stage::Invited,
+            },
+        );
+        Ok(())
+    }
+}
+
+fn check_quorum_without(node: NodeId, members: &[Member]) -> Result<(), String> {
+    let others = || members.iter().filter(|member| member.role.votes() && member.node != node);
+    match (others().filter(|member| member.progress.is_some()).count(), others().count()) {
+        (_, 0) => Err(format!(
+            "master {node} is the only one that has the data; add another master first"
+        )),
+        (running, all) if running <= all / 2 => Err(format!(
+            "without master {node}, only {running} of {all} masters would be running; first start or remove those that are down"
+        )),
+        _ => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cluster::Progress;
+
+    /// Three masters that have joined, of which the third is down.
+    fn cluster() -> (Roster, Vec<Member>) {
+        let masters: Masters = (1..=3).map(|n| (NodeId(n), format!("m{n}"))).collect();
+        let mut roster = Roster::founding(NodeId(1), &masters);
+        assert_eq!((roster.admit(NodeId(2), 20), roster.admit(NodeId(3), 30)), (Ok(2), Ok(3)));
+        let progress =
+            Progress { lag: 0, version: String::new(), newest_format: 1, is_disk_full: false };
+        let member = |(node, address): (NodeId, _)| Member {
+            node,
+            address,
+            role: Role::Follower,
+            progress: (node.0 < 3).then(|| progress.clone()),
+        };
+        (roster, masters.into_iter().map(member).collect())
+    }
+
+    #[test]
+    fn an_emptied_master_joins_only_after_it_was_replaced_and_gets_a_new_id() {
+        let (mut roster, members) = cluster();
+        assert_eq!(roster.admit(NodeId(3), 30), Ok(3));
+        assert_eq!(roster.admit(NodeId(3), 31), Err(NotAdmitted::LostItsData));
+        assert_eq!(roster.admit(NodeId(1), 10), Err(NotAdmitted::LostItsData));
+        assert_eq!(roster.admit(NodeId(4), 40), Err(NotAdmitted::NotInvited));
+        roster.change(&MemberChange::Replace(NodeId(3), None), &members).unwrap();
+        assert_eq!(roster.admit(NodeId(3), 31), Ok(259));
+        roster.change(&MemberChange::Remove(NodeId(3)), &members).unwrap();
+        assert_eq!(roster.retired().collect::<Vec<_>>(), [3, 259]);
+        roster.change(&MemberChange::Add(NodeId(3), "m3".into()), &members[..2]).unwrap();
+        assert_eq!(roster.admit(NodeId(3), 32), Ok(515));
+    }
+
+    #[test]
+    fn a_cluster_stays_founded_when_it_shrinks() {
+        let (mut roster, members) = cluster();
+        assert!(!roster.is_founded(1));
+        roster.change(&MemberChange::Remove(NodeId(2)), &members[..2]).unwrap();
+        assert!(roster.is_founded(1));
+    }
+
+    #[test]
+    fn a_wrong_change_is_explained_and_changes_nothing() {
+        let (mut roster, members) = cluster();
+        for (change, words) in [
+            (MemberChange::Add(NodeId(0), "m4".into()), "from 1 to 255"),
+            (MemberChange::Add(NodeId(256), "m4".into()), "from 1 to 255"),
+            (MemberChange::Add(NodeId(2), "m4".into()), "already exists at m2"),
+            (MemberChange::Add(NodeId(4), "m2".into()), "address of master 2"),
+            (MemberChange::Replace(NodeId(2), None), "is running"),
+            (MemberChange::Remove(NodeId(4)), "no master 4"),
+            (MemberChange::Remove(NodeId(2)), "only 1 of 2 masters"),
+        ] {
+            let reason = roster.change(&change, &members).unwrap_err();
+            assert!(reason.contains(words), "{change:?}: {reason}");
+            assert_eq!(roster, cluster().0);
+        }
+        assert!(roster.change(&MemberChange::Remove(NodeId(1)), &members[..1]).is_err());
+    }
+
+    #[test]
+    fn the_stored_bytes_stay_what_they_were() {
+        let value = cluster().0.into_record().value.unwrap();
+        assert_eq!(
+            &*value,
+            b"\0\x03\x01\x02m1\0\x01\x01\0\x02\x02m2\0\x01\x01\x01\x14\x03\x02m3\0\x01\x01\x01\x1e"
+        );
+    }
+}

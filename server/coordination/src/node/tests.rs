@@ -1,0 +1,132 @@
+//! A single node, with entries that only tests can propose.
+
+use bytes::Bytes;
+use model::RecordWrite;
+use zookeeper_core::{NEWEST_FORMAT, NodeId, SessionId};
+
+use super::*;
+use crate::proposer::Changes;
+use crate::raft::Proposal;
+use crate::session::SessionError;
+use crate::storage::NoSpace;
+use crate::{Election, features};
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_entry_of_a_newer_format_stops_the_node_and_every_start_after_it() {
+    let folder = tempfile::tempdir().unwrap();
+    let wall_clock = || model::Timestamp::from_millis(0);
+    let config =
+        || Config { segment_bytes: 1 << 20, ..Config::new(NodeId(1), folder.path(), wall_clock) };
+    let node = Node::start(config()).await.unwrap();
+    let newer = Proposal { format: NEWEST_FORMAT + 1, body: Bytes::from_static(b"?") };
+    assert!(node.replica.raft.client_write(newer).await.is_err());
+    node.stopped().await;
+    assert_eq!(node.close_session().await, Err(WriteError::Stopped));
+    node.shutdown().await;
+    let error = Node::start(config()).await.unwrap_err().to_string();
+    assert!(error.contains("start the newer version that wrote it"), "{error}");
+}
+
+async fn started(folder: &tempfile::TempDir) -> Node {
+    let config = Config::new(NodeId(1), folder.path(), || model::Timestamp::from_millis(0));
+    Node::start(Config { segment_bytes: 1 << 20, ..config }).await.unwrap()
+}
+
+async fn apply(node: &Node, command: Command) {
+    node.replica.raft.client_write(node.replica.proposal(command)).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_node_whose_session_another_process_has_replaced_stands_no_more() {
+    let folder = tempfile::tempdir().unwrap();
+    let node = started(&folder).await;
+    let session = node.session();
+    let leadership = session.campaign(Election::Mesos, Bytes::new()).await.unwrap();
+    let other = SessionId(5);
+    apply(&node, Command::OpenSession { session: other, node: NodeId(1) }).await;
+    leadership.lost().await;
+    assert!(!leadership.lease().is_held());
+    let refused = session.campaign(Election::Mesos, Bytes::new()).await.unwrap_err();
+    assert_eq!(refused, SessionError::Superseded);
+    assert!(
+        session.published.state().session(other).is_some(),
+        "the replaced process must leave the new session open"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_node_that_stops_leaves_no_session_behind() {
+    let folder = tempfile::tempdir().unwrap();
+    let node = started(&folder).await;
+    let session = node.session();
+    let _leadership = session.campaign(Election::Mesos, Bytes::new()).await.unwrap();
+    // Like a shutdown, but slower: the keeper notices the closed session before raft stops.
+    session.session_lease.closing();
+    node.close_session().await.unwrap();
+    while session.session_lease.is_held() {
+        tokio::time::sleep(Duration::from_millis(5)).await;
+    }
+    node.shutdown().await;
+    assert_eq!(session.published.state().sessions().count(), 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_session_of_a_silent_node_is_closed_and_no_others() {
+    let folder = tempfile::tempdir().unwrap();
+    let node = started(&folder).await;
+    let session = node.session();
+    let (silent, client) = (SessionId(5), SessionId(6));
+    apply(&node, Command::OpenSession { session: silent, node: NodeId(2) }).await;
+    let (id, timeout_ms) = (NodeId(2), 30_000);
+    apply(&node, Command::OpenClientSession { session: client, node: id, timeout_ms }).await;
+    while session.published.state().session(silent).is_some() {
+        tokio::time::sleep(Duration::from_millis(5)).await;
+    }
+    let state = session.published.state();
+    assert!(state.session(client).is_some() && state.session(session.id()).is_some());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_cluster_of_a_higher_feature_level_does_not_start_here() {
+    let folder = tempfile::tempdir().unwrap();
+    let node = started(&folder).await;
+    let session = node.session();
+    assert_eq!(features::level(&session.published.state()), Ok(NEWEST_FORMAT));
+    let record = features::record(NEWEST_FORMAT + 1);
+    let changes = Changes { records: vec![record], ..Changes::default() };
+    session.proposer.write(changes).await.unwrap();
+    node.shutdown().await;
+    let config = Config::new(NodeId(1), folder.path(), || model::Timestamp::from_millis(0));
+    let error = Node::start(config).await.unwrap_err();
+    assert!(matches!(error, StartError::Newer(_)), "{error}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn on_a_disk_without_room_for_changes_leaders_are_still_elected_and_withdrawn() {
+    let folder = tempfile::tempdir().unwrap();
+    let node = started(&folder).await;
+    let session = node.session();
+    // A folder with the temporary name of the next segment keeps that segment from being created.
+    let taken = folder.path().join("log/0000000002.new");
+    std::fs::create_dir(&taken).unwrap();
+    let leadership = session.campaign(Election::Mesos, Bytes::new()).await.unwrap();
+    let change = || vec![RecordWrite::put("/blob", vec![0; 20_000])];
+    let refused = loop {
+        if let Err(error) = session.write(&leadership.fence, change()).await {
+            break error;
+        }
+    };
+    let WriteError::NoSpace(NoSpace::Failed(why)) = &refused else { panic!("{refused}") };
+    assert!(why.contains("cannot create `") && why.contains("Is a directory"), "{why}");
+    leadership.resign().await;
+    let leadership = session.campaign(Election::Mesos, Bytes::new()).await.unwrap();
+    let held = timeout(Duration::from_secs(30), leadership.lease().held()).await;
+    held.expect("renewing the lease needs no disk space");
+    let refused = session.write(&leadership.fence, change()).await;
+    assert!(matches!(refused, Err(WriteError::NoSpace(_))), "{refused:?}");
+    leadership.resign().await;
+    std::fs::remove_dir(&taken).unwrap();
+    session.storage().wait_for_segment().await;
+    let leadership = session.campaign(Election::Mesos, Bytes::new()).await.unwrap();
+    session.write(&leadership.fence, change()).await.unwrap();
+}

@@ -1,0 +1,181 @@
+//! Requests between masters.
+//!
+//! A [`Network`] carries a request and its reply as bytes. It may lose, delay and reorder them. `message.rs` says what
+//! the bytes mean, [`Peers`] sends requests, and [`Service`] answers them.
+
+mod message;
+mod service;
+mod tcp;
+
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::future::{BoxFuture, join_all};
+use serde::de::DeserializeOwned;
+use tracing::{info, warn};
+use zookeeper_core::NodeId;
+use zookeeper_core::lease::Timing;
+
+pub(crate) use message::{Appended, Ballot, Message, Request, Status, VoteKind};
+pub(crate) use service::Service;
+pub use tcp::Tcp;
+
+use crate::config::Masters;
+use crate::data_dir::Identity;
+use crate::log::{LogError, lock};
+use crate::membership::Roster;
+use crate::raft::{Published, RaftId, node_of};
+
+/// Answers one request.
+pub type Handler = Arc<dyn Fn(Bytes) -> BoxFuture<'static, Bytes> + Send + Sync>;
+
+/// Carries requests between masters. Its methods are called on the node's runtime.
+pub trait Network: Send + Sync + 'static {
+    /// Sends a request and returns the reply. Fails once nothing has moved for `patience`. A large request must not
+    /// delay a small one.
+    fn call(
+        &self,
+        address: &str,
+        request: Bytes,
+        patience: Duration,
+    ) -> BoxFuture<'static, io::Result<Bytes>>;
+
+    /// Starts answering requests. The handler runs to its end even if the caller is gone.
+    ///
+    /// # Errors
+    /// If requests cannot be received.
+    fn serve(&self, handler: Handler) -> io::Result<()>;
+}
+
+/// Why a request failed.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum CallError {
+    /// There was no reply. The request may have been carried out.
+    #[error(transparent)]
+    Network(#[from] io::Error),
+    /// The other master cannot do this now.
+    #[error("{0}")]
+    Declined(String),
+}
+
+impl From<LogError> for CallError {
+    fn from(error: LogError) -> Self {
+        Self::Declined(error.sentence())
+    }
+}
+
+/// Sends one request to an address.
+pub(crate) async fn request<T: DeserializeOwned>(
+    network: &dyn Network,
+    address: &str,
+    request: &Request,
+    patience: Duration,
+) -> Result<T, CallError> {
+    let reply = network.call(address, message::encode(request), patience).await?;
+    match postcard::from_bytes(&reply).map_err(io::Error::other)? {
+        Ok(value) => Ok(value),
+        Err(message::Failure::Declined(reason)) => Err(CallError::Declined(reason)),
+        Err(message::Failure::Mismatch(reason)) => Err(io::Error::other(reason).into()),
+    }
+}
+
+/// Asks all `masters` at once for their status.
+pub(crate) async fn survey(
+    network: &dyn Network,
+    masters: &Masters,
+    timing: Timing,
+) -> BTreeMap<NodeId, Result<Status, CallError>> {
+    let asked = masters
+        .values()
+        .map(|address| request(network, address, &Request::Status, timing.election_timeout * 2));
+    masters.keys().copied().zip(join_all(asked).await).collect()
+}
+
+/// Sends messages to the other members of this node's cluster.
+pub(crate) struct Peers {
+    pub(crate) timing: Timing,
+    network: Option<Arc<dyn Network>>,
+    identity: Identity,
+    published: Arc<Published>,
+    /// Where members have answered. This comes before the roster, which may be out of date on this node.
+    found: Mutex<BTreeMap<RaftId, String>>,
+    /// The kind of error that was last logged for each member that does not answer.
+    failing: Mutex<BTreeMap<RaftId, io::ErrorKind>>,
+}
+
+impl Peers {
+    pub(crate) fn new(
+        network: Option<Arc<dyn Network>>,
+        identity: Identity,
+        timing: Timing,
+        published: Arc<Published>,
+    ) -> Self {
+        Self {
+            timing,
+            network,
+            identity,
+            published,
+            found: Mutex::default(),
+            failing: Mutex::default(),
+        }
+    }
+
+    /// Remembers where a member has answered.
+    pub(crate) fn found(&self, member: RaftId, address: String) {
+        lock(&self.found).insert(member, address);
+    }
+
+    /// Whether the last message to a member got no reply.
+    pub(crate) fn is_unreachable(&self, member: RaftId) -> bool {
+        lock(&self.failing).contains_key(&member)
+    }
+
+    /// Sends a message and returns the reply.
+    pub(crate) async fn call<T: DeserializeOwned>(
+        &self,
+        to: RaftId,
+        message: Message,
+    ) -> Result<T, CallError> {
+        self.call_within(to, message, self.timing.stall_timeout()).await
+    }
+
+    /// Like [`Self::call`], with another time-out.
+    pub(crate) async fn call_within<T: DeserializeOwned>(
+        &self,
+        to: RaftId,
+        message: Message,
+        patience: Duration,
+    ) -> Result<T, CallError> {
+        let (Some(network), Some(address)) = (&self.network, self.address_of(to)) else {
+            return Err(CallError::Declined(format!(
+                "the address of master {} is not known yet",
+                node_of(to)
+            )));
+        };
+        let election_timeout = self.timing.election_timeout;
+        let envelope = Request::Member { from: self.identity, to, election_timeout, message };
+        let reply = request(&**network, &address, &envelope, patience).await;
+        self.log_change(to, &address, reply.as_ref().err());
+        reply
+    }
+
+    fn address_of(&self, member: RaftId) -> Option<String> {
+        let found = lock(&self.found).get(&member).cloned();
+        found.or_else(|| Roster::read(&self.published.state()).addresses().remove(&node_of(member)))
+    }
+
+    fn log_change(&self, member: RaftId, address: &str, error: Option<&CallError>) {
+        let node = node_of(member);
+        let mut failing = lock(&self.failing);
+        if let Some(CallError::Network(error)) = error {
+            if failing.insert(member, error.kind()) != Some(error.kind()) {
+                warn!(node.id = %node, "cannot reach master {node} at {address}: {error}");
+            }
+        } else if failing.remove(&member).is_some() {
+            info!(node.id = %node, "master {node} at {address} answers again");
+        }
+    }
+}

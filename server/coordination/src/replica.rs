@@ -1,0 +1,212 @@
+//! A member whose raft instance is running: the state that its tasks share, and the basic questions to raft.
+//!
+//! Its other methods are next to their subjects, in `grants.rs`, `submitter.rs`, `membership.rs` and `peer/service.rs`.
+
+use std::collections::BTreeSet;
+use std::fmt;
+use std::sync::{Arc, Mutex, OnceLock};
+
+use model::{Instant, RecordWrite};
+use openraft::ReadPolicy;
+use openraft::async_runtime::WatchReceiver as _;
+use openraft::impls::ProgressResponder;
+use tokio::sync::{Notify, watch};
+use tokio::time::timeout;
+use zookeeper_core::{Command, Entry, NodeId, Outcome, Write};
+
+use crate::cluster::Member;
+use crate::config::Config;
+use crate::data_dir::Identity;
+use crate::grants::Grants;
+use crate::lease_keeper::new_session;
+use crate::log::LogStore;
+use crate::peer::{Handler, Message, Peers};
+use crate::raft::{Image, LeaderId, LogId, Proposal, Published, Raft, RaftId, StateStore};
+use crate::snapshot::Snapshots;
+use crate::submitter::Accepted;
+
+/// What the tasks of a running member share.
+pub(crate) struct Replica {
+    pub(crate) config: Config,
+    pub(crate) identity: Identity,
+    pub(crate) raft: Raft,
+    pub(crate) log: LogStore,
+    pub(crate) snapshots: Snapshots,
+    pub(crate) published: Arc<Published>,
+    pub(crate) peers: Arc<Peers>,
+    pub(crate) grants: Mutex<Grants>,
+    pub(crate) accepted: Mutex<Accepted>,
+    /// The members as the raft leader last described them; empty while this node has no contact with one.
+    pub(crate) members: watch::Sender<Vec<Member>>,
+    /// Held from reading the roster until the changed one has committed. Changes are too rare to need an actor.
+    pub(crate) roster_lock: tokio::sync::Mutex<()>,
+    pub(crate) roster_changed: Notify,
+    pub(crate) queries: OnceLock<Handler>,
+    /// Why this node has stopped itself.
+    pub(crate) expelled: OnceLock<String>,
+}
+
+/// Why something cannot be done right now. Callers only try again or show the reason, so any error converts to this.
+#[derive(Debug)]
+pub(crate) struct Unavailable(String);
+
+impl Unavailable {
+    pub(crate) fn new(reason: &str) -> Self {
+        Self(reason.to_owned())
+    }
+
+    pub(crate) fn no_leader() -> Self {
+        Self::new(
+            "the masters have no leader; more than half of them must run and reach each other",
+        )
+    }
+}
+
+impl<E: std::error::Error> From<E> for Unavailable {
+    fn from(error: E) -> Self {
+        Self(error.to_string())
+    }
+}
+
+impl fmt::Display for Unavailable {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+impl Replica {
+    pub(crate) fn now(&self) -> Instant {
+        (self.config.boot_clock)()
+    }
+
+    /// The raft leader, as far as this node knows.
+    pub(crate) fn leader(&self) -> Option<LeaderId> {
+        let metrics = self.raft.server_metrics();
+        let metrics = metrics.borrow_watched();
+        let leader = metrics.vote.leader_id;
+        (metrics.vote.committed && metrics.current_leader == Some(leader.node_id)).then_some(leader)
+    }
+
+    /// The raft leader if it is another node, and `None` if it is this one.
+    pub(crate) fn remote_leader(&self) -> Result<Option<RaftId>, Unavailable> {
+        let leader = self.leader().ok_or_else(Unavailable::no_leader)?.node_id;
+        Ok((leader != self.identity.id).then_some(leader))
+    }
+
+    pub(crate) fn is_leader(&self) -> bool {
+        matches!(self.remote_leader(), Ok(None))
+    }
+
+    /// Resolves once [`Self::leader`] differs from `known`.
+    pub(crate) async fn leader_changed(&self, known: Option<LeaderId>) {
+        let mut metrics = self.raft.server_metrics();
+        while self.leader() == known {
+            if metrics.changed().await.is_err() {
+                std::future::pending::<()>().await;
+            }
+        }
+    }
+
+    /// Resolves once raft has stopped.
+    pub(crate) async fn stopped(&self) {
+        let mut metrics = self.raft.server_metrics();
+        while metrics.changed().await.is_ok() {}
+    }
+
+    /// The members that vote in every part of the last committed membership.
+    pub(crate) fn voters(&self) -> BTreeSet<RaftId> {
+        let stored =
+            Arc::clone(&self.raft.server_metrics().borrow_watched().committed_membership_config);
+        let parts = stored.membership().get_joint_config();
+        stored.voter_ids().filter(|id| parts.iter().all(|part| part.contains(id))).collect()
+    }
+
+    /// Has a quorum confirm that this node leads, and waits until everything committed by then is applied here.
+    /// Returns an entry of this leadership that is at or after all of that.
+    pub(crate) async fn confirm(&self) -> Result<LogId, Unavailable> {
+        let confirmed = self.raft.ensure_linearizable(ReadPolicy::ReadIndex);
+        match timeout(self.config.timing.quorum_lease(), confirmed).await {
+            Ok(Ok(read)) => Ok(*read.log_id()),
+            Ok(Err(_)) | Err(_) => Err(Unavailable::no_leader()),
+        }
+    }
+
+    /// Waits until this node has applied every write that was acknowledged anywhere before the call.
+    pub(crate) async fn catch_up(&self) -> Result<(), Unavailable> {
+        let index = match self.remote_leader()? {
+            None => self.confirm().await?.index(),
+            Some(leader) => self.peers.call(leader, Message::ReadIndex).await?,
+        };
+        timeout(self.config.timing.stall_timeout(), self.published.applied(index))
+            .await
+            .map_err(|_| Unavailable::new("this master is behind the others; ask another one"))
+    }
+
+    /// The state and its position in the log.
+    pub(crate) async fn image(&self) -> Result<Image, Unavailable> {
+        let image = self.raft.with_state_machine(|state: &mut StateStore| {
+            Box::pin(std::future::ready(state.image()))
+        });
+        Ok(image.await?)
+    }
+
+    pub(crate) fn proposal(&self, command: Command) -> Proposal {
+        Proposal::new(&Entry { time: (self.config.wall_clock)(), command })
+            .expect("commands hold only types that postcard can encode")
+    }
+
+    /// Commits what this node has decided as `leader`. Unlike the writes of a session, the commands are never passed on
+    /// to a later leader, because the decision may be out of date by then.
+    pub(crate) async fn commit_as(
+        &self,
+        leader: LeaderId,
+        commands: Vec<Command>,
+    ) -> Result<(), Unavailable> {
+        let mut pending = Vec::new();
+        for command in commands {
+            let (responder, applied) = ProgressResponder::complete_only();
+            self.raft
+                .write(self.proposal(command))
+                .with_leader(leader)
+                .responder(responder)
+                .await?;
+            pending.push(applied);
+        }
+        for applied in pending {
+            let response = applied.await?.map_err(|_| Unavailable::no_leader())?;
+            if let Some(Outcome::Refused(refusal)) = response.data.0 {
+                return Err(refusal.into());
+            }
+        }
+        Ok(())
+    }
+
+    /// Writes a record about the cluster itself.
+    pub(crate) async fn write_as(
+        &self,
+        leader: LeaderId,
+        record: RecordWrite,
+    ) -> Result<(), Unavailable> {
+        self.log.admit_replicated(record.value.as_ref().map_or(0, bytes::Bytes::len)).await?;
+        self.commit_as(leader, cluster_write(record)).await
+    }
+}
+
+/// Commands that write a record without a master's session. Every write needs a session, so they open one under the
+/// number 0, which no master has.
+pub(crate) fn cluster_write(record: RecordWrite) -> Vec<Command> {
+    let session = new_session();
+    let (operations, records) = (Vec::new(), vec![record]);
+    vec![
+        Command::OpenSession { session, node: NodeId(0) },
+        Command::Write(Write {
+            session,
+            sequence: 0,
+            answered: 0,
+            fence: None,
+            operations,
+            records,
+        }),
+        Command::CloseSession { session },
+    ]
+}

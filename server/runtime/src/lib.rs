@@ -1,0 +1,17 @@
+//! The shape that the cores of master, Marathon and agent share, and the pipeline that runs one.
+//!
+//! Nothing here does I/O or reads a clock. The server wraps a [`Pipeline`] in a tokio loop, and the simulation wraps the
+//! same one in its event queue.
+
+#![forbid(unsafe_code)]
+#![deny(missing_docs)]
+#![warn(clippy::wildcard_enum_match_arm)]
+
+mod core;
+mod pipeline;
+mod seeded;
+mod timers;
+
+pub use self::core::{Core, Now, Output};
+pub use pipeline::{BATCH_COMMANDS, Pipeline, Released};
+pub use seeded::Seeded;

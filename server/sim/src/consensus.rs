@@ -1,0 +1,203 @@
+//! Simulates three or five masters alone, at production's timing and under dense faults, including changes of members.
+//!
+//! The leader of each election counts upwards with pipelined writes, which is enough to see a lost write, a stale read
+//! or a broken fence.
+
+mod counter;
+mod operator;
+#[cfg(test)]
+mod tests;
+
+use std::time::Duration;
+
+use coordination::{Election, Timing};
+use model::Instant;
+
+use self::counter::Counter;
+use self::operator::Operator;
+use crate::masters::Masters;
+use crate::random::Random;
+use crate::trace::Trace;
+use crate::{Bug, Failure, Options, Report, Violation};
+
+/// Number of faults in a run.
+const FAULTS: usize = 12;
+/// How long the masters may take to recover from all faults.
+const PATIENCE: Duration = Duration::from_secs(30);
+
+/// Simulates the masters of one seed.
+///
+/// # Errors
+/// When an invariant is violated.
+pub fn run(seed: u64, options: Options) -> Result<Report, Box<Failure>> {
+    let mut scene = Scene::new(seed, if seed % 4 == 3 { 5 } else { 3 }, options);
+    match scene.play() {
+        Ok(healing) => {
+            Ok(Report { events: scene.counters.iter().map(|it| it.acknowledged).sum(), healing })
+        }
+        Err(violation) => {
+            Err(Box::new(Failure { seed, violation, trace: scene.trace.into_lines() }))
+        }
+    }
+}
+
+struct Scene {
+    counters: [Counter; 2],
+    operator: Operator,
+    masters: Masters,
+    /// When each host's process is started, if it is not running.
+    starts_at: Vec<Instant>,
+    random: Random,
+    trace: Trace,
+}
+
+impl Scene {
+    fn new(seed: u64, count: usize, options: Options) -> Self {
+        let (mut random, now) = (Random::new(seed), Instant::from_secs(1_000));
+        let mut masters = Masters::new(random.next(), count, Timing::default(), now);
+        masters
+            .hosts
+            .iter_mut()
+            .for_each(|host| host.forgets_lease = options.bug == Some(Bug::VoterForgetsLease));
+        Self {
+            counters: Election::ALL.map(|election| Counter::new(election, count, options.bug)),
+            operator: Operator::Idle,
+            masters,
+            starts_at: (0..count).map(|_| now + random.millis(0, 300)).collect(),
+            random,
+            trace: Trace::new(options.traces),
+        }
+    }
+
+    fn play(&mut self) -> Result<Duration, Violation> {
+        if self.random.percent(80) {
+            self.converge()?;
+        }
+        for _ in 0..FAULTS {
+            let fault = self.fault();
+            self.trace.note(self.masters.now, || fault);
+            let pause = self.random.millis(0, 1_200);
+            self.run_for(pause)?;
+        }
+        let since = self.masters.now;
+        self.converge()?;
+        Ok(self.masters.now.duration_since(since))
+    }
+
+    fn fault(&mut self) -> String {
+        let any = self.random.index(self.starts_at.len());
+        let host = self.masters.raft_leader().filter(|_| self.random.percent(40)).unwrap_or(any);
+        let longest = self.random.pick(&[50, 500, 2_500]).unwrap_or(0);
+        let length = self.random.millis(0, longest);
+        let what = match self.random.below(20) {
+            0..3 => {
+                self.crash(host, length);
+                "crashes"
+            }
+            3 => {
+                (0..self.starts_at.len()).for_each(|host| self.crash(host, length));
+                "crashes with all others"
+            }
+            4..6 => {
+                self.stop(host, length);
+                "is stopped"
+            }
+            6..8 => {
+                self.masters.hosts[host].paused_until = self.masters.now + length;
+                "is paused"
+            }
+            8..11 if matches!(self.operator, Operator::Idle) && self.masters.is_whole() => {
+                self.operator =
+                    Operator::exchange(host, self.random.percent(50), &mut self.masters);
+                "gets a new machine"
+            }
+            11 => {
+                self.counters[any % 2].resign(host);
+                "resigns"
+            }
+            _ => return self.masters.disturb(),
+        };
+        format!("host {host} {what} ({length:?})")
+    }
+
+    fn crash(&mut self, host: usize, away: Duration) {
+        self.masters.crash(host);
+        self.starts_at[host] = self.masters.now + away;
+    }
+
+    fn stop(&mut self, host: usize, away: Duration) {
+        self.counters.iter_mut().for_each(|counter| counter.resign(host));
+        self.masters.stop(host);
+        self.starts_at[host] = self.masters.now + away;
+    }
+
+    fn step(&mut self) -> Result<(), Violation> {
+        for (host, at) in self.starts_at.iter().enumerate() {
+            if *at <= self.masters.now && !self.operator.keeps_down(host) {
+                self.masters.start(host);
+            }
+        }
+        self.masters.step()?;
+        self.operator.step(&mut self.masters, &mut self.random);
+        self.counters.iter_mut().try_for_each(|counter| {
+            counter.step(&mut self.masters, &mut self.random, &mut self.trace)
+        })
+    }
+
+    fn run_for(&mut self, time: Duration) -> Result<(), Violation> {
+        let end = self.masters.now + time;
+        self.run_until("the time has passed", |scene| scene.masters.now >= end)
+    }
+
+    fn run_until(&mut self, what: &str, is_done: impl Fn(&Self) -> bool) -> Result<(), Violation> {
+        let end = self.masters.now + PATIENCE;
+        while !is_done(self) {
+            for host in (0..self.starts_at.len()).filter(|host| !self.operator.works_on(*host)) {
+                let failure = self.masters.failure(host);
+                Violation::unless(failure.is_none(), "masters", || {
+                    format!("host {host} has stopped: {failure:?}")
+                })?;
+            }
+            Violation::unless(self.masters.now < end, "convergence", || {
+                format!("waited in vain until {what}: {}", self.describe())
+            })?;
+            self.step()?;
+        }
+        Ok(())
+    }
+
+    /// Runs until all masters vote, and both counters advance.
+    fn converge(&mut self) -> Result<(), Violation> {
+        self.run_until("all masters vote", |scene| {
+            matches!(scene.operator, Operator::Idle) && scene.masters.is_whole()
+        })?;
+        self.count_on(3)?;
+        let applied =
+            |scene: &Self, host| scene.masters.cluster(host).map(|cluster| cluster.applied().index);
+        let hosts = 0..self.starts_at.len();
+        let newest = hosts.clone().filter_map(|host| applied(self, host)).max();
+        self.run_until("all masters have caught up", |scene| {
+            hosts.clone().all(|host| applied(scene, host) >= newest)
+        })
+    }
+
+    /// Runs until this many more writes of each counter are acknowledged.
+    fn count_on(&mut self, writes: u64) -> Result<(), Violation> {
+        let goals = self.counters.each_ref().map(|counter| counter.acknowledged + writes);
+        self.run_until("both leaders write", |scene| {
+            scene.counters.iter().zip(goals).all(|(it, goal)| it.acknowledged >= goal)
+        })
+    }
+
+    fn describe(&self) -> String {
+        let host = |host: usize| match self.masters.cluster(host) {
+            Some(cluster) => format!("{:?} {:?}", cluster.applied(), *cluster.members().borrow()),
+            None => format!("{:?}", *self.masters.hosts[host].config.waiting_for.borrow()),
+        };
+        format!(
+            "{:?} {:#?}",
+            self.operator,
+            (0..self.starts_at.len()).map(host).collect::<Vec<_>>()
+        )
+    }
+}

@@ -1,0 +1,83 @@
+//! An operator who gives a master a new machine, and repeats each command until it has worked.
+
+use coordination::{ClusterError, MemberChange};
+
+use crate::masters::{Masters, Task, number};
+use crate::random::Random;
+
+#[derive(Debug)]
+pub(super) enum Operator {
+    Idle,
+    Asking {
+        host: usize,
+        change: MemberChange,
+        attempt: Option<Task<Result<(), ClusterError>>>,
+    },
+    /// The master is removed, and has to notice that.
+    AwaitingStop(usize),
+    AwaitingJoin(usize),
+}
+
+impl Operator {
+    /// Replaces a master that has lost its data, or removes a running one and adds it again.
+    pub(super) fn exchange(host: usize, has_lost_data: bool, masters: &mut Masters) -> Self {
+        let mut change = MemberChange::Remove(number(host));
+        if has_lost_data {
+            masters.wipe(host);
+            change = MemberChange::Replace(number(host), None);
+        }
+        Self::Asking { host, change, attempt: None }
+    }
+
+    pub(super) fn works_on(&self, wanted: usize) -> bool {
+        matches!(self, Self::Asking { host, .. } | Self::AwaitingStop(host) | Self::AwaitingJoin(host) if *host == wanted)
+    }
+
+    pub(super) fn keeps_down(&self, wanted: usize) -> bool {
+        matches!(self, Self::Asking { host, change: MemberChange::Add(..) | MemberChange::Replace(..), .. } if *host == wanted)
+    }
+
+    pub(super) fn step(&mut self, masters: &mut Masters, random: &mut Random) {
+        match self {
+            Self::Asking { host, change: MemberChange::Remove(_), .. }
+            | Self::AwaitingStop(host)
+                if masters.failure(*host).is_some_and(|reason| reason.contains("was removed")) =>
+            {
+                masters.wipe(*host);
+                *self = Self::Asking {
+                    host: *host,
+                    change: MemberChange::Add(number(*host), host.to_string()),
+                    attempt: None,
+                };
+            }
+            Self::Asking { change, attempt: attempt @ None, .. } if random.percent(10) => {
+                let (via, change) = (random.index(masters.hosts.len()), change.clone());
+                *attempt = masters.cluster(via).and_then(|cluster| {
+                    masters.spawn(via, async move { cluster.change(change).await })
+                });
+            }
+            Self::Asking { host, change, attempt } => {
+                if let Some(Ok(())) =
+                    attempt.take_if(|task| task.is_over()).and_then(|mut task| task.take())
+                {
+                    *self = match change {
+                        MemberChange::Remove(_) => Self::AwaitingStop(*host),
+                        MemberChange::Add(..) | MemberChange::Replace(..) => {
+                            Self::AwaitingJoin(*host)
+                        }
+                    };
+                }
+            }
+            // A master without a leader may not know of the replacement yet. Systemd would start the newcomer again.
+            Self::AwaitingJoin(host)
+                if masters
+                    .failure(*host)
+                    .is_some_and(|reason| reason.contains("its data is gone")) =>
+            {
+                masters.crash(*host);
+            }
+            Self::AwaitingJoin(_) if masters.is_whole() => *self = Self::Idle,
+            Self::Idle | Self::AwaitingStop(_) | Self::AwaitingJoin(_) => {}
+        }
+    }
+}

@@ -1,0 +1,28 @@
+//! At most one process holds the lease of an election: its lease has ended before any master sees its election node go.
+
+use coordination::{Election, Leadership, Lease, Session};
+use model::Epoch;
+
+use crate::Violation;
+
+#[derive(Debug, Default)]
+pub(crate) struct Leases(Vec<(Election, Epoch, Lease)>);
+
+impl Leases {
+    pub(crate) fn watch(&mut self, election: Election, leadership: &Leadership) {
+        self.0.push((election, leadership.epoch, leadership.lease()));
+    }
+
+    /// `newest` belongs to the node that has applied the most entries.
+    pub(crate) fn check(&self, newest: &Session) -> Result<(), Violation> {
+        for (election, epoch, _) in self.0.iter().filter(|(.., lease)| lease.is_held()) {
+            let leader = newest.election(*election).borrow().as_ref().map(|leader| leader.epoch);
+            Violation::unless(leader == Some(*epoch), "leases", || {
+                format!(
+                    "the {election:?} leader of {epoch:?} holds its lease, but the leader is now {leader:?}"
+                )
+            })?;
+        }
+        Ok(())
+    }
+}

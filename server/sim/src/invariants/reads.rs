@@ -1,0 +1,9 @@
+//! A leader that answers from its own state knows every write that any leader has acknowledged.
+
+use crate::Violation;
+
+pub(crate) fn check(read: u64, acknowledged: u64) -> Result<(), Violation> {
+    Violation::unless(read >= acknowledged, "reads", || {
+        format!("a client reads {read} after {acknowledged} was acknowledged")
+    })
+}

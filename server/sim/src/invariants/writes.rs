@@ -1,0 +1,12 @@
+//! No acknowledged write is lost, and writes are applied in order and without gaps.
+
+use crate::Violation;
+
+/// `stored` are the newest values of a counter as a new leader has loaded them, sorted.
+pub(crate) fn check(stored: &[u64], acknowledged: u64) -> Result<(), Violation> {
+    let is_whole = stored.windows(2).all(|pair| pair[0] + 1 == pair[1])
+        && *stored.last().unwrap_or(&0) >= acknowledged;
+    Violation::unless(is_whole, "writes", || {
+        format!("{acknowledged} was acknowledged, but a new leader loads {stored:?}")
+    })
+}

@@ -1,0 +1,278 @@
+//! Real coordination nodes, with openraft, log and snapshots, on simulated machines.
+//!
+//! Each process has a tokio runtime with one thread and a paused clock. All of them advance in lockstep, one tick at a
+//! time. A crash drops the runtime, and with it every write that the disk has not taken yet.
+
+mod network;
+mod process;
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use coordination::{Cluster, Config, Election, Leader, Node, NodeId, Role, Session, Timing};
+use model::{Instant, Timestamp};
+use tempfile::TempDir;
+
+use self::network::Network;
+use self::process::Process;
+pub(crate) use self::process::Task;
+use crate::Violation;
+use crate::invariants::{leases::Leases, log_matching::LogMatching, terms::Terms};
+use crate::random::Random;
+
+/// The machines of all masters, and the network between them.
+#[derive(Debug)]
+pub(crate) struct Masters {
+    pub(crate) now: Instant,
+    pub(crate) tick: Duration,
+    pub(crate) hosts: Vec<Host>,
+    pub(crate) network: Network,
+    pub(crate) leases: Leases,
+    pub(crate) timing: Timing,
+    random: Random,
+    terms: Terms,
+    log_matching: LogMatching,
+    _folder: TempDir,
+}
+
+/// One machine.
+#[derive(Debug)]
+pub(crate) struct Host {
+    /// What its next process starts with.
+    pub(crate) config: Config,
+    /// Speed of its clocks, in thousandths.
+    pub(crate) rate: u32,
+    /// Its boot-time clock.
+    pub(crate) clock: Instant,
+    pub(crate) paused_until: Instant,
+    pub(crate) disk_stalled_until: Instant,
+    /// A planted bug: a new process does not assume that its predecessor has just acknowledged a leader.
+    pub(crate) forgets_lease: bool,
+    process: Option<Process>,
+}
+
+/// The number of the master on a host.
+pub(crate) fn number(host: usize) -> NodeId {
+    NodeId(host as u64 + 1)
+}
+
+impl Masters {
+    /// Creates `count` empty machines that are configured to found one cluster. Their clocks drift by up to 10 %.
+    pub(crate) fn new(seed: u64, count: usize, timing: Timing, now: Instant) -> Self {
+        // Syncs cost nothing in memory.
+        let folder = TempDir::new_in("/dev/shm")
+            .or_else(|_| TempDir::new())
+            .expect("the simulation needs a temporary folder");
+        let mut random = Random::new(seed);
+        let host = |index: usize| Host {
+            config: Config {
+                address: index.to_string(),
+                masters: (0..count).map(|host| (number(host), host.to_string())).collect(),
+                timing,
+                segment_bytes: 256 << 10,
+                snapshot_log_bytes: 4 << 10,
+                ..Config::new(
+                    number(index),
+                    folder.path().join(index.to_string()),
+                    Timestamp::default,
+                )
+            },
+            rate: random.pick(&[900, 1_000, 1_100]).unwrap_or(1_000),
+            clock: now + random.millis(0, 1_000_000),
+            paused_until: now,
+            disk_stalled_until: now,
+            forgets_lease: false,
+            process: None,
+        };
+        Self {
+            now,
+            tick: timing.election_timeout / 80,
+            hosts: (0..count).map(host).collect(),
+            network: Network::default(),
+            leases: Leases::default(),
+            timing,
+            random,
+            terms: Terms::default(),
+            log_matching: LogMatching::default(),
+            _folder: folder,
+        }
+    }
+
+    /// Starts the host's process, unless it runs already.
+    pub(crate) fn start(&mut self, index: usize) {
+        let host = &mut self.hosts[index];
+        if host.process.is_none() {
+            host.paused_until = self.now;
+            host.process =
+                Some(Process::start(host, Arc::new(self.network.port(index)), self.random.next()));
+        }
+    }
+
+    pub(crate) fn crash(&mut self, host: usize) {
+        self.hosts[host].process = None;
+    }
+
+    /// Begins a planned stop.
+    pub(crate) fn stop(&mut self, host: usize) {
+        if let Some(process) = &mut self.hosts[host].process {
+            process.stop();
+        }
+    }
+
+    /// Crashes the process and deletes its data.
+    pub(crate) fn wipe(&mut self, host: usize) {
+        self.crash(host);
+        let _ = std::fs::remove_dir_all(self.folder(host));
+    }
+
+    pub(crate) fn folder(&self, host: usize) -> PathBuf {
+        self.hosts[host].config.data_dir.clone()
+    }
+
+    /// Cuts a host off from all others, in both directions.
+    pub(crate) fn isolate(&mut self, host: usize, length: Duration) {
+        for other in (0..self.hosts.len()).filter(|other| *other != host) {
+            self.network.cut(host, other, self.now + length);
+            self.network.cut(other, host, self.now + length);
+        }
+    }
+
+    /// Starts a random fault of the network, a disk or a clock, which ends by itself. Returns what it is.
+    pub(crate) fn disturb(&mut self) -> String {
+        let (count, unit) = (self.hosts.len(), self.timing.election_timeout);
+        let any = self.random.index(count);
+        let host = self.raft_leader().filter(|_| self.random.percent(50)).unwrap_or(any);
+        let length = unit * self.random.pick(&[1, 3, 4, 6, 8, 20]).unwrap_or(4) / 4;
+        let until = self.now + length;
+        let what = match self.random.below(7) {
+            0 => {
+                self.isolate(host, length);
+                "is cut off"
+            }
+            1 => {
+                (0..count).for_each(|other| self.network.cut(other, host, until));
+                "receives nothing"
+            }
+            2 => {
+                (0..count).for_each(|other| self.network.cut(host, other, until));
+                "sends nothing"
+            }
+            3 => {
+                (0..count)
+                    .filter(|_| self.random.percent(50))
+                    .for_each(|other| self.network.cut(host, other, until));
+                "cannot send to some hosts"
+            }
+            4 => {
+                self.network.lossy_until = until;
+                "and all others lose, delay and repeat messages"
+            }
+            5 => {
+                self.hosts[host].disk_stalled_until = until;
+                "has a stalled disk"
+            }
+            _ => {
+                self.hosts[host].process.iter_mut().for_each(|process| process.sleep(until));
+                "is suspended, so that its boot-time clock jumps against raft's"
+            }
+        };
+        format!("host {host} {what} for {length:?}")
+    }
+
+    /// Advances all machines by one tick, and checks the invariants of consensus.
+    pub(crate) fn step(&mut self) -> Result<(), Violation> {
+        self.now = self.now + self.tick;
+        let longest_delay = self.timing.stall_timeout();
+        for packet in self.network.due(self.now, longest_delay, &mut self.random) {
+            let receiver = self.hosts.get(packet.to).and_then(|host| host.process.as_ref());
+            packet.deliver(receiver.map(Process::endpoint));
+        }
+        for host in &mut self.hosts {
+            host.clock = host.clock + self.tick * host.rate / 1_000;
+            if let Some(process) = &mut host.process {
+                process.advance(
+                    self.now,
+                    host.clock,
+                    host.paused_until < self.now,
+                    host.disk_stalled_until < self.now,
+                );
+            }
+            host.process.take_if(|process| process.has_exited());
+        }
+        for (host, cluster) in self.clusters().collect::<Vec<_>>() {
+            self.terms.check(cluster.applied())?;
+            self.log_matching.check(host, &cluster)?;
+        }
+        let Some(newest) = self.newest() else { return Ok(()) };
+        self.leases.check(&newest)
+    }
+
+    /// The host's node, once it has opened its first session.
+    fn node(&self, host: usize) -> Option<&Node> {
+        self.hosts[host].process.as_ref()?.node()
+    }
+
+    pub(crate) fn session(&self, host: usize) -> Option<Session> {
+        self.node(host).map(Node::session)
+    }
+
+    pub(crate) fn cluster(&self, host: usize) -> Option<Cluster> {
+        self.node(host).map(Node::cluster)
+    }
+
+    /// Why the host's process has refused to start, or has stopped by itself.
+    pub(crate) fn failure(&self, host: usize) -> Option<String> {
+        self.hosts[host].process.as_ref()?.failure()
+    }
+
+    /// Runs `work` in the host's process, if it has one.
+    pub(crate) fn spawn<T: Send + 'static>(
+        &self,
+        host: usize,
+        work: impl Future<Output = T> + Send + 'static,
+    ) -> Option<Task<T>> {
+        Some(self.hosts[host].process.as_ref()?.spawn(work))
+    }
+
+    fn clusters(&self) -> impl Iterator<Item = (usize, Cluster)> {
+        (0..self.hosts.len()).filter_map(|host| Some((host, self.cluster(host)?)))
+    }
+
+    /// The session of the node that has applied the most entries.
+    pub(crate) fn newest(&self) -> Option<Session> {
+        self.session(self.clusters().max_by_key(|(_, cluster)| cluster.applied().index)?.0)
+    }
+
+    /// The leader of an election in the newest state.
+    pub(crate) fn winner(&self, election: Election) -> Option<Leader> {
+        self.newest()?.election(election).borrow().clone()
+    }
+
+    /// The host that leads raft, according to the node that has applied the most entries.
+    pub(crate) fn raft_leader(&self) -> Option<usize> {
+        let (_, newest) = self.clusters().max_by_key(|(_, cluster)| cluster.applied().index)?;
+        newest
+            .members()
+            .borrow()
+            .iter()
+            .find(|member| member.role == Role::Leader)?
+            .address
+            .parse()
+            .ok()
+    }
+
+    /// Whether every host votes and sees all others healthy.
+    pub(crate) fn is_whole(&self) -> bool {
+        let sees_all = |cluster: Cluster| {
+            cluster
+                .members()
+                .borrow()
+                .iter()
+                .filter(|it| it.role.votes() && it.is_healthy())
+                .count()
+                == self.hosts.len()
+        };
+        (0..self.hosts.len()).all(|host| self.cluster(host).is_some_and(sees_all))
+    }
+}

@@ -1,0 +1,143 @@
+//! The network between masters. A message takes one tick, unless it is lost, delayed or repeated.
+
+use std::collections::BTreeMap;
+use std::sync::OnceLock;
+use std::sync::mpsc::{Receiver, Sender, channel};
+use std::time::Duration;
+use std::{fmt, io};
+
+use bytes::Bytes;
+use coordination::Handler;
+use futures_util::future::BoxFuture;
+use model::Instant;
+use tokio::runtime::Runtime;
+use tokio::sync::oneshot;
+
+use crate::random::Random;
+
+type Caller = oneshot::Sender<io::Result<Bytes>>;
+
+#[derive(Debug)]
+pub(crate) struct Network {
+    pub(crate) lossy_until: Instant,
+    /// Until when nothing gets from one host to another.
+    cuts: BTreeMap<(usize, usize), Instant>,
+    sent: (Sender<Packet>, Receiver<Packet>),
+    travelling: Vec<(Instant, Packet)>,
+}
+
+#[derive(Debug)]
+pub(super) struct Packet {
+    from: usize,
+    pub(super) to: usize,
+    is_reply: bool,
+    body: Bytes,
+    caller: Caller,
+}
+
+/// The peer port of one process. The address of a host is its index.
+pub(super) struct Port {
+    host: usize,
+    send: Sender<Packet>,
+    handler: OnceLock<Handler>,
+}
+
+impl Default for Network {
+    fn default() -> Self {
+        Self {
+            lossy_until: Instant::ZERO,
+            cuts: BTreeMap::new(),
+            sent: channel(),
+            travelling: Vec::new(),
+        }
+    }
+}
+
+impl Network {
+    pub(super) fn port(&self, host: usize) -> Port {
+        Port { host, send: self.sent.0.clone(), handler: OnceLock::new() }
+    }
+
+    pub(crate) fn cut(&mut self, from: usize, to: usize, until: Instant) {
+        self.cuts.insert((from, to), until);
+    }
+
+    /// Decides the fate of new packets, and returns those that arrive now.
+    pub(super) fn due(
+        &mut self,
+        now: Instant,
+        longest_delay: Duration,
+        random: &mut Random,
+    ) -> Vec<Packet> {
+        for packet in self.sent.1.try_iter() {
+            if self.cuts.get(&(packet.from, packet.to)).is_some_and(|until| now < *until) {
+                continue;
+            }
+            let late = now + longest_delay / random.pick(&[1, 3, 10, 50]).unwrap_or(1);
+            match (now < self.lossy_until).then(|| random.below(10)) {
+                Some(0 | 1) => {}
+                Some(2 | 3) => self.travelling.push((late, packet)),
+                Some(4) => {
+                    let copy = Packet {
+                        body: packet.body.clone(),
+                        caller: oneshot::channel().0,
+                        ..packet
+                    };
+                    self.travelling.extend([(now, packet), (late, copy)]);
+                }
+                Some(_) | None => self.travelling.push((now, packet)),
+            }
+        }
+        self.travelling.extract_if(.., |(at, _)| *at <= now).map(|(_, packet)| packet).collect()
+    }
+}
+
+impl Packet {
+    pub(super) fn deliver(self, receiver: Option<(&Runtime, &Port)>) {
+        let Self { from, to, is_reply, body, caller } = self;
+        if is_reply {
+            let _ = caller.send(Ok(body));
+        } else if let Some((runtime, port)) = receiver
+            && let Some(handler) = port.handler.get()
+        {
+            let (answer, send) = (handler(body), port.send.clone());
+            runtime.spawn(async move {
+                send.send(Self { from: to, to: from, is_reply: true, body: answer.await, caller })
+            });
+        } else {
+            let _ = caller.send(Err(io::ErrorKind::ConnectionRefused.into()));
+        }
+    }
+}
+
+impl coordination::Network for Port {
+    fn call(
+        &self,
+        address: &str,
+        body: Bytes,
+        patience: Duration,
+    ) -> BoxFuture<'static, io::Result<Bytes>> {
+        let (caller, reply) = oneshot::channel();
+        let to = address.parse().unwrap_or(usize::MAX);
+        let _ = self.send.send(Packet { from: self.host, to, is_reply: false, body, caller });
+        Box::pin(async move {
+            tokio::select! {
+                biased;
+                // A packet that is dropped tells nobody.
+                Ok(reply) = reply => reply,
+                () = tokio::time::sleep(patience) => Err(io::ErrorKind::TimedOut.into()),
+            }
+        })
+    }
+
+    fn serve(&self, handler: Handler) -> io::Result<()> {
+        self.handler.get_or_init(|| handler);
+        Ok(())
+    }
+}
+
+impl fmt::Debug for Port {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Port").field(&self.host).finish()
+    }
+}

@@ -1,0 +1,168 @@
+//! The process of one master: its runtime, its clocks and its disk.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::Duration;
+
+use coordination::{Config, Execution, Node, StartError, Stepped};
+use futures_util::FutureExt as _;
+use model::Instant;
+use tokio::runtime::{Builder, RngSeed, Runtime};
+use tokio::sync::Notify;
+use tokio::task::JoinHandle;
+
+use super::Host;
+use super::network::Port;
+
+#[derive(Debug)]
+pub(super) struct Process {
+    phase: Phase,
+    runtime: Runtime,
+    port: Arc<Port>,
+    /// The boot-time clock in nanoseconds.
+    boot_clock: Arc<AtomicU64>,
+    /// Up to which reading of that clock the runtime's own clock has been advanced.
+    ran_until: Instant,
+    asleep_until: Instant,
+    disk: Arc<Notify>,
+}
+
+#[derive(Debug)]
+enum Phase {
+    Starting(Task<Result<Node, StartError>>),
+    Running(Node),
+    Refused(String),
+    Stopping(Task<()>),
+    Exited,
+}
+
+/// Work in a process, whose result the simulation picks up between ticks.
+#[derive(Debug)]
+pub(crate) struct Task<T>(JoinHandle<T>);
+
+impl<T> Task<T> {
+    /// Whether the work has ended, or its process has.
+    pub(crate) fn is_over(&self) -> bool {
+        self.0.is_finished()
+    }
+
+    /// The result, if there is one. The task must not be used after it is over and this was called.
+    pub(crate) fn take(&mut self) -> Option<T> {
+        match self.is_over().then(|| (&mut self.0).now_or_never())?? {
+            Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
+            result => result.ok(),
+        }
+    }
+}
+
+impl Process {
+    pub(super) fn start(host: &Host, port: Arc<Port>, seed: u64) -> Self {
+        let mut builder = Builder::new_current_thread();
+        builder.enable_time().start_paused(true).rng_seed(RngSeed::from_bytes(&seed.to_le_bytes()));
+        builder.unhandled_panic(tokio::runtime::UnhandledPanic::ShutdownRuntime);
+        let runtime = builder.build().expect("a runtime without I/O always starts");
+        let (boot_clock, disk) =
+            (Arc::new(AtomicU64::new(host.clock.as_nanos())), Arc::new(Notify::new()));
+        let (clock, turn, forgets) =
+            (Arc::clone(&boot_clock), Arc::clone(&disk), AtomicBool::new(host.forgets_lease));
+        let config = Config {
+            network: Some(Arc::clone(&port) as _),
+            // A node's first reading is when it started. To forget its lease, it must believe that this was long ago.
+            boot_clock: Arc::new(move || match forgets.swap(false, Ordering::Relaxed) {
+                true => Instant::ZERO,
+                false => Instant::from_nanos(clock.load(Ordering::Relaxed)),
+            }),
+            execution: Execution::Stepped(Stepped {
+                seed,
+                disk_step: Arc::new(move || Arc::clone(&turn).notified_owned().boxed()),
+            }),
+            ..host.config.clone()
+        };
+        let phase = Phase::Starting(Task(runtime.spawn(Node::start(config))));
+        Self {
+            phase,
+            runtime,
+            port,
+            boot_clock,
+            ran_until: host.clock,
+            asleep_until: Instant::ZERO,
+            disk,
+        }
+    }
+
+    /// Sets the boot-time clock, and lets the process catch up with it if it `may_run`.
+    pub(super) fn advance(
+        &mut self,
+        now: Instant,
+        clock: Instant,
+        may_run: bool,
+        disk_works: bool,
+    ) {
+        self.boot_clock.store(clock.as_nanos(), Ordering::Relaxed);
+        if now < self.asleep_until {
+            self.ran_until = clock;
+        }
+        // Tokio's timers count whole milliseconds.
+        let due = Duration::from_millis(clock.as_millis() - self.ran_until.as_millis());
+        if !may_run || due.is_zero() {
+            return;
+        }
+        self.ran_until = clock;
+        if disk_works {
+            self.disk.notify_waiters();
+        }
+        self.runtime.block_on(async {
+            // A paused clock moves on only when all tasks are idle, so the sleep runs them as far as they get.
+            let last = Duration::from_millis(1);
+            tokio::time::advance(due - last).await;
+            tokio::time::sleep(last).await;
+        });
+        self.phase = match &mut self.phase {
+            Phase::Starting(task) => match task.take() {
+                Some(Ok(node)) => Phase::Running(node),
+                Some(Err(error)) => Phase::Refused(format!("{error} ({error:?})")),
+                None => return,
+            },
+            Phase::Stopping(task) if task.is_over() => Phase::Exited,
+            _ => return,
+        };
+    }
+
+    /// Suspends the machine. Unlike in a pause, the runtime's clock stands still.
+    pub(super) fn sleep(&mut self, until: Instant) {
+        self.asleep_until = until;
+    }
+
+    pub(super) fn stop(&mut self) {
+        if let Phase::Running(node) = std::mem::replace(&mut self.phase, Phase::Exited) {
+            self.phase = Phase::Stopping(self.spawn(node.shutdown()));
+        }
+    }
+
+    pub(super) fn has_exited(&self) -> bool {
+        matches!(self.phase, Phase::Exited)
+    }
+
+    pub(super) fn node(&self) -> Option<&Node> {
+        if let Phase::Running(node) = &self.phase { Some(node) } else { None }
+    }
+
+    pub(super) fn failure(&self) -> Option<String> {
+        if let Phase::Refused(reason) = &self.phase {
+            Some(reason.clone())
+        } else {
+            self.node()?.failure()
+        }
+    }
+
+    pub(super) fn spawn<T: Send + 'static>(
+        &self,
+        work: impl Future<Output = T> + Send + 'static,
+    ) -> Task<T> {
+        Task(self.runtime.spawn(work))
+    }
+
+    pub(super) fn endpoint(&self) -> (&Runtime, &Port) {
+        (&self.runtime, &self.port)
+    }
+}

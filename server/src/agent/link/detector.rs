@@ -1,0 +1,138 @@
+//! Finds the leading master.
+//!
+//! With several masters, a request waits at each of them and is answered as soon as there is a new leader. Without such
+//! news, the agent tries the masters in turn and follows their redirects.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use http::{Method, StatusCode};
+use tokio::net::TcpStream;
+use tokio::sync::watch;
+use tokio::time::{sleep, timeout};
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+use wire::members::{LEADER_PATH, LEADER_WAIT, Leader};
+
+use super::CONNECT_TIMEOUT;
+use crate::web::client;
+
+/// Pause before a master that did not answer is asked again.
+const RETRY: Duration = Duration::from_millis(500);
+
+/// Chooses the master to connect to.
+pub(super) struct Detector {
+    masters: std::iter::Cycle<std::vec::IntoIter<String>>,
+    /// The newest leader that any master has reported.
+    newest: watch::Receiver<Option<Leader>>,
+    redirect: Option<String>,
+    is_following_redirect: bool,
+    /// Whether the last attempt went to the reported leader.
+    has_tried_leader: bool,
+}
+
+impl Detector {
+    pub(super) fn start(
+        masters: Vec<String>,
+        tracker: &TaskTracker,
+        stop: &CancellationToken,
+    ) -> Self {
+        let (report, newest) = watch::channel(None);
+        for master in masters.iter().filter(|_| masters.len() > 1) {
+            tracker.spawn(
+                stop.clone().run_until_cancelled_owned(follow(master.clone(), report.clone())),
+            );
+        }
+        let masters = masters.into_iter().cycle();
+        Self {
+            masters,
+            newest,
+            redirect: None,
+            is_following_redirect: false,
+            has_tried_leader: false,
+        }
+    }
+
+    /// Where the next attempt goes. Every other one goes down the list, in case the news is out of date.
+    pub(super) fn next_address(&mut self) -> String {
+        let newest = self.newest.borrow_and_update();
+        let redirect = self.redirect.take().filter(|_| !newest.has_changed());
+        let leader = newest.as_ref().filter(|_| newest.has_changed() || !self.has_tried_leader);
+        (self.is_following_redirect, self.has_tried_leader) =
+            (redirect.is_some(), leader.is_some());
+        let known = redirect.or_else(|| leader.map(|leader| leader.address.clone()));
+        known.or_else(|| self.masters.next()).unwrap_or_default()
+    }
+
+    /// Sends the next attempt to `leader`. Refuses a second redirect in a row, because masters may point at each other
+    /// during an election.
+    pub(super) fn redirect(&mut self, leader: &str) -> bool {
+        self.redirect = (!self.is_following_redirect).then(|| leader.to_owned());
+        self.redirect.is_some()
+    }
+
+    /// Resolves once a leader was reported since the last attempt began.
+    pub(super) fn has_news(&self) -> impl Future<Output = ()> + use<> {
+        news(self.newest.clone(), |_| true)
+    }
+
+    /// Like [`Self::has_news`], for a leader at another address.
+    pub(super) fn leader_other_than(&self, address: &str) -> impl Future<Output = ()> + use<> {
+        let address = address.to_owned();
+        news(self.newest.clone(), move |leader| leader.address != address)
+    }
+
+    /// Like [`Self::has_news`], for a leader with a higher epoch.
+    pub(super) fn leader_after(&self, epoch: u64) -> impl Future<Output = ()> + use<> {
+        news(self.newest.clone(), move |leader| leader.epoch > epoch)
+    }
+}
+
+async fn news(mut newest: watch::Receiver<Option<Leader>>, matters: impl Fn(&Leader) -> bool) {
+    while newest.changed().await.is_ok() {
+        if newest.borrow_and_update().as_ref().is_some_and(&matters) {
+            return;
+        }
+    }
+    std::future::pending().await
+}
+
+/// Reports every leader that `master` learns of.
+async fn follow(master: String, report: watch::Sender<Option<Leader>>) {
+    let mut known = 0;
+    loop {
+        match ask(&master, known).await {
+            Ok(Some(mut leader)) if leader.epoch > known => {
+                known = leader.epoch;
+                if leader.is_here {
+                    // This address is known to work from here, even behind NAT.
+                    leader.address.clone_from(&master);
+                }
+                report.send_if_modified(|newest| {
+                    let rank = |leader: &Leader| (leader.epoch, leader.is_here);
+                    let is_news = newest.as_ref().is_none_or(|newest| rank(&leader) > rank(newest));
+                    if is_news {
+                        *newest = Some(leader);
+                    }
+                    is_news
+                });
+            }
+            Ok(None) => {}
+            Ok(Some(_)) | Err(_) => sleep(RETRY).await,
+        }
+    }
+}
+
+async fn ask(master: &str, known: u64) -> std::io::Result<Option<Leader>> {
+    let stream = timeout(CONNECT_TIMEOUT, TcpStream::connect(master)).await??;
+    let path = format!("{LEADER_PATH}?after={known}");
+    match timeout(
+        LEADER_WAIT + CONNECT_TIMEOUT,
+        client::call(stream, Method::GET, &path, Bytes::new()),
+    )
+    .await??
+    {
+        (StatusCode::NO_CONTENT, _) => Ok(None),
+        (_, body) => Ok(Some(serde_json::from_slice(&body)?)),
+    }
+}

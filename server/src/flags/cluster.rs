@@ -1,0 +1,84 @@
+//! Flags of the commands that manage the cluster of masters.
+
+use std::path::{Path, PathBuf};
+
+use clap::{Args, Subcommand, value_parser};
+
+use super::value::FlagValue as _;
+use super::{MasterAddress, file};
+
+/// Commands that manage the cluster of masters.
+#[derive(Debug, Subcommand)]
+#[command(rename_all = "snake_case")]
+pub(crate) enum ClusterCommand {
+    /// Lists, adds, replaces and removes masters.
+    Member {
+        #[command(subcommand)]
+        command: MemberCommand,
+        #[command(flatten)]
+        target: Target,
+    },
+    /// Saves the state of a running cluster in a file.
+    Backup {
+        /// The file to write. It contains the apps' environment variables, so only its owner may read it.
+        file: PathBuf,
+        #[command(flatten)]
+        target: Target,
+    },
+    /// Prepares the first master of a new cluster from a backup.
+    Restore {
+        /// The file that `ekiden backup` wrote.
+        file: PathBuf,
+        /// The master's work directory, which must not hold data yet.
+        #[arg(long, default_value = "/var/lib/ekiden/master")]
+        work_dir: PathBuf,
+        /// The master's number.
+        #[arg(long, default_value_t = 1, value_parser = value_parser!(u8).range(1..))]
+        myid: u8,
+    },
+}
+
+/// What to do with the masters.
+#[derive(Debug, Subcommand)]
+pub(crate) enum MemberCommand {
+    /// Shows each master with its role, lag and version.
+    List,
+    /// Lets a new master join. It votes once it has copied the data.
+    Add {
+        /// Its number: `myid`, or its position in `--zk`.
+        id: u8,
+        /// `HOST`, or `HOST:PORT` if its peer port is not 2888.
+        address: String,
+    },
+    /// Lets a master that has lost its data join again.
+    Replace {
+        /// Its number.
+        id: u8,
+        /// Its new `HOST` or `HOST:PORT`, if it has moved.
+        address: Option<String>,
+    },
+    /// Removes a master, which stops if it is running.
+    Remove {
+        /// Its number.
+        id: u8,
+    },
+}
+
+// The cluster that a command is for. Clap would show a doc comment as the help of the command.
+#[derive(Debug, Args)]
+pub(crate) struct Target {
+    /// Masters to ask: `HOST:PORT,…` or `zk://…`. By default those in /etc/mesos/zk, or else 127.0.0.1:5050.
+    #[arg(long, global = true, env = "MESOS_MASTER", hide_env_values = true, value_parser = MasterAddress::parse)]
+    master: Option<MasterAddress>,
+}
+
+impl Target {
+    pub(crate) fn masters(self) -> anyhow::Result<MasterAddress> {
+        if let Some(masters) = self.master {
+            return Ok(masters);
+        }
+        let text = file::text(Path::new("/etc/mesos/zk")).unwrap_or_default();
+        MasterAddress::parse(file::settings(&text).next().unwrap_or("127.0.0.1"))
+            .map_err(|problem| anyhow::anyhow!("/etc/mesos/zk: {problem}"))
+    }
+}

@@ -1,0 +1,95 @@
+//! The masters that the configuration names, from `zoo.cfg` or else from `--zk`.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+
+use super::zookeeper::ZooKeeperFiles;
+use super::{MasterFlags, Server};
+
+/// The configured masters.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Topology {
+    /// The peer port of each master, by number; empty if the configuration names none.
+    pub(crate) masters: BTreeMap<u8, Server>,
+    /// Whether the numbers come from `zoo.cfg`. Positions in `--zk` shift when a master is removed.
+    pub(crate) is_numbered: bool,
+    /// This master's number, if it was given.
+    pub(crate) myid: Option<u8>,
+}
+
+impl Topology {
+    pub(super) fn new(
+        flags: &MasterFlags,
+        files: ZooKeeperFiles,
+        problems: &mut Vec<String>,
+    ) -> Self {
+        let of_url: BTreeMap<_, _> = (1..=u8::MAX)
+            .zip(flags.zk.iter().flat_map(|url| url.on_port(flags.peer_port)))
+            .collect();
+        let is_numbered = !files.servers.is_empty();
+        if is_numbered && of_url.len() > 1 && of_url.len() != files.servers.len() {
+            problems.push(format!(
+                "`--zk` names {} masters, but zoo.cfg names {}; list the same masters in both",
+                of_url.len(),
+                files.servers.len()
+            ));
+        }
+        let masters = if is_numbered { files.servers } else { of_url };
+        let topology = Self { masters, is_numbered, myid: flags.myid.or(files.myid) };
+        problems.extend(topology.problem(flags.quorum));
+        if flags.join && !topology.has_several() {
+            problems
+                .push("`--join` needs the list of all masters, in `--zk` or zoo.cfg".to_owned());
+        }
+        topology
+    }
+
+    /// Number of masters that must agree.
+    pub(crate) fn quorum(&self) -> usize {
+        self.masters.len() / 2 + 1
+    }
+
+    pub(crate) fn has_several(&self) -> bool {
+        self.masters.len() > 1
+    }
+
+    fn problem(&self, quorum: Option<usize>) -> Option<String> {
+        let servers = || self.masters.values();
+        if let Some(given) = quorum.filter(|given| *given != self.quorum()) {
+            let count = self.masters.len().max(1);
+            return Some(format!(
+                "`--quorum={given}` does not fit the number of masters, which is {count}; give {}, or list all masters in `--zk`",
+                self.quorum()
+            ));
+        }
+        if let Some(myid) = self
+            .myid
+            .filter(|myid| *myid == 0 || (self.is_numbered && !self.masters.contains_key(myid)))
+        {
+            return Some(format!("`--myid={myid}`: there is no master with that number"));
+        }
+        if let Some(twice) =
+            servers().find(|server| servers().filter(|other| other == server).count() > 1)
+        {
+            return Some(format!(
+                "two masters would use {twice}; give each its own machine, or its own port in zoo.cfg"
+            ));
+        }
+        let is_wildcard =
+            |server: &&Server| server.host.parse::<IpAddr>().is_ok_and(|ip| ip.is_unspecified());
+        let wildcard = servers().find(is_wildcard).filter(|_| self.has_several())?;
+        Some(format!(
+            "other masters cannot connect to {wildcard}; list each master with its real address"
+        ))
+    }
+
+    pub(super) fn warning(&self) -> Option<String> {
+        let count = self.masters.len();
+        (self.has_several() && count.is_multiple_of(2)).then(|| {
+            format!(
+                "{count} masters survive no more failures than {}; use an odd number",
+                count - 1
+            )
+        })
+    }
+}

@@ -1,0 +1,60 @@
+//! Keeps the history on every master: each one copies from the others, over the peer port and never through raft.
+//!
+//! What a leader recorded in its last second is missing on the others until it is back.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use coordination::{Cluster, NodeId};
+use store::{Bookmark, Export, History};
+use tracing::debug;
+
+const INTERVAL: Duration = Duration::from_secs(1);
+
+/// Answers the other masters and copies from them, until the future is dropped.
+pub(crate) async fn share(cluster: Cluster, history: History) {
+    let (runtime, source) = (tokio::runtime::Handle::current(), history.clone());
+    cluster.answer_queries(Arc::new(move |request| {
+        let answer = runtime.spawn(export(source.clone(), request));
+        // An empty answer is an error to the other master, which asks again.
+        Box::pin(async move { answer.await.ok().flatten().unwrap_or_default() })
+    }));
+    let mut bookmarks = BTreeMap::new();
+    loop {
+        let members = cluster.members().borrow().clone();
+        for other in members.iter().filter(|it| it.node != cluster.node() && it.progress.is_some())
+        {
+            if let Err(error) =
+                copy(&cluster, other.node, bookmarks.entry(other.node).or_default(), &history).await
+            {
+                debug!("could not copy the history of master {}: {error}", other.node);
+            }
+        }
+        tokio::time::sleep(INTERVAL).await;
+    }
+}
+
+async fn export(history: History, request: Bytes) -> Option<Bytes> {
+    let export = history.export(serde_json::from_slice(&request).ok()?).await.ok()?;
+    serde_json::to_vec(&export).ok().map(Bytes::from)
+}
+
+async fn copy(
+    cluster: &Cluster,
+    from: NodeId,
+    bookmark: &mut Bookmark,
+    history: &History,
+) -> anyhow::Result<()> {
+    loop {
+        history.has_room().await;
+        let answer = cluster.query(from, serde_json::to_vec(bookmark)?.into()).await?;
+        let Export { records, next } = serde_json::from_slice(&answer)?;
+        records.into_iter().for_each(|record| history.record(record));
+        *bookmark = next;
+        if !next.has_more() {
+            return Ok(());
+        }
+    }
+}

@@ -1,0 +1,245 @@
+//! Passes requests on to the master that leads, so that clients can use any master.
+//!
+//! During an election a request waits for the new leader. If there is none in time, this master answers with its own
+//! error or page.
+//!
+//! Invariant: a change is sent a second time only if it certainly had no effect the first time.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::body::Body;
+use axum::extract::{Request, State};
+use axum::middleware::{Next, from_fn_with_state};
+use axum::response::{IntoResponse as _, Response};
+use axum::{Json, Router};
+use bytes::Bytes;
+use coordination::{Cluster, Election, Session};
+use futures_util::{StreamExt as _, stream};
+use http::request::Parts;
+use http::{HeaderMap, HeaderValue, StatusCode, header};
+use model::Epoch;
+use tokio::net::TcpStream;
+use tokio::time::{Instant, sleep, timeout_at};
+use tokio_util::sync::CancellationToken;
+
+use crate::cluster_secret::ClusterSecret;
+use crate::web::relay::{self, Relayed};
+use crate::web::{self, client};
+
+/// How long a request waits for a leader that answers.
+const LEADER_WAIT: Duration = Duration::from_secs(5);
+/// Shortest pause between two attempts.
+const RETRY: Duration = Duration::from_millis(5);
+/// How long a former leader may take to finish an answer that cannot be requested again.
+const LAST_WORD: Duration = Duration::from_millis(250);
+/// The largest body that any forwarded endpoint takes.
+const MAX_BODY: usize = 40 << 20;
+
+/// Forwards requests to the leader of one election.
+pub(crate) struct Forwarder {
+    pub(crate) election: Election,
+    pub(crate) session: Session,
+    pub(crate) cluster: Cluster,
+    /// Whether the service runs in this process and holds its lease.
+    pub(crate) is_ready: Box<dyn Fn() -> bool + Send + Sync>,
+    pub(crate) key: Arc<ClusterSecret>,
+    /// `HOST:PORT` of this server.
+    pub(crate) address: String,
+    pub(crate) stop: CancellationToken,
+}
+
+/// A leader on another master.
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct Remote {
+    epoch: Epoch,
+    address: String,
+}
+
+/// How one attempt ended.
+enum Attempt {
+    Answered(Response),
+    /// The request had no effect.
+    Repeatable,
+}
+
+impl Forwarder {
+    /// Puts the forwarding in front of all routes of `router`.
+    pub(crate) fn before(self, router: Router) -> Router {
+        router.layer(from_fn_with_state(Arc::new(self), handle))
+    }
+
+    /// False for a cluster of one, and for a master that has lost contact with the others.
+    fn has_peers(&self) -> bool {
+        self.cluster.members().borrow().len() > 1
+    }
+
+    fn answers_itself(&self) -> bool {
+        !self.has_peers() || ((self.is_ready)() && !self.stop.is_cancelled())
+    }
+
+    fn remote(&self) -> Option<Remote> {
+        let leader = self.session.election(self.election).borrow().clone()?;
+        let address = match self.election {
+            Election::Mesos => crate::master::address(&leader.content)?,
+            Election::Marathon => String::from_utf8_lossy(&leader.content).into_owned(),
+        };
+        (self.has_peers() && leader.session != Some(self.session.id()))
+            .then_some(Remote { epoch: leader.epoch, address })
+    }
+
+    /// Resolves once requests no longer go to `known`; `None` stands for this master.
+    async fn moved_from(&self, known: Option<&Remote>) {
+        let (mut election, mut members) =
+            (self.session.election(self.election), self.cluster.members());
+        while self.remote().as_ref() == known {
+            tokio::select! {
+                Ok(()) = election.changed() => {}
+                Ok(()) = members.changed() => {}
+                else => return,
+            }
+        }
+    }
+
+    async fn attempt(
+        self: &Arc<Self>,
+        leader: Remote,
+        head: &Parts,
+        body: &Bytes,
+        deadline: Instant,
+    ) -> Attempt {
+        let connected = tokio::select! {
+            connected = timeout_at(deadline, TcpStream::connect(&leader.address)) => connected,
+            () = self.moved_from(Some(&leader)) => return Attempt::Repeatable,
+        };
+        let Ok(Ok(stream)) = connected else { return Attempt::Repeatable };
+        let is_read = head.method.is_safe();
+        let mut head = head.clone();
+        remove_hop_by_hop(&mut head.headers);
+        head.version = http::Version::HTTP_11;
+        relay::sign(&self.key, &mut head);
+        let given_up = async {
+            self.moved_from(Some(&leader)).await;
+            sleep(if is_read { Duration::ZERO } else { LAST_WORD }).await;
+        };
+        let response = tokio::select! {
+            response = client::send(stream, Request::from_parts(head, body.clone())) => response.ok(),
+            () = given_up => None,
+        };
+        match response {
+            Some(response) if response.status() == StatusCode::MISDIRECTED_REQUEST => {
+                Attempt::Repeatable
+            }
+            Some(response) => Attempt::Answered(self.pass_back(response.map(Body::new), leader)),
+            None if is_read => Attempt::Repeatable,
+            None => Attempt::Answered(error(
+                StatusCode::SERVICE_UNAVAILABLE,
+                "the leader was lost during the change; check whether the change was stored before you try again",
+            )),
+        }
+    }
+
+    fn pass_back(self: &Arc<Self>, mut response: Response, leader: Remote) -> Response {
+        remove_hop_by_hop(response.headers_mut());
+        if self.election == Election::Marathon
+            && let Ok(via) = HeaderValue::try_from(format!("1.1 {}", self.address))
+        {
+            response.headers_mut().append("x-marathon-via", via);
+        }
+        if is_event_stream(&response) {
+            return self.end_with_leadership(response, Some(leader));
+        }
+        // A leader whose machine is gone would leave the client waiting for the rest of the body.
+        let this = Arc::clone(self);
+        response.map(|body| {
+            let state = (body.into_data_stream(), this, leader);
+            Body::from_stream(stream::try_unfold(state, |(mut body, this, leader)| async move {
+                let lost = async {
+                    this.moved_from(Some(&leader)).await;
+                    sleep(LAST_WORD).await;
+                };
+                let part = tokio::select! {
+                    biased;
+                    part = body.next() => part.transpose()?,
+                    () = lost => return Err(axum::Error::new("the leader was lost")),
+                };
+                Ok(part.map(|part| (part, (body, this, leader))))
+            }))
+        })
+    }
+
+    /// Ends an event stream when its source no longer leads, so that the client connects again.
+    fn end_with_leadership(
+        self: &Arc<Self>,
+        response: Response,
+        source: Option<Remote>,
+    ) -> Response {
+        let this = Arc::clone(self);
+        let over =
+            async move { this.stop.run_until_cancelled(this.moved_from(source.as_ref())).await };
+        response.map(|body| {
+            Body::from_stream(
+                body.into_data_stream()
+                    .take_while(|part| std::future::ready(part.is_ok()))
+                    .take_until(over),
+            )
+        })
+    }
+
+    async fn answer_here(self: &Arc<Self>, request: Request, next: Next) -> Response {
+        let response = next.run(request).await;
+        if is_event_stream(&response) { self.end_with_leadership(response, None) } else { response }
+    }
+}
+
+async fn handle(State(forwarder): State<Arc<Forwarder>>, request: Request, next: Next) -> Response {
+    if forwarder.answers_itself() {
+        return forwarder.answer_here(request, next).await;
+    }
+    let (head, body) = request.into_parts();
+    let body = match web::read(body, MAX_BODY).await {
+        Ok(body) => body,
+        Err(problem) => return error(problem.status(), &problem.to_string()),
+    };
+    if head.extensions.get::<Relayed>().is_some() {
+        return error(StatusCode::MISDIRECTED_REQUEST, "this master is not the leader");
+    }
+    let started = Instant::now();
+    let deadline = started + LEADER_WAIT;
+    while !forwarder.answers_itself() && Instant::now() < deadline {
+        if let Some(leader) = forwarder.remote()
+            && let Attempt::Answered(response) =
+                forwarder.attempt(leader, &head, &body, deadline).await
+        {
+            return response;
+        }
+        sleep(RETRY.max(started.elapsed() / 20)).await;
+    }
+    if let Some(Remote { address, .. }) = forwarder.remote() {
+        return error(
+            StatusCode::BAD_GATEWAY,
+            &format!("this master gets no answer from the leader at {address}; ask another master"),
+        );
+    }
+    let request = Request::from_parts(head, Body::from(Bytes::clone(&body)));
+    // The handler reads the body again, which needs the permit for large bodies that this copy holds.
+    drop(body);
+    forwarder.answer_here(request, next).await
+}
+
+fn is_event_stream(response: &Response) -> bool {
+    response
+        .headers()
+        .get(header::CONTENT_TYPE)
+        .is_some_and(|kind| kind.as_bytes().starts_with(b"text/event-stream"))
+}
+
+fn remove_hop_by_hop(headers: &mut HeaderMap) {
+    for name in ["connection", "expect", "keep-alive", "te", "transfer-encoding", "upgrade"] {
+        headers.remove(name);
+    }
+}
+
+fn error(status: StatusCode, message: &str) -> Response {
+    (status, Json(serde_json::json!({ "message": message }))).into_response()
+}

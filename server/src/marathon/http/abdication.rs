@@ -1,0 +1,49 @@
+//! `DELETE /v2/leader`: the leader steps down, optionally after writing a backup.
+
+use std::sync::Arc;
+
+use axum::Json;
+use axum::http::Uri;
+use axum::response::{IntoResponse as _, Response};
+use serde_json::json;
+use tokio::sync::Notify;
+
+use super::{Api, ApiError};
+use crate::members::Backups;
+use crate::web::query::Query;
+
+/// What it takes to step down.
+#[derive(Clone)]
+pub(super) struct Abdication {
+    order: Arc<Notify>,
+    backups: Backups,
+}
+
+impl Api {
+    /// Lets clients end the leadership through `order`.
+    pub(crate) fn with_abdication(self, order: Arc<Notify>, backups: Backups) -> Self {
+        Self { abdication: Some(Abdication { order, backups }), ..self }
+    }
+
+    // Compat: the original exits, and the next leader writes the backup. Here the process keeps running, and the answer
+    // says whether the backup was written.
+    pub(super) async fn abdicate(&self, uri: &Uri) -> Result<Response, ApiError> {
+        let query = Query::of(uri);
+        if query.get("restore").is_some() {
+            return Err(ApiError::unprocessable(
+                "a running cluster cannot be restored; `ekiden restore FILE` starts a new one from a backup",
+            ));
+        }
+        let abdication = self.abdication.as_ref().filter(|_| self.backend.snapshot().is_some());
+        let Abdication { order, backups } =
+            abdication.ok_or_else(|| ApiError::missing("There is no leader"))?;
+        if let Some(target) = query.get("backup") {
+            backups
+                .write(target)
+                .await
+                .map_err(|failure| ApiError::new(failure.status, failure.message))?;
+        }
+        order.notify_waiters();
+        Ok(Json(json!({"message": "Leadership abdicated", "details": []})).into_response())
+    }
+}

@@ -1,0 +1,142 @@
+//! The cluster of masters for operators: `/ekiden/v1/members`, backups, and the commands that use them.
+
+mod backups;
+pub(crate) mod commands;
+
+use axum::extract::rejection::{JsonRejection, PathRejection};
+use axum::extract::{Path, State};
+use axum::response::{IntoResponse, Response};
+use axum::routing::{delete, get, post};
+use axum::{Json, Router};
+use coordination::{Cluster, ClusterError, Election, MemberChange, NodeId};
+use http::StatusCode;
+use tracing::info;
+use wire::members::{BACKUP_PATH, Member, Members, NewMember, PATH, Replacement, Role, Status};
+
+pub(crate) use self::backups::Backups;
+use crate::flags::{PEER_PORT, Server};
+
+/// A request that was not carried out.
+#[derive(Debug)]
+pub(crate) struct Failure {
+    pub(crate) status: StatusCode,
+    pub(crate) message: String,
+}
+
+impl IntoResponse for Failure {
+    fn into_response(self) -> Response {
+        (self.status, Json(serde_json::json!({ "message": self.message }))).into_response()
+    }
+}
+
+impl From<ClusterError> for Failure {
+    fn from(error: ClusterError) -> Self {
+        match error {
+            ClusterError::Refused(message) => Self { status: StatusCode::CONFLICT, message },
+            ClusterError::Unavailable(message) => {
+                Self { status: StatusCode::SERVICE_UNAVAILABLE, message }
+            }
+        }
+    }
+}
+
+impl From<JsonRejection> for Failure {
+    fn from(rejection: JsonRejection) -> Self {
+        Self { status: rejection.status(), message: rejection.body_text() }
+    }
+}
+
+impl From<PathRejection> for Failure {
+    fn from(rejection: PathRejection) -> Self {
+        Self {
+            status: rejection.status(),
+            message: "the path must name a master by its number".to_owned(),
+        }
+    }
+}
+
+/// All masters; empty while this one has no contact with the raft leader.
+pub(crate) fn describe(cluster: &Cluster) -> Vec<Member> {
+    let (mesos, marathon) = (cluster.winner(Election::Mesos), cluster.winner(Election::Marathon));
+    let members = cluster.members().borrow().clone();
+    let describe = |member: coordination::Member| Member {
+        id: member.node.0,
+        address: member.address,
+        role: match member.role {
+            coordination::Role::Leader => Role::Leader,
+            coordination::Role::Follower => Role::Follower,
+            coordination::Role::Learner => Role::Learner,
+            coordination::Role::Invited => Role::Invited,
+        },
+        leads_mesos: mesos == Some(member.node),
+        leads_marathon: marathon == Some(member.node),
+        status: member.progress.map(|it| Status {
+            lag: it.lag,
+            version: it.version,
+            disk_full: it.is_disk_full,
+        }),
+    };
+    members.into_iter().map(describe).collect()
+}
+
+/// Routes that every master answers itself.
+pub(crate) fn routes(cluster: Cluster) -> Router {
+    Router::new()
+        .route(PATH, get(list).post(add))
+        .route(&format!("{PATH}/{{id}}"), delete(remove))
+        .route(&format!("{PATH}/{{id}}/replace"), post(replace))
+        .route(BACKUP_PATH, get(backups::download))
+        .with_state(cluster)
+}
+
+async fn list(State(cluster): State<Cluster>) -> Result<Json<Members>, Failure> {
+    let members = describe(&cluster);
+    if members.is_empty() {
+        let message = "this master has no contact with a leader; more than half of the masters must run and reach each other";
+        return Err(ClusterError::Unavailable(message.to_owned()).into());
+    }
+    Ok(Json(Members { members }))
+}
+
+async fn add(
+    State(cluster): State<Cluster>,
+    body: Result<Json<NewMember>, JsonRejection>,
+) -> Result<StatusCode, Failure> {
+    let NewMember { id, address } = body?.0;
+    change(&cluster, MemberChange::Add(NodeId(id), peer_address(&address)?)).await
+}
+
+async fn replace(
+    State(cluster): State<Cluster>,
+    id: Result<Path<u64>, PathRejection>,
+    body: Result<Json<Replacement>, JsonRejection>,
+) -> Result<StatusCode, Failure> {
+    let address = body?.address.as_deref().map(peer_address).transpose()?;
+    change(&cluster, MemberChange::Replace(NodeId(id?.0), address)).await
+}
+
+async fn remove(
+    State(cluster): State<Cluster>,
+    id: Result<Path<u64>, PathRejection>,
+) -> Result<StatusCode, Failure> {
+    change(&cluster, MemberChange::Remove(NodeId(id?.0))).await
+}
+
+async fn change(cluster: &Cluster, change: MemberChange) -> Result<StatusCode, Failure> {
+    cluster.change(change.clone()).await?;
+    match change {
+        MemberChange::Add(node, address) => info!("added master {node} at {address}"),
+        MemberChange::Replace(node, _) => {
+            info!("master {node} may join again with an empty data folder")
+        }
+        MemberChange::Remove(node) => info!("removed master {node}"),
+    }
+    Ok(StatusCode::ACCEPTED)
+}
+
+fn peer_address(text: &str) -> Result<String, Failure> {
+    let server = Server::parse(text, PEER_PORT);
+    server
+        .map(|server| server.to_string())
+        .map_err(|message| Failure { status: StatusCode::UNPROCESSABLE_ENTITY, message })
+}

@@ -1,0 +1,75 @@
+//! Backups of a running cluster: as a download, or as a file on the master.
+
+use std::path::{Path, PathBuf};
+
+use axum::extract::State;
+use bytes::Bytes;
+use coordination::Cluster;
+use http::StatusCode;
+use tokio::sync::{Semaphore, SemaphorePermit};
+
+use super::Failure;
+use crate::durable;
+
+/// Limits how many backups are in memory, because each is as large as the whole state.
+static IN_MEMORY: Semaphore = Semaphore::const_new(4);
+
+struct Backup {
+    bytes: Vec<u8>,
+    _permit: SemaphorePermit<'static>,
+}
+
+impl AsRef<[u8]> for Backup {
+    fn as_ref(&self) -> &[u8] {
+        &self.bytes
+    }
+}
+
+pub(super) async fn download(State(cluster): State<Cluster>) -> Result<Bytes, Failure> {
+    let _permit = IN_MEMORY.try_acquire().map_err(|_| Failure {
+        status: StatusCode::SERVICE_UNAVAILABLE,
+        message: "this master is busy with other backups; try again later, or ask another master"
+            .to_owned(),
+    })?;
+    Ok(Bytes::from_owner(Backup { bytes: cluster.backup().await?, _permit }))
+}
+
+/// Writes backups on behalf of clients. They may only choose the name, so that they cannot overwrite other files.
+#[derive(Debug, Clone)]
+pub(crate) struct Backups {
+    cluster: Cluster,
+    folder: PathBuf,
+}
+
+impl Backups {
+    pub(crate) fn new(cluster: Cluster, work_dir: &Path) -> Self {
+        let folder = work_dir.join("backups");
+        Self { cluster, folder: std::path::absolute(&folder).unwrap_or(folder) }
+    }
+
+    /// Writes a backup to a `file://` URL.
+    pub(crate) async fn write(&self, url: &str) -> Result<(), Failure> {
+        let folder = self.folder.clone();
+        let path = url.strip_prefix("file://").map(PathBuf::from);
+        let path = path
+            .filter(|path| path.parent() == Some(&folder) && path.file_name().is_some())
+            .ok_or_else(|| Failure {
+                status: StatusCode::UNPROCESSABLE_ENTITY,
+                message: format!(
+                    "`backup` must be file://{}/NAME; `ekiden backup FILE` can write anywhere",
+                    folder.display()
+                ),
+            })?;
+        let backup = download(State(self.cluster.clone())).await?;
+        let write = move || {
+            std::fs::create_dir_all(folder)
+                .and_then(|()| durable::replace(&path, &backup, durable::PRIVATE))
+        };
+        let written =
+            tokio::task::spawn_blocking(write).await.map_err(std::io::Error::from).flatten();
+        written.map(drop).map_err(|error| Failure {
+            status: StatusCode::INTERNAL_SERVER_ERROR,
+            message: format!("cannot write the backup: {error}"),
+        })
+    }
+}

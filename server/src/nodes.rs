@@ -1,0 +1,84 @@
+//! Starts and connects the services of one process, for `ekiden master` and `ekiden agent`.
+//!
+//! Sockets are bound before anything is started, so that a port in use leaves nothing changed. Shutdown is ordered: no
+//! new connections, streams closed, services drained, and the replicated log last.
+
+mod address;
+mod agent;
+mod joining;
+mod master;
+mod position;
+
+use std::net::SocketAddr;
+
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+use tracing::{info, warn};
+
+use self::address::{Address, AddressFlags, System as _, ThisMachine};
+pub(crate) use self::agent::agent;
+pub(crate) use self::master::master;
+use crate::web::{Site, listen};
+use crate::{readiness, shutdown};
+
+/// What all services of a process share.
+struct Process {
+    tracker: TaskTracker,
+    stop: CancellationToken,
+    follow_stdin: bool,
+}
+
+impl Process {
+    fn new(follow_stdin: bool) -> Self {
+        Self { tracker: TaskTracker::new(), stop: CancellationToken::new(), follow_stdin }
+    }
+
+    /// Runs `work` until it ends or the process stops.
+    fn spawn(&self, work: impl Future<Output = ()> + Send + 'static) {
+        self.tracker.spawn(self.stop.clone().run_until_cancelled_owned(work));
+    }
+
+    /// Serves `sites` until the process is told to stop or a service fails, then drains.
+    async fn serve(self, sites: Vec<(tokio::net::TcpListener, Site)>) -> anyhow::Result<()> {
+        for (listener, site) in sites {
+            let serving = listen::serve(listener, site, self.tracker.clone(), self.stop.clone());
+            self.tracker.spawn(serving);
+        }
+        readiness::report();
+        let gave_up = tokio::select! {
+            reason = shutdown::requested(self.follow_stdin) => {
+                info!("stopping on {}", reason?);
+                false
+            }
+            () = self.stop.cancelled() => true,
+        };
+        shutdown::drain(&self.stop, &self.tracker).await;
+        anyhow::ensure!(
+            !gave_up,
+            "a service of this process has failed; see the log for the reason"
+        );
+        Ok(())
+    }
+}
+
+/// Warns if other machines can connect to a listener.
+fn warn_when_open(address: SocketAddr) {
+    if !address.ip().is_loopback() {
+        warn!(
+            %address,
+            "{address} is reachable from other machines and requires no credentials: anybody who can connect controls the cluster"
+        );
+    }
+}
+
+/// Warns if a host name was given, but other machines cannot connect.
+fn warn_when_closed(address: &Address, flags_of_address: &AddressFlags<'_>) {
+    let is_elsewhere = |name: &str| !ThisMachine.is_here(name);
+    let is_closed = flags_of_address.ip.is_none() && address.listen.is_loopback();
+    if is_closed && flags_of_address.hostname.is_some_and(is_elsewhere) {
+        warn!(
+            "`{}` is not an address of this machine, so only programs on this machine can connect; set the address to listen on with --ip",
+            address.hostname
+        );
+    }
+}

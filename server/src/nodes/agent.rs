@@ -1,0 +1,136 @@
+//! `ekiden agent`: from its flags to a running agent.
+
+use std::net::SocketAddr;
+use std::path::Path;
+use std::sync::Arc;
+
+use containerizer::CredentialFiles;
+
+use super::address::{self, Address, AddressFlags, ThisMachine};
+use super::{Process, warn_when_closed, warn_when_open};
+use crate::agent::{self, AgentConfig, Retention};
+use crate::clock::Clock;
+use crate::cluster_secret::ClusterSecret;
+use crate::flags::{self, AgentFlags};
+use crate::web::{Access, Site, listen};
+
+/// Reads the secret given by the agent's flags. If there is none and the master is known to be on another machine,
+/// fails at once.
+async fn agent_secret(flags: &AgentFlags) -> anyhow::Result<Option<Arc<ClusterSecret>>> {
+    if let Some(path) = &flags.cluster_secret_file {
+        return Ok(Some(Arc::new(ClusterSecret::read(path)?)));
+    }
+    for master in flags.master.addresses() {
+        // If the name does not resolve yet, the link tries again later.
+        let addresses = tokio::net::lookup_host(&master).await;
+        let is_elsewhere =
+            addresses.is_ok_and(|mut found| !found.any(|address| address.ip().is_loopback()));
+        anyhow::ensure!(
+            !is_elsewhere,
+            "the master at {master} is on another machine; start this agent with --cluster_secret_file and a copy of the master's secret"
+        );
+    }
+    Ok(None)
+}
+
+/// Files in which the agent finds registry credentials.
+fn credentials(flags: &AgentFlags) -> CredentialFiles {
+    let given = flags.docker_config.as_ref().map(|config| config.value.0.clone());
+    let own = std::env::var_os("HOME").map(|home| Path::new(&home).join(".docker/config.json"));
+    CredentialFiles { given, own }
+}
+
+/// Chooses the address of an agent.
+fn agent_address(flags: &AgentFlags) -> anyhow::Result<Address> {
+    let flags_of_address = AddressFlags {
+        ip: flags.ip.or(address::discovered(flags.ip_discovery_command.as_deref())?),
+        advertised: flags.advertise_ip,
+        hostname: flags.hostname.as_deref(),
+        other_names: Vec::new(),
+        looks_up_name: flags.hostname_lookup,
+    };
+    let address = Address::choose(&flags_of_address, &ThisMachine);
+    let admitted = agent::admitted_ip(&flags.work_dir);
+    if let Some(ip) = address.forgotten(admitted, &flags_of_address, &ThisMachine) {
+        anyhow::bail!(
+            "this agent was admitted at {ip}, but no host name of this machine resolves to that address now; fix the name resolution, or set --ip"
+        );
+    }
+    warn_when_closed(&address, &flags_of_address);
+    Ok(address)
+}
+
+/// Translates the flags into the agent's configuration.
+fn agent_config(
+    flags: &AgentFlags,
+    address: &Address,
+    cluster_secret: Option<Arc<ClusterSecret>>,
+) -> AgentConfig {
+    AgentConfig {
+        ip: address.own,
+        advertised_ip: address.ip,
+        port: flags.advertise_port.unwrap_or(flags.port),
+        hostname: address.hostname.clone(),
+        masters: flags.master.addresses(),
+        cluster_secret,
+        work_dir: flags.work_dir.clone(),
+        resources: flags.resources.value.clone(),
+        attributes: flags.attributes.value.clone(),
+        domain: flags.domain.as_ref().map(|domain| domain.value.clone()),
+        reconfiguration: flags.reconfiguration_policy.value,
+        engine: flags.containerizers.value.engine,
+        commands: agent::Commands {
+            are_run: flags.containerizers.value.runs_commands,
+            switch_user: flags.switch_user,
+            max_processes: Some(flags.max_processes_per_task).filter(|most| *most > 0),
+            environment: flags
+                .executor_environment_variables
+                .as_ref()
+                .map(|variables| variables.value.0.clone())
+                .unwrap_or_default(),
+        },
+        docker_socket: flags.docker_socket.clone(),
+        engine_timeout: flags.executor_registration_timeout.0,
+        fetching: agent::Fetching {
+            cache_dir: flags.fetcher_cache_dir.clone(),
+            cache_size: flags.fetcher_cache_size.0,
+            stall_timeout: flags.fetcher_stall_timeout.0,
+            frameworks_home: flags.frameworks_home.clone(),
+            size_limit: flags.fetcher_size_limit.0,
+        },
+        bounds_cpu: flags.cgroups_enable_cfs,
+        credentials: credentials(flags),
+        output_limits: flags.output_limits(),
+        remove_delay: flags.docker_remove_delay.0,
+        kill_grace: flags.executor_shutdown_grace_period.0,
+        docker_stop_timeout: flags.docker_stop_timeout.0,
+        sandbox_mount: flags.sandbox_directory.value.0.clone(),
+        container_dns: flags.default_container_dns.clone().unwrap_or_default().of_agent(),
+        max_completed_tasks: flags.max_completed_executors_per_framework,
+        retention: Retention {
+            delay: flags.gc_delay.0,
+            disk_headroom: flags.gc_disk_headroom,
+            watch_interval: flags.disk_watch_interval.0,
+        },
+        image_gc: flags.image_gc_config.of_agent(),
+        cluster: flags.cluster_label.clone(),
+        flags: flags::shown(&flags::AGENT, flags, address.listen).into_iter().collect(),
+    }
+}
+
+/// Runs an agent until it is told to stop.
+pub(crate) async fn agent(flags: AgentFlags) -> anyhow::Result<()> {
+    let address = agent_address(&flags)?;
+    let config = agent_config(&flags, &address, agent_secret(&flags).await?);
+    let address = SocketAddr::new(address.listen, flags.port);
+    let listener = listen::bind(address).await?;
+    warn_when_open(address);
+    let process = Process::new(flags.follow_stdin);
+    let hosts = flags.allowed_hosts.0;
+    let access = Access::new(address.ip(), hosts, flags.access_control_allow_origin.0)
+        .with_member(&config.hostname);
+    let access = config.masters.iter().fold(access, |access, master| access.with_member(master));
+    let service =
+        agent::start(config, Clock, process.tracker.clone(), process.stop.clone()).await?;
+    process.serve(vec![(listener, Site::new(service.router, access))]).await
+}

@@ -1,0 +1,159 @@
+//! Starts the coordination node of a master. While that waits for other masters, both ports say so.
+
+use std::net::SocketAddr;
+use std::os::fd::AsFd as _;
+use std::sync::Arc;
+
+use anyhow::{Context as _, ensure};
+use axum::response::{IntoResponse as _, Response};
+use axum::{Json, Router};
+use coordination::{Config, Network, Node, NodeId, StartError, Tcp, Timing};
+use http::{HeaderMap, StatusCode, header};
+use tokio::net::TcpListener;
+use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+use tracing::{info, warn};
+
+use super::address::Address;
+use super::position::Position;
+use crate::clock::Clock;
+use crate::cluster_secret::ClusterSecret;
+use crate::flags::MasterNode;
+use crate::web::{Access, Site, listen};
+use crate::{readiness, shutdown};
+
+/// Binds the peer port. A master that is alone can do without it.
+pub(super) async fn bind(
+    settings: &MasterNode,
+    address: &Address,
+    position: &Position,
+) -> anyhow::Result<Option<std::net::TcpListener>> {
+    match listen::bind(SocketAddr::new(address.listen, position.peer.port)).await {
+        Ok(listener) => Ok(Some(listener.into_std()?)),
+        Err(error) if settings.topology.has_several() => Err(error.into()),
+        Err(error) => {
+            warn!("no other master can join this one: {error}");
+            Ok(None)
+        }
+    }
+}
+
+/// The secret that masters and agents on other machines must know. A master that they can reach always has one.
+pub(super) fn secret(
+    settings: &MasterNode,
+    address: &Address,
+    position: &Position,
+) -> anyhow::Result<Option<Arc<ClusterSecret>>> {
+    let MasterNode { mesos: flags, topology, .. } = settings;
+    let secret = match &flags.cluster_secret_file {
+        Some(path) => ClusterSecret::read(path)?,
+        None if address.listen.is_loopback() => return Ok(None),
+        None => {
+            let path = flags.work_dir.join("cluster_secret");
+            std::fs::create_dir_all(&flags.work_dir)
+                .with_context(|| format!("cannot create {}", flags.work_dir.display()))?;
+            ensure!(
+                path.exists() || !flags.join,
+                "all masters need the same secret; copy {} from a master of the cluster",
+                path.display()
+            );
+            if let Some(first) = topology.masters.values().next().filter(|_| topology.has_several())
+            {
+                ensure!(
+                    path.exists() || *first == position.peer,
+                    "all masters need the same secret; copy {} from {}, which creates it at its first start",
+                    path.display(),
+                    first.host
+                );
+            }
+            info!(
+                "agents on other machines need a copy of {} (--cluster_secret_file)",
+                path.display()
+            );
+            ClusterSecret::read_or_make(&path)?
+        }
+    };
+    Ok(Some(Arc::new(secret)))
+}
+
+/// Translates the flags into the configuration of the coordination node.
+pub(super) fn config(
+    settings: &MasterNode,
+    position: Position,
+    listener: Option<std::net::TcpListener>,
+    secret: Option<&ClusterSecret>,
+) -> Config {
+    let MasterNode { mesos: flags, topology, .. } = settings;
+    let masters = topology.masters.iter().filter(|_| topology.has_several());
+    Config {
+        network: listener.map(|listener| {
+            Arc::new(Tcp::new(listener, secret.map(ClusterSecret::bytes))) as Arc<dyn Network>
+        }),
+        address: position.peer.to_string(),
+        masters: masters
+            .map(|(number, server)| (NodeId((*number).into()), server.to_string()))
+            .collect(),
+        may_found: !flags.join,
+        timing: Timing { election_timeout: flags.election_timeout.0 },
+        exit_after_durable_write: flags.exit_after_durable_write,
+        stall_durable_writes_for: flags.stall_durable_writes_for.clone(),
+        ..Config::new(position.node, &flags.work_dir, || Clock.wall())
+    }
+}
+
+/// Starts the node. Returns `None` if the process is told to stop first.
+pub(super) async fn start(
+    config: Config,
+    ports: &[(TcpListener, Access)],
+    follow_stdin: bool,
+) -> anyhow::Result<Option<Node>> {
+    let (folder, waiting_for) = (config.data_dir.clone(), config.waiting_for.subscribe());
+    tokio::select! {
+        started = Node::start(config) => match started {
+            Err(refused @ StartError::Refused(_)) => Err(refused.into()),
+            started => started.map(Some).with_context(|| format!("cannot start on the data in {}", folder.display())),
+        },
+        stopped = explain_the_wait(waiting_for, ports, follow_stdin) => stopped.map(|()| None),
+    }
+}
+
+/// Once the start has to wait, answers every request with the reason. Returns when the process is told to stop.
+async fn explain_the_wait(
+    mut waiting_for: watch::Receiver<Option<String>>,
+    ports: &[(TcpListener, Access)],
+    follow_stdin: bool,
+) -> anyhow::Result<()> {
+    if waiting_for.changed().await.is_err() {
+        return std::future::pending().await;
+    }
+    let (tracker, stop) = (TaskTracker::new(), CancellationToken::new());
+    let _stop_when_started = stop.clone().drop_guard();
+    let router = Router::new().fallback(async move |headers: HeaderMap| {
+        unavailable(&headers, waiting_for.borrow().clone().unwrap_or_default())
+    });
+    for (listener, access) in ports {
+        let listener = TcpListener::from_std(listener.as_fd().try_clone_to_owned()?.into())?;
+        tracker.spawn(listen::serve(
+            listener,
+            Site::new(router.clone(), access.clone()),
+            tracker.clone(),
+            stop.clone(),
+        ));
+    }
+    // Masters are started one after the other, so `systemctl start` must return on the first.
+    readiness::report();
+    info!("stopping on {}", shutdown::requested(follow_stdin).await?);
+    Ok(())
+}
+
+/// Text that reloads itself for browsers, and JSON for programs.
+fn unavailable(headers: &HeaderMap, reason: String) -> Response {
+    let accepted = headers.get(header::ACCEPT).and_then(|kinds| kinds.to_str().ok());
+    let body = match accepted.is_some_and(|kinds| kinds.contains("text/html")) {
+        true => ([(header::REFRESH, "2")], format!("This Ekiden master is starting.\n\n{reason}"))
+            .into_response(),
+        false => Json(serde_json::json!({ "message": reason })).into_response(),
+    };
+    (StatusCode::SERVICE_UNAVAILABLE, body).into_response()
+}

@@ -1,0 +1,117 @@
+//! Finds out which of the configured masters this one is.
+
+use anyhow::{Context as _, bail, ensure};
+use coordination::NodeId;
+
+use super::address::{Address, System};
+use crate::flags::{Server, Topology};
+
+/// This master's place in its cluster.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Position {
+    pub(super) node: NodeId,
+    /// Where the other masters reach it.
+    pub(super) peer: Server,
+}
+
+impl Position {
+    /// `stored` is the number in the data folder, if that holds any data.
+    pub(super) fn find(
+        topology: &Topology,
+        peer_port: u16,
+        address: &Address,
+        stored: Option<NodeId>,
+        system: &impl System,
+    ) -> anyhow::Result<Self> {
+        let Topology { masters, is_numbered, myid } = topology;
+        let given = myid.map(|number| NodeId(number.into()));
+        if !topology.has_several() {
+            let port = masters.values().next().map_or(peer_port, |server| server.port);
+            // Earlier versions stored the number 1, whatever `myid` said.
+            let node = stored.or(given).unwrap_or(NodeId(1));
+            return Ok(Self { node, peer: Server { host: address.hostname.clone(), port } });
+        }
+        let is_elsewhere =
+            |server: &&Server| system.addresses(&server.host).iter().any(|ip| !ip.is_loopback());
+        let is_own = |server: &Server| {
+            let listens_on = |ip| address.listen.is_unspecified() && system.is_own(ip);
+            server.host == address.hostname
+                || system
+                    .addresses(&server.host)
+                    .into_iter()
+                    .any(|ip| ip == address.own || ip == address.ip || listens_on(ip))
+        };
+        let own: Vec<u8> = masters
+            .iter()
+            .filter(|(_, server)| is_own(server))
+            .map(|(number, _)| *number)
+            .collect();
+        let listed = match (&own[..], *myid) {
+            ([found], Some(myid)) if *is_numbered && *found != myid => {
+                bail!(
+                    "`myid` is {myid}, but this machine is `server.{found}` in zoo.cfg; correct one of them"
+                )
+            }
+            ([found], _) => *found,
+            (_, Some(myid)) => myid,
+            ([], None) => bail!(
+                "this machine is not in the list of masters; add it, or set --ip or --hostname to its entry"
+            ),
+            (_, None) => bail!(
+                "this machine is in the list of masters more than once; choose its entry with --myid"
+            ),
+        };
+        if address.listen.is_loopback()
+            && let Some(other) = masters.values().find(is_elsewhere)
+        {
+            bail!(
+                "this master would listen only on {}, which {} cannot reach; set --ip",
+                address.listen,
+                other.host
+            );
+        }
+        let peer = masters
+            .get(&listed)
+            .context("this machine is not in the list of masters; add it")?
+            .clone();
+        let node = given.or(stored).unwrap_or(NodeId(listed.into()));
+        ensure!(
+            !is_numbered || node.0 == u64::from(listed),
+            "the data folder belongs to master {node}, but this machine is `server.{listed}` in zoo.cfg; correct that line"
+        );
+        Ok(Self { node, peer })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::nodes::address::{AddressFlags, ThisMachine};
+
+    /// The number of the master at 127.0.0.`last`, in a list of .1 to .3.
+    fn number(last: u8, is_numbered: bool, myid: Option<u8>, stored: Option<u64>) -> String {
+        let masters =
+            (1..=3).map(|n| (n, Server { host: format!("127.0.0.{n}"), port: 2888 })).collect();
+        let flags = AddressFlags { ip: Some([127, 0, 0, last].into()), ..AddressFlags::default() };
+        let (topology, address) =
+            (Topology { masters, is_numbered, myid }, Address::choose(&flags, &ThisMachine));
+        let found = Position::find(&topology, 2888, &address, stored.map(NodeId), &ThisMachine);
+        found.map_or_else(|error| error.to_string(), |position| position.node.to_string())
+    }
+
+    #[test]
+    fn a_master_keeps_its_number_when_the_list_shifts() {
+        assert_eq!(number(2, false, None, None), "2");
+        assert_eq!(number(2, false, None, Some(3)), "3");
+        assert_eq!(number(3, false, Some(4), None), "4");
+    }
+
+    #[test]
+    fn a_wrong_number_is_refused_with_the_cure() {
+        assert!(
+            number(2, true, Some(1), None).contains("`myid` is 1, but this machine is `server.2`")
+        );
+        assert!(number(2, true, None, Some(1)).contains("belongs to master 1"));
+        assert!(number(9, false, None, None).contains("not in the list"));
+    }
+}

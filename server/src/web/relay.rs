@@ -1,0 +1,75 @@
+//! Marks a request that one master passes on to another.
+//!
+//! The first master has checked the request against its own names, which the second may not know. It vouches for the
+//! request with a signed header, which also carries the client's address for the history.
+
+use std::net::SocketAddr;
+
+use axum::extract::{ConnectInfo, Request};
+use http::request::Parts;
+use http::{HeaderName, HeaderValue, Method, Uri};
+use subtle::ConstantTimeEq as _;
+
+use crate::cluster_secret::ClusterSecret;
+
+const RELAYED_FOR: HeaderName = HeaderName::from_static("ekiden-relayed-for");
+
+/// Extension of a request that another master has vouched for.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Relayed;
+
+fn voucher(key: &ClusterSecret, client: SocketAddr, method: &Method, uri: &Uri) -> String {
+    format!(
+        "{client} {}",
+        key.sign(&[format!("relay {client} {method} {}", uri.path()).as_bytes()])
+    )
+}
+
+/// Vouches for a request.
+pub(crate) fn sign(key: &ClusterSecret, head: &mut Parts) {
+    if let Some(ConnectInfo(client)) = head.extensions.get()
+        && let Ok(value) = HeaderValue::try_from(voucher(key, *client, &head.method, &head.uri))
+    {
+        head.headers.insert(RELAYED_FOR, value);
+    }
+}
+
+/// Whether a master has vouched for the request. If so, it is treated as coming from that master's client.
+pub(super) fn accept(key: &ClusterSecret, request: &mut Request) -> bool {
+    let vouched_for = || {
+        let given = request.headers().get(RELAYED_FOR)?.to_str().ok()?;
+        let client = given.split_once(' ')?.0.parse().ok()?;
+        let expected = voucher(key, client, request.method(), request.uri());
+        bool::from(given.as_bytes().ct_eq(expected.as_bytes())).then_some(client)
+    };
+    let Some(client) = vouched_for() else { return false };
+    request.extensions_mut().insert(ConnectInfo(client));
+    request.extensions_mut().insert(Relayed);
+    true
+}
+
+#[cfg(test)]
+mod tests {
+    use axum::body::Body;
+
+    use super::*;
+
+    #[test]
+    fn a_voucher_counts_only_in_its_cluster_and_for_its_path() {
+        let key = |cluster| ClusterSecret::of_masters(None, cluster);
+        let client: SocketAddr = "192.0.2.7:4711".parse().unwrap();
+        let (mut head, ()) = http::Request::get("/v2/apps")
+            .extension(ConnectInfo(client))
+            .body(())
+            .unwrap()
+            .into_parts();
+        sign(&key(1), &mut head);
+        head.extensions.clear();
+        let mut request = Request::from_parts(head, Body::empty());
+        assert!(!accept(&key(2), &mut request));
+        assert!(accept(&key(1), &mut request));
+        assert_eq!(request.extensions().get::<ConnectInfo<SocketAddr>>().unwrap().0, client);
+        *request.uri_mut() = Uri::from_static(wire::link::PATH);
+        assert!(!accept(&key(1), &mut request));
+    }
+}
