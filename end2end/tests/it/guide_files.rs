@@ -5,6 +5,8 @@ use std::{fs, os::unix::fs::symlink, path::Path};
 
 use anyhow::{Context, Result, ensure};
 use end2end::{
+    curl,
+    ensemble::{Ensemble, MASTERS},
     own_machine::{OwnMachine, PATIENCE},
     waiting::until,
 };
@@ -109,18 +111,37 @@ async fn the_guides_files_start_a_master_and_an_agent() -> Result<()> {
 }
 
 #[tokio::test]
-async fn three_masters_are_refused_before_anything_is_written() -> Result<()> {
-    let machine = OwnMachine::start(&[MACHINES[0].1]).await?;
-    let root = machine.path("master-1");
-    files("master-1", &root, &|line| Some(with_our_addresses(line)))?;
-    let root = format!("--config_root={}", root.display());
-    let mut master = machine.node("master", machine.program(), &["master", &root])?;
-    let ended = tokio::time::timeout(PATIENCE, master.wait()).await??;
-    let told = machine.log("master");
-    ensure!(ended.code() == Some(2) && !machine.path("master").exists(), "{ended}: {told}");
-    for file in ["mesos/zk", "mesos-master/quorum", "conf/master", "conf/zk", "zoo.cfg"] {
-        let about = told.lines().any(|line| line.contains(file) && line.contains("one master"));
-        ensure!(about, "the log does not reject {file}: {told}");
+async fn the_guides_files_start_three_masters() -> Result<()> {
+    let mut cluster = Ensemble::prepare().await?;
+    for master in MASTERS {
+        let root = cluster.machine(master).path("");
+        // The machines differ only in `myid` and in their host names.
+        files("master-1", &root, &|line| {
+            Some(match line {
+                "1" => master.to_string(),
+                "182.48.115.233" => format!("192.0.2.{master}"),
+                line => with_our_addresses(line),
+            })
+        })?;
+        fs::remove_file(root.join("etc/mesos-master/cluster_secret_file"))?;
     }
-    Ok(())
+    files("slave-1", &cluster.machine(0).path(""), &|line| Some(with_our_addresses(line)))?;
+    cluster.start_master(1)?;
+    cluster.machine(1).says("node", "waiting for more masters").await?;
+    let waiting = curl::get("http://192.0.2.1:8080/v2/apps").await?;
+    ensure!(
+        waiting.status == 503 && waiting.body.contains("2 of these must run"),
+        "{}",
+        waiting.body
+    );
+
+    let secret = cluster.work_dir(1).join("cluster_secret");
+    for master in [2, 3] {
+        cluster.start_master(master)?;
+        let log = cluster.exited(master).await?;
+        ensure!(log.contains("cluster_secret from 192.0.2.1"), "{log}");
+        fs::copy(&secret, cluster.work_dir(master).join("cluster_secret"))?;
+    }
+    cluster.configure(0, "etc/mesos-slave/cluster_secret_file", &secret.to_string_lossy())?;
+    cluster.start_all("noop").await.map(drop)
 }

@@ -20,6 +20,7 @@ mod image_gc;
 mod kill_points;
 mod log_viewer;
 mod master_killed;
+mod masters;
 mod operations;
 mod other_machine;
 mod packages;

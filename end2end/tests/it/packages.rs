@@ -193,7 +193,7 @@ async fn the_names_of_the_original_services_start_restart_and_stop_the_new_ones(
     machine.run("echo 2 > /etc/mesos-master/quorum").await?;
     ensure!(machine.run("systemctl start mesos-master").await.is_err(), "it starts with quorum 2");
     let log = machine.run("journalctl --no-pager --unit=ekiden-master").await?;
-    ensure!(log.contains("there is only one master so far"), "{log}");
+    ensure!(log.contains("does not fit the number of masters"), "{log}");
     Ok(())
 }
 

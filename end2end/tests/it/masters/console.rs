@@ -1,0 +1,62 @@
+//! The consoles on a follower, while the leader is lost.
+
+use end2end::browser::{Browser, Reader, hook, row};
+
+use super::*;
+
+#[tokio::test]
+async fn a_person_on_a_follower_sees_a_deployment_finish_and_keeps_a_half_typed_form() -> Result<()>
+{
+    let mut cluster = Ensemble::start("mesos").await?;
+    let leader = cluster.leaders().await?.marathon;
+    let (follower, gate) = (next(leader), cluster.machine(0).path("healthy"));
+    let mut app = sleeper(2);
+    let command = json!({"value": format!("test -e {}", gate.display())});
+    app["healthChecks"] = json!([{"protocol": "COMMAND", "command": command, "delaySeconds": 0, "intervalSeconds": 2, "timeoutSeconds": 1}]);
+    put(follower, "web", &app).await?;
+    let status = |app| format!("{} {}", row(app), hook("app-status"));
+    Browser::read("failover", Reader::ENGLISH, async |browser| {
+        browser.go(&format!("http://{}/ui/apps", address(follower, 8080))).await?;
+        browser.attribute(&hook("live-dot"), "class", "live", PATIENCE).await?;
+        browser.attribute(&status("/web"), "data-status", "deploying", PATIENCE).await?;
+        browser.text(&hook("masters"), |text| text.contains("3 / 3")).await?;
+        browser.mark().await?;
+        browser.click(&hook("btn-create-app")).await?;
+        browser.type_into(&hook("field-appId"), "typed").await?;
+
+        cluster.inflict(Fault::Pause, leader).await?;
+        browser.text(&hook("toast"), |text| text.contains("Another master has taken over")).await?;
+        fs::write(&gate, "")?;
+        browser.type_into(&hook("field-cmd"), "sleep 1000").await?;
+        browser.click(&hook("btn-submit-app")).await?;
+        for app in ["/web", "/typed"] {
+            browser.attribute(&status(app), "data-status", "running", PATIENCE).await?;
+        }
+        browser
+            .text(&hook("masters"), |text| text.contains("2 / 3") && text.contains("Unreachable"))
+            .await?;
+        browser.still_marked().await
+    })
+    .await?;
+
+    let leader = cluster.heal().await?.mesos;
+    Browser::read(
+        "failover-on-a-phone",
+        Reader { window: (390, 844), ..Reader::CHINESE_IN_THE_DARK },
+        async |browser| {
+            browser.go(&format!("http://{}/", address(next(leader), 5050))).await?;
+            browser.attribute(&hook("live-dot"), "class", "live", PATIENCE).await?;
+            browser.mark().await?;
+            cluster.inflict(Fault::Kill, leader).await?;
+            browser
+                .text(&hook("masters"), |text| text.contains("2 / 3") && text.contains("失联"))
+                .await?;
+            ensure!(
+                browser.script("return document.documentElement.scrollWidth <= innerWidth").await?
+                    == true
+            );
+            browser.still_marked().await
+        },
+    )
+    .await
+}
