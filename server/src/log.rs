@@ -4,7 +4,7 @@
 //! the newest. There is one file per level, with the messages of that level and above.
 
 use std::fs::{self, File, OpenOptions};
-use std::io;
+use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
@@ -75,7 +75,10 @@ impl LogConfig {
     pub(crate) fn open(&self) -> anyhow::Result<()> {
         let filter =
             EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new(self.directives()));
-        let errors = (!self.is_quiet).then(|| fmt::layer().with_writer(io::stderr));
+        let errors = (!self.is_quiet).then(|| {
+            let layer = fmt::layer().with_writer(io::stderr);
+            if io::stderr().is_terminal() { layer } else { layer.with_ansi(false) }
+        });
         let files = match &self.folder {
             Some(folder) => {
                 let files = files(folder, self.program)
