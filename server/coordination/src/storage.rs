@@ -201,15 +201,22 @@ impl LogSpace {
         let fits = |state: &State| {
             state.is_closed || state.reserved.saturating_add(bytes) <= self.usable(state)
         };
-        if fits(&self.state.borrow()) {
-            return;
+        let mut states = self.state.subscribe();
+        loop {
+            let before = match &*states.borrow_and_update() {
+                state if fits(state) => return,
+                state => (state.reserved, state.spares),
+            };
+            // The reference to the log is dropped before waiting, so that a waiter does not keep the log open.
+            if let Some(orders) = orders.upgrade() {
+                orders.spares(self.spares_for(bytes));
+            }
+            // Earlier writes may use up the new segments, so the order is repeated after each of them.
+
+            let _ = states
+                .wait_for(|state| fits(state) || (state.reserved, state.spares) != before)
+                .await;
         }
-        // Reservations use the space that exists already, so only this change needs new segments. The
-        // reference to the log is dropped before waiting, so that a waiter does not keep the log open.
-        if let Some(orders) = orders.upgrade() {
-            orders.spares(self.spares_for(bytes));
-        }
-        let _ = self.state.subscribe().wait_for(fits).await;
     }
 
     async fn wait_for_segment(&self) {
