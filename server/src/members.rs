@@ -57,8 +57,12 @@ impl From<PathRejection> for Failure {
 
 /// All masters; empty while this one has no contact with the raft leader.
 pub(crate) fn describe(cluster: &Cluster) -> Vec<Member> {
-    let (mesos, marathon) = (cluster.winner(Election::Mesos), cluster.winner(Election::Marathon));
     let members = cluster.members().borrow().clone();
+    with_leaders(members, cluster)
+}
+
+fn with_leaders(members: Vec<coordination::Member>, cluster: &Cluster) -> Vec<Member> {
+    let (mesos, marathon) = (cluster.winner(Election::Mesos), cluster.winner(Election::Marathon));
     let describe = |member: coordination::Member| Member {
         id: member.node.0,
         address: member.address,
@@ -90,7 +94,7 @@ pub(crate) fn routes(cluster: Cluster) -> Router {
 }
 
 async fn list(State(cluster): State<Cluster>) -> Result<Json<Members>, Failure> {
-    let members = describe(&cluster);
+    let members = with_leaders(cluster.current_members().await, &cluster);
     if members.is_empty() {
         let message = "this master has no contact with a leader; more than half of the masters must run and reach each other";
         return Err(ClusterError::Unavailable(message.to_owned()).into());

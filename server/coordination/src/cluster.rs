@@ -142,6 +142,20 @@ impl Cluster {
         self.members.clone()
     }
 
+    /// Like [`Self::members`], but includes a change that was just made, unless the raft leader is slow to answer.
+    pub async fn current_members(&self) -> Vec<Member> {
+        let asked = self.run(|replica| async move {
+            let patience = replica.config.timing.renewal_interval();
+            match replica.remote_leader()? {
+                None => replica.confirm().await.map(|_| replica.current_members()),
+                Some(leader) => {
+                    Ok(replica.peers.call_within(leader, Message::Members, patience).await?)
+                }
+            }
+        });
+        asked.await.unwrap_or_else(|_| self.members.borrow().clone())
+    }
+
     /// The master that leads an election.
     pub fn winner(&self, election: Election) -> Option<NodeId> {
         let state = self.published.state();

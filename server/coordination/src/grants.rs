@@ -193,6 +193,10 @@ impl Replica {
         }
     }
 
+    pub(crate) fn current_members(&self) -> Vec<Member> {
+        self.describe(&self.roster(), &lock(&self.grants))
+    }
+
     /// The members as this node sees them while it is the raft leader.
     pub(crate) fn describe(&self, roster: &Roster, grants: &Grants) -> Vec<Member> {
         let (voters, now) = (self.voters(), self.now());

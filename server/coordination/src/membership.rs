@@ -142,8 +142,7 @@ impl Replica {
     /// Raises the feature level to what all members understand. Only the raft leader can.
     pub(crate) async fn raise_feature_level(&self) -> Result<(), Unavailable> {
         let higher = || {
-            let supported =
-                features::supported_by(&self.describe(&self.roster(), &lock(&self.grants)))?;
+            let supported = features::supported_by(&self.current_members())?;
             (supported > features::level(&self.published.state()).ok()?).then_some(supported)
         };
         if higher().is_none() {

@@ -35,6 +35,7 @@ async fn a_person_on_a_follower_sees_a_deployment_finish_and_keeps_a_half_typed_
         browser
             .text(&hook("masters"), |text| text.contains("2 / 3") && text.contains("Unreachable"))
             .await?;
+        browser.keep_picture("failover").await?;
         browser.still_marked().await
     })
     .await?;
@@ -55,6 +56,7 @@ async fn a_person_on_a_follower_sees_a_deployment_finish_and_keeps_a_half_typed_
                 browser.script("return document.documentElement.scrollWidth <= innerWidth").await?
                     == true
             );
+            browser.keep_picture("failover-on-a-phone").await?;
             browser.still_marked().await
         },
     )

@@ -12,6 +12,11 @@ async fn a_master_is_replaced_removed_and_added_again() -> Result<()> {
     let refused = cluster.ekiden(&["member", "replace", "1"]).await.unwrap_err().to_string();
     ensure!(refused.contains("master 1 is running"), "{refused}");
 
+    cluster.ekiden(&["member", "add", "4", "192.0.2.4"]).await?;
+    ensure!(cluster.ekiden(&["member", "list"]).await?.contains("192.0.2.4:2888"));
+    cluster.ekiden(&["member", "remove", "4"]).await?;
+    ensure!(!cluster.ekiden(&["member", "list"]).await?.contains("192.0.2.4"));
+
     cluster.inflict(Fault::Kill, 1).await?;
     fs::remove_dir_all(cluster.work_dir(1))?;
     cluster.start_master(1)?;

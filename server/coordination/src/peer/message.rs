@@ -55,6 +55,8 @@ pub(crate) enum Message {
     Join(Application),
     /// To the leader. Replies with `Result<(), String>`.
     Change(MemberChange),
+    /// To the leader. Replies with all `Member`s.
+    Members,
     /// A request of the program that uses this crate. Replies with bytes.
     Query(Bytes),
 }

@@ -116,6 +116,7 @@ impl Replica {
             Message::ReadIndex => reply(self.confirm().await.map(|id| id.index())),
             Message::Join(application) => reply(self.admit(&application).await),
             Message::Change(change) => reply(self.change_members(&change).await),
+            Message::Members => success(self.current_members()),
             Message::Query(query) => match self.queries.get() {
                 Some(handler) => success(handler(query).await),
                 None => reply::<()>(Err("it is still starting")),

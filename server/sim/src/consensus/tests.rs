@@ -245,6 +245,7 @@ fn a_hand_over_whose_message_is_lost_ends_in_an_election() -> Outcome {
         scene.masters.spawn(leader, async move {
             cluster.change(MemberChange::Remove(number(leader))).await
         });
+        scene.operator = Operator::AwaitingStop(leader);
         scene.run_for(scene.masters.tick * ticks)?;
         scene.sever(0, 1, ms(60));
         scene.run_for(ms(1_000))?;

@@ -29,6 +29,8 @@ const SAMPLES: &[(&str, &str)] = &[
     ("log_dir", "/nowhere"),
     ("logging_level", "error"),
     ("master", "zk://127.0.0.1:2181/mesos"),
+    ("myid", "1"),
+    ("quorum", "1"),
     ("resources", "cpus:4"),
     ("stall_durable_writes_for", "/nowhere"),
     ("webui_url", "http://master-1"),
