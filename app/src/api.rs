@@ -1,4 +1,4 @@
-//! Data access of the pages. No other module sends requests.
+//! Data access for the pages. No other module sends requests.
 //!
 //! On the server, a request goes directly to the backend in the leptos context and is limited by the page's deadline.
 //! In the browser it goes to `/ui/api/v1/…` on the same origin. Callers use the same function in both cases.
@@ -17,7 +17,7 @@ use wire::console::Places;
 
 use crate::backend::ConsoleError;
 
-/// A response that is still being loaded and borrows nothing.
+/// A pending response that borrows nothing.
 pub type Pending<T> = BoxFuture<'static, Result<T, ConsoleError>>;
 
 /// Apps and agents whose names contain `text`.

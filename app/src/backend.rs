@@ -12,14 +12,14 @@ use wire::console::{
 };
 use wire::marathon::ErrorBody;
 
-/// The reason why a page has no data.
+/// Why a page has no data.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub enum ConsoleError {
     /// The requested object does not exist.
     #[error("{what} does not exist")]
     NotFound {
-        /// Name of the object for the user: "agent `S1`".
+        /// User-facing name of the object, such as "agent `S1`".
         what: String,
     },
     /// There is no leader, or the agent cannot be reached. This may be temporary.
@@ -81,9 +81,9 @@ pub trait FilesBackend: Send + Sync + 'static {
 pub trait ClusterBackend: FilesBackend {
     /// Finds apps and agents whose names contain `text`.
     fn find(&self, text: String) -> Answer<'_, Places>;
-    /// Returns the cluster's key figures, shown next to the tables.
+    /// Returns the cluster summary shown next to the tables.
     fn overview(&self) -> Answer<'_, Overview>;
-    /// Returns the three task lists of the home page, all from the same state.
+    /// Returns the home page's three task lists from one consistent snapshot.
     fn home(
         &self,
         active: ListQuery,
@@ -110,8 +110,8 @@ pub trait AppsBackend: FilesBackend {
     fn app(&self, query: AppQuery) -> Answer<'_, Option<AppDetail>>;
     /// Lists deployments.
     fn deployments(&self, query: DeploymentsQuery) -> Answer<'_, DeploymentList>;
-    /// Previews an update of an app without applying it. If Marathon would reject it, the error has the status of that
-    /// response.
+    /// Previews an app update without applying it. If Marathon would reject the update, the error carries the HTTP
+    /// status Marathon would return.
     fn review(
         &self,
         id: String,
@@ -122,7 +122,7 @@ pub trait AppsBackend: FilesBackend {
     fn log_place(&self, task: String) -> Answer<'_, LogPlace>;
 }
 
-/// Location of a task, also after it has ended.
+/// Location of a running or ended task.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LogPlace {
     pub agent: String,
@@ -130,7 +130,7 @@ pub struct LogPlace {
     pub executor: String,
 }
 
-/// How long rendering on the server waits for data. Called once per request for a new timer.
+/// Limits how long server-side rendering waits for data. Called once per request to start a new timer.
 ///
 /// After the deadline the page is sent without the data and with a notice, which is better than no page at all.
 #[derive(Clone)]

@@ -1,7 +1,6 @@
-//! What a page knows before it loads any data: its console, language and theme, and the server's clock.
+//! A page's boot data: its console, language and theme, and the server's time.
 //!
-//! The server writes this into `<html data-boot>` and the browser reads it back, so that both render the same first
-//! page.
+//! The server writes this into `<html data-boot>` and the browser reads it back, so that their initial renders match.
 
 use leptos::prelude::*;
 use serde::{Deserialize, Serialize};
@@ -16,7 +15,7 @@ pub enum ConsoleKind {
     Apps,
 }
 
-/// A language of the consoles.
+/// A supported UI language.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Lang {
     /// English.
@@ -37,7 +36,7 @@ impl Lang {
         }
     }
 
-    /// The other language, which the switch offers.
+    /// The language that the language toggle switches to.
     pub fn other(self) -> Self {
         match self {
             Self::En => Self::ZhCn,
@@ -100,7 +99,7 @@ impl Theme {
         [Self::System, Self::Light, Self::Dark].into_iter().find(|theme| theme.name() == name)
     }
 
-    /// The theme that follows when the switch is clicked.
+    /// The theme that the theme toggle switches to next.
     pub fn next(self) -> Self {
         match self {
             Self::System => Self::Light,
@@ -110,7 +109,7 @@ impl Theme {
     }
 }
 
-/// What a page knows before it loads any data.
+/// Settings available to a page before it loads any data.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Boot {
     /// The console that the page belongs to.
@@ -121,7 +120,7 @@ pub struct Boot {
     pub cluster_url: String,
     /// URL of the application console for this browser; `/ui/apps` on the application console itself.
     pub apps_url: String,
-    /// This console's own origin for this browser, such as `http://host:8080`.
+    /// This console's origin as seen by the browser, such as `http://host:8080`.
     pub origin: String,
     /// The server's clock at the time of rendering, in milliseconds since the Unix epoch.
     pub now_ms: u64,
@@ -129,9 +128,9 @@ pub struct Boot {
     pub deployments: u64,
     /// Whether the server has the WebAssembly bundle. Without it, pages reload themselves periodically.
     pub has_script: bool,
-    /// Token in the forms of this page, by which the server recognises its own forms.
+    /// Token embedded in this page's forms so that the server can verify it issued them.
     pub form_token: String,
-    /// Why the form that led to this page was rejected.
+    /// Why the form just submitted was rejected, if it was.
     pub refused: Option<Refused>,
 }
 
@@ -145,12 +144,12 @@ pub struct Refused {
 }
 
 impl Boot {
-    /// The page's own value, from the leptos context.
+    /// The current page's boot data, from the leptos context.
     pub fn here() -> Self {
         expect_context::<Self>()
     }
 
-    /// An English page on its own console.
+    /// Sample boot data for an English page of the given console.
     #[cfg(test)]
     pub(crate) fn sample(kind: ConsoleKind) -> Self {
         Self {
@@ -207,7 +206,7 @@ mod browser {
         serde_json::from_str(&text).ok()
     }
 
-    /// Starts what only a browser can do, after the first page is in place: its own clock and the event stream.
+    /// Starts the browser's clock and the event stream after the initial render.
     pub fn take_over(stream: Stream) {
         let now = Now::here();
         Effect::new(move |_| {

@@ -1,8 +1,8 @@
-//! Tests that all text is readable in both themes, with the contrast of at least 4.5 that WCAG 2 requires.
+//! Tests that all text meets the WCAG 2 minimum contrast ratio of 4.5 in both themes.
 
 /// The colour tokens of both consoles.
 const TOKENS: &str = include_str!("../../style/tokens.css");
-/// Style sheets that use them.
+/// Style sheets that use the colour tokens.
 const RULES: [&str; 3] = [
     include_str!("../../style/components.css"),
     include_str!("../../style/pages.css"),

@@ -1,4 +1,4 @@
-//! An app definition while a user edits it, as a form and as JSON.
+//! Editing of app definitions, as a form or as JSON.
 //!
 //! The JSON text is authoritative. [`Form`] reads it and writes back only what was changed, so that members without a
 //! form field and the layout of the text are preserved. Everything here is pure; the pages only render it.

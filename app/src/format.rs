@@ -24,7 +24,7 @@ pub fn share(value: f64) -> String {
     format!("{}%", decimals(value * 100.0, 3))
 }
 
-/// `part` as a percentage of `whole` without the sign, with one decimal below 10: "57", "4.4". 0 if `whole` is 0.
+/// `part` as a percentage of `whole`, with no `%`. Values below 10 get one decimal: "57", "4.4". 0 if `whole` is 0.
 pub fn percent(part: f64, whole: f64) -> String {
     if whole <= 0.0 {
         return "0".to_owned();
@@ -39,8 +39,8 @@ pub fn bar(part: f64, whole: f64) -> String {
     format!("{}%", decimals(value, 2))
 }
 
-/// Bytes in the style of the cluster console: binary steps, called B, KB, MB, GB, TB and PB, with one decimal from GB
-/// on: "512 MB", "1.0 GB".
+/// Formats bytes for the cluster console in powers of 1024, labelled B, KB, MB, GB, TB and PB. GB and above get one
+/// decimal: "512 MB", "1.0 GB".
 pub fn bytes(value: f64) -> String {
     const UNITS: [&str; 6] = ["B", "KB", "MB", "GB", "TB", "PB"];
     let (value, step) = scaled(value, 1024.0, UNITS.len());
@@ -53,8 +53,8 @@ pub fn mebibytes(value: f64) -> String {
     bytes(value * 1_048_576.0)
 }
 
-/// Bytes in the style of the application console: B, KiB, MiB, GiB, TiB and PiB. From 800 of one unit on, the next
-/// larger one is used: "512 MiB", "1 GiB".
+/// Formats bytes for the application console as B, KiB, MiB, GiB, TiB or PiB. Values of 800 or more move up to the next
+/// unit: "512 MiB", "1 GiB".
 pub fn bytes_iec(value: f64, places: usize) -> String {
     const UNITS: [&str; 6] = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
     let (value, step) = scaled(value, 800.0, UNITS.len());
@@ -72,8 +72,8 @@ pub fn short_id(id: &str) -> String {
 /// Names up to this length are not shortened in task ids.
 const TASK_NAME: usize = 20;
 
-/// A task id shortened to what distinguishes the tasks of one app: the start of the UUID, the container's name, and the
-/// number of the attempt if it is not the first. "nginx.instance-f1a121be….2"
+/// Shortens a task id to the parts that tell an app's tasks apart: the start of the UUID, the container name, and the
+/// attempt number if above 1. Example: "nginx.instance-f1a121be….2".
 pub fn short_task(id: &str) -> String {
     let suffix = id.find(".instance-").map(|dot| dot + ".instance-".len()).or_else(|| {
         let dot = id.rfind('.')?;

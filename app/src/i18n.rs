@@ -1,8 +1,8 @@
-//! All texts of the consoles in both languages.
+//! All UI strings, in both languages.
 //!
-//! Each text is defined once with its translations side by side, so a missing translation does not compile. Texts with
-//! numbers or names are functions in [`phrases`]; texts are never assembled from fragments. API terms and JSON keys
-//! stay in English.
+//! Each string is defined once with its translations side by side, so a missing translation does not compile. Strings
+//! containing numbers or names are functions in [`phrases`], and are never assembled from fragments. API terms and JSON
+//! keys stay in English.
 
 pub mod apps;
 pub mod cluster;
@@ -15,7 +15,7 @@ pub use cluster::ClusterWords;
 pub use definition::FormWords;
 pub use shell::ShellWords;
 
-/// Defines a set of texts: `field: "English", "中文";`.
+/// Defines a set of strings: `field: "English", "中文";`.
 macro_rules! words {
     ($(#[$doc:meta])* $name:ident { $($field:ident: $en:literal, $zh:literal;)* }) => {
         $(#[$doc])*
@@ -28,7 +28,7 @@ macro_rules! words {
             const EN: Self = Self { $($field: $en,)* };
             const ZH_CN: Self = Self { $($field: $zh,)* };
 
-            /// The texts in `lang`.
+            /// The strings in `lang`.
             pub fn of(lang: $crate::boot::Lang) -> &'static Self {
                 match lang {
                     $crate::boot::Lang::En => &Self::EN,
@@ -36,12 +36,12 @@ macro_rules! words {
                 }
             }
 
-            /// The texts in the page's language.
+            /// The strings in the page's language.
             pub fn here() -> &'static Self {
                 Self::of($crate::boot::Boot::here().lang)
             }
 
-            /// All texts as (name, English, Chinese).
+            /// All strings as (name, English, Chinese).
             #[cfg(test)]
             pub(crate) const ALL: &'static [(&'static str, &'static str, &'static str)] =
                 &[$((stringify!($field), $en, $zh),)*];
@@ -54,7 +54,7 @@ pub(crate) use words;
 mod tests {
     use super::*;
 
-    /// All texts of all sets.
+    /// Every string from every set.
     fn all() -> impl Iterator<Item = &'static (&'static str, &'static str, &'static str)> {
         let pages = AppWords::ALL.iter().chain(InstanceWords::ALL).chain(DeploymentWords::ALL);
         let consoles = ShellWords::ALL.iter().chain(ClusterWords::ALL).chain(pages);

@@ -1,4 +1,4 @@
-//! JSON as a user edits it: values are found and changed in place, and the rest of the text keeps its layout.
+//! Finds and edits values in JSON text in place, preserving the user's formatting.
 
 mod edit;
 mod paint;

@@ -87,10 +87,10 @@ impl<T: Send + Sync + 'static> Live<T> {
     }
 }
 
-/// Loads the data again, one request at a time.
+/// Reloads the data, one request at a time.
 ///
-/// A new query is sent at once. Events trigger a request at once too, followed by a pause in which further events are
-/// only remembered. So an open page costs little, however busy the cluster is.
+/// A changed query is sent immediately. An event also triggers an immediate request, but further events are then
+/// deferred for a short time. This keeps an open page cheap, however busy the cluster is.
 struct Asking<Q: Send + Sync + 'static, T: Send + Sync + 'static> {
     live: Live<T>,
     query: Memo<Q>,

@@ -17,7 +17,7 @@ const OLD_ADDRESSES: &str = include_str!("../public/old-addresses.js");
 /// URLs of the files that a page loads.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Bundle {
-    /// Style sheets in their order.
+    /// Style sheets, in load order.
     pub styles: Vec<String>,
     /// The JavaScript module and the WebAssembly file; `None` in a build without them.
     pub program: Option<(String, String)>,
@@ -26,11 +26,11 @@ pub struct Bundle {
 /// The whole document.
 #[component]
 pub fn Document(
-    /// What the page knows before it loads any data.
+    /// The page's boot data.
     boot: Boot,
     /// Files to load.
     bundle: Bundle,
-    /// Whether browsers without JavaScript reload the page periodically. Must be off where the user types something.
+    /// Whether browsers without JavaScript reload the page periodically. Must be off on pages that take typed input.
     refreshes: bool,
 ) -> impl IntoView {
     let data = serde_json::to_string(&boot).unwrap_or_default();

@@ -1,4 +1,4 @@
-//! Requests of the application console: data to show, and changes for Marathon.
+//! The application console's requests, which load data and send changes to Marathon.
 
 mod actions;
 mod review;
@@ -12,7 +12,7 @@ use crate::backend::AppsBackend;
 pub use actions::{Change, Outcome, Refusal, curl, send};
 pub use review::review;
 
-/// Lists the apps of a group; without a group in the query, those of the root group.
+/// Lists the apps in the query's group, or in the root group by default.
 pub fn apps(mut query: AppsQuery) -> Pending<AppList> {
     query.group.get_or_insert_with(|| "/".to_owned());
     #[cfg(feature = "hydrate")]

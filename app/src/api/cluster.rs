@@ -1,4 +1,4 @@
-//! Requests of the cluster console.
+//! The cluster console's requests.
 
 use wire::console::{AgentDetail, AgentRow, Frameworks, Home, ListQuery, Overview, Page};
 
@@ -18,7 +18,7 @@ pub struct HomeQuery {
 }
 
 impl HomeQuery {
-    /// Parses all three from a query string.
+    /// Parses the three list queries from a query string.
     pub fn from_query(query: &str) -> Self {
         Self {
             active: ListQuery::from_query(query, ""),
@@ -27,7 +27,7 @@ impl HomeQuery {
         }
     }
 
-    /// Formats all three as a query string.
+    /// Formats the three list queries as a query string.
     pub fn to_query(&self) -> String {
         let parts = [
             self.active.to_query(""),
@@ -91,7 +91,7 @@ mod side {
     }
 }
 
-/// Loads the cluster's key figures, shown next to the tables.
+/// Loads the cluster summary shown next to the tables.
 pub fn overview() -> Pending<Overview> {
     side::overview()
 }

@@ -18,7 +18,7 @@ thread_local! {
     static KNOWN: RefCell<Known> = RefCell::default();
 }
 
-/// Loads JSON from `path`. An error response either contains a [`ConsoleError`] or is described by its status.
+/// Loads JSON from `path`. On failure, returns the [`ConsoleError`] in the body, or one based on the HTTP status.
 pub(super) fn json<T: DeserializeOwned + Send + 'static>(path: String) -> Pending<T> {
     Box::pin(SendWrapper::new(async move {
         let (status, body) = text(&path).await.map_err(|reason| offline(&reason))?;

@@ -10,7 +10,7 @@ use crate::backend::ConsoleError;
 #[cfg(not(feature = "hydrate"))]
 use crate::backend::FilesBackend;
 
-/// Number of bytes of a file to load at first, and each time the user scrolls beyond them.
+/// Number of bytes to load when a file is opened, and each time the user scrolls past the loaded part.
 pub const WINDOW: u64 = 32_768;
 
 /// What to show on a sandbox page.
@@ -20,15 +20,15 @@ pub struct SandboxQuery {
     pub agent: String,
     /// Path of the folder.
     pub path: String,
-    /// Filter, order and page of the folder's entries.
+    /// Filter, sort order and page of the folder's entries.
     pub list: ListQuery,
     /// Name of the open file in that folder.
     pub file: Option<String>,
-    /// Where to start in the file. Without it, the end of the file is shown.
+    /// File offset to start at; `None` shows the end of the file.
     pub offset: Option<u64>,
 }
 
-/// A folder, and one of its files if it is open.
+/// A folder listing and the open file, if any.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Sandbox {
     /// One page of the folder's entries.
@@ -46,7 +46,7 @@ pub struct Opened {
     pub part: FilePart,
 }
 
-/// URL to read, list or download (`what`) a path on an agent.
+/// URL for a file operation on an agent. `what` selects reading, listing or downloading.
 pub fn address(agent: &str, what: &str, path: &str) -> String {
     format!("/ui/api/v1/agents/{}/files/{what}?path={}", escape(agent), escape(path))
 }

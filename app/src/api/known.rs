@@ -1,7 +1,7 @@
 //! Caches responses by their `ETag`, so that the server need not send unchanged data again.
 //!
-//! The cache is in the page's memory. Responses forbid the browser to store them on disk, because app definitions may
-//! contain passwords.
+//! The cache is kept in memory. The server disables the browser's disk cache for these responses, because app
+//! definitions may contain passwords.
 
 use std::collections::VecDeque;
 use std::rc::Rc;

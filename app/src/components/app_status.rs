@@ -1,4 +1,4 @@
-//! The status of an app as icon and word.
+//! Shows an app's status as an icon and a label.
 
 use wire::console::AppStatus;
 
@@ -16,7 +16,7 @@ pub fn tone_of_app(status: AppStatus) -> Tone {
     }
 }
 
-/// The translated word for a status.
+/// The translated label for a status.
 pub fn word_of_app(status: AppStatus) -> &'static str {
     let words = AppWords::here();
     match status {

@@ -1,4 +1,4 @@
-//! Bars with their numbers above them.
+//! Usage bars, each labelled with its values.
 
 use leptos::prelude::*;
 

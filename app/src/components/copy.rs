@@ -1,8 +1,7 @@
 //! A button that copies text to the clipboard.
 //!
-//! Browsers offer the clipboard API only to pages from localhost or over HTTPS. The consoles are mostly opened over
-//! plain HTTP from another machine. There the text is selected in a temporary field and copied with the older
-//! `execCommand`.
+//! Browsers offer the clipboard API only on localhost or over HTTPS, but the consoles are usually opened remotely over
+//! plain HTTP. The fallback selects the text in a temporary field and copies it with the older `execCommand`.
 
 use leptos::ev::MouseEvent;
 use leptos::prelude::*;
@@ -53,7 +52,7 @@ mod browser {
     /// How long the button shows that the text was copied.
     const SHOWN: Duration = Duration::from_millis(1500);
 
-    /// Copies the text in whichever way the browser allows. If the user has to copy it, `hint` says how.
+    /// Copies the text by whichever method the browser allows. If none works, `hint` explains how to copy manually.
     pub(super) fn copy(text: String, event: &MouseEvent, done: RwSignal<bool>, hint: &'static str) {
         let target = event.target().and_then(|target| target.dyn_into::<web_sys::Element>().ok());
         let button = target.and_then(|target| target.closest("button").ok().flatten());
@@ -83,9 +82,9 @@ mod browser {
         clipboard.is_truthy().then(|| clipboard.unchecked_into())
     }
 
-    /// Selects the text in a temporary field next to the button and copies the selection. The field must be inside an
-    /// open dialog to get the focus. If the browser refuses to copy, the field stays until it loses the focus, so that
-    /// the user can copy the text.
+    /// Selects the text in a temporary field next to the button and copies it. If a dialog is open, the field must be
+    /// inside it to receive focus. If the browser refuses to copy, the field stays until it loses focus, so that the
+    /// user can copy manually.
     fn copy_selected(text: &str, button: &HtmlElement, hint: &str) -> Result<bool, JsValue> {
         let field: HtmlTextAreaElement = document().create_element("textarea")?.unchecked_into();
         field.set_class_name("copy-me");

@@ -1,4 +1,4 @@
-//! A dialog: modal in a browser, and a part of the page if JavaScript is disabled.
+//! A dialog that is modal with JavaScript and inline without it.
 
 mod focus;
 mod unsaved;
@@ -17,7 +17,7 @@ pub use unsaved::keep_unsaved;
 
 /// A dialog that is open as long as it is rendered. `on_close` is called when the user wants to close it.
 ///
-/// Ctrl+Enter or ⌘+Enter submits its form. Afterwards, the focus returns to the element that had it before.
+/// Ctrl+Enter or ⌘+Enter submits the dialog's form. On close, focus returns to the previously focused element.
 #[component]
 pub fn Dialog(
     #[prop(into)] title: Signal<String>,
@@ -46,7 +46,7 @@ pub fn Dialog(
         }
     });
     let press = move |event: KeyboardEvent| match event.key().as_str() {
-        // Esc and Enter are then meant for the input method, such as for Chinese.
+        // During IME composition (for Chinese, say), Esc and Enter belong to the input method.
         _ if event.is_composing() => {}
         "Escape" => {
             event.prevent_default();

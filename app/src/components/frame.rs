@@ -34,7 +34,7 @@ struct Tab {
     testid: &'static str,
     label: &'static str,
     icon: &'static str,
-    /// Whether it shows the number of deployments in progress.
+    /// Whether the entry has a badge counting the deployments in progress.
     is_counted: bool,
 }
 
@@ -69,7 +69,7 @@ fn tabs(kind: ConsoleKind) -> Vec<Tab> {
 /// Whether the page at `path` belongs to this navigation entry.
 fn is_at(href: &str, path: &str) -> bool {
     let path = path.trim_end_matches('/');
-    // The application console starts with the list of apps, and the sandboxes it shows belong to apps.
+    // The app list is the application console's home page, and sandbox pages there also count as app pages.
     let is_of_apps =
         href == "/ui/apps" && (matches!(path, "" | "/ui") || path.starts_with("/ui/agents/"));
     is_of_apps
@@ -81,7 +81,7 @@ fn is_at(href: &str, path: &str) -> bool {
 enum Place {
     /// In the top bar. Only these entries have the test hooks.
     Bar,
-    /// In the menu behind the menu button.
+    /// In the menu that the menu button opens.
     Menu,
     /// At the bottom of a narrow screen.
     Bottom,
@@ -108,7 +108,7 @@ fn Tabs(place: Place) -> impl IntoView {
         .collect_view()
 }
 
-/// Number of deployments in progress, for the badge. On the first page it comes from the server.
+/// Number of deployments in progress, for the badge. The server supplies the initial value.
 #[derive(Debug, Clone, Copy)]
 struct Running(RwSignal<u64>);
 
@@ -139,7 +139,7 @@ impl Running {
     }
 }
 
-/// Shows the number of deployments in progress. Invisible at 0, but it keeps its space so that nothing moves.
+/// Shows the number of deployments in progress. At 0 it is invisible but keeps its space, to avoid a layout shift.
 #[component]
 fn Badge(count: RwSignal<u64>) -> impl IntoView {
     let lang = Boot::here().lang;
@@ -226,16 +226,16 @@ pub fn Frame(children: Children) -> impl IntoView {
     }
 }
 
-/// One step of the breadcrumbs. The last one has no link.
+/// A breadcrumb. The last one has no link.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Crumb {
     pub text: String,
-    /// URL of the step.
+    /// Link target.
     pub href: Option<String>,
 }
 
 impl Crumb {
-    /// A step with a link.
+    /// A breadcrumb with a link.
     pub fn link(text: impl Into<String>, href: impl Into<String>) -> Self {
         Self { text: text.into(), href: Some(href.into()) }
     }

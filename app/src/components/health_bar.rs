@@ -14,7 +14,7 @@ pub struct Segment {
     pub number: u32,
 }
 
-/// The segments in their order, without empty ones.
+/// The non-empty segments, in display order.
 pub fn segments(tally: Tally) -> Vec<Segment> {
     let parts = [
         ("ok", tally.healthy),
@@ -28,7 +28,7 @@ pub fn segments(tally: Tally) -> Vec<Segment> {
     parts.map(|(class, number)| Segment { class, number }).collect()
 }
 
-/// The translated word for a segment.
+/// The translated label for a segment.
 pub fn segment_word(class: &str) -> &'static str {
     let words = AppWords::here();
     match class {
@@ -44,7 +44,7 @@ pub fn segment_word(class: &str) -> &'static str {
 /// The bar. Its numbers are also in its tooltip and in its label for screen readers.
 #[component]
 pub fn HealthBar(
-    /// Numbers of instances.
+    /// Instance counts.
     tally: Memo<Tally>,
     /// Whether it fills the available width.
     #[prop(optional)]

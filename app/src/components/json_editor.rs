@@ -1,4 +1,4 @@
-//! A JSON editor: a plain text area on top of the same text with syntax highlighting.
+//! A JSON editor: a plain text area laid over a syntax-highlighted copy of its text.
 
 use leptos::ev::KeyboardEvent;
 use leptos::html;
@@ -17,7 +17,7 @@ pub struct Note {
     pub text: String,
 }
 
-/// Shows highlighted lines with numbers and, at the end of the lines, their notes.
+/// Shows numbered, highlighted lines, each followed by its notes.
 #[component]
 pub fn JsonLines(
     #[prop(into)] text: Signal<String>,
@@ -108,7 +108,7 @@ pub fn JsonEditor(
     }
 }
 
-/// Converts an offset in UTF-16 units, as browsers count, to line and column, both starting at 1.
+/// Converts a browser's UTF-16 offset to a 1-based line and column.
 #[cfg_attr(
     not(any(test, feature = "hydrate")),
     expect(dead_code, reason = "only a browser has a caret")

@@ -24,7 +24,7 @@ enum Act {
     Search,
     /// Switch between relative and exact times.
     Times,
-    /// The first of two keys: wait for the second.
+    /// Starts a two-key sequence; wait for the second key.
     Prefix,
 }
 
@@ -34,7 +34,7 @@ fn chord(key: &str) -> Option<Act> {
     key.eq_ignore_ascii_case("k").then_some(Act::Search)
 }
 
-/// Action of a key. `is_after_g` means that the previous key was `g`, `is_in_field` that a field has the focus.
+/// The action for a key. `is_after_g` is set if the previous key was `g`; `is_in_field` is set if a field has focus.
 #[cfg(any(feature = "hydrate", test))]
 fn act(kind: ConsoleKind, key: &str, is_after_g: bool, is_in_field: bool) -> Option<Act> {
     if is_in_field {
@@ -123,7 +123,7 @@ fn listen(kind: ConsoleKind) {
         if is_chord && chord(&event.key()) == Some(Act::Search) {
             event.prevent_default();
             match element("dialog[open]").and_then(|it| it.dyn_into::<HtmlDialogElement>().ok()) {
-                // The browser then returns the focus to the element that had it before.
+                // The browser then returns focus to the previously focused element.
                 Some(dialog) if dialog.class_list().contains("palette") => dialog.close(),
                 Some(_) => {}
                 None => palette.open(),

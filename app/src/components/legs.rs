@@ -6,14 +6,14 @@ use wire::console::{ActionRow, DeploymentRow};
 use crate::boot::Boot;
 use crate::i18n::apps::phrases;
 
-/// The look of one segment.
+/// The display state of one segment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Leg {
     /// The step is complete.
     Done,
-    /// The step is in progress; percentage of it that is complete.
+    /// The step is in progress. Holds the percentage complete.
     Current(u32),
-    /// The step cannot continue at the moment; percentage of it that is complete.
+    /// The step is blocked. Holds the percentage complete.
     Stuck(u32),
     /// The step has not started.
     Ahead,
@@ -31,7 +31,7 @@ pub fn legs(deployment: &DeploymentRow) -> Vec<Leg> {
     deployment.steps.iter().enumerate().map(leg).collect()
 }
 
-/// Percentage of a step that is complete, from the instances that have reached their target.
+/// A step's progress in percent, based on how many instances have reached their target.
 fn percent(actions: &[ActionRow]) -> u32 {
     let (mut done, mut all) = (0, 0);
     for action in actions {

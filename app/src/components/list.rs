@@ -1,4 +1,4 @@
-//! Lists that are filtered, sorted and paged on the server: links, filter box, column heads and pager.
+//! Controls for lists that are filtered, sorted and paged on the server: links, filter box, column headers and pager.
 //!
 //! Everything is a link or a form, so it works without JavaScript. The state of a list is in the page's URL.
 
@@ -15,7 +15,7 @@ use crate::i18n::{ShellWords, phrases};
 /// Query parameters of a list, without their prefix.
 const KEYS: [&str; 6] = ["q", "state", "sort", "dir", "page", "size"];
 
-/// One list's share of the page's URL: its query, and links that change only this list.
+/// Reads one list's query from the page's URL, and builds links that change only that list.
 #[derive(Debug, Clone, Copy)]
 pub struct ListLinks {
     path: Memo<String>,
@@ -37,7 +37,7 @@ impl ListLinks {
         })
     }
 
-    /// The page's URL with another query for this list.
+    /// The page's URL with this list's query replaced.
     pub fn href(self, query: &ListQuery) -> String {
         let search = self.search.with(|search| replaced(plain(search), self.prefix, query));
         let path = self.path.get();
@@ -123,7 +123,7 @@ pub fn Find(
     }
 }
 
-/// A column head that sorts the list.
+/// A column header that sorts the list.
 #[component]
 pub fn SortHead(
     /// The list to sort.
@@ -137,7 +137,7 @@ pub fn SortHead(
     /// Whether the column has numbers, which are aligned to the right.
     #[prop(optional)]
     is_number: bool,
-    /// Whether the column identifies the row. It then stays visible when the table is scrolled sideways.
+    /// Whether the column identifies the row. Such a column stays visible when the table scrolls sideways.
     #[prop(optional)]
     is_key: bool,
 ) -> impl IntoView {
@@ -178,7 +178,7 @@ pub fn StateChips(
     /// Number of rows in each state.
     #[prop(into)]
     states: Signal<Vec<StateCount>>,
-    /// Returns the translated word for a state.
+    /// Returns the translated label for a state.
     word: fn(&str) -> String,
 ) -> impl IntoView {
     let words = ShellWords::here();
@@ -235,7 +235,7 @@ pub fn Pager(
     }
 }
 
-/// The first page, the last page, and the current one with two on either side; `None` is a gap.
+/// Page numbers to link to: first, last, and the current page with two on either side. `None` marks a gap.
 fn page_numbers(current: u32, pages: u32) -> Vec<Option<u32>> {
     let mut numbers = Vec::new();
     for number in 1..=pages {

@@ -7,8 +7,8 @@ use super::{Icon, Toasts};
 use crate::format;
 use crate::i18n::ClusterWords;
 
-/// A panel with all masters; nothing if the list is empty. `leads` picks the master that serves this console, and a
-/// notification appears when that changes.
+/// A panel listing all masters, hidden if there are none. `leads` identifies the leader for this console. A
+/// notification appears when the leader changes.
 #[component]
 pub fn Masters(masters: Memo<Vec<Member>>, leads: fn(&Member) -> bool) -> impl IntoView {
     let (words, toasts) = (ClusterWords::here(), Toasts::here());

@@ -3,11 +3,11 @@
 #[cfg(feature = "hydrate")]
 pub(super) use browser::listen;
 
-/// There are no keys on the server.
+/// Does nothing on the server, which has no keyboard events.
 #[cfg(not(feature = "hydrate"))]
 pub(super) fn listen() {}
 
-/// Index of the menu entry to focus after a key, out of `count` entries. `at` is the focused entry.
+/// Which of `count` menu entries to focus after a key press. `at` is the currently focused entry.
 #[cfg(any(feature = "hydrate", test))]
 fn step(key: &str, at: Option<usize>, count: usize) -> Option<usize> {
     let last = count.checked_sub(1)?;
@@ -47,7 +47,7 @@ mod browser {
         }
     }
 
-    /// The menu that contains the element, is opened by it, or is filtered by it.
+    /// The menu that the element belongs to, opens or filters.
     fn menu_of(at: &Element) -> Option<Element> {
         if let Some(menu) = at.closest(".menu").ok().flatten() {
             return Some(menu);

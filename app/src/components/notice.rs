@@ -45,7 +45,7 @@ pub(crate) fn WayBack() -> impl IntoView {
     view! { <a class="btn" href=href data-testid="way-back">{word}</a> }
 }
 
-/// Replaces a page without data. It shows the reason and says that the page will try again.
+/// Shown in place of a page whose data failed to load. Gives the reason and says that the page will retry.
 #[component]
 pub fn NoData(
     /// The error of the last attempt.

@@ -14,7 +14,7 @@ use crate::i18n::ShellWords;
 pub(super) struct Palette(RwSignal<bool>);
 
 impl Palette {
-    /// Provides the closed search in the leptos context.
+    /// Provides the search state in the leptos context, initially closed.
     pub(super) fn provide() -> Self {
         let palette = Self(RwSignal::new(false));
         provide_context(palette);
@@ -54,7 +54,7 @@ const APPS_PAGES: [PageOf; 3] = [
     (|words| words.key_create, "plus", "/ui/apps?modal=new-app"),
 ];
 
-/// Pages whose name in either language contains `text`, starting with those of this console.
+/// Pages whose name in either language contains `text`. This console's pages come first.
 fn pages(boot: &Boot, text: &str) -> Vec<Entry> {
     let text = text.to_lowercase();
     let has = |word: &str| word.to_lowercase().contains(&text);
@@ -86,7 +86,7 @@ fn origins(boot: &Boot) -> (&str, &str) {
     (boot.cluster_url.trim_end_matches('/'), apps)
 }
 
-/// Converts apps and agents that were found to search results.
+/// Converts matching apps and agents to search results.
 fn entries(boot: &Boot, found: Places) -> Vec<Entry> {
     let words = ShellWords::of(boot.lang);
     let (cluster, apps) = origins(boot);
@@ -148,7 +148,7 @@ fn Search(is_open: RwSignal<bool>) -> impl IntoView {
         leptos::task::spawn_local(async move {
             let answer =
                 if text.is_empty() { Ok(Places::default()) } else { api::find(&text).await };
-            // Ignore results for a text that has been changed since.
+            // Ignore stale results if the search text has changed.
             if let Ok(places) = answer
                 && typed.try_get_untracked().as_ref() == Some(&text)
             {

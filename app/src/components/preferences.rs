@@ -1,5 +1,5 @@
-//! Switches for theme and language. They are links that work without JavaScript; with JavaScript, the theme changes at
-//! once.
+//! Theme and language toggles. They are links that work without JavaScript; with JavaScript, the theme changes
+//! immediately.
 
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;

@@ -42,7 +42,7 @@ pub fn tone_of_task(state: &str) -> Tone {
     }
 }
 
-/// Shows a state as icon and word.
+/// Shows a state as an icon and a label.
 #[component]
 pub fn Status(
     /// Colour and icon.

@@ -1,4 +1,4 @@
-//! Relative or exact times. A click on any time switches all of them, and the browser remembers the choice.
+//! Relative or exact timestamps. Clicking one toggles them all, and the browser remembers the choice.
 
 use leptos::prelude::*;
 
@@ -10,8 +10,8 @@ use crate::format;
 pub struct Times(RwSignal<bool>);
 
 impl Times {
-    /// Provides the choice in the leptos context. It starts with relative times, because server and browser must render
-    /// the same first page.
+    /// Provides the time format in the leptos context. It is initially relative, because the browser's first render
+    /// must match the server's.
     pub fn provide() {
         let times = Self(RwSignal::new(false));
         provide_context(times);
@@ -26,7 +26,7 @@ impl Times {
         browser::remember(self.0.get_untracked());
     }
 
-    /// The page's choice, from the leptos context.
+    /// The page's time format, from the leptos context.
     pub(super) fn here() -> Self {
         expect_context::<Self>()
     }
@@ -68,10 +68,10 @@ mod browser {
 
     use super::Times;
 
-    /// Storage key of this choice, the same as in the original console.
+    /// Storage key for the time format, the same as in the original console.
     const KEY: &str = "longDate";
 
-    /// Restores the remembered choice, and switches it when any time is clicked.
+    /// Restores the saved time format, and toggles it whenever a timestamp is clicked.
     pub(super) fn follow(is_exact: RwSignal<bool>) {
         Effect::new(move |_| {
             let kept = storage().and_then(|storage| storage.get_item(KEY).ok().flatten());
@@ -81,7 +81,7 @@ mod browser {
         });
         let clicked = window_event_listener(leptos::ev::click, move |event| {
             let target = event.target().and_then(|at| at.dyn_into::<web_sys::Element>().ok());
-            // A click on a time inside a link or a button does something else.
+            // Ignore timestamps inside links and buttons, which have their own click action.
             let is_time = |element: web_sys::Element| {
                 element.closest("time").ok().flatten().is_some()
                     && element.closest("a, button, summary").ok().flatten().is_none()

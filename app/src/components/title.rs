@@ -11,9 +11,8 @@ pub fn PageTitle(
     #[prop(into)]
     text: TextProp,
 ) -> impl IntoView {
-    // The server writes the title after it has rendered the page. It may then use the title of an earlier, discarded
-    // rendering, whose only purpose was to find out what to load, and whose signals no longer exist. So the text is
-    // read here, while they do.
+    // Read the text now, while its signals still exist. The server writes the title after rendering, and may take it
+    // from an earlier pass that only discovered what data to load. By then, that pass's signals have been disposed.
     #[cfg(feature = "ssr")]
     let text = untrack(|| TextProp::from(text.get()));
     view! { <Title text/> }

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 /// Number of unchanged lines to show around a change.
 const AROUND: usize = 3;
-/// If there are more pairs of lines than this to compare, the whole difference is shown as one block.
+/// Maximum number of line pairs to compare. Larger diffs are shown as one block.
 const MOST_PAIRS: usize = 4_000_000;
 
 /// A line with its number, starting at 1.
@@ -19,7 +19,7 @@ pub enum Line {
     Same(Numbered, Numbered),
     /// A line that was removed, added, or replaced by another.
     Changed(Option<Numbered>, Option<Numbered>),
-    /// A number of unchanged lines that are hidden.
+    /// A run of hidden, unchanged lines. Holds their count.
     Folded(usize),
 }
 

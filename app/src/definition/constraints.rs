@@ -17,8 +17,8 @@ pub(super) fn show(all: &[Value]) -> String {
 
 /// Parses the text; `None` if a part is not a constraint.
 ///
-/// A value may contain commas (`rack:LIKE:a{1,2}`), so a new constraint begins only where the text after a comma looks
-/// like one. Colons and commas may be full-width, as Chinese input methods type them.
+/// A value may contain commas (`rack:LIKE:a{1,2}`), so a comma is a separator only if the text after it looks like a
+/// constraint. Full-width colons and commas, which Chinese input methods produce, are accepted too.
 pub(super) fn read(text: &str) -> Option<Vec<Vec<String>>> {
     let text = text.replace('：', ":").replace('，', ",");
     let mut all: Vec<Vec<String>> = Vec::new();

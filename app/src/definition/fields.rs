@@ -1,4 +1,4 @@
-//! Form fields with a single value: their place in a definition, and the values they accept.
+//! Single-value form fields: their JSON paths and the values they accept.
 
 use serde_json::Value;
 
@@ -22,9 +22,9 @@ pub enum Kind {
     },
     /// `true` or `false`.
     Flag,
-    /// One of these.
+    /// One of the listed options.
     Choice(&'static [&'static str]),
-    /// Texts separated by commas.
+    /// Comma-separated strings.
     Words,
     /// Constraints in the form `field:OPERATOR:value`, separated by commas.
     Constraints,
@@ -32,7 +32,7 @@ pub enum Kind {
     Executor,
 }
 
-/// The executor of an app that names none.
+/// The default executor.
 pub(super) const EXECUTOR: &str = "//cmd";
 
 /// Whole numbers from `least` to `most`.
@@ -54,7 +54,7 @@ const fn at_least(least: f64) -> Kind {
 }
 
 impl Kind {
-    /// Text of a field for a JSON value. If there is no value, fields that cannot be empty show `default`.
+    /// Formats a JSON value as field text. If the value is missing, fields that cannot be empty show `default`.
     pub(super) fn show(self, value: Option<&str>, default: &str) -> String {
         let Some(value) = value.filter(|value| *value != "null") else {
             let is_never_empty = matches!(self, Self::Flag | Self::Choice(_));
@@ -76,8 +76,8 @@ impl Kind {
         }
     }
 
-    /// Converts the typed text to JSON; `None` removes the member. Invalid input is kept as a JSON string, so that it
-    /// is not lost but still rejected.
+    /// Converts the typed text to JSON; `None` removes the member. Invalid input becomes a JSON string, which preserves
+    /// it and still fails validation.
     pub(super) fn read(self, typed: &str) -> Option<String> {
         let quoted = |text: &str| Some(Value::from(text).to_string());
         if typed.is_empty() {
@@ -124,7 +124,7 @@ pub enum Field {
     Mem,
     /// Disk in MiB.
     Disk,
-    /// Wanted number of instances.
+    /// Desired number of instances.
     Instances,
     /// Shell command.
     Cmd,
@@ -138,7 +138,7 @@ pub enum Field {
     ForcePull,
     /// Whether the container runs privileged, with the agent's devices and capabilities.
     Privileged,
-    /// Whether the declared ports are required as host ports.
+    /// Whether the declared ports must be used as the host ports.
     RequirePorts,
     /// Placement constraints.
     Constraints,
@@ -201,8 +201,8 @@ impl Field {
         }
     }
 
-    /// Place of its value in the definition. The network mode is read from several places; this one is used for its
-    /// errors.
+    /// The field's JSON path in the definition. The network mode is read from several paths; its errors are reported at
+    /// this one.
     pub fn keys(self) -> &'static [&'static str] {
         match self {
             Self::Id => &["id"],

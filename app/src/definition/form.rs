@@ -119,7 +119,7 @@ impl Form {
         }
     }
 
-    /// Whether the field is read-only, because its value is not a text.
+    /// Whether the field is read-only because its value is not a string.
     pub fn is_fixed(&self, place: Place) -> bool {
         match place {
             Place::Field(_) => false,
@@ -162,7 +162,7 @@ impl Form {
         self.lists[list as usize].retain(|row| row.key != key);
     }
 
-    /// Whether the field applies, given the other values.
+    /// Whether the field is relevant, given the form's other values.
     pub fn is_shown(&self, place: Place) -> bool {
         match place {
             Place::Field(Field::NetworkName) => self.value(Field::Network) == "user",
@@ -174,7 +174,7 @@ impl Form {
         }
     }
 
-    /// Whether the list applies, given the other values.
+    /// Whether the list is relevant, given the form's other values.
     pub fn has(&self, list: List) -> bool {
         match list {
             List::Mappings => self.value(Field::Network) != "host",
@@ -196,7 +196,7 @@ impl Form {
         self.has(list).then(|| list.text(&self.sent(list)))
     }
 
-    /// Returns `text` with all values that differ from the form changed, and everything else as it was.
+    /// Writes the form's changed values into `text`, leaving the rest untouched.
     pub fn write(&self, text: &str) -> String {
         let Some(read) = Self::read(text) else { return text.to_owned() };
         let mut out = text.to_owned();
@@ -223,9 +223,9 @@ impl Form {
         if is_container_new { self.with_type(out) } else { out }
     }
 
-    /// Sets the container type that follows from the image and the volumes.
+    /// Sets the container type based on the image and volumes.
     ///
-    /// Without an image there are no options for Docker, and without anything else there is no container.
+    /// If there is no image, the Docker options are removed. If that leaves the container empty, it is removed too.
     fn with_type(&self, text: String) -> String {
         let changed = if !self.value(Field::Image).is_empty() {
             set(&text, &["container", "type"], "\"DOCKER\"")
@@ -265,7 +265,7 @@ impl Form {
         fields.chain(cells).filter(|place| self.is_shown(*place)).collect()
     }
 
-    /// The field that an error path refers to, or the closest one that contains it.
+    /// The field that an error path refers to, or else the nearest enclosing field.
     pub fn place_of(&self, path: &str) -> Option<Place> {
         // Marathon may use old paths in the errors for definitions in the old format.
         let path = path.replace("/container/docker/portMappings", "/container/portMappings");
@@ -277,7 +277,7 @@ impl Form {
         places.min_by_key(|place| fits(place))
     }
 
-    /// Errors that can be found without asking Marathon, in the order of the form.
+    /// Errors that can be found without asking Marathon, in field order.
     pub fn problems(&self) -> Vec<(Place, Problem)> {
         let found = self.places().into_iter().filter_map(|place| {
             let text = self.text(place);

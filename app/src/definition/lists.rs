@@ -9,7 +9,7 @@ use crate::json::{Node, parse, remove, set};
 pub struct Column {
     /// Name of the column in HTML ids and error paths.
     pub name: &'static str,
-    /// Keys that lead to the value in the row's JSON object.
+    /// Path to the value in the row's JSON object.
     pub(super) keys: &'static [&'static str],
     /// The values that the field accepts.
     pub kind: Kind,
@@ -131,7 +131,7 @@ impl List {
         }
     }
 
-    /// Keys that lead to the list in a definition.
+    /// Path to the list in a definition.
     pub(super) fn keys(self) -> &'static [&'static str] {
         match self {
             Self::Parameters => &["container", "docker", "parameters"],
@@ -145,8 +145,8 @@ impl List {
         }
     }
 
-    /// Keys that lead to the list in the format before Marathon 1.5, if it was in another place. Its items have the
-    /// same shape as today or are plain values.
+    /// Path to the list before Marathon 1.5, if it was different. Items at that path are either plain values or in the
+    /// current format.
     fn old_keys(self) -> Option<&'static [&'static str]> {
         match self {
             Self::Mappings => Some(&["container", "docker", "portMappings"]),
@@ -156,7 +156,7 @@ impl List {
         }
     }
 
-    /// Keys that lead to the list in this particular definition.
+    /// Path to the list in this particular definition.
     fn keys_in(self, root: &Node) -> &'static [&'static str] {
         let old = self.old_keys().filter(|keys| root.at(keys).is_some());
         old.filter(|_| root.at(self.keys()).is_none()).unwrap_or(self.keys())
@@ -192,7 +192,7 @@ impl List {
         list.items().iter().map(row).collect()
     }
 
-    /// Texts of the fields of a row's JSON object.
+    /// Reads each field's text from a row's JSON object.
     pub(super) fn cells(self, object: &str) -> Vec<String> {
         let root = parse(object);
         let value = |column: &Column| {
@@ -212,15 +212,15 @@ impl List {
             "path" => protocol.contains("HTTP"),
             "command" => protocol == "COMMAND",
             "portIndex" | "port" => protocol != "COMMAND",
-            // The agent runs the checks that have a delay, Marathon those that can ignore responses.
+            // Only checks run by the agent have a delay. Only checks run by Marathon can ignore 1xx responses.
             "delaySeconds" => protocol == "COMMAND" || protocol.starts_with("MESOS_"),
             "ignoreHttp1xx" => matches!(protocol, "HTTP" | "HTTPS"),
             _ => true,
         }
     }
 
-    /// Whether a field of a row is read-only, because its value is not a text. Such a value refers to a secret:
-    /// `{"secret": "name"}`.
+    /// Whether a row's field is read-only because it holds a secret reference, `{"secret": "name"}`, instead of a
+    /// string.
     pub(super) fn is_fixed(self, row: &Row, column: usize) -> bool {
         let is_text = row.raw.as_ref().is_none_or(|raw| !raw.starts_with(['{', '[']));
         self.is_map() && self.columns()[column].name == "value" && !is_text
@@ -233,7 +233,7 @@ impl List {
         self.is_shown(cells, column) && !has_port
     }
 
-    /// The row as JSON. A new row gets all its values; an existing one keeps whatever was not changed.
+    /// The row as JSON. Writes every value for a new row, but only the changed values for an existing one.
     fn row_text(self, row: &Row) -> String {
         if self.is_map() {
             let kept =

@@ -1,4 +1,4 @@
-//! The container's network mode, in the current format (`networks`) and in that of Marathon 1.4.
+//! The container's network mode, in both the current format (`networks`) and the Marathon 1.4 format.
 
 use serde_json::Value;
 
@@ -32,7 +32,7 @@ pub(super) fn read(text: &str) -> (String, String) {
     (mode, name.unwrap_or_default())
 }
 
-/// Returns the definition with another network. It keeps the old format if that can express the change.
+/// Returns the definition with its network replaced. An old-format definition stays in that format if possible.
 pub(super) fn write(text: &str, mode: &str, name: &str) -> Option<String> {
     let is_old = value_at(text, &OLD).is_some() && value_at(text, &["networks"]).is_none();
     if is_old && mode != "user" {

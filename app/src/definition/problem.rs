@@ -3,7 +3,7 @@
 use super::constraints;
 use super::fields::{EXECUTOR, Kind};
 
-/// The reason why a value is invalid.
+/// Why a value is invalid.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Problem {
     /// A value is required.
@@ -27,7 +27,7 @@ pub enum Problem {
     Twice,
 }
 
-/// Checks the text of a field. An empty text is valid here.
+/// Validates a field's text. Empty text passes this check.
 pub(super) fn problem(kind: Kind, text: &str) -> Option<Problem> {
     if text.is_empty() {
         return None;

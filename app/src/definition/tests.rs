@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::*;
 use crate::json::{text_at, value_at};
 
-/// The guide's own file, in the format of Marathon 1.4.
+/// The example file from the guide, in Marathon 1.4 format.
 const GUIDE: &str = r#"{
   "id": "nginx",
   "cpus": 0.2,
@@ -339,7 +339,7 @@ fn typed() -> impl Strategy<Value = String> {
 }
 
 proptest! {
-    /// Typing a text key by key gives the same definition as setting it at once.
+    /// Typing a value one character at a time gives the same definition as setting it in one go.
     #[test]
     fn a_change_of_one_field_changes_nothing_else(
         text in prop::sample::select(vec![GUIDE, FULL, OLD]),

@@ -1,14 +1,14 @@
-//! Computes the smallest request that applies the edits of a definition.
+//! Computes the smallest request that applies the user's edits to a definition.
 
 use serde_json::Value;
 
 use super::compare::is_same;
 use crate::json::{Node, parse, pretty, value_at};
 
-/// The id is part of the URL. A `version` would make Marathon restore that version instead.
+/// Members never sent: the id is already in the URL, and a `version` would make Marathon restore that version.
 const NOT_SENT: [&str; 2] = ["id", "version"];
 
-/// An update of an app.
+/// An app update.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Update {
     /// The changed members as JSON, or the whole definition.
@@ -20,8 +20,8 @@ pub struct Update {
 
 /// The update that applies the user's edits; `None` if there are none.
 ///
-/// `begun` is the definition that the user started with, `latest` the app's current one, and `edited` the result.
-/// Members that the user did not touch keep their current value, even if others have changed them in the meantime.
+/// `begun` is the definition before editing, `edited` is the result, and `latest` is the app's current definition.
+/// Members that the user did not touch keep their value from `latest`, which preserves concurrent changes.
 pub fn update(begun: &str, latest: &str, edited: &str) -> Option<Update> {
     let (old, new, now) = (parse(begun)?, parse(edited)?, parse(latest)?);
     let differs = |key: &str| !is_same(&value(begun, &old, key), &value(edited, &new, key));

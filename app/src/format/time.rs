@@ -8,7 +8,7 @@ const MINUTE: u64 = 60 * SECOND;
 const HOUR: u64 = 60 * MINUTE;
 const DAY: u64 = 24 * HOUR;
 
-/// How long ago `then` was at `now`, with the same steps as in the original cluster console: "4 minutes ago".
+/// Formats `then` relative to `now`, using the original cluster console's thresholds: "4 minutes ago".
 pub fn ago(lang: Lang, now_ms: u64, then_ms: u64) -> String {
     phrases::ago(lang, steps(now_ms.saturating_sub(then_ms)))
 }
@@ -111,8 +111,8 @@ pub fn local_iso(ms: u64, offset_minutes: i64) -> String {
     )
 }
 
-/// Modification time of a file, with the time of day if it is in the current year and with the year otherwise: "Nov 22
-/// 10:00", "Nov 22 2025".
+/// Formats a file's modification time. Dates in the current year show the time ("Nov 22 10:00"); others show the year
+/// ("Nov 22 2025").
 pub fn file_time(now_ms: u64, ms: u64) -> String {
     const MONTHS: [&str; 12] =
         ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];

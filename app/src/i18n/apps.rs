@@ -1,4 +1,4 @@
-//! Texts of the application console.
+//! Strings for the application console.
 
 pub mod deployments;
 pub mod instances;
@@ -11,7 +11,7 @@ pub use instances::InstanceWords;
 use super::words;
 
 words! {
-    /// Texts of the application console.
+    /// Strings for the application console.
     AppWords {
         applications: "Applications", "应用";
         create_app: "Create Application", "创建应用";

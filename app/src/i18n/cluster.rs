@@ -1,9 +1,9 @@
-//! Texts of the cluster console.
+//! Strings for the cluster console.
 
 use super::words;
 
 words! {
-    /// Texts of the cluster console.
+    /// Strings for the cluster console.
     ClusterWords {
         master: "Master", "主节点 Master";
         cluster: "Cluster:", "集群：";

@@ -1,4 +1,4 @@
-//! Texts of the app form, of the review before a change, and of older versions.
+//! Strings for the app form, the change review and older versions.
 
 pub mod phrases;
 
@@ -6,7 +6,7 @@ use super::words;
 use crate::definition::{Field, List, Place};
 
 words! {
-    /// Texts about app definitions.
+    /// Strings about app definitions.
     FormWords {
         edit: "Edit", "编辑";
         new_app: "New Application", "新建应用";
@@ -222,8 +222,8 @@ impl FormWords {
     }
 }
 
-/// Whether this is the port number of a health check. It needs a help text, because the field for the port index is
-/// next to it.
+/// Whether this is a health check's port number field, which needs help text to distinguish it from the adjacent port
+/// index field.
 fn is_port_of_check(place: Place) -> bool {
     matches!(place, Place::Cell(List::Checks, _, column) if List::Checks.columns()[column].name == "port")
 }

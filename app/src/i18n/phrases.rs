@@ -1,4 +1,4 @@
-//! Texts that contain numbers or names, one function each.
+//! Strings that contain numbers or names, one function each.
 
 use crate::boot::Lang;
 

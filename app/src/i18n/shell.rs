@@ -1,9 +1,9 @@
-//! Texts of the frame around every page, and of lists.
+//! Strings for the page frame and list controls.
 
 use super::words;
 
 words! {
-    /// Texts of the frame around every page, and of lists.
+    /// Strings for the page frame and list controls.
     ShellWords {
         skip: "Skip to content", "跳到正文";
         console_switch: "Console", "控制台";

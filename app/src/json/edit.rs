@@ -8,14 +8,14 @@ const NARROW: usize = 60;
 /// Sets the value at `keys` to `value` (JSON) and creates missing objects on the way. `None` if `text` is not a JSON
 /// object.
 ///
-/// The new value is formatted like in [`pretty`]; the text around it does not change.
+/// The new value is formatted as in [`pretty`]; the surrounding text does not change.
 pub fn set(text: &str, keys: &[&str], value: &str) -> Option<String> {
     let root = parse(text)?;
     let value = &laid_out(value, keys.len());
     let mut node = &root;
     for (depth, key) in keys.iter().enumerate() {
         let Kind::Object(members) = &node.kind else {
-            // Something other than an object is in the way and gets replaced.
+            // A value along the path is not an object, so replace it.
             return Some(replaced(text, node, &nested(&keys[depth..], value, depth)));
         };
         match members.iter().find(|member| member.key == *key) {

@@ -8,7 +8,7 @@ pub struct Piece {
     pub text: String,
 }
 
-/// Splits a line into pieces. Joined together, they are exactly the line, even if it is not valid JSON.
+/// Splits a line into pieces. Concatenating them reproduces the line exactly, even if it is not valid JSON.
 pub fn paint(line: &str) -> Vec<Piece> {
     let mut pieces: Vec<Piece> = Vec::new();
     let mut rest = line;

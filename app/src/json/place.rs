@@ -36,7 +36,7 @@ fn steps(path: &str) -> Vec<Step<'_>> {
     steps
 }
 
-/// Follows the steps as far as possible. Returns how many succeeded and the byte offset where the last one led.
+/// Follows the path as far as possible. Returns the number of steps taken and the byte offset reached.
 fn follow(root: &Node, steps: &[Step<'_>]) -> (usize, usize) {
     let (mut node, mut at) = (root, root.span.start);
     for (done, step) in steps.iter().enumerate() {

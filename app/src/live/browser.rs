@@ -19,9 +19,9 @@ use wire::console::{RESYNC, Topic};
 use super::stream::{Stream, StreamState, pause};
 
 const URL: &str = "/ui/api/v1/events";
-/// Name of the lock and of the channel. Both are limited to one origin and therefore to one console.
+/// Name of the lock and the channel. Both are scoped to the origin, so each console has its own.
 const NAME: &str = "ekiden-events";
-/// Messages between tabs, in addition to topics. The first two are also the names of the browser's own events.
+/// Control messages sent between tabs alongside topic names. The first two match the browser's own event names.
 const OPEN: &str = "open";
 const BROKEN: &str = "error";
 const WHO: &str = "who";
@@ -94,7 +94,7 @@ impl Stream {
         };
         channel.set_onmessage(Some(heard.as_ref().unchecked_ref()));
         heard.forget();
-        // The tab with the stream answers with its state.
+        // The tab that owns the stream replies with the stream's state.
         say(&channel, WHO);
         let granted = Closure::<dyn FnMut() -> Promise>::new(move || {
             leads.set(true);

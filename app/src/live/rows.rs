@@ -11,9 +11,9 @@ const FLASH: Duration = Duration::from_millis(700);
 /// Renders the body rows of a table by key. `cells` creates the cells of one row, which read it through a memo.
 #[component]
 pub fn Rows<T, F, V>(
-    /// The rows in their order.
+    /// The rows, in display order.
     rows: Memo<Vec<T>>,
-    /// Returns the key of a row, which must not change when the row does.
+    /// Returns a row's key, which must stay stable across updates.
     key: fn(&T) -> String,
     /// Returns the value of the test hook `data-key`; by default the key.
     #[prop(optional)]

@@ -6,7 +6,7 @@ use wire::console::Topic;
 /// How the page learns of changes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum StreamState {
-    /// No stream: JavaScript is disabled, or the scripts do not run yet.
+    /// No stream: JavaScript is disabled or has not started yet.
     #[default]
     Polling,
     /// The stream is open.

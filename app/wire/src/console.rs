@@ -1,8 +1,8 @@
 //! Data that the consoles load from `/ui/api/v1/…`.
 //!
-//! These types are designed to fill a page. They are documented and versioned by their path, so scripts may use them,
-//! too. Times are in milliseconds since the Unix epoch, memory and disk in MiB, and a list never has more than one
-//! page.
+//! These types are tailored to the console's pages, but scripts may use them too: they are documented, and the URL is
+//! versioned. Times are in milliseconds since the Unix epoch, memory and disk are in MiB, and lists are returned one
+//! page at a time.
 
 pub mod app;
 pub mod apps;

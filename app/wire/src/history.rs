@@ -71,7 +71,7 @@ pub struct AppVersion {
     pub version_ms: u64,
     /// The definition as Marathon returns it.
     pub definition: Value,
-    /// Address of the client that requested the change; null if it is unknown or if there was none, as in a rollback.
+    /// Address of the client that requested the change; null if unknown or if no client did, as in a rollback.
     pub client_ip: Option<String>,
     /// Path of the request.
     pub uri: Option<String>,

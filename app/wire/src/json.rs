@@ -39,7 +39,7 @@ pub(crate) trait Codec {
 
 /// Decoding of a single value of a field. Values that count as unset are read as `None`.
 pub(crate) trait Decode<'de>: Codec {
-    /// Reads the value from a JSON text.
+    /// Reads the value from a JSON string.
     fn text<E: de::Error>(text: &str) -> Result<Option<Self::Value>, E> {
         Err(E::invalid_type(Unexpected::Str(text), &Self::WANTED))
     }
@@ -278,7 +278,7 @@ impl<'de, N: Named> Decode<'de> for Name<N> {
     }
 }
 
-/// Whether an optional enum is unset or has a number without a name in this schema.
+/// Whether an optional enum is unset or holds a value that this schema does not define.
 pub(crate) fn nameless<N: Named>(value: &Option<i32>) -> bool {
     value.is_none_or(|number| N::name(number).is_none())
 }

@@ -1,9 +1,8 @@
 //! Explains errors in JSON that people write by hand or paste.
 //!
-//! A JSON parser only reports an unexpected character. Users are better helped by hearing that their file contains
-//! comments, or that an editor saved it in another encoding. [`read`] accepts JSON, optionally after a byte order mark,
-//! and otherwise explains the cause; [`mend`] returns the text with typical mistakes corrected. Both the server and the
-//! console's editor use this module.
+//! A JSON parser only reports an unexpected character. It is more helpful to tell users that their file contains
+//! comments or has the wrong encoding. [`read`] parses JSON, skipping any byte order mark, and explains the cause of a
+//! failure. [`mend`] corrects common mistakes. Both the server and the console's editor use this module.
 
 use std::fmt;
 use std::ops::Range;
@@ -11,7 +10,7 @@ use std::ops::Range;
 use serde::de::IgnoredAny;
 use serde_json::Value;
 
-/// Some editors write this before the text. It is ignored.
+/// The byte order mark that some editors add. It is ignored.
 const BYTE_ORDER_MARK: &str = "\u{FEFF}";
 /// Maximum number of characters of a comment to quote in a message.
 const QUOTED: usize = 40;
@@ -40,7 +39,7 @@ pub enum MistakeKind {
     Comment(String),
     /// A comma before this closing bracket.
     TrailingComma(char),
-    /// Lines that mark code in Markdown.
+    /// Markdown code fences.
     MarkdownFence,
     /// Punctuation that JSON does not accept: a typographic quotation mark, a full-width comma, a no-break space.
     Mark {
@@ -262,7 +261,7 @@ fn instead_of(mark: char) -> Option<char> {
     }
 }
 
-/// The marks that can end a string that starts with this one; `None` if it does not start a string.
+/// The quotation marks that can close a string opened by `opening`; `None` if `opening` is not an opening quote.
 fn closing_marks(opening: char) -> Option<&'static [char]> {
     match opening {
         '"' => Some(&['"']),

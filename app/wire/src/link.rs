@@ -16,7 +16,7 @@ pub const PATH: &str = "/ekiden/v1/agent-link";
 /// Name of the protocol in the `Upgrade` header.
 pub const PROTOCOL: &str = "ekiden-agent-link/1";
 
-/// Header with a random number in hexadecimal digits: the agent's in the request, the master's in the response.
+/// Header carrying a hex-encoded nonce: the agent's in the request, the master's in the response.
 ///
 /// If the agent sends it, both sides have to prove that they know the cluster's secret. The master sends its proof in
 /// the [`PROOF`] header of the 101 response; the agent then sends its own proof, 32 bytes, before its first message.
@@ -25,7 +25,7 @@ pub const NONCE: &str = "ekiden-nonce";
 /// Header with the master's proof in hexadecimal digits.
 pub const PROOF: &str = "ekiden-proof";
 
-/// Header of the master's response with the epoch of its leadership.
+/// Response header carrying the master's leadership epoch.
 pub const EPOCH: &str = "ekiden-epoch";
 
 /// Maximum size of a frame. The connection is closed if the other side announces a larger one.

@@ -1,17 +1,17 @@
-//! The masters of a cluster, below `/ekiden/v1` on port 5050 of each of them.
+//! The cluster membership API, which every master serves under `/ekiden/v1` on port 5050.
 
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-/// `GET` returns [`Members`], and `POST` takes a [`NewMember`]. Below it are `DELETE /ID`, and `POST /ID/replace`, which
-/// takes a [`Replacement`].
+/// `GET` returns [`Members`], and `POST` takes a [`NewMember`]. The subpaths are `DELETE /ID` and `POST /ID/replace`;
+/// the latter takes a [`Replacement`].
 pub const PATH: &str = "/ekiden/v1/members";
 /// `GET` returns a backup.
 pub const BACKUP_PATH: &str = "/ekiden/v1/backup";
 /// `GET` with `?after=EPOCH` waits for a [`Leader`] with a higher epoch.
 pub const LEADER_PATH: &str = "/ekiden/v1/leader";
-/// How long that request waits before it is answered with 204.
+/// How long a request to [`LEADER_PATH`] waits before returning 204.
 pub const LEADER_WAIT: Duration = Duration::from_secs(50);
 
 /// All masters.
@@ -24,7 +24,7 @@ pub struct Members {
 /// One master.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Member {
-    /// Its number, ZooKeeper's `myid`.
+    /// The master's id, equivalent to ZooKeeper's `myid`.
     pub id: u64,
     /// `HOST:PORT` of its peer port.
     pub address: String,
@@ -34,7 +34,7 @@ pub struct Member {
     pub leads_mesos: bool,
     /// Whether it is the leading Marathon.
     pub leads_marathon: bool,
-    /// What it has last reported; `None` if it cannot be reached.
+    /// The master's last reported state; `None` if it is unreachable.
     pub status: Option<Status>,
 }
 
@@ -44,7 +44,7 @@ pub struct Member {
 pub enum Role {
     /// Orders all writes.
     Leader,
-    /// Stores all writes and votes.
+    /// Stores all writes and takes part in voting.
     Follower,
     /// Is copying the data, and does not vote yet.
     Learner,
@@ -53,7 +53,7 @@ pub enum Role {
 }
 
 impl Member {
-    /// Whether it is running, votes and can store writes.
+    /// Whether the master is running, is a voter and can store writes.
     pub fn is_in_service(&self) -> bool {
         matches!(self.role, Role::Leader | Role::Follower)
             && self.status.as_ref().is_some_and(|it| !it.disk_full)
@@ -63,11 +63,11 @@ impl Member {
 /// The state of a running master.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Status {
-    /// How many log entries it is behind.
+    /// Replication lag, in log entries.
     pub lag: u64,
     /// Its version of Ekiden.
     pub version: String,
-    /// Whether its log cannot grow.
+    /// Whether the master is unable to append to its log.
     pub disk_full: bool,
 }
 
@@ -75,17 +75,17 @@ pub struct Status {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NewMember {
-    /// Its number.
+    /// The new master's id.
     pub id: u64,
     /// `HOST`, or `HOST:PORT` of its peer port.
     pub address: String,
 }
 
-/// The successor of a master that has lost its data.
+/// The replacement for a master that has lost its data.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Replacement {
-    /// Its address, if that is a new one.
+    /// The replacement's address, if it differs from the old one.
     pub address: Option<String>,
 }
 
@@ -96,6 +96,6 @@ pub struct Leader {
     pub epoch: u64,
     /// `HOST:PORT` of its API.
     pub address: String,
-    /// Whether it is the master that answered.
+    /// Whether the responding master is itself the leader.
     pub is_here: bool,
 }

@@ -9,10 +9,10 @@
 use bytes::{Buf, Bytes, BytesMut};
 use thiserror::Error;
 
-/// The reason why a stream is not valid RecordIO. Nothing more can be read from it.
+/// Why a stream is not valid RecordIO. Nothing more can be read from it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum Malformed {
-    /// There is something other than decimal digits and a newline in place of a length.
+    /// The length header is not decimal digits followed by a newline.
     #[error(
         "a record must start with its length in decimal digits and a newline, found byte {found:#04x}"
     )]
@@ -106,7 +106,7 @@ impl Decoder {
         Ok(Some(self.buffer.split_to(length).freeze()))
     }
 
-    /// Whether the stream may end here, because there is no incomplete record.
+    /// Whether the stream is at a record boundary and can therefore end cleanly.
     pub fn is_between_frames(&self) -> bool {
         self.broken.is_none() && self.expected.is_none() && self.buffer.is_empty()
     }

@@ -1,11 +1,11 @@
-//! Changes of apps and deployments. Each is one request to Marathon's public API, and can be shown as a `curl` command.
+//! Changes to apps and deployments. Each is one request to Marathon's public API, and can be shown as a `curl` command.
 
 use wire::marathon::{ErrorBody, ErrorDetails, Violation};
 
 use crate::backend::ConsoleError;
 use crate::definition::Update;
 
-/// A change of an app or a deployment.
+/// A change to an app or a deployment.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Change {
     /// Creates an app from its definition as typed.
@@ -17,7 +17,7 @@ pub enum Change {
     Scale {
         /// Id of the app.
         app: String,
-        /// The new number.
+        /// The new instance count.
         instances: u32,
     },
     /// Replaces all instances.
@@ -113,7 +113,7 @@ pub struct Outcome {
 }
 
 impl Outcome {
-    /// Parses the response to the creation of an app or to any other change.
+    /// Parses the response to any change, including app creation.
     pub fn from_body(body: &str) -> Self {
         let Ok(json) = serde_json::from_str::<serde_json::Value>(body) else {
             return Self::default();
@@ -126,7 +126,7 @@ impl Outcome {
     }
 }
 
-/// The reason why a change was rejected.
+/// Why a change was rejected.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Refusal {
     /// HTTP status; 0 if there was no response.

@@ -1,4 +1,4 @@
-//! Previews an update of an app before it is sent.
+//! Previews an app update before it is sent.
 
 use wire::console::{Review, escape};
 

@@ -2,8 +2,8 @@
 
 use leptos::prelude::*;
 
-/// Calls `ask` when the user presses Back while the dialog has unsaved input. When the page is reloaded or closed, the
-/// browser asks by itself. Returns a callback that closes the dialog without asking.
+/// Calls `ask` when the user presses Back while the dialog has unsaved input. On reload or close, the browser shows its
+/// own prompt. Returns a callback that closes the dialog without asking.
 ///
 /// A page cannot prevent the browser from going back. Therefore unsaved input adds a history entry with the same URL:
 /// Back removes only that entry, and the dialog stays open.

@@ -1,4 +1,4 @@
-//! Texts about deployments: what they changed, how they ended, and what a rollback does.
+//! Strings about deployments: what they changed, how they ended, and what a rollback does.
 
 use wire::console::{AppChange, ChangeKind, FieldChange};
 
@@ -6,7 +6,7 @@ use crate::boot::Lang;
 use crate::i18n::words;
 
 words! {
-    /// Texts about deployments.
+    /// Strings about deployments.
     DeploymentWords {
         title: "Deployments", "部署";
         none_running: "No Deployments", "没有部署";
@@ -80,8 +80,7 @@ fn field(field: &FieldChange) -> String {
     format!("{} {} → {}", field.path, value(&field.from), value(&field.to))
 }
 
-/// Explains what a rollback of a deployment will do. Apps that the deployment created will be deleted, which is said
-/// first.
+/// Explains what rolling back a deployment will do. Starts with a warning that any apps it created will be deleted.
 pub fn rollback_question(lang: Lang, apps: &[String], created: &[String]) -> String {
     let returning: Vec<String> =
         apps.iter().filter(|app| !created.contains(app)).cloned().collect();

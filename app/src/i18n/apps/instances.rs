@@ -1,4 +1,4 @@
-//! Texts about instances: the list, a task's page, kills, and reasons for failures.
+//! Strings about instances: the list, a task's page, kills, and reasons for failures.
 
 use wire::console::{Trouble, TroubleKind};
 
@@ -6,7 +6,7 @@ use crate::boot::Lang;
 use crate::i18n::words;
 
 words! {
-    /// Texts about instances.
+    /// Strings about instances.
     InstanceWords {
         select: "Select", "选择";
         select_all: "Select all instances on this page", "选择本页全部实例";

@@ -1,4 +1,4 @@
-//! Texts of the application console that contain numbers or names.
+//! Application console strings that contain numbers or names.
 
 use wire::console::{ActionRow, CheckRow};
 
@@ -6,7 +6,7 @@ use crate::boot::Lang;
 use crate::format;
 use crate::pages::apps::Help;
 
-/// "1 of 2" running and wanted instances. Surplus instances are shown separately: "3 of 3 +2".
+/// "1 of 2" running and desired instances. Surplus instances are shown separately: "3 of 3 +2".
 pub fn of_instances(lang: Lang, running: u32, wanted: u32) -> String {
     let (there, more) = (running.min(wanted), running.saturating_sub(wanted));
     let more = if more > 0 { format!(" +{more}") } else { String::new() };
@@ -130,7 +130,7 @@ pub fn type_to_confirm(lang: Lang, name: &str) -> String {
     }
 }
 
-/// A completed request, for its notification.
+/// A completed action to announce in a notification.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Done {
     /// An app was created.
@@ -147,7 +147,7 @@ pub enum Done {
     Applied(String),
     /// A rollback was started.
     RolledBack,
-    /// This number of tasks was killed.
+    /// Tasks were killed. Holds their count.
     Killed(usize),
 }
 
@@ -280,7 +280,7 @@ pub fn funnel_stage(lang: Lang, reason: &str) -> String {
     .to_owned()
 }
 
-/// Used if agents fail different requirements.
+/// The explanation shown when different agents fail different requirements.
 pub fn mixed_reasons(lang: Lang) -> &'static str {
     match lang {
         Lang::En => "no single resource is missing everywhere; see below.",
@@ -288,7 +288,7 @@ pub fn mixed_reasons(lang: Lang) -> &'static str {
     }
 }
 
-/// "needs 64", below a column head.
+/// "needs 64", below a column header.
 pub fn needs(lang: Lang, amount: &str) -> String {
     match lang {
         Lang::En => format!("needs {amount}"),

@@ -1,4 +1,4 @@
-//! Texts about definitions that contain numbers or reasons.
+//! Strings about definitions that contain numbers or reasons.
 
 use wire::console::Effect;
 use wire::json_text::MistakeKind;
@@ -61,7 +61,7 @@ fn range(lang: Lang, least: f64, most: f64, is_whole: bool) -> String {
     }
 }
 
-/// Marathon's objection to a value, in the page's language if it is known, otherwise in Marathon's own words.
+/// Translates a validation error from Marathon. Unrecognised messages are returned unchanged.
 pub fn refused(lang: Lang, place: Option<Place>, error: &str, explanation: &str) -> String {
     if error.starts_with("must fully match regular expression") {
         return problem(lang, Problem::Id);
@@ -198,7 +198,7 @@ pub fn effect(lang: Lang, effect: Effect) -> String {
     }
 }
 
-/// Replaces a block of unchanged lines.
+/// Placeholder for a folded block of unchanged lines.
 pub fn folded(lang: Lang, lines: usize) -> String {
     match (lang, lines) {
         (Lang::En, 1) => "1 unchanged line".to_owned(),

@@ -40,13 +40,13 @@ pub(super) fn act(lang: Lang, toasts: Toasts, change: Change) {
     });
 }
 
-/// Renders the dialog that the URL asks for, if it is one of these.
+/// Renders the action dialog named in the URL, if any.
 #[component]
 pub(super) fn ActionDialogs(
-    /// Id of the page's app; empty if the URL has to name one.
+    /// Id of the page's app; if empty, the id comes from the URL.
     #[prop(into)]
     app: Signal<String>,
-    /// Returns the known facts about an app or a deployment.
+    /// Looks up the details that a dialog needs about an app or deployment.
     facts: Callback<String, Facts>,
 ) -> impl IntoView {
     let modal = Modal::here();
@@ -56,7 +56,7 @@ pub(super) fn ActionDialogs(
         let named = named.get();
         if named.is_empty() { app.get() } else { named }
     });
-    // The facts may change while the dialog is open. It keeps showing those from when it was opened.
+    // The dialog keeps the details it was opened with, even if they change later.
     let action = Memo::new(move |_| {
         let subject = subject.get();
         let facts = untrack(|| facts.run(subject.clone()));
@@ -148,8 +148,8 @@ fn ActionDialog(
     };
     let label = move || if is_locked.get() { forced } else { title };
     let is_red = move || is_dangerous || is_locked.get();
-    // Without JavaScript the browser submits the form itself. The button must not start disabled then, because nothing
-    // would enable it.
+    // Without JavaScript, the browser submits the form itself and nothing could enable a disabled button. So the button
+    // must start out enabled.
     let address = format!("/ui/do/{}", Modal::here().value("modal").get_untracked());
     let has_script = RwSignal::new(false);
     Effect::new(move |_| has_script.set(true));

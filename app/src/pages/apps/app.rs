@@ -36,7 +36,7 @@ pub fn AppPage() -> impl IntoView {
     live_page(asked, topics, api::apps::app, move |live| page(live, asked))
 }
 
-/// The content follows the loaded data, so a tab appears when its data has arrived.
+/// Renders from the loaded data, so a tab's content appears only once its data has arrived.
 fn page(live: Live<Option<AppDetail>>, asked: Memo<AppQuery>) -> impl IntoView {
     let found = live.pick(Clone::clone);
     let is_there = Memo::new(move |_| found.with(Option::is_some));
@@ -205,7 +205,7 @@ fn Bar(detail: Memo<AppDetail>) -> impl IntoView {
     }
 }
 
-/// Numbers of healthy, unhealthy and unknown instances, and others that are not 0.
+/// Counts of healthy, unhealthy and unknown instances, plus any other non-zero counts.
 fn numbers(tally: Tally) -> impl IntoView {
     let always = [("ok", tally.healthy), ("bad", tally.unhealthy), ("unk", tally.unknown())];
     let rare =
@@ -248,7 +248,7 @@ fn Running(detail: Memo<AppDetail>) -> impl IntoView {
 fn Tabs(detail: Memo<AppDetail>, id: Memo<String>, asked: Memo<AppQuery>) -> impl IntoView {
     let words = AppWords::here();
     let count = Memo::new(move |_| detail.with(|detail| detail.instance_count));
-    // A clicked tab is marked at once, even before its content has arrived.
+    // Highlight a clicked tab immediately, even before its content has arrived.
     let at = Memo::new(move |_| {
         asked.with(|asked| match asked.part {
             AppPart::Configuration => Tab::Configuration,

@@ -84,7 +84,7 @@ fn Sentence(item: Memo<QueueItem>, detail: Memo<AppDetail>) -> impl IntoView {
     }
 }
 
-/// Shows for each requirement how many of the agents' latest offers failed it.
+/// Shows how many of the agents' latest offers failed each requirement.
 #[component]
 fn Funnel(item: Memo<QueueItem>) -> impl IntoView {
     let words = AppWords::here();

@@ -24,7 +24,7 @@ use crate::live::{Live, live_page};
 
 const PATH: &str = "/ui/deployments";
 
-/// The query for a URL; `None` if it belongs to another page.
+/// Parses the query from a URL; `None` if the URL belongs to another page.
 fn read(path: &str, search: &str) -> Option<DeploymentsQuery> {
     let id = path.strip_prefix(PATH)?.trim_matches('/');
     let before = query_pairs(search.trim_start_matches('?')).find(|(key, _)| key == "before");
@@ -62,7 +62,7 @@ fn page(live: Live<DeploymentList>, asked: Memo<DeploymentsQuery>) -> impl IntoV
     }
 }
 
-/// Lists deployments in progress and ended ones.
+/// Lists running and past deployments.
 #[component]
 fn All(live: Live<DeploymentList>, rows: Memo<Vec<DeploymentRow>>) -> impl IntoView {
     let words = DeploymentWords::here();

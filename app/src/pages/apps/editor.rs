@@ -1,4 +1,4 @@
-//! The dialog for editing an app definition, as a form or as JSON. Changes of existing apps are reviewed before they
+//! The dialog for editing an app definition, as a form or as JSON. Changes to existing apps are reviewed before they
 //! are sent.
 //!
 //! The same component creates and edits apps. It sends a single request to Marathon's public API.
@@ -183,7 +183,7 @@ fn Foot(
     let back = move || {
         let back = move |_| {
             editing.reviewed.set(None);
-            // This button has the focus and disappears.
+            // This button is about to disappear, so move the focus elsewhere.
             focus_on("dialog .fill :is(input:not([readonly]), textarea)");
         };
         is_reviewing.get().then(|| {

@@ -11,7 +11,7 @@ use crate::i18n::FormWords;
 use input::Input;
 use rows::Rows;
 
-/// Longer than a mouse button is held down for a click.
+/// A delay long enough for a mouse click to finish.
 #[cfg(feature = "hydrate")]
 const CLICK: std::time::Duration = std::time::Duration::from_millis(250);
 
@@ -38,8 +38,8 @@ pub(super) struct Sheet {
 }
 
 impl Sheet {
-    /// Sets the value of a field. If that fixes an error, the field is treated like a new one, so that no error appears
-    /// while the user is still typing the next value.
+    /// Sets a field's value. If this fixes an error, the field counts as untouched again, so that no new error appears
+    /// while the user is still typing.
     fn put(self, place: Place, text: String) {
         self.form.update(|form| form.put(place, text));
         if self.told.with_untracked(|told| told.contains(&place)) && !self.has_problem(place) {
@@ -49,8 +49,8 @@ impl Sheet {
 
     /// Shows the error of a field after it has lost the focus.
     ///
-    /// The error moves everything below it. If a click took the focus, showing it at once would move the clicked button
-    /// away before the click ends.
+    /// The message pushes down everything below it. Showing it immediately could move a button out from under the
+    /// pointer in the middle of a click.
     fn leave(self, place: Place) {
         #[cfg(feature = "hydrate")]
         set_timeout(move || self.show_problem(place), CLICK);
@@ -59,7 +59,7 @@ impl Sheet {
     }
 
     fn show_problem(self, place: Place) {
-        // A field also loses the focus when the dialog is closed. Its state does not exist any more then.
+        // Closing the dialog also blurs the field, and by then the form's state is gone.
         let is_told = self.told.try_with_untracked(|told| told.contains(&place));
         if is_told == Some(false) && self.has_problem(place) {
             self.told.update(|told| told.push(place));
@@ -182,7 +182,7 @@ pub(super) fn AppForm(
     }
 }
 
-/// Links to the sections, with the number of rows and a mark if there are errors.
+/// Links to the sections, each with a row count and a marker if it has errors.
 #[component]
 fn Sections(sheet: Sheet) -> impl IntoView {
     let Sheet { form, issues, .. } = sheet;

@@ -24,13 +24,13 @@ impl Tab {
     }
 }
 
-/// An app's page and what it shows. The two are separated by `/-/`, because `-` alone is never part of an id.
+/// An app and the tab or task being shown. In URLs, `/-/` separates the two, because `-` is never an id segment.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct AppPlace {
     /// Absolute id of the app.
     pub(super) id: String,
     pub(super) tab: Tab,
-    /// The task, if it is the page of a task.
+    /// The task id, on a task's page.
     pub(super) task: Option<String>,
 }
 
@@ -48,7 +48,7 @@ impl AppPlace {
         (!id.is_empty()).then(|| Self { id: id.to_owned(), tab, task })
     }
 
-    /// The query for the page's data. `search` contains the order and the page of the instances.
+    /// The query for the page's data. `search` holds the instance list's sort order and page number.
     pub(super) fn asks(self, search: &str) -> AppQuery {
         let part = match (self.task, self.tab) {
             (Some(task), _) => AppPart::Task(task),
@@ -70,7 +70,7 @@ pub(super) fn task(app: &str, task: &str) -> String {
     format!("{}/-/tasks/{}", self::app(app), escape(task))
 }
 
-/// URL of the list of a group's apps. For the root group, that is the list of all apps.
+/// URL of a group's app list. For the root group, this is the list of all apps.
 pub(super) fn group(id: &str) -> String {
     if id.is_empty() || id == "/" { "/ui/apps".to_owned() } else { format!("/ui/apps?group={id}") }
 }
@@ -80,7 +80,7 @@ pub(super) fn deployment(id: &str) -> String {
     format!("/ui/deployments/{}", escape(id))
 }
 
-/// The groups that contain an id, starting at the top, each with its name and id.
+/// Name and id of each ancestor group of an id, outermost first.
 pub(super) fn groups_above(id: &str) -> Vec<(&str, &str)> {
     let ends = id.match_indices('/').skip(1).map(|(end, _)| &id[..end]);
     ends.map(|group| (group.rsplit('/').next().unwrap_or(group), group)).collect()

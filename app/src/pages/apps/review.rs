@@ -71,7 +71,7 @@ pub(super) fn Comparison(
     }
 }
 
-/// Lists the tasks that will be killed. If only some of them will be, Marathon chooses them later.
+/// Lists the tasks to be killed. If only some must go, Marathon decides which ones later.
 #[component]
 fn Ended(tasks: Vec<RunningTask>, count: u32) -> impl IntoView {
     let is_known = tasks.len() == count as usize;

@@ -90,7 +90,7 @@ fn RetryIn(row: Memo<AppRow>) -> impl IntoView {
     }
 }
 
-/// The current problem of an app, if it is not over yet.
+/// The app's problem, if it is still unresolved.
 fn current_trouble(row: Memo<AppRow>) -> Memo<Option<Trouble>> {
     let now = Now::here();
     Memo::new(move |_| {
@@ -110,7 +110,7 @@ pub(super) fn Cause(row: Memo<AppRow>, usual: ViewFn) -> impl IntoView {
             let attempt = instances::attempt(lang, trouble.attempt);
             let attempt = attempt.map(|text| view! { <span class="muted">{text}" · "</span> });
             let text = instances::trouble(lang, &trouble);
-            // Only the last line of the output is shown here, because it usually says most.
+            // Show only the last line of output, which is usually the most informative.
             let output = trouble.output.as_deref().unwrap_or_default();
             let last =
                 output.lines().next_back().map(|line| view! { " "<code>{line.to_owned()}</code> });

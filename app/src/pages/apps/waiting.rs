@@ -2,14 +2,14 @@
 
 use wire::marathon::{QueueItem, RejectStep, UnusedOfferDetails};
 
-/// The reason why the next instance has not started.
+/// Why the next instance has not started.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Cause {
-    /// Earlier attempts failed; seconds until the next one.
+    /// Backing off after failures. Holds the seconds until the next attempt.
     BackOff(u64),
     /// There has been no offer yet.
     NoOffer,
-    /// Every agent's latest offer failed this requirement at the latest.
+    /// Every agent's latest offer failed this requirement or an earlier one.
     Stage(String),
     /// The agents' offers failed different requirements.
     Mixed,
@@ -44,7 +44,7 @@ pub(super) fn blocking(steps: &[RejectStep]) -> Option<&RejectStep> {
     steps.iter().find(|step| step.processed > 0 && step.declined == step.processed)
 }
 
-/// The reason why the next instance of this queue entry has not started.
+/// Why the next instance of this queue entry has not started.
 pub(super) fn cause(item: &QueueItem) -> Cause {
     let offers = &item.processed_offers_summary;
     if !item.delay.overdue {
@@ -91,8 +91,8 @@ pub(super) fn helps(item: &QueueItem, running: u32) -> Vec<Help> {
         "UnfulfilledConstraint" => Some(Help::Constraint(constraints(item))),
         _ => None,
     };
-    // With no running instances, scaling down would suspend the app. With all of them running, an upgrade needs room for
-    // one more, and scaling would change nothing.
+    // If no instances are running, scaling down would suspend the app. If all are running, an upgrade is waiting for
+    // room for an extra instance, and scaling would not help.
     let fewer = (1..item.app.instances).contains(&running).then_some(Help::ScaleTo(running));
     fewer.into_iter().chain(own).chain([Help::AddAgent]).collect()
 }

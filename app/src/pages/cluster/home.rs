@@ -1,4 +1,4 @@
-//! The home page of the cluster console: key figures next to the tables of tasks.
+//! The cluster console's home page: a summary next to the task tables.
 
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
@@ -89,7 +89,7 @@ fn Notices(facts: Memo<Overview>) -> impl IntoView {
     view! { {no_leader}{no_room}{is_open}{no_history} }
 }
 
-/// Notice that the master's log cannot grow, because the disk is full or because of another problem.
+/// Warns that the master cannot append to its log, for example because the disk is full.
 pub(crate) fn no_room(is_disk_full: bool, problem: Option<String>) -> Option<impl IntoView> {
     let words = ShellWords::here();
     let told = match problem {
@@ -173,7 +173,7 @@ where
     }
 }
 
-/// Numbers of tasks by state. Rare states appear only if they have occurred.
+/// Task counts by state. Rare states appear only if they have occurred.
 #[component]
 pub(super) fn TaskNumbers(counts: Signal<TaskCounts>) -> impl IntoView {
     let words = ClusterWords::here();

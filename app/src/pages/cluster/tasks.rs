@@ -11,7 +11,7 @@ use crate::format;
 use crate::i18n::ClusterWords;
 use crate::live::Rows;
 
-/// The differences between the three tables.
+/// Settings that differ between the three task tables.
 struct Shape {
     title: &'static str,
     slug: &'static str,
@@ -205,7 +205,7 @@ fn TaskCells(scope: TaskScope, row: Memo<TaskRow>) -> impl IntoView {
     }
 }
 
-/// A table of tasks without filter and pages.
+/// A task table with no filtering or pagination.
 #[component]
 pub(super) fn PlainTaskTable(
     /// The kind of tasks in the table.

@@ -1,7 +1,7 @@
 //! Converts text with terminal escape sequences to styled text: colours are kept, the sequences are removed.
 //!
-//! Styles are reset at the start of every line, even if the program did not do so. `wire::console::escapes` defines
-//! what belongs to a sequence, both here and for searching.
+//! Styles reset at the start of every line, even if the program did not reset them. Rendering and search both use
+//! `wire::console::escapes` to recognise sequences.
 
 #[cfg(test)]
 mod contrast_tests;
@@ -62,7 +62,7 @@ pub(super) fn read(raw: &str) -> (String, Vec<Span>) {
     (text, spans)
 }
 
-/// The role of a character. The role of its first byte applies to the whole character.
+/// Classifies a character by its first byte.
 fn role(escapes: &mut Escapes, c: char) -> Role {
     let mut bytes = [0; 4];
     let mut roles = c.encode_utf8(&mut bytes).bytes().map(|byte| escapes.step(byte));
@@ -87,7 +87,7 @@ fn close(spans: &mut Vec<Span>, range: Range<usize>, style: Style) {
     }
 }
 
-/// Non-overlapping matches of `needle` in `text`. ASCII letters match in either case, like in `wire::console::search`.
+/// Non-overlapping matches of `needle` in `text`, ignoring ASCII case as `wire::console::search` does.
 pub(super) fn hits(text: &str, needle: &str) -> Vec<Range<usize>> {
     let mut found = Vec::new();
     if needle.is_empty() {
@@ -111,7 +111,7 @@ pub(super) struct Piece {
     pub(super) text: String,
     /// CSS classes; empty for plain text.
     pub(super) class: String,
-    /// Whether it is a match of the search.
+    /// Whether this part is a search match.
     pub(super) is_hit: bool,
 }
 

@@ -165,7 +165,7 @@ fn FolderPath(query: Memo<SandboxQuery>) -> impl IntoView {
     view! { <p class="path mono">{steps}" "<CopyButton text=path label=words.copy_path/></p> }
 }
 
-/// The segments of a path, each with its folder if that can be browsed.
+/// Splits a path into segments. Each browsable segment comes with its folder's path.
 fn steps_of(path: &str) -> Vec<(String, Option<String>)> {
     let parts: Vec<&str> = path.split('/').filter(|part| !part.is_empty()).collect();
     let first = parts.iter().position(|part| *part == "runs").map_or(0, |runs| runs + 1);

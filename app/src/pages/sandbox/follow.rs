@@ -21,12 +21,12 @@ const PACE: Duration = Duration::from_millis(50);
 const IDLE: Duration = Duration::from_millis(100);
 /// Pause after an error, and while the page is hidden.
 const PAUSE: Duration = Duration::from_secs(1);
-/// How long after an upward key, wheel or pointer event scrolling counts as the user's own.
+/// Scrolling counts as user-initiated for this long after an upward key, wheel or pointer event.
 const HAND: Duration = Duration::from_millis(700);
 /// Distance in pixels from either end at which the next part is loaded.
 const NEAR: i32 = 24;
 
-/// An open file that more is loaded of.
+/// An open file that is loaded incrementally.
 #[derive(Debug, Clone)]
 pub(super) struct Followed {
     agent: String,
@@ -39,11 +39,11 @@ pub(super) struct Followed {
     /// Whether the last read failed.
     pub(super) has_failed: RwSignal<bool>,
     is_paging: RwSignal<bool>,
-    /// Automatic scrolls to the end: the number started, and the last one that is complete.
+    /// Sequence numbers of the last started and the last completed auto-scroll to the end.
     moves: StoredValue<(u32, u32)>,
     /// Whether the user is scrolling up.
     has_hand: StoredValue<bool>,
-    /// Identifies the current follow loop, so that a stopped loop does not continue next to a new one.
+    /// Identifies the current follow loop, so that a stopped loop cannot run alongside its replacement.
     turn: StoredValue<u32>,
 }
 
@@ -102,7 +102,7 @@ impl Followed {
         }
     }
 
-    /// Called when the user starts to scroll up. The effect ends after [`HAND`] in case nothing scrolls.
+    /// Records that the user has started to scroll up. This expires after [`HAND`], in case no scroll follows.
     pub(super) fn turned_up(&self) {
         self.has_hand.set_value(true);
         let hand = self.has_hand;
@@ -143,7 +143,7 @@ impl Followed {
         });
     }
 
-    /// Offset from which to search: after or before the line `at`, or if that is not visible, from the visible lines.
+    /// The offset to search from: just after or before line `at` if it is visible, otherwise based on the viewport.
     ///
     /// Searching forward finds lines that start at this offset or later, searching backwards finds earlier ones.
     pub(super) fn bound(&self, at: Option<u64>, is_back: bool) -> u64 {

@@ -1,7 +1,7 @@
-//! The state of a search through a whole file, which takes several requests. Pure.
+//! The state of a whole-file search, which takes several requests. This module does no I/O.
 //!
-//! The search goes from the user's position to one end of the file, and then from the other end back to that position.
-//! Every response makes progress, even if the file changes in the meantime, so the search always ends.
+//! The search runs from the user's position to one end of the file, then wraps around and continues to where it began.
+//! Every response makes progress, even if the file changes, so the search always ends.
 
 use wire::console::Found;
 
@@ -29,8 +29,7 @@ pub(super) struct Hunt {
 }
 
 impl Hunt {
-    /// Searches for matches that start at `from` or later, or with `is_back` for matches before `from`. `size` is the
-    /// file's size.
+    /// Searches for matches at or after `from`, or before `from` if `is_back` is set. `size` is the file's size.
     pub(super) fn new(from: u64, is_back: bool, size: u64) -> Self {
         let from = from.min(size);
         Self { is_back, from, at: from, size, has_turned: false }
@@ -46,7 +45,7 @@ impl Hunt {
         self.is_back
     }
 
-    /// Whether the search has reached one end of the file and continued from the other.
+    /// Whether the search has wrapped around.
     pub(super) fn has_turned(&self) -> bool {
         self.has_turned
     }
@@ -91,7 +90,7 @@ impl Hunt {
         }
     }
 
-    /// Whether an offset reached after the turn was already searched before it.
+    /// Whether `place`, reached after wrapping around, has already been searched.
     fn is_past(&self, place: u64) -> bool {
         if self.is_back { place < self.from } else { place >= self.from }
     }

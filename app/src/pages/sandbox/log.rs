@@ -1,4 +1,4 @@
-//! A part of a growing file, split into lines. Pure. Offsets are in bytes of the file.
+//! A part of a growing file, split into lines. Offsets are byte offsets in the file. This module does no I/O.
 //!
 //! Whatever the file contains, only a limited part is kept: the number of lines, their total size, and the length of
 //! each line are bounded.
@@ -13,7 +13,7 @@ const MAX_LINES: usize = 2_000;
 pub(super) const MAX_BYTES: u64 = 1 << 20;
 /// Longer lines are split.
 const MAX_LINE: usize = 8_192;
-/// Maximum number of leading bytes that can belong to a character that was split.
+/// Maximum number of bytes left over from a character that was split at the start of a part.
 const CUT: usize = 3;
 
 /// Severity of a line.
@@ -40,9 +40,9 @@ impl Level {
 enum End {
     /// With a line break.
     Whole,
-    /// It was too long and continues on the next line.
+    /// The line was too long and continues on the next one.
     Cut,
-    /// It is incomplete so far.
+    /// The line is still incomplete.
     Open,
 }
 
@@ -78,7 +78,7 @@ pub(super) struct Log {
     /// Offset after the last byte read.
     pub(super) end: u64,
     pub(super) lines: Vec<Line>,
-    /// Whether bytes were read that are not text.
+    /// Whether any binary data was read.
     pub(super) is_binary: bool,
     /// The raw text of the last line while it is incomplete.
     open: String,
@@ -140,7 +140,7 @@ impl Log {
         self.lines.iter().rfind(|line| line.offset <= byte).filter(|_| is_here)
     }
 
-    /// Offset up to which the lines will not change any more.
+    /// Offset up to which the lines are final.
     pub(super) fn settled_end(&self) -> u64 {
         self.end - self.open.len() as u64
     }
@@ -168,7 +168,7 @@ impl Log {
         whole.data.truncate(reach);
         let mut before = Self::of(&whole);
         if before.lines.last().is_some_and(|line| line.end == End::Open) {
-            // The next line starts right after it, so this one was split because of its length.
+            // Another line follows with no line break in between, so this line was split for being too long.
             if let Some(last) = before.lines.last_mut() {
                 last.end = End::Cut;
             }
@@ -207,7 +207,7 @@ impl Log {
         }
     }
 
-    /// Where to split a line that has to be split at `room`. An escape sequence is kept in one piece if possible.
+    /// Picks where to split a line longer than `room`, avoiding the middle of an escape sequence if possible.
     fn room_for_whole_escapes(&self, text: &str, room: usize) -> usize {
         let piece = format!("{}{}", self.open, &text[..room]);
         let open = open_escape(&piece);
@@ -263,7 +263,7 @@ impl Log {
     pub(super) fn neighbours(&self, window: u64, size: u64) -> (Option<u64>, Option<u64>) {
         let before = (self.start > 0).then(|| self.start.saturating_sub(window));
         let open = self.lines.iter().skip(1).next_back().filter(|line| line.end != End::Whole);
-        // Starts at the line break before it, so that the line is complete.
+        // Start the next page at the preceding line break, so that its first line is complete.
         let after = open.map_or(self.end, |line| line.offset).saturating_sub(1);
         (before, (self.end < size).then_some(after))
     }

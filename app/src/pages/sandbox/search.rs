@@ -1,4 +1,4 @@
-//! Searches an open file: the loaded lines at once, and the rest of the file through the agent.
+//! Searches an open file. Loaded lines are searched locally; the agent searches the rest.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ use crate::i18n::{ClusterWords, phrases};
 
 /// Pause after typing before the file is searched beyond the loaded lines.
 const TYPING: Duration = Duration::from_millis(300);
-/// Maximum length of the search text in UTF-16 units. The agent accepts 512 bytes, which are 170 Chinese characters.
+/// Maximum length of the search text in UTF-16 units. The agent accepts 512 bytes, or 170 Chinese characters.
 const MAX_CHARACTERS: &str = "170";
 
 /// Maximum number of matches to remember from lines that are no longer loaded.
@@ -27,9 +27,9 @@ const REMEMBERED: usize = 10_000;
 enum State {
     /// Nothing to report.
     Idle,
-    /// In progress; percentage that has been searched.
+    /// In progress. Holds the percentage searched.
     Hunting(u8),
-    /// A match was found after continuing from the other end of the file.
+    /// A match was found after wrapping around.
     Turned { is_back: bool },
     /// The whole file has no match.
     Nothing,
@@ -48,7 +48,7 @@ struct Known {
 }
 
 impl Known {
-    /// Updates the known matches after the lines from `start` to `end` were loaded, of which `found` match.
+    /// Updates the known matches with `found`, the matches in the newly loaded range from `start` to `end`.
     fn with(&self, needle: &str, found: &[u64], (start, end): (u64, u64)) -> Self {
         let known = if self.needle == needle { self.lines.as_slice() } else { &[] };
         let before = known.iter().filter(|line| **line < start);
@@ -73,15 +73,14 @@ pub(super) struct Search {
     pub(super) needle: RwSignal<String>,
     /// Offsets of the loaded lines that match.
     found: Memo<Vec<u64>>,
-    /// These, and matches in lines that were loaded earlier.
+    /// Matches in both the currently and the previously loaded lines.
     known: Memo<Known>,
     /// Offset of the selected match's line.
     pub(super) at: RwSignal<Option<u64>>,
     state: RwSignal<State>,
     /// Identifies the current search. Responses to a cancelled search are ignored.
     turn: StoredValue<u32>,
-    /// Where the user was before typing. The search moves the visible lines while the user types, so this has to be
-    /// remembered.
+    /// The user's position before typing, saved because the search scrolls the view as they type.
     origin: StoredValue<Option<u64>>,
 }
 
@@ -244,7 +243,7 @@ impl Search {
                 Err(error) => return Some(State::Failed(error)),
             }
         }
-        // The match has just been there, so the file was replaced.
+        // The match existed a moment ago, so the file must have been replaced.
         let Some(offset) = line() else { return Some(State::BegunAnew) };
         self.at.set(Some(offset));
         file.bring_into_view(offset);
@@ -253,7 +252,7 @@ impl Search {
     }
 }
 
-/// The first offset at or after `bound`, or with `is_back` the last one before it.
+/// The first offset at or after `bound`, or the last one before it if `is_back` is set.
 fn nearest(found: &[u64], bound: u64, is_back: bool) -> Option<u64> {
     let at = found.partition_point(|offset| *offset < bound);
     if is_back { found.get(at.checked_sub(1)?).copied() } else { found.get(at).copied() }

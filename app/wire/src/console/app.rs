@@ -11,7 +11,7 @@ use crate::marathon::{App, HealthCheckResult, QueueItem, TaskFailure};
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum AppPart {
-    /// Everything except single tasks.
+    /// Everything except details of individual tasks.
     #[default]
     All,
     /// One page of the instances.
@@ -20,7 +20,7 @@ pub enum AppPart {
     Configuration,
     /// Why the app is waiting, what changed, and what failed.
     Debug,
-    /// A single task by id, also if it has ended.
+    /// A single task by id, even if it has ended.
     Task(String),
 }
 
@@ -31,7 +31,7 @@ pub struct AppQuery {
     pub id: String,
     /// The requested part.
     pub part: AppPart,
-    /// Filter, order and page of the instances.
+    /// Filter, sort order and page of the instances.
     pub instances: ListQuery,
 }
 
@@ -105,7 +105,7 @@ pub struct InstanceRow {
     pub sick: Option<String>,
 }
 
-/// Result of a plain `check`, which is only informative. The value is `None` if the check did not complete.
+/// Result of a plain `check`, which is informational only. The value is `None` if the check did not complete.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum CheckRow {
@@ -161,7 +161,7 @@ pub struct AppDetail {
     pub part: AppPart,
     /// The requested page of the instances that have a task.
     pub instances: Vec<InstanceRow>,
-    /// Position of that page in the whole list.
+    /// Position of the requested page in the full instance list.
     #[serde(default)]
     pub instance_numbers: PageNumbers,
     /// Number of instances that have a task, without a filter.
@@ -172,7 +172,7 @@ pub struct AppDetail {
     pub versions: Vec<VersionRow>,
     /// When the app was last scaled, in milliseconds since the Unix epoch.
     pub last_scaling_ms: u64,
-    /// When the last change was made that replaced instances.
+    /// Time of the last change that replaced instances.
     pub last_config_change_ms: u64,
     /// The app's entry in the launch queue, if instances are waiting.
     pub queue: Option<QueueItem>,

@@ -6,7 +6,7 @@ use super::list::{ListQuery, Page, PageNumbers, StateCount, escape, query_pairs}
 
 /// Status of an app in a single word.
 ///
-/// If several apply, the first of this order is used: delayed, waiting, deploying, suspended, running.
+/// If several apply, the order of precedence is: delayed, waiting, deploying, suspended, running.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum AppStatus {
@@ -91,17 +91,17 @@ impl AppHealth {
 pub struct AppsQuery {
     /// Search text, order (`name`, `-cpu`) and page.
     pub list: ListQuery,
-    /// Any of these; empty for every status.
+    /// Shows only apps with one of these statuses; empty for all.
     pub status: Vec<AppStatus>,
-    /// Any of these; empty for any health.
+    /// Shows only apps with one of these health values; empty for all.
     pub health: Vec<AppHealth>,
-    /// Absolute id of a group. Without other filters, its direct groups and apps are listed; with filters, all apps
-    /// below it. `None` lists all apps regardless of their groups.
+    /// Absolute id of a group. Lists the group's direct children or, if other filters are set, matching apps at any
+    /// depth. `None` lists all apps regardless of group.
     pub group: Option<String>,
 }
 
 impl AppsQuery {
-    /// Parses a query string, either in our format or in the original's.
+    /// Parses a query string in either our format or the original Marathon's.
     pub fn from_query(query: &str) -> Self {
         let mut asked = Self { list: ListQuery::from_query(query, ""), ..Self::default() };
         for (key, value) in query_pairs(query) {
@@ -198,10 +198,10 @@ fn toggled<T: Copy + Ord>(set: &[T], value: T) -> Vec<T> {
     next
 }
 
-/// Numbers of instances by status, as shown in the health bar.
+/// Instance counts by status, as shown in the health bar.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Tally {
-    /// Wanted instances.
+    /// Desired instances.
     pub wanted: u32,
     /// Running instances.
     pub running: u32,
@@ -235,12 +235,12 @@ impl Tally {
         self.healthy + self.unhealthy + self.unknown() + self.staged
     }
 
-    /// Instances in excess of the wanted number.
+    /// Instances in excess of the desired number.
     pub fn over(self) -> u32 {
         self.known().saturating_sub(self.wanted)
     }
 
-    /// Wanted instances that do not exist yet.
+    /// Desired instances that do not exist yet.
     pub fn unscheduled(self) -> u32 {
         self.wanted.saturating_sub(self.known())
     }
@@ -289,7 +289,7 @@ pub struct Trouble {
     pub attempt: u64,
     /// When it happened, in milliseconds since the Unix epoch.
     pub at_ms: u64,
-    /// When the problem counts as solved, if there is no further failure. `None` while instances are missing.
+    /// When the problem will count as resolved, barring further failures. `None` while instances are missing.
     pub over_ms: Option<u64>,
 }
 
@@ -304,16 +304,16 @@ pub struct AppRow {
     pub cmd: Option<String>,
     /// Labels as `key:value`, or `key` if the value is empty; sorted.
     pub labels: Vec<String>,
-    /// CPUs of all wanted instances together.
+    /// Total CPUs for all desired instances.
     pub cpus: f64,
-    /// Memory of all wanted instances together, in MiB.
+    /// Total memory for all desired instances, in MiB.
     pub mem: f64,
     pub status: AppStatus,
     /// Seconds until the next launch, if the app is delayed.
     pub delay_seconds: Option<u64>,
     /// Current step of the deployment and number of steps, if there is a deployment.
     pub step: Option<(u32, u32)>,
-    /// Numbers of instances.
+    /// Instance counts.
     pub tally: Tally,
     /// First endpoints of the running instances, at most [`AppRow::ENDPOINTS`].
     pub endpoints: Vec<Endpoint>,
@@ -343,11 +343,11 @@ pub struct GroupRow {
     pub id: String,
     /// Number of apps in the group and its subgroups.
     pub apps: u64,
-    /// CPUs of all their wanted instances together.
+    /// Total CPUs for the desired instances of all apps in the group.
     pub cpus: f64,
-    /// Memory of all their wanted instances together, in MiB.
+    /// Total memory for the desired instances of all apps in the group, in MiB.
     pub mem: f64,
-    /// Numbers of their instances.
+    /// Instance counts across all apps in the group.
     pub tally: Tally,
     /// The status that most needs attention, and the number of apps that have it. `None` if all apps are running or
     /// suspended.
@@ -361,13 +361,13 @@ pub struct AppTotals {
     pub apps: u64,
     /// Number of groups that contain apps, without the root group.
     pub groups: u64,
-    /// CPUs of all wanted instances together.
+    /// Total CPUs for all desired instances.
     pub cpus: f64,
-    /// Memory of all wanted instances together, in MiB.
+    /// Total memory for all desired instances, in MiB.
     pub mem: f64,
-    /// Running instances. Instances in excess of the wanted number are not counted.
+    /// Running instances. Instances in excess of the desired number are not counted.
     pub running: u64,
-    /// Wanted instances.
+    /// Desired instances.
     pub wanted: u64,
     /// Deployments in progress.
     pub deployments: u64,
@@ -396,13 +396,13 @@ pub struct AppList {
     /// The masters, if there are several.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub masters: Vec<crate::members::Member>,
-    /// Another reason why the log cannot grow, with the same effect.
+    /// Why the log cannot be written, if not because of a full disk. Changes are rejected in this case too.
     #[serde(default)]
     pub log_problem: Option<String>,
 }
 
 impl AppList {
-    /// The numbers for the pager, in which groups count as rows.
+    /// Pagination details, counting groups as rows.
     pub fn numbers(&self) -> PageNumbers {
         self.page.numbers_of(self.groups.len() + self.page.rows.len())
     }

@@ -94,7 +94,7 @@ pub struct TaskCounts {
     pub gone: u64,
 }
 
-/// `GET /ui/api/v1/cluster`: the cluster's key figures.
+/// `GET /ui/api/v1/cluster`: a summary of the cluster.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Overview {
     /// Name of the cluster, from `--cluster`.
@@ -134,7 +134,7 @@ pub struct Overview {
     /// The masters, if there are several.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub masters: Vec<crate::members::Member>,
-    /// Another reason why the log cannot grow, with the same effect.
+    /// Why the log cannot be written, if not because of a full disk. Changes are rejected in this case too.
     #[serde(default)]
     pub log_problem: Option<String>,
 }
@@ -203,8 +203,8 @@ pub struct TaskRow {
     /// Progress of the launch as reported by the agent, until the task is running.
     #[serde(default)]
     pub news: Option<String>,
-    /// Whether the task ended before the current master was elected. Such tasks come from the history and are missing
-    /// in the original endpoints.
+    /// Whether the task ended before the current master was elected. Such tasks come from the history and do not appear
+    /// in the standard Mesos endpoints.
     #[serde(default)]
     pub is_earlier: bool,
 }
@@ -225,7 +225,7 @@ pub enum AgentState {
     Active,
     /// Registered, but no resources are offered.
     Deactivated,
-    /// Its tasks are being ended before maintenance.
+    /// The agent's tasks are being stopped for maintenance.
     Draining,
     /// Its tasks have ended.
     Drained,
@@ -270,7 +270,7 @@ pub struct AgentRow {
     pub registered_ms: Option<u64>,
     /// Time of the latest re-registration.
     pub reregistered_ms: Option<u64>,
-    /// Since when the agent has been unreachable.
+    /// When the agent became unreachable.
     pub unreachable_ms: Option<u64>,
 }
 
@@ -350,7 +350,7 @@ pub struct SandboxPath {
     pub path: String,
 }
 
-/// `GET /ui/api/v1/home`: the data of the home page, all from the same state.
+/// `GET /ui/api/v1/home`: the home page's data, from one consistent snapshot.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Home {
     pub overview: Overview,

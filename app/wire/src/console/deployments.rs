@@ -1,4 +1,4 @@
-//! Deployments in progress and ended ones, as returned by `/ui/api/v1/deployments` on port 8080.
+//! Running and past deployments, as returned by `/ui/api/v1/deployments` on port 8080.
 
 use serde::{Deserialize, Serialize};
 
@@ -48,7 +48,7 @@ pub struct ActionRow {
     pub action: String,
     /// Id of the app.
     pub app: String,
-    /// Current numbers of the app's instances, if the app exists.
+    /// The app's current instance counts, if the app exists.
     pub tally: Option<Tally>,
     /// Number of instances before and after the action.
     pub instances: (u32, u32),
@@ -75,12 +75,12 @@ pub struct DeploymentRow {
     /// The apps that this deployment created, and that a rollback would remove.
     #[serde(default)]
     pub created: Vec<String>,
-    /// Changes of the first apps. Only set in the list of deployments.
+    /// What changed in the first few affected apps. Only set in the list of deployments.
     #[serde(default)]
     pub changes: Vec<AppChange>,
 }
 
-/// The kind of change of an app.
+/// How an app was changed.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum ChangeKind {
@@ -95,7 +95,7 @@ pub enum ChangeKind {
     Removed,
 }
 
-/// A deployment's change of one app.
+/// The change that a deployment makes to one app.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AppChange {
     /// Absolute id of the app.
@@ -127,7 +127,7 @@ pub struct EndedDeployment {
     pub id: String,
     /// Ids of the apps that it changed, sorted.
     pub apps: Vec<String>,
-    /// Types of its actions without repetitions, such as `ScaleApplication`.
+    /// The deployment's distinct action types, such as `ScaleApplication`.
     pub actions: Vec<String>,
     /// `succeeded`, `failed`, or `unseen` if its end was not recorded.
     pub outcome: String,
@@ -139,7 +139,7 @@ pub struct EndedDeployment {
     pub ended_ms: Option<u64>,
     /// Address of the client that requested it, if known.
     pub client: Option<String>,
-    /// Changes of the first apps.
+    /// What changed in the first few affected apps.
     pub changes: Vec<AppChange>,
 }
 
@@ -151,7 +151,7 @@ pub struct DeploymentList {
     /// Ended deployments, newest first.
     #[serde(default)]
     pub ended: Vec<EndedDeployment>,
-    /// Position from which to request older ones; `None` on the last page.
+    /// Cursor for requesting older deployments; `None` on the last page.
     #[serde(default)]
     pub next: Option<String>,
     /// Why the ended deployments cannot be read, if there is a problem.

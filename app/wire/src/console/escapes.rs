@@ -1,4 +1,4 @@
-//! Recognises terminal escape sequences byte by byte. Both displaying a log and searching it use this, so that a search
+//! Recognises terminal escape sequences byte by byte. The log viewer and the search share this module, so that a search
 //! finds exactly what is shown.
 //!
 //! A character that is invalid inside a sequence ends the sequence and counts as text. Therefore a malformed sequence
@@ -92,7 +92,7 @@ impl Escapes {
 mod tests {
     use super::*;
 
-    /// The text that remains.
+    /// The text with escape sequences removed.
     fn text(raw: &[u8]) -> String {
         let mut escapes = Escapes::default();
         let left = raw.iter().filter(|byte| escapes.step(**byte) == Role::Text);

@@ -16,8 +16,8 @@ pub struct Folder {
     pub streams: Vec<String>,
 }
 
-/// Replaces each byte in [`FilePart::data`] that is not valid UTF-8: U+001A, "substitute", which itself is one byte
-/// long.
+/// U+001A ("substitute"), which replaces each invalid UTF-8 byte in [`FilePart::data`]. It is one byte long, so offsets
+/// are preserved.
 pub const SUBSTITUTE: char = '\u{1a}';
 
 /// A request for a part of a file.
@@ -44,13 +44,13 @@ pub struct SearchQuery {
     pub path: String,
     /// The search text; see [`super::search`] for the rules.
     pub text: String,
-    /// Finds matches that start at this offset or later, or with `is_back` before it.
+    /// Finds matches that start at or after this offset, or before it if `is_back` is set.
     pub offset: u64,
     /// Whether to search towards the start of the file.
     pub is_back: bool,
 }
 
-/// Result of a search request. If both offsets are missing, there is no match up to the end, or the start, of the file.
+/// Result of a search request. If both offsets are missing, there are no more matches in the search direction.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Found {
     /// Offset of the closest match.

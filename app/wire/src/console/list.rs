@@ -38,7 +38,7 @@ pub fn query_pairs(query: &str) -> impl Iterator<Item = (String, String)> + '_ {
 pub enum Direction {
     /// Smallest first.
     Asc,
-    /// Largest first; the direction after the first click on a column head.
+    /// Largest first; the direction after the first click on a column header.
     #[default]
     Desc,
 }
@@ -171,12 +171,12 @@ impl<T> Default for Page<T> {
 }
 
 impl<T> Page<T> {
-    /// The numbers for the pager.
+    /// Pagination details.
     pub fn numbers(&self) -> PageNumbers {
         self.numbers_of(self.rows.len())
     }
 
-    /// The numbers for the pager if the page shows `shown` rows, not all of which are in `rows`.
+    /// Pagination details for a page that displays `shown` rows, including some that are not in `rows`.
     pub(super) fn numbers_of(&self, shown: usize) -> PageNumbers {
         let pages = self.matching.div_ceil(u64::from(self.size.max(1))).max(1);
         let before = u64::from(self.page.saturating_sub(1)) * u64::from(self.size);

@@ -6,8 +6,8 @@ use crate::marathon::App;
 
 /// `POST /ui/api/v1/app/review?id=`: an app before and after the update in the request body. Nothing is changed.
 ///
-/// `whole=true` corresponds to `partialUpdate=false` of `PUT /v2/apps/{id}`. If Marathon would reject the update, the
-/// response is the same as there.
+/// `whole=true` corresponds to `partialUpdate=false` in `PUT /v2/apps/{id}`. An invalid update gets the same error
+/// response as it would from that endpoint.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Review {
     /// The current definition, without runtime fields.
@@ -39,10 +39,10 @@ pub struct Effect {
 }
 
 impl Effect {
-    /// The effect on an app with `running` running instances. Both definitions must be in the form that Marathon
-    /// returns.
+    /// Computes the effect on an app, where `running` is its running instance count. Both definitions must be in the
+    /// form that Marathon returns.
     ///
-    /// As in the original, any difference other than the number of instances replaces all of them.
+    /// As in the original Marathon, changing anything but the instance count replaces all instances.
     pub fn between(before: &App, after: &App, running: u32) -> Self {
         let wanted = after.instances;
         if *after == (App { instances: wanted, ..before.clone() }) {

@@ -20,7 +20,7 @@ const LEAD: u64 = MAX_ESCAPE as u64;
 /// escape sequences in it.
 const TAIL: u64 = 32 << 10;
 
-/// The reason why a search text is rejected.
+/// Why a search text is rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum BadText {
     /// The text is empty.
@@ -60,7 +60,7 @@ impl Needle {
         Ok(Self { bytes, borders })
     }
 
-    /// Finds the first match in `window` that starts within `starts`, or with `is_back` the last one.
+    /// Finds the first match in `window` that starts within `starts`, or the last if `is_back` is set.
     fn find(&self, window: &[u8], starts: &Range<usize>, is_back: bool) -> Option<usize> {
         let mut found = None;
         let mut escapes = Escapes::default();
@@ -102,8 +102,8 @@ impl Needle {
         found
     }
 
-    /// Adds a byte to the current partial match. If it does not fit, continues with the longest suffix that it does
-    /// fit.
+    /// Extends the current partial match by one byte. On a mismatch, falls back to the longest suffix that the byte can
+    /// extend.
     fn advance(&self, begun: &mut VecDeque<usize>, byte: u8, at: usize) {
         while self.bytes[begun.len()] != byte {
             if begun.is_empty() {
@@ -120,7 +120,7 @@ impl Needle {
     }
 }
 
-/// For each prefix of the text, the length of the longest shorter prefix that it ends with (Knuth-Morris-Pratt).
+/// For each prefix of the text, the length of its longest proper prefix that is also a suffix (Knuth-Morris-Pratt).
 fn borders(bytes: &[u8]) -> Vec<usize> {
     let mut borders = vec![0; bytes.len()];
     let mut length: usize = 0;
@@ -149,7 +149,7 @@ enum Shown {
     Nothing,
     /// Neither this byte nor the next one is displayed.
     Pair,
-    /// Ends the line, or replaces something unknown. No match extends across it.
+    /// A line end or a placeholder for an invalid byte. Matches cannot span it.
     Break,
 }
 
@@ -158,7 +158,7 @@ fn shown(escapes: &mut Escapes, byte: u8, next: Option<&u8>) -> Shown {
         return Shown::Nothing;
     }
     match byte {
-        // After a carriage return the line is written again.
+        // Text after a carriage return overwrites the line.
         b'\n' | b'\r' => Shown::Break,
         b'\t' | 0x20..=0x7e => Shown::Text(byte.to_ascii_lowercase()),
         byte if byte == SUBSTITUTE as u8 => Shown::Break,
@@ -173,7 +173,7 @@ fn shown(escapes: &mut Escapes, byte: u8, next: Option<&u8>) -> Shown {
 #[derive(Debug, Clone)]
 pub struct Search {
     pub needle: Needle,
-    /// Finds matches that start at this offset or later, or with `is_back` before it.
+    /// Finds matches that start at or after this offset, or before it if `is_back` is set.
     pub offset: u64,
     /// Whether to search towards the start of the file.
     pub is_back: bool,

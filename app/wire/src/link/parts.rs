@@ -1,7 +1,7 @@
 //! Re-registrations that are too large for one frame: the agent splits them, and the master joins the parts.
 //!
-//! The state machines on both sides only handle complete re-registrations. Joining gives exactly what was split, or an
-//! error, but never only a part of it.
+//! The state machines on both sides only handle complete re-registrations. Joining either reproduces the original
+//! message exactly or fails; it never yields a partial message.
 
 use std::mem;
 
@@ -13,7 +13,7 @@ use super::{AgentFrame, HeldTask, MAX_FRAME, Reregister, ReregisterPart, agent_f
 /// Messages up to this size are sent in one piece, so that masters without support for parts understand them.
 const WHOLE: usize = MAX_FRAME / 2;
 
-/// Size at which a part is complete. A part with a single large task may be larger.
+/// Target size of a part. A part with a single large task may exceed it.
 const PART: usize = 1 << 20;
 
 /// Maximum total size of the parts of one re-registration.

@@ -12,7 +12,7 @@ use super::health::{HealthCheck, ReadinessCheck, ReadinessCheckResult};
 use super::stats::TaskStatsByVersion;
 use super::task::Task;
 
-/// An app with its runtime fields, as in `GET /v2/apps`. The members have the original's order.
+/// An app with its runtime fields, as in `GET /v2/apps`. Member order matches Marathon's.
 ///
 /// Runtime fields that were not requested with `embed` are missing.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -30,7 +30,7 @@ pub struct App {
     pub backoff_factor: f64,
     /// Back-off delay after the first failure.
     pub backoff_seconds: u64,
-    /// A plain check that the agent runs. Its result is only informative.
+    /// A plain check that the agent runs. Its result is informational only.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub check: Option<Check>,
     /// Shell command.
@@ -59,7 +59,7 @@ pub struct App {
     /// Health checks.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub health_checks: Vec<HealthCheck>,
-    /// Wanted number of instances.
+    /// Desired number of instances.
     pub instances: u32,
     /// Labels; present even if empty.
     pub labels: BTreeMap<String, String>,
@@ -77,7 +77,7 @@ pub struct App {
     /// Readiness checks.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub readiness_checks: Vec<ReadinessCheck>,
-    /// Whether the port definitions are required as host ports.
+    /// Whether the ports in the port definitions must be used as the host ports.
     pub require_ports: bool,
     /// For each resource, the limit above the requested amount: a number or `unlimited`.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -179,7 +179,7 @@ pub struct UpgradeStrategy {
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct VersionInfo {
-    /// Last change of `instances`, or of anything else.
+    /// Time of the last change of any kind, including scaling.
     pub last_scaling_at: String,
     /// Last change that replaced the instances.
     pub last_config_change_at: String,
@@ -191,7 +191,7 @@ pub struct VersionInfo {
 pub enum UnreachableStrategy {
     /// `"disabled"`: wait forever for the agent to come back.
     Text(String),
-    /// Replace the instance after one period, and forget it after another.
+    /// Replace the instance after one timeout, and expunge it after another.
     Window(UnreachableWindow),
 }
 
@@ -201,13 +201,13 @@ impl Default for UnreachableStrategy {
     }
 }
 
-/// The two periods of an unreachable strategy.
+/// The two timeouts of an unreachable strategy.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct UnreachableWindow {
     /// Seconds until a replacement starts.
     pub inactive_after_seconds: u64,
-    /// Seconds until the instance is forgotten.
+    /// Seconds until the instance is expunged.
     pub expunge_after_seconds: u64,
 }
 

@@ -1,4 +1,4 @@
-//! Deployments: the response that starts one, the list of those in progress, and the plan in events.
+//! Deployment types: the response when one is started, the list of those in progress, and the plan sent in events.
 
 use serde::{Deserialize, Serialize};
 

@@ -22,7 +22,7 @@ pub enum Event {
     /// The condition or the goal of an instance changed.
     #[serde(rename = "instance_changed_event")]
     InstanceChanged(InstanceChanged),
-    /// A task ended that does not belong to any instance.
+    /// A task that belongs to no known instance has ended.
     #[serde(rename = "unknown_instance_terminated_event")]
     UnknownInstanceTerminated(UnknownInstanceTerminated),
     /// The overall health of an instance changed.

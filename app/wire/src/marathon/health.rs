@@ -54,7 +54,7 @@ pub struct CheckCommand {
     pub value: String,
 }
 
-/// An element of `healthChecks` in responses and events. The members have the original's order.
+/// An element of `healthChecks` in responses and events. Member order matches Marathon's.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct HealthCheck {

@@ -38,7 +38,7 @@ pub struct PostedApp {
     /// Number of GPUs, 0 by default.
     #[serde(deserialize_with = "whole", skip_serializing_if = "Option::is_none")]
     pub gpus: Option<i64>,
-    /// Wanted number of instances, 1 by default.
+    /// Desired number of instances, 1 by default.
     #[serde(deserialize_with = "whole", skip_serializing_if = "Option::is_none")]
     pub instances: Option<i64>,
     /// Path of an executor. Only `""` and `//cmd` have an effect.
@@ -62,13 +62,13 @@ pub struct PostedApp {
     /// Deprecated form of `portDefinitions`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ports: Option<Vec<i64>>,
-    /// Whether the port definitions are required as host ports.
+    /// Whether the ports in the port definitions must be used as the host ports.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub require_ports: Option<bool>,
     /// Deprecated form of `networks`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ip_address: Option<PostedIpAddress>,
-    /// Environment variables, each with a text or with `{"secret": name}`.
+    /// Environment variables. Each value is a string or `{"secret": name}`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub env: Option<BTreeMap<String, Value>>,
     /// Secrets by name.
@@ -91,7 +91,7 @@ pub struct PostedApp {
     /// Health checks.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub health_checks: Option<Vec<PostedHealthCheck>>,
-    /// A plain check that the agent runs. Its result is only informative.
+    /// A plain check that the agent runs. Its result is informational only.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub check: Option<PostedCheck>,
     /// Readiness checks.
@@ -136,7 +136,7 @@ pub struct PostedApp {
     /// Whether to attach a terminal.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tty: Option<bool>,
-    /// In a PUT that contains nothing else but `id`: the version to restore.
+    /// The version to restore, in a PUT whose only other member is `id`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
     /// Set by the server and ignored in requests.
@@ -316,19 +316,19 @@ pub struct PostedUpgradeStrategy {
     pub minimum_health_capacity: Option<f64>,
 }
 
-/// `unreachableStrategy` in requests: two periods, or the text `disabled`.
+/// `unreachableStrategy` in requests: two timeouts, or the string `disabled`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(untagged)]
 pub enum PostedUnreachableStrategy {
     /// `"disabled"`.
     Text(String),
-    /// Replace the instance after one period, and forget it after another.
+    /// Replace the instance after one timeout, and expunge it after another.
     #[serde(rename_all = "camelCase")]
     Window {
         /// Seconds until a replacement starts.
         #[serde(default, deserialize_with = "whole", skip_serializing_if = "Option::is_none")]
         inactive_after_seconds: Option<i64>,
-        /// Seconds until the instance is forgotten.
+        /// Seconds until the instance is expunged.
         #[serde(default, deserialize_with = "whole", skip_serializing_if = "Option::is_none")]
         expunge_after_seconds: Option<i64>,
     },

@@ -12,7 +12,7 @@ pub struct LaunchQueue {
     pub queue: Vec<QueueItem>,
 }
 
-/// The waiting instances of one app. The members have the original's order.
+/// The waiting instances of one app. Member order matches Marathon's.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct QueueItem {
@@ -24,7 +24,7 @@ pub struct QueueItem {
     pub role: String,
     /// State of the back-off.
     pub delay: QueueDelay,
-    /// Time since when the oldest of them has been waiting.
+    /// When the longest-waiting instance began to wait.
     pub since: String,
     /// Summary of the offers that were considered so far.
     pub processed_offers_summary: OffersSummary,
@@ -47,7 +47,7 @@ fn is_any_role(role: &str) -> bool {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct QueueDelay {
-    /// Seconds until the next launch; 0 if it has passed.
+    /// Seconds until the next launch; 0 if the delay has expired.
     pub time_left_seconds: u64,
     /// Whether there is no delay, or it ended at least a second ago.
     pub overdue: bool,
@@ -78,7 +78,7 @@ pub struct OffersSummary {
 pub struct RejectStep {
     /// The requirement, such as `UnfulfilledRole` or `UnfulfilledConstraint`.
     pub reason: String,
-    /// Number of offers that failed this requirement and none before it.
+    /// Number of offers that passed all earlier requirements but failed this one.
     pub declined: u64,
     /// Number of offers that were checked for this requirement.
     pub processed: u64,

@@ -6,7 +6,7 @@ use serde_json::Value;
 use super::check::CheckResult;
 use super::health::HealthCheckResult;
 
-/// A task, as in `GET /v2/tasks` and in the `tasks` of an app. The members have the original's order.
+/// A task, as in `GET /v2/tasks` and in the `tasks` of an app. Member order matches Marathon's.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Task {

@@ -1,7 +1,6 @@
 //! Strategies for arbitrary messages.
 //!
-//! Fields with a default in the schema are always set, so that a message is exactly the same after it was written and
-//! read.
+//! Fields with a default in the schema are always set, so that messages round-trip exactly.
 
 use bytes::Bytes;
 use proptest::collection::{btree_map, vec};

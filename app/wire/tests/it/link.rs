@@ -26,7 +26,7 @@ fn a_body_of_a_later_version_reads_as_none() {
     let mut bytes =
         AgentFrame { epoch: 7, link: 2, body: Some(agent_frame::Body::Pong(Pong { sequence: 1 })) }
             .encode_to_vec();
-    // Changes the key of the body (field 6 with a length) to that of field 15, which is not used yet.
+    // Changes the body's tag from field 6 (length-delimited) to the unused field 15.
     let key = bytes.iter().position(|&byte| byte == 6 << 3 | 2).unwrap();
     bytes[key] = 15 << 3 | 2;
     let frame = AgentFrame::decode(bytes.as_slice()).unwrap();

@@ -1,4 +1,4 @@
-//! Arbitrary messages are the same after they were written and read, both as JSON and as protobuf.
+//! Arbitrary messages round-trip through both JSON and protobuf.
 
 use std::fmt::Debug;
 

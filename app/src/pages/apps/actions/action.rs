@@ -1,4 +1,4 @@
-//! The logic of the action dialogs, without their appearance.
+//! The logic of the action dialogs, separate from rendering.
 
 use wire::console::query_pairs;
 
@@ -11,7 +11,7 @@ use crate::i18n::{AppWords, InstanceWords};
 /// What a dialog needs to know about its app or deployment.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(in crate::pages::apps) struct Facts {
-    /// Wanted number of instances of the app.
+    /// Desired number of instances of the app.
     pub(in crate::pages::apps) instances: u32,
     /// Apps that the deployment changes.
     pub(in crate::pages::apps) apps: Vec<String>,
@@ -115,7 +115,7 @@ impl Action {
         matches!(self, Self::Destroy | Self::Rollback { .. } | Self::Kill { .. })
     }
 
-    /// The change for the typed input; `None` while the input is incomplete or invalid.
+    /// Builds the change request from the user's input; `None` while the input is incomplete or invalid.
     pub(super) fn change(&self, subject: &str, typed: &str) -> Option<Change> {
         let app = subject.to_owned();
         match self {

@@ -94,7 +94,7 @@ fn Deployment(row: Memo<DeploymentRow>) -> impl IntoView {
     }
 }
 
-/// Kinds of the actions in the current step, without repetitions.
+/// The distinct action types in the current step.
 fn current_actions(row: &DeploymentRow) -> Vec<String> {
     let current = (row.current_step as usize).checked_sub(1).and_then(|at| row.steps.get(at));
     let mut names: Vec<String> =

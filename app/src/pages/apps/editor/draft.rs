@@ -23,8 +23,7 @@ pub(super) struct Draft {
     pub(super) mistake: Memo<Option<Mistake>>,
     /// Fields whose errors are shown.
     pub(super) told: RwSignal<Vec<Place>>,
-    /// The text that the form was based on when JSON mode was turned on, and the definition that resulted from the
-    /// form.
+    /// Saved on entering JSON mode: the form's source text, and the definition that the form produced.
     under_form: StoredValue<(String, String)>,
 }
 
@@ -53,15 +52,14 @@ impl Draft {
         self.mistake.with(Option::is_some)
     }
 
-    /// The definition with typical additions from guides, chats and editors removed; `None` if that does not make it
-    /// valid JSON.
+    /// The definition with common copy-and-paste mistakes fixed; `None` if it is still not valid JSON.
     pub(super) fn mended(self) -> Option<String> {
         self.definition.with(|definition| json_text::mend(definition))
     }
 
     /// Switches JSON mode on or off.
     ///
-    /// If the JSON was not changed, the form is exactly as before, including rows that are not part of the definition.
+    /// If the JSON was not edited, switching back restores the form exactly, even rows left out of the definition.
     pub(super) fn switch(self, is_json: bool) {
         if is_json {
             let definition = self.definition.get_untracked();

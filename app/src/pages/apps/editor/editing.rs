@@ -1,5 +1,4 @@
-//! What happens when the dialog is submitted: the definition is validated, a change of an existing app is reviewed, and
-//! the request is sent.
+//! Submits the dialog: validates the definition, shows a review if the app already exists, and sends the request.
 
 use leptos::prelude::*;
 use wire::console::Review;
@@ -39,7 +38,7 @@ pub(super) struct Editing {
 }
 
 impl Editing {
-    /// Starts with a draft. `reviewed` is set to start with a review instead of the editor.
+    /// Starts editing a draft. If `reviewed` is set, the dialog opens on the review instead of the editor.
     pub(super) fn new(draft: Draft, known: Option<Known>, reviewed: Option<Review>) -> Self {
         Self {
             draft,
@@ -84,7 +83,7 @@ impl Editing {
         self.was_tried.get() || self.refused.with(Option::is_some)
     }
 
-    /// Continues with the review, or sends the request. `sent` is called after success.
+    /// Advances to the review, or sends the request. Calls `sent` on success.
     pub(super) fn submit(self, words: &'static FormWords, sent: Callback<(Change, Outcome)>) {
         if self.is_busy.get_untracked() || untrack(|| self.draft.is_broken()) {
             return;

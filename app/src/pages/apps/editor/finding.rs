@@ -32,8 +32,7 @@ impl Refused {
         Refusal { violations: vec![violation], ..Refusal::default() }
     }
 
-    /// Whether there is a conflicting deployment that can be cancelled. After a change of the definition, the user is
-    /// asked again.
+    /// Whether a conflicting deployment can be cancelled. If the user edits the definition, they must confirm again.
     pub(super) fn is_locked(&self, now: &str) -> bool {
         !self.refusal.locked_by.is_empty() && self.definition == now
     }

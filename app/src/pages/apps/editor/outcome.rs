@@ -1,4 +1,4 @@
-//! Messages around the editor: errors in the definition, and the question whether to discard changes.
+//! The editor's messages: validation errors and the prompt to discard changes.
 
 use leptos::ev::KeyboardEvent;
 use leptos::prelude::*;
@@ -67,7 +67,7 @@ fn Unreadable(draft: Draft, mistake: Mistake) -> impl IntoView {
     }
 }
 
-/// The part of the definition with an error: in the form a link to the field, in JSON mode the path.
+/// Shows where an error is: a link to the field in form mode, or the path in JSON mode.
 #[component]
 fn Where(issue: Issue, is_json: bool) -> impl IntoView {
     let words = FormWords::here();
@@ -94,7 +94,7 @@ fn Question(is_asking: RwSignal<bool>, leave: Callback<()>) -> impl IntoView {
     focus_on("[data-testid=dialog-keep]".to_owned());
     let press = move |event: KeyboardEvent| {
         if event.key() == "Escape" {
-            // Otherwise the dialog would ask again.
+            // Keep Esc from reaching the dialog, which would prompt again.
             event.prevent_default();
             event.stop_propagation();
             is_asking.set(false);

@@ -5,7 +5,7 @@ use leptos::prelude::*;
 use crate::components::{Command, FormFields};
 use crate::i18n::{AppWords, FormWords};
 
-/// Replaces the form and the buttons.
+/// Shown instead of the form and buttons when JavaScript is disabled.
 #[component]
 pub(super) fn Unscripted(
     /// Whether the app is new.

@@ -63,7 +63,7 @@ impl Control {
         self.sheet.leave(self.place);
     }
 
-    /// Test hook: `field-cpus`, or `field-dockerPortMappings.0.hostPort` with the current number of the row.
+    /// Test hook, such as `field-cpus` or `field-dockerPortMappings.0.hostPort`, where 0 is the row's current index.
     fn hook(self) -> String {
         match self.place {
             Place::Field(field) => format!("field-{}", field.name()),

@@ -130,7 +130,7 @@ fn Known(app: Memo<String>, task: TaskDetail) -> impl IntoView {
     }
 }
 
-/// The reason why the task ended.
+/// Why the task ended.
 #[component]
 fn End(message: Option<String>, output: Option<String>) -> impl IntoView {
     let words = InstanceWords::here();

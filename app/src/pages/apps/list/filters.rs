@@ -35,7 +35,7 @@ pub(super) fn StatusChips(live: Live<AppList>) -> impl IntoView {
     view! { <nav class="status-chips" aria-label=words.filters data-testid="status-chips">{chips}</nav> }
 }
 
-/// Statuses that get a button: those that occur or are selected, starting with those that need attention.
+/// The statuses that get a button because they are in use or selected. Those needing attention come first.
 fn chips_of(states: &[StateCount], asked: &[AppStatus]) -> Vec<(AppStatus, u64)> {
     let order = [
         AppStatus::Waiting,

@@ -75,7 +75,7 @@ pub(super) fn Table(live: Live<AppList>, rows: Memo<Vec<AppRow>>) -> impl IntoVi
     }
 }
 
-/// A column head. The first click sorts in ascending order.
+/// A column header. The first click sorts in ascending order.
 #[component]
 fn Head(
     column: &'static str,
@@ -199,7 +199,7 @@ fn GroupCells(row: Memo<GroupRow>) -> impl IntoView {
     }
 }
 
-/// The first endpoint as a link, and the number of further ones.
+/// A link to the first endpoint, and a count of the rest.
 #[component]
 fn Endpoints(row: Memo<AppRow>) -> impl IntoView {
     let shown =

@@ -108,7 +108,7 @@ impl Style {
         }
     }
 
-    /// 58 sets the colour of the underline, which always has the text colour here.
+    /// Parameter 58 (underline colour) is ignored: underlines always use the text colour.
     fn colour(&mut self, name: u16, colour: Option<Colour>) {
         match name {
             38 if colour.is_some() => self.ink = colour,
@@ -251,7 +251,7 @@ mod tests {
             assert_eq!(class(&parameters.replacen('4', "3", 1)), "c1", "{parameters}");
             assert_eq!(class(&format!("1;{parameters};3")), "ab ai g1", "{parameters}");
         }
-        // The underline has no colour of its own, and the values of that colour must not be read as attributes.
+        // Underline colours are ignored, and their values must not be read as attributes.
         assert_eq!(class("4;58;5;1"), "au");
         assert_eq!(class("4;58;2;1;3;9"), "au");
         assert_eq!(class("4;58:5:1;3"), "ai au");

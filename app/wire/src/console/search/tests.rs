@@ -1,4 +1,4 @@
-//! Compares the search with a simple one that holds the whole file in memory and tries every position.
+//! Compares the search with a naive implementation that holds the whole file in memory and tries every position.
 
 use std::convert::Infallible;
 

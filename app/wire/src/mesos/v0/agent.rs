@@ -56,7 +56,7 @@ pub struct AgentState {
     /// Resource providers as v1 JSON.
     #[serde(default)]
     pub resource_providers: Vec<Value>,
-    /// Attributes: numbers for scalars, and texts for everything else.
+    /// Attributes: numbers for scalars, and strings for everything else.
     #[serde(default)]
     pub attributes: BTreeMap<String, Value>,
     /// Host name of the leading master, if the agent is connected to one.
@@ -65,7 +65,7 @@ pub struct AgentState {
     /// Folder of the log files.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub log_dir: Option<String>,
-    /// Log file of an external program that records the agent's log.
+    /// Path of the agent's log file, if an external program writes it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub external_log_file: Option<String>,
     /// Values of all flags as text.
@@ -120,7 +120,7 @@ pub struct AgentExecutor {
     pub id: String,
     #[serde(default)]
     pub name: String,
-    /// For a command task, it is the id of the task.
+    /// The executor's source. For a command task, this is the task id.
     #[serde(default)]
     pub source: String,
     /// Container id.
@@ -135,7 +135,7 @@ pub struct AgentExecutor {
     /// Labels of the executor. For a command task, those of the task.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub labels: Vec<Label>,
-    /// `DiscoveryInfo` as v1 JSON. For a command task, that of the task.
+    /// `DiscoveryInfo` as v1 JSON. For a command task, this is copied from the task.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub discovery: Option<Value>,
     /// `DEFAULT` or `CUSTOM`.

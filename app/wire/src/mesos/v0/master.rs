@@ -48,7 +48,7 @@ pub struct MasterState {
     /// Folder of the log files.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub log_dir: Option<String>,
-    /// Log file of an external program that records the master's log.
+    /// Path of the master's log file, if an external program writes it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub external_log_file: Option<String>,
     /// Values of all flags as text.
@@ -120,7 +120,7 @@ pub struct SlaveInfo {
     pub hostname: String,
     /// Port of its API.
     pub port: u16,
-    /// Attributes: numbers for scalars, and texts for everything else.
+    /// Attributes: numbers for scalars, and strings for everything else.
     #[serde(default)]
     pub attributes: BTreeMap<String, Value>,
     /// Fault domain of the agent.
@@ -213,7 +213,7 @@ pub struct SlaveResourcesFull {
 pub struct Framework {
     pub id: String,
     pub name: String,
-    /// Only set for frameworks with the legacy driver. An empty text would break DNS bridges.
+    /// Only set for frameworks with the legacy driver. An empty string would break DNS bridges.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pid: Option<String>,
     /// Resources used by its tasks and executors.
@@ -279,7 +279,7 @@ pub struct Framework {
     /// Current offers.
     #[serde(default)]
     pub offers: Vec<Offer>,
-    /// Executors, without those of command tasks.
+    /// Executors, excluding command executors.
     #[serde(default)]
     pub executors: Vec<Executor>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -23,7 +23,7 @@ pub struct Task {
     pub state: String,
     /// Resources allocated to the task.
     pub resources: ResourceSummary,
-    /// Limits for using more than the task's resources; `"Infinity"` means no limit.
+    /// Upper limits on usage beyond the task's allocated resources; `"Infinity"` means no limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limits: Option<BTreeMap<String, Value>>,
     /// Role to which the resources are allocated.
