@@ -223,8 +223,8 @@ fn commands(config: &AgentConfig, work_dir: &WorkDir) -> Result<Option<Process>,
     process.map(Some).map_err(StartError::Commands)
 }
 
-/// The containerizers enabled by the configuration. A Docker Engine that does not answer now is only logged; it is
-/// tried again for each container.
+/// The containerizers enabled by the configuration. If the Docker Engine is unreachable, this only logs the error; each
+/// container launch tries again.
 fn engines(
     config: &AgentConfig,
     work_dir: &WorkDir,

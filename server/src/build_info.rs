@@ -1,4 +1,4 @@
-//! When, by whom and from which commit this program was built. `/version`, `/state` and the cluster console show it.
+//! The build's time, user and commit, as shown by `/version`, `/state` and the cluster console.
 
 use model::Timestamp;
 use wire::mesos::v0::Version;

@@ -7,7 +7,7 @@ use rustix::time::{ClockId, clock_gettime};
 
 /// Reads the boot-time clock for time-outs, and the wall clock for times that clients see.
 ///
-/// The boot-time clock also runs while the machine is suspended, so a lease expires during that time.
+/// The boot-time clock keeps running while the machine is suspended, so leases still expire.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Clock;
 

@@ -1,4 +1,4 @@
-//! The secret that the machines of one cluster share, and how both ends of a connection prove that they know it.
+//! The cluster's shared secret, and the mutual authentication based on it.
 //!
 //! Each side sends a nonce and answers the other's with an HMAC over both. So the secret itself is never sent, and a
 //! proof is valid only for one side of one connection. This authenticates the peer; it does not encrypt the traffic.
@@ -68,9 +68,9 @@ pub(crate) enum Side {
 /// The nonces of both ends of one connection.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Nonces {
-    /// The agent's.
+    /// The agent's nonce.
     pub(crate) agent: Nonce,
-    /// The master's.
+    /// The master's nonce.
     pub(crate) master: Nonce,
 }
 
@@ -138,7 +138,7 @@ impl fmt::Debug for ClusterSecret {
 }
 
 impl ClusterSecret {
-    /// Reads the secret from `path`, which only its owner may be able to read.
+    /// Reads the secret from `path`, which must be readable only by its owner.
     ///
     /// # Errors
     /// If the file is missing, if others may read it, or if it has the wrong length.
@@ -187,7 +187,7 @@ impl ClusterSecret {
         Proof(parts.iter().fold(mac, Hmac::chain_update).finalize().into_bytes().into())
     }
 
-    /// A key that all masters of one cluster know and web pages do not, even if the cluster has no secret.
+    /// A key shared by all masters and unknown to web pages. It exists even if the cluster has no secret.
     pub(crate) fn of_masters(secret: Option<&Self>, cluster: u64) -> Self {
         Self(
             secret

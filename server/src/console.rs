@@ -47,8 +47,7 @@ pub(crate) struct ConsoleConfig {
     pub(crate) wall_ms: Arc<dyn Fn() -> u64 + Send + Sync>,
     /// Ends the event streams.
     pub(crate) stop: CancellationToken,
-    /// Token that every form carries; a form without it is rejected. All masters have the same, so that an open form
-    /// survives a failover.
+    /// CSRF token required in every form. All masters share it, so that an open form survives a failover.
     pub(crate) form_token: Arc<str>,
     /// Marathon's public API, which the forms of the application console call; `None` on the cluster console.
     pub(crate) marathon: Option<Router>,
@@ -64,7 +63,7 @@ impl std::fmt::Debug for ConsoleConfig {
     }
 }
 
-/// Describes a storage problem for the pages: whether the disk is full, and otherwise what is wrong with the log.
+/// Describes a storage problem for display: either a full disk or another log error.
 fn told(no_space: Option<coordination::NoSpace>) -> (bool, Option<String>) {
     match no_space {
         None => (false, None),
@@ -73,7 +72,7 @@ fn told(no_space: Option<coordination::NoSpace>) -> (bool, Option<String>) {
     }
 }
 
-/// The masters that the pages list: none, unless there are several.
+/// The masters to list on the pages; empty for a single-master cluster.
 pub(crate) fn masters(cluster: Option<&coordination::Cluster>) -> Vec<wire::members::Member> {
     cluster.map(crate::members::describe).filter(|masters| masters.len() > 1).unwrap_or_default()
 }

@@ -1,5 +1,5 @@
-//! The tokio loop around the [`Pipeline`] of a leader: it feeds in commands, proposes the writes of each batch, and
-//! carries out the effects of those that have committed.
+//! The tokio loop around a leader's [`Pipeline`]: it feeds in commands, proposes each batch's writes, and carries out
+//! the batch's effects once it commits.
 //!
 //! Invariant: while the lease is not held, the driver applies and releases nothing, but keeps its core. If a write
 //! fails, the driver ends and drops the core with its uncommitted state.
@@ -64,7 +64,7 @@ pub(crate) trait Journal: Send + Sync + 'static {
     /// Resolves to the outcome of one proposal.
     type Pending: Future<Output = Result<Zxid, WriteError>> + Send + 'static;
 
-    /// Proposes writes that commit all or nothing. Returns once they are admitted and their order is fixed.
+    /// Proposes writes that commit atomically. Returns once they are admitted and their order is fixed.
     fn propose(&self, writes: Vec<RecordWrite>) -> impl Future<Output = Self::Pending> + Send;
 
     /// Lease under which the writer may act; always held by default, for journals without an election.
@@ -73,7 +73,7 @@ pub(crate) trait Journal: Send + Sync + 'static {
     }
 }
 
-/// Writes the replicated state under the fence of a leadership.
+/// Writes the replicated state, guarded by the leader's fencing token.
 #[derive(Debug, Clone)]
 pub(crate) struct Fenced {
     /// Session of this process.
@@ -257,7 +257,7 @@ pub(crate) async fn receive<C: runtime::Core>(
             () = tokio::task::yield_now(), if pause.is_some_and(|pause| pause.is_zero()) => {}
             Some(()) = OptionFuture::from(pause.map(tokio::time::sleep)) => {}
         }
-        // Commands go first, because one of them may be what a time-out was waiting for.
+        // Handle commands before timers, because a queued command may make a time-out obsolete.
         pipeline.push(received);
         pipeline.fire_timers(clock().instant);
     }

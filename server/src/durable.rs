@@ -1,7 +1,7 @@
 //! Small files that must survive a power loss.
 //!
-//! [`replace`] writes a new file beside the old one, syncs it, and gives it the final name. Whatever happens, the path
-//! leads to the whole old content or to the whole new one.
+//! [`replace`] writes a temporary file, syncs it, and renames it over the old one. The update is atomic: even after a
+//! crash, the file has either the old content or the new.
 
 use std::ffi::OsString;
 use std::fs::{self, File, OpenOptions};
@@ -11,18 +11,18 @@ use std::path::{Path, PathBuf};
 
 /// Permissions of a file that only its owner may read.
 pub(crate) const PRIVATE: u32 = 0o600;
-/// Permissions of any other file; the process's umask takes some away.
+/// Permissions of any other file, before the umask is applied.
 pub(crate) const SHARED: u32 = 0o666;
 
 /// Replaces the content of a file, which need not exist, and returns the new file, open for writing. `mode` sets its
 /// permissions.
 ///
 /// # Errors
-/// If any step fails. Unless the folder could not be synced, the old file is still in place, and there is nothing
-/// beside it.
+/// If any step fails. The old file is then intact and no temporary file remains, unless the failed step was the final
+/// sync of the folder.
 pub(crate) fn replace(path: &Path, content: &[u8], mode: u32) -> io::Result<File> {
     let new = beside(path);
-    // An interrupted attempt may have left a file there, and writing into that one would keep its permissions.
+    // An interrupted attempt may have left a temporary file, and reusing it would keep its old permissions.
     remove_if_there(&new)?;
     let mut file = OpenOptions::new().write(true).create_new(true).mode(mode).open(&new)?;
     let written = file
@@ -38,7 +38,7 @@ pub(crate) fn replace(path: &Path, content: &[u8], mode: u32) -> io::Result<File
     Ok(file)
 }
 
-/// Syncs the entries of a folder: which files were created, renamed or removed in it.
+/// Syncs a folder, making file creations, renames and removals durable.
 pub(crate) fn sync_folder(folder: &Path) -> io::Result<()> {
     File::open(folder)?.sync_all()
 }

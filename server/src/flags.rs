@@ -221,8 +221,8 @@ fn read<T>(
     }
 }
 
-/// Values that `/flags` shows: the effective ones, the listen address and, for flags without effect, the values that
-/// match the actual behaviour.
+/// The values shown by `/flags`: effective settings and the listen address. Ignored flags show the value that matches
+/// the actual behaviour.
 pub(crate) fn shown(
     program: &Program,
     working: &impl FlagSet,

@@ -1,7 +1,7 @@
 //! Fills the history from the states and events that the leaders publish, and serves queries about it.
 //!
-//! None of this is on the path of a command: followers watch what the drivers have released and pass records to
-//! `store`, which never blocks. Master and Marathon also work without a history.
+//! This is off the command path: background tasks watch what the drivers publish and pass records to `store`, which
+//! never blocks. The master and Marathon also work without a history.
 //!
 //! Invariant: only committed changes are recorded, because only those are published.
 

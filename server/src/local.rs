@@ -1,6 +1,6 @@
 //! `ekiden local`: a whole cluster on this machine, with each node as a child process on its own loopback address.
 //!
-//! Masters have the addresses from .1 and agents those from .11 in one /24 of 127.0.0.0/8, on the standard ports.
+//! Nodes use the standard ports in one /24 of 127.0.0.0/8. Master addresses start at .1 and agent addresses at .11.
 //! Data, logs and the control socket are in one folder. A node that exits on its own is reported but not restarted; use
 //! `ekiden local start NODE` for that. When this process ends, for whatever reason, its nodes end too, because they
 //! watch a pipe on their standard input. Containers keep running, and the next start finds them again.
@@ -28,7 +28,7 @@ use crate::shutdown;
 /// How long the cluster's consoles may take to answer after the start.
 const READY: Duration = Duration::from_secs(30);
 
-/// Runs a cluster, or sends an order to the one that is running.
+/// Runs a cluster, or sends a command to a running one.
 pub(crate) async fn run(flags: LocalFlags) -> anyhow::Result<()> {
     match &flags.order {
         None => Cluster::start(flags).await,
@@ -55,7 +55,7 @@ fn say(line: &str) {
 
 /// A running cluster.
 struct Cluster {
-    /// Path of this program, from which nodes are started. After an upgrade it holds the new version.
+    /// Path of the executable used to start nodes. After an upgrade it points to the new version.
     program: PathBuf,
     flags: LocalFlags,
     data: DataFolder,
@@ -65,7 +65,7 @@ struct Cluster {
 
 impl Cluster {
     async fn start(mut flags: LocalFlags) -> anyhow::Result<()> {
-        // Ask before the file can be replaced: after that, the system reports the path of the deleted file.
+        // Look up the path now: once the executable is replaced, the system reports it as deleted.
         let program =
             std::env::current_exe().context("cannot determine the path of this program")?;
         let data = DataFolder::open(&flags.data)?;
@@ -168,7 +168,7 @@ impl Cluster {
     }
 
     fn report(&mut self, end: &Ended) {
-        // A node that was stopped by an order has already been removed from the list.
+        // A node that was stopped on request has already been removed from the list.
         let current = self.nodes.get(&end.node).is_some_and(|node| node.pid() == Some(end.pid));
         if current {
             self.nodes.remove(&end.node);

@@ -63,7 +63,7 @@ impl From<&AgentFlags> for LogConfig {
 impl LogConfig {
     /// The filter to use if `RUST_LOG` is not set.
     fn directives(&self) -> String {
-        // Openraft reports every heartbeat that fails. `coordination` says once what an operator needs to know.
+        // Openraft logs every failed heartbeat. `coordination` already logs the relevant problem once.
         let mut directives = format!("{},openraft=off", self.level);
         if let Some(level) = self.marathon {
             directives += &format!(",ekiden::marathon={level},marathon_core={level}");

@@ -85,7 +85,7 @@ impl Shared {
         self.leading.load().as_ref().is_some_and(|leading| !leading.handle.lease().is_held())
     }
 
-    /// Gives a leader a moment to load its records or to regain its lease, so that neither is an error for clients.
+    /// Waits briefly for a leader to load its records or regain its lease, so that clients do not see an error.
     pub(crate) async fn settled(&self) {
         let settled = async {
             while self.leading.load().is_none() && http::is_recovering(self) {

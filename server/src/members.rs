@@ -1,4 +1,4 @@
-//! The cluster of masters for operators: `/ekiden/v1/members`, backups, and the commands that use them.
+//! Operator interface to the cluster of masters: `/ekiden/v1/members`, backups, and the related commands.
 
 mod backups;
 pub(crate) mod commands;

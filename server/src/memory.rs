@@ -1,8 +1,8 @@
 //! The program's memory allocator.
 //!
-//! After a peak, such as the creation of 10,000 apps, the allocator of glibc keeps most of the memory, because a few
-//! small long-lived blocks hold everything around them. This one returns whole free pages to the system. Transparent
-//! huge pages are disabled (feature `no_thp`), because they more than double the memory of an idle master.
+//! After a peak, such as creating 10,000 apps, glibc's allocator keeps most of the memory, because a few small
+//! long-lived blocks pin the surrounding heap. This allocator returns free pages to the system. Transparent huge pages
+//! are disabled (feature `no_thp`), because they more than double the memory of an idle master.
 
 use mimalloc::MiMalloc;
 
@@ -45,7 +45,7 @@ mod tests {
                 "{} MiB were not returned",
                 (resident() - before) >> 20
             );
-            // Pages are returned while others are allocated.
+            // The allocator releases free pages during later allocations.
             drop(vec![1_u8; BLOCK]);
         }
         assert_eq!(blocks.len(), PEAK / BLOCK / 10_000);

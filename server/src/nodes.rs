@@ -1,7 +1,7 @@
 //! Starts and connects the services of one process, for `ekiden master` and `ekiden agent`.
 //!
-//! Sockets are bound before anything is started, so that a port in use leaves nothing changed. Shutdown is ordered: no
-//! new connections, streams closed, services drained, and the replicated log last.
+//! Sockets are bound first, so that a port conflict fails without side effects. Shutdown runs in order: stop accepting
+//! connections, close streams, drain services, and finally stop the replicated log.
 
 mod address;
 mod agent;

@@ -1,7 +1,7 @@
 //! One HTTP, HTTPS or TCP request to a task, for the health checks of Marathon and for the checks of the agent.
 //!
 //! The caller opens the connection, sets the time limit and judges the answer. As in Mesos and Marathon, certificates
-//! are not verified: a check asks whether a task serves, not who it is.
+//! are not verified: a check tests a task's availability, not its identity.
 
 mod tls;
 
@@ -39,7 +39,7 @@ pub(crate) struct HttpQuestion<'a> {
     pub(crate) port: u16,
     /// Begins with `/`.
     pub(crate) path: &'a str,
-    /// Maximum number of bytes to read of the answer's body.
+    /// Maximum number of response body bytes to read.
     pub(crate) body_limit: usize,
 }
 
@@ -85,7 +85,7 @@ impl HttpQuestion<'_> {
         tokio::select! {
             biased;
             answer = &mut answer => return answer,
-            // The connection has ended. Read what arrived before that; an error shows up there too.
+            // The connection has closed. Read any response already received; this also surfaces errors.
             _ = &mut connection => {}
         }
         answer.await

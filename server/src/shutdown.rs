@@ -12,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::{info, warn};
 
-/// How long open requests may take to finish after the order to stop.
+/// How long in-flight requests may take to finish after shutdown begins.
 const DRAIN: Duration = Duration::from_secs(10);
 
 /// Returns when SIGTERM or SIGINT arrives or, with `follow_stdin`, when standard input closes.

@@ -1,7 +1,7 @@
 //! Identifiers. Each kind has its own type, so a task id cannot be passed where an agent id is expected.
 //!
-//! Ids are cheap to clone (`Arc<str>`) and sort like their text. They are deserialized without a check, as by `new`:
-//! only our own records contain them, and earlier versions stored task ids that are longer than is allowed now.
+//! Ids are cheap to clone (`Arc<str>`) and sort like their text. Deserialization, like `new`, skips validation: it only
+//! reads our own records, and earlier versions stored task ids that exceed the current length limit.
 
 use std::fmt;
 use std::sync::Arc;
@@ -57,10 +57,10 @@ macro_rules! id_type {
                 Self(text.into())
             }
 
-            /// Parses an id that comes from outside.
+            /// Parses an id from untrusted input.
             ///
             /// # Errors
-            /// When the text is empty, longer than 255 bytes, or could lead out of its folder as a path segment.
+            /// When the text is empty, is longer than 255 bytes, or would allow path traversal.
             pub fn parse(text: &str) -> Result<Self, InvalidId> {
                 check(text).map(|()| Self(text.into()))
             }
@@ -130,7 +130,7 @@ id_type!(
     TaskId
 );
 id_type!(
-    /// What runs tasks on an agent; minted by the framework. For command and Docker tasks it equals the task id.
+    /// Runs tasks on an agent; minted by the framework. For command and Docker tasks it equals the task id.
     ExecutorId
 );
 id_type!(

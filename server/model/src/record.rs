@@ -33,6 +33,6 @@ impl RecordWrite {
 #[serde(transparent)]
 pub struct Epoch(pub u64);
 
-/// Identifies a request within a process, so that the effect with the response can be matched to it.
+/// Identifies a request within a process, so that the response effect can be matched to it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RequestId(pub u64);

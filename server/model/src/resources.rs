@@ -1,10 +1,10 @@
-//! The resource algebra: what machines have, offers propose and tasks use.
+//! Arithmetic on the resources of machines, offers and tasks.
 //!
 //! An amount is either unreserved or reserved for a role. The two are kept apart, so taking one never takes from
 //! the other. Reservations are static: an agent declares them when it starts.
 //!
-//! **Invariant:** no entry is empty, so equal amounts are equal values. No port or set item appears twice, not even
-//! under different reservations.
+//! **Invariant:** no entry is empty, so equal amounts compare equal. No port or set item appears twice, not even under
+//! different reservations.
 
 mod json;
 mod list;
@@ -92,7 +92,7 @@ impl Quantity {
         }
     }
 
-    /// Adds an amount that `is_apart_from` this one; a scalar that would overflow stops at the largest value.
+    /// Adds an amount, which must satisfy `is_apart_from`. Scalars saturate instead of overflowing.
     fn with(&self, other: &Self) -> Self {
         match (self, other) {
             (Self::Scalar(a), Self::Scalar(b)) => Self::Scalar(a.saturating_add(*b)),
@@ -102,7 +102,7 @@ impl Quantity {
         }
     }
 
-    /// This amount without the ports or items that `other` has too. A scalar stays as it is.
+    /// This amount minus the ports or items it shares with `other`. Scalars are unchanged.
     fn apart_from(&self, other: &Self) -> Self {
         match (self, other) {
             (Self::Ranges(a), Self::Ranges(b)) => Self::Ranges(a.without(b)),
@@ -331,8 +331,8 @@ impl Resources {
         Some(Self(Arc::new(sum)))
     }
 
-    /// The sum for a report, which must not fail: a port or item that both have is counted once, and an amount that
-    /// still cannot be added is left out.
+    /// An infallible sum for reports: shared ports and items count once, and other amounts that cannot be added are
+    /// skipped.
     #[must_use]
     pub fn reported_with(&self, other: &Self) -> Self {
         self.checked_add(other).unwrap_or_else(|| {

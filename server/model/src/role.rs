@@ -18,7 +18,7 @@ impl Role {
         Self::new("*")
     }
 
-    /// Parses a role that comes from outside.
+    /// Parses a role from untrusted input.
     ///
     /// Source: apache/mesos: src/common/roles.cpp.
     ///

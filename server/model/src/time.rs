@@ -55,7 +55,7 @@ impl Add<Duration> for Instant {
     }
 }
 
-/// Wall-clock time in milliseconds since 1970 (UTC); used only in what people and clients read.
+/// Wall-clock time in milliseconds since 1970 (UTC); used only in output for users and clients.
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize,
 )]

@@ -18,15 +18,15 @@ use crate::cluster_secret::ClusterSecret;
 pub(crate) struct AgentConfig {
     /// Address of this machine; host ports of containers are published on it.
     pub(crate) ip: IpAddr,
-    /// Address under which others reach the agent; behind NAT it belongs to the router.
+    /// Advertised address of the agent; behind NAT, the router's address.
     pub(crate) advertised_ip: IpAddr,
-    /// Port under which others reach its HTTP API.
+    /// Advertised port of the HTTP API.
     pub(crate) port: u16,
     /// Name of the machine in offers and consoles.
     pub(crate) hostname: String,
     /// `HOST:PORT` of each master; never empty.
     pub(crate) masters: Vec<String>,
-    /// Secret that agent and master prove to each other; without one the master must be on loopback.
+    /// Shared secret for mutual authentication with the master; without one the master must be on loopback.
     pub(crate) cluster_secret: Option<Arc<ClusterSecret>>,
     /// Folder that holds the sandboxes and the journal.
     pub(crate) work_dir: PathBuf,
@@ -36,7 +36,7 @@ pub(crate) struct AgentConfig {
     pub(crate) attributes: Attributes,
     /// Region and zone of the machine.
     pub(crate) domain: Option<DomainInfo>,
-    /// Which changes of resources and attributes are allowed between two starts.
+    /// Which changes to resources and attributes are allowed across a restart.
     pub(crate) reconfiguration: Policy,
     /// Which engine runs containers.
     pub(crate) engine: Engine,
@@ -68,7 +68,7 @@ pub(crate) struct AgentConfig {
     pub(crate) max_completed_tasks: usize,
     /// How long sandboxes of ended tasks are kept.
     pub(crate) retention: Retention,
-    /// When images that this agent has pulled are removed; never if absent.
+    /// Garbage collection of the images this agent pulled; disabled if absent.
     pub(crate) image_gc: Option<ImageGc>,
     /// Name of the cluster, set as a label on every container.
     pub(crate) cluster: String,
@@ -116,7 +116,7 @@ pub(crate) struct Retention {
     pub(crate) watch_interval: Duration,
 }
 
-/// When unused images that this agent has pulled are removed.
+/// Garbage collection settings for unused images that this agent pulled.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct ImageGc {
     /// Fraction of the engine's disk to keep free, in [0, 1].

@@ -48,7 +48,7 @@ pub(super) struct Driver {
     pub(super) commands: mpsc::Receiver<Command>,
     pub(super) publisher: watch::Sender<Arc<Snapshot>>,
     pub(super) stop: CancellationToken,
-    /// Records of this start that are not in the journal yet.
+    /// Startup records that are not in the journal yet.
     pub(super) first_records: Vec<Record>,
     /// Whether there was disk space, as last reported to the core.
     pub(super) has_room: bool,

@@ -26,19 +26,19 @@ use self::fetching::Fetching;
 use super::images::Images;
 use super::work_dir;
 
-/// Containers that are created and started concurrently. The engine serializes all but a few anyway.
+/// Maximum number of concurrent container starts. The engine only handles a few at a time anyway.
 const STARTS_AT_ONCE: usize = 16;
 
-/// Commands that are started concurrently. More would only compete for the processors.
+/// Maximum number of concurrent command starts. More would only compete for CPU.
 const PROCESS_STARTS_AT_ONCE: usize = 16;
 
-/// Concurrent queries for the end time of containers that nobody watched when they exited.
+/// Maximum number of concurrent exit-time queries for containers that exited unobserved.
 const ENDS_AT_ONCE: usize = 4;
 
 /// Pause before retrying an engine call that got no answer.
 const RETRY: Duration = Duration::from_secs(2);
 
-/// How often an image is pulled if it disappears before its container is created.
+/// Maximum number of pulls if the image keeps disappearing before the container is created.
 const PULLS: u32 = 3;
 
 /// How long to wait for the last output of an exited container before its end is reported.
@@ -66,7 +66,7 @@ pub(super) struct Containers {
     stop: CancellationToken,
 }
 
-/// What prepares a launch before the container is created.
+/// Helpers that prepare a launch before the container is created.
 pub(super) struct Preparing {
     /// Downloads files into sandboxes.
     pub(super) fetcher: Fetcher,
@@ -175,8 +175,8 @@ impl Containers {
         });
     }
 
-    /// Stops a container. If the container of a task cannot be stopped, the core is told and tries again. For a
-    /// container without a task nobody else would, so the call is repeated here until the engine answers.
+    /// Stops a container. If it belongs to a task, failures are reported to the core, which retries. For an orphaned
+    /// container, this function retries until the engine answers.
     pub(super) fn stop(&self, task: Option<(TaskKey, ContainerId)>, name: String, grace: Duration) {
         let this = self.clone();
         self.spawn(async move {
@@ -208,8 +208,7 @@ impl Containers {
     pub(super) fn discard(&self, task: TaskKey, container: ContainerId, name: String) {
         let this = self.clone();
         self.spawn(async move {
-            // Once the engine answers this call, an earlier call to start the container has been carried out or
-            // refused.
+            // By the time the engine answers this call, it has completed or rejected any earlier start request.
             let mut removed = this.engine.remove(&name).await;
             if removed.as_ref().is_err_and(Error::is_retryable) {
                 this.report(Command::DiscardDelayed(task.clone(), container.clone())).await;
@@ -300,7 +299,7 @@ impl Containers {
             }
             match self.engine.create(&launch.spec).await {
                 Ok(()) => return Ok(turn),
-                // It was removed after the pull, by another agent that uses this engine or by a person.
+                // A user or another agent sharing this engine removed the image after the pull.
                 Err(error) if error.is_missing_image() && pulls < PULLS => {
                     debug!(
                         "the image of `{}` has disappeared; pulling it again: {error}",
@@ -356,8 +355,8 @@ impl Containers {
         }
     }
 
-    /// Inspects a container that has just been started. If the engine stops answering now, that does not make the
-    /// launch a failure, so the call is retried.
+    /// Inspects a container that has just started. Retries if the engine stops answering, because the launch itself has
+    /// not failed.
     async fn describe_started(
         &self,
         launch: &Launch,
@@ -452,7 +451,7 @@ async fn make_sandbox(sandbox: &str, owner: Option<&str>) -> Result<(), LaunchFa
     made.await.map_err(|error| failed(&error))?.map_err(|error| failed(&error))
 }
 
-/// Repeats a call until the engine answers, be it with success or with an error.
+/// Retries a call until the engine answers, even if the answer is an error.
 async fn until_answered<'a, T>(
     call: impl Fn() -> BoxFuture<'a, Result<T, Error>>,
 ) -> Result<T, Error> {

@@ -1,7 +1,7 @@
-//! Opening the journal of a new process on a disk that may be full.
+//! Opens the journal at startup, even if the disk is full.
 //!
-//! An agent that ended on a full disk must be able to start on it again. Old sandboxes are removed first. If that does
-//! not free enough space, the existing journal is continued in its reserve.
+//! An agent must be able to restart on a full disk. It first removes old sandboxes. If that does not free enough space,
+//! it appends to the existing journal, using the file's reserved space.
 
 use agent_core::{Agent, Record};
 use tracing::{info, warn};
@@ -12,7 +12,7 @@ use super::sandboxes;
 use super::work_dir::WorkDir;
 use crate::clock::Clock;
 
-/// Opens the journal. Also returns the records of this start that are not in it yet.
+/// Opens the journal. Also returns the startup records that still need to be written.
 pub(super) async fn begin_journal(
     work_dir: &WorkDir,
     core: &Agent,

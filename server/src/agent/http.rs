@@ -48,9 +48,9 @@ struct Shared {
     flags: BTreeMap<String, String>,
     started: Timestamp,
     clock: Clock,
-    /// Permits of readers that wait for a file to grow.
+    /// Limits the readers waiting for a file to grow.
     waiting: Semaphore,
-    /// Permits of searches through files.
+    /// Limits concurrent file searches.
     searching: Arc<Semaphore>,
 }
 
@@ -114,7 +114,7 @@ async fn answer(State(api): State<Api>, request: Request) -> Response {
     }
 }
 
-/// Reduces every spelling of an endpoint's path to one name.
+/// Normalizes an endpoint's path to its canonical name.
 fn endpoint(path: &str) -> String {
     let path = percent_decode_str(path).decode_utf8_lossy();
     let path = path.strip_prefix("/slave(1)").filter(|rest| rest.starts_with('/')).unwrap_or(&path);

@@ -1,11 +1,10 @@
 //! Garbage collection of the images that this agent has pulled: when the engine's disk fills up, the least recently
 //! used go first.
 //!
-//! The list holds only images that this agent has pulled, and only as long as they have no tag besides the one they
-//! were pulled with. Images that a person has pulled, built or tagged stay. When an image is to be removed, the engine
-//! decides whether it is still needed by any container (exited ones included) or by another image. An agent that finds
-//! an image gone between the pull and the creation of the container pulls it again, so agents that share an engine need
-//! not know of each other.
+//! An image is tracked only if this agent pulled it and it has no additional tags. Images that a user pulled, built or
+//! tagged are kept. The engine refuses to remove an image that another image or any container (even an exited one)
+//! still needs. If an image disappears between the pull and container creation, the agent pulls it again, so agents
+//! that share an engine need no coordination.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -20,7 +19,7 @@ use super::sandboxes;
 use crate::clock::Clock;
 use crate::durable;
 
-/// Maximum length of the list. The least recently used images beyond it are forgotten, and never removed.
+/// Maximum number of tracked images. Beyond this, the least recently used are forgotten and never removed.
 const MOST: usize = 10_000;
 
 /// The images of this agent; cheap to clone.
@@ -38,11 +37,11 @@ struct Inner {
 #[derive(Default)]
 struct State {
     pulled: BTreeMap<String, Image>,
-    /// Names of images that pending launches need, with the number of those launches.
+    /// Number of pending launches that need each image, by image name.
     held: BTreeMap<String, usize>,
 }
 
-/// One image; the list has them by the engine's id.
+/// A tracked image; the list is keyed by the engine's image id.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 struct Image {
     /// Its name, as given in the task.
@@ -109,7 +108,7 @@ impl Images {
                 return;
             }
         };
-        // An image with another tag was in the engine before, for somebody else.
+        // An additional tag means that someone else had already put the image in the engine.
         let HeldImage { id, tags } = found;
         if tags.len() > 1 {
             return;
@@ -179,8 +178,7 @@ impl Images {
         self.state().held.contains_key(name)
     }
 
-    /// Whether the engine still has the image, with no tags but those from the pull. Otherwise it is dropped from the
-    /// list.
+    /// Whether the engine still has the image and no tags were added since the pull. If not, stops tracking it.
     async fn is_still_ours(&self, id: &str, image: &Image) -> Result<bool, Error> {
         let found = self.0.docker.image(id).await?;
         let is_ours = found.is_some_and(|found| found.tags.is_empty() || found.tags == image.tags);

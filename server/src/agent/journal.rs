@@ -24,8 +24,7 @@ use self::format::{Content, Refusal};
 use self::reserve::Reserve;
 use crate::durable;
 
-/// The journal is compacted when it is longer than this many bytes, and than twice its length after the last
-/// compaction.
+/// The journal is compacted once it exceeds this many bytes and has more than doubled since the last compaction.
 const LONG: u64 = 16 << 20;
 
 /// Why the journal cannot be used.
@@ -118,7 +117,7 @@ impl Journal {
             let content = format::decode(&bytes).map_err(|refusal| refused(&place, refusal))?;
             let file = File::options().write(true).open(&place).map_err(failed("open", &place))?;
             if content.whole < bytes.len() {
-                // Otherwise the rest of the torn record would follow the records appended next.
+                // Otherwise, remnants of the torn record could remain after newly appended records.
                 file.set_len(content.whole as u64).map_err(failed("truncate", &place))?;
             }
             Ok(Some((Arc::new(file), content.whole as u64)))
@@ -129,9 +128,9 @@ impl Journal {
         }))
     }
 
-    /// Appends records; once this returns, they survive the process.
+    /// Appends records; once this returns, they survive a process crash.
     ///
-    /// If the disk is full, the same records may be appended again later, but no others before them.
+    /// After a disk-full error, the caller must retry the same records before appending any others.
     pub(crate) async fn append(&mut self, records: &[Record]) -> Result<(), Error> {
         if records.is_empty() {
             return Ok(());

@@ -32,10 +32,10 @@ use wire::recordio;
 use self::detector::Detector;
 use crate::cluster_secret::{ClusterSecret, Nonce, Nonces, Proof, Side};
 
-/// Capacity of two queues: orders to the link's task, and frames that a slow master has yet to read. If one overflows,
+/// Capacity of the link task's command queue and of the outgoing frame queue. If either overflows,
 /// the connection is dropped, and the next registration reports everything again.
 ///
-/// Every task with an unacknowledged update sends it as soon as a link opens, all at the same time.
+/// When a link opens, all tasks send their unacknowledged updates in a single burst.
 const QUEUE: usize = 262_144;
 
 /// How many bytes are encoded ahead of writing. Further frames stay unencoded, since those share their data with the
@@ -51,7 +51,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 const FIRST_RETRY: Duration = Duration::from_millis(100);
 const LAST_RETRY: Duration = Duration::from_secs(2);
 
-/// An order to the link.
+/// A command for the link's task.
 enum Order {
     Send(ConnectionId, Box<AgentFrame>),
     Close(ConnectionId, Option<Duration>),
@@ -92,14 +92,14 @@ enum Error {
 pub(super) struct Masters {
     /// `HOST:PORT` of each; never empty.
     pub(super) addresses: Vec<String>,
-    /// Secret that both ends prove to each other; without one the master must be on loopback.
+    /// Shared secret for mutual authentication; without one the master must be on loopback.
     pub(super) secret: Option<Arc<ClusterSecret>>,
 }
 
 /// Handle of the link's task.
 pub(super) struct Link {
     orders: mpsc::Sender<Order>,
-    /// The newest connection for which an order was lost, because the queue was full. That connection must be dropped.
+    /// The newest connection that lost a command to a full queue. That connection must be dropped.
     lost: watch::Sender<ConnectionId>,
 }
 
@@ -153,10 +153,10 @@ impl Link {
     }
 }
 
-/// Resolves once an order for this connection was lost.
+/// Resolves once a command for this connection has been lost.
 async fn order_is_lost(losses: &mut watch::Receiver<ConnectionId>, connection: ConnectionId) {
     if losses.wait_for(|newest| *newest >= connection).await.is_err() {
-        // The driver has ended, which the queue of orders shows as well.
+        // The driver has ended; the closed command queue signals that too.
         std::future::pending::<()>().await;
     }
 }
@@ -210,8 +210,8 @@ impl Client {
         }
     }
 
-    /// Runs one connection until it ends. Returns `None` if the driver has ended, otherwise the time that the master
-    /// wants the agent to wait before it reconnects, if any.
+    /// Runs one connection until it ends. Returns `None` if the driver has ended; otherwise, the reconnect delay that
+    /// the master requested, if any.
     async fn hold(
         &mut self,
         address: &str,
@@ -220,13 +220,13 @@ impl Client {
         self.last += 1;
         let connection = ConnectionId(self.last);
         debug!("connected to the master at {address}");
-        // Drop the orders in the queue: they are for earlier connections, and would leave less room for new ones.
+        // Discard queued commands: they are for earlier connections and only take up space.
         while self.orders.try_recv().is_ok() {}
         self.inbox.send(Command::LinkOpened(connection)).await.ok()?;
         let (frames, outcome) =
             self.talk(connection, stream, self.detector.leader_after(epoch)).await;
         self.inbox.send(Command::LinkClosed(connection)).await.ok()?;
-        // A refusal is a single frame, so only a link that received more than that has worked. It is reopened at once.
+        // A refusal is a single frame, so more than one frame means the link worked. In that case, reconnect at once.
         self.failures = if frames > 1 { 0 } else { self.failures.saturating_add(1) };
         match outcome {
             Ok(retry_after) => Some(retry_after),
@@ -272,7 +272,7 @@ impl Client {
         {
             return Err(Error::Redirected(leader.to_owned()));
         }
-        // Masters that send no epoch are of a version that had no failover.
+        // A master that sends no epoch predates failover support.
         let epoch = text(EPOCH).and_then(|epoch| epoch.parse().ok()).unwrap_or(u64::MAX);
         if response.status() != StatusCode::SWITCHING_PROTOCOLS {
             let status = response.status();
@@ -327,8 +327,8 @@ impl Client {
                         Err(error) => return (heard, Err(error)),
                     }
                 }
-                // Writing is only one branch of the select, so an order to close is seen even if the master reads
-                // nothing.
+                // Writing is just one branch of the select, so a close command is seen even if the master stops
+                // reading.
                 written = writer.write_buf(&mut outgoing.ready), if outgoing.ready.has_remaining() => {
                     if let Err(error) = written {
                         return (heard, Err(error.into()));
@@ -383,7 +383,7 @@ struct Outgoing {
     connection: ConnectionId,
     waiting: VecDeque<AgentFrame>,
     ready: BytesMut,
-    /// When the master must have read some of the encoded bytes.
+    /// Deadline for the master to read some of the encoded bytes.
     deadline: Instant,
 }
 
@@ -393,7 +393,7 @@ impl Outgoing {
         Self { connection, waiting: VecDeque::new(), ready: BytesMut::new(), deadline }
     }
 
-    /// Queues the frames for this connection. Returns an order to close it; frames after that order are dropped.
+    /// Queues the frames for this connection. Returns the close command, if any, and drops the frames after it.
     fn take(&mut self, orders: &mut Vec<Order>) -> Option<Option<Duration>> {
         let mut closing = None;
         for order in orders.drain(..) {
@@ -423,7 +423,7 @@ impl Outgoing {
     }
 }
 
-/// The back-off after this many consecutive failures: zero after none, then doubling, with jitter in the upper half.
+/// The back-off after this many consecutive failures: zero at first, then exponential, jittered to 50-100%.
 fn pause(failures: u32) -> Duration {
     match failures {
         0 => Duration::ZERO,

@@ -58,7 +58,7 @@ pub(crate) fn resources(named: &Resources, work_dir: &Path) -> Result<Resources,
     Ok(all)
 }
 
-/// What is left of `total` after `reserve` for the system, but at least half of it.
+/// `total` minus the system's `reserve`, but at least half of `total`.
 fn less(total: u64, reserve: u64) -> u64 {
     if total < 2 * reserve { total / 2 } else { total - reserve }
 }

@@ -15,7 +15,7 @@ pub(super) struct EffectRunner {
     link: Link,
     containers: Containers,
     prober: Prober,
-    /// Name and value of the label by which the engine finds the containers of this work directory.
+    /// Name and value of the label that identifies this work directory's containers in the engine.
     label: (&'static str, String),
     stop: CancellationToken,
 }
@@ -34,7 +34,7 @@ impl EffectRunner {
     /// Carries out an effect, or hands it to the component responsible.
     pub(super) fn release(&mut self, effect: Effect) {
         match effect {
-            // The pipeline has taken these out.
+            // The pipeline has already handled these effects.
             Effect::Journal(_) | Effect::ArmTimer { .. } => {}
             Effect::Send(connection, frame) => self.link.send(connection, frame),
             Effect::CloseLink { connection, reason, retry_after } => {

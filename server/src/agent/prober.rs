@@ -1,13 +1,12 @@
 //! Runs the checks of the agent's tasks: commands in the container, and HTTP and TCP requests in the task's network.
 //!
-//! If the task has its own network namespace, a separate thread enters it to connect, and ends afterwards. Where this
-//! process may not enter the namespace, it connects to the container's address instead. If a check could not be run at
-//! all, because the engine does not answer, that says nothing about the task.
+//! If the task has its own network namespace, a short-lived thread enters it to connect. If that is not permitted, the
+//! prober connects to the container's address instead. A check that cannot run because the engine is unresponsive does
+//! not count against the task.
 //!
-//! Every probe is answered exactly once, however it ends, because the core sends the next probe of a check only after
-//! that. So each check has at most one probe waiting or running, and the time limit starts when the probe gets its
-//! permit. The permit only covers the first [`TURN`] of the work: a probe that takes longer returns it and continues
-//! without one, so that silent tasks do not keep others waiting.
+//! Every probe reports exactly one result, because the core waits for it before sending the check's next probe. Each
+//! check therefore has at most one probe queued or running. The time limit starts when the probe gets its permit. After
+//! [`TURN`], a probe releases its permit and keeps running, so that unresponsive tasks do not block others.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -30,9 +29,9 @@ use tracing::debug;
 
 use crate::probe::{HttpAnswer, HttpQuestion};
 
-/// Connections that are opened concurrently; further probes wait.
+/// Maximum number of concurrent connection attempts; further probes wait.
 const CONNECTIONS_AT_ONCE: usize = 256;
-/// Commands that are started concurrently. Each costs a process and several calls to the engine.
+/// Maximum number of concurrent command starts. Each costs a process and several calls to the engine.
 const COMMANDS_AT_ONCE: usize = 64;
 /// How long a probe keeps its permit.
 const TURN: Duration = Duration::from_secs(2);
@@ -157,9 +156,9 @@ fn not_asked(error: &containerizer::Error) -> Outcome {
     }
 }
 
-/// Follows redirects within the task. A redirect to anywhere else is itself the answer.
+/// Follows redirects within the task. Any other redirect is returned as the final response.
 ///
-/// Compat: the curl of Mesos follows redirects to any host. Whether another host answers says nothing about this task.
+/// Compat: Mesos uses curl, which follows redirects to any host. Another host's response says nothing about this task.
 async fn follow(
     mut answer: HttpAnswer,
     is_tls: bool,

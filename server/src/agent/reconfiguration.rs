@@ -2,7 +2,7 @@
 //!
 //! Mesos refuses to start an agent whose resources or attributes have changed, and people then empty the work directory
 //! and lose their tasks. Here the agent keeps its id and its tasks, and the master accepts the new values, unless the
-//! operator chooses the rule of Mesos.
+//! operator selects one of the Mesos policies.
 
 use std::fs;
 use std::path::Path;
@@ -14,7 +14,7 @@ use tracing::{info, warn};
 
 use super::work_dir::{Error, make_folder, write_synced};
 
-/// Which changes of resources and attributes an agent may start with.
+/// Which changes to resources and attributes are allowed across a restart.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Policy {
     /// No change.

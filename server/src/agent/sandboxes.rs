@@ -44,7 +44,7 @@ pub(super) async fn collect(
     }
 }
 
-/// Removes every sandbox that may be removed on a full disk, and returns how many there were.
+/// Removes all sandboxes that are eligible when the disk is full, and returns their count.
 pub(super) async fn make_room(
     work_dir: &Path,
     retention: Retention,
@@ -73,7 +73,7 @@ fn known(snapshot: &Snapshot) -> BTreeMap<PathBuf, Known> {
     snapshot.tasks.values().map(|task| of_task(task)).collect()
 }
 
-/// How old a sandbox may become while this fraction of the disk is in use.
+/// Maximum sandbox age at the given disk usage.
 ///
 /// Compat: as in Mesos, `gc_delay × max(0, 1 − gc_disk_headroom − usage)`, but not less than [`YOUNGEST`].
 fn allowed_age(retention: Retention, usage: f64) -> Duration {

@@ -46,7 +46,7 @@ impl Running {
         Self { router: service.router, tracker, stop }
     }
 
-    /// Stops the agent as the end of its process would; its containers keep running.
+    /// Stops the agent as if its process had exited; its containers keep running.
     async fn stop(self) {
         self.stop.cancel();
         self.tracker.close();

@@ -1,8 +1,8 @@
 //! The agent's work directory: its identity, its journal and the sandboxes of its tasks.
 //!
-//! Where people and tools look into it, the layout is that of Mesos: `slaves/<agent>/frameworks/…/runs/<container>`
-//! with `latest` links, and `meta/slaves/latest`. Removing that link makes the agent register as a new one, which is
-//! the remedy that deployment guides give.
+//! The parts that users and tools rely on follow the Mesos layout: `slaves/<agent>/frameworks/…/runs/<container>` with
+//! `latest` links, and `meta/slaves/latest`. Removing the latter makes the agent register as a new one, a fix that
+//! deployment guides commonly recommend.
 //!
 //! ```text
 //! meta/identity            random identity of the folder, set as a label on every container
@@ -72,7 +72,7 @@ impl Address {
         serde_json::from_slice(&fs::read(agent.join("address.json")).ok()?).ok()
     }
 
-    /// Whether an agent that was admitted with address `self` is still the same one with address `now`.
+    /// Whether an agent admitted at address `self` keeps its identity at address `now`.
     fn is_still(&self, now: &Self) -> bool {
         // Compat: earlier versions registered 0.0.0.0 when they listened on all addresses, and listened on loopback
         // whatever `--hostname` said.
@@ -88,7 +88,7 @@ impl Address {
     }
 }
 
-/// The address under which the agent of a work directory was last admitted.
+/// The address with which this work directory's agent was last admitted.
 pub(crate) fn admitted_ip(work_dir: &Path) -> Option<IpAddr> {
     Address::of(&work_dir.join("meta/slaves/latest"))?.ip()
 }

@@ -139,7 +139,7 @@ impl AppsConsole {
             ..TaskFilter::default()
         };
         let page = PageQuery { limit: Some(1), cursor: None };
-        // If the history cannot be read, the list of deployments reports that.
+        // Ignore history read errors here; the deployment list reports them.
         self.history.as_ref()?.tasks(&filter, &page).await.ok()?.rows.pop()
     }
 
@@ -170,7 +170,7 @@ impl AppsBackend for AppsConsole {
             let query = AppsQuery { list: named, ..AppsQuery::default() };
             let found = list::apps(&snapshot, now, &query).page.rows;
             let apps = found.into_iter().map(|app| app.id).collect();
-            // Without a leading Mesos master no agents are found, but applications still are.
+            // Without a leading Mesos master, the search finds applications but no agents.
             let agents = self.files.agents_named(&text).await.unwrap_or_default();
             Ok(Places { apps, agents })
         })

@@ -29,7 +29,7 @@ use crate::history::Earlier;
 /// Snapshots that the master publishes; `None` while this process does not lead.
 pub(crate) type Published = watch::Receiver<Option<Arc<Snapshot>>>;
 
-/// Facts on the home page about this process rather than the cluster's state.
+/// Information about this process (not the cluster) for the home page.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct ProcessFacts {
     /// Value of `--cluster`.

@@ -23,14 +23,14 @@ const SPACING: Duration = Duration::from_millis(100);
 /// Interval between heartbeats on an idle stream.
 const BEAT: Duration = Duration::from_secs(15);
 
-/// How soon a browser opens a broken stream again. By itself it would take longer than a failover does.
+/// Reconnect delay for browsers. Their default delay is longer than a failover.
 const RECONNECT: Duration = Duration::from_secs(1);
 
-/// How often each topic was marked.
+/// How many times each topic was marked.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Marks {
-    /// Grows with every change, and from one process to the next: it starts at the time in milliseconds. Otherwise a
-    /// browser that returns with the number of an earlier process could seem to have missed nothing.
+    /// Increases with every change. It starts at the current time in milliseconds, so it also increases across
+    /// restarts. Otherwise a browser reconnecting with a number from before a restart could appear up to date.
     revision: u64,
     topics: [u64; Topic::ALL.len()],
 }
@@ -174,7 +174,7 @@ mod tests {
 
     #[tokio::test]
     async fn so_is_a_reader_of_an_earlier_process_that_made_as_many_changes() {
-        // Neither process has made any.
+        // Neither process has made any changes.
         let (_feed, changes) = ChangeFeed::new();
         let mut stream = Box::pin(events(changes, Some(0), CancellationToken::new()));
         assert_eq!(names(&mut stream, 1).now_or_never(), Some(vec![RESYNC.to_owned()]));

@@ -1,10 +1,9 @@
-//! Sandboxes over HTTP: from the browser through this node to the agent, so that a browser never needs to reach an
-//! agent.
+//! Proxies sandbox requests to agents, so that browsers never need direct access to an agent.
 //!
 //! `browse`, `search` and `download` take the same parameters and give the same answers at an agent (`/files/…`) and at
 //! a master (`/ui/api/v1/agents/{id}/files/…`), so one client serves both consoles; only the base URL differs. Parts of
-//! files are read with a range request to `download`, because the text that an agent returns for `read` has lost its
-//! byte positions.
+//! files are read with a range request to `download`, because the text returned by `read` does not preserve byte
+//! offsets.
 
 pub(crate) mod folder;
 
@@ -39,7 +38,7 @@ const MAX_BODY: usize = 16 << 20;
 pub(super) const MAX_READ: u64 = 65_536;
 /// Smallest part requested from an agent, in bytes: the length of the longest character.
 const LEAST_READ: u64 = 4;
-/// Headers that a download copies from the client's request, and headers that it copies from the agent's answer.
+/// Headers that a download forwards from the client's request and from the agent's response.
 const ASKED: [HeaderName; 2] = [RANGE, IF_RANGE];
 const TOLD: [HeaderName; 3] = [CONTENT_LENGTH, CONTENT_RANGE, ACCEPT_RANGES];
 
@@ -130,7 +129,7 @@ impl AgentHttp {
         self.json(&format!("{base}/list?path={path}&{query}")).await
     }
 
-    /// Reads a part of a file as raw bytes, so that positions in the text are positions in the file.
+    /// Reads part of a file as raw bytes, so that offsets in the text match offsets in the file.
     pub(crate) async fn read(
         &self,
         base: &str,
@@ -246,7 +245,7 @@ fn header(text: &str) -> Result<HeaderValue, ConsoleError> {
         .map_err(|error| ConsoleError::Refused { message: format!("`{text}`: {error}") })
 }
 
-/// Position of the first byte in the answer, if it contains any, and the size of the file.
+/// Offset of the response's first byte (if any), and the size of the file.
 fn content_range(answer: &Response<Incoming>) -> Option<(Option<u64>, u64)> {
     range_told(answer.headers().get(CONTENT_RANGE)?.to_str().ok()?)
 }

@@ -1,4 +1,4 @@
-//! `POST /ui/do/{action}`: performs what the application console's dialogs request when no script sends them.
+//! `POST /ui/do/{action}`: handles the application console's dialog forms when JavaScript is unavailable.
 //!
 //! A form is accepted only from a page of this server: the browser must report the same origin, and the form must
 //! contain a token that only such a page knows. The form becomes one request to Marathon's public API, so it gets the
@@ -25,7 +25,7 @@ use super::{Site, api, pages, request};
 const SEC_FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 /// Largest accepted form: an app definition with its URL escapes.
 const MAX_FORM: usize = 4 << 20;
-/// Largest answer from Marathon that is read.
+/// Maximum size of a response from Marathon.
 const MAX_ANSWER: usize = 1 << 20;
 
 /// Fields of a form, in order.
@@ -164,7 +164,7 @@ pub(super) async fn post(
         Ok(outcome) => Redirect::to(&afterwards(&change, &outcome)).into_response(),
         Err(refusal) => {
             let status = StatusCode::from_u16(refusal.status).unwrap_or(StatusCode::BAD_GATEWAY);
-            // A change that a deployment blocks can be submitted again with force, which stops the deployment.
+            // If a deployment blocks the change, the user can resubmit with force, which stops that deployment.
             let is_locked = !refusal.locked_by.is_empty();
             let message = told(refusal);
             refuse(

@@ -17,7 +17,7 @@ pub(crate) trait Listed {
     fn texts(&self) -> Vec<&str>;
     /// The state of the row; empty when the list has no states.
     fn state(&self) -> &str;
-    /// Compares by a column; in an unknown column all rows are equal.
+    /// Compares by a column; all rows compare equal if the column is unknown.
     fn compare(&self, other: &Self, column: &str) -> Ordering;
     /// Unique key that breaks ties, which makes the order total.
     fn key(&self) -> &str;

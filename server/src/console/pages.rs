@@ -47,7 +47,7 @@ pub(super) async fn render(site: Site, boot: Boot, request: Request) -> Response
     response
 }
 
-/// Whether a refresh cannot discard input: the page was requested by a link and shows no dialog.
+/// Whether the page can be refreshed without losing input: it was opened by a link and shows no dialog.
 fn has_no_form(request: &Request) -> bool {
     let query = request.uri().query().unwrap_or_default();
     request.method() == Method::GET && !query_pairs(query).any(|(name, _)| name == "modal")

@@ -1,4 +1,4 @@
-//! Reads the user's language and theme from a request, and the host name under which this server was reached.
+//! Reads the language, theme and requested host name from a request.
 
 use app::{Boot, ConsoleKind, Lang, Theme};
 use axum::extract::RawQuery;
@@ -61,7 +61,7 @@ fn host_name(header: &str) -> &str {
     if name.is_empty() || !name.chars().all(is_plain) { "localhost" } else { name }
 }
 
-/// A `Host` header unchanged, or without its port if that is not a number.
+/// The `Host` header, with the port removed if it is not numeric.
 fn authority(header: &str) -> String {
     let host = host_name(header);
     match header.strip_prefix(host).and_then(|rest| rest.strip_prefix(':')?.parse::<u16>().ok()) {
@@ -98,7 +98,7 @@ pub(super) async fn preferences(RawQuery(query): RawQuery) -> Response {
     response
 }
 
-/// Whether `path` is on this origin and cannot be read by a browser as another host.
+/// Whether `path` is same-origin, so that no browser can interpret it as another host.
 fn is_own_path(path: &str) -> bool {
     let mut chars = path.chars();
     let starts_well = chars.next() == Some('/') && !matches!(chars.next(), Some('/' | '\\'));

@@ -103,7 +103,7 @@ async fn the_home_page_is_complete_without_javascript() {
     );
 }
 
-/// The server writes a page's title after its view, when the signals that the title reads may already be gone.
+/// The server renders the title after the view, by which time the title's signals may have been disposed.
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
 async fn pages_that_are_made_at_once_all_have_their_title() {
     let site = cluster();

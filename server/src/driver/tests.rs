@@ -269,7 +269,7 @@ async fn at_most_eight_batches_are_in_flight_and_the_rest_becomes_one_batch() {
     for (sum, answer) in (1..).zip(answers) {
         assert_eq!(answer.await.unwrap(), sum);
     }
-    // The twenty commands waited together, so one or two proposals carried them.
+    // The twenty commands were queued together, so they were batched into one or two proposals.
     assert!(proposed.load(Ordering::SeqCst) <= 10);
     assert_eq!(cluster.stored_sum().as_deref(), Some("28"));
 }
@@ -378,7 +378,7 @@ async fn a_batch_is_one_proposal_whatever_its_size_and_ends_before_it_is_too_lar
     assert_eq!(running.await.unwrap(), Ended::Stopped);
 }
 
-/// A boot-time clock that can be made to jump ahead by a second with every reading, so that no lease lasts.
+/// A boot-time clock that can jump ahead one second per read, so that every lease expires.
 #[derive(Debug, Default)]
 struct RacingClock {
     millis: AtomicU64,

@@ -3,8 +3,8 @@
 //! States contain the versions; events tell who requested a change and how its deployment ended. Both can arrive in any
 //! order and more than once. Records that belong together have the same position, the version of the root group.
 //!
-//! One change can create thousands of versions, more than the store accepts at once. They wait here, which needs no
-//! extra memory because the state holds them too, and none is dropped for lack of space.
+//! One change can create thousands of versions, more than the store accepts at once. They are queued here rather than
+//! dropped. This needs no extra memory, because they are shared with the state.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -24,7 +24,7 @@ use crate::marathon::Handle;
 
 /// How long a new leader waits for the history file before starting without it.
 const OPENING: Duration = Duration::from_secs(5);
-/// Number of callers to remember until their deployment starts, which happens in the same batch.
+/// Maximum number of callers remembered. Each is needed only until its deployment starts, in the same batch.
 const CALLERS: usize = 64;
 
 type Versions = OrdMap<AppId, OrdMap<Timestamp, Arc<VersionedRunSpec>>>;
@@ -105,8 +105,8 @@ struct Changes {
 }
 
 impl Changes {
-    /// Starts a leadership with the stored definitions that the history may lack: those with the version `newest` or a
-    /// later one. An earlier leader may have recorded only a part of the change that created `newest`.
+    /// Starts a leadership by queuing the definitions the history may lack: those at version `newest` or later. An
+    /// earlier leader may have recorded only part of the change that created `newest`.
     fn resume(state: &Snapshot, newest: Option<i64>) -> Self {
         let is_new = |definition: &&Arc<VersionedRunSpec>| {
             newest.is_none_or(|newest| definition.version.as_millis() >= newest)
@@ -159,7 +159,7 @@ impl Changes {
         }
     }
 
-    /// Remembers the caller of a change, and queues versions again that were recorded without it.
+    /// Remembers a change's caller, and requeues any versions that were recorded without one.
     fn asked(&mut self, post: &ApiPost) {
         let version = post.app_definition.version.as_deref();
         let Some(made) = version.and_then(|text| Timestamp::parse(text).ok()) else { return };
@@ -190,7 +190,7 @@ impl Changes {
                 let ended = at(&done.timestamp);
                 self.deployment(&done.plan, Outcome::Succeeded, None, ended, now)
             }
-            // Any other reason belongs to a change that was refused, and whose deployment never began.
+            // Any other reason means that the change was rejected and its deployment never started.
             Event::DeploymentFailed(failed) if failed.reason == CANCELLED => {
                 let (reason, ended) = (Some(failed.reason.clone()), at(&failed.timestamp));
                 self.deployment(&failed.plan, Outcome::Failed, reason, ended, now)
@@ -207,7 +207,7 @@ impl Changes {
         ended: Option<Timestamp>,
         now: Timestamp,
     ) -> Option<Record> {
-        // Scaling to the current number, for example, has nothing to do.
+        // Some deployments are no-ops, such as scaling to the current instance count.
         if plan.steps.is_empty() {
             return None;
         }

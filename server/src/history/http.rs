@@ -62,7 +62,7 @@ impl IntoResponse for Refusal {
     }
 }
 
-/// Parses a query. `take` gets the parameters that not all lists have in common, and returns whether it knows the name.
+/// Parses a query. `take` handles list-specific parameters and returns whether it recognized the name.
 fn parse(
     query: Option<&str>,
     mut take: impl FnMut(&str, &str) -> Result<bool, Refusal>,
@@ -161,7 +161,7 @@ fn answer<T, R: serde::Serialize>(
     .into_response()
 }
 
-/// A stored time for clients; none is before 1970.
+/// Converts a stored time for clients. Stored times are never before 1970.
 fn ms(time: i64) -> u64 {
     u64::try_from(time).unwrap_or(0)
 }

@@ -1,6 +1,6 @@
 //! Keeps the history on every master: each one copies from the others, over the peer port and never through raft.
 //!
-//! What a leader recorded in its last second is missing on the others until it is back.
+//! If a leader goes down, the other masters lack its last second of records until it returns.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,7 +18,7 @@ pub(crate) async fn share(cluster: Cluster, history: History) {
     let (runtime, source) = (tokio::runtime::Handle::current(), history.clone());
     cluster.answer_queries(Arc::new(move |request| {
         let answer = runtime.spawn(export(source.clone(), request));
-        // An empty answer is an error to the other master, which asks again.
+        // The other master treats an empty response as an error and retries.
         Box::pin(async move { answer.await.ok().flatten().unwrap_or_default() })
     }));
     let mut bookmarks = BTreeMap::new();

@@ -1,4 +1,4 @@
-//! Records tasks that end, from the states of the leading master, and loads those of earlier leaderships.
+//! Records ended tasks from the leading master's snapshots, and loads tasks recorded by earlier leaders.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,9 +15,9 @@ use wire::mesos::v1::task_status::Reason;
 use crate::clock::Clock;
 use crate::console::cluster::{Published, amount_of, task_row};
 
-/// Number of tasks from earlier leaderships that the console shows: as many as a master remembers for one framework.
+/// How many tasks from earlier leaders the console shows; matches the master's per-framework limit.
 const EARLIER: u32 = 1_000;
-/// How long the file may take to open before a leadership starts without its content.
+/// How long a new leader waits for the history file before starting without it.
 const OPENING: Duration = Duration::from_secs(5);
 
 /// Tasks that ended before the current master was elected, newest first.
@@ -83,8 +83,7 @@ struct Seen {
     last: Option<Arc<Snapshot>>,
     /// The newest recorded task of each framework.
     newest: BTreeMap<FrameworkId, Arc<Task>>,
-    /// How often a framework had forgotten tasks before they could be recorded; each time, at least one task is
-    /// missing.
+    /// How many times a framework's tasks were evicted before being recorded. Each time loses at least one task.
     missed: u64,
 }
 

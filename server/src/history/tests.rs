@@ -121,7 +121,7 @@ fn tell_end(master: &mut Master) {
         latest_state: ended.state,
         status: ended,
     };
-    // The latest link of the agent. The frame that registered it there was the first and had neither number.
+    // Use the agent's latest link. Its first frame, the registration, carried no epoch or link number.
     let (epoch, link) = (master.snapshot().config.epoch.0, 7);
     let body = Some(agent_frame::Body::UpdateStatus(update));
     let frame = Box::new(AgentFrame { epoch, link, body });
@@ -168,7 +168,7 @@ async fn after_a_restart_the_console_still_shows_the_tasks_of_before() {
 
     let second = Process::start(folder.path());
     let mut later = master_of(Epoch(8));
-    // A task whose end this master sees itself would not be marked as history.
+    // If this master had seen the task end, the task would not be marked as history.
     apply(&mut later, Command::StreamClosed { stream: StreamId::new("s") });
     let (console, _publish) = second.console(&later);
     let completed =

@@ -1,4 +1,4 @@
-//! What `ekiden local` itself does to containers, to simulate a machine that dies or is wiped.
+//! Container operations that `ekiden local` uses to simulate a crashed or wiped machine.
 //!
 //! Only containers with the label of this cluster, or of one of its agents, are ever touched.
 
@@ -14,14 +14,14 @@ use crate::agent;
 
 /// Label of every container: the cluster it belongs to.
 const CLUSTER: &str = "ekiden.cluster";
-/// Label of every container: the random identity of the work directory of the agent that started it.
+/// Label of every container: the random identity of its agent's work directory.
 const AGENT_FOLDER: &str = "ekiden.agent-dir";
 
 fn engine(socket: &Path) -> Docker {
     Docker::new(DockerConfig { socket: socket.to_owned(), ..DockerConfig::default() })
 }
 
-/// Checks that a Docker Engine answers. Otherwise returns the reason, in words for the user.
+/// Checks that a Docker Engine answers, and returns a user-facing error if not.
 pub(super) async fn engine_answers(socket: &Path) -> Result<(), String> {
     let docker = engine(socket);
     docker.probe().await.map(|_| ()).map_err(|error| {
@@ -67,11 +67,10 @@ pub(super) async fn kill_commands(work_dir: &Path) -> anyhow::Result<usize> {
         .with_context(|| format!("cannot kill the commands of the agent in {}", work_dir.display()))
 }
 
-/// Kills the containers of the agent in `work_dir`, as the death of its machine would, and returns how many were
-/// running.
+/// Simulates a machine crash by killing the containers of the agent in `work_dir`. Returns how many were running.
 ///
 /// The agent's process must have ended. Containers that it has created but not started are removed too, because the
-/// engine may already have the order to start them.
+/// engine may already have received a request to start them.
 pub(super) async fn kill_agent(socket: &Path, work_dir: &Path) -> anyhow::Result<usize> {
     let file = work_dir.join("meta/identity");
     let identity = std::fs::read_to_string(&file)

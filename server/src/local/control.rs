@@ -1,7 +1,7 @@
 //! The control socket of a local cluster. A request is one line (`kill agent-1`), and so is the answer: `ok` or
 //! `failed`, and a message.
 //!
-//! The socket is in the data folder, so only users who may write there can give orders.
+//! The socket is in the data folder, so only users with write access to that folder can send commands.
 
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
@@ -46,7 +46,7 @@ impl Order {
     }
 }
 
-/// An order that waits for its answer.
+/// A command awaiting its response.
 #[derive(Debug)]
 pub(super) struct Request {
     pub(super) order: Order,
@@ -61,7 +61,7 @@ impl Request {
     }
 }
 
-/// Listens in the data folder. Orders are handled one at a time; when the queue is full, clients wait.
+/// Listens in the data folder. Commands are handled one at a time; when the queue is full, clients wait.
 pub(super) fn listen(data: &Path) -> anyhow::Result<mpsc::Receiver<Request>> {
     let path = data.join(SOCKET);
     // We hold the lock of the folder, so an existing socket was left behind by a cluster that has crashed.
@@ -109,7 +109,7 @@ async fn answer(stream: UnixStream, orders: &mpsc::Sender<Request>) -> anyhow::R
     Ok(())
 }
 
-/// Sends an order to the cluster that runs in `data`, and returns its answer.
+/// Sends a command to the cluster running in `data`, and returns its response.
 pub(super) async fn send(data: &Path, order: Order, node: &str) -> anyhow::Result<String> {
     let path = data.join(SOCKET);
     let mut stream = UnixStream::connect(&path)

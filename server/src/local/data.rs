@@ -12,7 +12,7 @@ use crate::flags::LocalFlags;
 
 const SECRET: &str = "cluster_secret";
 
-/// An open data folder, locked against other clusters for as long as this lives.
+/// An open data folder, locked against other clusters until dropped.
 #[derive(Debug)]
 pub(super) struct DataFolder {
     path: PathBuf,

@@ -169,7 +169,7 @@ impl Node {
     }
 
     async fn wait(&mut self) {
-        // An error means that the task that waits for the process has ended, and so has the process.
+        // An error means that the watcher task has ended, so the process has exited too.
         let _ = self.gone.wait_for(|gone| *gone).await;
         self.stdin = None;
     }

@@ -36,7 +36,7 @@ impl driver::EffectHandlers for EffectHandlers {
                     debug!("the prober has stopped, so an order for it is dropped");
                 }
             }
-            // The pipeline has taken these out.
+            // The pipeline has already handled these effects.
             Effect::Persist(_) | Effect::WakeAt(_) => {}
         }
     }

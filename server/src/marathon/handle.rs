@@ -77,8 +77,8 @@ impl Handle {
         &self.0.config
     }
 
-    /// `host:port` of the leading Marathon, if one is known that can answer. A suspended leader reports none. Neither
-    /// does a process that is elected but has not recovered yet, or that remains elected because it cannot withdraw.
+    /// `host:port` of the leading Marathon, if it is known and can answer. `None` if this process is elected but is
+    /// suspended, still recovering, or unable to withdraw.
     pub(crate) fn leader(&self) -> Option<String> {
         let leads = self.0.core.borrow().as_ref().map(|core| core.lease().is_held());
         let leader = self.0.leader.borrow();
@@ -132,12 +132,12 @@ impl Handle {
         }
     }
 
-    /// Subscribes to events from now on.
+    /// Subscribes to future events.
     pub(crate) fn events(&self) -> EventStream {
         self.0.events.subscribe()
     }
 
-    /// Subscribes a component of this process, which is not counted as a reader, to events from now on.
+    /// Subscribes an internal component to future events, without counting it as a reader.
     pub(crate) fn follow_events(&self) -> EventStream {
         self.0.events.follow()
     }
@@ -147,7 +147,7 @@ impl Handle {
         self.0.events.readers()
     }
 
-    /// Sends an event of the HTTP side (`event_stream_attached`) to all readers.
+    /// Sends an event from the HTTP layer (`event_stream_attached`) to all readers.
     pub(crate) fn publish(&self, event: wire::marathon::Event) {
         self.0.events.publish(event);
     }
@@ -174,7 +174,7 @@ struct ReplyTable {
 }
 
 impl Replies {
-    /// Creates the id of a request and waits for its reply as long as the returned value lives.
+    /// Allocates a request id, which stays registered for a reply until the returned value is dropped.
     fn expect(&self) -> Expected<'_> {
         let request = RequestId(self.0.next.fetch_add(1, Ordering::Relaxed));
         let (sender, answer) = oneshot::channel();
@@ -189,7 +189,7 @@ impl Replies {
         }
     }
 
-    /// Ends all waiting, because the core that would have replied is gone.
+    /// Cancels all pending requests, because the core is gone.
     pub(super) fn drop_all(&self) {
         self.waiting().clear();
     }
@@ -200,7 +200,7 @@ impl Replies {
     }
 }
 
-/// A reply that is still to come. If the client goes away first, dropping this removes the request.
+/// A pending reply. Dropping it, as when the client disconnects, unregisters the request.
 struct Expected<'a> {
     replies: &'a Replies,
     request: RequestId,

@@ -48,9 +48,9 @@ use self::abdication::Abdication;
 use self::error::ApiError;
 use crate::web::query;
 
-/// How long a request waits for this process to become able to answer.
+/// How long a request waits for this process to become ready.
 const LEADER_WAIT: Duration = Duration::from_millis(2_500);
-/// Interval between its checks.
+/// Polling interval during that wait.
 const LEADER_POLL: Duration = Duration::from_millis(50);
 
 /// State that every handler gets.
@@ -84,7 +84,7 @@ impl Api {
         Self { history: Some(history), ..self }
     }
 
-    /// Gives container networks without a name in a posted app the default name, if there is one.
+    /// Assigns the default network name, if configured, to a posted app's unnamed container networks.
     fn name_networks(&self, posted: &mut PostedApp) {
         if let Some(name) = &self.backend.config().core.default_network_name {
             name_networks(posted, name);

@@ -1,4 +1,4 @@
-//! Marathon as a candidate: what it announces, loads and runs.
+//! Marathon's part in leader election: announcing itself, loading its records and running the core.
 //!
 //! The core starts with what was stored when the election was won. If leadership is lost or a write fails, the core is
 //! dropped with all its speculative state. While the lease has lapsed, the core is kept but releases nothing.
@@ -94,7 +94,7 @@ impl Candidate {
             &self.stop,
         );
         let abdicated = self.abdication.notified();
-        // Resume whatever the stored records show as unfinished. They may come from a master whose clock is ahead.
+        // Resume unfinished work from the stored records, which may come from a master whose clock is ahead.
         if handle.send(Command::WallClockRead(clock.wall())).await.is_err() {
             return;
         }

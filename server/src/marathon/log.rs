@@ -24,7 +24,7 @@ pub(super) fn log(event: &Event) {
     }
 }
 
-/// A log line, and the ids by which logs are searched.
+/// A log line, with the ids that operators search for.
 #[derive(Debug, Default)]
 struct Line<'a> {
     app: Option<&'a str>,
@@ -84,7 +84,7 @@ fn of_instance(changed: &InstanceChanged) -> Option<Line<'_>> {
     Some(Line { app: Some(&changed.run_spec_id), is_trouble, text, ..Line::default() })
 }
 
-/// Covers what only status updates tell: why a task failed, and which run of its instance it is.
+/// Covers details found only in status updates: why a task failed, and its run number within the instance.
 fn of_task(update: &StatusUpdate) -> Option<Line<'_>> {
     let (task, state, host) = (&update.task_id, &update.task_status, &update.host);
     let is_trouble = is_failure(state);

@@ -177,7 +177,7 @@ impl Cluster {
         found(what, || self.service.handle.snapshot().filter(|s| is_so(s))).await
     }
 
-    /// The state as soon as it is available, which it is not while the lease is missing.
+    /// Waits for the state, which is only available while the lease is held.
     async fn snapshot(&self) -> Arc<Snapshot> {
         self.until("shown", |_| true).await
     }

@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 
-/// The members of a `MasterInfo` in JSON that contain the master's address.
+/// The address fields of a JSON `MasterInfo`.
 #[derive(Deserialize)]
 struct MasterInfo {
     address: Option<Address>,

@@ -1,4 +1,4 @@
-//! The Mesos master as a candidate: what it announces, loads and runs.
+//! The Mesos master's part in leader election: announcing itself, loading its records and running the core.
 
 use std::sync::Arc;
 
@@ -30,7 +30,7 @@ pub(super) struct Candidate {
     pub(super) id: MasterId,
 }
 
-/// Each leadership has its own id, so that ids minted in two of them differ.
+/// Each leadership gets a new master id, so that ids minted in different terms never collide.
 pub(super) fn new_id() -> MasterId {
     MasterId::new(uuid::Uuid::new_v4().to_string())
 }
@@ -106,7 +106,7 @@ pub(crate) async fn serve<J: Journal>(
     }
 }
 
-/// Republishes the states of this leadership to readers that outlive it, and `None` while it is suspended.
+/// Forwards this leadership's states to longer-lived readers. Publishes `None` while the leader is suspended.
 async fn republish(leading: &Leading, publish: &Publish) {
     let mut states = leading.handle.subscribe();
     let lease = leading.handle.lease();

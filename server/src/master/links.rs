@@ -81,7 +81,7 @@ struct Incoming<R> {
     buffer: BytesMut,
     decoder: recordio::Decoder,
     joiner: Joiner,
-    /// When the first frame must be complete; `None` once it is.
+    /// Deadline for the first frame; `None` once it has arrived.
     introduction: Option<Instant>,
 }
 
@@ -109,7 +109,7 @@ impl<R: AsyncRead + Unpin> Incoming<R> {
             self.buffer.clear();
             let reading = self.reader.read_buf(&mut self.buffer);
             let read = match self.introduction {
-                // One deadline for all reads: an agent that sends a byte from time to time is as good as silent.
+                // Use one deadline for all reads, so that an agent cannot extend it by trickling bytes.
                 Some(end) => timeout_at(end, reading).await.map_err(|_| LinkError::Silent)??,
                 None => reading.await?,
             };

@@ -40,7 +40,7 @@ impl EffectHandlers for MasterPorts {
                 }
             }
             Effect::CloseLink { link } => leading.links.close(link),
-            // The pipeline has taken these out.
+            // The pipeline has already handled these effects.
             Effect::Persist(_) | Effect::ArmTimer { .. } => {}
         }
     }

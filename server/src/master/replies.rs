@@ -20,7 +20,7 @@ struct Waiting {
 }
 
 impl Replies {
-    /// Creates a request id; its reply is expected for as long as the returned value lives.
+    /// Allocates a request id, which stays registered for a reply until the returned value is dropped.
     pub(crate) fn expect(&self) -> Expected<'_> {
         let (sender, reply) = oneshot::channel();
         let mut waiting = self.waiting.lock().unwrap_or_else(PoisonError::into_inner);

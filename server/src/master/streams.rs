@@ -13,8 +13,7 @@ use prost::Message as _;
 use tokio::sync::mpsc;
 use wire::mesos::v1::scheduler::Event;
 
-/// Maximum size of the events that wait for a slow framework; enough for several updates for each of 50,000
-/// tasks.
+/// Maximum total size of the events queued for a slow framework; enough for several updates each for 50,000 tasks.
 const QUEUE_BYTES: usize = 64 << 20;
 /// Approximate memory that a waiting event takes in addition to its encoded size.
 const EVENT_OVERHEAD: usize = 512;
@@ -57,10 +56,10 @@ impl Events {
     }
 }
 
-/// What happened to an event or to a frame for an agent.
+/// The result of queuing an event or an agent frame.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Sent {
-    /// It waits for its reader.
+    /// Queued for the reader.
     Queued,
     /// The reader was too slow, so its stream or link has been closed.
     Overrun,

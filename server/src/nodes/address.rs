@@ -1,8 +1,8 @@
-//! Chooses the address that a node listens on, and the address under which others reach it.
+//! Chooses a node's listen address and advertised address.
 //!
 //! A node listens only on loopback unless the operator gives an address: with `--ip`, or with a host name that resolves
-//! to an address of this machine which others can reach. Given such a name, a node listens on all addresses, as Mesos
-//! and Marathon do.
+//! to an externally reachable address of this machine. Given such a name, a node listens on all addresses, as Mesos and
+//! Marathon do.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, ToSocketAddrs as _, UdpSocket};
 use std::process::Command;
@@ -20,7 +20,7 @@ pub(super) struct AddressFlags<'a> {
     pub(super) advertised: Option<IpAddr>,
     /// `--hostname`.
     pub(super) hostname: Option<&'a str>,
-    /// Other host names in the flags that may mean this machine.
+    /// Other host names in the flags that may refer to this machine.
     pub(super) other_names: Vec<&'a str>,
     /// `--hostname_lookup`.
     pub(super) looks_up_name: bool,
@@ -33,9 +33,9 @@ pub(super) struct Address {
     pub(super) listen: IpAddr,
     /// The address of this machine that others can reach.
     pub(super) own: IpAddr,
-    /// The address that others are told; behind NAT it belongs to the router.
+    /// The advertised address; behind NAT, the router's address.
     pub(super) ip: IpAddr,
-    /// The name that others are told; the address if it has none.
+    /// The advertised host name, or the address if there is no name.
     pub(super) hostname: String,
 }
 
@@ -89,11 +89,9 @@ impl Address {
 }
 
 impl Address {
-    /// The address under which an agent was `admitted`, if no name leads to it any more although this machine still has
-    /// it.
+    /// Falls back to the agent's `admitted` address if this machine still has it but no name resolves to it.
     ///
-    /// Otherwise, if the name service were down at the start, the agent would register as a new one, and its containers
-    /// would be stopped.
+    /// Without this, a DNS outage at startup would make the agent register as a new one and stop its containers.
     pub(super) fn forgotten(
         &self,
         admitted: Option<IpAddr>,

@@ -1,4 +1,4 @@
-//! `ekiden agent`: from its flags to a running agent.
+//! `ekiden agent`: starts an agent from its flags.
 
 use std::net::SocketAddr;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! Starts the coordination node of a master. While that waits for other masters, both ports say so.
+//! Starts a master's coordination node. While it waits for other masters, both HTTP ports report that status.
 
 use std::net::SocketAddr;
 use std::os::fd::AsFd as _;
@@ -23,7 +23,7 @@ use crate::flags::MasterNode;
 use crate::web::{Access, Site, listen};
 use crate::{readiness, shutdown};
 
-/// Binds the peer port. A master that is alone can do without it.
+/// Binds the peer port, which is optional for a single master.
 pub(super) async fn bind(
     settings: &MasterNode,
     address: &Address,
@@ -39,7 +39,7 @@ pub(super) async fn bind(
     }
 }
 
-/// The secret that masters and agents on other machines must know. A master that they can reach always has one.
+/// The secret that remote masters and agents must know. A remotely reachable master always has one.
 pub(super) fn secret(
     settings: &MasterNode,
     address: &Address,
@@ -118,7 +118,7 @@ pub(super) async fn start(
     }
 }
 
-/// Once the start has to wait, answers every request with the reason. Returns when the process is told to stop.
+/// While startup is blocked, answers every request with the reason. Returns when the process is told to stop.
 async fn explain_the_wait(
     mut waiting_for: watch::Receiver<Option<String>>,
     ports: &[(TcpListener, Access)],
@@ -141,13 +141,13 @@ async fn explain_the_wait(
             stop.clone(),
         ));
     }
-    // Masters are started one after the other, so `systemctl start` must return on the first.
+    // Masters are started one at a time, so `systemctl start` must not block on the first master.
     readiness::report();
     info!("stopping on {}", shutdown::requested(follow_stdin).await?);
     Ok(())
 }
 
-/// Text that reloads itself for browsers, and JSON for programs.
+/// Auto-refreshing text for browsers, and JSON for programs.
 fn unavailable(headers: &HeaderMap, reason: String) -> Response {
     let accepted = headers.get(header::ACCEPT).and_then(|kinds| kinds.to_str().ok());
     let body = match accepted.is_some_and(|kinds| kinds.contains("text/html")) {

@@ -1,4 +1,4 @@
-//! `ekiden master`: from its flags to the Mesos master and Marathon, each with its console.
+//! `ekiden master`: starts the Mesos master, Marathon and their consoles from the flags.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -28,9 +28,9 @@ use crate::members::{self, Backups};
 use crate::web::{Access, Site, authority, listen};
 use crate::{history, marathon};
 
-/// How long a page waits for its data before it is sent without it.
+/// How long rendering waits for data before sending the page anyway.
 const PAGE_DEADLINE: Duration = Duration::from_millis(300);
-/// How often the consoles learn of changes among the masters. Under load, the lag changes all the time.
+/// How often the consoles are notified of changes to the masters. Under load, replication lag changes constantly.
 const MASTERS_REFRESH: Duration = Duration::from_secs(1);
 
 /// Runs a master node until it is told to stop.
@@ -134,7 +134,7 @@ fn warn_of_other_clusters(MasterNode { mesos, marathon, topology }: &MasterNode)
     }
 }
 
-/// What the services on both ports are made from.
+/// Dependencies shared by the services on both ports.
 struct Parts<'a> {
     settings: &'a MasterNode,
     node: &'a Node,
@@ -182,7 +182,7 @@ impl Parts<'_> {
         service.router.merge(forwarder.before(console))
     }
 
-    /// Records tasks that end, and gives the console those of earlier masters.
+    /// Records ended tasks, and gives the console the tasks recorded by earlier masters.
     fn record_tasks(&self, published: &console::cluster::Published, feed: &ChangeFeed) -> Past {
         let (publish, earlier) = watch::channel(Arc::default());
         self.process.spawn(history::follow_tasks(
@@ -255,7 +255,7 @@ impl Parts<'_> {
         }
     }
 
-    /// A console's feed, which already follows the free disk space and the masters.
+    /// A console's change feed, already subscribed to free disk space and to the masters' status.
     fn change_feed(&self) -> (ChangeFeed, Changes) {
         let (feed, changes) = ChangeFeed::new();
         let (mut storage, cluster, marker) =

@@ -1,4 +1,4 @@
-//! Finds out which of the configured masters this one is.
+//! Identifies this master in the configured list of masters.
 
 use anyhow::{Context as _, bail, ensure};
 use coordination::NodeId;
@@ -15,7 +15,7 @@ pub(super) struct Position {
 }
 
 impl Position {
-    /// `stored` is the number in the data folder, if that holds any data.
+    /// `stored` is the master number saved in the data folder, unless the folder has no data.
     pub(super) fn find(
         topology: &Topology,
         peer_port: u16,

@@ -48,7 +48,7 @@ impl Served {
     }
 }
 
-/// A port that refuses every connection as long as this lives. It is bound, so nobody else can listen on it.
+/// A port that refuses connections until dropped. It stays bound, so nothing else can listen on it.
 #[derive(Debug)]
 pub(crate) struct Closed {
     pub(crate) port: u16,
@@ -103,7 +103,7 @@ pub(crate) async fn piecemeal(pieces: &'static [&'static str]) -> u16 {
     port
 }
 
-/// Informational answers before the final one.
+/// Informational (1xx) responses before the final one.
 pub(crate) const INFORMED: [&str; 3] = [
     "HTTP/1.1 100 Continue\r\n\r\n",
     "HTTP/1.1 103 Early Hints\r\nLink: </style.css>; rel=preload\r\n\r\n",

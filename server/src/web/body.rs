@@ -1,4 +1,4 @@
-//! Request bodies: limits on their time and size, and draining those that no handler reads.
+//! Enforces time and size limits on request bodies, and drains unread ones.
 //!
 //! A handler may answer before it has read the body, or read none of it. Most clients send the whole body before they
 //! look for the answer, so the rest is read and discarded. Otherwise they would find a broken pipe instead of the
@@ -26,7 +26,7 @@ use tower_http::timeout::{TimeoutBody, TimeoutError};
 
 /// Bodies up to this size are read without a permit.
 const SMALL: usize = 1 << 20;
-/// Permits to read and parse larger bodies, since each of them takes many times its size in memory.
+/// Limits how many larger bodies are read and parsed at once, since each takes many times its size in memory.
 static LARGE: Semaphore = Semaphore::const_new(6);
 /// How long a larger body waits for a permit.
 const TURN: Duration = Duration::from_secs(30);
@@ -38,7 +38,7 @@ pub(super) struct Patience {
     pub(super) stall: Duration,
     /// Longest time for a whole body, so that a client cannot keep it open forever by sending single bytes.
     pub(super) whole: Duration,
-    /// Longest time for which the rest of a body is read and discarded after the answer.
+    /// Time limit for draining the rest of a body after responding.
     pub(super) leftover: Duration,
 }
 
@@ -81,11 +81,11 @@ struct Overdue;
 
 /// A body on its way to a handler.
 struct Upload {
-    /// Absent once it has ended.
+    /// `None` once the body has ended.
     body: Option<Body>,
     /// How many bytes are still to come, if the client has announced the length.
     left: Option<u64>,
-    /// Whether the client is sending it. After `Expect: 100-continue`, a client waits until somebody reads the body.
+    /// Whether the client is sending the body. With `Expect: 100-continue`, it waits until the server starts reading.
     is_asked_for: bool,
     deadline: Pin<Box<Sleep>>,
     leftover: Duration,
@@ -144,7 +144,7 @@ impl Drop for Upload {
         let leftover = self.leftover;
         self.runtime.spawn(async move {
             let rest = async { while let Some(Ok(_)) = body.frame().await {} };
-            // A client that is still sending after that finds the connection closed.
+            // If the client is still sending after the time-out, the connection is closed.
             let _ = tokio::time::timeout(leftover, rest).await;
         });
     }

@@ -1,4 +1,4 @@
-//! Single HTTP requests to a master. Each has its own connection, so a request that could not connect was not sent.
+//! One-off HTTP requests to a master. Each uses a new connection, so a connect error means that nothing was sent.
 
 use std::io;
 
@@ -16,7 +16,7 @@ pub(crate) async fn send(
     mut request: Request<Bytes>,
 ) -> io::Result<Response<Incoming>> {
     stream.set_nodelay(true)?;
-    // A master accepts its address as the host, whatever names it knows itself by.
+    // A master always accepts its IP address in `Host`, regardless of its configured names.
     let address =
         HeaderValue::try_from(stream.peer_addr()?.to_string()).map_err(io::Error::other)?;
     request.headers_mut().entry(HOST).or_insert(address);

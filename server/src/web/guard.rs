@@ -1,15 +1,15 @@
-//! Decides which requests are answered, to protect users from websites that make their browser call this server.
+//! Filters requests to protect users from cross-site attacks through their browser.
 //!
 //! There are no credentials: anybody who can reach a server may use it. But a browser can be made to send requests that
 //! its user does not know about.
 //! * Every request must use one of the server's own names (`names.rs` explains why).
 //! * A request that changes something must come from one of our own pages or from an allowed origin.
-//! * Pages of other sites can read scripts and event streams without being allowed to. Requests for these must at least
+//! * Other sites' pages can read scripts and event streams without permission. Requests for these must at least
 //!   come from a page inside the operator's network.
 //!
-//! A proxy in front of the server may have replaced the host name that the browser used. `X-Forwarded-Host` and
-//! `Sec-Fetch-Site` then show where the request comes from. No page can forge either of them: a script of another site
-//! may set the first only after a preflight, which is refused, and only the browser itself sets the second.
+//! A reverse proxy may have rewritten the host name that the browser used. `X-Forwarded-Host` and `Sec-Fetch-Site` then
+//! show the request's origin. Pages cannot forge either header: setting `X-Forwarded-Host` cross-site requires a
+//! preflight, which is refused, and only the browser can set `Sec-Fetch-Site`.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -36,7 +36,7 @@ const SEC_FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Access {
     names: Names,
-    /// The key with which other masters vouch for requests that they pass on.
+    /// The key that other masters use to sign forwarded requests.
     masters_key: Option<Arc<ClusterSecret>>,
     pub(super) origins: Vec<AllowedOrigin>,
 }
@@ -60,12 +60,12 @@ enum Refusal {
     HiddenPage,
 }
 
-/// The kind of a request, as far as it matters for the rules.
+/// The category of a request, which determines the rules that apply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Intent {
     /// Browsers do not let pages of other sites read the answer.
     Read,
-    /// An event stream: pages of other sites may be able to read the answer, or it stays open for long.
+    /// An event stream, which other sites' pages may be able to read or hold open for a long time.
     ExposedRead,
     /// The answer is a script, which any page can include.
     Script,
@@ -174,8 +174,8 @@ impl Access {
     }
 }
 
-/// Whether an agent is opening its link, for which it may use any name of its master. No page can send such a request:
-/// the only upgrade that browsers ask for is to WebSocket.
+/// Whether an agent is opening its link, in which case any host name is accepted. Pages cannot forge this request,
+/// because browsers only upgrade to WebSocket.
 fn is_agent_link(headers: &HeaderMap) -> bool {
     text(headers, &header::UPGRADE)
         .is_some_and(|protocol| protocol.eq_ignore_ascii_case(wire::link::PROTOCOL))
@@ -186,14 +186,13 @@ fn is_browser(headers: &HeaderMap) -> bool {
     text(headers, &header::USER_AGENT).is_some_and(|agent| agent.starts_with("Mozilla/"))
 }
 
-/// Whether this is a preflight that asks to set a header which only proxies should set.
+/// Whether this is a preflight request for a proxy-only header.
 fn asks_to_set_proxy_headers(headers: &HeaderMap) -> bool {
     text(headers, &header::ACCESS_CONTROL_REQUEST_HEADERS)
         .is_some_and(|names| names.to_ascii_lowercase().contains("x-forwarded-"))
 }
 
-/// The first value of a header to which several proxies may have added theirs: that of the proxy nearest to the
-/// browser.
+/// The first value of a header that several proxies may append to. It comes from the proxy nearest the browser.
 fn first<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a str> {
     let value = text(headers, name)?.split(',').next()?.trim();
     (!value.is_empty()).then_some(value)
@@ -208,7 +207,7 @@ fn forwarded_host(headers: &HeaderMap) -> Option<Authority> {
     }
 }
 
-/// The scheme and `host:port` that the browser used, also behind proxies.
+/// The scheme and `host:port` that the browser used, even behind proxies.
 pub(crate) fn forwarded(headers: &HeaderMap) -> (&'static str, &str) {
     let is_secure =
         first(headers, &FORWARDED_PROTO).is_some_and(|scheme| scheme.eq_ignore_ascii_case("https"));

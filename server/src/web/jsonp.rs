@@ -1,4 +1,4 @@
-//! JSON answers, also as JSONP for pages that can read data of another server only as a script.
+//! JSON responses, with JSONP support for pages that can only load cross-origin data as a script.
 
 use axum::http::header::{CONTENT_TYPE, HeaderValue};
 use axum::http::{Response as HttpResponse, StatusCode};

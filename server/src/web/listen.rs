@@ -99,8 +99,7 @@ async fn connection(stream: TcpStream, peer: SocketAddr, site: Site, stop: Cance
             request.map(axum::body::Body::new)
         });
     let mut builder = hyper::server::conn::http1::Builder::new();
-    // Without half-closed connections, an event stream ends as soon as its client disconnects, not at the next
-    // heartbeat.
+    // Half-close is disabled so that an event stream ends when its client disconnects, not at the next heartbeat.
     builder.timer(TokioTimer::new()).header_read_timeout(IDLE_TIMEOUT).half_close(false);
     let connection = builder
         .serve_connection(TokioIo::new(stream), TowerToHyperService::new(service))
@@ -158,7 +157,7 @@ mod tests {
         assert!(TcpStream::connect(address).await.is_err());
     }
 
-    /// Reports when it is dropped, as the body of an answer is when nobody reads it any more.
+    /// Signals when it is dropped, which happens to a response body once the client stops reading.
     struct Dropped(Option<tokio::sync::oneshot::Sender<()>>);
 
     impl Drop for Dropped {
@@ -207,7 +206,7 @@ mod tests {
 
     #[test]
     fn load_balancers_and_clients_close_idle_connections_first() {
-        // nginx and the load balancers of AWS close idle connections after 60 seconds, programs in Go after 90.
+        // nginx and AWS load balancers close idle connections after 60 seconds, and Go programs after 90.
         assert!(IDLE_TIMEOUT > Duration::from_secs(90));
     }
 

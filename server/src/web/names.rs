@@ -1,15 +1,15 @@
-//! The host names by which a server may be called.
+//! The host names that a server accepts in requests.
 //!
-//! A website can point its own name at this machine (DNS rebinding). To a browser, that site and this server are then
-//! the same, and the site's scripts may read and change everything here. So the server answers only requests that use a
-//! name which no such site can have.
+//! A website can point its own name at this machine (DNS rebinding). Browsers then treat that site and this server as
+//! the same origin, so the site's scripts can read and change everything here. The server therefore only accepts host
+//! names that such a site cannot control.
 
 use std::collections::BTreeSet;
 use std::fmt;
 use std::net::IpAddr;
 use std::str::FromStr;
 
-/// Nobody can register a public name that ends with one of these.
+/// Domain suffixes that cannot be registered publicly.
 const PRIVATE_SUFFIXES: [&str; 14] = [
     "consul",
     "corp",
@@ -32,7 +32,7 @@ const PRIVATE_SUFFIXES: [&str; 14] = [
 pub(crate) enum AllowedHost {
     /// `*`: every name.
     Any,
-    /// `*.example.com`: every name below that one.
+    /// `*.example.com`: every subdomain.
     Below(String),
     /// One name.
     Exact(String),
@@ -102,7 +102,7 @@ impl Names {
         self.own.insert(normal(name));
     }
 
-    /// Whether a request for `host` may be answered. An IP address is always fine, because no website can redirect it.
+    /// Whether to accept a request for `host`. IP addresses are always accepted, because they cannot be rebound.
     pub(super) fn knows(&self, host: &str) -> bool {
         address(host).is_some() || self.knows_name(&normal(host))
     }
@@ -167,8 +167,8 @@ impl Machine {
         for line in lines(&self.hosts) {
             let Some((address, aliases)) = line.split_first() else { continue };
             let Ok(address) = address.parse::<IpAddr>() else { continue };
-            // Ad-blocking lists map foreign names to loopback addresses. Such a line counts only if it is about the
-            // address we listen on, or about this machine, as Debian's `127.0.1.1 name.domain name`.
+            // Ad-blocking lists map third-party names to loopback. Accept a loopback line only if it has our listen
+            // address or names this machine, like Debian's `127.0.1.1 name.domain name`.
             let is_blocked = address.is_loopback() || address.is_unspecified();
             let is_ours = hostname != "localhost" && aliases.contains(&hostname);
             if !is_blocked || is_ours || (address == ip && !address.is_unspecified()) {
@@ -180,7 +180,7 @@ impl Machine {
     }
 }
 
-/// `host` in lower case and without the dot of the DNS root.
+/// `host` in lower case, without a trailing dot.
 fn normal(host: &str) -> String {
     host.strip_suffix('.').unwrap_or(host).to_ascii_lowercase()
 }

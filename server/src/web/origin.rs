@@ -1,4 +1,4 @@
-//! Where a page comes from, and which pages of other sites may use this server (`--access_control_allow_origin`).
+//! Request origins, and the CORS allow-list (`--access_control_allow_origin`).
 
 use std::fmt;
 use std::str::FromStr;
@@ -74,7 +74,7 @@ pub(super) fn text<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a 
 pub(crate) enum AllowedOrigin {
     /// `*`: every site may read.
     Any,
-    /// One site, which may read and change.
+    /// One site, with read and write access.
     Exact(Box<str>),
 }
 
@@ -107,7 +107,7 @@ impl fmt::Display for AllowedOrigin {
 
 /// Tells browsers which other sites may read the answers; `None` if there are none.
 ///
-/// Compat: the answer to a preflight lists no method that changes anything, and echoes the headers asked for.
+/// Compat: the preflight response lists only read-only methods, and echoes the requested headers.
 pub(super) fn sharing(allowed: &[AllowedOrigin]) -> Option<CorsLayer> {
     let values = allowed.iter().filter_map(|origin| match origin {
         AllowedOrigin::Any => None,

@@ -26,7 +26,7 @@ impl Query {
         Self::read(text, |bytes| String::from_utf8_lossy(bytes).into_owned())
     }
 
-    /// Like [`Self::parse`], but `shown` turns the bytes into text, which may not be valid UTF-8.
+    /// Like [`Self::parse`], but uses `shown` to decode bytes that may not be valid UTF-8.
     pub(crate) fn read(text: &str, shown: impl Fn(&[u8]) -> String) -> Self {
         let decode = |part: &str| {
             let bytes: Vec<u8> = percent_decode_str(&part.replace('+', " ")).collect();

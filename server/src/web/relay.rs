@@ -1,4 +1,4 @@
-//! Marks a request that one master passes on to another.
+//! Signs requests that one master forwards to another.
 //!
 //! The first master has checked the request against its own names, which the second may not know. It vouches for the
 //! request with a signed header, which also carries the client's address for the history.
@@ -14,7 +14,7 @@ use crate::cluster_secret::ClusterSecret;
 
 const RELAYED_FOR: HeaderName = HeaderName::from_static("ekiden-relayed-for");
 
-/// Extension of a request that another master has vouched for.
+/// Request extension that marks a request as signed by another master.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Relayed;
 
@@ -25,7 +25,7 @@ fn voucher(key: &ClusterSecret, client: SocketAddr, method: &Method, uri: &Uri) 
     )
 }
 
-/// Vouches for a request.
+/// Signs a request for forwarding.
 pub(crate) fn sign(key: &ClusterSecret, head: &mut Parts) {
     if let Some(ConnectInfo(client)) = head.extensions.get()
         && let Ok(value) = HeaderValue::try_from(voucher(key, *client, &head.method, &head.uri))
@@ -34,7 +34,7 @@ pub(crate) fn sign(key: &ClusterSecret, head: &mut Parts) {
     }
 }
 
-/// Whether a master has vouched for the request. If so, it is treated as coming from that master's client.
+/// Whether a master has signed the request. If so, it is treated as coming from that master's client.
 pub(super) fn accept(key: &ClusterSecret, request: &mut Request) -> bool {
     let vouched_for = || {
         let given = request.headers().get(RELAYED_FOR)?.to_str().ok()?;

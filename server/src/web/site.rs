@@ -43,7 +43,7 @@ const ALWAYS_PROMPT: [&str; 10] = [
     "/api/v1/scheduler",
     "/master/api/v1/scheduler",
 ];
-/// A request to these paths with a larger body goes to the workers.
+/// Requests to these paths go to the workers if their body exceeds this size.
 const PROMPT_BODY: u64 = 64 << 10;
 
 /// The routes of one port, behind the layers that protect them. [`super::listen::serve`] accepts nothing else.
@@ -74,7 +74,7 @@ impl Site {
     }
 }
 
-/// Selects pages and data. Streams must arrive at once, and files unchanged.
+/// Selects pages and data for compression. Streams must not be delayed, and files must arrive unchanged.
 #[derive(Debug, Clone, Copy)]
 struct IsWorthCompressing;
 
@@ -133,7 +133,7 @@ async fn compressed(response: Response) -> Response {
     }
 }
 
-/// Supervises the request's body, and sets the headers that tell the client and proxies how to treat the answer.
+/// Enforces the request body limits, and sets the headers that tell clients and proxies how to treat the response.
 async fn deliver(State(patience): State<Patience>, request: Request, next: Next) -> Response {
     let (request, connection_is_over) = body::supervise(request, patience);
     let mut response = next.run(request).await;

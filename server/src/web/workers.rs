@@ -10,7 +10,7 @@ use tokio::runtime::{Builder, Runtime};
 use tokio_util::task::AbortOnDropHandle;
 use tracing::{debug, error};
 
-/// Threads in addition to one per processor, so that quick requests do not wait for long ones.
+/// Extra threads beyond one per processor, so that quick requests do not wait for slow ones.
 const SPARE_THREADS: usize = 6;
 /// Niceness of the worker threads.
 const NICE: i32 = 5;

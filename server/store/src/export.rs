@@ -1,4 +1,4 @@
-//! Reads the history in portions, for another master that keeps a copy.
+//! Exports the history in batches, so that another master can replicate it.
 //!
 //! A *round* reads everything that was recorded since the previous round, one table after the other. Rounds overlap a
 //! little, which is harmless, because storing a record twice gives one row.
@@ -12,12 +12,12 @@ use sqlx::{FromRow, Row as _};
 
 use crate::{History, ReadError, Record};
 
-/// A portion ends at this many records, or at this many bytes of JSON.
+/// Maximum batch size, in records and in bytes of JSON.
 const PORTION: (usize, usize) = (500, 1 << 20);
-/// Covers records that were completed or queued shortly after their time was taken.
+/// Overlap between rounds, to catch records that were completed or queued shortly after their timestamp.
 const OVERLAP_MS: i64 = 1_000;
 
-/// How far a reader has come. The default reads everything.
+/// A reader's position. The default starts at the beginning.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Bookmark {
     /// The last round has read everything recorded before this time.
@@ -41,10 +41,10 @@ enum Table {
     Tasks,
 }
 
-/// A portion of the history.
+/// One batch of the history.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Export {
-    /// The records, of which the reader may have some already.
+    /// The records; the reader may already have some of them.
     pub records: Vec<Record>,
     /// Where to continue.
     pub next: Bookmark,
@@ -94,7 +94,7 @@ impl Table {
 }
 
 impl History {
-    /// Returns the next portion after `from`.
+    /// Returns the next batch after `from`.
     ///
     /// # Errors
     /// If the file cannot be read.

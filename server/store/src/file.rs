@@ -14,9 +14,9 @@ use tracing::{info, warn};
 
 /// The migrations from an empty file to the current schema.
 static MIGRATIONS: sqlx::migrate::Migrator = sqlx::migrate!("../../migrations/sqlite");
-/// Files that SQLite keeps beside the database. Those of an old database must never be used with a new one.
+/// SQLite's sidecar files. They must never be carried over from an old database to a new one.
 const COMPANIONS: [&str; 2] = ["-wal", "-shm"];
-/// Added to the name of a file that is set aside, followed by the time.
+/// Suffix for a file that is set aside; a timestamp follows it.
 const DAMAGED: &str = ".damaged-";
 /// Maximum number of read connections.
 const READERS: u32 = 2;
@@ -109,7 +109,7 @@ async fn inode(path: &Path) -> Result<u64, FileError> {
     Ok(tokio::fs::metadata(path).await.map_err(access)?.ino())
 }
 
-/// Keeps the index of SQLite's log on the heap, where only connections of this process can use it.
+/// Keeps SQLite's WAL index on the heap, where only this process's connections can use it.
 ///
 /// Otherwise the index would be a memory-mapped file. On copy-on-write file systems such as btrfs, writing to a mapping
 /// while the disk is full kills the whole process with SIGBUS.
@@ -180,7 +180,7 @@ pub(crate) async fn set_aside(path: &Path, now_ms: i64, reason: &str) -> Result<
     Ok(())
 }
 
-/// Removes files that were set aside earlier, so that they do not fill a disk that keeps failing.
+/// Removes files that were set aside earlier, so that repeated corruption does not fill the disk.
 async fn remove_older(path: &Path, newest: &Path) {
     let Some(name) = path.file_name() else { return };
     let mut prefix = name.to_owned();
@@ -229,7 +229,7 @@ mod tests {
 
     #[tokio::test]
     async fn of_the_files_set_aside_for_a_bare_name_the_newest_stays() {
-        // A bare name leads to the current folder, which all tests of this process share.
+        // A bare name resolves against the working directory, which all tests in this process share.
         let bare = format!("history-{}.sqlite", std::process::id());
         let path = Path::new(&bare);
         let mut aside = Vec::new();

@@ -1,4 +1,4 @@
-//! Turns records into rows. Inserting a record again changes nothing, or only adds what was unknown before.
+//! Turns records into rows. Reinserting a record only fills in values that were previously unknown.
 
 use sqlx::SqliteConnection;
 

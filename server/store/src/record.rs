@@ -78,7 +78,7 @@ pub struct Caller {
 /// A definition of an app. Its position is (`version_ms`, `app_id`).
 #[derive(Debug, Clone, Default, PartialEq, Eq, FromRow, Serialize, Deserialize)]
 pub struct VersionRecord {
-    /// The version, which is the time of the change; later changes never have a smaller one.
+    /// The version, which is the time of the change. Versions never decrease.
     pub version_ms: i64,
     /// Id of the app.
     pub app_id: String,
@@ -94,7 +94,7 @@ pub struct VersionRecord {
 /// A deployment. Its position is (`version_ms`, `deployment_id`).
 #[derive(Debug, Clone, Default, PartialEq, Eq, FromRow, Serialize, Deserialize)]
 pub struct DeploymentRecord {
-    /// Version of the root group that it creates, which is when it was requested.
+    /// The root group version that the deployment creates, which is also the time of the request.
     pub version_ms: i64,
     /// Its id.
     pub deployment_id: String,
@@ -130,13 +130,13 @@ pub enum Outcome {
     Unseen,
 }
 
-/// A stored word that is not a known outcome.
+/// A stored string that is not a known outcome.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("`{0}` is not an outcome of a deployment")]
 pub struct UnknownOutcome(String);
 
 impl Outcome {
-    /// The word that is stored.
+    /// The string stored in the database.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Running => "running",
@@ -146,7 +146,7 @@ impl Outcome {
         }
     }
 
-    /// Parses a stored word.
+    /// Parses a stored string.
     pub fn from_name(name: &str) -> Option<Self> {
         [Self::Running, Self::Succeeded, Self::Failed, Self::Unseen]
             .into_iter()

@@ -108,7 +108,7 @@ async fn what_is_recorded_survives_a_restart_and_is_never_doubled() {
     first.shows(&["b", "a"]).await;
     first.stop().await;
     let second = start(settings(folder.path()));
-    // A later leader sees the same end again, because the agent reports it until it is acknowledged.
+    // A later leader sees the same terminal update, because the agent resends it until it is acknowledged.
     second.history.record(task(2, 0, "b"));
     second.history.record(task(2, 1, "c"));
     second.shows(&["c", "b", "a"]).await;
@@ -378,7 +378,7 @@ async fn a_slow_file_costs_records_and_no_time() {
     let other = sqlx::sqlite::SqliteConnectOptions::new().filename(&path).vfs(file::VFS);
     let mut other = SqliteConnection::connect_with(&other).await.unwrap();
     sqlx::query("BEGIN IMMEDIATE").execute(&mut other).await.unwrap();
-    // Nothing here waits, so on this test's only thread the writer does not even run in the meantime.
+    // The test is single-threaded and never yields here, so the writer cannot run.
     for sequence in 1..=100 {
         running.history.record(task(1, sequence, &format!("t{sequence}")));
     }

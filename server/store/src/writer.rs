@@ -88,7 +88,7 @@ pub(crate) struct Shared {
     readers: watch::Sender<Option<SqlitePool>>,
     /// Set when a reader has found the file damaged.
     pub(crate) is_damaged: AtomicBool,
-    /// When the writer last took the newest waiting records and then stored them; at first, when it was created.
+    /// When the writer last drained the queue into a batch that it then stored. Initially the writer's creation time.
     pub(crate) stored_ms: AtomicI64,
     status: watch::Sender<Status>,
     /// Notified whenever the writer has taken records from the queue, and when it has ended.
@@ -101,7 +101,7 @@ impl Shared {
         self.readers.borrow().clone()
     }
 
-    /// Counts lost records. Logs a warning for the first problem, and then none until the problem is over.
+    /// Counts lost records. Logs only one warning until the problem is resolved.
     fn skip(&self, records: usize, problem: &str) {
         self.status.send_modify(|status| {
             status.skipped += records as u64;
@@ -148,7 +148,7 @@ impl History {
 
     /// Waits until at least half of the queue is free, so that records that are not urgent can be added.
     pub async fn has_room(&self) {
-        // Nothing is reserved, because reserved places would be missing for urgent records.
+        // Do not reserve queue slots, because urgent records could not use them.
         let wanted = self.queue.max_capacity().div_ceil(2);
         loop {
             let taken = self.shared.taken.notified();
@@ -208,7 +208,7 @@ pub fn open(settings: Settings) -> (History, Writer) {
 }
 
 impl Writer {
-    /// Stores records until `stop` resolves, then those still waiting, and closes the file.
+    /// Stores records until `stop` resolves, then flushes the queue and closes the file.
     pub async fn run(mut self, stop: impl Future<Output = ()> + Send) {
         let mut stop = pin!(stop);
         let mut tend = tokio::time::interval(self.settings.tend_every);

@@ -66,7 +66,7 @@ impl Own {
         for folder in [state, run] {
             fs::create_dir_all(folder).map_err(|error| Failure::file("create", folder, &error))?;
         }
-        // Ignore the machine's settings: they are meant for its own engine, and some of them conflict with the flags
+        // Ignore the machine's Docker settings: they are meant for the system engine, and some conflict with the flags
         // below.
         let settings = state.join("daemon.json");
         fs::write(&settings, "{}\n").map_err(|error| Failure::file("write", &settings, &error))?;

@@ -48,7 +48,7 @@ struct Gate<'a> {
     workspace: &'a Workspace,
     whole: Stopwatch,
     times: Vec<(&'static str, Duration)>,
-    /// Variables for every program that is started from now on.
+    /// Environment variables for all subsequent commands.
     environment: Vec<(&'static str, String)>,
 }
 
@@ -102,7 +102,7 @@ impl Gate<'_> {
         install().or_else(|_| install()).or_else(|_| install())
     }
 
-    /// This comes first because the server embeds the bundle and would be compiled again for a different one.
+    /// Runs first, because the server embeds the bundle and would be recompiled if the bundle changed later.
     fn browser_half(&mut self) -> Result<()> {
         self.step("clippy for the browser", |gate| {
             gate.execute(&mut web::check(gate.workspace, Profile::Ci)?)
@@ -143,7 +143,7 @@ impl Gate<'_> {
         self.execute(self.workspace.cargo().args(command).args(WORKSPACE).args(rest))
     }
 
-    /// Runs `command` with the variables of this run, for at most the time that is left.
+    /// Runs `command` with this run's environment, limited to the remaining time.
     fn execute(&self, command: &mut Command) -> Result<()> {
         let left = LIMIT.saturating_sub(self.whole.elapsed()).as_secs().max(1);
         let mut limited = Command::new("timeout");
@@ -179,8 +179,8 @@ impl Gate<'_> {
         }
         println!("testing needs cargo-nextest: installing it with cargo");
         let mut install = self.workspace.cargo();
-        // Not `--locked`: a registry mirror that lags behind may lack a version that the lock file names. Outside the
-        // checkout, because its compiler flags and target must not apply to a tool.
+        // Omit `--locked`, because a lagging registry mirror may lack a locked version. Run outside the checkout, so
+        // that the workspace's compiler flags and target do not apply to the tool.
         install.current_dir(std::env::temp_dir()).args(["install", "cargo-nextest"]);
         execute(&mut install)
     }

@@ -112,7 +112,7 @@ fn make(recipe: &Recipe, cache: &Path, work: &Path, archive: &Path) -> Result<()
         }
         Contents::System => system::install(recipe.packages, &folder)?,
     }
-    // Under another name first, so that an incomplete archive never looks finished.
+    // Write to a temporary name first, so that an incomplete archive never looks finished.
     let half = work.join("root.tar");
     execute(
         Command::new("tar")

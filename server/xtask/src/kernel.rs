@@ -1,5 +1,5 @@
-//! Provides a Linux kernel for tests that need other cgroups than this machine has. It is unpacked into the target
-//! folder and never installed.
+//! Provides a Linux kernel for tests that need a different cgroup setup than this machine's. It is unpacked into the
+//! target folder and never installed.
 
 use std::{
     fs, io,
@@ -33,7 +33,7 @@ pub(crate) fn ensure(workspace: &Workspace) -> Result<PathBuf> {
     let archive = file_of(&folder, &format!("{package}_"))?;
     run(Command::new("dpkg-deb").arg("--extract").arg(&archive).arg(folder.join("unpacked")))?;
     let unpacked = file_of(&folder.join("unpacked/boot"), "vmlinuz-")?;
-    // Not copied: every later run takes the file as it is, even if this one is interrupted.
+    // Rename rather than copy: an interrupted copy would leave a partial file that later runs would trust.
     fs::rename(unpacked, &file).map_err(failed)?;
     // The modules take a lot of space, and none of them is used.
     fs::remove_dir_all(folder.join("unpacked")).map_err(failed)?;

@@ -4,7 +4,7 @@
 //! crates is in `xtask/bundle`. It is also a library, because the end-to-end tests start their clusters with [`up`],
 //! the code that users run.
 //!
-//! Invariant: every failure that the user can fix is one sentence that says how to fix it, and is printed once, here.
+//! Invariant: each user-fixable failure is printed once, here, as a single sentence that explains the fix.
 
 #![forbid(unsafe_code)]
 #![expect(clippy::print_stdout, reason = "a command-line tool prints to stdout")]

@@ -107,9 +107,9 @@ pub(crate) fn run(workspace: &Workspace, options: &Options) -> Result<()> {
 /// How much time compressing may take.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Compression {
-    /// Minutes, for small files.
+    /// Takes minutes, and produces smaller files.
     Best,
-    /// Seconds, for tests.
+    /// Takes seconds; used in tests.
     Fast,
 }
 

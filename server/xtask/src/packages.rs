@@ -8,7 +8,7 @@ use crate::{
     machine,
 };
 
-/// Installs the missing packages; `why` is the beginning of the sentence "… needs".
+/// Installs the missing packages. `why` is the subject of the message "… needs".
 pub(crate) fn ensure(packages: &[&str], why: &str) -> Result<()> {
     let missing: Vec<&str> =
         packages.iter().copied().filter(|package| !is_installed(package)).collect();

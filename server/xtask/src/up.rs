@@ -1,4 +1,4 @@
-//! `cargo xtask up`: from a clone to a running cluster. The end-to-end tests start their clusters in the same way.
+//! `cargo xtask up`: builds and starts a cluster from a fresh clone. The end-to-end tests start theirs the same way.
 //!
 //! Builds the browser code, embeds it in the server and starts `ekiden local`. Whatever has not changed is not built
 //! again, so a second run takes seconds.
@@ -144,7 +144,7 @@ pub fn build(workspace: &Workspace, profile: Profile) -> Result<PathBuf> {
     cargo
         .args(["build", "--package", "ekiden", "--profile", profile.name()])
         .env("EKIDEN_BUNDLE_DIR", bundle);
-    // The program for tests does not contain the commit, because it would be compiled again for each one.
+    // Test builds omit the commit hash, to avoid recompiling after every commit.
     if profile != Profile::Ci
         && let Some(sha) = commit(workspace)
     {
@@ -154,11 +154,11 @@ pub fn build(workspace: &Workspace, profile: Profile) -> Result<PathBuf> {
     Ok(workspace.program(profile, "ekiden"))
 }
 
-/// Compiles the server's largest libraries at the same time as the browser code, much of which can use only one core.
+/// Compiles the server's largest libraries in parallel with the browser build, which is largely single-threaded.
 fn compile_side_by_side(workspace: &Workspace, profile: Profile) -> Result<()> {
     let mut libraries = workspace.cargo();
     libraries.args(["build", "--lib", "--profile", profile.name()]);
-    // `ekiden` has no library. It is named so that the others get the features that it needs.
+    // `ekiden` has no library, but listing it enables the features it needs in the other crates.
     for package in ["ekiden", "app", "containerizer", "coordination", "marathon-core", "store"] {
         libraries.args(["--package", package]);
     }

@@ -19,8 +19,8 @@ pub struct Workspace {
 impl Workspace {
     /// Finds the checkout; the target folder is `CARGO_TARGET_DIR` or `target` inside it.
     pub fn locate() -> Result<Self> {
-        // Cargo names the folder when it runs this tool or a test. The path from the compilation is out of date if the
-        // checkout has been moved since.
+        // Cargo passes the folder at run time, both to this tool and to tests. The compile-time path is stale if the
+        // checkout has moved.
         let package = env::var_os("CARGO_MANIFEST_DIR")
             .map_or_else(|| PathBuf::from(env!("CARGO_MANIFEST_DIR")), PathBuf::from);
         let root = root_above(&package).ok_or_else(|| {

@@ -8,7 +8,7 @@ pub enum InvalidResource {
     /// A resource without a name.
     #[error("a resource has no name")]
     NoName,
-    /// An entry without the value that belongs to its type.
+    /// An entry that lacks the value its type requires.
     #[error("resource `{0}` has no value that fits its type")]
     NoValue(String),
     /// An entry of a type that resources cannot have.
@@ -53,7 +53,7 @@ pub enum InvalidResource {
     Twice(String),
 }
 
-/// Why the reservation of a resource was rejected; the message continues a sentence that starts with the resource.
+/// Why a reservation was rejected. The message is worded to follow the resource's name.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidReservation {
     /// The role is invalid.
@@ -84,13 +84,13 @@ pub enum InvalidReservation {
 /// One entry of a list before validation.
 pub(crate) struct Stated<'a> {
     pub(crate) name: &'a str,
-    /// `None` when the value that belongs to the type is missing.
+    /// `None` when the value required by the type is missing.
     pub(crate) amount: Option<Amount>,
     /// The older way to name a reservation; `*` means none.
     pub(crate) role: Option<&'a str>,
     /// The newer way to name reservations: a stack with the most specific one last.
     pub(crate) reservations: Vec<Reservation<'a>>,
-    /// The first field found that the platform does not support.
+    /// The first unsupported field found.
     pub(crate) unsupported: Option<&'static str>,
 }
 

@@ -1,7 +1,7 @@
 //! `/files/browse`, `/files/list`, `/files/read`, `/files/search` and `/files/download`. They serve sandboxes, and no
 //! other files of this machine.
 //!
-//! `place` checks and opens paths; everything is read from the files that it has opened.
+//! `place` validates and opens paths; all reads use the handles it returns.
 
 mod download;
 mod listing;
@@ -68,8 +68,8 @@ pub(super) async fn browse(api: &Api, query: &Query) -> Response {
     }
 }
 
-/// Not in Mesos: one page of a folder of any size, with the parameters and the answer that all lists of the consoles
-/// have. `offset` and `limit` override `page` and `size`.
+/// Not in Mesos: paginated listing of a folder of any size, with the same parameters and response format as the console
+/// lists. `offset` and `limit` override `page` and `size`.
 pub(super) async fn list(api: &Api, query: &Query, text: &str) -> Response {
     let page = async {
         let count = |name: &str| match number(query, name)? {

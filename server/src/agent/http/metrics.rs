@@ -62,7 +62,7 @@ fn tasks(snapshot: &Snapshot, all: &mut BTreeMap<String, f64>) {
     all.insert("slave/container_launch_errors".to_owned(), counter(snapshot.launch_failures));
 }
 
-/// The metric of a task state; that of `TASK_RUNNING` is `slave/tasks_running`.
+/// The metric name for a task state, such as `slave/tasks_running` for `TASK_RUNNING`.
 fn name(state: TaskState) -> String {
     format!("slave/tasks_{}", state.name().trim_start_matches("TASK_").to_ascii_lowercase())
 }

@@ -1,25 +1,24 @@
 //! The format of a journal file, and how a reader handles data that is not a valid record.
 //!
-//! A file starts with a header: [`MAGIC`], the length of the records that were written together with the file, and a
-//! checksum of both. Each record has a header of 12 bytes (length and checksum of its body, and a checksum of these
-//! two), followed by the body. All numbers are little endian.
+//! A file starts with a header: [`MAGIC`], the length of the initial records (those written at creation), and a
+//! checksum of both. Each record has a 12-byte header (body length, body checksum, and a checksum of those two fields),
+//! followed by the body. All numbers are little endian.
 //!
-//! Because every header has its own checksum, a write that was cut short can be told from damage. A record is *torn* if
-//! it runs past the end of the file, or if the file ends in the zeros that a power loss leaves behind. Only records
-//! that were appended later can be torn, because the first ones were written and synced together with the file;
-//! everything else is damage. A torn record was never acknowledged, so it is dropped. A damaged one may describe a
-//! running container, so it is never skipped.
+//! Header checksums distinguish an interrupted write from corruption. A record is *torn* if it runs past the end of the
+//! file, or if the file ends in the zeros that a power loss leaves behind. Only appended records can be torn, because
+//! the initial ones were synced when the file was created. Any other invalid data counts as damage. A torn record was
+//! never acknowledged, so it is dropped. A damaged one may describe a running container, so it is never skipped.
 //!
 //! The first version of the format ("first form") has no file header and no header checksums. Such files are read as
-//! strictly as that allows, and no longer written.
+//! strictly as their format allows, and are no longer written.
 
 use agent_core::Record;
 
-/// The first bytes of every file. A file of the first form cannot start like this: it starts with the length of a
-/// record, and these bytes would be far too large a length.
+/// The first bytes of every file. First-form files start with a record length instead. The two cannot be confused,
+/// because these bytes far exceed any valid length.
 pub(super) const MAGIC: &[u8; 8] = b"EkidenJ\x02";
 
-/// Size of the file header: magic, length of the records written with the file, checksum.
+/// Size of the file header: magic, length of the initial records, checksum.
 const FILE_HEAD: usize = MAGIC.len() + 8 + 4;
 
 /// Size of a record header: length of the body, its checksum, and the checksum of these two.
@@ -31,7 +30,7 @@ const FIRST_HEAD: usize = 8;
 /// The longest valid record; a greater length means damage.
 const MAX_RECORD: usize = 32 << 20;
 
-/// Sector size of a disk. Data that a power loss left unwritten reads as zeros from a sector boundary on.
+/// Disk sector size. After a power loss, unwritten data reads as zeros starting at a sector boundary.
 const SECTOR: usize = 512;
 
 /// No record ends in this many zeros.

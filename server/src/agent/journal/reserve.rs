@@ -1,4 +1,4 @@
-//! Disk space that the journal reserves behind its end, so that it can still grow on a full disk.
+//! Disk space preallocated past the end of the journal, so that it can still grow on a full disk.
 //!
 //! The blocks are allocated to the file but do not count towards its length. On a file system that does not support
 //! this there is no reserve, and writes wait while the disk is full.
@@ -9,7 +9,7 @@ use std::path::Path;
 use rustix::fs::{FallocateFlags, StatVfs, fallocate, statvfs};
 use rustix::io::Errno;
 
-/// Size of a full reserve: enough for the ends of several thousand tasks and their acknowledgements.
+/// Size of a full reserve: enough for several thousand terminal updates and their acknowledgements.
 const WHOLE: u64 = 4 << 20;
 
 /// The reserve is refilled when it is smaller than this.
@@ -28,7 +28,7 @@ pub(super) struct Reserve {
 }
 
 impl Reserve {
-    /// Reserves space behind the end of a file of `length` bytes, if there is any.
+    /// Preallocates space past the end of a file of `length` bytes, if the disk has room.
     pub(super) fn behind(file: &File, length: u64) -> Self {
         let mut reserve = Self { end: length, is_unknown: false };
         reserve.extend(file, length);

@@ -1,7 +1,7 @@
 //! Finds the leading master.
 //!
-//! With several masters, a request waits at each of them and is answered as soon as there is a new leader. Without such
-//! news, the agent tries the masters in turn and follows their redirects.
+//! With several masters, the agent long-polls each of them for a new leader. Until one is reported, it tries the
+//! masters in turn and follows their redirects.
 
 use std::time::Duration;
 
@@ -53,7 +53,7 @@ impl Detector {
         }
     }
 
-    /// Where the next attempt goes. Every other one goes down the list, in case the news is out of date.
+    /// The next address to try. Every second attempt uses the configured list, in case the reported leader is stale.
     pub(super) fn next_address(&mut self) -> String {
         let newest = self.newest.borrow_and_update();
         let redirect = self.redirect.take().filter(|_| !newest.has_changed());

@@ -91,7 +91,7 @@ async fn silence_and_closed_ports_are_failures() {
     assert!(cause.starts_with(&format!("no connection to port {}: ", closed.port)), "{cause}");
 }
 
-/// Starts a TLS server on the loopback address of one IP version, on a port that is closed in the other.
+/// Starts a TLS server on IPv4 or IPv6 loopback, using a port that is closed in the other address family.
 async fn served_in_one_family(is_v6: bool) -> Closed {
     loop {
         let port = tls::serve(&loopback(is_v6).to_string()).await;

@@ -1,4 +1,4 @@
-//! Checks of commands: they run beside the command, are reported as in Mesos, and end tasks that fail them.
+//! Checks on command tasks run alongside the command, are reported as in Mesos, and kill the task if they fail.
 
 use wire::mesos::v1;
 use wire::mesos::v1::TaskState;

@@ -69,7 +69,7 @@ async fn a_sandbox_is_kept_for_its_time_after_the_end_of_a_task_that_was_long_si
         make_old(sandbox, HOUR);
     }
     end(&mut connection, "silent.1").await;
-    // The collection that removes this one has looked at the others too.
+    // Once this sandbox is gone, the collector has examined the others too.
     let old = silent.with_file_name("ended-an-hour-ago");
     super::super::work_dir::make_sandbox(&old).unwrap();
     make_old(&old, HOUR);
@@ -83,7 +83,7 @@ async fn a_sandbox_is_kept_for_its_time_after_the_end_of_a_task_that_was_long_si
     goes(&old).await;
     assert!(silent.exists(), "it ended just now");
     agent.stop().await;
-    // A time in the future does not keep a sandbox either. The next process also knows when the task ended.
+    // A future timestamp does not protect a sandbox either, and the task's end time survives a restart.
     let far = SystemTime::UNIX_EPOCH + Duration::from_secs(4_070_908_800);
     File::open(&silent).unwrap().set_times(FileTimes::new().set_modified(far)).unwrap();
     let impatient = swept(config(&folder, &master, Engine::NoOp), Duration::from_secs(1));

@@ -117,7 +117,7 @@ fn entries(folder: &Path) -> Vec<PathBuf> {
     std::fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path()).collect()
 }
 
-/// Whether the process runs `program`. A fork of the shell that has yet to execute it does not count.
+/// Whether the process runs `program`. A forked shell that has not called exec yet does not count.
 fn runs(pid: u32, program: &str) -> bool {
     let line = std::fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default();
     line.split(|byte| *byte == 0).next() == Some(program.as_bytes())

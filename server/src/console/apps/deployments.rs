@@ -24,8 +24,7 @@ use super::rows::{count, millis, status, tally};
 const PAGE: u32 = 25;
 /// Changes are shown for at most this many applications of a deployment.
 const CHANGED_APPS: usize = 5;
-/// A deployment reaches the history shortly after it ends: how often to read the history again, and how long to wait
-/// before each retry.
+/// Retry count and delay for reading the history, which records a deployment shortly after it ends.
 const RETRIES: u32 = 5;
 const PAUSE: Duration = Duration::from_millis(20);
 

@@ -5,7 +5,7 @@ use marathon_core::run_spec::VersionedRunSpec;
 use serde_json::Value;
 use wire::console::{AppChange, ChangeKind, FieldChange};
 
-/// Members that describe when a definition was made or what is running, not the definition itself.
+/// Fields that hold timestamps or runtime state rather than the definition itself.
 const NOT_DEFINED: [&str; 12] = [
     "id",
     "version",
@@ -90,8 +90,7 @@ fn text(path: &str, value: &Value) -> String {
     }
 }
 
-/// The value with every secret in it hidden. A change may show a whole object, such as the `env` of an application that
-/// had none before.
+/// The value with all nested secrets redacted. A diff may contain a whole object, such as a newly added `env`.
 fn without_secrets(path: &str, value: &Value) -> Value {
     if path.strip_prefix("env.").is_some_and(is_secret) {
         return Value::from(HIDDEN);

@@ -134,7 +134,7 @@ pub(super) fn apps(snapshot: &Snapshot, now: Instant, query: &AppsQuery) -> AppL
         cpus: entry.cpus,
         mem: entry.mem,
     });
-    // Groups come before applications, and the pages run through both as one sequence.
+    // Groups come before applications, and both are paginated as one sequence.
     let matching = groups.len() + found.len();
     let size = query.list.page_size();
     let page = query.list.page_number().min(count(matching).div_ceil(size).max(1));

@@ -10,7 +10,7 @@ use wire::marathon::{ErrorBody, PostedApp};
 
 /// Returns the definitions before and after `update`, or the status and body of Marathon's error.
 ///
-/// This follows `PUT /v2/apps/{id}` up to the point where that would change state.
+/// This is a dry run of `PUT /v2/apps/{id}`: it stops just before changing state.
 pub(super) fn review(
     snapshot: &Snapshot,
     settings: &Settings,

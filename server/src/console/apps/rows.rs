@@ -91,7 +91,7 @@ pub(super) fn app_row(snapshot: &Snapshot, now: Instant, app: &App) -> AppRow {
     }
 }
 
-/// Shell command, or the arguments that replace the image's own command; `None` if the image's own command runs.
+/// The shell command, or the arguments that override the image's default command; `None` if the default runs.
 pub(super) fn command(spec: &RunSpec) -> Option<Cow<'_, str>> {
     match spec.command() {
         Command::Shell(shell) => Some(shell.into()),

@@ -146,7 +146,7 @@ fn with_ended(mut counts: TaskCounts, state: TaskState) -> TaskCounts {
     counts
 }
 
-/// Tasks that have ended, of all frameworks, including those whose framework has not acknowledged the final update yet.
+/// Ended tasks across all frameworks, including those whose final update is still unacknowledged.
 fn ended(snapshot: &Snapshot) -> impl Iterator<Item = &Arc<Task>> {
     let unacknowledged = snapshot.tasks().filter(|task| task.state.is_terminal());
     let frameworks = snapshot.frameworks.values().chain(&snapshot.completed_frameworks);
@@ -208,8 +208,8 @@ fn news(task: &Task) -> Option<String> {
     last.message.clone().filter(|text| last.reason.is_none() && !text.is_empty())
 }
 
-/// Tasks of `earlier` leaderships that are not already in `present`. Both can contain the same task: an end that was
-/// not acknowledged before the master changed is reported again.
+/// Tasks from `earlier` leaderships that are not in `present`. The two can overlap, because unacknowledged terminal
+/// updates are resent after a failover.
 pub(super) fn earlier(
     snapshot: &Snapshot,
     earlier: &[TaskRow],

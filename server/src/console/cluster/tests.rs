@@ -205,7 +205,7 @@ fn tasks_that_ended_stand_in_the_order_of_their_ends() {
     let page = page_of(rows.clone(), &ordered(TaskScope::Completed, ListQuery::default()));
     let ids = |page: &Page<TaskRow>| page.rows.iter().map(|row| row.id.clone()).collect::<Vec<_>>();
     assert_eq!(ids(&page), ["long", "never ran", "old"]);
-    // An order that the query asks for is kept.
+    // An explicit sort order in the query takes precedence.
     let by_id = ListQuery { sort: "id".to_owned(), ..ListQuery::default() };
     assert_eq!(
         ids(&page_of(rows, &ordered(TaskScope::Completed, by_id))),

@@ -6,8 +6,7 @@ use wire::console::{Direction, FileEntry, Folder, ListQuery, MAX_PAGE_SIZE, STRE
 
 use crate::console::lists::{Listed, page_of};
 
-/// The page that `query` requests from a complete list of entries: folders first, then by name, unless it sets another
-/// order.
+/// Selects the page for `query` from a complete listing. The default order is folders first, then by name.
 pub(crate) fn page(entries: Vec<FileEntry>, query: &ListQuery) -> Folder {
     let streams = streams(&entries);
     let page = if query.sort.is_empty() {
@@ -18,13 +17,13 @@ pub(crate) fn page(entries: Vec<FileEntry>, query: &ListQuery) -> Folder {
     Folder { page, streams }
 }
 
-/// Output streams of a task that are among the entries.
+/// The task's output files among the entries.
 pub(super) fn streams(entries: &[FileEntry]) -> Vec<String> {
     let has = |stream: &&str| entries.iter().any(|entry| name(entry) == *stream);
     STREAMS.iter().filter(|stream| has(stream)).map(ToString::to_string).collect()
 }
 
-/// Query that finds the output streams in a folder that does not fit on one page.
+/// Query for finding the output files when a folder spans several pages.
 pub(super) fn like_streams() -> ListQuery {
     ListQuery { q: "std".to_owned(), size: MAX_PAGE_SIZE, ..ListQuery::default() }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::*;
 
-/// Blocks on a command until it is notified that the runtime has served others in the meantime.
+/// Blocks inside a command until notified that the runtime has run other tasks.
 struct Slow;
 
 struct Work {

@@ -12,7 +12,7 @@ use super::{Api, ApiError};
 use crate::members::Backups;
 use crate::web::query::Query;
 
-/// What it takes to step down.
+/// The state needed to step down.
 #[derive(Clone)]
 pub(super) struct Abdication {
     order: Arc<Notify>,

@@ -1,4 +1,4 @@
-//! Renders apps with the parts that `embed` requests, in the form that this server is configured to use.
+//! Renders apps in the configured format, including the parts requested by `embed`.
 
 use marathon_core::Snapshot;
 use marathon_core::render::{self, Embed};
@@ -9,7 +9,7 @@ use wire::marathon::App;
 
 use super::Api;
 
-/// An app in the current form, or with the additional members of Marathon 1.4 (`--deprecated_features`).
+/// An app in the current format, or with the extra Marathon 1.4 fields (`--deprecated_features`).
 #[derive(Debug, Serialize)]
 #[serde(untagged)]
 pub(super) enum AppJson {
@@ -18,7 +18,7 @@ pub(super) enum AppJson {
 }
 
 impl Api {
-    /// Renders an app of the group tree with the runtime members that `embed` requests.
+    /// Renders an app from the group tree with the runtime fields requested by `embed`.
     pub(super) fn show_app(&self, snapshot: &Snapshot, app: &StoredApp, embed: Embed) -> AppJson {
         let mut shown = render::app_with_status(snapshot, app, embed);
         if embed.task_stats {
@@ -36,7 +36,7 @@ impl Api {
         }
     }
 
-    /// Adds the members of Marathon 1.4, if they are enabled, to an app that is already JSON.
+    /// Adds the Marathon 1.4 fields, if enabled, to an app's JSON.
     pub(super) fn complete(&self, app: &mut Value) {
         if let Value::Object(members) = app
             && self.has_old_form()

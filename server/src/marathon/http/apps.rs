@@ -21,7 +21,7 @@ use super::label_selector::Selector;
 use super::member::{Existing, Wanted};
 use super::query::Query;
 
-/// How often a change is merged again when the app changes at the same time.
+/// Maximum number of attempts to merge a change when the app is modified concurrently.
 pub(super) const ATTEMPTS: usize = 5;
 
 /// `/v2/apps`.
@@ -121,7 +121,7 @@ async fn update_all(api: &Api, request: Request, existing: Existing) -> Result<R
     Err(ApiError::new(StatusCode::CONFLICT, "other requests keep changing these apps; try again"))
 }
 
-/// The ids of the apps in a list, which must all differ.
+/// The ids of the apps in a list, which must be unique.
 fn ids(updates: &[PostedApp]) -> Result<Vec<AppId>, ApiError> {
     let mut ids = Vec::with_capacity(updates.len());
     for update in updates {
@@ -136,9 +136,9 @@ fn ids(updates: &[PostedApp]) -> Result<Vec<AppId>, ApiError> {
     }
 }
 
-/// The first value that is equal to an earlier one.
+/// The first duplicate value.
 ///
-/// The time grows little faster than the list, which may contain tens of thousands of apps.
+/// Runs in near-linear time, because the list may contain tens of thousands of apps.
 fn repeated<T: Ord>(values: &[T]) -> Option<&T> {
     let mut known = BTreeSet::new();
     values.iter().find(|value| !known.insert(*value))
@@ -181,7 +181,7 @@ mod tests {
         let comparisons = Cell::new(0);
         let apps: Vec<_> = (0..APPS).map(|number| Counted(number, &comparisons)).collect();
         assert!(repeated(&apps).is_none());
-        // Comparing each app with all before it would take 10,000 comparisons for each.
+        // A pairwise search would take 10,000 comparisons per app.
         let each = comparisons.get() / APPS;
         assert!(each < 100, "{each} comparisons for each app");
     }

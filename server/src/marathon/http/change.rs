@@ -57,7 +57,7 @@ impl Api {
     }
 }
 
-/// Error for a reply that the core cannot give to this command.
+/// Error for an unexpected reply from the core.
 pub(super) fn unexpected() -> ApiError {
     ApiError::plain(StatusCode::INTERNAL_SERVER_ERROR)
 }

@@ -24,7 +24,7 @@ use super::query::Query;
 use super::{Api, negotiate};
 use crate::marathon::EventStream;
 
-/// A reader that was sent nothing for this long gets a blank line.
+/// Idle time after which a reader is sent a blank line as a keep-alive.
 pub(super) const HEARTBEAT: Duration = Duration::from_secs(10);
 
 /// One reader.
@@ -61,7 +61,7 @@ impl Drop for Attached {
 impl Reader {
     /// The next bytes for the client; `None` ends the stream.
     async fn next(&mut self) -> Option<Bytes> {
-        // Not restarted by events that the reader does not want: it would get nothing at all on a busy cluster.
+        // Filtered-out events must not reset this timer, or a reader on a busy cluster might receive nothing.
         let mut heartbeat = pin!(tokio::time::sleep(self.heartbeat));
         loop {
             tokio::select! {

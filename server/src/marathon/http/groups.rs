@@ -1,4 +1,4 @@
-//! `/v2/groups`: reads the tree that the ids of apps form. Changing whole groups is not supported yet.
+//! `/v2/groups`: reads the tree formed by app ids. Changing whole groups is not supported yet.
 
 use axum::Json;
 use axum::extract::{Request, State};

@@ -41,7 +41,7 @@ pub(super) async fn info(State(api): State<Api>, method: Method) -> Result<Respo
     Ok(Json(info).into_response())
 }
 
-/// Options under their names in the original; those without effect here have the original's defaults.
+/// The options, using Marathon's names. Options that have no effect here show Marathon's defaults.
 fn marathon_config(config: &MarathonConfig, master: Option<&str>) -> Value {
     let core = &config.core;
     let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);

@@ -1,6 +1,6 @@
 //! `/v2/apps/{id…}`: one app and the resources below it.
 //!
-//! Ids contain slashes, so the path is parsed by hand: its last segments tell what it names.
+//! Ids contain slashes, so the path is parsed by hand: its last segments identify the resource.
 
 use std::collections::BTreeMap;
 
@@ -31,7 +31,7 @@ pub(super) enum Existing {
     Required,
 }
 
-/// What a path below `/v2/apps` names.
+/// The resource identified by a path below `/v2/apps`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Target {
     App(String),
@@ -136,7 +136,7 @@ async fn show_below(api: &Api, group: &str, uri: &Uri) -> Result<Response, ApiEr
     Ok(Json(BTreeMap::from([("*", apps)])).into_response())
 }
 
-/// What a client requests an app to become.
+/// The app definition that a client requests.
 pub(super) enum Wanted {
     /// The update that the client sent.
     Update(Box<PostedApp>),
@@ -165,7 +165,7 @@ impl Wanted {
         Ok(Self::Earlier(Box::new(version.spec()?)))
     }
 
-    /// The change that this request means for the current state.
+    /// Converts this request into a change to the current state.
     pub(super) fn change(
         &self,
         snapshot: &Snapshot,
@@ -231,7 +231,7 @@ async fn update(
 }
 
 async fn delete(api: &Api, id: &str, uri: &Uri) -> Result<Response, ApiError> {
-    // Compat: this is the only change that forces by default.
+    // Compat: this is the only change where `force` defaults to true.
     let force = Query::of(uri).bool("force", true)?;
     let id = change_id(id)?;
     api.snapshot().await?;
@@ -246,7 +246,7 @@ async fn restart(api: &Api, id: &str, request: Request) -> Result<Response, ApiE
     Ok(deployment_result(&api.deploy(AppChange::Restart(id), force, None).await?))
 }
 
-/// Parses the id of an app to change. An invalid id is answered like an app that does not exist.
+/// Parses the id of an app to change. An invalid id gets the same response as a missing app.
 pub(super) fn change_id(id: &str) -> Result<AppId, ApiError> {
     AppId::parse(id).map_err(|_| ApiError::not_found(format!("App '{id}' does not exist")))
 }

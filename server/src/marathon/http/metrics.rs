@@ -1,4 +1,4 @@
-//! `/metrics`: gauges with the names that dashboards for the original use.
+//! `/metrics`: gauges named as existing Marathon dashboards expect.
 
 use axum::Json;
 use axum::extract::State;

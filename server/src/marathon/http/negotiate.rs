@@ -2,7 +2,7 @@
 
 use axum::http::header::{self, HeaderMap};
 
-/// Whether the client names plain text and does not prefer JSON.
+/// Whether `Accept` lists plain text and does not prefer JSON.
 ///
 /// Compat: `*/*` or no `Accept` at all means JSON.
 pub(super) fn wants_text(headers: &HeaderMap) -> bool {
@@ -17,12 +17,12 @@ pub(super) fn wants_text(headers: &HeaderMap) -> bool {
     text > 0.0 && text >= json
 }
 
-/// Whether the client names `kind`.
+/// Whether `Accept` lists `kind`.
 pub(super) fn names(headers: &HeaderMap, kind: &str) -> bool {
     accepted(headers).any(|(accepted, weight)| accepted == kind && weight > 0.0)
 }
 
-/// Whether the client accepts any form.
+/// Whether the client accepts any media type.
 pub(super) fn accepts_all(headers: &HeaderMap) -> bool {
     !headers.contains_key(header::ACCEPT) || names(headers, "*/*")
 }

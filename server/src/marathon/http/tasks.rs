@@ -160,7 +160,7 @@ fn after_kill(query: &Query) -> Result<AfterKill, ApiError> {
     }
 }
 
-/// Kills the tasks. Returns them as they were before, and the answer for the deployment if the app is scaled down.
+/// Kills the tasks. Returns their state before the kill and, if the app is scaled down, the deployment response.
 async fn kill(
     api: &Api,
     tasks: TaskSelection,

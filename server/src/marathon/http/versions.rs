@@ -84,8 +84,8 @@ impl Api {
         filter: VersionFilter,
     ) -> Vec<VersionRecord> {
         let kept = self.backend.config().core.kept_versions;
-        // An app with fewer versions than that never had more. Others in the history belong to a deleted app with the
-        // same id.
+        // If the app has fewer than `kept` versions, none were evicted. Any others in the history belong to a deleted
+        // app with the same id.
         let is_complete = snapshot.versions.get(app).is_none_or(|versions| versions.len() < kept);
         let Some(history) = self.history.as_ref().filter(|_| !is_complete) else {
             return Vec::new();

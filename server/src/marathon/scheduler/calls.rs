@@ -1,7 +1,7 @@
 //! Queue of the core's calls to the master.
 //!
 //! No call is dropped. The core makes only as many calls as its instances need, which limits the queue. The event
-//! reader pauses while many calls are waiting, because most calls follow from events.
+//! reader pauses while many calls are waiting, because most calls are triggered by events.
 
 use marathon_core::effect::Call;
 use tokio::sync::{mpsc, watch};
@@ -85,7 +85,7 @@ mod tests {
             calls.push(Call::Revive);
         }
         for taken in 0..50_000 {
-            // The call that was taken last counts until another one is requested.
+            // The most recently taken call counts as waiting until the next one is requested.
             let waiting = 50_001_usize.saturating_sub(taken.max(1));
             let is_short = tokio::task::unconstrained(backlog.is_short()).now_or_never().is_some();
             assert_eq!(is_short, waiting < MANY, "{waiting} wait");

@@ -30,7 +30,7 @@ pub(super) fn method_not_allowed(expected: &'static str, received: &Method) -> R
     response
 }
 
-/// Rejects a request that must be stored while there is no room for it.
+/// Rejects a request that needs a write while storage is full.
 pub(super) fn no_space(why: &coordination::NoSpace) -> Response {
     text(StatusCode::SERVICE_UNAVAILABLE, why.to_string())
 }

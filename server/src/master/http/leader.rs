@@ -1,6 +1,6 @@
 //! `GET /ekiden/v1/leader?after=EPOCH`: answers as soon as this master knows of a leader with a higher epoch.
 //!
-//! Agents keep such a request open, because a leader whose machine is gone does not close their links.
+//! Agents long-poll this endpoint, because their links are not closed when the leader's machine dies.
 
 use axum::extract::Query;
 use axum::http::StatusCode;

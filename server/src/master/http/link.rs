@@ -98,7 +98,7 @@ impl Challenge {
     }
 }
 
-/// Decides whether the agent must prove itself; the error says why it may not connect at all.
+/// Decides whether the agent must authenticate; the error says why it may not connect at all.
 fn challenge(
     secret: Option<&Arc<ClusterSecret>>,
     peer: Option<SocketAddr>,

@@ -1,6 +1,6 @@
 //! Maps request paths to endpoints.
 
-/// What answers a request.
+/// The endpoint that handles a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Endpoint {
     /// `/api/v1/scheduler`.
@@ -12,7 +12,7 @@ pub(super) enum Endpoint {
 }
 
 impl Endpoint {
-    /// Whether the answer depends on which master leads, so that a suspended leader may wait for its lease.
+    /// Whether the response depends on who leads. If so, a suspended leader may wait for its lease before responding.
     pub(super) fn asks_the_leader(self) -> bool {
         match self {
             Self::Scheduler | Self::Teardown => true,

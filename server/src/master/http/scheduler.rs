@@ -1,6 +1,6 @@
 //! `POST /api/v1/scheduler`: calls of frameworks, and their event streams.
 //!
-//! The checks run in the same order as in Mesos; the core makes those that need the master's state.
+//! The checks run in the same order as in Mesos. Checks that need the master's state run in the core.
 
 mod media;
 mod stream;

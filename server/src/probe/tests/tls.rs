@@ -1,5 +1,4 @@
-//! Requests over TLS to a server with a certificate that nobody should trust: it has another name, is self-signed and
-//! has expired.
+//! TLS requests to a server whose certificate is self-signed, expired and issued for a different host name.
 
 use std::net::IpAddr;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Files with a hash of their content in their name, and their compressed copies.
+//! Files with content-hashed names, and their compressed copies.
 
 use std::{collections::BTreeMap, fs, io::Write as _, path::Path};
 
@@ -10,7 +10,7 @@ use crate::inputs::hex;
 /// Maps plain names to hashed ones: `{"files": {"main.css": "main-0123456789ab.css"}}`.
 pub(crate) const MANIFEST: &str = "manifest.json";
 
-/// Endings of files that are already compressed, and the size in bytes below which compression gains nothing.
+/// Extensions of already compressed files, and the minimum size in bytes worth compressing.
 const STORED: [&str; 6] = [".png", ".jpg", ".webp", ".woff2", ".gz", ".br"];
 const SMALLEST: usize = 256;
 

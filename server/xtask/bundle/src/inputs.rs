@@ -1,4 +1,4 @@
-//! Reads everything that the result depends on, once.
+//! Reads each of the bundle's inputs once.
 
 use std::{
     fs,

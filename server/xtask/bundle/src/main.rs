@@ -1,9 +1,8 @@
 //! Creates the files that browsers load: the wasm with its JavaScript, the style sheet and the static assets.
 //!
-//! Every file has a hash of its content in its name, so that the server can tell browsers to keep it forever, and comes
-//! with a brotli and a gzip copy, so that nothing is compressed at run time. `manifest.json` maps plain names to hashed
-//! ones. If no input has changed since the last run, nothing is written, and the server that embeds the folder is not
-//! rebuilt either.
+//! File names contain a content hash, so browsers can cache them forever. Each file has a brotli and a gzip copy, so
+//! nothing is compressed at run time. `manifest.json` maps plain names to hashed ones. If no input has changed since
+//! the last run, nothing is written, which avoids rebuilding the server that embeds the folder.
 
 #![forbid(unsafe_code)]
 #![expect(clippy::print_stdout, reason = "a command-line tool prints to stdout")]
@@ -75,7 +74,7 @@ impl Options {
 fn main() -> Result<()> {
     let options = Options::parse(std::env::args().skip(1))?;
     let inputs = Inputs::read(&options)?;
-    // Next to the folder rather than in it, because everything in it is embedded.
+    // Kept outside the output folder, because the server embeds that whole folder.
     let stamp = options.out.with_extension("stamp");
     let fingerprint = inputs.fingerprint();
     if fs::read_to_string(&stamp).is_ok_and(|found| found == fingerprint)

@@ -16,7 +16,7 @@ pub(crate) struct Bound {
 
 /// Generates the JavaScript for `module`.
 ///
-/// `wasm-opt` is not used: it made the file a fifth smaller, but a twentieth larger after compression with brotli.
+/// `wasm-opt` is not used: it made the file 20% smaller, but 5% larger after brotli compression.
 pub(crate) fn bind(module: &Path, scratch: &Path) -> Result<Bound> {
     if scratch.exists() {
         fs::remove_dir_all(scratch)

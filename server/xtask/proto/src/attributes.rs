@@ -1,7 +1,7 @@
-//! The serde attributes that give the prost messages the JSON of Mesos.
+//! The serde attributes that make the prost messages use the Mesos JSON format.
 //!
 //! Each field gets a shape (`Required`, `Optional`, `Repeated`, `Mapped`) over a codec (`Text`,
-//! `Number`, `Flag`, `Base64`, `Name`, `Object`), both from `wire::json`. Beside that, per package:
+//! `Number`, `Flag`, `Base64`, `Name`, `Object`), both from `wire::json`. In addition, in each package
 //! the enums are registered under their proto names, and each optional field with a schema default
 //! gets a writer that emits the default when the field is unset.
 
@@ -187,7 +187,7 @@ impl Package<'_> {
     }
 }
 
-/// A matcher for exactly this full name; with its leading dot it would also match everything inside.
+/// Matches exactly this full name. Keeping the leading dot would also match all nested items.
 fn exactly(path: &str) -> &str {
     path.strip_prefix('.').unwrap_or(path)
 }

@@ -20,9 +20,9 @@ pub(crate) struct Recipe {
 
 /// What the packages are used for.
 pub(crate) enum Contents {
-    /// The function copies single files from them.
+    /// The function copies individual files from the packages.
     Files(fn(&Root<'_>) -> Result<()>),
-    /// They are installed in a small Debian system.
+    /// The packages are installed in a small Debian system.
     System,
 }
 
@@ -141,7 +141,7 @@ java.util.logging.ConsoleHandler.level = FINE
 java.util.logging.ConsoleHandler.formatter = org.apache.juli.OneLineFormatter
 ";
 
-/// Without a shutdown port and an access log: requests are not logged.
+/// Disables the shutdown port and the access log.
 const TOMCAT_SERVER: &str = "\
 <?xml version=\"1.0\" encoding=\"UTF-8\"?>
 <Server port=\"-1\">

@@ -1,8 +1,7 @@
 //! Builds a small root file system from unpacked Debian packages.
 //!
 //! Packages are downloaded with all their dependencies and unpacked into a separate folder. Only what an image needs is
-//! copied, and the packages' own loader tells which shared libraries that includes. Nothing is installed on this
-//! machine.
+//! copied; the packages' own dynamic loader lists the required shared libraries. Nothing is installed on this machine.
 
 use std::{
     fs,
@@ -215,7 +214,7 @@ impl<'a> Root<'a> {
         Ok(())
     }
 
-    /// The program loader in the packages, and the folder name of their architecture.
+    /// The dynamic loader in the packages, and the folder name for their architecture.
     fn loader(&self) -> Result<(PathBuf, String)> {
         for base in ["usr/lib", "lib"] {
             for triple in entries(&self.packages.0.join(base)) {

@@ -8,11 +8,11 @@ use crate::{
     packages,
 };
 
-/// What no test reads, relative to the root.
+/// Paths that no test needs, relative to the root.
 const LEFT_OUT: [&str; 5] =
     ["usr/share/doc", "usr/share/locale", "usr/share/man", "var/cache/apt", "var/lib/apt/lists"];
 
-/// Installs the release of this machine, and `names` in addition, from the mirror that this machine uses.
+/// Installs this machine's Debian release plus the packages in `names`, using this machine's mirror.
 pub(crate) fn install(names: &[&str], folder: &Path) -> Result<()> {
     packages::ensure(&["debootstrap"], "installing a Debian system for tests")?;
     let about = Path::new("/etc/os-release");
@@ -40,7 +40,7 @@ fn release(about: &str) -> Option<&str> {
     about.lines().find_map(|line| line.strip_prefix("VERSION_CODENAME="))
 }
 
-/// The mirror in the address of a package, as `apt-get` prints it.
+/// Extracts the mirror from a package URL printed by `apt-get`.
 fn mirror(address: &str) -> Option<&str> {
     address.trim_start_matches('\'').split_once("/pool/").map(|(mirror, _)| mirror)
 }

@@ -1,4 +1,4 @@
-//! What a program needs from the system it is installed on, read from its headers.
+//! Reads a program's system requirements from its ELF headers.
 
 use std::{path::Path, process::Command};
 
@@ -7,7 +7,7 @@ use crate::{Failure, Result, command::capture};
 /// The architecture of a program, and the Debian packages with its shared libraries.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Needs {
-    /// As Debian names it.
+    /// The Debian architecture name.
     pub(super) architecture: &'static str,
     /// Value of the field `Depends`.
     pub(super) packages: String,
@@ -51,7 +51,7 @@ impl Needs {
     }
 }
 
-/// The newest version of the C library whose functions the program uses.
+/// The highest C library symbol version that the program requires.
 fn glibc(headers: &str) -> Result<String> {
     let mut newest = Vec::new();
     for name in headers.lines().filter_map(|line| line.split_once(" GLIBC_")).map(|(_, name)| name)

@@ -1,4 +1,4 @@
-//! The licences of the libraries in the program, most of which must be passed on with it.
+//! The licences of the program's libraries. Most of them must be distributed with the program.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -8,14 +8,14 @@ use std::{
 
 use crate::{Failure, Result, Workspace, command::capture};
 
-/// What the program and its browser code are linked from: a package, and arguments for `cargo tree`.
+/// Dependency roots of the program and its browser code: a package, and arguments for `cargo tree`.
 const PARTS: [&[&str]; 2] =
     [&["--package", "ekiden"], &["--package", "frontend", "--target", "wasm32-unknown-unknown"]];
 
-/// How the names of files with licences begin, in lower case.
+/// Lower-case prefixes of licence file names.
 const NAMES: [&str; 5] = ["licen", "copying", "copyright", "notice", "unlicense"];
 
-/// Ends of file names that look like licences, but are something else.
+/// Suffixes of files that look like licences but are not.
 const OTHERS: [&str; 4] = [".rs", ".json", ".py", ".html"];
 
 /// A library, as `cargo tree` prints it.
@@ -26,7 +26,7 @@ struct Library {
     licence: String,
 }
 
-/// The licence of this project, and each text of a licence with the libraries to which it applies.
+/// This project's licence, followed by each licence text and the libraries it covers.
 pub(super) fn text(workspace: &Workspace) -> Result<String> {
     let mut libraries = BTreeSet::new();
     for part in PARTS {
@@ -76,7 +76,7 @@ fn sources() -> Result<Vec<PathBuf>> {
     Ok(entries.flatten().map(|entry| entry.path()).collect())
 }
 
-/// Reads all licences in a folder, also those of C libraries further down.
+/// Reads all licences in a folder, including those of C libraries in subfolders.
 fn collect(folder: &Path, licences: &mut Vec<String>) {
     for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
         let path = entry.path();

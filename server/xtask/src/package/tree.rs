@@ -1,4 +1,4 @@
-//! A folder with the files of a package, as they will be below `/`.
+//! A staging folder with a package's files, laid out as they will be installed under `/`.
 
 use std::{
     fs,
@@ -10,7 +10,7 @@ use std::{
 use super::Compression;
 use crate::{Failure, Result, command::capture};
 
-/// The folder. Dropping it removes it.
+/// The staging folder, removed on drop.
 pub(super) struct Tree(PathBuf);
 
 impl Tree {
@@ -61,7 +61,7 @@ impl Tree {
         set_mode(&file, 0o644)
     }
 
-    /// Compresses all files in a folder, as Debian expects it of manual pages.
+    /// Compresses all files in a folder, as Debian requires for manual pages.
     pub(super) fn compress_all(&self, folder: &str) -> Result<()> {
         let files = entries(&self.0.join(folder))?;
         files.iter().try_for_each(|file| set_mode(file, 0o644))?;
@@ -81,7 +81,7 @@ impl Tree {
         Ok(found.into_iter().filter(|(path, _)| !path.ends_with('/')).collect())
     }
 
-    /// Lists files, and folders in which there is nothing.
+    /// Lists files and empty folders.
     fn walk(&self, folder: &Path, found: &mut Vec<(String, u64)>) -> Result<()> {
         for entry in entries(folder)? {
             let path = entry.strip_prefix(&self.0).unwrap_or(&entry).display().to_string();
@@ -100,7 +100,7 @@ impl Tree {
 
     /// Packs everything for `tar -C / -xzf`.
     ///
-    /// Folders are listed only if they are empty, because unpacking would change the mode and time of those that exist.
+    /// Only empty folders get their own entries, because unpacking would change the mode and time of existing folders.
     pub(super) fn archive(&self, archive: &Path, compression: Compression) -> Result<()> {
         let mut found = Vec::new();
         self.walk(&self.0, &mut found)?;

@@ -1,10 +1,10 @@
-//! The version of a package: that of the workspace, and the commit, so that a later build upgrades an earlier one.
+//! The package version: the workspace version plus the commit, so that a later build upgrades an earlier one.
 
 use std::process::Command;
 
 use crate::{Workspace, command::capture};
 
-/// The commits up to this one.
+/// The commit count and the hash of the current commit.
 struct History {
     count: String,
     hash: String,
@@ -24,7 +24,7 @@ fn text(release: &str, history: Option<History>) -> String {
     }
 }
 
-/// `None` in a copy without history, and in a clone with only the latest commits, where counting them makes no sense.
+/// `None` without git history, or in a shallow clone, where the commit count is meaningless.
 fn history(workspace: &Workspace) -> Option<History> {
     let git = |words: &[&str]| {
         let answer = capture(Command::new("git").current_dir(workspace.root()).args(words)).ok()?;

@@ -62,7 +62,7 @@ fn lines_of_program(text: &str) -> usize {
             count += 1;
             continue;
         }
-        // The item ends with the first line that is not indented and closes it; attributes do not.
+        // The item ends at the first unindented line that ends in `}` or `;`, which rules out attributes.
         let closes = |line: &&str| {
             line.starts_with(|c: char| !c.is_whitespace()) && line.ends_with(['}', ';'])
         };
@@ -113,7 +113,7 @@ pub(super) fn large_file(file: &File) -> Option<Finding> {
         .then(|| Finding::Breach(format!("{path}: {size} bytes, but the limit is {MOST_BYTES}")))
 }
 
-/// Limits the number of workspace members, because each one costs a test binary and a link.
+/// Limits the number of workspace members, because each one adds a test binary and a link step.
 pub(super) fn members(file: &File) -> Option<Finding> {
     if file.path != "Cargo.toml" {
         return None;

@@ -134,7 +134,7 @@ pub(super) fn source(file: &File) -> Vec<Finding> {
     findings
 }
 
-/// Whether `code` contains `word`, and not only as the end of a longer name.
+/// Whether `code` contains `word`, other than as the suffix of a longer name.
 fn names(code: &str, word: &str) -> bool {
     code.match_indices(word).any(|(at, _)| {
         !code[..at]

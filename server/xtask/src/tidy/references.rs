@@ -1,5 +1,5 @@
-//! Rules for what comments and documents refer to. A reader must be able to open every document that they name, and
-//! they describe the present, not when something was decided.
+//! Rules for references in comments and documents. Readers must be able to open every referenced document, and the text
+//! must describe the present rather than date past decisions.
 
 use std::collections::BTreeMap;
 
@@ -46,14 +46,14 @@ impl Repository<'_> {
         found.into_iter().map(at_line).collect()
     }
 
-    /// Whether there is a file with this name or with a path that ends like this.
+    /// Whether any file has this name or path suffix.
     fn has(&self, name: &str) -> bool {
         let name = name.trim_start_matches("../").trim_start_matches("./");
         let is_it = |rest: &str| rest.is_empty() || rest.ends_with('/');
         self.0.keys().any(|path| path.strip_suffix(name).is_some_and(is_it))
     }
 
-    /// Whether a link in `from` leads to a file, and to one of its headings if it names one.
+    /// Whether a link in `from` points to an existing file and, if it has an anchor, to an existing heading.
     fn leads(&self, from: &File, link: &str) -> bool {
         if link.contains("://") {
             return true;
@@ -88,7 +88,7 @@ fn is_document(name: &str) -> bool {
     name.strip_suffix(".md").is_some_and(|stem| stem.ends_with(|c: char| c.is_alphanumeric()))
 }
 
-/// Whether the word names a project that sources come from: `owner/name:`.
+/// Whether the word cites an external project: `owner/name:`.
 fn is_project(word: &str) -> bool {
     let is_name = |part: &str| {
         !part.is_empty() && part.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c))
@@ -169,7 +169,7 @@ mod tests {
         *,
     };
 
-    /// What is found in a file of this name and text, in a repository with `docs/flags.md`.
+    /// The findings for a file with this name and text, in a repository that contains `docs/flags.md`.
     fn found(path: &str, text: &str) -> Vec<String> {
         let flags = file("docs/flags.md", "# Flags\n\n## Where values come from\n");
         breaches(check(&[flags, file(path, text)]))

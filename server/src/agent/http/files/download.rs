@@ -20,7 +20,7 @@ use crate::agent::http::{Api, Query};
 const MAX_WAIT: Duration = Duration::from_secs(5);
 /// Polling interval while waiting.
 const LOOK: Duration = Duration::from_millis(20);
-/// After this many polls the path is opened again: the log may have been rotated, and the name belong to another file.
+/// Reopen the path after this many polls, in case the log was rotated.
 const FOLLOW: u32 = 10;
 
 pub(super) async fn whole(
@@ -64,7 +64,7 @@ async fn opened(api: &Api, query: &Query, headers: &HeaderMap) -> Result<(File, 
     let wait = number(query, "wait")?.and_then(|wait| u64::try_from(wait).ok()).unwrap_or(0);
     let end = Instant::now() + Duration::from_secs(wait).min(MAX_WAIT);
     let (mut file, mut size) = again().await?;
-    // A file shorter than the reader's offset has been started anew, which the reader must learn at once.
+    // A file shorter than the reader's offset was truncated or rotated; tell the reader immediately.
     let is_at_end = wait > 0 && begin(headers) == Some(size);
     // If too many readers are waiting already, answer at once.
     let Some(_permit) = is_at_end.then(|| api.shared.waiting.try_acquire().ok()).flatten() else {

@@ -16,7 +16,7 @@ use super::{Refusal, names, refused};
 /// Maximum number of entries that `/files/browse` lists. Larger folders can be read page by page.
 const MAX_ENTRIES: usize = 50_000;
 
-/// Maximum number of entries of a folder that can be read page by page.
+/// Maximum number of entries in a folder for paginated listing.
 const MAX_NAMES: usize = 1_000_000;
 
 /// The entries of a folder, sorted by path; empty if `place` is not a folder.
@@ -36,8 +36,7 @@ pub(super) struct Wanted {
     pub(super) offset: Option<usize>,
 }
 
-/// One page of a folder, subfolders first. Only the entries shown are inspected, unless the order depends on the
-/// details of all.
+/// One page of a folder, subfolders first. Reads metadata only for that page, unless sorting needs it for every entry.
 pub(super) fn page(path: &str, place: &Place, wanted: &Wanted) -> Result<Page<FileEntry>, Refusal> {
     let Some(folder) = Folder::open(path, place)? else { return Ok(Page::default()) };
     let mut names = folder.names(MAX_NAMES)?;

@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use std::os::unix::ffi::OsStringExt as _;
 use std::path::PathBuf;
 
-/// Precedes the digits of a byte.
+/// Prefix of a hex-escaped byte.
 const MARK: char = char::REPLACEMENT_CHARACTER;
 
 /// A file name or a path as text.
@@ -22,7 +22,7 @@ pub(in crate::agent::http) fn shown(name: &[u8]) -> String {
     text
 }
 
-/// The path that [`shown`] turned into this text; `None` if the text stands for itself.
+/// The inverse of [`shown`]; `None` if the text needs no unescaping.
 pub(super) fn meant(text: &str) -> Option<PathBuf> {
     let mut bytes = Vec::with_capacity(text.len());
     let mut parts = text.split(MARK);

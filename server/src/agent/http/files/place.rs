@@ -1,4 +1,4 @@
-//! Finds out which file in a sandbox a path means, and opens it.
+//! Resolves a path to a file in a sandbox, and opens it.
 //!
 //! A sandbox has three names: its run directory, the `runs/latest` beside it, and
 //! `/frameworks/<f>/executors/<e>/runs/latest`. All links in a path are resolved first, and the result must still be
@@ -14,7 +14,7 @@ use rustix::io::Errno;
 
 use super::{Refusal, names, refused};
 
-/// Flags of every step: never follow a link.
+/// Flags for opening each path component: never follow a symlink.
 const UNLINKED: OFlags = OFlags::NOFOLLOW.union(OFlags::CLOEXEC);
 
 /// A file or folder in a sandbox.
@@ -85,7 +85,7 @@ fn inaccessible(path: &str) -> Refusal {
     Refusal::Invalid(format!("'{path}' is inaccessible"))
 }
 
-/// Splits a path into the sandbox that it names and the path below that.
+/// Splits a path into the sandbox and the relative path inside it.
 fn sandbox_of(work_dir: &Path, agent: Option<&str>, path: &str) -> Option<(PathBuf, PathBuf)> {
     let path = Path::new(path);
     let slaves = work_dir.join("slaves");

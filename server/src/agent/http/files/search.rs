@@ -1,8 +1,8 @@
 //! `/files/search`: finds the next or the previous match in a file. Not in Mesos.
 //!
 //! `text`, `offset` and `back=true` give the text to search for, where to start and the direction; see
-//! `wire::console::search` for what matches. One request searches only for a short time, and the answer says where to
-//! continue. So the caller can show progress, and can stop.
+//! `wire::console::search` for the matching rules. Each request searches briefly and returns the offset to resume from,
+//! so the caller can show progress or cancel.
 
 use std::fs::File;
 use std::io::{ErrorKind, Result as IoResult};
@@ -19,7 +19,7 @@ use crate::agent::http::{Api, Query};
 
 /// Maximum number of bytes that one request searches.
 const MOST: u64 = 32 << 20;
-/// Time limit of one request; the block being searched when it expires is finished.
+/// Time limit of one request, checked between blocks.
 const LONGEST: Duration = Duration::from_millis(300);
 /// How long a search waits for a permit.
 const TURN: Duration = Duration::from_secs(4);
@@ -62,7 +62,7 @@ fn asked(query: &Query) -> Result<Search, Refusal> {
     Ok(Search { needle, offset, is_back })
 }
 
-/// Fills the buffer; at the end of the file, as far as there is data.
+/// Reads until the buffer is full or the file ends.
 fn read(file: &File, at: u64, buffer: &mut [u8]) -> IoResult<usize> {
     let mut had = 0;
     while had < buffer.len() {

@@ -145,7 +145,7 @@ fn a_name_that_is_no_utf_8_is_listed_and_found() {
     use std::ffi::OsStr;
     use std::os::unix::ffi::OsStrExt;
     let (_folder, root, sandbox) = work_dir();
-    // Two names of the same length, which would look the same if their bytes were replaced.
+    // Two names of equal length that would look identical after a lossy UTF-8 conversion.
     for (name, text) in [(&b"\xc8\xd5"[..], "one"), (b"\xce\xc4", "two")] {
         let folder = sandbox.join("logs").join(OsStr::from_bytes(name));
         fs::create_dir(&folder).unwrap();

@@ -1,4 +1,4 @@
-//! Files that are cut or changed at every byte are recovered or refused, and never lose a record silently.
+//! Truncates or corrupts files at every offset. Each must be recovered or rejected, never silently lose a record.
 
 use agent_core::Entry;
 use proptest::prelude::*;
@@ -26,7 +26,7 @@ fn some_records() -> Vec<Record> {
     ]
 }
 
-/// A file that was created with the first `at_once` records, and to which the others were appended.
+/// A file created with the first `at_once` records, with the rest appended.
 fn file(records: &[Record], at_once: usize) -> Vec<u8> {
     let mut bytes = encode_file(&records[..at_once]);
     bytes.extend_from_slice(&encode(&records[at_once..]));
@@ -83,7 +83,7 @@ fn a_byte_changed_anywhere_is_refused_at_the_record_it_belongs_to() {
                 other => panic!("byte {at} changed by {change}: {other:?}"),
             };
             let owner = starts.iter().rev().find(|start| **start <= at).copied();
-            // A file that does not start with the magic is read as one of the first form, which starts with a record.
+            // A file without the magic is parsed in the legacy format, which starts with a record.
             assert_eq!(offset, owner.unwrap_or(0), "byte {at} changed by {change}");
         }
     }

@@ -1,4 +1,4 @@
-//! Paging, groups listed before applications, and unchanged answers that are not sent again.
+//! Pagination, ordering of groups before applications, and conditional requests.
 
 use super::*;
 

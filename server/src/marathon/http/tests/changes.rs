@@ -9,7 +9,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::{Cluster, get, nginx, raw, send};
 
-/// The id of the deployment, which header and body of an answer must both contain.
+/// The deployment id, which must appear in both the response header and the body.
 fn deployment(answer: &super::Answer) -> String {
     let id = answer.header("marathon-deployment-id").to_owned();
     assert_eq!(id.len(), 36, "{answer:?}");

@@ -56,7 +56,7 @@ async fn ten_thousand_tasks_come_back_with_their_agent_and_none_is_lost() {
     let _all = with_tasks(&cluster).await;
 }
 
-/// Every task is reported twice: once for a reconciliation that names it, and once for one that names no task.
+/// Every task is reported twice: once for explicit and once for implicit reconciliation.
 #[tokio::test]
 async fn a_framework_that_asks_for_all_its_tasks_keeps_its_stream() {
     let cluster = cluster().await;

@@ -27,7 +27,7 @@ async fn a_suspended_master_answers_as_if_nobody_led_and_goes_on_with_its_state(
     let folder = tempfile::tempdir().unwrap();
     let races = Arc::new(AtomicBool::new(false));
     let (millis, racing) = (AtomicU64::new(0), Arc::clone(&races));
-    // While it races, the clock advances by a second with every reading, so no lease lasts.
+    // In fast mode, the clock jumps ahead one second per read, so every lease expires.
     let boot_clock = Arc::new(move || {
         let step = if racing.load(Ordering::SeqCst) { 1_000 } else { 0 };
         model::Instant::from_millis(millis.fetch_add(step, Ordering::SeqCst) + step)
