@@ -56,7 +56,7 @@ pub struct Agent {
     checks: checking::Checks,
     /// Ended containers whose removal is already scheduled.
     removals: BTreeSet<String>,
-    /// Set while the agent is shutting down: the reason. The agent exits once its last container has ended.
+    /// The shutdown reason, if the agent is shutting down. The agent exits once its last container has ended.
     leaving: Option<String>,
     /// Whether the disk has too little free space for another task.
     is_disk_full: bool,

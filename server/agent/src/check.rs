@@ -262,7 +262,7 @@ pub(crate) struct HealthCount {
     is_initial: bool,
 }
 
-/// What follows from the result of a probe.
+/// The verdict on a probe result.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Verdict {
     /// Nothing to report.
@@ -279,7 +279,7 @@ pub(crate) enum Verdict {
 impl HealthCount {
     /// Resumes the count from the last reported health; `None` if the run has just begun.
     ///
-    /// The count of a previous process is lost, but if it had reported a failure, that counts as one.
+    /// The previous process's count is lost; if that process reported a failure, the count resumes at 1.
     pub(crate) fn resumed(told: Option<bool>) -> Self {
         Self { failures: u32::from(told == Some(false)), is_initial: told.is_none() }
     }
@@ -291,7 +291,7 @@ impl HealthCount {
         if is_news { Verdict::Healthy } else { Verdict::Silence }
     }
 
-    /// Counts a failure that occurred `passed` after the checks began.
+    /// Counts a failure; `passed` is the time since the checks began.
     ///
     /// Source: apache/mesos: src/checks/health_checker.cpp (`HealthCheckerProcess::failure`): failures are ignored
     /// only before the first success, up to and including the last moment of the grace period.
@@ -305,8 +305,7 @@ impl HealthCount {
 }
 
 impl Outcome {
-    /// Whether a health check counts the outcome as a success, or the reason why not. `None` if the outcome says
-    /// nothing.
+    /// Interprets the outcome for a health check: success, or failure with a reason. `None` if it is inconclusive.
     pub(crate) fn judged(&self) -> Option<Result<(), String>> {
         Some(match self {
             Outcome::Exited(0) | Outcome::Connected => Ok(()),

@@ -32,7 +32,7 @@ pub enum Command {
     ContainerEnded(TaskKey, ContainerId, Exit),
     /// The container of a failed or cancelled launch is gone from the engine, which can no longer start it.
     ContainerDiscarded(TaskKey, ContainerId),
-    /// That container could not be removed yet, because the engine does not answer.
+    /// The container of a failed or cancelled launch could not be removed yet because the engine is unresponsive.
     DiscardDelayed(TaskKey, ContainerId),
     /// The engine failed to stop the task's container.
     StopFailed(TaskKey, ContainerId, String),

@@ -37,7 +37,7 @@ pub struct ContainerSpec {
     pub cpu_quota: Option<i64>,
     /// Hard memory limit in bytes; 0 means no limit.
     pub memory_bytes: i64,
-    /// Memory in bytes that the container keeps when the machine runs short of it (the soft limit).
+    /// Soft memory limit in bytes: what the container keeps under memory pressure.
     pub memory_reservation_bytes: Option<i64>,
     /// Whether the container gets all devices and capabilities of the host.
     pub privileged: bool,
@@ -85,11 +85,11 @@ pub struct ProcessSpec {
     pub cpu_quota: Option<u64>,
     /// Memory limit in bytes; `None` means no limit.
     pub memory_bytes: Option<u64>,
-    /// Memory in bytes that the command keeps when the machine runs short of it; set only if it is below the limit.
+    /// Soft memory limit in bytes: what the command keeps under memory pressure. Set only if below the hard limit.
     pub memory_reservation_bytes: Option<u64>,
     /// Maximum number of processes and threads; `None` means no limit.
     pub max_processes: Option<u64>,
-    /// Host paths that the command sees in other places; relative paths are relative to the sandbox.
+    /// Host paths mounted for the command; relative paths are relative to the sandbox.
     pub volumes: Vec<BoundVolume>,
     /// Resource limits as set by setrlimit(2).
     pub limits: Vec<ProcessLimit>,
@@ -236,7 +236,7 @@ pub enum Exit {
         /// The kernel killed it because it needed more memory than its limit.
         out_of_memory: bool,
     },
-    /// The first process of a command ended, and with it all the others.
+    /// The command's main process ended, which also ended all its other processes.
     Process(ProcessExit),
     /// The engine no longer knows the container: somebody removed it.
     Vanished,

@@ -16,7 +16,7 @@ pub struct EngineOptions {
     pub domain_name: Option<String>,
     /// `--stop-signal`.
     pub stop_signal: Option<String>,
-    /// `--stop-timeout` in seconds, for anyone who stops the container without specifying a time.
+    /// `--stop-timeout` in seconds; applies when the container is stopped without an explicit time-out.
     pub stop_timeout: Option<i64>,
     /// `--platform`, such as `linux/arm64`.
     pub platform: Option<String>,
@@ -130,15 +130,15 @@ pub struct EngineOptions {
     pub block_io_weight: Option<u16>,
     /// `--blkio-weight-device`.
     pub block_io_weights: Vec<DeviceRate>,
-    /// `--device-read-bps` in bytes a second.
+    /// `--device-read-bps` in bytes per second.
     pub read_bytes: Vec<DeviceRate>,
-    /// `--device-write-bps` in bytes a second.
+    /// `--device-write-bps` in bytes per second.
     pub write_bytes: Vec<DeviceRate>,
-    /// `--device-read-iops` a second.
+    /// `--device-read-iops` in operations per second.
     pub read_operations: Vec<DeviceRate>,
-    /// `--device-write-iops` a second.
+    /// `--device-write-iops` in operations per second.
     pub write_operations: Vec<DeviceRate>,
-    /// `--tty`: the output is a single stream then, which is written to the sandbox's `stdout`.
+    /// `--tty`: merges the output into a single stream, which is written to the sandbox's `stdout`.
     pub has_terminal: bool,
     /// `--interactive`: standard input stays open, although nobody writes to it.
     pub has_stdin: bool,
@@ -161,7 +161,7 @@ pub struct Device {
     pub permissions: String,
 }
 
-/// A number for one block device: a weight, or a limit on what it may do per second.
+/// A weight or rate limit for one block device.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DeviceRate {
     /// Path of the device on the host.
@@ -190,7 +190,7 @@ pub struct Gpus {
     pub devices: Vec<String>,
     /// The driver; chosen by the engine if absent.
     pub driver: Option<String>,
-    /// Capabilities that they must have besides being GPUs.
+    /// Required device capabilities in addition to `gpu`.
     pub capabilities: Vec<String>,
 }
 

@@ -9,7 +9,7 @@ use wire::mesos::v1::CommandInfo;
 pub struct FetchItem {
     /// The source: a URL, or a path on the agent's machine.
     pub uri: String,
-    /// Whether to make the file executable; it is not unpacked then.
+    /// Whether to make the file executable; executable files are not unpacked.
     pub executable: bool,
     /// Whether to unpack the file if its name says that it is an archive.
     pub extract: bool,
@@ -73,7 +73,7 @@ impl FetchItem {
     }
 }
 
-/// Whether a path names a file below the folder that it is relative to.
+/// Whether a relative path names a file inside its base folder.
 fn stays_inside(path: &str) -> bool {
     let is_plain = |part: &str| !matches!(part, "" | "..") && !part.contains('\0');
     !path.ends_with('/') && path != "." && path.split('/').all(is_plain)

@@ -24,7 +24,7 @@ use crate::docker_task::Refusal;
 use crate::settings::Settings;
 use crate::task::{StatusChange, TaskKey, grace};
 
-/// Resources that Mesos adds to a command's own for the executor that runs beside it.
+/// The executor's allowance, which Mesos adds to a command's own resources.
 ///
 /// Compat: a command that fits its limits in Mesos also fits them here, although our executor is not subject to them.
 /// Source: apache/mesos: src/slave/constants.hpp (`DEFAULT_EXECUTOR_CPUS`, `DEFAULT_EXECUTOR_MEM`).
@@ -56,8 +56,8 @@ pub struct LaunchContext<'a> {
     pub framework: Option<&'a FrameworkInfo>,
 }
 
-/// Whether the task is a plain command: it has no custom executor, and no container or one of type MESOS without an
-/// image.
+/// Whether the task is a plain command: it has no custom executor, and its container, if any, is of type MESOS and has
+/// no image.
 #[must_use]
 pub fn is_one(task: &TaskInfo) -> bool {
     let is_plain = |container: &ContainerInfo| {

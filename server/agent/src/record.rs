@@ -79,7 +79,7 @@ pub enum Entry {
         /// The framework.
         framework: FrameworkId,
     },
-    /// The agent has left its cluster; of all earlier records, only the epoch and the boot ID still hold.
+    /// The agent has left its cluster. This voids all earlier records except the epoch and the boot ID.
     Left,
     /// The machine was booted. Containers of tasks accepted before this record are no longer running.
     Booted {

@@ -26,7 +26,7 @@ impl std::fmt::Display for TaskKey {
     }
 }
 
-/// How far the container of a task has got.
+/// The lifecycle phase of a task's container.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Phase {
     /// The image is being looked up or pulled.
@@ -54,7 +54,7 @@ pub struct Task {
     pub container_name: String,
     /// Absolute path of the sandbox on this machine.
     pub sandbox: String,
-    /// How far the container has got.
+    /// The container's lifecycle phase.
     pub phase: Phase,
     /// The latest state.
     pub state: TaskState,
@@ -62,18 +62,18 @@ pub struct Task {
     pub statuses: Vec<v1::TaskStatus>,
     /// The updates that are not acknowledged yet.
     pub updates: UpdateStream,
-    /// Set when the task is being killed: its grace period.
+    /// The grace period, if the task is being killed.
     pub kill: Option<Duration>,
     /// Whether it is being killed for reaching its time limit.
     pub is_out_of_time: bool,
     /// Whether the engine has yet to report the state of the container after a restart of the agent.
     pub is_recovering: bool,
-    /// Whether the machine was rebooted since the task was accepted. The end of the journal may have been lost then,
-    /// and with it the record that the task has ended, so the task must not be started again.
+    /// Whether the machine has rebooted since the task was accepted. If so, the task must not be started again: the
+    /// tail of the journal may be lost, including a record that the task has ended.
     pub is_of_earlier_boot: bool,
     /// Whether the engine may hold a container for the task.
     pub may_exist: bool,
-    /// Why the launch failed, kept while what was created of the container is being removed.
+    /// Why the launch failed; kept while the partly created container is being removed.
     pub launch_failure: Option<String>,
 }
 

@@ -47,7 +47,7 @@ impl UpdateStream {
         self.pending.is_empty()
     }
 
-    /// Removes the head if `uuid` is its UUID, and returns whether it was. Any other acknowledgement changes nothing.
+    /// Removes the head if it matches `uuid`, and returns whether it matched. Other acknowledgements are ignored.
     pub(crate) fn acknowledge(&mut self, uuid: &[u8]) -> bool {
         let is_head = self
             .head()
@@ -60,8 +60,8 @@ impl UpdateStream {
         is_head
     }
 
-    /// Records that the head is being sent. Returns how long to wait for the acknowledgement, and how often the head
-    /// has been sent by now.
+    /// Records that the head is being sent. Returns how long to wait for the acknowledgement, and the number of send
+    /// attempts so far.
     pub(crate) fn sent(&mut self) -> (Duration, u32) {
         let doublings = self.sendings.min(16);
         self.sendings += 1;

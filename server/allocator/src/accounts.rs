@@ -1,7 +1,6 @@
 //! Tracks what is held and what is free on each agent.
 //!
-//! **Invariant:** an agent's `free` is its total minus everything held on it, or nothing when more is held than the
-//! agent has.
+//! **Invariant:** an agent's `free` is its total minus everything held on it, or empty if the agent is overcommitted.
 
 use std::collections::BTreeMap;
 
@@ -35,7 +34,7 @@ pub(crate) struct Account {
     /// The agent's place in the queue of agents with something worth offering.
     pub(crate) place: Option<u64>,
     held: BTreeMap<ShareSlot, Resources>,
-    /// Whether more is held than the agent has.
+    /// Whether the held resources exceed the agent's total.
     is_overdrawn: bool,
 }
 

@@ -1,9 +1,8 @@
 //! The state that the allocator keeps between cycles.
 //!
-//! Agents that have something worth offering wait in a queue. When an agent gets more to offer, it moves
-//! to the end. For every share, the allocator remembers how far along the queue the share has been
-//! tried. So no pair of agent and share is tried twice, and the cost of an event does not depend on the
-//! number of agents and frameworks.
+//! Agents with resources worth offering wait in a queue. An agent that gains free resources moves to the back. For each
+//! share, the allocator remembers the queue position up to which it has tried that share. So no agent-share pair is
+//! tried twice, and the cost of an event does not depend on the number of agents and frameworks.
 //!
 //! **Invariant:** between cycles, a share that wants offers and has not filled its batch competes in
 //! [`Race::Level`] if it has been tried for all agents up to `level`, and is in `lagging` otherwise. All other
@@ -29,11 +28,11 @@ use crate::weights::Weight;
 pub struct Settings {
     /// The smallest amount worth an offer.
     pub minimum: MinimumAllocatable,
-    /// How many agents a framework is granted in one role until it answers some offers or `interval` has passed.
+    /// Batch size: the most agents granted to a framework per role before it must answer offers or wait for `interval`.
     ///
     /// This prevents a large cluster from being offered to one framework all at once.
     pub batch: usize,
-    /// How long after a batch was filled the next one starts, whether or not its offers were answered.
+    /// Delay between filling a batch and starting the next, even if the offers are still unanswered.
     pub interval: Duration,
 }
 
@@ -71,7 +70,7 @@ struct Holder {
     holdings: usize,
 }
 
-/// What a framework wants in one role, and how far it has been served.
+/// A framework's demand in one role, and the allocator's progress in serving it.
 #[derive(Debug, Default)]
 struct Interest {
     is_active: bool,
@@ -107,7 +106,7 @@ pub struct Allocator {
     filters: Filters,
     /// Agents that have something worth offering, ordered by how long they have waited, longest first.
     queue: BTreeMap<u64, AgentSlot>,
-    /// The last place that was given to an agent; places count from 1.
+    /// The most recently assigned queue position; positions start at 1.
     last_place: u64,
     /// The place in the queue up to which all shares in [`Race::Level`] have been tried.
     level: u64,
@@ -374,7 +373,7 @@ impl Allocator {
         self.holders.get_mut(share.0)?.interest.as_mut()
     }
 
-    /// The number of a share, which is created if it does not exist.
+    /// Returns a share's internal number, creating the share if necessary.
     fn slot(&mut self, share: Share) -> ShareSlot {
         if let Some(slot) = self.by_share.get(&share) {
             return *slot;
@@ -451,7 +450,7 @@ impl Allocator {
         }
     }
 
-    /// Lets a share be tried for every agent again.
+    /// Resets a share's progress, so that it is tried against every agent again.
     fn start_over(&mut self, share: ShareSlot) {
         self.step_out(share);
         if let Some(interest) = self.interest_mut(share) {

@@ -60,12 +60,12 @@ impl Filters {
             keep
         });
         filters.push(Filter { refused, until });
-        // A dropped filter may have shared its expiry time with one that stays, so all times are entered again.
+        // A dropped filter may share its expiry time with a remaining one, so reinsert all expiry times.
         self.expiries.extend(filters.iter().map(|filter| (filter.until, share, agent)));
         self.by_agent.entry(agent).or_default().insert(share);
     }
 
-    /// Whether a filter keeps `offered` of `agent` from `share`.
+    /// Whether `share` has a filter on `agent` that covers `offered`.
     pub(crate) fn withhold(
         &self,
         now: Instant,

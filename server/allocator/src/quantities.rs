@@ -45,9 +45,9 @@ impl From<&Resources> for Quantities {
 pub(crate) struct DominantShare(u64);
 
 impl DominantShare {
-    /// The largest fraction that `held` makes of `total` in any resource, divided by the weight.
+    /// The largest ratio of `held` to `total` across all resources, divided by the weight.
     ///
-    /// Resources of which the total is zero are ignored. `weight` is in thousandths.
+    /// Resources with a total of zero are ignored. `weight` is in thousandths.
     #[expect(
         clippy::cast_precision_loss,
         reason = "a share is a ratio, for which 53 bits are precise enough"

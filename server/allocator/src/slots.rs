@@ -1,4 +1,4 @@
-//! Stores values under small numbers, so that hot code needs no look-up by name.
+//! Stores values by small integer index, so that hot paths avoid look-ups by name.
 //!
 //! The number of a removed value is reused, so callers must forget a number once its value is removed.
 

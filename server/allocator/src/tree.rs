@@ -59,7 +59,7 @@ struct Branch {
     /// The branch with the role's own frameworks.
     own: Option<usize>,
     children: PerRace<BTreeSet<Key>>,
-    /// How many shares and branches are directly below, competing or not.
+    /// Number of direct children (shares and branches), competing or not.
     members: usize,
 }
 
@@ -240,7 +240,7 @@ impl Tree {
         }
     }
 
-    /// The competing share with the lowest dominant share that is `wanted`, searched branch by branch.
+    /// Searches branch by branch for the competing, `wanted` share with the lowest dominant share.
     pub(crate) fn first(
         &self,
         race: Race,
@@ -341,7 +341,7 @@ impl Tree {
         self.branches.insert(Branch { standing, role, ..Branch::default() })
     }
 
-    /// Counts a removed member of `branch`, and removes every branch that is left empty.
+    /// Decrements the member count of `branch`, and removes every branch that is left empty.
     fn leave(&mut self, branch: usize) {
         let mut branch = branch;
         while let Some(entry) = self.branches.get_mut(branch) {

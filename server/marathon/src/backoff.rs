@@ -16,7 +16,7 @@ struct Delay {
     /// The configuration that failed; a different one starts over with the initial delay.
     configuration: Timestamp,
     delay: Duration,
-    /// Time of the last failure, or of the last launch or live status update since.
+    /// Time of the last failure, or of any later launch or status update from a live task.
     reference: Instant,
     not_before: Instant,
 }
@@ -42,8 +42,8 @@ impl Backoffs {
     /// Records a launch or a status update of a live task. Failures are remembered for `maxLaunchDelaySeconds`
     /// after the last such event.
     ///
-    /// Compat: the original then also restarts the delay of the app's other launches. Here the delay runs from the
-    /// failure, so that one failed instance does not slow down a thousand healthy launches.
+    /// Compat: in the original, such an event also restarts the delay for the app's other launches. Here the delay
+    /// counts from the failure, so one failed instance does not slow down a thousand healthy launches.
     pub(crate) fn alive(&mut self, app: &AppId, now: Instant) {
         if let Some(delay) = self.0.get_mut(app) {
             delay.reference = now;

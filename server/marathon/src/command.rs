@@ -89,8 +89,8 @@ pub enum AppChange {
     Put {
         /// The complete definition, already merged with the old one if the request asked for that.
         spec: Box<RunSpec>,
-        /// The version it was merged with; refused as outdated if the app has changed
-        /// since. `None` if it was not merged.
+        /// The version that the request was merged with, if any. The request is refused as outdated if the app has
+        /// changed since that version.
         based_on: Option<Timestamp>,
     },
     /// Changes the number of instances.
@@ -165,7 +165,7 @@ pub enum TaskSelection {
 pub enum AfterKill {
     /// They are relaunched.
     Relaunch,
-    /// The app is scaled down by their number.
+    /// The app is scaled down by the number of killed tasks.
     Scale,
     /// They are removed, and new instances replace them.
     Wipe,

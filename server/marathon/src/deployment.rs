@@ -9,7 +9,7 @@ use model::{AppId, Timestamp};
 use crate::identity::DeploymentId;
 use crate::run_spec::VersionedRunSpec;
 
-/// Reason of the failure of a deployment that was stopped or replaced by another one.
+/// The failure reason for a deployment that was stopped or superseded.
 pub const CANCELLED: &str = "The upgrade has been cancelled";
 
 /// The steps of a deployment. Steps run in sequence, the actions of a step in parallel.
@@ -30,7 +30,7 @@ pub struct DeploymentPlan {
 /// Positions of an app in a plan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Place {
-    /// Number, counted from 1, and action of the step that brings the app to its target.
+    /// The 1-based number and the action of the step that brings the app to its target.
     last: Option<(usize, ActionKind)>,
     /// Number of the first step that names the app, counted from 1.
     first: usize,
@@ -64,7 +64,7 @@ impl DeploymentPlan {
         Self { id, version, steps, intents, places }
     }
 
-    /// The number, counted from 1, and the action of the step that brings `app` to its target.
+    /// The 1-based number and the action of the step that brings `app` to its target.
     pub fn action_of(&self, app: &AppId) -> Option<(usize, ActionKind)> {
         self.places.get(app)?.last
     }

@@ -45,14 +45,14 @@ pub enum Call {
         offer: OfferId,
         /// The tasks.
         launches: Vec<Launch>,
-        /// How long the rest must not be offered again.
+        /// How long the master should withhold the unused resources.
         refuse: Duration,
     },
     /// Decline offers.
     Decline {
         /// The offers.
         offers: Vec<OfferId>,
-        /// How long their resources must not be offered again.
+        /// How long the master should withhold the declined resources.
         refuse: Duration,
     },
     /// Clear all offer filters and resume offers.
@@ -121,7 +121,7 @@ pub struct Deploying {
     pub apps: Vec<Arc<VersionedRunSpec>>,
 }
 
-/// Why a request was refused. Messages that the original has too repeat its wording, typos included.
+/// Why a request was refused. Where the original has the same error, the message is identical, typos included.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
     /// HTTP 409.

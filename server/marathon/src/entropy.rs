@@ -47,7 +47,7 @@ impl Entropy {
 
     /// A time-based uuid (version 1), used for instances: its timestamp shows the order in which they were created.
     ///
-    /// Unique because the 14-bit clock sequence and the time below one millisecond are random.
+    /// Uniqueness comes from randomizing the 14-bit clock sequence and the sub-millisecond part of the timestamp.
     pub fn time_uuid(&mut self, wall: Timestamp) -> String {
         let random = self.next_u64();
         let ticks = u64::try_from(wall.as_millis())

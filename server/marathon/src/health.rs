@@ -221,9 +221,9 @@ pub enum CheckResult {
 pub struct Checks {
     /// The results of each health check, in the order of the definition; `None` before its first result.
     pub results: Vec<Option<Health>>,
-    /// The last result of the general check; `None` before its first result, or without one.
+    /// The last result of the general check; `None` if there is no such check or no result yet.
     pub found: Option<CheckResult>,
-    /// The result of the readiness check; `None` before its first result, or without one.
+    /// The result of the readiness check; `None` if there is no such check or no result yet.
     pub readiness: Option<Readiness>,
     needs_readiness: bool,
     /// Whether the instance has been ready at least once in this run.

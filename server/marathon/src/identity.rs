@@ -83,7 +83,7 @@ pub enum TaskIdForm<'a> {
     Valid,
     /// This part should be a uuid but is not.
     NoUuid(&'a str),
-    /// The text has no separate parts.
+    /// The text cannot be split into the parts of a task id.
     Invalid,
 }
 

@@ -157,7 +157,7 @@ pub struct Instance {
     pub incarnation: u64,
     /// The current or last run; `None` before the first launch.
     pub task: Option<Task>,
-    /// The overall result of its health checks; `None` without one.
+    /// The overall result of its health checks; `None` if there is no result.
     pub healthy: Option<bool>,
     /// The results of its checks; not stored.
     pub checks: Checks,
@@ -193,12 +193,12 @@ impl Instance {
             && !matches!(self.condition, Condition::UnreachableInactive)
     }
 
-    /// Whether one of its times lies after `wall`, which means that the clock has been set back since.
+    /// Whether any of its timestamps is later than `wall`, which means that the clock has been set back.
     pub fn is_ahead_of(&self, wall: Timestamp) -> bool {
         self.since > wall || self.task.as_ref().is_some_and(|task| task.staged_at > wall)
     }
 
-    /// Moves the times from which time-outs are counted back to `wall` if they lie after it.
+    /// Clamps the start times of its time-outs to at most `wall`.
     pub fn bring_back_to(&mut self, wall: Timestamp) {
         self.since = self.since.min(wall);
         if let Some(task) = &mut self.task {
@@ -206,7 +206,7 @@ impl Instance {
         }
     }
 
-    /// Whether all results so far are good, and whether one is bad; uses the stored health as long as there are none.
+    /// Returns `(healthy, unhealthy)` from the check results so far, or from the stored health if there are none.
     fn verdict(&self) -> (bool, bool) {
         let mut results = self.checks.results.iter().flatten().peekable();
         if results.peek().is_none() {

@@ -68,9 +68,9 @@ pub struct Marathon {
     unwritten: BTreeSet<InstanceId>,
     /// Apps to reconcile before the command is done.
     touched: BTreeSet<AppId>,
-    /// Apps with more instances to take out of service than this command may handle; the next command continues.
+    /// Apps that hit the per-command limit on decommissioning instances; the next command handles the rest.
     postponed: BTreeSet<AppId>,
-    /// How many more instances this command may take out of service.
+    /// How many more instances this command may decommission.
     decommissions_left: usize,
     /// For each deployment, the apps whose action in the current step has not reached its target yet.
     unfinished: BTreeMap<DeploymentId, BTreeSet<AppId>>,
@@ -82,7 +82,7 @@ pub struct Marathon {
     requeued: BTreeSet<AppId>,
 }
 
-/// How far the wall clock may move against the monotonic one before the core follows it.
+/// How far the wall clock may drift from the monotonic clock before the core resynchronizes.
 const WALL_CLOCK_TOLERANCE_MS: u64 = 100;
 
 impl Core for Marathon {
@@ -93,7 +93,7 @@ impl Core for Marathon {
     type Snapshot = Snapshot;
 
     fn handle(&mut self, now: Now, command: Command) -> Vec<Effect> {
-        // Following the clock means visiting every instance.
+        // Resynchronizing means visiting every instance.
         if self.state.clock.read(now.instant).as_millis().abs_diff(now.wall.as_millis())
             > WALL_CLOCK_TOLERANCE_MS
         {

@@ -26,7 +26,7 @@ pub(crate) struct Placement {
 
 /// Places one instance on what is `left` of `offer`, or returns all reasons why it does not fit.
 ///
-/// `placed` holds the app's instances that constraints compare with.
+/// `placed` holds the app's instances that constraints are evaluated against.
 pub(crate) fn place<'a>(
     definition: &VersionedRunSpec,
     offer: &Offer,

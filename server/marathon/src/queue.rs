@@ -76,7 +76,7 @@ pub struct UnusedOffer {
     pub timestamp: Timestamp,
 }
 
-/// Statistics over the offers that an app was matched with since this process became the leader.
+/// An app's offer matching statistics since this process became the leader.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct OfferStatistics {
     /// All offers, including those that matched.
@@ -89,7 +89,7 @@ pub struct OfferStatistics {
     pub last_used_at: Option<Timestamp>,
     /// Offers that did not match, by their first reason.
     pub declined: BTreeMap<RejectReason, u64>,
-    /// The latest offer of each agent that did not match.
+    /// The latest unmatched offer from each agent.
     pub last_unused: OrdMap<AgentId, Arc<UnusedOffer>>,
 }
 
@@ -123,7 +123,7 @@ impl OfferStatistics {
         self.last_unused.insert(unused.offer.agent.clone(), Arc::new(unused));
     }
 
-    /// The reject summary over the latest offer of each agent that did not match.
+    /// The reject summary for the latest unmatched offer from each agent.
     pub fn last_offers(&self) -> Vec<RejectStep> {
         let mut declined = BTreeMap::new();
         for unused in self.last_unused.values() {
@@ -167,7 +167,7 @@ pub struct QueueEntry {
     pub since: Timestamp,
     /// When the back-off ends or ended; `None` without one.
     pub delayed_until: Option<Instant>,
-    /// Statistics over the offers that it was matched with.
+    /// The app's offer matching statistics.
     pub offers: Arc<OfferStatistics>,
 }
 

@@ -66,8 +66,7 @@ fn scale(target: &VersionedRunSpec, observed: &Instances) -> NextActions {
     NextActions { decommission, schedule, is_done }
 }
 
-/// A rolling upgrade: replaces old instances with new ones, never with fewer than `min`
-/// ready or more than `cap` in all.
+/// A rolling upgrade: replaces old instances with new ones, keeping at least `min` ready and at most `cap` in total.
 fn restart(target: &VersionedRunSpec, observed: &Instances) -> NextActions {
     let wanted = target.spec.instances() as usize;
     let is_new = |i: &Instance| i.version >= target.info.last_config_change_at;
@@ -117,7 +116,7 @@ fn restart(target: &VersionedRunSpec, observed: &Instances) -> NextActions {
 
 /// Returns `min` and `cap`, given the number of instances that are `healthy` now.
 ///
-/// If both are equal and have been reached, one temporary extra instance is allowed.
+/// If `min` equals `cap` and that number has been reached, one temporary extra instance is allowed.
 #[expect(
     clippy::cast_possible_truncation,
     clippy::cast_sign_loss,

@@ -244,7 +244,7 @@ impl RunSpec {
         Self { instances, ..self.clone() }
     }
 
-    /// Whether changing `old` to `self` replaces all instances, which any difference other than `instances` does.
+    /// Whether changing `old` to `self` replaces all instances: true if any field other than `instances` differs.
     ///
     /// Source: d2iq-archive/marathon: AppDefinition.isUpgrade.
     pub fn is_upgrade_from(&self, old: &Self) -> bool {

@@ -14,13 +14,13 @@ pub struct Settings {
     pub service_ports: RangeInclusive<u16>,
     /// `--max_instances_per_offer`.
     pub max_instances_per_offer: usize,
-    /// `--decline_offer_duration`: how long the resources of unused offers are not offered again.
+    /// `--decline_offer_duration`: how long the master withholds the resources of declined offers.
     pub decline_offer_duration: Duration,
-    /// How many times an app may be tried on an offer while one batch of offers is matched.
+    /// Maximum number of match attempts (one app against one offer) per batch of offers.
     ///
     /// Compat: the original stops after `--offer_matching_timeout`; counting keeps the core deterministic.
     pub max_match_questions: usize,
-    /// How long offers are declined that were not tried with every app; the default filter of Mesos.
+    /// How long to decline offers that were not matched against every app; the same as Mesos' default filter.
     pub short_decline_duration: Duration,
     /// Minimum time between two revives.
     ///
@@ -36,7 +36,7 @@ pub struct Settings {
     pub launch_confirm_timeout: Duration,
     /// `--task_launch_timeout`: longest time in Staging or Starting.
     pub launch_timeout: Duration,
-    /// How long after a subscription no launch can time out, because its status updates may still be on the way.
+    /// How long launch time-outs are suspended after subscribing, because status updates may still be in transit.
     pub overdue_initial_delay: Duration,
     /// Time before unanswered reconcile requests are repeated; doubles each time, up to
     /// `reconciliation_initial_delay`.
@@ -45,9 +45,9 @@ pub struct Settings {
     pub reconciliation_initial_delay: Duration,
     /// `--reconciliation_interval`.
     pub reconciliation_interval: Duration,
-    /// How long writes may be deferred that nothing depends on.
+    /// How long a write may be deferred if nothing depends on it.
     pub write_behind: Duration,
-    /// `--default_network_name`: the name for container networks that have none in their definition.
+    /// `--default_network_name`: the default for container networks that a definition leaves unnamed.
     pub default_network_name: Option<String>,
     /// `--env_vars_prefix`: prefix for the names of `HOST` and the port variables; empty by default.
     pub env_vars_prefix: Arc<str>,
@@ -60,8 +60,8 @@ pub struct Settings {
     pub kept_versions: usize,
     /// Maximum number of a deployment's apps in one record.
     pub apps_per_record: usize,
-    /// Maximum number of instances that one command takes out of service, or whose deferred changes it writes; the
-    /// rest follows immediately. This keeps their records far below the size that the log accepts in one change.
+    /// Maximum number of instances that one command decommissions or flushes deferred writes for; the rest follow
+    /// immediately. This keeps the writes well below the log's size limit for one change.
     pub max_instances_per_command: usize,
     /// Maximum number of tasks that one request may kill; all of these kills are stored before the reply.
     pub max_kills_per_request: usize,

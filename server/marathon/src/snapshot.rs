@@ -85,7 +85,7 @@ impl Snapshot {
         self.instances.get(app).into_iter().flat_map(|instances| instances.values())
     }
 
-    /// The instance whose current or last task this is.
+    /// Finds an instance by its current or last task.
     pub fn instance_of_task(&self, task: &TaskId) -> Option<&Arc<Instance>> {
         self.instance_named_by(task).filter(|it| it.task.as_ref().is_some_and(|it| it.id == *task))
     }

@@ -30,7 +30,7 @@ pub(crate) enum Timer {
     Probe(InstanceId, CheckId),
     /// Deferred changes are due to be written.
     WriteBehind,
-    /// Apps had more instances to take out of service than one command may handle.
+    /// Some apps hit the per-command limit on decommissioning instances.
     Postponed,
 }
 
@@ -50,7 +50,7 @@ impl Timers {
         self.by_moment.insert((at, timer));
     }
 
-    /// Takes out the first timer that is due.
+    /// Removes and returns the first timer that is due.
     pub(crate) fn take_due(&mut self, now: Instant) -> Option<Timer> {
         if self.by_moment.first()?.0 > now {
             return None;

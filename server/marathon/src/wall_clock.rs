@@ -1,4 +1,4 @@
-//! The core's wall clock: one reading, carried forward by the monotonic time of commands.
+//! The core's wall clock, extrapolated from a single reading using the monotonic time of commands.
 
 use model::{Instant, Timestamp};
 

@@ -39,7 +39,7 @@ pub struct Agent {
     pub reregistered_at: Option<Timestamp>,
     /// When it was first admitted to the cluster.
     pub admitted_at: Timestamp,
-    /// Since when it has been disconnected.
+    /// When it disconnected.
     pub disconnected_at: Option<Timestamp>,
     /// Total resources.
     pub total: Resources,
@@ -51,7 +51,7 @@ pub struct Agent {
     pub tasks: OrdSet<(FrameworkId, TaskId)>,
     /// Outstanding offers.
     pub offers: OrdSet<OfferId>,
-    /// Value that the agent chose at its first registration, to be recognized if it misses the answer.
+    /// Nonce from the agent's first registration; identifies the agent if it misses the reply and retries.
     pub(crate) nonce: Bytes,
 }
 
@@ -124,7 +124,7 @@ pub(crate) struct Liveness {
     sequence: u64,
 }
 
-/// A kill that waits for the return of the agent that may hold the task.
+/// A kill deferred until the agent that may have the task reconnects.
 #[derive(Debug)]
 pub(crate) struct WaitingKill {
     /// Agent named by the kill.
@@ -168,7 +168,7 @@ impl Agents {
         self.registered.get(id)
     }
 
-    /// Returns the agent for changes; the snapshots that readers hold do not change.
+    /// Returns the agent mutably, without affecting the snapshots that readers hold.
     pub(crate) fn get_mut(&mut self, id: &AgentId) -> Option<&mut Agent> {
         self.registered.get_mut(id).map(Arc::make_mut)
     }
@@ -209,7 +209,7 @@ impl Agents {
         }
     }
 
-    /// Whether an agent with this id was ever admitted, as far as the records reach back.
+    /// Whether the retained records show that an agent with this id was admitted.
     fn is_known(&self, id: &AgentId) -> bool {
         self.registered.contains_key(id)
             || self.recovered.contains_key(id)
@@ -228,7 +228,7 @@ impl Agents {
         Some(agent)
     }
 
-    /// Forgets a task of an unreachable agent, so that the agent does not answer for another task with the same id.
+    /// Forgets a task of an unreachable agent, so that a later task with the same id is not attributed to that agent.
     pub(crate) fn forget_unreachable_task(&mut self, task: &Task) {
         let Some(tasks) = self.unreachable_tasks.get_mut(&task.agent) else { return };
         tasks.remove(&(task.framework.clone(), task.id.clone()));

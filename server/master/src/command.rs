@@ -76,7 +76,7 @@ pub enum Command {
         /// The framework.
         framework: FrameworkId,
     },
-    /// The log has run out of room, or has room again. In between, everything that must be stored is postponed.
+    /// The log has become full, or has room again. While it is full, work that requires a write is postponed.
     Storage {
         /// Whether the log is out of room.
         is_full: bool,
@@ -102,7 +102,7 @@ pub enum Timer {
         /// The link that the timer belongs to.
         link: LinkId,
     },
-    /// The time in which a disconnected agent may come back is over.
+    /// A disconnected agent's reconnect time-out has expired.
     AgentDeadline {
         /// The agent.
         agent: AgentId,
@@ -111,7 +111,7 @@ pub enum Timer {
     },
     /// Forget agents that have been unreachable for too long.
     ForgetUnreachable,
-    /// The time in which agents admitted by an earlier leader may come back is over.
+    /// The re-registration time-out for agents admitted by an earlier leader has expired.
     RecoveryDeadline,
     /// The failover time-out of a disconnected framework is over.
     FailoverDeadline {

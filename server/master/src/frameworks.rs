@@ -76,7 +76,7 @@ pub struct Framework {
     pub info: Arc<FrameworkInfo>,
     /// Capabilities that it declares.
     pub capabilities: Capabilities,
-    /// Constraints on the agents that it wants offers of.
+    /// Constraints on which agents it wants offers from.
     pub constraints: Arc<OfferConstraints>,
     /// Whether and how it is connected.
     pub connection: Connection,
@@ -154,7 +154,7 @@ impl Framework {
         Duration::try_from_secs_f64(seconds).unwrap_or(Duration::ZERO)
     }
 
-    /// Returns the form in which resources are written for it.
+    /// Returns the resource format that the framework expects.
     pub(crate) fn form<'a>(&self, role: &'a Role) -> Form<'a> {
         Form {
             allocated_to: self.capabilities.multi_role.then_some(role),
@@ -208,7 +208,7 @@ impl Frameworks {
         self.known.get(id)
     }
 
-    /// Returns the framework for changes; the snapshots that readers hold do not change.
+    /// Returns the framework mutably, without affecting the snapshots that readers hold.
     pub(crate) fn get_mut(&mut self, id: &FrameworkId) -> Option<&mut Framework> {
         self.known.get_mut(id).map(Arc::make_mut)
     }

@@ -34,9 +34,9 @@ pub struct Master {
     pub(crate) config: Arc<Config>,
     /// Time of the command being applied.
     pub(crate) now: Instant,
-    /// The same moment on the wall clock, for people to read.
+    /// The corresponding wall-clock time, for display.
     pub(crate) wall: Timestamp,
-    /// Effects so far of the command being applied.
+    /// Effects that the current command has produced so far.
     pub(crate) effects: Vec<Effect>,
     pub(crate) agents: Agents,
     pub(crate) frameworks: Frameworks,
@@ -124,7 +124,7 @@ impl Master {
 
     /// Applies one command outside a batch, and returns the effects to perform. Offers follow with a timer.
     ///
-    /// `now` is used for time-outs and never goes back; `wall` is the same moment for people to read.
+    /// `now` is monotonic and used for time-outs; `wall` is the corresponding wall-clock time, for display.
     /// Deterministic: equal state, times and command give equal state and effects.
     pub fn apply(&mut self, now: Instant, wall: Timestamp, command: Command) -> Vec<Effect> {
         self.effects = self.handle(Now { instant: now, wall }, command);

@@ -1,4 +1,4 @@
-//! Offers: made by the allocator, ended by an answer, a rescind, or the loss of either side.
+//! Offers: made by the allocator, and outstanding until answered, rescinded, or the agent or framework is lost.
 //!
 //! An offer is in `Master::offers` and in the sets of its framework and its agent, or in none of them.
 

@@ -33,7 +33,7 @@ pub struct AgentRecord {
     pub id: AgentId,
     /// Description that it last sent.
     pub description: AgentDescription,
-    /// Value that it chose at its first registration.
+    /// Nonce from its first registration.
     pub nonce: Bytes,
     /// When it was admitted.
     pub admitted_at: Timestamp,

@@ -10,7 +10,7 @@ pub(crate) struct MasterStatus {
     pub(crate) state: TaskState,
     pub(crate) reason: task_status::Reason,
     pub(crate) message: String,
-    /// Since when the agent has been unreachable, if that is the reason.
+    /// When the agent became unreachable, if that is the reason for the update.
     pub(crate) unreachable_since: Option<Timestamp>,
 }
 

@@ -23,7 +23,7 @@ pub use tasks::{TaskQuery, tasks};
 use crate::Snapshot;
 use model::Timestamp;
 
-/// Seconds with a fraction, the format of times in Mesos.
+/// Fractional seconds, the time format of Mesos.
 fn seconds(time: Timestamp) -> f64 {
     time.as_secs_f64()
 }

@@ -17,7 +17,7 @@ use crate::SessionId;
 #[cfg(test)]
 mod tests;
 
-/// The intervals of raft and of leases. All are fixed parts of the election time-out, which must be the same on
+/// Raft and lease intervals. All are fixed fractions or multiples of the election time-out, which must be the same on
 /// every master.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Timing {
@@ -52,12 +52,12 @@ impl Timing {
         self.election_timeout * 6 / 5
     }
 
-    /// How long after receiving its last renewal the raft leader closes a session.
+    /// How long the raft leader waits after a session's last renewal before closing the session.
     pub fn session_timeout(self) -> Duration {
         self.election_timeout * 3 / 2
     }
 
-    /// How long work that involves a disk may make no progress before it counts as stuck.
+    /// How long a disk operation may stall before it counts as stuck.
     pub fn stall_timeout(self) -> Duration {
         self.election_timeout * 5
     }
@@ -134,15 +134,15 @@ impl Deadlines {
         }
     }
 
-    /// Counts the time-out of the former raft leader's session from when this node last heard of that leader. After
-    /// an election that time is usually over already.
+    /// Backdates the former raft leader's session time-out to start when this node last heard from that leader. After
+    /// an election, the time-out has usually expired already.
     pub fn outvoted(&mut self, session: SessionId, last_heard: Instant) {
         if let Some(deadline) = self.by_session.get_mut(&session) {
             deadline.at = deadline.at.min(last_heard + self.timing.session_timeout());
         }
     }
 
-    /// Notes that closing the session was proposed. If that has not been applied at `until`, the session is due again.
+    /// Records a proposal to close the session. If it is not applied by `until`, the session is due for closing again.
     pub fn closing(&mut self, session: SessionId, until: Instant) {
         if let Some(deadline) = self.by_session.get_mut(&session) {
             *deadline = Deadline { at: until, is_closing: true };

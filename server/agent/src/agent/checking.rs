@@ -217,7 +217,7 @@ fn last_reported_health(task: &Task) -> Option<bool> {
     last_reported(task, |status| status.healthy)
 }
 
-/// The most recent value that any status of the task has for a field.
+/// The most recent value of a field across the task's statuses.
 fn last_reported<T>(task: &Task, of: impl Fn(&v1::TaskStatus) -> Option<T>) -> Option<T> {
     task.statuses.iter().rev().find_map(of)
 }

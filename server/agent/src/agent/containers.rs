@@ -103,8 +103,8 @@ impl Agent {
         };
         let (container, is_killed) = (task.container.clone(), task.kill.is_some());
         let state = found.get(&task.container_name).copied();
-        // An exited container still lacks its exit status, and one that had only just been started lacks its
-        // inspection. The task keeps recovering until the engine has delivered them.
+        // The agent still needs the exit status of an exited container, or the inspection of a newly started one. The
+        // task stays in recovery until the engine provides it.
         task.is_recovering = match (state, task.phase) {
             (Some(FoundState::Exited), phase) => phase != Phase::Ended,
             (Some(FoundState::Running), phase) => matches!(phase, Phase::Pulling | Phase::Starting),

@@ -45,7 +45,7 @@ impl Agent {
         self.end_task(now, &key, grace)
     }
 
-    /// Grace period of a task that is killed for failing its health check, or by an order that specifies none.
+    /// Grace period for a health check kill, or for a kill request that does not specify one.
     pub(super) fn kill_grace(&self, task: &Task) -> Duration {
         task.own_grace().unwrap_or_else(|| self.settings.kill_grace_of(task.kind()))
     }
@@ -70,7 +70,7 @@ impl Agent {
         live.into_iter().flat_map(|(key, grace)| self.end_task(now, &key, grace)).collect()
     }
 
-    /// Kills a task within `grace`. Does nothing if the task already has to end at least as soon.
+    /// Kills a task within `grace`. Does nothing if a kill with the same or a shorter grace period is in progress.
     pub(super) fn end_task(&mut self, now: Instant, key: &TaskKey, grace: Duration) -> Vec<Effect> {
         let Some(task) = self.task_mut(key) else {
             return Vec::new();
@@ -197,7 +197,7 @@ impl Agent {
         effects
     }
 
-    /// Exits an agent that is shutting down once its last container has ended.
+    /// During shutdown, exits the agent once its last container has ended.
     pub(super) fn exit_if_empty(&mut self) -> Vec<Effect> {
         match &self.leaving {
             Some(message) if self.tasks.values().all(|task| task.phase == Phase::Ended) => {
@@ -207,8 +207,8 @@ impl Agent {
         }
     }
 
-    /// Starts over as a new agent because the master does not know this one. Nobody owns the tasks that it still runs,
-    /// so they are stopped.
+    /// Starts over with a new identity because the master does not know this agent. Any running tasks are orphaned, so
+    /// they are stopped.
     pub(super) fn register_as_new_agent(&mut self) -> Vec<Effect> {
         tracing::warn!(
             "the master does not know this agent; stopping its tasks and registering as a new agent"
@@ -238,7 +238,7 @@ impl Agent {
         self.removals.insert(name.clone()).then(|| self.removal(now, name, ended))
     }
 
-    /// Like `remove_later`, for a container whose end time only the engine knows: asks the engine first.
+    /// Like `remove_later`, but first asks the engine when the container ended.
     pub(super) fn remove_later_than_end(&mut self, now: Instant, name: &str) -> Option<Effect> {
         if Kind::of_name(name) == Kind::Process {
             return self.remove_later(now, name.to_owned(), None);
@@ -246,7 +246,7 @@ impl Agent {
         self.removals.insert(name.to_owned()).then(|| Effect::FindEnd(name.to_owned()))
     }
 
-    /// Schedules the removal once the engine has answered when the container ended, if it knows.
+    /// Schedules the removal once the engine has replied with the container's end time, which may be unknown.
     pub(super) fn end_found(
         &self,
         now: Instant,

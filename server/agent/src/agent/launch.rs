@@ -194,7 +194,7 @@ impl Agent {
         })))
     }
 
-    /// Answers an order to run a task that is already known by reporting its current state.
+    /// Handles a launch request for an already known task by reporting the task's current state.
     fn repeat_status(&mut self, now: Instant, key: &TaskKey) -> Vec<Effect> {
         let Some(task) = self.tasks.get(key) else {
             return Vec::new();
@@ -314,8 +314,8 @@ impl Agent {
         let (may_exist, name, is_killed) =
             (task.may_exist, task.container_name.clone(), task.kill.is_some());
         if may_exist && !matches!(failure, LaunchFailure::NoAnswer(_)) {
-            // An engine that is slow to start a container, for this process or a previous one, could still do so after
-            // the end of the task was reported. So the container is removed before the end is reported.
+            // A slow engine could still act on a start request from this process or a previous one. So remove the
+            // container before reporting that the task has ended.
             task.is_recovering = false;
             task.launch_failure = match failure {
                 LaunchFailure::Failed(message) => Some(message),
@@ -345,17 +345,17 @@ impl Agent {
         };
         let mut effects = self.update_status(now, key, change);
         if may_exist {
-            // The engine may not answer for a long time, and nobody has seen the container run. The container is
-            // removed as soon as the engine answers, so that a delayed start finds nothing to start. After a restart,
-            // the reason in the update above leads to the same removal.
+            // The engine may stay unresponsive for a long time, and the container was never seen running. Remove it as
+            // soon as the engine responds, so that a delayed start fails. If the agent restarts, the reason in the
+            // update above triggers the same removal.
             effects.push(Effect::Remove(name));
         }
         effects.extend(self.exit_if_empty());
         effects
     }
 
-    /// Reports a failed launch whose container cannot be removed yet because the engine does not answer, so that the
-    /// task can run elsewhere in the meantime. A cancelled launch is reported only after the removal.
+    /// Reports a failed launch early when an unresponsive engine delays the container's removal. This lets the task run
+    /// elsewhere in the meantime. A cancelled launch is reported only after the removal.
     pub(super) fn discard_delayed(
         &mut self,
         now: Instant,

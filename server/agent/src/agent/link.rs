@@ -63,7 +63,7 @@ impl Link {
 
 impl Agent {
     /// Registers on a new connection, but first gives the engine time to report the containers of a previous process.
-    /// Otherwise the agent would report tasks as running that ended while no agent was watching.
+    /// Otherwise tasks that ended while the agent was down would be reported as running.
     pub(super) fn link_opened(&mut self, now: Instant, connection: ConnectionId) -> Vec<Effect> {
         let overdue = *self.recovery.overdue.get_or_insert(now + RECOVERY_TIMEOUT);
         if self.id.is_none() || self.is_recovered() || now >= overdue {
@@ -351,7 +351,7 @@ impl Agent {
 }
 
 fn held(task: &Task, agent: &AgentId) -> HeldTask {
-    // Leaves out `data`, an inspection of many kilobytes: the oldest update is sent in full right after this.
+    // Omit `data`, which holds kilobytes of inspect output; the oldest update is sent in full right after this.
     let slim = |status: &v1::TaskStatus| v1::TaskStatus { data: None, ..status.clone() };
     HeldTask {
         task: task.to_v1(agent),

@@ -16,7 +16,7 @@ use crate::settings::Settings;
 use crate::task::{Phase, Task, TaskKey};
 use crate::uuids::Uuids;
 
-/// How far a restarted agent has got in finding out the state of its containers.
+/// A restarted agent's progress in recovering the state of its containers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Recovery {
     /// Kinds of containers that have been listed since the process started.
@@ -102,7 +102,7 @@ impl Agent {
         self.boot.clone().map(|boot| Record::V1(Entry::Booted { boot }))
     }
 
-    /// The whole journal in its shortest form: the records from which [`Agent::recover`] rebuilds exactly this state.
+    /// The compacted journal: the minimal records from which [`Agent::recover`] rebuilds exactly this state.
     #[must_use]
     pub fn checkpoint(&self) -> Vec<Record> {
         let mut entries = Vec::new();
@@ -147,7 +147,7 @@ impl Agent {
                 let info: v1::FrameworkInfo = info.read()?;
                 let id = info.id.as_ref().map(|id| FrameworkId::new(id.value.as_str()));
                 if let Some(id) = id {
-                    // Written after the end of the framework, this record means that the framework has come back.
+                    // If this record follows the framework's shutdown, the framework has come back.
                     self.over.retain(|over| *over != id);
                     self.frameworks.insert(id, Arc::new(info));
                 }

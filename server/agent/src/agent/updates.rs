@@ -191,7 +191,7 @@ impl Agent {
         effects
     }
 
-    /// Adds a task to the completed ones and forgets the oldest beyond the limit.
+    /// Adds a task to the completed list, evicting the oldest entries if the list exceeds its limit.
     pub(super) fn complete(&mut self, key: &TaskKey) {
         let limit = self.settings.max_completed_tasks;
         let ended = self.completed.entry(key.framework.clone()).or_default();
@@ -207,7 +207,7 @@ impl Agent {
         }
     }
 
-    /// Forgets the oldest of the frameworks that were shut down and have no live task here, beyond the limit.
+    /// Trims the list of shut-down frameworks to its limit, oldest first. Frameworks with live tasks here are kept.
     pub(super) fn forget_frameworks(&mut self) {
         let busy: BTreeSet<FrameworkId> = self
             .tasks

@@ -189,7 +189,7 @@ fn number(spec: &mut ContainerSpec, key: &str, value: &str) -> Result<bool, Refu
             let amount =
                 value.parse::<f64>().ok().and_then(|cpus| model::Scalar::from_f64(cpus).ok());
             let amount = amount.ok_or_else(|| invalid(key, value, "expected a number of CPUs"))?;
-            // The engine accepts only one of the two.
+            // The engine accepts either a CPU quota or `nano_cpus`, not both.
             spec.cpu_quota = None;
             options.nano_cpus = Some(amount.thousandths().saturating_mul(1_000_000));
         }
@@ -306,7 +306,7 @@ fn network_option(
     Ok(true)
 }
 
-/// Files and devices of the host: those that the container sees, and those with its variables and labels.
+/// Host files and devices exposed to the container, plus environment and label files.
 fn file(spec: &mut ContainerSpec, key: &str, value: &str) -> Result<bool, Refusal> {
     let wrong = |reason: &str| invalid(key, value, reason);
     let sandbox = spec.sandbox.as_str();
@@ -346,8 +346,8 @@ fn special(spec: &mut ContainerSpec, key: &str, value: &str) -> Result<bool, Ref
             "never" => options.never_pulls = true,
             _ => return Err(wrong("expected always, missing or never")),
         },
-        // The policy is validated but never applied: the framework learns of each end and starts the task again, which
-        // restarts by the engine would hide.
+        // The policy is validated but never applied. Restarting is the framework's job, and restarts by the engine
+        // would hide task exits from it.
         "restart" => {
             let policy = value.split(':').next().unwrap_or_default();
             if !["no", "always", "on-failure", "unless-stopped", ""].contains(&policy) {

@@ -1,4 +1,4 @@
-//! Host paths that a command sees in other places.
+//! Host path volumes for commands.
 //!
 //! Source: apache/mesos: src/slave/containerizer/mesos/isolators/volume/host_path.cpp.
 

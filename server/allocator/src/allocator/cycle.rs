@@ -8,7 +8,7 @@ use crate::quantities::Quantities;
 use crate::tree::Race;
 
 impl Allocator {
-    /// Drops expired filters, then grants every agent that some share may have.
+    /// Drops expired filters, then grants every agent for which there is an eligible share.
     ///
     /// Each agent goes to the eligible share with the lowest dominant share, which gets everything free that is not
     /// reserved for other roles. Resources reserved for other roles are then granted to those. The granted
@@ -19,8 +19,8 @@ impl Allocator {
 
     /// Like [`Self::allocate`], but grants an agent only to shares for which it is `eligible`.
     ///
-    /// No share is tried twice for an agent that has not changed. When `eligible` changes its answer for a share,
-    /// call [`Self::set_framework`]; when it does for an agent, call [`Self::update_agent`].
+    /// A share is not retried against an unchanged agent. If the result of `eligible` changes, call
+    /// [`Self::set_framework`] for the affected share or [`Self::update_agent`] for the affected agent.
     pub fn allocate_where(
         &mut self,
         now: Instant,
@@ -38,8 +38,8 @@ impl Allocator {
         cycle.grants
     }
 
-    /// Starts the next batch of every share whose last batch was filled an interval ago, because the share may take
-    /// more agents.
+    /// Starts a new batch for each share whose last batch filled up at least an interval ago, so that the share can
+    /// take more agents.
     fn begin_batches(&mut self, now: Instant) {
         while let Some(&(at, share)) = self.next_batches.first().filter(|(at, _)| *at <= now) {
             self.next_batches.pop_first();
@@ -51,8 +51,8 @@ impl Allocator {
         }
     }
 
-    /// Lets the lagging shares catch up: tries them for the agents for which all other shares have been tried already,
-    /// until they have caught up or their batch is full.
+    /// Tries the lagging shares against the agents that all other shares have already seen, until each has caught up or
+    /// filled its batch.
     fn serve_lagging(&mut self, cycle: &mut Cycle<impl Fn(&Share, &AgentId) -> bool>) {
         let mut lagging = std::mem::take(&mut self.lagging).into_iter().peekable();
         let mut competing = Vec::new();
@@ -92,7 +92,7 @@ impl Allocator {
         }
     }
 
-    /// Grants the agent to the first share in the race that may have it, and what is left to the next.
+    /// Grants the agent's resources to the first eligible share in the race, and any remainder to the next.
     ///
     /// A grant takes everything that its role may use, so no share gets the same agent twice.
     fn try_agent(

@@ -616,7 +616,7 @@ impl Play {
         self.allocator.answered(&grant.share);
     }
 
-    /// An agent that was not granted although a share may have it and can take more grants.
+    /// Finds an agent that was not granted even though an eligible share has room in its batch.
     fn left_over(&self) -> Option<(AgentId, Share)> {
         let allocator = &self.allocator;
         for (agent, account) in allocator.agents.iter() {
@@ -721,7 +721,7 @@ proptest! {
         }
     }
 
-    /// Equal frameworks that always return everything get equally many offers.
+    /// Identical frameworks that always return everything get the same number of offers.
     #[test]
     fn equal_frameworks_are_served_equally_often(agents in 1usize..6, frameworks in 1usize..6, rounds in 1usize..20) {
         let agents: Vec<_> = (0..agents).map(|n| format!("A{n}")).collect();

@@ -51,7 +51,7 @@ fn a_task_is_killed_at_one_failure_more_than_is_forgiven() {
         (0, 0, vec![(1, bad), (2, bad), (3, bad), (4, bad), (5, bad)], "fffff"),
         // A success resets the count.
         (0, 1, vec![(1, bad), (2, good), (3, bad), (4, good), (5, bad), (6, bad)], "fgfgfk"),
-        // Before the first success, failures only count from the second in which the grace period ends.
+        // Until the first success, failures count only once the grace period has ended.
         (10, 1, vec![(1, bad), (9, bad), (10, bad), (11, bad)], "..fk"),
         // The first success ends the grace period.
         (10, 1, vec![(1, bad), (2, good), (3, bad), (4, bad)], ".gfk"),

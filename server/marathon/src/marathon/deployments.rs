@@ -103,8 +103,8 @@ impl Marathon {
         }
     }
 
-    /// Records which apps the current step waits for. As in the original, an action that has reached its target
-    /// once is done, whatever fails later.
+    /// Records which apps the current step waits for. As in the original, once an action reaches its target it stays
+    /// done, even if tasks fail later.
     pub(super) fn await_step(&mut self, deployment: &Deployment) {
         let id = deployment.plan.id.clone();
         let actions = deployment.step().into_iter().flat_map(|step| &step.actions);

@@ -79,7 +79,7 @@ impl Marathon {
             return Err(Refusal::TooManyDeployments(most));
         }
         let mut tree = self.tree.clone();
-        // Ports that no app has, neither before nor after this change.
+        // Ports that are unused both before and after this change.
         let mut free = self.tree.free_ports().clone();
         for change in &change.changes {
             let Some(definition) = self.changed(change, &tree, &free, version)? else {
@@ -216,7 +216,7 @@ impl Marathon {
         self.prune_versions(&id);
     }
 
-    /// Deletes old versions that no instance runs and no deployment may roll back to.
+    /// Deletes old versions, except those that an instance runs or a deployment may roll back to.
     fn prune_versions(&mut self, app: &AppId) {
         let Some(versions) = self.state.versions.get(app) else { return };
         let Some(excess) = versions.len().checked_sub(self.settings.kept_versions) else {

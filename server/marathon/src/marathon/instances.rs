@@ -56,7 +56,7 @@ impl Tally {
     }
 }
 
-/// What the reconciler considers of an instance; it need not run again until one of these changes.
+/// The instance properties that the reconciler depends on. It only needs to run again when one of them changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Relevance {
     version: Timestamp,
@@ -223,7 +223,7 @@ impl Marathon {
         }
     }
 
-    /// Decommissions as many of `instances` as this command may; the reconciler will select the others again.
+    /// Decommissions `instances` up to the per-command limit; the reconciler will select the rest again.
     fn decommission_some(&mut self, app: &AppId, instances: &[InstanceId]) {
         let count = instances.len().min(self.decommissions_left);
         self.decommissions_left -= count;
@@ -236,8 +236,7 @@ impl Marathon {
         }
     }
 
-    /// The action and the definition with which to reconcile `app`; `None` as long as its
-    /// deployment has not reached it.
+    /// The action and definition to reconcile `app` against; `None` until the deployment reaches the app.
     fn wanted_of(&self, app: &AppId) -> Option<(ActionKind, Option<Arc<VersionedRunSpec>>)> {
         let definition = self.state.apps.get(app).map(|app| Arc::clone(&app.definition));
         let deployment = self.state.locks.get(app).and_then(|id| self.state.deployments.get(id));
@@ -246,12 +245,12 @@ impl Marathon {
         match step.cmp(&deployment.current_step) {
             Ordering::Greater => None,
             Ordering::Equal => Some((kind, definition)),
-            // Once its action is done, the app is kept at its definition like any other.
+            // Once its action is done, the app is reconciled against its definition like any other app.
             Ordering::Less => Some((ActionKind::Scale, definition)),
         }
     }
 
-    /// The reconciler's decision, without running it if the totals already show that there is nothing to do.
+    /// Returns the reconciler's decision. Skips the reconciler if the totals show that there is nothing to do.
     pub(super) fn next_actions(
         &self,
         app: &AppId,

@@ -55,9 +55,9 @@ impl Marathon {
         self.send_kills();
     }
 
-    /// Whether the task of an instance that should keep running is being killed.
+    /// Whether the instance's task is being killed even though its goal is to keep running.
     ///
-    /// Such a kill does not follow from any other record, so the instance's own record notes it.
+    /// Such a kill cannot be derived from other records, so it is stored in the instance's record.
     pub(super) fn is_being_killed(&self, instance: &Instance) -> bool {
         let is_ordered = instance.task.as_ref().is_some_and(|task| self.kills.contains(&task.id));
         is_ordered && instance.goal == Goal::Running && instance.condition.is_active()
@@ -128,7 +128,7 @@ impl Marathon {
             }
             (Some(task), condition) if condition.is_active() => {
                 self.kill(task);
-                // Stored, because the reply promises the kill to the client even if the leader changes.
+                // Store the kill: once confirmed to the client, it must survive a leader change.
                 self.put(instance.clone(), Write::Now);
             }
             (_, _) => {} // It has already ended and is waiting to be relaunched.
@@ -157,7 +157,7 @@ impl Marathon {
         match self.start_change(change) {
             Err(refusal) => self.refuse(kill.request, refusal),
             Ok(deploying) => {
-                // Take out the selected instances before the reconciler chooses others.
+                // Decommission the selected instances before the reconciler chooses others.
                 for instance in &selected {
                     self.decommission(&instance.id);
                 }

@@ -1,7 +1,7 @@
 //! Matches offers with the apps that have something to launch.
 //!
-//! Offers are answered immediately. Matching goes round the offers and places one instance on each per round, so
-//! that instances spread over agents. Provisioned instances are written before their ACCEPT is sent.
+//! Offers are answered immediately. Matching is round-robin, one instance per offer per round, which spreads instances
+//! across agents. Provisioned instances are written before their ACCEPT is sent.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -31,7 +31,7 @@ struct OfferInMatching {
     is_done: bool,
 }
 
-/// The offers being matched, and how many more times an app may be tried on an offer.
+/// The offers being matched, and the remaining budget of match attempts.
 struct Pass {
     offers_in_matching: Vec<OfferInMatching>,
     questions: usize,
@@ -79,10 +79,10 @@ impl Marathon {
         placed_any
     }
 
-    /// Places one instance of any app on the offer. Returns `None` if nothing was placed, otherwise the app if it
-    /// has a GROUP_BY constraint.
+    /// Places one instance of any app on the offer. Returns `None` if nothing was placed. Otherwise the inner value
+    /// names the app if it has a GROUP_BY constraint.
     ///
-    /// Apps take turns: matching starts with the one after the app that was placed last, so that none is always last.
+    /// Apps take turns so that none starves: matching starts after the most recently placed app.
     fn fill(
         &mut self,
         matching: &mut OfferInMatching,
@@ -91,7 +91,7 @@ impl Marathon {
         let mut asked = self.next_launchable(self.last_placed.as_ref())?;
         let first = asked.clone();
         loop {
-            // Skipping an app that is known not to fit does not use up any of the `questions`.
+            // Skipping an app that is known not to fit does not count against the `questions` budget.
             if !matching.refused.contains_key(&asked) {
                 *questions = questions.checked_sub(1)?;
                 if let Some(definition) = self.place(&asked, matching) {

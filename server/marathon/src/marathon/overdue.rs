@@ -13,8 +13,8 @@ use crate::timers::Timer;
 use crate::wall_clock::WallClock;
 
 impl Marathon {
-    /// Takes a reading of the wall clock. If the clock was set back, times that now lie in the future are moved
-    /// back to the present; otherwise their time-outs would not start until the clock has caught up.
+    /// Handles a wall clock reading. If the clock was set back, future timestamps are clamped to the present; otherwise
+    /// their time-outs would not start until the clock caught up.
     pub(super) fn read_wall_clock(&mut self, wall: Timestamp) {
         self.state.clock = WallClock::new(self.now, wall);
         let all = self.state.instances.values().flat_map(|instances| instances.values());

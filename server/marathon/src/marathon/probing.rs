@@ -1,4 +1,4 @@
-//! Health and readiness probes: when they are sent, which results count, and what follows from them.
+//! Health and readiness probes: when they are sent, which results count, and what those results trigger.
 //!
 //! Each check of each running instance has its own timer. Every probe has an id; a result with an unknown id, or
 //! for an earlier run of the instance, is ignored. Every probe gets a result eventually, and only then does its
@@ -71,7 +71,7 @@ impl Probes {
         }
     }
 
-    /// Takes out the probe that a result belongs to; `None` if it is no longer outstanding.
+    /// Removes and returns the probe that a result belongs to; `None` if it is no longer outstanding.
     fn answered(&mut self, id: ProbeId) -> Option<(InstanceId, CheckId, Asked)> {
         let (instance, check) = self.checks.remove(&id)?;
         let asked = self.asked.remove(&(instance.clone(), check))?;
@@ -211,7 +211,7 @@ impl Marathon {
             return self.tell_health(instance, Some(is_healthy));
         };
         let known = instance.checks.results.get(number).and_then(Option::as_ref);
-        // Only a report of the check brings a new result; other updates repeat the last one.
+        // Only an update triggered by the check carries a new result; other updates repeat the last one.
         let is_report = update.reason.as_deref() == Some("REASON_TASK_HEALTH_CHECK_STATUS_UPDATED");
         if known.is_some_and(|known| known.is_alive == is_healthy) && !is_report {
             return false;
@@ -253,7 +253,7 @@ impl Marathon {
         self.put(instance, if is_news { Write::Behind } else { Write::Never });
     }
 
-    /// Sets the overall health and publishes it if it has changed; returns whether it has.
+    /// Sets the overall health and publishes any change. Returns whether the health changed.
     fn tell_health(&mut self, instance: &mut Instance, health: Option<bool>) -> bool {
         let is_news = std::mem::replace(&mut instance.healthy, health) != health;
         if is_news {

@@ -32,7 +32,7 @@ impl Marathon {
         self.drop_undecided_versions(records);
     }
 
-    /// Drops deployments that a forced change has replaced: it deletes their records after writing its own.
+    /// Drops deployments superseded by a forced change, which deletes their records only after writing its own.
     fn drop_superseded(&mut self, records: &mut Records) {
         let mut taken = BTreeSet::new();
         let mut dropped = Vec::new();

@@ -76,7 +76,7 @@ impl Marathon {
             self.publish(event);
         }
         let is_alive = matches!(progress, TaskProgress::Lives(_));
-        // The health is recorded even if the update has no other news.
+        // Record the health even if nothing else in the update is new.
         let is_health_news = is_alive && self.told_health(&mut instance, update);
         let is_told = !is_event && !is_health_news;
         match progress {
@@ -109,7 +109,7 @@ impl Marathon {
     }
 
     fn ended(&mut self, mut instance: Instance, update: &StatusUpdate, condition: Condition) {
-        // If a wanted task was killed and we did not ask for that, its agent killed it because a health check failed.
+        // If a task that should be running was killed without our asking, the agent did it over a failed health check.
         let is_given_up = condition == Condition::Killed
             && instance.goal == Goal::Running
             && !self.is_being_killed(&instance);
@@ -228,8 +228,8 @@ enum TaskProgress {
 }
 
 impl TaskProgress {
-    /// Compat: the original ignores all further updates of a task that has ended. Here a task that was only presumed
-    /// dead, without word from its executor, is taken back if it turns out to be alive; otherwise it would run twice.
+    /// Compat: the original ignores all further updates for a task that has ended. Here a task presumed dead without
+    /// confirmation from its executor is reinstated if it turns out to be alive; otherwise it would run twice.
     fn of(known: Condition, told: Condition) -> Self {
         if known.is_terminal() {
             let is_presumed =
@@ -240,7 +240,7 @@ impl TaskProgress {
             };
         }
         match (life_stage(known), life_stage(told)) {
-            // A reply to a reconciliation, or a repeated update, that a later update has overtaken.
+            // A stale reconciliation reply or repeated update: a newer update has already arrived.
             (Some(known), Some(told)) if told < known => Self::Stale,
             (_, Some(_)) => Self::Lives(told),
             (_, None) if told.is_terminal() => Self::Ended(told),

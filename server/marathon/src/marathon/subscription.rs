@@ -23,7 +23,7 @@ const ASKED_AT_ONCE: usize = 10_000;
 #[derive(Debug, Clone, Default)]
 pub(super) struct Subscription {
     pub(super) is_connected: bool,
-    /// Whether something new has been waiting to be launched since offers were last revived.
+    /// Whether new launches have been queued since offers were last revived.
     pub(super) wants_offers: bool,
     is_suppressed: bool,
     revived: Option<Instant>,
@@ -32,7 +32,7 @@ pub(super) struct Subscription {
     /// Tasks whose reconcile request has not been answered yet.
     pub(super) unconfirmed: BTreeMap<TaskId, AgentId>,
     confirmation_delay: Duration,
-    /// The earliest time at which a launch can time out; `None` while disconnected, because no news can arrive then.
+    /// The earliest time a launch can time out; `None` while disconnected, because no updates can arrive.
     pub(super) judges_from: Option<Instant>,
 }
 
@@ -153,7 +153,7 @@ impl Marathon {
         self.timers.arm(self.now + delay, Timer::Reconcile);
     }
 
-    /// Repeats the reconcile request for tasks without a reply, whose agents have not come back yet.
+    /// Repeats the reconcile request for tasks that got no reply because their agents have not reconnected yet.
     pub(super) fn confirm_tasks(&mut self) {
         self.timers.disarm(&Timer::Confirm);
         if !self.subscription.is_connected || self.subscription.unconfirmed.is_empty() {

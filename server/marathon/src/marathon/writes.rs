@@ -1,8 +1,8 @@
-//! The order of a command's durable writes: whatever prefix of them survives a crash, the state is consistent.
+//! Orders a command's durable writes so that the state is consistent whichever prefix survives a crash.
 //!
-//! A change is committed by the record of its deployment. The definitions that it refers to are written before it
-//! and mean nothing without it. Its consequences are written after it, and recovery can redo them. A change may
-//! therefore be larger than one log entry.
+//! Writing the deployment record commits a change. Definitions are written before the commit and have no effect without
+//! it. Follow-up writes come after the commit, and recovery can redo them. A change may therefore span several log
+//! entries.
 
 use model::{RecordWrite, Timestamp};
 
@@ -19,7 +19,7 @@ enum Stage {
     Definition,
     /// Commits a change, or a step of its deployment.
     Decision,
-    /// Follows from a committed change, or from something that has happened.
+    /// A consequence of a committed change or of an event.
     Consequence,
 }
 
@@ -28,7 +28,7 @@ enum Stage {
 pub(super) struct Writes(Vec<(Stage, RecordWrite)>);
 
 impl Writes {
-    /// Takes out the writes, in the order in which they must be carried out.
+    /// Drains the writes in the order in which they must be performed.
     pub(super) fn take(&mut self) -> Vec<RecordWrite> {
         let mut writes = std::mem::take(&mut self.0);
         // The sort is stable, so the writes of a stage stay in the order of the command.
@@ -59,7 +59,7 @@ impl Marathon {
         self.writes.0.push((Stage::Decision, records::put_head(deployment, parts)));
     }
 
-    /// Deletes the records of a deployment, beginning with the head; parts without a head mean nothing.
+    /// Deletes the records of a deployment, head first; parts without a head have no effect.
     pub(super) fn delete_deployment(&mut self, id: &DeploymentId) {
         self.persist(records::delete(&Path::Deployment(id.clone())));
         for part in 0..self.stored_parts.remove(id).unwrap_or(0) {

@@ -8,8 +8,8 @@ use crate::instance::{Condition, Instance};
 use crate::offer::Offer;
 use crate::run_spec::{Constraint, Operator, VersionedRunSpec};
 
-/// Whether constraints take `instance` into account when placing instances of the
-/// configuration made at `configuration`.
+/// Whether `instance` counts towards the constraints when placing instances whose last configuration change was at
+/// `configuration`.
 pub(super) fn is_counted(instance: &Instance, configuration: Timestamp) -> bool {
     let is_somewhere = match instance.condition {
         Condition::Scheduled
@@ -69,7 +69,7 @@ fn is_met(constraint: &Constraint, here: Option<&str>, used: &[String], instance
     }
 }
 
-/// Spreads instances evenly: with a number of groups by the rule of Marathon 1.10, without one by that of 1.9.
+/// Spreads instances evenly. Uses Marathon 1.10's rule if a group count is given, and 1.9's rule otherwise.
 fn group_by(here: &str, used: &[String], groups: Option<u32>, instances: u32) -> bool {
     let mut counts: BTreeMap<&str, u32> = BTreeMap::new();
     for value in used {

@@ -6,7 +6,7 @@ use crate::entropy::Entropy;
 use crate::instance::Task;
 use crate::run_spec::Networking;
 
-/// First number, and count, of the ports that are generated for tasks in a container network.
+/// Start and size of the range of ports generated for tasks in a container network.
 const OWN_PORTS: (u16, u32) = (1_025, 64_511);
 
 /// The host port that a declared port needs.

@@ -1,8 +1,8 @@
 //! The records of a deployment: a head, and parts that list the apps it changes.
 //!
-//! Each part holds a limited number of apps, so no record grows with the size of the change. The parts are written
-//! once, before the head, which holds their number and the current step; a part without a head means nothing. The
-//! old format had everything in one record.
+//! Each part holds a limited number of apps, so record sizes are bounded. The parts are written once, before the head.
+//! The head holds the part count and the current step; a part without a head has no effect. The old format had
+//! everything in one record.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -55,11 +55,11 @@ pub(crate) struct PartOfApp {
     /// The version before and the version afterwards.
     original: Option<Timestamp>,
     target: Option<Timestamp>,
-    /// The number, counted from 1, and the action name of each step that names the app.
+    /// The 1-based number and the action name of each step that involves the app.
     actions: Vec<(usize, String)>,
 }
 
-/// The records with the parts of a plan, of at most `apps` apps each.
+/// Splits a plan into part records of at most `apps` apps each.
 pub(crate) fn put_parts(plan: &DeploymentPlan, apps: usize) -> Vec<RecordWrite> {
     let mut actions: BTreeMap<&AppId, Vec<(usize, String)>> = BTreeMap::new();
     for (number, step) in (1..).zip(&plan.steps) {

@@ -13,7 +13,7 @@ use crate::snapshot::{App, Snapshot};
 pub struct GroupEmbed {
     /// The apps directly in it.
     pub apps: bool,
-    /// The pods directly in it, of which there are none.
+    /// The group's own pods; always empty.
     pub pods: bool,
     /// The groups directly in it.
     pub groups: bool,

@@ -11,7 +11,7 @@ use crate::matching::ports;
 use crate::run_spec::RunSpec;
 use crate::snapshot::{App, Snapshot};
 
-/// The task that an instance has or had; `None` before its first launch.
+/// The instance's current or last task; `None` before its first launch.
 ///
 /// A task that has ended and waits to be relaunched is still shown, without times, version and ports.
 pub fn task(instance: &Instance) -> Option<Task> {
@@ -50,7 +50,7 @@ fn health_check_results(instance: &Instance) -> Vec<HealthCheckResult> {
         last_success: time(health.last_success),
         last_failure: time(health.last_failure),
         last_failure_cause: health.last_failure_cause.clone(),
-        // Compat: the plain id, where the original shows the one from its logs.
+        // Compat: this is the plain id; the original formats it as in its logs.
         instance_id: instance.id.to_string(),
     };
     known.map(result).collect()
@@ -80,7 +80,7 @@ pub fn tasks_of(snapshot: &Snapshot, app: &model::AppId) -> Vec<Task> {
     snapshot.instances_of(app).filter_map(|instance| task(instance)).collect()
 }
 
-/// `GET /v2/tasks`: the tasks of all apps whose instances are in one of `conditions` (of all when empty).
+/// `GET /v2/tasks`: the tasks of all apps, filtered by instance condition unless `conditions` is empty.
 pub fn all_tasks(snapshot: &Snapshot, conditions: &[Condition]) -> Vec<Task> {
     let is_wanted =
         |instance: &Instance| conditions.is_empty() || conditions.contains(&instance.condition);
@@ -125,8 +125,8 @@ fn write_lines(text: &mut String, spec: &RunSpec, running: &[&Instance]) {
         write_line(text, &path, " ", hosts);
     }
     for (index, service_port) in service_ports.iter().enumerate() {
-        // Compat: a task without this host port is left out, as since Marathon 1.9.136. Earlier versions list it with
-        // port 0, at which nothing answers.
+        // Compat: a task without this host port is omitted, as in Marathon 1.9.136 and later. Earlier versions list it
+        // with the unusable port 0.
         let addresses = tasks().filter_map(|task| {
             let port = task.ports.get(index).filter(|port| **port != 0)?;
             Some(format!("{}:{port}", task.host))

@@ -8,9 +8,9 @@ use crate::run_spec::{KillSelection, Operator, VersionedRunSpec};
 
 /// Sorts instances so that those to be killed first are at the front.
 ///
-/// Compat: the original kills waiting instances last, so scaling down an app that has an instance it cannot
-/// place kills a running one. Here waiting instances go first. In the same state, instances of an older
-/// configuration go before current ones.
+/// Compat: the original kills waiting instances last, so scaling down an app with an unplaceable instance kills a
+/// running one. Here waiting instances go first. Among instances in the same state, those with an older configuration
+/// go first.
 pub(super) fn sort(instances: &mut [&Instance], definition: &VersionedRunSpec) {
     let current = definition.info.last_config_change_at;
     let youngest_first = definition.spec.kill_selection() == KillSelection::YoungestFirst;

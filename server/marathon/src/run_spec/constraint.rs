@@ -18,7 +18,7 @@ pub struct Constraint {
 pub enum Operator {
     /// No counted instance has the same value.
     Unique,
-    /// This value or, without one, that of the first counted instance.
+    /// Equals the given value or, if none is given, the value of the first counted instance.
     Cluster(Option<String>),
     /// Spread evenly over this many values or, without a number, over all of them.
     GroupBy(Option<u32>),

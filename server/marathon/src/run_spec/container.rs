@@ -111,7 +111,7 @@ pub struct PortDefinition {
 pub struct PortMapping {
     /// Port inside the container; 0 = the same as the host port.
     pub container_port: u16,
-    /// Port on the agent; 0 = any port of the offer. Only in a named network is it optional.
+    /// Port on the agent; 0 = any offered port. Optional only in a named network.
     pub host_port: Option<u16>,
     /// Cluster-wide number for load balancers; 0 = to be allocated.
     pub service_port: u16,

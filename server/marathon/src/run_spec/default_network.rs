@@ -1,4 +1,4 @@
-//! `--default_network_name`: the name for container networks that have none in their definition.
+//! `--default_network_name`: the default for container networks that a definition leaves unnamed.
 
 use wire::marathon::{PostedApp, PostedIpAddress};
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 pub struct HealthCheck {
     /// What to probe, and who does it.
     pub probe: Probe,
-    /// How long failures are ignored until the first success.
+    /// How long failures are ignored at the start; the first success ends this period early.
     pub grace_period: Duration,
     /// Time between two probes.
     pub interval: Duration,

@@ -1,4 +1,4 @@
-//! Validation messages: the original's text for programs, with an explanation for people.
+//! Validation messages: the original's machine-readable text, plus a human-readable explanation.
 
 use std::fmt::Display;
 
@@ -10,12 +10,12 @@ const QUOTED: usize = 80;
 pub struct Message {
     /// The original's text or key, such as `error.min`.
     pub(super) error: String,
-    /// An explanation for people; `None` if the error explains itself.
+    /// A human-readable explanation; `None` if the error is self-explanatory.
     pub(super) explanation: Option<String>,
 }
 
 impl Message {
-    /// An error text of the original, with an explanation for people.
+    /// One of the original's error texts, with a human-readable explanation.
     pub fn explained(error: impl Into<String>, explanation: impl Into<String>) -> Self {
         Self { error: error.into(), explanation: Some(explanation.into()) }
     }

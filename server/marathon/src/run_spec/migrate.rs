@@ -43,8 +43,8 @@ fn take_docker_network(posted: &mut PostedApp, found: &mut Violations) -> Option
 
 /// The network that `ipAddress` describes, or `network` if there is no `ipAddress`.
 ///
-/// Compat: in the original one name means the bridge of the MESOS containerizer. There is no such bridge here, so
-/// every name is a container network.
+/// Compat: the original reserves one network name for the MESOS containerizer's bridge. There is no such bridge here,
+/// so every name refers to a container network.
 fn take_ip_address(
     posted: &mut PostedApp,
     network: Option<PostedNetwork>,
@@ -61,7 +61,7 @@ fn take_ip_address(
     found.forbid(mode.is_some_and(|mode| mode != "container"), "/", error);
     let definitions = posted.port_definitions.iter().flatten().count();
     let has_ports = posted.ports.iter().flatten().count() + definitions > 0;
-    // Together with `docker.network` they only repeat the service ports of the mappings.
+    // If `docker.network` is set, these ports merely repeat the service ports of the mappings.
     let error = "cannot specify both an IP address and port";
     found.forbid(has_ports && network.is_none(), "/", error);
     let from_address = PostedNetwork {
@@ -113,7 +113,7 @@ fn move_ports(posted: &mut PostedApp, is_old_form: bool, found: &mut Violations)
     let mode = posted.networks.as_ref().and_then(|networks| networks.first()).map(mode_of);
     let has_mappings = mode.is_some_and(|mode| mode != "host");
     if has_mappings && is_old_form {
-        // Compat: Marathon 1.4 lists the service ports of the mappings in both fields. Only their number matters.
+        // Compat: Marathon 1.4 lists the service ports of the mappings in both fields. Only the count matters.
         let definitions = posted.port_definitions.take().unwrap_or_default();
         let count = definitions.len().max(ports.unwrap_or_default().len());
         return widen_port_mappings(posted, count);

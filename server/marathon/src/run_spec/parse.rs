@@ -61,7 +61,7 @@ impl RunSpec {
     }
 }
 
-/// Builds the run spec as far as possible. If it differs from what the client meant, a violation says why.
+/// Builds a best-effort run spec, and records a violation wherever it departs from the client's input.
 fn assemble(posted: &PostedApp, found: &mut Violations) -> RunSpec {
     let id = id_of(posted, found);
     let command = command_of(posted, found);

@@ -17,7 +17,7 @@ impl RunSpec {
     /// # Errors
     /// If the bytes do not contain a valid definition.
     pub fn restore(record: &[u8]) -> Result<Self, Refusal> {
-        // [`read`] gives better messages but takes ten times as long, and a start reads every record.
+        // [`read`] gives better messages but is ten times slower, and every record is read at startup.
         match serde_json::from_slice(record) {
             Ok(posted) => Self::parse_known(posted),
             Err(_) => Self::parse_known(read(record)?),

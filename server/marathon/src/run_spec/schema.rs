@@ -22,7 +22,7 @@ const MIN_CPUS: f64 = 0.001;
 const MAX_INT: i64 = i32::MAX as i64;
 /// No cluster runs more tasks than this; a larger number is a typing error.
 const MAX_INSTANCES: i64 = 200_000;
-/// Larger quantities have no exact thousandths.
+/// Larger quantities cannot be represented exactly to three decimal places.
 const MAX_QUANTITY: f64 = 9.0e12;
 /// The rule for ids, as shown in messages.
 const ID_RULE: &str = "lower-case letters, digits, inner `-` and `.`, with `/` between groups";

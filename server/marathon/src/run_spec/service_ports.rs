@@ -14,8 +14,8 @@ pub struct ServicePortsExhausted {
 }
 
 impl RunSpec {
-    /// Allocates a number for every service port that is 0: first those in `range` that `old` had and this
-    /// definition does not name, then the numbers from `free`, which no app uses, in their order.
+    /// Allocates a number for every service port that is 0. First reuses the ports of `old` that are in `range` and not
+    /// listed in this definition, then takes unused ports from `free` in order.
     ///
     /// Explicit numbers are kept, even if another app uses them.
     ///

@@ -21,12 +21,12 @@ impl Default for Backoff {
     }
 }
 
-/// Capacities to keep during a restart, each a share of the instances in [0, 1].
+/// Capacity limits during a restart, each a fraction of the instance count in [0, 1].
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 pub struct UpgradeStrategy {
-    /// Share that must stay healthy; the number of instances is rounded up.
+    /// Fraction that must stay healthy; the number of instances is rounded up.
     pub minimum_health_capacity: f64,
-    /// Share that may run in excess; the number of instances is rounded down.
+    /// Fraction of extra instances allowed; the number of instances is rounded down.
     pub maximum_over_capacity: f64,
 }
 
@@ -56,7 +56,7 @@ impl Default for UnreachableStrategy {
     }
 }
 
-/// Which of otherwise equal instances to kill first when scaling down.
+/// The tie-breaker that decides which instance to kill first when scaling down.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub enum KillSelection {
     /// The one that has been running for the shortest time.

@@ -68,8 +68,8 @@ impl Master {
             warn!(agent.id = %id, missed_pings = missed, "agent `{id}` missed {missed} pings");
             self.effects.push(Effect::CloseLink { link });
             if self.is_storage_full {
-                // An unreachable agent must be stored as such. Leave that to its deadline, which waits
-                // until there is room.
+                // Marking the agent unreachable requires a write. Leave that to its reconnect timer, which is postponed
+                // until the log has room.
                 self.link_closed(link);
             } else {
                 self.mark_unreachable(id);

@@ -29,7 +29,7 @@ impl Master {
         }
     }
 
-    /// Marks agents unreachable that were admitted by an earlier leader and have not come back in time.
+    /// Marks recovered agents (those admitted by an earlier leader) unreachable if they have not re-registered in time.
     pub(crate) fn recovery_deadline(&mut self) {
         for id in self.agents.recovered.keys().cloned().collect::<Vec<_>>() {
             let Some(record) = self.agents.recovered.remove(&id) else { continue };

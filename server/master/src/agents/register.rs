@@ -77,9 +77,9 @@ impl Master {
         }
         let Some(total) = self.parse_total(link, &reregister.agent) else { return };
         if !self.agents.is_known(&id) {
-            // The registry that knew this agent is lost, and the records of its frameworks with it, so take
-            // them from the agent. For a known agent, an unknown framework is one that has ended, and the
-            // agent must end its tasks.
+            // The registry that knew this agent is lost, including its framework records, so restore those from the
+            // agent. If the agent is known, however, an unknown framework must have been removed, and the agent must
+            // kill that framework's tasks.
             self.remember_frameworks(&reregister.frameworks);
         }
         self.admit(link, id, reregister.agent, total, Some(&reregister.tasks));
@@ -275,7 +275,7 @@ impl Master {
         self.send_waiting_kills(id, link);
     }
 
-    /// Ends tasks that were on the agent when it became unreachable and that did not come back with it.
+    /// Ends the unreachable tasks that the returning agent no longer reports.
     fn settle_tasks_away(&mut self, id: &AgentId, reported: &BTreeSet<(FrameworkId, TaskId)>) {
         let away = self.agents.unreachable_tasks.remove(id).unwrap_or_default();
         for (framework, task) in away.into_iter().filter(|key| !reported.contains(key)) {

@@ -1,4 +1,4 @@
-//! Offer constraints: which agents a framework wants offers of, for each role.
+//! Offer constraints: which agents a framework wants offers from, for each role.
 //!
 //! An agent is offered if all constraints of any one group hold. Text predicates hold for attributes that
 //! are not text. A role without constraints accepts every agent.
@@ -95,7 +95,7 @@ impl OfferConstraints {
         &self.message
     }
 
-    /// Whether the framework wants offers of the agent in `role`.
+    /// Whether the framework wants offers from this agent in `role`.
     pub(crate) fn allow(&self, role: &Role, agent: &AgentInfo) -> bool {
         let groups = self.by_role.get(role);
         groups.is_none_or(|groups| {
@@ -180,7 +180,7 @@ impl Test {
         match (self, value) {
             (Self::Exists, value) => !matches!(value, Value::Missing),
             (Self::Not(test), value) if matches!(**test, Self::Exists) => !test.holds(value),
-            // Compat: an attribute that is not text passes every text predicate, and the negation of it too.
+            // Compat: a non-text attribute satisfies every text predicate, including negated ones.
             (Self::Not(_) | Self::Equals(_) | Self::Matches(_), Value::Other) => true,
             (Self::Not(test), value) => !test.holds(value),
             (Self::Equals(_) | Self::Matches(_), Value::Missing) => false,

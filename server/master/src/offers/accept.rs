@@ -1,7 +1,7 @@
 //! ACCEPT: launches tasks on the offered resources and releases the rest.
 //!
-//! The offers are checked together first; then each task in order, against what the tasks before it have
-//! left. A refused task does not stop the ones after it.
+//! The offers are validated together first. Then each task is validated in order against the remaining resources. A
+//! refused task does not block later ones.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -30,7 +30,7 @@ impl Master {
         }
     }
 
-    /// Returns the filter duration for an offer of which nothing was used.
+    /// Returns the filter duration for a completely unused offer.
     ///
     /// Compat: in Mesos, declined resources wait for the next allocation cycle. Without that, a framework
     /// that refuses them for 0 seconds would get the same offer again as fast as the network allows.

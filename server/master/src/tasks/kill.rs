@@ -44,8 +44,8 @@ impl Master {
         }
     }
 
-    /// Keeps the kill if an agent that has not re-registered yet may have the task; otherwise answers with
-    /// the task's state.
+    /// Defers the kill if the task may be on an agent that has yet to re-register; otherwise replies with the task's
+    /// state.
     fn kill_unknown(
         &mut self,
         framework: &FrameworkId,
@@ -81,7 +81,7 @@ impl Master {
         self.send_frame(link, body);
     }
 
-    /// Sends an agent that has re-registered the kills that waited for it.
+    /// Sends the deferred kills to an agent that has re-registered.
     pub(crate) fn send_waiting_kills(&mut self, agent: &AgentId, link: LinkId) {
         let tasks = self.agents.get(agent).map(|agent| agent.tasks.clone()).unwrap_or_default();
         for (framework, task) in &tasks {
@@ -103,7 +103,7 @@ impl Master {
         self.answer_waiting_kills();
     }
 
-    /// Answers kills whose task can no longer come back with any agent, as reconciliation does.
+    /// Answers deferred kills with a reconciliation update once no returning agent can have their task.
     pub(crate) fn answer_waiting_kills(&mut self) {
         let recovered = &self.agents.recovered;
         let answerable = self.agents.waiting_kills.extract_if(.., |_, kill| match &kill.agent {

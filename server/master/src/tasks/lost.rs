@@ -71,7 +71,7 @@ impl Master {
         task.remember(status);
         framework_mut.complete(Arc::new(task), limit);
         if is_partition_aware {
-            self.counters.task_ended(TaskState::Gone); // The others have already been sent TASK_LOST.
+            self.counters.task_ended(TaskState::Gone); // Other frameworks have already been sent TASK_LOST.
             self.send_master_update(framework, id, Some(&agent), gone);
         }
     }

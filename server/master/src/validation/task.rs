@@ -18,7 +18,7 @@ pub enum InvalidTask {
     /// The framework has a task with this id on an unreachable agent.
     #[error("Task reuses the ID of an unreachable task: {0}")]
     Unreachable(String),
-    /// The task names another agent than the offer.
+    /// The task and the offer name different agents.
     #[error("Task uses invalid agent {named} while agent {offered} is expected")]
     Agent {
         /// Agent named by the task.
@@ -43,7 +43,7 @@ pub enum InvalidTask {
     TooMuch {
         /// Resources that the task asks for.
         wanted: Resources,
-        /// Resources left of the offers.
+        /// Resources remaining in the offers.
         available: Resources,
     },
     /// The task limits a resource other than CPU and memory.
@@ -224,7 +224,7 @@ fn check_container(container: &pb::ContainerInfo) -> Result<(), &'static str> {
         let docker = container.docker.as_ref();
         let docker =
             docker.ok_or("DockerInfo 'docker' is not set for DOCKER typed ContainerInfo")?;
-        // Compat: Mesos refuses this parameter too, since it names the container itself.
+        // Compat: Mesos also refuses this parameter, because Mesos chooses the container's name.
         if docker.parameters.iter().any(|parameter| parameter.key == "name") {
             return Err("Parameter in DockerInfo must not be 'name'");
         }

@@ -109,8 +109,7 @@ fn embedded<T: Serialize>(message: Option<&T>) -> Option<Value> {
     message.and_then(|message| serde_json::to_value(message).ok())
 }
 
-/// Compat: in Mesos a staging task has no status. Here it has one with the progress of its launch, which is
-/// left out.
+/// Compat: in Mesos a staging task has no status, so the status that holds the launch progress is omitted.
 fn is_told(status: &pb::TaskStatus) -> bool {
     status.state != model::TaskState::Staging.number()
 }

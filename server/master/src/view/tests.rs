@@ -253,7 +253,7 @@ fn assert_golden(ours: impl serde::Serialize, golden: &Value, at: &str) {
     compare(&sorted(serde_json::to_value(ours).unwrap()), &sorted(golden.clone()), at);
 }
 
-/// Fails at the first difference and names its place, which is easier to read than two whole documents.
+/// Fails at the first difference and reports its path, which is easier to read than two whole documents.
 fn compare(ours: &Value, golden: &Value, at: &str) {
     match (ours, golden) {
         (Value::Object(a), Value::Object(b)) => {

@@ -370,8 +370,8 @@ impl World {
         }
     }
 
-    /// Whether a task that was reported as running has a running container, or the process has yet to handle the news
-    /// of its end.
+    /// Whether a task reported as running has either a running container or an exit event that the process has yet to
+    /// handle.
     fn tells_the_truth(&self, state: i32, task: &str) -> bool {
         let runs = |name: &String| self.engine.containers.get(name) == Some(&State::Running);
         state != TaskState::Running.number()
@@ -601,7 +601,7 @@ fn play(course: &Course) -> u32 {
     world.order(&["a", "b", "c"]);
     world.settle();
     world.course.kill_at = world.course.kill_at.min(world.step);
-    // The second task is killed now at the latest.
+    // Kill the second task now if that has not happened yet.
     if world.tick().is_err() {
         world.process = None;
     }

@@ -140,7 +140,7 @@ fn a_task_that_takes_longer_than_it_may_is_ended_at_once_and_has_failed_for_that
             Exit::Process(ProcessExit::Signaled(9)),
             "Command terminated with signal Killed",
         ),
-        // It ended on its own between the order and the signal.
+        // The task exited on its own between the kill request and the signal.
         (shell_task("t"), Exit::Process(ProcessExit::Exited(0)), "Command exited with status 0"),
     ] {
         let mut harness = Harness::admitted();
@@ -187,7 +187,7 @@ fn a_new_process_of_the_agent_gives_a_task_no_more_time() {
     }
     assert!(graces(&pass(&mut harness, 9)).is_empty());
     assert_eq!(graces(&pass(&mut harness, 1)), [0]);
-    // A process that starts before the container has ended knows why it has to end, even from a compacted journal.
+    // If the agent restarts before the container ends, it recovers the kill reason, even from a compacted journal.
     harness.journal = harness.agent.checkpoint();
     let effects = restart(&mut harness, &container, FoundState::Running);
     assert_eq!(graces(&effects), [0]);
@@ -195,7 +195,7 @@ fn a_new_process_of_the_agent_gives_a_task_no_more_time() {
     assert_eq!(last_status(&harness).reason(), Reason::MaxCompletionTimeReached);
 }
 
-/// How many seconds after the restart the container is removed, or `most` if that takes longer.
+/// Seconds from the restart until the container is removed, capped at `most`.
 fn stays(harness: &mut Harness, container: &str, ended: Option<Timestamp>, most: u64) -> u64 {
     harness.restart();
     harness.reconnect();

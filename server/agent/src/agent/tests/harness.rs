@@ -123,7 +123,7 @@ impl Harness {
         self.apply(Command::FrameArrived(ConnectionId(self.connection), Box::new(frame)))
     }
 
-    /// Opens a new link and re-registers, if necessary after waiting for the engine in vain.
+    /// Opens a new link and re-registers, letting the wait for the engine time out if necessary.
     pub(super) fn reconnect(&mut self) -> (Reregister, Vec<Effect>) {
         let mut opened = self.open();
         if frames(&opened).is_empty() {
@@ -189,7 +189,7 @@ impl Harness {
         self.apply(Command::ContainerEnded(key(task), container.clone(), exit))
     }
 
-    /// Acknowledges the update of a task that is in flight.
+    /// Acknowledges a task's in-flight update.
     pub(super) fn acknowledge_head(&mut self, task: &str) -> Vec<Effect> {
         let snapshot = self.agent.snapshot();
         let head =

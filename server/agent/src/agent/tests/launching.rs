@@ -361,7 +361,7 @@ fn an_ended_container_is_removed_in_time() {
 fn a_container_made_while_its_launch_is_called_off_is_removed_before_its_end_is_told() {
     let mut harness = Harness::admitted();
     let launch = launch(&harness.run("nginx.1"));
-    // The kill overtakes the report that the image is ready, so the container may be being created already.
+    // The kill arrives before the image-ready report, so container creation may already be under way.
     harness.kill("nginx.1", None);
     harness.apply(Command::ImageReady(launch.task.clone(), launch.container.clone()));
     let (task, container) = (launch.task, launch.container);

@@ -1,4 +1,4 @@
-//! Whatever happens in whatever order, updates are neither lost nor reordered, and no container is started twice.
+//! For any sequence of events, updates are neither lost nor reordered, and no container is started twice.
 
 use std::collections::{BTreeMap, BTreeSet};
 

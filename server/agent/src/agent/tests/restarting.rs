@@ -117,7 +117,7 @@ fn a_kill_that_arrives_before_the_engine_answers_is_carried_out_then() {
     assert_eq!(harness.state("b"), TaskState::Killed);
 }
 
-/// The container whose launch is discarded, from among the effects.
+/// Searches the effects for the container whose launch is discarded.
 fn discarded(effects: &[Effect]) -> Option<&model::ContainerId> {
     effects.iter().find_map(|effect| match effect {
         Effect::Discard { container, .. } => Some(container),

@@ -103,12 +103,12 @@ pub const CARRIED_OUT: &[&str] = &[
     "log-opt",
 ];
 
-/// Options that have no effect, here or in `docker run`: they only tell the `docker` command how to behave in its
-/// terminal, and the kernel no longer has a limit for its own memory.
+/// Options that have no effect, here or in `docker run`. They control either the terminal behaviour of the `docker`
+/// command or the kernel memory limit, which Linux has dropped.
 pub(super) const WITHOUT_EFFECT: [&str; 6] =
     ["attach", "detach", "detach-keys", "sig-proxy", "quiet", "kernel-memory"];
 
-/// Options of which only some values are supported: these values, and why there are no others.
+/// Partly supported options, with the supported values and the reason for the restriction.
 pub(super) const OF_ONE_KIND: [(&str, &[&str], &str); 2] = [
     ("isolation", &["default"], "other modes exist only on Windows"),
     ("disable-content-trust", &["true", "1", "t", "T"], "image signatures are not verified"),

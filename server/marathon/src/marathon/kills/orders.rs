@@ -58,8 +58,8 @@ impl Orders {
         self.kills.contains_key(task)
     }
 
-    /// Takes the kills to send at `now`: those that have been unanswered for `retry`, and new ones as long as
-    /// fewer than `most` are in flight.
+    /// Takes the kills to send at `now`: retries of kills unanswered for `retry`, plus new kills up to a limit of
+    /// `most` in flight.
     pub(crate) fn take_due(
         &mut self,
         now: Instant,

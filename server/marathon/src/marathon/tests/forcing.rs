@@ -94,7 +94,7 @@ fn cancel(world: &mut World, upgrade: &Deploying, force: bool) -> Option<Reply> 
 fn a_rollback_brings_the_old_definition_back_wherever_the_process_dies() {
     let act = |world: &mut World, upgrade: &Deploying| {
         if cancel(world, upgrade, false).is_none() {
-            // The rollback has either happened or not.
+            // The rollback is atomic.
             let again = cancel(world, upgrade, false);
             let unknown = Reply::Refused(Refusal::DeploymentUnknown(upgrade.id.clone()));
             assert!(matches!(again, Some(Reply::Deploying(_))) || again == Some(unknown));

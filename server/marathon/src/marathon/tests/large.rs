@@ -1,4 +1,4 @@
-//! Changes with many apps: no record grows with them, and they continue after a restart like small ones.
+//! Changes to many apps: record sizes stay bounded, and the changes resume after a restart just like small ones.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -173,7 +173,7 @@ fn at_most_a_hundred_kills_are_under_way() {
     world.calls.clear();
     world.change(vec![AppChange::Delete(id("/many"))], true).unwrap();
     for _ in 0..50 {
-        world.send(Command::Tick); // Each takes a few more out of service.
+        world.send(Command::Tick); // Each tick decommissions a few more instances.
     }
     let kills =
         |world: &World| world.calls.iter().filter(|call| matches!(call, Call::Kill { .. })).count();

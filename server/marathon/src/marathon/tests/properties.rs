@@ -69,7 +69,7 @@ fn pick(world: &World, number: usize) -> Option<model::TaskId> {
     (!tasks.is_empty()).then(|| tasks[number % tasks.len()].clone())
 }
 
-/// A confirmed change must be in effect; one without a reply may have happened or not.
+/// A confirmed change must be in effect; an unanswered one may or may not be.
 fn change(world: &mut World, change: AppChange, force: bool) {
     let app = change.app().clone();
     if let Some(Ok(deploying)) = world.try_change(vec![change], force) {

@@ -151,7 +151,7 @@ fn healthy() -> Outcome {
 
 fn start(now: Instant, seed: u128) -> Start {
     let wall = Timestamp::from_millis(BEGINNING + i64::try_from(now.as_millis()).unwrap());
-    // Limits so low that every change of several apps needs several records, and most larger kills several commands.
+    // Low limits, so that multi-app changes span several records and most large kills span several commands.
     let settings = Settings {
         apps_per_record: 1,
         max_instances_per_command: 3,
@@ -399,7 +399,7 @@ impl World {
         true
     }
 
-    /// The master reports, unasked, the tasks that the core believes to be active, and then all tasks.
+    /// The master sends unsolicited updates: first for the tasks that the core considers active, then for all tasks.
     pub(super) fn reconcile(&mut self) {
         let believed = self.core.snapshot().instances;
         let believed = believed.values().flat_map(|instances| instances.values());

@@ -53,7 +53,7 @@ fn check_no_image(container: &PostedContainer, found: &mut Violations) {
     }
 }
 
-/// The agent refuses paths with `..` in volumes of commands, because symbolic links decide where they lead.
+/// The agent rejects `..` in the volume paths of commands, because symbolic links can change how such paths resolve.
 fn check_no_parent(index: usize, volume: &Volume, found: &mut Violations) {
     for (name, text) in [("containerPath", &volume.container_path), ("hostPath", &volume.host_path)]
     {

@@ -1,4 +1,4 @@
-//! Explanations for people: next to the original's error keys, and for bodies that are not JSON.
+//! Human-readable explanations for the original's error keys and for bodies that are not JSON.
 
 use serde_json::{Value, json};
 

@@ -71,8 +71,7 @@ proptest! {
                 }
             }
             let after = watched(&fixture.machine);
-            // Applied one by one, the reported changes fit the state before the entry and lead to the state
-            // after it.
+            // Replaying the reported changes on the state before the entry must yield the state after it.
             let mut known: BTreeSet<_> = before.keys().cloned().collect();
             let mut touched = BTreeSet::new();
             for change in fixture.machine.changes() {
