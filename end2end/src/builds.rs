@@ -1,8 +1,7 @@
 //! Two builds of the program installed one after the other at the same path, as a package manager does it.
 //!
-//! The earlier build is the program itself with a few characters changed, both in the program and in the executor
-//! embedded in it, whose file therefore has another name. It behaves exactly like the later build, but the two builds
-//! exchange data between different files.
+//! The "earlier" build is a copy of the program with a few characters patched, including in the embedded executor,
+//! which therefore gets a different file name. The two builds behave identically but run from different files.
 
 use std::{
     fs,

@@ -104,7 +104,7 @@ impl Cluster {
         self.hosts.as_ref()
     }
 
-    /// Uses another program file than the one under test from the next start on.
+    /// Replaces the binary under test, taking effect at the next start.
     pub fn start_from(&mut self, program: PathBuf) {
         self.program = program;
     }
@@ -136,8 +136,7 @@ impl Cluster {
         let answer = until("the cluster answers", START, async || {
             if let Some(process) = self.process.as_mut() {
                 let end = process.try_wait()?;
-                // Nothing can answer any more. Keep trying anyway, because only the error at the deadline includes the
-                // logs.
+                // The cluster is dead, but keep retrying: only the time-out error includes the logs.
                 ensure!(end.is_none(), "`ekiden local` exited: {end:?}");
             }
             let is_single =

@@ -30,7 +30,7 @@ const NETWORK: u8 = 252;
 /// Size limit of a packed folder in the repository.
 const MOST_BYTES: u64 = 100 * 1024;
 
-/// Files of running processes, files that nobody needs, and the executor's program, which is unpacked again anyway.
+/// Runtime files, unneeded files, and the executor binary, which is unpacked again anyway.
 const LEFT_OUT: [&str; 7] = [
     "./cluster_secret",
     "./control.sock",

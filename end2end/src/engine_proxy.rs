@@ -157,7 +157,7 @@ async fn accept(listener: UnixListener, mode: watch::Receiver<Mode>, rules: Rule
     while let Ok((agent, _)) = listener.accept().await {
         let (mode, rules) = (mode.clone(), Arc::clone(&rules));
         tokio::spawn(async move {
-            // Connections are meant to break here.
+            // Broken connections are expected here.
             let _ = connection(agent, mode, rules).await;
         });
     }

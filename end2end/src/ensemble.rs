@@ -38,7 +38,7 @@ pub struct Ensemble {
     home: File,
 }
 
-/// Which master leads what.
+/// The master that holds each leadership.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Leaders {
     pub raft: usize,
@@ -133,7 +133,7 @@ impl Ensemble {
         Ok(ensemble)
     }
 
-    /// The machine of a master, or with 0 that of the agent. A master is called `node`.
+    /// The machine of the given master, or of the agent for 0. A master's node is named `node`.
     pub fn machine(&self, number: usize) -> &OwnMachine {
         &self.machines[number]
     }
@@ -196,16 +196,16 @@ impl Ensemble {
     /// Waits until a master has exited, and returns its log.
     pub async fn exited(&mut self, master: usize) -> Result<String> {
         if let Some(mut process) = self.processes[master].take() {
-            // Waiting would close the input, which tells a node to stop.
+            // Waiting on the child would close its stdin, which tells a node to stop.
             let _input = process.stdin.take();
             timeout(PATIENCE, process.wait()).await.with_context(|| self.logs())??;
         }
         Ok(self.machines[master].log("node"))
     }
 
-    /// Makes something go wrong with a master until [`Self::heal`].
+    /// Injects a fault into a master until [`Self::heal`] is called.
     pub async fn inflict(&mut self, fault: Fault, master: usize) -> Result<()> {
-        // Packets to a hardware address that nobody has vanish without an error.
+        // Packets sent to an unused MAC address are dropped silently.
         let mute =
             |to| format!("ip neighbour replace 192.0.2.{to} lladdr 02:00:00:00:00:99 dev eth0;");
         let others = [next(master), next(next(master))];
@@ -255,7 +255,7 @@ impl Ensemble {
         agreed.await.with_context(|| self.logs())
     }
 
-    /// Runs `ekiden` against the cluster. Returns its output, or fails with it.
+    /// Runs `ekiden` against the cluster and returns its output. On failure, the error contains the output.
     pub async fn ekiden(&self, words: &[&str]) -> Result<String> {
         let output = self.machines[0]
             .command(self.machines[0].program())
@@ -281,15 +281,15 @@ impl Ensemble {
     }
 }
 
-/// What can happen to a master.
+/// A fault that can be injected into a master.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fault {
     Kill,
     Stop,
     Pause,
-    /// It reaches nobody, and nobody reaches it.
+    /// The master is cut off in both directions.
     CutLink,
-    /// What it sends to the other masters is lost. Clients and the agent still reach it.
+    /// Its packets to the other masters are dropped. Clients and the agent can still reach it.
     MuteTowardsMasters,
     StallDisk,
 }

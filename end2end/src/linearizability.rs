@@ -1,8 +1,8 @@
 //! Checks that the history of one register is linearizable, if no value is written twice.
 //!
-//! A write and the reads of its value form a group. If one operation of a group ends before another begins, the register
-//! held that value for all the time in between. A history is linearizable exactly if no read precedes its write, and no
-//! two groups each have to come before the other.
+//! A write and the reads of its value form a group. If one operation in a group ends before another begins, the
+//! register held that value throughout the gap. A history is linearizable if and only if no read precedes its write and
+//! no two groups must each precede the other.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

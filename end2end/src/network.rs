@@ -10,7 +10,7 @@ use anyhow::{Result, bail, ensure};
 
 use crate::waiting::until;
 
-/// How long another test may occupy a network that this one waits for.
+/// How long to wait for a network that another test is using.
 const TURN: Duration = Duration::from_secs(180);
 
 /// The port is kept open on the network's last address while the network is in use.
@@ -24,7 +24,7 @@ pub struct Network {
 }
 
 impl Network {
-    /// Third number of the first network. 127.0.0.0/24 is left for manual use.
+    /// Third octet of the first network. 127.0.0.0/24 is left for manual use.
     pub const FIRST: u8 = 20;
 
     /// Takes the first free network.
@@ -52,7 +52,7 @@ impl Network {
         .await
     }
 
-    /// The first three numbers of the network's addresses.
+    /// The first three octets of the network's addresses.
     pub fn start(&self) -> [u8; 3] {
         [127, 0, self.third]
     }

@@ -18,7 +18,7 @@ use tokio::{
 
 use crate::{cluster, waiting::until};
 
-/// How long a node may take until an expected condition holds.
+/// How long to wait for a node to reach an expected state.
 pub const PATIENCE: Duration = Duration::from_secs(30);
 
 /// A network namespace. It exists as long as the standard input of its holder process is open.

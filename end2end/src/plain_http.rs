@@ -1,4 +1,4 @@
-//! A minimal HTTP/1.1 client over a plain socket, for when the time of a request matters.
+//! A minimal HTTP/1.1 client over a plain socket, for timing-sensitive requests.
 
 use anyhow::{Context, Result, ensure};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};

@@ -86,7 +86,7 @@ async fn accept(
         let (server, is_down, refuses) =
             (Arc::clone(&server), is_down.clone(), Arc::clone(&refuses));
         tokio::spawn(async move {
-            // Connections are meant to break here.
+            // Broken connections are expected here.
             let _ = connection(browser, &server, is_down, &refuses).await;
         });
     }

@@ -61,7 +61,7 @@ impl SmallDisk {
 
 impl Drop for SmallDisk {
     fn drop(&mut self) {
-        // Lazy, because a process that a failed test did not wait for may still have open files.
+        // Unmount lazily: a process left behind by a failed test may still have files open.
         let _ = Command::new("umount").arg("--lazy").arg(&self.folder).output();
     }
 }

@@ -1,8 +1,8 @@
 //! Agents that crash, failing engines and lost machines: no task may be lost or run twice, and other containers must
 //! not be touched.
 //!
-//! How often a task ran is checked with the Docker Engine and in a file in the sandbox, to which every container
-//! appends a line when it starts.
+//! Task starts are counted through the Docker Engine and through a marker file in the sandbox. Each container appends a
+//! line to that file when it starts.
 
 mod engine_faults;
 mod engine_restarts;

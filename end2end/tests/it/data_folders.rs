@@ -32,7 +32,7 @@ async fn is_as_then(cluster: &Cluster, then: &Value) -> Result<()> {
     Ok(())
 }
 
-/// Checks that a task of that time, which has no container here, is reported as failed and was replaced.
+/// Checks that a task stored in the old folder, whose container is missing here, is reported as failed and replaced.
 async fn is_replaced(cluster: &Cluster, then: &Value, id: &str) -> Result<()> {
     cluster.settled(id, 1).await?;
     let now = data_folders::tasks(cluster, id).await?;

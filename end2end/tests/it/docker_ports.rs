@@ -228,8 +228,8 @@ impl Expected<'_> {
         mapped.as_u64().or_else(|| defined.as_u64())
     }
 
-    /// The port on which clients reach each declared port: its host port, or else its container port, which is the
-    /// declared one or one assigned to the task.
+    /// The port that clients connect to for each declared port: the host port if there is one, otherwise the (declared
+    /// or assigned) container port.
     fn effective(&self, host_ports: &[Option<u64>]) -> Result<Vec<u64>> {
         let environment = self.container.environment();
         let mut all = Vec::new();

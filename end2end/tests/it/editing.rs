@@ -101,7 +101,7 @@ async fn every_field_takes_every_key(cluster: &Cluster, browser: &Browser) -> Re
     Ok(())
 }
 
-/// A variable that refers to a secret is shown, but typing cannot turn it into a text.
+/// A variable that refers to a secret is shown, but cannot be overwritten with plain text.
 async fn a_secret_stays_a_secret(cluster: &Cluster, browser: &Browser) -> Result<()> {
     open_the_form(cluster, browser).await?;
     browser.click(&hook("json-toggle")).await?;
@@ -134,7 +134,7 @@ async fn back_asks_before_it_loses_anything(cluster: &Cluster, browser: &Browser
     browser.gone(&hook("dialog-keep"), RUNS).await?;
     let kept = browser.value(&hook("field-appId")).await?;
     ensure!(kept == "half", "the form contains `{kept}`");
-    // Esc asks as well. Pressed again, it returns to the form.
+    // Esc also asks for confirmation. A second Esc returns to the form.
     focus_is_at(browser, "field-appId").await?;
     browser.press(Key::Escape).await?;
     focus_is_at(browser, "dialog-keep").await?;

@@ -51,8 +51,8 @@ async fn by_hand(name: &str, reader: Reader) -> Result<()> {
         let story = Story { cluster: &cluster, browser: Some(browser) };
         story.tell().await?;
         let errors = browser.console_errors().await?;
-        // Ignored are: errors of the containers' own pages, which have no icon; the 409 that is expected when an app is
-        // scaled during a deployment; and Chromium's advice to serve downloads over HTTPS.
+        // Ignore favicon errors from the containers' own pages, the expected 409 from scaling an app during a
+        // deployment, and Chromium's advice to serve downloads over HTTPS.
         let asked = |error: &str| error.contains("/v2/apps/tomcat") && error.contains("409");
         let is_advice = |error: &str| error.contains("should be served over HTTPS");
         let is_ours =

@@ -59,7 +59,7 @@ async fn under_pressure_only_images_go_that_the_agent_pulled_and_nobody_needs() 
     let mut registry = Registry::start().await?;
     let mut cluster = Cluster::prepare(2, &[])?;
     let excluded = registry.push("excluded").await?;
-    // No disk has this much free space, so images are always to be removed.
+    // No disk has this much free space, so image collection is always triggered.
     let config = json!({"image_disk_headroom": 1.0, "image_disk_watch_interval": {"nanoseconds": 500_000_000},
         "excluded_images": [{"type": "DOCKER", "docker": {"name": excluded}}]});
     cluster.set("MESOS_IMAGE_GC_CONFIG", &config.to_string());

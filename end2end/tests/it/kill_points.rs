@@ -1,9 +1,8 @@
-//! The master exits right after its N-th durable write, before it reports the result to anybody, for every N of a
-//! sequence of changes: create, scale, upgrade, delete. Nothing acknowledged may be lost and no task may be started
-//! twice.
+//! Runs a sequence of changes (create, scale, upgrade, delete) once for every N. The master exits right after its N-th
+//! durable write, before reporting the result. Nothing acknowledged may be lost and no task may be started twice.
 //!
-//! How often a task ran is checked with the labels of its containers and in a file in the sandbox, to which every task
-//! appends its id when it starts.
+//! Task starts are counted through container labels and through a file in the sandbox. Each task appends its id to that
+//! file when it starts.
 
 use std::time::Duration;
 

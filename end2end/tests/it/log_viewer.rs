@@ -137,7 +137,7 @@ async fn number(browser: &Browser, script: &str) -> Result<f64> {
     browser.script(script).await?.as_f64().with_context(|| format!("`{script}` returned no number"))
 }
 
-/// Chinese lines, arranged so that the part that the page loads first starts in the middle of a character.
+/// Chinese lines, arranged so that the first chunk the page loads starts in the middle of a character.
 fn chinese_lines() -> String {
     let lines = (0..1_500).map(|number| format!("第{number}行:日志一切正常,没有错误\n"));
     let mut text: String = lines.collect();

@@ -163,7 +163,7 @@ async fn the_list_shows_on_a_tablet_how_many_instances_run() -> Result<()> {
         browser.go(&cluster.marathon("/ui/apps")).await?;
         let cell = format!("{} {}", row("/web"), hook("app-instances"));
         browser.text(&cell, |text| text == "3 of 3").await?;
-        // Both ends of the text must be on top of everything else.
+        // Neither end of the text may be covered by another element.
         let script = format!(
             "const cell = document.querySelector('{cell}');
             const text = document.createRange();

@@ -21,7 +21,7 @@ use xtask::{
 
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// The names that the guide's users know, and the units behind them.
+/// The service names used in the guide, and the systemd units they refer to.
 const OTHER_NAMES: [(&str, &str); 4] = [
     ("zookeeper", "ekiden-master"),
     ("mesos-master", "ekiden-master"),
@@ -41,7 +41,7 @@ async fn pack(program: PathBuf, version: &'static str, folder: &Path) -> Result<
     Ok(package.display().to_string())
 }
 
-/// Settings as an administrator writes them, in files and as variables, for addresses of the test's own.
+/// Writes the settings as an administrator would, in files and variables, using the test's own addresses.
 fn settings(machine: &DebianMachine) -> String {
     let (master, agent) = (machine.network().address(1), machine.network().address(11));
     format!(
@@ -197,7 +197,7 @@ async fn the_names_of_the_original_services_start_restart_and_stop_the_new_ones(
     Ok(())
 }
 
-/// Debian's `zookeeperd` without what it depends on: its service has an init script, but no unit.
+/// Debian's `zookeeperd` without its dependencies. The service has an init script but no systemd unit.
 const ZOOKEEPERD: &str = "
     mkdir -p /root/zookeeperd/DEBIAN /root/zookeeperd/etc/init.d
     cd /root/zookeeperd

@@ -18,8 +18,7 @@ const LIMIT: Duration = Duration::from_secs(90);
 /// A small web server that serves the files of its sandbox on the task's port.
 const SERVER: &str = "echo fine > good; exec busybox httpd -f -p $HOST:$PORT0 -h .";
 
-/// The command of a web server like [`SERVER`] that listens on loopback, where the agent's HTTP and TCP checks connect
-/// to tasks in the host network.
+/// Like [`SERVER`], but listens on loopback, which the agent's HTTP and TCP checks use for tasks on the host network.
 fn local_server() -> String {
     SERVER.replace("$HOST:", "127.0.0.1:")
 }

@@ -1,5 +1,5 @@
-//! Counts how often tasks were started: by the labels of their containers, and in a file in the sandbox, to which every
-//! task appends its id when it starts.
+//! Counts task starts through container labels and through a file in the sandbox. Each task appends its id to that file
+//! when it starts.
 
 use std::{
     collections::BTreeMap,

@@ -38,7 +38,7 @@ pub async fn find(name: &str) -> io::Result<Option<Account>> {
         return Ok(Some(Account { user, group, groups: vec![group] }));
     }
     let Some((user, group)) = ask("getent", &["passwd", "--", name]).await?.and_then(|users| {
-        // A directory service may spell the name differently, so the first line counts whatever its name is.
+        // A directory service may spell the name differently, so use the first line regardless of its name.
         let line = users.lines().next()?;
         numbers(line, line.split(':').next()?)
     }) else {

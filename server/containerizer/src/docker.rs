@@ -88,9 +88,9 @@ impl Default for DockerConfig {
 #[derive(Debug, Clone)]
 pub struct Docker {
     config: DockerConfig,
-    /// What the engine has told about itself. Another engine gets a new cell.
+    /// Cached information about the engine. The cell is replaced when the engine may have changed.
     facts: Arc<Mutex<Arc<OnceCell<Facts>>>>,
-    /// The API version agreed with the engine.
+    /// The API version negotiated with the engine.
     api: Arc<Mutex<Option<ApiVersion>>>,
     /// Containers that this process has created but not started.
     made: Arc<Mutex<BTreeMap<String, Made>>>,
@@ -174,7 +174,7 @@ impl Docker {
         }
     }
 
-    /// The error for an engine that does not answer. Another one may answer next.
+    /// The error for an unreachable engine. The next call may reach a different engine.
     fn unreachable(&self, operation: &str, reason: String) -> Error {
         self.forget_engine();
         Error::Unreachable { endpoint: self.endpoint(), operation: operation.to_owned(), reason }
@@ -277,7 +277,7 @@ impl Docker {
             let began = tokio::time::Instant::now();
             if let Ok(client) = self.client(&operation, self.config.call_timeout).await {
                 let options = WaitContainerOptionsBuilder::new().condition("not-running").build();
-                // Whatever the stream says, the state is read afterwards: it also tells whether memory ran out.
+                // Ignore the stream's result and read the container's state, which also reports OOM kills.
                 let _ended_or_broken = client.wait_container(name, Some(options)).next().await;
             }
             match self.exit(name).await {
@@ -306,7 +306,7 @@ impl Pauses {
         Self { next: Self::FIRST.min(longest), longest }
     }
 
-    /// Waits after an attempt. The pauses grow only while attempts fail quickly; after a long one they start over.
+    /// Backs off after an attempt. The delay grows while attempts fail quickly, and resets after a long attempt.
     async fn next(&mut self, attempt: Duration) {
         if attempt > self.longest {
             *self = Self::up_to(self.longest);

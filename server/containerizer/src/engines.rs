@@ -1,4 +1,4 @@
-//! Several engines as one: the name of a container tells which engine runs it.
+//! Combines several engines, routing each call by the container's name.
 //!
 //! If the agent does not use one of the engines, that engine has no containers, and creating one fails.
 

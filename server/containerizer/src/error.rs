@@ -65,7 +65,7 @@ pub enum Error {
         /// The reason, as reported by the executor.
         message: String,
     },
-    /// A command next to a running one could not be run, for example because its program was not found.
+    /// A second command could not be run alongside a task, for example because its program was not found.
     #[error("{message}")]
     Beside {
         /// The reason, as reported by the executor.

@@ -123,7 +123,7 @@ impl Fetcher {
     /// # Errors
     /// When the cache folder cannot be created or emptied.
     pub fn new(config: FetcherConfig) -> io::Result<Self> {
-        // This fails if a provider is already installed, which is then the same one.
+        // This fails only if the same provider is already installed.
         let _ = rustls::crypto::ring::default_provider().install_default();
         let client = download::client(config.stall_timeout).map_err(io::Error::other)?;
         let cache = Cache::empty(config.cache_dir.clone(), config.cache_size)?;
@@ -132,8 +132,8 @@ impl Fetcher {
 
     /// Fetches `items` into `sandbox` in order, and makes `owner` the owner of what was written.
     ///
-    /// Everything else in the sandbox, except for the output files, is considered a remainder of an earlier attempt
-    /// and removed first. So the task must not have been started.
+    /// Everything in the sandbox except the output files is treated as left over from an earlier attempt and removed
+    /// first, so call this only before the task starts.
     ///
     /// # Errors
     /// The error of the first item that fails. Dropping the future cancels the fetch.

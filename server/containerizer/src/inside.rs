@@ -1,4 +1,4 @@
-//! Access to running tasks for checks: runs a command in a task's container, or finds the way into its network.
+//! Gives checks access to running tasks: runs a command in a task's container, or locates the task's network.
 //!
 //! The default methods suit tasks that share everything with the agent; engines that isolate tasks override them.
 //! [`ByKind`] forwards each call to the engine that runs the container.
@@ -37,7 +37,7 @@ pub trait Inside: std::fmt::Debug + Send + Sync + 'static {
     }
 }
 
-/// Several engines as one: the name of a container tells which engine runs it.
+/// Combines several engines, routing each call by the container's name.
 #[derive(Debug, Clone, Default)]
 pub struct ByKind {
     /// Runs containers from images.

@@ -44,7 +44,7 @@ const LOOK: Duration = Duration::from_millis(20);
 /// How many times we try to remove a folder or cgroup that is still in use.
 const REMOVALS: u32 = 50;
 
-/// The limit of open files before this process raised its own. Commands get this one.
+/// The open-file limit from before this process raised it. Commands run with this original limit.
 static OPEN_FILES: OnceLock<Rlimit> = OnceLock::new();
 
 /// Where commands and the executor program are kept.
@@ -68,8 +68,8 @@ struct Inner {
 }
 
 impl Process {
-    /// Unpacks the executor, finds the usable cgroups, and raises this process's limit of open files, since
-    /// it needs one to watch each command.
+    /// Unpacks the executor, finds the usable cgroups, and raises this process's open-file limit, since watching each
+    /// command takes a file descriptor.
     ///
     /// # Errors
     /// When the folder cannot be written.

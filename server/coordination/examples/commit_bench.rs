@@ -1,9 +1,8 @@
 //! Measures how long a commit takes compared with a plain `fdatasync` on the same disk, and how long a start
 //! takes.
 //!
-//! Usage: `commit_bench [FOLDER] [WRITES] [ENTRIES]`. Prints a Markdown table. Every write has 300 bytes. The
-//! floor overwrites zero-filled space, as the log does, and alternates with the measurement that it is
-//! compared with.
+//! Usage: `commit_bench [FOLDER] [WRITES] [ENTRIES]`. Prints a Markdown table. Every write is 300 bytes. The baseline
+//! ("floor") overwrites zero-filled space, as the log does, and its samples are interleaved with the commits.
 #![expect(
     clippy::cast_precision_loss,
     clippy::disallowed_methods,
@@ -128,8 +127,8 @@ async fn measure(folder: &Path, writes: usize, entries: usize) -> Outcome {
     restarts(&folder.join("snapshot"), "with a snapshot", 4 << 20, entries).await
 }
 
-/// Alternates between both, so that other load on the machine affects them equally. Also measures many
-/// commands in one entry.
+/// Interleaves commits and baseline syncs, so that background load affects both equally. Also measures many commands in
+/// one entry.
 async fn one_proposer(
     folder: &Path,
     session: &Session,

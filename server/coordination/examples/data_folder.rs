@@ -60,7 +60,7 @@ async fn write(folder: &Path, round: u32) -> Outcome {
             format!("/written/{round}/{index:02}"),
             format!("value {round} {index}"),
         )];
-        // Every fifth write deletes the record before its own.
+        // Every fifth write deletes the previous record.
         if index % 5 == 4 {
             writes.push(RecordWrite::delete(format!("/written/{round}/{:02}", index - 1)));
         }

@@ -22,7 +22,7 @@ use crate::raft::{Image, LeaderId, LogId, Vote};
 use crate::replica::cluster_write;
 use crate::snapshot::format;
 
-/// Takes the place of the cluster's id, because a backup belongs to none.
+/// Placeholder for the cluster id, because a backup is not tied to a cluster.
 const NO_CLUSTER: u64 = 0;
 
 /// Why a backup was not restored.
@@ -77,13 +77,13 @@ pub async fn restore(backup: &Path, config: &Config) -> Result<(), RestoreError>
     log.save_vote(&vote).await.map_err(LogError::io("write", data_dir.log()))?;
     log.close().await;
     data_dir.set_newcomer(&Newcomer::new(config, None))?;
-    // This comes last, because a folder without it is refused.
+    // Write the identity last, so that a partly restored folder is rejected.
     Ok(data_dir.set_identity(identity)?)
 }
 
-/// Agents refuse a master with a lower epoch than one that they have followed, and the term is the high half of an
-/// epoch. Nobody knows how many elections the old cluster held after the backup, so the term follows the clock: one for
-/// every ten seconds since 1970, which fits until the year 2650.
+/// Agents reject a master whose epoch is lower than one they have already followed, and the term is the upper half of
+/// the epoch. The old cluster may have held any number of elections since the backup, so the term is derived from the
+/// clock: one term per ten seconds since 1970, which will not overflow before the year 2650.
 fn first_term(old: &Image, config: &Config) -> u64 {
     let by_clock = u64::try_from((config.wall_clock)().as_millis() / 10_000).unwrap_or(0);
     by_clock.max(old.applied.map_or(0, |id| id.leader_id.term) + 1_000)

@@ -89,7 +89,7 @@ pub(crate) fn has_healthy_majority(members: &[Member], apart_from: NodeId) -> bo
 /// Why a request to the cluster failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ClusterError {
-    /// The request is wrong, and nothing was changed.
+    /// The request is invalid, and nothing was changed.
     #[error("{0}")]
     Refused(String),
     /// The cluster did not answer. A change may still take effect.
@@ -182,7 +182,7 @@ impl Cluster {
     /// Stores a change of the members. The cluster carries it out in the background.
     ///
     /// # Errors
-    /// If the change is wrong or would cost the quorum, or if there is no raft leader.
+    /// If the change is invalid or would break the quorum, or if there is no raft leader.
     pub async fn change(&self, change: MemberChange) -> Result<(), ClusterError> {
         let changed = self.run(|replica| async move {
             match replica.remote_leader()? {
@@ -206,7 +206,7 @@ impl Cluster {
         .await
     }
 
-    /// Sets what answers [`Self::query`] on this master. It runs on raft's runtime, so it must hand real work elsewhere.
+    /// Sets this master's handler for [`Self::query`]. The handler runs on raft's runtime and must offload heavy work.
     pub fn answer_queries(&self, handler: Handler) {
         if let Some(replica) = self.replica.upgrade() {
             replica.queries.get_or_init(|| handler);
@@ -226,7 +226,7 @@ impl Cluster {
         .await
     }
 
-    /// Runs `work` on the node's runtime, to its end even if the caller gives up.
+    /// Runs `work` to completion on the node's runtime, even if the caller is cancelled.
     async fn run<T: Send + 'static, F>(
         &self,
         work: impl FnOnce(Arc<Replica>) -> F,

@@ -31,16 +31,16 @@ pub struct Config {
     pub data_dir: PathBuf,
     /// Connects this node with the others. Without it the node stays alone.
     pub network: Option<Arc<dyn Network>>,
-    /// `HOST:PORT` under which the others reach this node.
+    /// `HOST:PORT` at which the other nodes reach this one.
     pub address: String,
-    /// The masters that found the cluster. Once it exists, they only say where to look for it. With fewer than two,
-    /// this node founds a cluster alone.
+    /// The founding masters. Once the cluster exists, this list is used only for discovery. If it has fewer than two
+    /// entries, this node founds a cluster alone.
     pub masters: Masters,
     /// Whether this node may take part in founding a cluster. If not, it waits until it can join one.
     pub may_found: bool,
-    /// Receives what a start is waiting for, as a sentence for the operator.
+    /// Receives messages that tell the operator what startup is waiting for.
     pub waiting_for: watch::Sender<Option<String>>,
-    /// The intervals of raft and of leases.
+    /// Timing settings for raft and leases.
     pub timing: Timing,
     /// Newest entry format that this node announces. Only tests choose an older one, to act as an older version.
     pub newest_format: u16,
@@ -57,9 +57,9 @@ pub struct Config {
     /// Growth of the log, in bytes, after which a snapshot is written; [`SNAPSHOT_LOG_BYTES`] by default. If
     /// the last snapshot is larger than this, its size is used instead.
     ///
-    /// This keeps the data folder below three times this value, plus the three snapshots and the one being
-    /// written, plus three segments: the first, the last and a spare one. Log entries written during a
-    /// snapshot come on top, and so do the extra spare segments for a change of many megabytes.
+    /// The data folder stays below the sum of: three times this value, four snapshots (three kept, one being written),
+    /// and three segments (first, last and spare). This bound excludes log entries written during a snapshot and the
+    /// extra spare segments for a change of many megabytes.
     pub snapshot_log_bytes: u64,
     /// Exits the process with status 86 as soon as this many batches of the log are durable, before the last
     /// of them is acknowledged. Only for tests of what a crash leaves behind.
@@ -95,7 +95,7 @@ impl Config {
         }
     }
 
-    /// Tells the operator what the start is waiting for, unless that was said already.
+    /// Tells the operator what startup is waiting for, without repeating the same message.
     pub(crate) fn report_waiting(&self, sentence: &str) {
         if self.waiting_for.borrow().as_deref() != Some(sentence) {
             tracing::warn!("{sentence}");

@@ -131,7 +131,7 @@ impl DataDir {
         self.write("identity", format!("ekiden-node {format} {cluster:016x} {id}\n").as_bytes())
     }
 
-    /// What this node has told others while it had no cluster.
+    /// The status that this node announced before it belonged to a cluster.
     pub(crate) fn newcomer(&self) -> Result<Option<Newcomer>, DataDirError> {
         self.load("newcomer")
     }
@@ -243,7 +243,7 @@ fn lock(folder: &Path) -> Result<File, DataDirError> {
     };
     let mut note = note;
     match note() {
-        // The process id is only there for people, so a full disk must not keep the node from starting.
+        // The process id is only informational, so a full disk must not keep the node from starting.
         Err(error) if error.kind() == io::ErrorKind::StorageFull => {}
         noted => noted.map_err(failed("write", &path))?,
     }

@@ -16,12 +16,12 @@ pub enum Execution {
     Stepped(Stepped),
 }
 
-/// What a simulation decides for a node.
+/// The parts of a node's behaviour that a simulation controls.
 #[derive(Clone)]
 pub struct Stepped {
     /// Seeds every random choice, including raft's election time-outs.
     pub seed: u64,
-    /// Resolves when the disk takes its next step. A crash loses whatever is waiting for that.
+    /// Resolves when the disk takes its next step. A crash loses any writes still waiting for that step.
     pub disk_step: Arc<dyn Fn() -> BoxFuture<'static, ()> + Send + Sync>,
 }
 

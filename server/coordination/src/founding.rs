@@ -1,9 +1,9 @@
 //! How a master with an empty folder gets into a cluster.
 //!
-//! It asks all configured masters for their status, again and again. If one of them has a cluster, it applies to join.
-//! Otherwise the empty masters choose one founder: each pledges itself, durably and for good, to one with a lower number.
-//! A master that has not pledged, and whom a majority supports directly or through others, creates the cluster with
-//! itself as the only voter. The others then join it like any later member.
+//! The master polls all configured masters for their status. If one of them belongs to a cluster, it applies to join.
+//! Otherwise the empty masters choose a founder: each makes a durable, irrevocable pledge to support a lower-numbered
+//! master. A master that has not pledged and has the direct or transitive support of a majority creates the cluster,
+//! with itself as the only voter. The others then join like any later member.
 //!
 //! Invariant: there is at most one founder, because no master supports two, and two majorities always overlap.
 
@@ -24,14 +24,14 @@ use crate::node::StartError;
 use crate::peer::{self, Network, Request, Service, Status};
 use crate::random;
 
-/// Number of rounds after which the operator is told why a start takes longer.
+/// Number of rounds before the operator is told why startup is delayed.
 const QUIET_ROUNDS: u32 = 5;
 
 /// A master that belongs to no cluster yet.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Newcomer {
     pub(crate) node: NodeId,
-    /// Random id of its data folder, by which the cluster notices if the folder is emptied later.
+    /// Random id of its data folder, which lets the cluster detect that the folder was wiped.
     pub(crate) folder: u64,
     pub(crate) masters: Masters,
     /// The master that it supports as the founder.
@@ -39,7 +39,7 @@ pub(crate) struct Newcomer {
 }
 
 impl Newcomer {
-    /// Continues where an earlier process has stopped. A pledge is valid only for the list that it was made for.
+    /// Resumes from an earlier process's state. A pledge stays valid only if the list of masters is unchanged.
     pub(crate) fn new(config: &Config, earlier: Option<Self>) -> Self {
         let (node, masters) = (config.node, config.masters.clone());
         let folder = earlier.as_ref().map_or_else(|| random::generator().random(), |it| it.folder);
@@ -81,7 +81,7 @@ pub(crate) async fn find_cluster(
                 continue;
             }
             Decision::Join(members) => {
-                // The cluster does not cease to exist when its members fall silent.
+                // A cluster exists, so never found another one, even if its members stop responding.
                 may_found = false;
                 let member = members[round as usize % members.len()];
                 match apply(config, network, member, &own).await {
@@ -90,7 +90,7 @@ pub(crate) async fn find_cluster(
                     Admission::Postponed(reason) => reason,
                 }
             }
-            // Of two masters that disagree, the one that was started later gives up.
+            // When two masters disagree, the one that started later gives up.
             Decision::Conflict(reason) if round == 0 => return Err(StartError::Refused(reason)),
             Decision::Conflict(reason) | Decision::Wait(reason) => reason,
         };

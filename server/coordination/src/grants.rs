@@ -1,5 +1,5 @@
-//! The raft leader's side of leases: it grants renewals and closes the sessions of silent nodes. Voters have a part
-//! too: they elect no other leader while the lease of the last one may be valid.
+//! The raft leader's side of leases: it grants renewals and closes the sessions of unresponsive nodes. Voters also play
+//! a part: they do not elect a new leader while the previous leader's lease may still be valid.
 //!
 //! Invariant: a renewal is granted only if a quorum has confirmed the leader since the renewal arrived. Otherwise a
 //! deposed leader would go on extending a lease that its successor considers expired.
@@ -39,19 +39,19 @@ pub(crate) struct Renewal {
     /// How far the log is committed.
     pub(crate) committed: u64,
     pub(crate) members: Vec<Member>,
-    /// The leaders of [`Election::ALL`], for a member that is unfit and may not learn of them from its log.
+    /// The leaders of [`Election::ALL`]. Sent to an unhealthy member, whose own log may be out of date.
     pub(crate) leaders: Option<[Option<Leader>; 2]>,
 }
 
 /// What this node has promised to others.
 #[derive(Debug)]
 pub(crate) struct Grants {
-    /// When this node last acknowledged a leader. A process that starts assumes that its predecessor has just done so.
+    /// When this node last acknowledged a leader. After a restart, this is assumed to have just happened.
     heard_leader_at: Instant,
     /// When this node last asked a quorum for a lease of its own.
     asked_quorum_at: Instant,
     leading: Option<Leading>,
-    /// The leadership that this node has last handed over.
+    /// The last leadership that this node handed over.
     given_up: Option<LeaderId>,
     /// The last report of each member, and when it arrived.
     reports: BTreeMap<RaftId, (Instant, Progress)>,
@@ -83,16 +83,16 @@ impl Replica {
         lock(&self.grants).heard_leader_at = self.now();
     }
 
-    /// Whether every lease that rests on this voter has expired. Openraft has a similar rule, but forgets it at a
-    /// restart, at a transfer, and when a leader is deposed.
+    /// Whether all leases backed by this voter have expired. Openraft has a similar rule, but does not enforce it after
+    /// a restart, during a leadership transfer, or when a leader is deposed.
     pub(crate) fn may_vote(&self) -> bool {
         let (grants, timing, now) = (lock(&self.grants), self.config.timing, self.now());
         now >= grants.heard_leader_at + timing.election_timeout
             && now >= grants.asked_quorum_at + timing.quorum_lease()
     }
 
-    /// Stops asking for leases in the current leadership. Raft never resumes one that it has begun to hand over, so if
-    /// the successor fails, this node must become free to vote for another.
+    /// Stops requesting leases for the current leadership. Raft never resumes a leadership once its transfer has begun,
+    /// so this node must become free to vote for another candidate if the successor fails.
     pub(crate) fn give_up_leading(&self) {
         lock(&self.grants).given_up = self.leader();
     }

@@ -148,7 +148,8 @@ impl LeaseKeeper {
         }
     }
 
-    /// Whether this node's disk is full while the others can do without it. Otherwise it leads, so that reads work.
+    /// Whether to give up leading: this node's disk is full and the others form a healthy majority. Without such a
+    /// majority, the node keeps leading so that reads still work.
     fn should_stand_back(&self, members: &[Member]) -> bool {
         self.replica.log.storage().is_full()
             && has_healthy_majority(members, self.replica.config.node)
@@ -204,7 +205,7 @@ impl LeaseKeeper {
         self.session_lease.notice_lapse();
     }
 
-    /// Publishes leaders that this node's log does not have yet, so that it can still pass requests on to them.
+    /// Publishes leaders that are not in this node's log yet, so that requests can still be forwarded to them.
     fn follow(&self, leaders: [Option<Leader>; 2]) {
         for (election, leader) in Election::ALL.into_iter().zip(leaders) {
             let Some(leader) = leader else { continue };
@@ -222,7 +223,7 @@ impl LeaseKeeper {
         crate::raft::replace_if_other(&self.replica.members, members);
     }
 
-    /// Suspends the leaders of this node while it has no lease, and logs a warning if that lasts.
+    /// Suspends this node's leaders while it has no lease, and logs a warning if the lapse persists.
     fn look_at_lease(&self, lapse: &mut Lapse) {
         let now = self.session_lease.now();
         self.session_lease.notice_lapse();

@@ -4,7 +4,7 @@
 //! take part in elections, load their records and write them. Once a write is acknowledged, its entry is in
 //! the log, synced to disk, applied, and visible to every later [`Session::load`] of this process.
 //!
-//! Every node can write: its writes go to the raft leader, and are sent again if that changes. The leader of an
+//! Every node can write: writes are forwarded to the raft leader and resent after a leader change. The leader of an
 //! election may act only while the raft leader keeps renewing its node's lease ([`Lease`]). [`Cluster`] lists and
 //! changes the members. All raft types stay inside this crate.
 

@@ -4,9 +4,9 @@
 //! All requests that are waiting when the thread is free form one *group*: one write, one `fdatasync`, then
 //! the acknowledgements.
 //!
-//! Invariants: an append is acknowledged only after the `fdatasync` that covers it and after everything
-//! requested before it. Data on disk is either readable or refused with file and offset. Only the last group
-//! may be cut off at start, and only if part of it is missing and nothing valid follows it.
+//! Invariants: an append is acknowledged only after the `fdatasync` that covers it, and after all earlier requests.
+//! Unreadable data causes an error that names the file and offset. Recovery may discard only the last group, and only
+//! if that group is incomplete and nothing valid follows it.
 //!
 //! Segments whose entries are all purged are deleted once the purge itself is on disk.
 

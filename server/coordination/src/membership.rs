@@ -1,5 +1,5 @@
-//! Who is a member. Operators and joining masters change the [`Roster`], and the raft leader then brings raft's own
-//! membership in line with it (`reconciler.rs`). So a change that was acknowledged is finished by whichever node leads.
+//! Cluster membership. Operators and joining masters change the [`Roster`], and the raft leader then updates raft's own
+//! membership to match (`reconciler.rs`). An acknowledged change therefore completes even if the leader changes.
 
 mod discovery;
 mod reconciler;
@@ -51,7 +51,7 @@ pub(crate) fn lost_data(node: NodeId) -> String {
 }
 
 impl Replica {
-    /// The roster, which for a master that has always been alone lists only that master.
+    /// Returns the roster. If the cluster has only ever had one master, it lists just that master.
     pub(crate) fn roster(&self) -> Roster {
         match Roster::read(&self.published.state()) {
             stored if stored.is_empty() && self.identity.is_founder => Roster::founding(
@@ -69,7 +69,8 @@ impl Replica {
         self.roster().retired().filter(|id| membership.get_node(id).is_none()).collect()
     }
 
-    /// Passes an application on to the raft leader. Without one, a master that has lost its data can still be told so.
+    /// Forwards an application to the raft leader. Even without a leader, an applicant can be told that it lost its
+    /// data.
     pub(crate) async fn relay_application(
         &self,
         application: Application,
@@ -87,7 +88,7 @@ impl Replica {
         })
     }
 
-    /// Decides an application. Only the raft leader can.
+    /// Accepts or rejects an application. Works only on the raft leader.
     pub(crate) async fn admit(&self, application: &Application) -> Result<Admission, Unavailable> {
         let Application { node, address, folder, newest_format } = application;
         self.edit_roster(|roster| {
@@ -110,7 +111,7 @@ impl Replica {
         .await
     }
 
-    /// Applies an operator's change. Only the raft leader can.
+    /// Applies an operator's change. Works only on the raft leader.
     pub(crate) async fn change_members(
         &self,
         change: &MemberChange,
@@ -122,7 +123,7 @@ impl Replica {
         .await
     }
 
-    /// Calls `edit` with the newest roster, and stores the roster if that has changed it.
+    /// Calls `edit` on the latest roster and stores the result if it differs.
     pub(crate) async fn edit_roster<T>(
         &self,
         edit: impl FnOnce(&mut Roster) -> T,
@@ -139,7 +140,7 @@ impl Replica {
         Ok(outcome)
     }
 
-    /// Raises the feature level to what all members understand. Only the raft leader can.
+    /// Raises the feature level to the highest that all members support. Works only on the raft leader.
     pub(crate) async fn raise_feature_level(&self) -> Result<(), Unavailable> {
         let higher = || {
             let supported = features::supported_by(&self.current_members())?;
@@ -148,7 +149,7 @@ impl Replica {
         if higher().is_none() {
             return Ok(());
         }
-        // No older master may join between the decision and the write.
+        // A master running an older version must not join between the decision and the write.
         let _alone = self.roster_lock.lock().await;
         let leader = self.confirm().await?.leader_id;
         if let Some(level) = higher() {

@@ -88,8 +88,8 @@ impl Drop for RaftRuntime {
 }
 
 impl Node {
-    /// Starts the node and returns once its new session is open. That takes a majority of the masters, so it may take
-    /// for ever; [`Config::waiting_for`] says why.
+    /// Starts the node and returns once its new session is open. This requires a majority of the masters, so it may
+    /// wait indefinitely; [`Config::waiting_for`] reports the reason.
     ///
     /// By then, all writes acknowledged earlier are applied, and the sessions of this node's earlier
     /// processes are closed.
@@ -108,7 +108,7 @@ impl Node {
             .thread_name("raft")
             .on_thread_start(raise_priority)
             .enable_all();
-        // Lets another thread take over a task that waits behind a long one.
+        // Lets another thread steal a task that is queued behind a long-running one.
         #[cfg(tokio_unstable)]
         builder.disable_lifo_slot();
         let runtime = builder.build()?;

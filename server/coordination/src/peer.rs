@@ -34,8 +34,8 @@ pub type Handler = Arc<dyn Fn(Bytes) -> BoxFuture<'static, Bytes> + Send + Sync>
 
 /// Carries requests between masters. Its methods are called on the node's runtime.
 pub trait Network: Send + Sync + 'static {
-    /// Sends a request and returns the reply. Fails once nothing has moved for `patience`. A large request must not
-    /// delay a small one.
+    /// Sends a request and returns the reply. Fails after `patience` without progress. A large request must not delay a
+    /// small one.
     fn call(
         &self,
         address: &str,
@@ -43,7 +43,7 @@ pub trait Network: Send + Sync + 'static {
         patience: Duration,
     ) -> BoxFuture<'static, io::Result<Bytes>>;
 
-    /// Starts answering requests. The handler runs to its end even if the caller is gone.
+    /// Starts answering requests. The handler runs to completion even if the caller disconnects.
     ///
     /// # Errors
     /// If requests cannot be received.
@@ -100,7 +100,7 @@ pub(crate) struct Peers {
     network: Option<Arc<dyn Network>>,
     identity: Identity,
     published: Arc<Published>,
-    /// Where members have answered. This comes before the roster, which may be out of date on this node.
+    /// The addresses at which members have answered. They override this node's roster, which may be out of date.
     found: Mutex<BTreeMap<RaftId, String>>,
     /// The kind of error that was last logged for each member that does not answer.
     failing: Mutex<BTreeMap<RaftId, io::ErrorKind>>,
@@ -123,7 +123,7 @@ impl Peers {
         }
     }
 
-    /// Remembers where a member has answered.
+    /// Records the address at which a member answered.
     pub(crate) fn found(&self, member: RaftId, address: String) {
         lock(&self.found).insert(member, address);
     }
@@ -142,7 +142,7 @@ impl Peers {
         self.call_within(to, message, self.timing.stall_timeout()).await
     }
 
-    /// Like [`Self::call`], with another time-out.
+    /// Like [`Self::call`], with a custom time-out.
     pub(crate) async fn call_within<T: DeserializeOwned>(
         &self,
         to: RaftId,

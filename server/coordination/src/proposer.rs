@@ -3,9 +3,9 @@
 //! It numbers the writes of the node session, so that the state machine can tell a retry from a new write,
 //! and keeps many writes in flight. When the queue is full, callers wait.
 //!
-//! Invariant: the writes of one leadership that commit are a prefix of those that were requested. An invalid
-//! write is refused here, before it gets a place in the log, and then all later writes of that leadership are
-//! refused too. When the state machine refuses the fence of a write, that leadership is over for good.
+//! Invariant: the committed writes of a leadership are always a prefix of its requested writes. An invalid write is
+//! refused here, before it enters the log, and so are all later writes of that leadership. Once the state machine
+//! rejects a write's fence, that leadership has ended permanently.
 //!
 //! A change is proposed only once the log has room for all of it.
 
@@ -363,7 +363,7 @@ impl Proposals {
         Ok(async move { done(applied.await?) })
     }
 
-    /// Proposes the chunks that the completing write will apply. Returns their number.
+    /// Proposes the chunks that the final write will apply. Returns the number of chunks.
     async fn stage(
         &self,
         session: SessionId,
@@ -373,7 +373,7 @@ impl Proposals {
         let mut in_flight = FuturesUnordered::new();
         let mut count = 0;
         for (index, records) in (0..).zip(parts) {
-            // The outcome of a chunk does not matter: if one is missing, the completing write is refused.
+            // The outcome of a chunk does not matter: if one is missing, the final write is refused.
             if in_flight.len() >= CHUNKS_IN_FLIGHT {
                 in_flight.next().await;
             }
@@ -408,8 +408,8 @@ fn size(record: &RecordWrite) -> usize {
     record.path.len() + record.value.as_ref().map_or(0, bytes::Bytes::len)
 }
 
-/// Splits records into parts of at most `limit` bytes, or of a single larger record. Usually there is one
-/// part, or none.
+/// Splits records into parts of at most `limit` bytes; a larger record gets its own part. Usually there is at most one
+/// part.
 fn cut(records: Vec<RecordWrite>, limit: usize) -> Vec<Vec<RecordWrite>> {
     let mut parts: Vec<Vec<RecordWrite>> = Vec::new();
     let mut space = 0;

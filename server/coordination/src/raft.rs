@@ -34,7 +34,7 @@ pub(crate) type LogId = openraft::type_config::alias::LogIdOf<TypeConfig>;
 /// One raft leadership: a term and the node that won it. Later leaderships are greater.
 pub(crate) type LeaderId = openraft::type_config::alias::LeaderIdOf<TypeConfig>;
 
-/// A member's id in raft. Raft must never see an id again with an empty log, so a replaced member gets a new one.
+/// A member's raft id. An id must never be reused with an empty log, so a replaced member gets a new one.
 pub(crate) type RaftId = u64;
 
 /// Masters are numbered from 1 to 255, as in ZooKeeper.
@@ -107,7 +107,7 @@ pub(crate) fn config(cluster_name: String, timing: Timing) -> Config {
         heartbeat_interval: millis(timing.heartbeat_interval()),
         election_timeout_min: millis(timing.election_timeout / 2),
         election_timeout_max: millis(timing.election_timeout),
-        // A leader that can send but not receive must fall silent at times, or its followers never elect another.
+        // A leader that can send but not receive must pause its heartbeats, or its followers would never replace it.
         quorum_loss_probe_interval: Some(millis(timing.election_timeout * 2)),
         // A leader hands over before it is removed.
         removed_leader_step_down: StepDownPolicy::Never,

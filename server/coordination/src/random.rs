@@ -1,6 +1,6 @@
 //! The source of this crate's ids and of raft's time-outs, which a simulation can seed.
 //!
-//! The generator belongs to the thread, because openraft asks for randomness through a function without arguments.
+//! The generator is thread-local, because openraft asks for randomness through a function without arguments.
 
 use std::cell::RefCell;
 

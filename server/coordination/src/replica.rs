@@ -1,6 +1,6 @@
-//! A member whose raft instance is running: the state that its tasks share, and the basic questions to raft.
+//! A member whose raft instance is running: the state that its tasks share, and basic raft queries.
 //!
-//! Its other methods are next to their subjects, in `grants.rs`, `submitter.rs`, `membership.rs` and `peer/service.rs`.
+//! Its other methods are grouped by topic in `grants.rs`, `submitter.rs`, `membership.rs` and `peer/service.rs`.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -38,7 +38,7 @@ pub(crate) struct Replica {
     pub(crate) accepted: Mutex<Accepted>,
     /// The members as the raft leader last described them; empty while this node has no contact with one.
     pub(crate) members: watch::Sender<Vec<Member>>,
-    /// Held from reading the roster until the changed one has committed. Changes are too rare to need an actor.
+    /// Held from reading the roster until the update commits. Changes are too rare to need an actor.
     pub(crate) roster_lock: tokio::sync::Mutex<()>,
     pub(crate) roster_changed: Notify,
     pub(crate) queries: OnceLock<Handler>,
@@ -113,7 +113,7 @@ impl Replica {
         while metrics.changed().await.is_ok() {}
     }
 
-    /// The members that vote in every part of the last committed membership.
+    /// The voters of the last committed membership. During joint consensus, only those in both configurations.
     pub(crate) fn voters(&self) -> BTreeSet<RaftId> {
         let stored =
             Arc::clone(&self.raft.server_metrics().borrow_watched().committed_membership_config);
@@ -121,8 +121,8 @@ impl Replica {
         stored.voter_ids().filter(|id| parts.iter().all(|part| part.contains(id))).collect()
     }
 
-    /// Has a quorum confirm that this node leads, and waits until everything committed by then is applied here.
-    /// Returns an entry of this leadership that is at or after all of that.
+    /// Confirms this node's leadership with a quorum, and waits until all entries committed by then are applied
+    /// locally. Returns a log id from this leadership that is at or after all of those entries.
     pub(crate) async fn confirm(&self) -> Result<LogId, Unavailable> {
         let confirmed = self.raft.ensure_linearizable(ReadPolicy::ReadIndex);
         match timeout(self.config.timing.quorum_lease(), confirmed).await {

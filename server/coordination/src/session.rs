@@ -99,7 +99,7 @@ impl Session {
         }
     }
 
-    /// Waits until the candidate leads. Returns `None` if its node is gone, together with its session.
+    /// Waits until the candidate leads. Returns `None` if its session ended, which deletes its election node.
     async fn until_elected(
         &self,
         election: Election,

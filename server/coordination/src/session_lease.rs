@@ -105,8 +105,8 @@ impl SessionLease {
         }
     }
 
-    /// Stops acting for the current session, and returns its id. This must come before asking to close the session,
-    /// because another master may learn of that first, and take over.
+    /// Stops acting for the current session and returns its id. Call this before closing the session, because another
+    /// master may see the close first and take over.
     pub(crate) fn give_up(&self) -> SessionId {
         let session = self.session();
         self.given_up.store(session.0, Ordering::Release);

@@ -4,9 +4,9 @@
 //! once it is complete and durable. The newest three snapshots are kept, and the log from the oldest of them
 //! on.
 //!
-//! Invariants: raft never waits for a snapshot and is not told of one that failed. A file with a snapshot's
-//! name was complete once, so if it is invalid it was damaged later. A damaged newest snapshot is skipped
-//! only if the log still reaches back to an older one.
+//! Invariants: raft never waits for a snapshot and is not told about failed ones. A file gets its final name only when
+//! complete, so an invalid one must have been damaged later. If the newest snapshot is damaged, it is skipped only if
+//! the log still reaches back to an older one.
 
 pub(crate) mod format;
 mod scheduler;
@@ -107,7 +107,7 @@ impl Snapshots {
         })))
     }
 
-    /// Returns the state to start from: the newest snapshot that the log continues, or `None` for the log alone.
+    /// Returns the newest snapshot that the log follows without a gap, or `None` to start from the log alone.
     pub(crate) fn restore(&self, log: &LogBounds) -> Result<Option<Image>, LogError> {
         let mut damage = None;
         loop {
@@ -240,7 +240,7 @@ impl Snapshots {
 
     /// Registers a durable snapshot and deletes the surplus ones.
     ///
-    /// The new snapshot is valid even if an old one cannot be deleted, which is tried again with the next one.
+    /// The new snapshot is valid even if deleting an old one fails. The deletion is retried after the next snapshot.
     fn keep(&self, snapshot: Kept) {
         let mut gone = Vec::new();
         {
@@ -294,7 +294,7 @@ impl Snapshots {
         self.0.stop.cancel();
         let scheduler = self.0.scheduler.lock().unwrap_or_else(PoisonError::into_inner).take();
         if let Some(scheduler) = scheduler {
-            // It ends on its own. If it panicked, that does not matter any more.
+            // The scheduler exits on its own, and a panic in it no longer matters.
             let _ = scheduler.await;
         }
         lock(&self.0.guard).take();
@@ -367,7 +367,7 @@ impl Write for Synced {
     }
 }
 
-/// Gives this thread the lowest priority. If that is not allowed, the normal one does no harm.
+/// Gives this thread the lowest priority. Failure is harmless: the thread keeps its normal priority.
 fn lower_priority() {
     if let Err(error) = rustix::process::setpriority_process(Some(rustix::thread::gettid()), NICE) {
         tracing::debug!("could not lower the priority of the snapshot thread: {error}");

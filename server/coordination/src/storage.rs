@@ -84,7 +84,7 @@ impl LogSpace {
         });
     }
 
-    /// Reports that a segment was created. Returns the reason why that had failed before, if it had.
+    /// Reports that a segment was created. Returns the previous failure reason, if any.
     pub(crate) fn segment_created(&self) -> Option<NoSpace> {
         let mut before = None;
         self.change(|state| {
@@ -175,7 +175,7 @@ impl LogSpace {
         1 + beyond_one.div_ceil((self.segment - self.segment / 8).max(1))
     }
 
-    /// Waits until changes of this many bytes fit, ordering more segments if necessary.
+    /// Waits until changes of this many bytes fit, requesting more segments if necessary.
     ///
     /// # Errors
     /// If one of those segments cannot be created.
@@ -211,7 +211,7 @@ impl LogSpace {
             if let Some(orders) = orders.upgrade() {
                 orders.spares(self.spares_for(bytes));
             }
-            // Earlier writes may use up the new segments, so the order is repeated after each of them.
+            // Earlier writes may use up the new segments, so request segments again after each write.
 
             let _ = states
                 .wait_for(|state| fits(state) || (state.reserved, state.spares) != before)
@@ -255,12 +255,12 @@ impl Drop for Reservation {
 #[derive(Debug, Clone, Default)]
 pub struct Storage {
     no_space: Option<watch::Receiver<Option<NoSpace>>>,
-    /// The space left in the log. If it is unknown, nothing may be written while there is no room.
+    /// The space left in the log. If unknown, no writes are allowed while the log cannot grow.
     log: Option<(LogSpace, Weak<WriterHandle>)>,
 }
 
 impl Storage {
-    /// Follows a channel that tells why there is no room. While there is none, nothing may be written.
+    /// Follows a channel that reports why the log cannot grow. No writes are allowed while it reports a reason.
     pub fn new(no_space: watch::Receiver<Option<NoSpace>>) -> Self {
         Self { no_space: Some(no_space), log: None }
     }

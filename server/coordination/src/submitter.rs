@@ -1,7 +1,7 @@
 //! Gets this node's proposals into the log, in order, whichever node leads.
 //!
-//! All waiting proposals form one batch, which the leader appends as a whole. The batch is sent again until a leader
-//! has committed it, and only then does the next one leave. The state machine recognises a repeated write by its number.
+//! All waiting proposals form one batch, which the leader appends atomically. The batch is retried until a leader
+//! commits it; only then is the next one sent. The state machine deduplicates writes by sequence number.
 //!
 //! Invariant: proposals are applied in order and without gaps, and a proposal is answered only after it was applied on
 //! this node. A change of leader is never an error.
@@ -72,8 +72,8 @@ pub(crate) struct Committed {
 
 /// The last batch that the leader has accepted from each member.
 ///
-/// A batch that the network has delayed must not land after a later one: it could open a session again. Its sender had
-/// not applied the later batch, which gives it away.
+/// A delayed batch must not be appended after a newer one, because it could reopen a session. Such a batch is detected
+/// by its `applied` index, which is lower than the index of the newer batch.
 #[derive(Debug, Default)]
 pub(crate) struct Accepted(BTreeMap<(LeaderId, RaftId), LastBatch>);
 

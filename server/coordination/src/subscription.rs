@@ -5,7 +5,7 @@
 //! ([`Event::Resync`]). A subscription also starts with a resync, so a reader that handles one needs nothing
 //! special for the start.
 //!
-//! Invariant: a resync and all changes after it lead to the state at the zxid of the last change. The changes
+//! Invariant: applying all subsequent changes to a resync yields the state at the zxid of the last change. The changes
 //! of one entry arrive together.
 
 use std::collections::VecDeque;
@@ -140,7 +140,7 @@ impl Subscription {
         Self { queue, published, ended, since: Zxid::default() }
     }
 
-    /// Waits for the next event, of which the first is a resync. Returns `None` once the node has stopped.
+    /// Waits for the next event. The first is always a resync. Returns `None` once the node has stopped.
     pub async fn next(&mut self) -> Option<Event> {
         loop {
             if let Some(event) = self.take() {

@@ -1,4 +1,4 @@
-//! Looks up the ids of a user in the two files that every system has.
+//! Looks up the ids of a user in `/etc/passwd` and `/etc/group`.
 //!
 //! Users of directory services are not listed in them. Looking those up takes plug-ins of the C library, which a small
 //! static program cannot load, so the agent does that and passes the ids along.

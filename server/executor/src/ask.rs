@@ -77,7 +77,7 @@ fn watch(mut reaper: Reaper, asked: &File, executor: &Identity) -> TaskExit {
         }
         let mut watched = vec![PollFd::new(&reaper, PollFlags::IN)];
         if !is_over {
-            // Nothing more is written there, so it only becomes readable when it is closed.
+            // The agent writes nothing more to this pipe, so it becomes readable only when closed.
             watched.push(PollFd::new(asked, PollFlags::IN));
             watched.extend(handle.as_ref().map(|handle| PollFd::new(handle, PollFlags::IN)));
         }

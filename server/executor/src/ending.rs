@@ -9,7 +9,7 @@ pub struct Ending {
     pub how: TaskExit,
     /// Set if it needed more memory than its limit.
     pub out_of_memory: Option<OutOfMemory>,
-    /// Set if it was refused further processes.
+    /// Set if it hit its process limit.
     pub out_of_processes: Option<OutOfProcesses>,
 }
 
@@ -40,12 +40,12 @@ pub struct OutOfMemory {
 pub struct OutOfProcesses {
     /// The maximum number of processes and threads.
     pub limit: u64,
-    /// How often starting another one was refused.
+    /// How many attempts to start a process or thread were denied.
     pub refused: u64,
 }
 
 impl From<TaskExit> for Ending {
-    /// An ending without any shortage.
+    /// An ending in which no resource limit was hit.
     fn from(how: TaskExit) -> Self {
         Self { how, out_of_memory: None, out_of_processes: None }
     }

@@ -1,4 +1,4 @@
-//! The processes that become the task's program, and the commands beside it.
+//! The helper processes that `exec` the task's program, or a command that runs alongside the task.
 //!
 //! Such a process reports on a pipe if it fails; the pipe closes on its own once the program runs. For the task's own
 //! process, the pipe is its standard input. For a command beside the task it is the standard output, because the
@@ -24,12 +24,12 @@ use crate::account::Account;
 use crate::supervise::write_whole;
 use crate::{tree, volumes};
 
-/// Becomes the task's program, and returns only if that fails. The task's folder is the working directory.
+/// Execs the task's program, and returns only on failure. The task's folder is the working directory.
 pub(crate) fn run() -> ExitCode {
     report(stdin(), become_the_task)
 }
 
-/// Becomes a command beside the task, and returns only if that fails.
+/// Execs a command alongside the task, and returns only on failure.
 pub(crate) fn run_beside() -> ExitCode {
     report(stdout(), become_a_command)
 }
@@ -49,8 +49,8 @@ fn report(pipe: impl AsFd, become_it: impl FnOnce() -> Result<Infallible, String
     }
 }
 
-/// Waits until a process that was started to `enter` runs its program, and returns its pid. If that fails, the process
-/// is gone, and the error says why.
+/// Waits until an `enter` process has exec'd its program, and returns its pid. On failure, the process is gone and the
+/// error gives the reason.
 pub(crate) fn wait_for_program(process: &Child, report: impl Read) -> Result<Pid, String> {
     let pid = i32::try_from(process.id()).ok().and_then(Pid::from_raw);
     let pid = pid.ok_or_else(|| "the started process has an invalid pid".to_owned())?;
@@ -61,7 +61,7 @@ pub(crate) fn wait_for_program(process: &Child, report: impl Read) -> Result<Pid
     })
 }
 
-/// Reads a report to its end, which comes when the program starts; any text says why it does not.
+/// Reads the report pipe until it closes, which happens when the program starts. Any text is an error message.
 fn read_report(mut report: impl Read) -> Result<(), String> {
     let mut message = Vec::new();
     match report.read_to_end(&mut message) {
@@ -87,7 +87,7 @@ fn become_the_task() -> Result<Infallible, String> {
     execute(&spec.program, &spec.arguments, &environment)
 }
 
-/// Becomes the command, with empty input and discarded output.
+/// Execs the command, with empty input and discarded output.
 fn become_a_command() -> Result<Infallible, String> {
     let question = Question::read(&mut std::io::stdin().lock())
         .map_err(|error| format!("could not read the command of the check: {error}"))?;

@@ -8,7 +8,7 @@
 //! `ekiden-executor ask FOLDER` runs a command beside the task. The [`Question`] arrives on standard input, which then
 //! stays open for as long as somebody wants the answer. The answer, an [`Ending`], goes to standard output.
 //!
-//! [`sandbox`] opens the files that both of them write in places where the task can put files too.
+//! [`sandbox`] opens the files that the agent and the executor write in folders that the task can also modify.
 //!
 //! Every file is written under another name and then moved into place, so readers see only complete files. Later
 //! versions of the agent and of the executor read these formats, so the meaning of existing entries must not change.
@@ -32,7 +32,7 @@ pub use crate::spec::{Limit, MemoryCgroup, Spec, Volume};
 pub mod file {
     /// What to run: [`crate::Spec`].
     pub const SPEC: &str = "spec";
-    /// Who is the executor: [`crate::Identity`].
+    /// The executor that claimed the task: [`crate::Identity`].
     pub const CLAIM: &str = "claim";
     /// The first process of the task: [`crate::Identity`].
     pub const TASK: &str = "task";
@@ -42,11 +42,10 @@ pub mod file {
     pub const CONTROL: &str = "control";
 }
 
-/// What the executor prints on its standard output once the task's program runs. Any other output is the reason why it
-/// does not run.
+/// What the executor prints to stdout once the task's program is running. Any other output is an error message.
 pub const STARTED: &str = "started";
 
-/// What it prints if another executor has claimed the task, or the agent has given the task up.
+/// What the executor prints if another executor has claimed the task, or the agent has abandoned it.
 pub const CLAIMED: &str = "claimed";
 
 /// The line that asks the executor to end its task within `grace_ms`.
@@ -79,7 +78,7 @@ mod tests {
         assert_eq!(names, ["spec", "claim", "task", "exit", "control"]);
         assert_eq!((STARTED, CLAIMED), ("started", "claimed"));
         assert_eq!(stop_order(5_000), "5000\n");
-        // An order that only a later executor knows is ignored.
+        // Orders that only newer executors understand are ignored.
         assert_eq!(shortest_grace("5000\npause 3\n"), Some(5_000));
     }
 }

@@ -32,8 +32,7 @@ impl Memory {
         self.alarm.as_ref().map(|(alarm, _)| alarm)
     }
 
-    /// Reports the shortage, if there was one: if the kernel has sent a notification (`is_told`) or has killed a
-    /// process because of it.
+    /// Reports an out-of-memory event if the kernel has sent a notification (`is_told`) or OOM-killed a process.
     ///
     /// After a notification, the executor may have killed the task before the kernel killed anything.
     pub(crate) fn shortage(&self, is_told: bool) -> Option<OutOfMemory> {

@@ -1,4 +1,4 @@
-//! The format of all files: names and values, each terminated by a NUL, which neither can contain.
+//! The format of all files: NUL-terminated names and values, which cannot themselves contain NUL.
 
 /// A file whose content is invalid.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -1,4 +1,4 @@
-//! Detects whether the task was refused further processes.
+//! Detects whether the task hit its process limit.
 
 use std::fs;
 use std::path::Path;
@@ -7,7 +7,7 @@ use executor::OutOfProcesses;
 
 use crate::memory::counted;
 
-/// Reads from the cgroup that limits the number of processes whether the limit was reached.
+/// Checks the task's pids cgroup to see whether the process limit was reached.
 pub(crate) fn shortage(cgroup: &Path) -> Option<OutOfProcesses> {
     let text = |name: &str| fs::read_to_string(cgroup.join(name)).unwrap_or_default();
     let refused = counted(&text("pids.events"), "max");

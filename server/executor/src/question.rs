@@ -17,7 +17,7 @@ pub struct Question {
 }
 
 impl Question {
-    /// Encodes the question for a pipe that stays open afterwards: the bytes begin with their length.
+    /// Encodes the question with a length prefix, because the pipe stays open afterwards.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
         let mut pairs = Pairs::default();

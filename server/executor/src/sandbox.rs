@@ -1,4 +1,4 @@
-//! Opens files in a sandbox for a process with more rights than the task, which may have put anything there.
+//! Lets a privileged process safely open files in a sandbox, whose contents the task controls.
 //!
 //! No link is followed, only regular files are read or written, no call blocks, and no more is read than was asked for.
 //! If a link, a pipe or a socket is found where a file is to be written, it is removed and a new file takes its place:
@@ -16,7 +16,7 @@ use rustix::io::Errno;
 /// Do not follow links, do not wait for the other end of a pipe, and do not acquire a controlling terminal.
 const CAREFUL: OFlags = OFlags::NOFOLLOW.union(OFlags::NONBLOCK).union(OFlags::NOCTTY);
 
-/// How often an obstacle is removed from the file's place before giving up, in case somebody keeps putting it back.
+/// How many times to clear the file's path before giving up, in case something keeps recreating the obstacle.
 const ATTEMPTS: u32 = 16;
 
 /// Opens a file for appending, and creates it if it does not exist.

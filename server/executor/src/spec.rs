@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use crate::pairs::{Malformed, Pairs};
 
-/// One task, with everything already decided.
+/// A fully resolved description of one task.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Spec {
     /// The program; looked up in the task's own `PATH` if it contains no slash.
@@ -23,11 +23,11 @@ pub struct Spec {
     pub limits: Vec<Limit>,
     /// Folders of the cgroups that its processes belong to.
     pub cgroups: Vec<PathBuf>,
-    /// The one of them that limits memory.
+    /// The cgroup that limits memory.
     pub memory: Option<MemoryCgroup>,
-    /// The one of them that limits the number of processes.
+    /// The cgroup that limits the number of processes.
     pub pids: Option<PathBuf>,
-    /// Host paths that it sees in other places.
+    /// Host paths to bind-mount for the task.
     pub volumes: Vec<Volume>,
     /// The kernel's `oom_score_adj` for its processes; unchanged if absent.
     pub oom_score_adj: Option<i32>,
@@ -44,10 +44,10 @@ pub struct Limit {
     pub hard: Option<u64>,
 }
 
-/// A path that the task sees in another place.
+/// A bind mount for the task.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Volume {
-    /// The path itself; relative to the sandbox, or absolute.
+    /// The source path; relative to the sandbox, or absolute.
     pub source: PathBuf,
     /// Where the task sees it; relative to the sandbox, or absolute.
     pub target: PathBuf,
@@ -208,7 +208,7 @@ mod tests {
         assert_eq!(Spec::from_bytes(&spec.to_bytes()), Ok(spec));
     }
 
-    /// Executors of other versions read these bytes. After a change of their names or order, both formats must be
+    /// Executors of other versions read these bytes. If the field names or their order change, both formats must remain
     /// readable.
     #[test]
     fn a_spec_is_written_in_these_bytes() {

@@ -1,7 +1,6 @@
 //! The executor itself: claims the task, starts it, ends it on request, and records how it ended.
 //!
-//! Invariants: of all executors of one folder, only one starts the task. When `exit` exists, no process of the task is
-//! left.
+//! Invariants: only one executor per folder starts the task. Once `exit` exists, none of the task's processes remain.
 //!
 //! The executor stays outside the task's cgroups, so it is never killed because the task needs too much memory. It
 //! adopts all orphans of the task, so it finds every process even without cgroups.
@@ -26,7 +25,7 @@ use crate::memory::Memory;
 use crate::reaper::{Note, Reaper};
 use crate::{enter, processes, tree};
 
-/// Pauses between two rounds of SIGKILL: the first one, and the longest that doubling leads to.
+/// Initial and maximum delay between rounds of SIGKILL. The delay doubles each round.
 const FIRST_PAUSE: Duration = Duration::from_millis(5);
 const LONGEST_PAUSE: Duration = Duration::from_secs(1);
 
@@ -147,8 +146,8 @@ fn open_control(path: &Path) -> io::Result<File> {
 /// Takes all orders out of the fifo, and returns the shortest grace period among them.
 fn ordered_grace(control: &mut impl Read) -> Option<u64> {
     let mut orders = Vec::new();
-    // This fails once the fifo is empty, and keeps what it has read. Every order is written at once, so the last one is
-    // complete.
+    // The read fails once the fifo is empty, but keeps the data read so far. Orders are written atomically, so the last
+    // one is complete.
     let _ = control.read_to_end(&mut orders);
     executor::shortest_grace(&String::from_utf8_lossy(&orders))
 }
@@ -160,7 +159,7 @@ fn now() -> Duration {
     Duration::from_secs(u64::try_from(time.tv_sec).unwrap_or_default()) + Duration::from_nanos(part)
 }
 
-/// How far the end of the task has progressed.
+/// The progress of the task's shutdown.
 #[derive(Default)]
 struct Progress {
     ended: Option<TaskExit>,
@@ -201,7 +200,7 @@ impl Progress {
 
     fn timeout(&self) -> Option<Timespec> {
         let left = self.kill_at.filter(|_| !self.is_empty)?.saturating_sub(now());
-        // A time that is too long for the system might as well be unlimited.
+        // Treat a time-out that is too large for the system as infinite.
         Timespec::try_from(left).ok()
     }
 }

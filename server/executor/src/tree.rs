@@ -1,4 +1,4 @@
-//! All processes of the task: the descendants of the executor, to which the kernel also attaches their orphans.
+//! All processes of the task: the executor's descendants, including orphans reparented to it.
 
 use std::collections::BTreeSet;
 use std::fs;

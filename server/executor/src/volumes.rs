@@ -1,9 +1,7 @@
-//! Host paths that the task sees in other places: bind mounts in a mount namespace of the task's own, which disappears
-//! with the task.
+//! Volumes: bind mounts of host paths in a private mount namespace, which disappears with the task.
 //!
-//! This needs the right to mount. Symbolic links would not, but they cannot be read-only and cannot appear outside the
-//! sandbox. Inside the sandbox no link is followed, because fetched files may contain links to
-//! anywhere.
+//! This requires mount privileges. Symlinks would not, but they cannot be read-only and cannot appear outside the
+//! sandbox. Symlinks inside the sandbox are never followed, because fetched files may link anywhere.
 
 use std::fs::{self, File};
 use std::io;
@@ -27,7 +25,7 @@ use rustix::thread::{
 
 use crate::account::Account;
 
-/// Mounts the volumes for this process and the program that it becomes.
+/// Mounts the volumes for this process and the program that it will exec.
 pub(crate) fn mount(spec: &Spec, account: Option<&Account>) -> Result<(), String> {
     if spec.volumes.is_empty() {
         return Ok(());

@@ -2,7 +2,7 @@
 
 use model::{Instant, RecordWrite, Timestamp};
 
-/// One moment on both clocks.
+/// A simultaneous reading of the monotonic clock and the wall clock.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Now {
     /// For time-outs; never goes back.
@@ -11,7 +11,7 @@ pub struct Now {
     pub wall: Timestamp,
 }
 
-/// A state machine that decides what must happen. Equal states, times and commands give equal effects.
+/// A deterministic state machine: the same state, time and command always produce the same effects.
 pub trait Core {
     /// Its input.
     type Command;
@@ -19,7 +19,7 @@ pub trait Core {
     type Effect;
     /// A change of its durable state.
     type Write;
-    /// Says what is due. Timers are never disarmed, so the core must ignore those that no longer matter.
+    /// Identifies a timer. Timers are never cancelled, so the core must ignore stale ones.
     type Timer: PartialEq;
     /// Its state for readers.
     type Snapshot;
@@ -27,7 +27,7 @@ pub trait Core {
     /// Applies one command.
     fn handle(&mut self, now: Now, command: Self::Command) -> Vec<Self::Effect>;
 
-    /// Does the work that is needed only once for many commands.
+    /// Does the work that is needed once per batch rather than once per command.
     fn end_batch(&mut self) -> Vec<Self::Effect> {
         Vec::new()
     }
@@ -35,17 +35,17 @@ pub trait Core {
     /// Returns the state for readers; cheap, because its maps are shared.
     fn snapshot(&self) -> Self::Snapshot;
 
-    /// Tells writes and timers from other effects.
+    /// Classifies an effect as a write, a timer or something else.
     fn classify(effect: Self::Effect) -> Output<Self::Write, Self::Timer, Self::Effect>;
 
     /// The command for a timer that is due.
     fn timer_fired(timer: Self::Timer) -> Self::Command;
 }
 
-/// An effect, by what the pipeline does with it.
+/// An effect, classified by how the pipeline handles it.
 #[derive(Debug)]
 pub enum Output<W, T, E> {
-    /// Must be durable before anything else of its batch happens. The number counts towards the batch's size limit.
+    /// Must be durable before the batch's other effects run. The number counts towards the batch's size limit.
     Write(W, usize),
     /// Comes back as a command at this time.
     Timer(Instant, T),

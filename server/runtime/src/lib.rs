@@ -1,4 +1,4 @@
-//! The shape that the cores of master, Marathon and agent share, and the pipeline that runs one.
+//! The interface shared by the master, Marathon and agent cores, and the pipeline that runs a core.
 //!
 //! Nothing here does I/O or reads a clock. The server wraps a [`Pipeline`] in a tokio loop, and the simulation wraps the
 //! same one in its event queue.

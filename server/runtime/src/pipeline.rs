@@ -111,7 +111,7 @@ impl<C: Core> Pipeline<C> {
         self.close(outputs)
     }
 
-    /// Like [`Self::apply_batch`], for the effects with which a core has recovered.
+    /// Like [`Self::apply_batch`], for the effects that a core produced during recovery.
     #[must_use]
     pub fn begin_with(&mut self, effects: Vec<C::Effect>) -> Vec<C::Write> {
         self.close(Outputs::of(effects))

@@ -1,6 +1,6 @@
 //! Random bits from a seed, from which the cores make their ids.
 
-/// A generator whose numbers depend on its seed alone. It is not fit for secrets.
+/// A deterministic random number generator. Not suitable for secrets.
 ///
 /// Source: Steele, Lea, Flood: "Fast splittable pseudorandom number generators" (SplitMix64).
 #[derive(Debug, Clone)]

@@ -1,4 +1,4 @@
-//! The armed timers of one core. They fire in the order of their times, and never early.
+//! The armed timers of one core. They fire in deadline order, and never early.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ impl<T: PartialEq> Timers<T> {
         Self(BTreeMap::new())
     }
 
-    /// Repeating the last timer of a time changes nothing, so a core may ask for its next wake-up again and again.
+    /// Ignores a timer equal to the last one armed for `at`, so a core may request its next wake-up repeatedly.
     pub(crate) fn arm(&mut self, at: Instant, timer: T) {
         let timers = self.0.entry(at).or_insert_with(|| Vec::with_capacity(1));
         if timers.last() != Some(&timer) {

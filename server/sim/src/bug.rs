@@ -34,7 +34,7 @@ pub enum Bug {
     KillDropped,
     /// Frames on one link overtake one another.
     LinkReorders,
-    /// A voter that restarts helps to replace the raft leader whose lease it has just extended.
+    /// A restarted voter votes to replace the raft leader whose lease it has just extended.
     VoterForgetsLease,
 }
 

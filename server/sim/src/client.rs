@@ -103,7 +103,7 @@ impl World {
         let name = self.random.pick(&["/web", "/group/api", "/batch"]).unwrap_or("/web");
         let Ok(app) = AppId::parse(name) else { return };
         if let [_, _, ..] = leading.as_slice() {
-            // All of them but one have been replaced as leader without knowing it.
+            // All but one of these nodes have been deposed without knowing it.
             for node in &leading {
                 self.client_reads(*node, &app);
             }

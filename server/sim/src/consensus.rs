@@ -1,7 +1,7 @@
-//! Simulates three or five masters alone, at production's timing and under dense faults, including changes of members.
+//! Simulates only the masters (three or five), with production timing, frequent faults and membership changes.
 //!
-//! The leader of each election counts upwards with pipelined writes, which is enough to see a lost write, a stale read
-//! or a broken fence.
+//! The leader of each election increments a counter with pipelined writes, which is enough to detect a lost write, a
+//! stale read or a broken fence.
 
 mod counter;
 mod operator;

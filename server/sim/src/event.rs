@@ -100,7 +100,7 @@ pub(crate) enum Event {
     /// The clients may make their next request.
     Client,
     Fault(Fault),
-    /// A process that has not reached the step at which it should crash crashes now.
+    /// Forces a planned crash if the process has not yet reached its crash step.
     Overdue {
         place: Place,
         incarnation: u64,

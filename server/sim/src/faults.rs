@@ -45,7 +45,7 @@ pub(crate) enum Fault {
     FillDisk(usize),
     /// A node is cut off from the other nodes, while agents and frameworks still reach it.
     Deafen(usize),
-    /// Something goes wrong with the network between the masters, or with a disk or a clock of theirs.
+    /// A fault in the masters' network, or in one master's disk or clock.
     DisturbMasters,
     /// The wall clock jumps.
     JumpClock,
@@ -213,7 +213,7 @@ impl World {
         }
     }
 
-    /// Returns how long something stays away: mostly briefly, sometimes longer than any time-out.
+    /// Returns the length of an outage: usually short, sometimes longer than any time-out.
     fn absence(&mut self) -> Duration {
         match self.random.below(10) {
             0 => self.random.millis(20_000, 80_000),
@@ -265,7 +265,7 @@ impl World {
         match place {
             Place::Node(node) if self.nodes[node].is_up => {
                 let paused_until = &mut self.nodes[node].paused_until;
-                // Never shorten a pause, or the events that already wait would lose their order.
+                // Never shorten a pause, or the events already queued would be reordered.
                 *paused_until = (*paused_until).max(Some(until));
                 self.masters.hosts[node].paused_until = paused_until.unwrap_or(until);
             }

@@ -39,7 +39,7 @@ pub(crate) struct Masters {
 /// One machine.
 #[derive(Debug)]
 pub(crate) struct Host {
-    /// What its next process starts with.
+    /// The configuration for its next process.
     pub(crate) config: Config,
     /// Speed of its clocks, in thousandths.
     pub(crate) rate: u32,
@@ -138,7 +138,7 @@ impl Masters {
         }
     }
 
-    /// Starts a random fault of the network, a disk or a clock, which ends by itself. Returns what it is.
+    /// Injects a random, temporary network, disk or clock fault, and returns its description.
     pub(crate) fn disturb(&mut self) -> String {
         let (count, unit) = (self.hosts.len(), self.timing.election_timeout);
         let any = self.random.index(count);

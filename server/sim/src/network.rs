@@ -111,7 +111,7 @@ impl World {
         }
         for (connection, other) in ends {
             if machine_is_gone {
-                // Nobody answers any more, and a side that does not write notices late.
+                // The peer no longer responds, and a side that is not writing takes longer to notice.
                 let late = self.random.millis(50, 25_000);
                 self.cut(connection, late, late);
             } else if self.random.percent(50) {

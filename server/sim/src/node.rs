@@ -1,4 +1,4 @@
-//! A master node: one process with a coordination node, and the Mesos master and Marathon while it leads them.
+//! A master node: one process that runs a coordination node, plus the Mesos master and Marathon while it leads them.
 
 pub(crate) mod disk;
 pub(crate) mod marathon;
@@ -98,7 +98,7 @@ impl World {
         }
     }
 
-    /// Advances the coordination nodes, and lets each process react to what its own has done.
+    /// Advances the coordination nodes, and lets each process react to its own node's changes.
     pub(crate) fn tick(&mut self) {
         self.schedule(self.now + self.masters.tick, Event::Tick);
         let found = self.masters.step().err();

@@ -8,12 +8,12 @@ use model::RecordWrite;
 
 use crate::masters::{Masters, Task};
 
-/// Dropping a seat resigns.
+/// Dropping a seat resigns from the election.
 #[derive(Debug, Default)]
 pub(crate) enum Seat {
     #[default]
     Out,
-    /// With the state at the start of the campaign.
+    /// Includes the state loaded at the start of the campaign.
     Campaigning(Task<Result<Leadership, SessionError>>, Loaded),
     Leading(Leadership, VecDeque<PendingWrite>),
 }
@@ -80,8 +80,8 @@ impl Seat {
         matches!(self, Self::Leading(leadership, _) if leadership.lease().is_held())
     }
 
-    /// Proposes writes under this leadership's fence. The planted bug `unfenced` names an election: the writes then pass
-    /// as those of whoever leads it now.
+    /// Proposes writes under this leadership's fence. If `unfenced` names an election (a planted bug), the writes use
+    /// the fence of that election's current leader instead.
     pub(crate) fn propose(
         &mut self,
         masters: &Masters,
@@ -103,7 +103,7 @@ impl Seat {
         {
             let write = session.propose(&fence, writes).now_or_never();
             if fence != leadership.fence {
-                // Its own writes are stuck, and would hide the outcome of this one.
+                // This leadership's earlier writes are stuck and would hide the outcome of this one.
                 pending.clear();
             }
             pending.push_back(write.expect("a leader has only a few writes outstanding"));

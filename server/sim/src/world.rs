@@ -25,7 +25,7 @@ const BEGINNING: i64 = 1_700_000_000_000;
 /// Maximum number of events. No run needs that many, so reaching it means an endless loop.
 const MOST_EVENTS: u64 = 3_000_000;
 
-/// Slower than in production, because the heartbeats of minutes would take most of the time of a run.
+/// Slower than in production, because simulating minutes of heartbeats would dominate the run time.
 const TIMING: Timing = Timing { election_timeout: Duration::from_secs(2) };
 
 /// Options of a run.

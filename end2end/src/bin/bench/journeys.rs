@@ -49,8 +49,8 @@ pub(crate) async fn launch_and_leave(cluster: &Cluster, instances: usize) -> Res
     Ok((took, events))
 }
 
-/// Launches with a containerizer that starts nothing, which leaves the cost of the platform itself, and the memory of
-/// the idle processes.
+/// Measures the platform's own launch overhead, using a containerizer that starts nothing. Also measures the memory use
+/// of the idle processes.
 pub(crate) async fn no_op_launches() -> Result<Vec<Row>> {
     let cluster = Cluster::start_with(1, &["--containerizers=noop"]).await?;
     let mut rows = machine::memory(&cluster)?;

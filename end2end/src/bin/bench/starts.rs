@@ -1,8 +1,8 @@
 //! Time to start the containers of an app, on the host network and on the bridge, compared with plain Docker Engine API
 //! calls.
 //!
-//! Both sides take turns on one engine, and each starts when the other's containers are gone. Ours is done when
-//! Marathon has reported every task as running; the plain calls are done when the engine has answered the last one.
+//! The two sides take turns on one engine; each waits until the other's containers are gone. Ekiden's run ends when
+//! Marathon has reported every task as running; the plain run ends when the engine has answered the last call.
 
 use std::time::Duration;
 

@@ -5,9 +5,9 @@
 //! calls are a third side, which shows the lower bound. All use the same image, command, memory limit, bind mount and
 //! published port, and each starts on an engine without containers.
 //!
-//! A start is complete when the side itself reports all containers as running (`status_update_event`s of ours, the
-//! swarm's count of running tasks). A stop is complete when the engine has reported the last container as exited and
-//! the side agrees (our deployment has succeeded, the swarm lists no other running task).
+//! A start is complete when the side itself reports all containers as running (Ekiden's `status_update_event`s, or
+//! Swarm's count of running tasks). A stop is complete when the engine reports that the last container has exited and
+//! the side confirms it (Ekiden's deployment has succeeded, or Swarm lists no other running task).
 
 use std::io::Write as _;
 use std::time::Duration;
@@ -108,7 +108,7 @@ async fn compare(own: &OwnEngine, most: Option<usize>) -> Result<Vec<Row>> {
     Ok(rows)
 }
 
-/// Updates all containers: ours with default settings, the swarm's with default settings and as fast as it can.
+/// Updates all containers: with Ekiden's defaults, with Swarm's defaults, and with Swarm's fastest settings.
 async fn updates(
     ours: &Side<'_>,
     swarm: &Side<'_>,
@@ -129,7 +129,7 @@ async fn updates(
     Ok(vec![row(what, ours, by_default, &fast)?])
 }
 
-/// Makes a row and prints it to stderr at once, because the whole comparison takes long.
+/// Builds a row and prints it to stderr immediately, because the full comparison is slow.
 fn row(what: String, ours: Vec<f64>, swarm: Vec<f64>, more: &str) -> Result<Row> {
     let ratio = middle(&ours) / middle(&swarm);
     let ours = format!("{}, {ratio:.2} x", median(ours));
@@ -138,7 +138,7 @@ fn row(what: String, ours: Vec<f64>, swarm: Vec<f64>, more: &str) -> Result<Row>
     Ok(Row { what, ours, floor })
 }
 
-/// Compares the times until the engine reported the last container as exited, without waiting for the side to agree.
+/// Compares the times until the engine reports the last container's exit, excluding the side's own confirmation.
 fn seen(ours: Vec<f64>, swarm: Vec<f64>) -> String {
     let ratio = middle(&ours) / middle(&swarm);
     format!(

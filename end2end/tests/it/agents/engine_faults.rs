@@ -185,7 +185,7 @@ async fn a_start_that_the_engine_carries_out_after_it_was_given_up_leaves_nothin
     })
     .await?;
     start.release();
-    // The late start of `early` ran until the container was removed, and usually left a line in its own marker file.
+    // The container of `early` started late and ran until it was removed, so its marker file usually has a line.
     for (id, most) in [("early", 2), ("late", 1)] {
         running_task(&cluster, id).await?;
         until("the new container has been started", Duration::from_secs(60), async || {

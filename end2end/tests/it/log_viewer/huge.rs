@@ -169,7 +169,7 @@ async fn a_file_is_searched_over_http_a_piece_at_a_time() -> Result<()> {
         ensure!((MIB..=32 * MIB).contains(&piece), "{base}: {piece} bytes were searched at once");
         let found = ask(&format!("text=%E9%92%88+IN&offset={}", places[1] - MIB + 1)).await?;
         ensure!(found["found"] == places[1] && found["next"].is_null(), "{base}: {found}");
-        // A search that starts behind the last match finds nothing and is complete.
+        // A search that starts after the last match completes without finding anything.
         let found = ask(&format!("text=line&offset={}", size - 4)).await?;
         ensure!(found["found"].is_null() && found["next"].is_null(), "{base}: {found}");
         for wrong in ["text=", "text=a%0Ab", "text=x&offset=-1", "text=x&back=up"] {

@@ -167,7 +167,7 @@ fn networking_config(spec: &ContainerSpec) -> Option<NetworkingConfig> {
     Some(NetworkingConfig { endpoints_config: Some(endpoints) })
 }
 
-/// The cgroup `name`, below one for all of Ekiden, as the cgroup driver spells it; `None` if the engine has no
+/// The cgroup `name` under Ekiden's parent cgroup, in the cgroup driver's notation; `None` if the engine has no
 /// cgroups.
 fn cgroup_parent(name: &str, driver: Option<SystemInfoCgroupDriverEnum>) -> Option<String> {
     match driver? {

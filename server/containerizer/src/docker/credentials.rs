@@ -1,9 +1,9 @@
 //! Finds the credentials for a registry in Docker's configuration files.
 //!
-//! The first file that knows the image's registry is used, in this order: `.docker/config.json` and `.dockercfg` in
-//! the task's sandbox, where Mesos expects them to be fetched by a URI of the task; the value of `--docker_config`;
-//! the `.docker/config.json` of the agent's own user. Credential helpers (`credsStore`, `credHelpers`) are run only
-//! if the agent's own configuration names them. Otherwise a task could choose a program that runs as the agent.
+//! The first source with an entry for the image's registry wins. The order is: `.docker/config.json` and `.dockercfg`
+//! in the task's sandbox (fetched through the task's URIs, as in Mesos), `--docker_config`, and the agent user's
+//! `.docker/config.json`. Credential helpers (`credsStore`, `credHelpers`) are run only if the agent's own
+//! configuration names them. Otherwise a task could choose a program that runs as the agent.
 
 mod program;
 
@@ -48,7 +48,7 @@ pub(super) struct Found {
 
 /// Where a configuration comes from.
 enum Place<'a> {
-    /// A file that the task has fetched. Links on the way to it are not followed.
+    /// A file that the task has fetched. Symlinks in its path are not followed.
     Sandbox(&'a Path, &'static str),
     /// The value of `--docker_config`.
     Flag(&'a str),

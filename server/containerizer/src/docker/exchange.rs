@@ -79,7 +79,7 @@ impl Docker {
         answered.map_err(|_| self.timed_out(operation, limit))?
     }
 
-    /// Like [`Self::collect`], but with the agreed API version.
+    /// Like [`Self::collect`], but with the negotiated API version.
     pub(super) async fn ask(
         &self,
         operation: &str,
@@ -121,7 +121,7 @@ pub(super) fn words(body: &[u8]) -> String {
     refusal.map_or_else(|_| String::from_utf8_lossy(body).trim().to_owned(), |told| told.message)
 }
 
-/// Escapes a text for the query of a URL.
+/// Percent-encodes a value for a URL's query string.
 pub(super) fn encoded(text: &str) -> String {
     percent_encoding::utf8_percent_encode(text, UNRESERVED).to_string()
 }

@@ -100,12 +100,12 @@ fn kill(root: u32, container: &str) {
     for pid in family(root, &processes()) {
         let Some(target) = i32::try_from(pid).ok().and_then(Pid::from_raw) else { continue };
         match pidfd_open(target, PidfdFlags::empty()) {
-            // The handle stays with this process even if its id is reused, so the process that is checked is the
-            // one that is killed.
+            // A pidfd keeps referring to the same process even if the pid is reused, so the signal goes to the process
+            // we checked.
             Ok(process) if is_in(pid, container) => {
                 let _ = pidfd_send_signal(&process, Signal::KILL);
             }
-            // The system does not offer these calls. The time between the check and the signal is short.
+            // Fallback for systems without pidfds. The race window between the check and the signal is short.
             Err(Errno::NOSYS | Errno::PERM) if is_in(pid, container) => {
                 let _ = kill_process(target, Signal::KILL);
             }
@@ -143,8 +143,7 @@ fn family(root: u32, processes: &BTreeMap<u32, (u32, u32)>) -> BTreeSet<u32> {
     }
 }
 
-/// Whether a process belongs to the container with this id. The id is part of the container's cgroup, whatever its
-/// format.
+/// Whether a process belongs to the container with this id. Every cgroup path format includes the container id.
 fn is_in(pid: u32, container: &str) -> bool {
     let cgroups = std::fs::read_to_string(format!("/proc/{pid}/cgroup")).unwrap_or_default();
     names(&cgroups, container)

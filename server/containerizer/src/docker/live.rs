@@ -67,7 +67,7 @@ impl Docker {
         Ok(Live { stream: TokioIo::new(attached), has_terminal })
     }
 
-    /// Keeps the output attached before a start until it is copied.
+    /// Stores the output stream that was attached before the container started, until copying begins.
     pub(super) fn keep_live(&self, name: &str, live: Live) {
         self.heard().insert(name.to_owned(), live);
     }

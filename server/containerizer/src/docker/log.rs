@@ -68,8 +68,8 @@ pub(super) fn surplus(output: impl Read) -> io::Result<u64> {
         output.by_ref().take(LONGEST_ENTRY as u64).read_until(b'\n', &mut entry)?;
         replaced += entry.utf8_chunks().map(|chunk| chunk.invalid().len() as u64).sum::<u64>();
         if entry.len() < LONGEST_ENTRY && !entry.ends_with(b"\n") {
-            // A character at the end may be incomplete only because the rest is still to come. In the log it will
-            // be whole.
+            // A trailing character may be incomplete because its remaining bytes have not arrived yet. The log will
+            // contain the whole character.
             let last = entry.utf8_chunks().last().map_or(&[][..], |chunk| chunk.invalid());
             let is_cut = std::str::from_utf8(last).is_err_and(|error| error.error_len().is_none());
             let cut = if is_cut { last.len() as u64 } else { 0 };
@@ -112,8 +112,8 @@ mod tests {
         assert_eq!(of("日志\nplain\n".as_bytes()), 0);
         // "日志" in GBK; its last two bytes are also a valid character in UTF-8.
         assert_eq!(of(b"x\xc8\xd5\xd6\xbe\ny\xff\n"), 6);
-        // The first entry of 16,384 bytes ends after the first of a character's three bytes, and each of the three
-        // becomes three.
+        // The first 16,384-byte entry ends one byte into a three-byte character. Each of the character's bytes becomes
+        // a three-byte U+FFFD.
         assert_eq!(of("日".repeat(6_000).as_bytes()), 6);
         assert_eq!(of(b"line\n\xe6\x97"), 0, "the rest of the character comes later");
         assert_eq!(of(b"\xff"), 2);

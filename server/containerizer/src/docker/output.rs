@@ -62,8 +62,8 @@ impl Docker {
         }
     }
 
-    /// Whether the engine disconnected because the container ended, so that nothing was missed, and not because the
-    /// engine restarted.
+    /// Whether the stream closed because the container ended (so no output was missed) rather than because the engine
+    /// restarted.
     async fn was_there(&self, name: &str) -> bool {
         let hung_up = Instant::now();
         let mut pauses = Pauses::up_to(RESTART);
@@ -76,15 +76,15 @@ impl Docker {
         }
     }
 
-    /// Copies what the files lack, then the live output. Returns whether the container has ended and everything is
+    /// Copies any missed output, then the live output. Returns whether the container has ended and everything is
     /// copied.
     async fn catch_up(&self, name: &str, sandbox: &Path) -> Result<bool, Error> {
         let recorded = self.recorded(name).await?;
         if recorded.log != Kept::Part {
             let mut copy = Copies::open(self, name, sandbox).await?;
             let is_text = copy.go_on_in(recorded.log).await?;
-            // A text log would corrupt the rest of an output that is not text, so that is read live. A line written
-            // between reading the log and attaching may be lost.
+            // A text log would corrupt binary output, so read the rest live. A line written between reading the log and
+            // attaching may be lost.
             let follows = !recorded.has_ended && is_text;
             match self.copy_log(name, copy, recorded.has_terminal, follows).await? {
                 // The container may have ended a moment before its last lines were read.
@@ -123,7 +123,7 @@ impl Docker {
         Ok(())
     }
 
-    /// Copies what the log has beyond the files and, if `follows` is set, what is added to it.
+    /// Copies log output that is not in the files yet. If `follows` is set, keeps following the log.
     async fn copy_log(
         &self,
         name: &str,
@@ -165,8 +165,7 @@ impl<'a> Copies<'a> {
         })
     }
 
-    /// Skips what the files already contain, in a log that is read from its beginning. Returns whether all of it
-    /// was text.
+    /// Skips the start of the log, which the files already contain. Returns whether the skipped output was all text.
     async fn go_on_in(&mut self, log: Kept) -> Result<bool, Error> {
         Ok(self.stdout.go_on_in(log).await? & self.stderr.go_on_in(log).await?)
     }

@@ -1,7 +1,7 @@
 //! Makes sure that images are present, and pulls them if necessary.
 //!
-//! A pull may take as long as it makes progress; it is given up after a silence. If it fails, the task fails with
-//! the engine's message, since only that tells what is wrong with the name, the registry or the network.
+//! A pull times out only when it stops making progress. If it fails, the task fails with the engine's message, because
+//! only the engine knows what is wrong with the name, the registry or the network.
 
 use std::time::Duration;
 

@@ -65,7 +65,7 @@ impl OutputFile {
         &self,
         work: impl FnOnce(std::fs::File) -> std::io::Result<T> + Send + 'static,
     ) -> std::io::Result<T> {
-        // This opens the same file even if another one has its name by now.
+        // This reopens the same file even if its name now refers to a different one.
         let path = format!("/proc/self/fd/{}", self.file.as_raw_fd());
         let opened = File::open(path).await?.into_std().await;
         blocking(move || work(opened)).await
@@ -244,7 +244,7 @@ mod tests {
         let next = append(&path("stdout.next")).await.unwrap();
         file.write_state(&next).await.unwrap();
         assert_eq!(open(&folder).await.position(), 14);
-        // The old file has its new name, but the next one does not.
+        // The old file has been renamed, but the next one has not.
         std::fs::rename(path("stdout"), path("stdout.1")).unwrap();
         let mut file = open(&folder).await;
         assert_eq!((file.position(), file.length), (14, 0));

@@ -15,7 +15,7 @@ use super::inspect::Made;
 use super::{Docker, create, unknown_container};
 use crate::Error;
 
-/// How often we look for a container whose name an earlier attempt has taken, and the pause in between.
+/// How many times to poll for a container that an earlier attempt is still creating, and the delay between polls.
 const NAME_ATTEMPTS: u32 = 100;
 const NAME_RETRY: Duration = Duration::from_millis(100);
 
@@ -114,8 +114,8 @@ impl Docker {
 
     /// Starts a container that has never run. Attaches to its output first, so that nothing is missed.
     pub(super) async fn start_container(&self, name: &str) -> Result<(), Error> {
-        // The engine would run a container again that has already ended. If an earlier process of this agent
-        // created the container, it may also have started it without receiving the response.
+        // Starting an exited container would run it again. If an earlier agent process created the container, that
+        // process may also have started it without receiving the response.
         let known = self.made().remove(name);
         let made = match known {
             Some(made) => made,

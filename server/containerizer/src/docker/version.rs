@@ -1,7 +1,7 @@
-//! Agrees with the engine on an API version, which is then part of every request.
+//! Negotiates an API version with the engine. Every later request includes that version.
 //!
-//! If the engine is replaced by another, it stops answering for a moment or rejects the old version. Either way, the
-//! next request agrees on a version again.
+//! When the engine is replaced, requests fail briefly or the old version is rejected. Either way, the next request
+//! negotiates again.
 
 use std::fmt;
 use std::sync::{MutexGuard, PoisonError};
@@ -69,7 +69,7 @@ struct Versions {
 }
 
 impl Docker {
-    /// The version for the next request; asks the engine if none is agreed yet.
+    /// The version for the next request; negotiates one if necessary.
     pub(super) async fn api(&self, operation: &str, limit: Duration) -> Result<ApiVersion, Error> {
         let known = *self.agreed();
         match known {
@@ -112,13 +112,13 @@ impl Docker {
         Ok((versions, version))
     }
 
-    /// Forgets the agreed version and what the engine has told about itself, since another one may answer from now on.
+    /// Clears the negotiated version and the cached engine information, since the engine may have been replaced.
     pub(super) fn forget_engine(&self) {
         *self.agreed() = None;
         self.forget_facts();
     }
 
-    /// Forgets the engine if it refused a request because of the agreed version: it is not the one that agreed.
+    /// Forgets the engine if it rejected the negotiated version, which means that it has been replaced.
     ///
     /// Source: moby/moby: daemon/server/middleware/version.go.
     pub(super) fn heed_version(&self, status: u16, message: &str) {

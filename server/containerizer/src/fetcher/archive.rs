@@ -18,7 +18,7 @@ use super::confined;
 use super::source::Source;
 use super::sparse::Sparse;
 
-/// The size that every entry counts for in addition to its content, which limits their number.
+/// Bytes charged per entry on top of its content. This limits the number of entries.
 const ENTRY: u64 = 512;
 
 /// How many bytes are unpacked at once.
@@ -160,8 +160,7 @@ impl Unpacking {
         written.map_err(|error| self.broken(error))
     }
 
-    /// Removes whatever is in the place of a hard link, as `tar` does. Returns true if it is that very link, which
-    /// then stays.
+    /// Clears the path for a hard link, as `tar` does. If the same link already exists, keeps it and returns true.
     fn is_linked(&self, below: &Path, target: &Path) -> io::Result<bool> {
         let path = confined::path_in(&self.sandbox, below)?;
         let Ok(found) = fs::symlink_metadata(&path) else { return Ok(false) };
@@ -285,7 +284,7 @@ fn normal(path: &Path) -> PathBuf {
         .collect()
 }
 
-/// Sets the mode of a folder; fails if something else is there by now.
+/// Sets the mode of a folder; fails if the path is no longer a folder.
 fn set_mode(folder: &Path, mode: u32) -> io::Result<()> {
     let how = OFlags::DIRECTORY | OFlags::NOFOLLOW;
     let opened = File::options().read(true).custom_flags(how.bits().cast_signed()).open(folder);

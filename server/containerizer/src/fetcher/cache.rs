@@ -31,12 +31,12 @@ pub(super) struct Cache {
     /// Reserved bytes, including those of unfinished files.
     used: Arc<AtomicU64>,
     contents: Mutex<Contents>,
-    /// Held while a file is being removed, even if the task that needed its space has given up. Meanwhile that file is
-    /// no longer among the contents, but its space is still in use.
+    /// Held during an eviction, even if the task that needed the space has given up. The file being evicted is no
+    /// longer listed in the cache, but still occupies its space.
     removing: Arc<tokio::sync::Mutex<()>>,
 }
 
-/// A file in the cache, which is not removed as long as this exists.
+/// A handle to a cached file. The file is not evicted while the handle exists.
 #[derive(Debug)]
 pub(super) struct Cached(Arc<PathBuf>);
 
@@ -52,7 +52,7 @@ type Name = String;
 #[derive(Debug, Default)]
 struct Contents {
     files: BTreeMap<Name, Kept>,
-    /// Counts the uses, which tells the least recently used file.
+    /// Use counter for finding the least recently used file.
     uses: u64,
     /// Counts the fetches, so that each gets its own file name.
     fetches: u64,
@@ -67,7 +67,7 @@ struct Kept {
     last_use: u64,
 }
 
-/// Space in the cache that is reserved as long as this exists.
+/// A reservation of cache space, released on drop.
 #[derive(Debug)]
 struct Room {
     used: Arc<AtomicU64>,
@@ -114,7 +114,7 @@ impl Cache {
         }
         let coming = self.fetch(&name, source, limit, client).await?;
         Ok(coming.and_then(Unfinished::finish).map(|(path, room)| {
-            // Whoever waited for the lock finds the file.
+            // Tasks that were waiting for the lock will find the file cached.
             self.contents().keep(name, path, room)
         }))
     }

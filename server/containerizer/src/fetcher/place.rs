@@ -1,4 +1,4 @@
-//! The place of a fetched file in the sandbox.
+//! The destination of a fetched file in the sandbox.
 
 use std::fs::Permissions;
 use std::io::ErrorKind;
@@ -150,7 +150,7 @@ pub(super) async fn clear(sandbox: &Path, source: &Source) -> Result<(), FetchEr
     cleared.map_err(failed("empty", sandbox, source))
 }
 
-/// Makes `owner` the owner of everything in the sandbox. Links change their owner, not what they point to.
+/// Makes `owner` the owner of everything in the sandbox, without following symlinks.
 pub(super) async fn give(sandbox: &Path, owner: Owner, source: &Source) -> Result<(), FetchError> {
     let folder = sandbox.to_owned();
     let (user, group) = (Uid::from_raw(owner.uid), Gid::from_raw(owner.gid));
@@ -162,7 +162,7 @@ pub(super) async fn give(sandbox: &Path, owner: Owner, source: &Source) -> Resul
     given.await.map_err(failed("change the owner in", sandbox, source))
 }
 
-/// Changes the contents before the folder itself, since the new owner may change them from then on.
+/// Changes the owner of the contents first, because once the new owner has the folder, they can modify it.
 fn give_folder(mut folder: Dir, user: Uid, group: Gid) -> Result<(), Errno> {
     while let Some(entry) = folder.next() {
         let entry = entry?;
@@ -201,7 +201,7 @@ fn make_beside(path: &Path) -> std::io::Result<(std::fs::File, Unfinished)> {
     }
 }
 
-/// Voids the budget if it is dropped before the work that uses the budget has ended.
+/// A guard that zeroes the budget if dropped before the work has finished.
 struct EndsWithUs<'a> {
     budget: &'a Budget,
     is_done: bool,

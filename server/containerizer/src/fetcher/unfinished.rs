@@ -1,10 +1,10 @@
-//! Files that are removed unless they are completed, however the work on them ends.
+//! Partial files that are removed unless completed, even after an error or cancellation.
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
-/// A file that is removed when this is dropped. The value held with it is dropped after that.
+/// Removes its file on drop, and then drops the associated value.
 #[derive(Debug)]
 pub(super) struct Unfinished<T: Send + 'static = ()>(Option<(PathBuf, T)>);
 
@@ -20,12 +20,12 @@ impl<T: Send + 'static> Unfinished<T> {
         self.0.as_ref().map_or(Path::new(""), |(path, _)| path)
     }
 
-    /// The value held with the file.
+    /// The value associated with the file.
     pub(super) fn held_mut(&mut self) -> Option<&mut T> {
         self.0.as_mut().map(|(_, held)| held)
     }
 
-    /// Keeps the file and returns its path and the value held with it.
+    /// Keeps the file and returns its path and associated value.
     pub(super) fn finish(mut self) -> Option<(PathBuf, T)> {
         self.0.take()
     }
@@ -49,8 +49,8 @@ impl<T: Send + 'static> Drop for Unfinished<T> {
     }
 }
 
-/// Removes a file and drops the value held with it. If the file cannot be removed, the value is leaked: its space
-/// stays in use. Blocks.
+/// Removes a file and drops its associated value. If removal fails, the value is leaked so that the file's space stays
+/// reserved. Blocks.
 pub(super) fn remove<T>(path: &Path, held: T) {
     match fs::remove_file(path) {
         Err(error) if error.kind() != ErrorKind::NotFound => {

@@ -24,8 +24,8 @@ const PERIOD: u64 = 100_000;
 /// Controllers that are used where available.
 const CONTROLLERS: [&str; 3] = ["cpu", "memory", "pids"];
 
-/// How many times we try to create a command's cgroups. The parent may disappear meanwhile, when the last command
-/// before this one is removed.
+/// How many times we try to create a command's cgroups. Removing the last other command may concurrently remove the
+/// parent cgroup.
 const ATTEMPTS: u32 = 5;
 
 /// The hierarchies in which the agent's commands have cgroups.
@@ -155,7 +155,7 @@ impl Cgroups {
         all
     }
 
-    /// Removes the cgroups of a command, which must not contain processes, and the parent with the last one.
+    /// Removes a command's cgroups, which must be empty. Also removes the parent if this was the last command.
     pub(crate) fn remove(&self, name: &str) -> Result<(), Error> {
         for hierarchy in &self.hierarchies {
             let folder = self.folder(hierarchy, name);
@@ -173,8 +173,8 @@ impl Cgroups {
         }
     }
 
-    /// Protects as much memory in the parent cgroups as their commands request together: in the unified hierarchy,
-    /// a cgroup is protected only as far as its ancestors are.
+    /// Sets the parent cgroups' memory protection to the sum of their commands' requests. In the unified hierarchy, a
+    /// cgroup's protection is capped by that of its ancestors.
     ///
     /// Source: Linux: Documentation/admin-guide/cgroup-v2.rst (`memory.low`).
     fn protect(&self, hierarchy: &Hierarchy) {

@@ -1,8 +1,8 @@
 //! Runs a second command next to a running one, as the same user, in the same sandbox and under the same limits.
 //!
-//! The executor program runs it. It kills the second command with all its processes when this end of the pipe is
-//! closed, for example because the future is dropped, or when the first command ends. Connections go through the
-//! host's network, which commands share.
+//! The second command runs under the executor program, which kills its whole process tree when the first command ends
+//! or our end of the pipe closes (for example because the future is dropped). Connections go through the host's
+//! network, which commands share.
 
 use std::process::Stdio;
 

@@ -1,4 +1,4 @@
-//! The executor program, which is embedded in this one and unpacked once per version.
+//! The executor binary, which is embedded in this program and unpacked once per version.
 //!
 //! Running executors keep the file they were started from, even when it is replaced or removed.
 
@@ -31,7 +31,7 @@ pub(super) fn unpack(folder: &Path) -> io::Result<PathBuf> {
     for entry in fs::read_dir(folder)?.flatten() {
         let is_older = entry.file_name().to_string_lossy().starts_with("ekiden-executor-");
         if is_older && entry.file_name() != NAME {
-            // It does no harm if it stays.
+            // Ignore errors: a leftover old executor is harmless.
             let _ = fs::remove_file(entry.path());
         }
     }

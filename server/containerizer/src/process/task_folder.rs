@@ -1,7 +1,7 @@
 //! The folder of one command: reads the command's state from its files and acts on its processes.
 //!
-//! An executor claims a command before it starts it, and there can be only one claim. To make sure that a command
-//! is never started, it is claimed for nobody.
+//! An executor claims a command before starting it, and only one claim can succeed. To prevent a command from ever
+//! starting, the agent writes a placeholder claim.
 
 use std::fs::{self, OpenOptions};
 use std::io::{self, ErrorKind, Write as _};
@@ -36,7 +36,7 @@ pub(super) enum State {
     Runs(Identity),
     /// The command has ended, and its executor has recorded how.
     Ended(ProcessExit),
-    /// The executor ended without recording an exit, or the command was claimed for nobody.
+    /// The executor ended without recording an exit, or the command has a placeholder claim.
     Abandoned,
 }
 
@@ -124,9 +124,8 @@ impl TaskFolder {
         }))
     }
 
-    /// Returns what was parsed from a file, or logs why it could not be parsed: after a power failure a file may
-    /// exist without its content. That loses only the exit of this command, whereas an error would keep the agent
-    /// from using any of its commands.
+    /// Returns a file's parsed content, or logs the parse error: a power failure can leave a file empty. Ignoring the
+    /// file loses only this command's exit status, whereas failing would keep the agent from using any of its commands.
     fn understood<T>(&self, name: &str, read: Result<T, Malformed>) -> Option<T> {
         let told = |error| warn!("could not parse `{}`: {error}", self.path.join(name).display());
         read.map_err(told).ok()
@@ -140,7 +139,7 @@ impl TaskFolder {
         }
     }
 
-    /// Claims the command for nobody, unless it is claimed already, so that no executor starts it.
+    /// Writes a placeholder claim so that no executor starts the command. Does nothing if it is already claimed.
     pub(super) fn fence(&self) -> io::Result<()> {
         let nobody = Identity { pid: 0, start: 0, boot: boot_id() };
         let new = self.path.join(format!("{}.fence", file::CLAIM));

@@ -239,7 +239,7 @@ async fn a_start_may_take_longer_with_every_port_that_is_published() {
     }
 }
 
-/// A frame of output. In stream 3, the text is an error because of which the engine stops reading.
+/// A frame of output. Stream 3 carries the error that made the engine stop reading.
 fn frame(stream: char, text: &str) -> String {
     let length = char::from(u8::try_from(text.len()).unwrap());
     format!("{stream}\0\0\0\0\0\0{length}{text}")

@@ -1,4 +1,4 @@
-//! Volumes of commands: parts of the host's file system that only the command sees in another place.
+//! Volumes of commands: host paths mounted at a different path, visible only to the command.
 
 use std::fs;
 

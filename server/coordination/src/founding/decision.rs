@@ -72,7 +72,7 @@ pub(super) fn decide(own: &Newcomer, may_found: bool, answers: &Answers) -> Deci
     }
 }
 
-/// Follows the pledges from `node` to their end.
+/// Follows the chain of pledges from `node` to its end.
 fn supported(pledges: &BTreeMap<NodeId, Option<NodeId>>, mut node: NodeId) -> NodeId {
     while let Some(next) = pledges.get(&node).copied().flatten().filter(|next| *next < node) {
         node = next;
@@ -80,7 +80,7 @@ fn supported(pledges: &BTreeMap<NodeId, Option<NodeId>>, mut node: NodeId) -> No
     node
 }
 
-/// What is wrong with the answer of `other` from the address of master `expected`.
+/// Describes any problem with the answer `other`, received from the address of master `expected`.
 fn contradiction(own: &Newcomer, expected: NodeId, other: &Newcomer) -> Option<String> {
     let address = &own.masters[&expected];
     if other.masters != own.masters {
@@ -136,7 +136,7 @@ mod tests {
     }
 
     proptest! {
-        /// The others never learn that the founder has founded, which is the worst case of late answers.
+        /// The worst case for delayed answers: the other masters never learn that the cluster was founded.
         #[test]
         fn exactly_one_master_founds_whoever_sees_whom(
             count in 2..=5_u64,

@@ -36,8 +36,8 @@ pub(crate) struct Acknowledged {
 #[derive(Debug)]
 pub(crate) struct AcknowledgedFile {
     path: PathBuf,
-    /// `None` if the disk was full when a log of an old version, which has no such file, was opened. The file
-    /// is then created at the next start.
+    /// `None` if the log predates this file and the disk was too full to create it. The file is then created at the
+    /// next start.
     file: Option<File>,
     seed: Seed,
 }
@@ -93,7 +93,7 @@ impl AcknowledgedFile {
         slot[24..].copy_from_slice(&crc.to_le_bytes());
         let offset = if acknowledged.sequence.is_multiple_of(2) { 0 } else { SLOT as u64 };
         match file.write_all_at(&slot, offset).map_err(LogError::io("write", &self.path)) {
-            // A full disk is no error here, because the number may be late.
+            // A full disk is not an error here, because the stored number is allowed to lag.
             Err(error) if error.is_disk_full() => Ok(()),
             noted => noted,
         }

@@ -19,7 +19,7 @@ const STANDING_STILL: Duration = Duration::from_millis(10);
 /// How long to wait before retrying a write that found the disk full.
 const ROOM_RETRY: Duration = Duration::from_secs(1);
 
-/// Fills files, makes data durable, and ends the process when that fails. Clones are the same disk.
+/// Fills files, makes data durable, and exits the process if that fails. Clones share the same disk.
 pub(crate) trait Disk: Clone + Send + 'static {
     /// Where the work on this disk runs.
     fn execution(&self) -> Execution {

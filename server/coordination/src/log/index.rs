@@ -26,7 +26,7 @@ pub(crate) struct Location {
     pub(crate) offset: u64,
 }
 
-/// The log's state in memory. The store changes it immediately, and the writer after it has written.
+/// The log's in-memory state. The store updates it immediately; the writer updates it after each write.
 #[derive(Debug, Default)]
 pub(crate) struct LogIndex {
     pub(crate) vote: Option<VoteOf<TypeConfig>>,
@@ -36,7 +36,7 @@ pub(crate) struct LogIndex {
     /// The newest entries, without a gap, up to `last`.
     newest: VecDeque<EntryOf<TypeConfig>>,
     newest_bytes: usize,
-    /// Entries up to this index are on disk, so memory may drop them.
+    /// Entries up to this index are on disk, so they may be evicted from memory.
     written: Option<u64>,
     locations: VecDeque<Location>,
     segments: BTreeMap<u64, Arc<File>>,
@@ -44,7 +44,7 @@ pub(crate) struct LogIndex {
 
 /// The result of looking up a range of entries.
 pub(crate) struct Found {
-    /// Groups to read for the wanted entries that memory has dropped.
+    /// The groups to read from disk for requested entries that were evicted from memory.
     pub(crate) on_disk: Vec<(Location, Arc<File>)>,
     /// The wanted indexes that are only on disk.
     pub(crate) disk_range: Range<u64>,
@@ -146,7 +146,7 @@ impl LogIndex {
         }
     }
 
-    /// Looks up those entries of `wanted` that the log has.
+    /// Looks up the entries in `wanted` that exist in the log.
     pub(crate) fn find(&self, wanted: Range<u64>) -> Found {
         let begin = wanted.start.max(self.purged.map_or(0, |id| id.index() + 1));
         let end = wanted.end.min(self.last.map_or(0, |id| id.index() + 1));
@@ -164,7 +164,7 @@ impl LogIndex {
         Found { on_disk, disk_range, in_memory }
     }
 
-    /// Where to end a read of `wanted` so that it has about `bytes`, but at least one entry.
+    /// The end index that limits a read of `wanted` to about `bytes`, while including at least one entry.
     pub(crate) fn end_within(&self, wanted: Range<u64>, bytes: usize) -> u64 {
         let memory_begin = self.newest.front().map_or(wanted.end, |entry| entry.index());
         let end = if let Some(skip) = wanted.start.checked_sub(memory_begin) {

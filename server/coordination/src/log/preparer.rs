@@ -28,13 +28,12 @@ pub(crate) struct Preparer {
     orders: Option<Sender<Order>>,
     ready: Receiver<Segment>,
     thread: Option<JoinHandle<()>>,
-    /// Takes the place of the thread in a stepped execution, and is called after each order.
+    /// Replaces the thread in a stepped execution; called after each request.
     step: Option<Box<dyn FnMut() + Send>>,
 }
 
 impl Preparer {
-    /// Starts the thread, which creates the segments from `next` on. It reports to `space` each new segment,
-    /// and the reason if one cannot be created.
+    /// Starts the thread, which creates segments starting at `next` and reports each success or failure to `space`.
     pub(crate) fn start(
         disk: impl Disk,
         folder: PathBuf,
@@ -57,12 +56,12 @@ impl Preparer {
         Ok(Self { orders: Some(orders), ready, thread: Some(thread), step: None })
     }
 
-    /// Orders the segments up to this number.
+    /// Requests the segments up to this number.
     pub(crate) fn order(&mut self, number: u64) {
         self.send(Order::Make(number));
     }
 
-    /// Has segments deleted whose entries are all purged. The purge must be durable already.
+    /// Requests the deletion of fully purged segments. The purge must already be durable.
     pub(crate) fn remove(&mut self, numbers: Vec<u64>) {
         if !numbers.is_empty() {
             self.send(Order::Remove(numbers));
@@ -78,7 +77,7 @@ impl Preparer {
         }
     }
 
-    /// Waits for the next segment that was ordered. Returns `None` if the thread has ended.
+    /// Waits for the next requested segment. Returns `None` if the thread has ended.
     pub(crate) fn take(&self) -> Option<Segment> {
         self.ready.recv().ok()
     }
@@ -100,7 +99,7 @@ struct Work<D> {
     segment_bytes: u64,
     /// Number of the next segment to create.
     next: u64,
-    /// Number of the last segment that was ordered.
+    /// Number of the last requested segment.
     wanted: u64,
     space: LogSpace,
     incoming: Receiver<Order>,
@@ -141,7 +140,7 @@ impl<D: Disk> Work<D> {
         }
     }
 
-    /// Carries out the waiting orders without blocking.
+    /// Handles the pending requests without blocking.
     fn step(&mut self) {
         while let Ok(order) = self.incoming.try_recv() {
             self.take(order);
@@ -168,7 +167,7 @@ impl<D: Disk> Work<D> {
                 }
                 if self.finished.send(segment).is_ok() { Making::Made } else { Making::Stop }
             }
-            // If the sync is what reveals a full disk, the file is discarded, and nothing depends on it yet.
+            // If the sync fails because the disk is full, discarding the file is safe: nothing depends on it yet.
             Err(error @ LogError::Sync { .. }) if !error.is_disk_full() => {
                 let sentence = error.sentence();
                 self.disk.halt(&format!(

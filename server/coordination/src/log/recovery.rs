@@ -18,7 +18,7 @@ use super::index::{Location, LogIndex};
 use super::segment::Segment;
 use super::{Disk, LogError};
 
-/// Bytes that a disk writes completely or not at all.
+/// Size of an atomic disk write, in bytes.
 const SECTOR: usize = 512;
 /// Number of bytes that are compared at once.
 const BLOCK: usize = 4096;
@@ -184,7 +184,7 @@ struct Scan {
     acknowledged: u64,
     bytes: Vec<u8>,
     position: usize,
-    /// End of the data that is not zero.
+    /// End of the non-zero data.
     used: usize,
 }
 
@@ -324,8 +324,8 @@ impl Scan {
             .any(|sector| self.bytes.get(sector..sector + SECTOR).is_some_and(is_zero))
     }
 
-    /// For a group without a valid header: whether nothing comes after the header, or one of the sectors that
-    /// it lies in is still zero.
+    /// For a group without a valid header: whether nothing follows the header, or a sector that the header overlaps is
+    /// still zero.
     fn misses_its_header(&self) -> bool {
         let end = self.position + HEADER;
         let sector = (self.position + 1).next_multiple_of(SECTOR);

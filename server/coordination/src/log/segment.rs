@@ -15,7 +15,7 @@ pub(crate) struct Segment {
     pub(crate) file: Arc<File>,
 }
 
-/// Syncs a folder, which makes durable which files were created, renamed or deleted in it.
+/// Syncs a folder, making file creations, renames and deletions in it durable.
 pub(crate) fn sync_folder(folder: &Path) -> Result<(), LogError> {
     let opened = File::open(folder).map_err(LogError::io("open", folder))?;
     opened.sync_all().map_err(LogError::sync(folder))

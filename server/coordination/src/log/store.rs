@@ -156,7 +156,7 @@ impl LogStore {
         LogBounds { vote, purged: last_purged_log_id, last: last_log_id, end_path, end_offset }
     }
 
-    /// Counts what the opened log holds after this entry as growth.
+    /// Counts the existing entries after this one towards the log's growth.
     pub(crate) fn grown_since(&self, entry: Option<u64>) {
         let index = lock(&self.reader.index);
         let from = match entry {
@@ -199,8 +199,9 @@ impl LogStore {
         }
     }
 
-    /// Like [`Self::make_space`], for entries that another node has admitted. They may be an election, so they may use
-    /// as much as one. The rest of the reserve keeps the writer from blocking, so that this node can still vote.
+    /// Like [`Self::make_space`], for entries that another node has admitted. They may belong to an election, so they
+    /// get an election's share of the reserve. The rest keeps the writer from blocking, so that this node can still
+    /// vote.
     pub(crate) async fn admit_replicated(&self, bytes: usize) -> Result<(), NoSpace> {
         match self.make_space(bytes as u64, Purpose::Change).await {
             Ok(()) => Ok(()),
@@ -208,8 +209,8 @@ impl LogStore {
         }
     }
 
-    /// Makes the log continue the snapshot that ends with `last`. It may not, if the process ended right after it had
-    /// received that snapshot from the leader.
+    /// Aligns the log with the snapshot that ends at `last`. The two may be out of step if the process exited right
+    /// after receiving that snapshot from the leader.
     pub(crate) async fn continue_from(&mut self, last: LogIdOf<TypeConfig>) -> io::Result<()> {
         let purged = self.bounds().purged;
         let found = self.reader.try_get_log_entries(last.index()..=last.index()).await?;
@@ -379,7 +380,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     async fn truncate_after(&mut self, last: Option<LogIdOf<TypeConfig>>) -> Result<(), io::Error> {
         lock(&self.reader.index).truncate(last);
         self.ask(Request::Truncate(last))?;
-        // Until the writer has caught up, it would mistake new entries for the written ones with the same indexes.
+        // Wait for the writer to catch up, or it would confuse new entries with truncated ones at the same indexes.
         let (flushed, done) = oneshot::channel();
         self.ask(Request::Flush(flushed))?;
         done.await.map_err(|_| io::Error::other("the raft log is closed"))

@@ -37,9 +37,9 @@ enum Slot {
 impl VoteFile {
     /// Opens the file, or creates it, and reads the newest vote.
     ///
-    /// If the log has entries of a leader, there must have been a vote: `may_lack_vote` is false, and a file
-    /// without any vote is refused. So is a file whose newest vote is older than `acknowledged`, the last
-    /// vote that was acknowledged.
+    /// A log with entries from a leader implies a vote. In that case `may_lack_vote` is false, and a file without a
+    /// vote is rejected. The file is also rejected if its newest vote is older than `acknowledged`, the last
+    /// acknowledged vote.
     pub(crate) fn open(
         folder: &Path,
         cluster: u64,

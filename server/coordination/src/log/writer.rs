@@ -29,8 +29,8 @@ use crate::storage::{LogSpace, NoSpace};
 /// Size of the payload in bytes at which a group is closed.
 const GROUP_BYTES: usize = 1 << 20;
 
-/// A group that has less than [`GROUP_BYTES`] accepts another item. That item may have almost as many bytes again, plus
-/// one entry of the maximum size. A segment must hold all of that with its overhead, because a group is never split.
+/// A group smaller than [`GROUP_BYTES`] accepts one more item, which can itself be nearly that large plus one
+/// maximum-size entry. Groups are never split, so a segment must fit this worst case, including overhead.
 const _: () = assert!((3 * GROUP_BYTES + MAX_ENTRY_BYTES) as u64 <= SEGMENT_BYTES);
 
 /// A request to the writer, which handles requests in the order in which they were sent.
@@ -41,25 +41,25 @@ pub(crate) enum Request {
     Truncate(Option<LogIdOf<TypeConfig>>),
     /// Records that everything up to the entry is in a snapshot.
     Purge(LogIdOf<TypeConfig>),
-    /// Records what is committed. It is written with the next group, without a sync of its own: after a crash, an
-    /// unsynced group in front of a complete one could not be told from damage.
+    /// Records the commit position. It is written with the next group rather than as an unsynced group of its own:
+    /// after a crash, an unsynced group followed by a complete one would look like corruption.
     Committed(Option<LogIdOf<TypeConfig>>),
     /// Reports once all earlier requests are durable.
     Flush(oneshot::Sender<()>),
     /// Makes a vote durable.
     Vote(VoteOf<TypeConfig>, oneshot::Sender<()>),
-    /// Makes sure that this many segments ahead of the current one exist or are ordered.
+    /// Makes sure that this many spare segments exist or have been requested.
     Spares(u64),
     /// Writes everything that is pending and ends the thread.
     Close(oneshot::Sender<()>),
 }
 
-/// Sends requests to the writer, which writes everything that is pending and ends once this is dropped.
+/// Sends requests to the writer. When this is dropped, the writer flushes all pending requests and exits.
 #[derive(Debug)]
 pub(crate) struct WriterHandle(pub(crate) Sender<Request>);
 
 impl WriterHandle {
-    /// Makes sure that this many segments ahead of the current one exist or are ordered.
+    /// Makes sure that this many spare segments exist or have been requested.
     pub(crate) fn spares(&self, count: u64) {
         // A closed log needs no segments.
         let _ = self.0.send(Request::Spares(count));
@@ -82,7 +82,7 @@ pub(crate) struct Writer<D> {
     pub(crate) position: u64,
     pub(crate) sequence: u64,
     pub(crate) spares: VecDeque<Segment>,
-    /// Number of the last segment that exists or was ordered.
+    /// Number of the last segment that exists or has been requested.
     pub(crate) ordered: u64,
     pub(crate) preparer: Preparer,
     pub(crate) vote_file: VoteFile,
@@ -154,7 +154,7 @@ impl<D: Disk> Writer<D> {
         }
     }
 
-    /// Answers a request to close only after the folder is free for the next process.
+    /// Replies to a close request only after the folder is unlocked for the next process.
     fn end(mut self, guard: impl Sized) {
         self.space.closed();
         let closed = self.group.closed.take();
@@ -337,14 +337,14 @@ impl<D: Disk> Writer<D> {
         Ok(())
     }
 
-    /// Orders the next segment once the current one is half full.
+    /// Requests the next segment once the current one is half full.
     fn order_spare(&mut self) {
         if self.position * 2 > self.segment_bytes {
             self.order(self.segment.number + 1);
         }
     }
 
-    /// Orders the segments up to this number, as far as that was not done before.
+    /// Requests the segments up to this number, unless they have already been requested.
     fn order(&mut self, number: u64) {
         if number > self.ordered {
             self.ordered = number;

@@ -1,5 +1,5 @@
-//! While a member is out of contact with any other, it asks all known addresses who is there. That is how it finds
-//! members that have moved, and how it learns that it no longer belongs to the cluster.
+//! While a member cannot reach one of its peers, it probes all known addresses. This lets it find members that have
+//! moved, or learn that it no longer belongs to the cluster.
 
 use std::io::ErrorKind;
 use std::sync::Arc;
@@ -40,7 +40,8 @@ impl Replica {
             && self.roster().includes(self.identity.id)
     }
 
-    /// Fails if a listed master may have a cluster of its own. A lone voter would otherwise work beside it.
+    /// Fails if a listed master may belong to a separate cluster. A lone voter would otherwise run alongside that
+    /// cluster.
     pub(crate) async fn check_for_rivals(&self, network: &dyn Network) -> Result<(), String> {
         let masters = &self.config.masters;
         for (listed, answer) in peer::survey(network, masters, self.config.timing).await {

@@ -102,7 +102,7 @@ impl Replica {
         self.members.borrow().iter().any(|member| member.node == node_of(id) && member.is_healthy())
     }
 
-    /// Has the healthy voter with the longest log take over, without waiting for an election time-out.
+    /// Transfers leadership to the healthy voter with the longest log, without waiting for an election time-out.
     pub(crate) async fn hand_over(&self) -> Result<(), Unavailable> {
         let metrics = self.raft.metrics().borrow_watched().clone();
         let others =

@@ -1,4 +1,4 @@
-//! The roster: which masters should be members, where they are, and with which data folder each has joined.
+//! The roster: the intended members, their addresses, and the data folder that each one joined with.
 
 use std::collections::BTreeMap;
 
@@ -45,7 +45,7 @@ pub(crate) struct Seat {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 enum Stage {
     Invited,
-    /// The founder has never applied, so its folder has no id here.
+    /// The founder never applied to join, so no folder id is recorded for it.
     Joined {
         folder: Option<u64>,
     },
@@ -57,7 +57,7 @@ enum Stage {
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum NotAdmitted {
     NotInvited,
-    /// It may have voted and acknowledged writes, and no longer knows that.
+    /// The master may have cast votes and acknowledged writes that it no longer remembers.
     LostItsData,
 }
 
@@ -126,7 +126,7 @@ impl Roster {
         self.0.iter().map(|(node, seat)| (*node, seat.address.clone())).collect()
     }
 
-    /// Whether this many voters may start working. The founder alone must not: its loss would lose acknowledged writes.
+    /// Whether this many voters may start serving. The founder alone may not: losing it would lose acknowledged writes.
     pub(crate) fn is_founded(&self, voters: usize) -> bool {
         voters > self.seats().filter(|(_, seat)| seat.is_original).count() / 2
     }
@@ -145,7 +145,7 @@ impl Roster {
         }
     }
 
-    /// Applies a change, or says why that would be wrong while the members are as described.
+    /// Applies a change, or explains why it is not allowed given the state of the members.
     pub(crate) fn change(
         &mut self,
         change: &MemberChange,
@@ -180,7 +180,7 @@ impl Roster {
                 find(*node)?;
                 check_quorum_without(*node, members)?;
                 self.0.entry(*node).and_modify(|seat| seat.stage = Stage::Removed);
-                // The cluster must keep working with the rest, even if some of the founders never came.
+                // The remaining members must be able to carry on, even if some founding masters never joined.
                 self.0.values_mut().for_each(|seat| seat.is_original = false);
                 Ok(())
             }

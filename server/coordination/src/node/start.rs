@@ -1,4 +1,4 @@
-//! The steps of a start: find the cluster, open the log, run raft, open a session.
+//! Node startup: find the cluster, open the log, run raft, open a session.
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
@@ -200,7 +200,7 @@ async fn finish_founding(replica: &Replica, is_new: bool) -> Result<(), StartErr
 
 fn start_tasks(replica: Arc<Replica>) -> Node {
     let Replica { config, raft, log, snapshots, published, .. } = &*replica;
-    // The logs of all masters grow alike. Different thresholds keep them from writing their snapshots at the same time.
+    // All masters' logs grow at the same rate, so stagger the thresholds to avoid simultaneous snapshots.
     let stagger_percent = 100 - config.node.0.saturating_sub(1) % 7 * 7;
     let scheduler = SnapshotScheduler {
         raft: raft.clone(),
@@ -210,7 +210,7 @@ fn start_tasks(replica: Arc<Replica>) -> Node {
         stagger_percent,
     };
     snapshots.keep_with(tokio::spawn(scheduler.run()));
-    // This id is never opened. The lease keeper replaces it with the first real one.
+    // A placeholder session id. The lease keeper replaces it when it opens the first session.
     let session_lease = Arc::new(SessionLease::new(
         new_session(),
         Arc::clone(&config.boot_clock),

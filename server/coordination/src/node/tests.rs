@@ -106,7 +106,7 @@ async fn on_a_disk_without_room_for_changes_leaders_are_still_elected_and_withdr
     let folder = tempfile::tempdir().unwrap();
     let node = started(&folder).await;
     let session = node.session();
-    // A folder with the temporary name of the next segment keeps that segment from being created.
+    // Block the creation of the next segment by putting a folder at its temporary path.
     let taken = folder.path().join("log/0000000002.new");
     std::fs::create_dir(&taken).unwrap();
     let leadership = session.campaign(Election::Mesos, Bytes::new()).await.unwrap();

@@ -1,4 +1,4 @@
-//! What masters say to each other, encoded with postcard.
+//! The messages between masters, encoded with postcard.
 //!
 //! Masters of different versions work together, so existing variants never change, and new ones go at the end. Votes,
 //! log ids and entries travel as the log stores them. Every reply is a `Result<T, Failure>`; each request names its `T`.
@@ -76,7 +76,7 @@ pub(crate) enum Status {
     Empty(Newcomer),
     Member {
         identity: Identity,
-        /// Former members, as far as this one knows.
+        /// The former members known to this master.
         retired: BTreeSet<RaftId>,
     },
 }

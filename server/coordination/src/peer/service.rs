@@ -19,7 +19,7 @@ use crate::raft::{LogId, RaftId, TypeConfig, Vote, node_of};
 use crate::replica::{Replica, Unavailable};
 use crate::snapshot::Part;
 
-/// Answers requests from the start of a node on: first only with its status, and fully once raft runs.
+/// Answers requests as soon as the node starts: only status requests at first, and all requests once raft is running.
 pub(crate) struct Service {
     status: Mutex<Status>,
     replica: OnceLock<Weak<Replica>>,

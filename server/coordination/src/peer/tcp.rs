@@ -30,7 +30,7 @@ const MAX_FRAME: usize = 4 * MAX_ENTRY_BYTES;
 const KEPT: usize = 6;
 /// How long an accepted connection may be silent.
 const IDLE: Duration = Duration::from_secs(60);
-/// Number of connections that may be in their handshake. One more closes the oldest.
+/// Maximum number of concurrent handshakes. When it is exceeded, the oldest one is closed.
 const HANDSHAKES: usize = 64;
 
 /// Connects masters by TCP. Both ends of a connection prove that they know the cluster's secret.
@@ -64,7 +64,7 @@ impl Network for Tcp {
         request: Bytes,
         patience: Duration,
     ) -> BoxFuture<'static, io::Result<Bytes>> {
-        // A task of its own finishes the exchange even if the caller gives up, which keeps the connection usable.
+        // A separate task finishes the exchange even if the caller gives up, which keeps the connection usable.
         let call = tokio::spawn(Arc::clone(&self.pool).call(address.to_owned(), request, patience));
         Box::pin(async move { call.await? })
     }
@@ -160,7 +160,7 @@ async fn write_frame(stream: &mut TcpStream, body: Bytes, patience: Duration) ->
     Ok(())
 }
 
-/// Reads one frame. The time-out applies to each piece, so a large frame may take long on a slow network.
+/// Reads one frame. The time-out applies per read, so a large frame can still arrive over a slow network.
 async fn read_frame(stream: &mut TcpStream, patience: Duration) -> io::Result<Bytes> {
     let length = within(patience, stream.read_u32()).await? as usize;
     if length > MAX_FRAME {

@@ -221,8 +221,8 @@ async fn apply_all(scene: &mut Scene, pending: PendingWrite) -> (usize, Result<Z
 #[tokio::test]
 async fn of_a_change_that_does_not_fit_on_a_full_disk_not_even_the_first_entry_is_proposed() {
     let mut scene = Scene::new();
-    // A folder with the temporary name of the next segment keeps that segment from being created, which has
-    // not been noticed yet.
+    // Block the creation of the next segment by putting a folder at its temporary path. The log has not noticed this
+    // yet.
     let taken = scene.folder.path().join("0000000002.new");
     std::fs::create_dir(&taken).unwrap();
     let small = scene.ask(Some("/one"), "/small", 2 << 20).await;

@@ -35,7 +35,7 @@ pub(crate) struct Image {
 #[derive(Debug)]
 pub(crate) struct Published {
     state: ArcSwap<StateMachine>,
-    /// Where in the log that state is. Changes after the state.
+    /// The log position of that state. Updated after the state itself.
     pub(crate) position: watch::Sender<Position>,
     pub(crate) subscriptions: Subscriptions,
     mesos: ElectionStatus,
@@ -46,7 +46,7 @@ pub(crate) struct Published {
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Position {
     pub(crate) applied: Option<LogId>,
-    /// The raft leader before the one that wrote the last applied entry; unknown after a snapshot.
+    /// The predecessor of the raft leader that wrote the last applied entry; unknown after a snapshot.
     pub(crate) former_leader: Option<LeaderId>,
 }
 
@@ -124,7 +124,7 @@ impl Published {
 
 impl ElectionStatus {
     pub(crate) fn publish(&self, leader: Option<Leader>) {
-        // The content comes first, so that a new leader is already shown as the leader when it learns of its election.
+        // Publish the content first, so that a new leader is already visible by the time it learns it was elected.
         replace_if_other(&self.content, leader.as_ref().map(|leader| leader.content.clone()));
         replace_if_other(&self.leader, leader);
     }

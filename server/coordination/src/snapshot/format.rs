@@ -1,4 +1,4 @@
-//! The file format of snapshots: a header, then frames with a checksum each, of which the last marks the end.
+//! The snapshot file format: a header followed by checksummed frames. The last frame is an end marker.
 //!
 //! ```text
 //! header  24 bytes  "EKDNSNAP" | format u32 | cluster u64 | crc u32

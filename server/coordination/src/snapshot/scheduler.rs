@@ -1,4 +1,4 @@
-//! Decides when a snapshot is due, has it written, and purges the log up to the oldest snapshot.
+//! Triggers a snapshot when one is due, and purges the log up to the oldest snapshot.
 
 use std::time::Duration;
 

@@ -1,6 +1,6 @@
 //! Copies a snapshot's file to a follower that needs entries which the leader has purged.
 //!
-//! Invariant: the copy gets a snapshot's name only after it was synced and read back whole.
+//! Invariant: the copy gets its final name only after it has been synced and read back in full.
 
 use std::fs::{self, File};
 use std::io::{self, Write as _};

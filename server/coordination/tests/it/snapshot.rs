@@ -58,7 +58,7 @@ fn records(session: &Session) -> BTreeMap<String, Bytes> {
 async fn twenty_segments_of_writes_stay_within_the_bound_and_survive_restarts() {
     let folder = tempfile::tempdir().unwrap();
     let mut expected = BTreeMap::new();
-    // The state has 40 KiB, and so does a snapshot. 16 KiB are for the other files.
+    // The state and each snapshot take 40 KiB. Allow 16 KiB for the other files.
     let bound = 3 * SEGMENT + 4 * (44 << 10) + 3 * SEGMENT + (16 << 10);
     let mut written = 0;
     for round in 0..4_u64 {
@@ -73,7 +73,7 @@ async fn twenty_segments_of_writes_stay_within_the_bound_and_survive_restarts() 
             session.write(&leadership.fence, write).await.unwrap();
             expected.insert(path, value);
             written += 2_000;
-            // Log entries written during a snapshot come on top until it is complete.
+            // Log entries written during a snapshot take extra space until the snapshot is complete.
             let within = async {
                 while bytes_of(folder.path()) >= bound {
                     tokio::task::yield_now().await;

@@ -55,7 +55,7 @@ fn records(session: &Session, prefix: &str) -> BTreeMap<String, Bytes> {
     loaded.iter().map(|(path, value)| (path.to_owned(), value.clone())).collect()
 }
 
-/// The records of two rounds, in which every fifth write deleted the record before its own.
+/// The records of two rounds, in which every fifth write deleted the previous record.
 fn expected(prefix: &str, writes: u32, first_deleted: u32) -> BTreeMap<String, Bytes> {
     let all = (0..2).flat_map(|round| (0..writes).map(move |index| (round, index)));
     all.filter(|(_, index)| index % 5 != first_deleted)

@@ -1,4 +1,4 @@
-//! A service whose leader counts upwards. Its newest values stay in a ring of records, where a gap would show.
+//! A service whose leader increments a counter. Recent values are kept in a ring of records, so gaps are detectable.
 
 use coordination::{Election, Loaded};
 use model::{Epoch, RecordWrite};
@@ -72,7 +72,7 @@ impl Counter {
             if seat.holds_lease() || self.bug == Some(Bug::LeaseNotChecked) {
                 reads::check(leading.proposed, self.acknowledged)?;
             }
-            // It writes even without its lease, because the fence alone must keep that safe.
+            // Write even without the lease, because fencing alone must make this safe.
             let unfenced = (self.bug == Some(Bug::FenceNotChecked)).then_some(self.election);
             if (leading.proposed < leading.committed + IN_FLIGHT || unfenced.is_some())
                 && random.percent(5)

@@ -27,8 +27,8 @@ fn live(snapshot: &Snapshot, app: &AppId) -> usize {
     snapshot.instances_of(app).filter(|instance| is_live(instance)).count()
 }
 
-/// Counts live instances that were not considered lost before. An instance that comes back beside its
-/// replacement was not launched.
+/// Counts live instances that were not previously considered lost. A lost instance that reappears next to its
+/// replacement does not count as a launch.
 fn live_all_along(now: &Snapshot, before: &Snapshot, app: &AppId) -> usize {
     let was_lost = |instance: &Instance| {
         let known = before.instances_of(app).find(|known| known.id == instance.id);

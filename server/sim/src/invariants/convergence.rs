@@ -1,5 +1,5 @@
-//! Once all faults have been healed, everything settles as ordered: every app matches its definition, and
-//! no container without an owner, unfinished deployment or unacknowledged update is left.
+//! Once all faults have healed, the cluster converges: every app matches its definition, and there are no orphaned
+//! containers, unfinished deployments or unacknowledged updates.
 
 use std::collections::BTreeMap;
 

@@ -7,7 +7,7 @@ use model::Epoch;
 
 use crate::Violation;
 
-/// Where in the log each leader of one election has loaded the state.
+/// The log position at which each leader of one election loaded the state.
 #[derive(Debug, Default)]
 pub(crate) struct Fences(BTreeMap<Epoch, Zxid>);
 

@@ -1,4 +1,4 @@
-//! At most one process holds the lease of an election: its lease has ended before any master sees its election node go.
+//! At most one process holds an election's lease. The lease ends before any master sees the election node deleted.
 
 use coordination::{Election, Leadership, Lease, Session};
 use model::Epoch;

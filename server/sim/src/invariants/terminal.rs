@@ -25,7 +25,7 @@ impl Terminal {
         }
     }
 
-    /// Checks that a task was not reported as ended before its container starts.
+    /// Runs before a container starts, and checks that its task has not been reported as ended.
     pub(crate) fn started(&self, task: &TaskId) -> Option<Violation> {
         let state = self.ended.get(task)?;
         Some(Violation {

@@ -61,8 +61,8 @@ impl Updates {
         found
     }
 
-    /// Forgets the updates of a machine that lost power if no framework has received them, since they may
-    /// be lost with its journal.
+    /// After a power loss, forgets the machine's updates that no framework has received, since they may have been lost
+    /// with its journal.
     pub(crate) fn machine_died(&mut self, machine: usize) {
         let (heard, states) = (&self.heard, &mut self.states);
         for sent in self.sent.values_mut() {

@@ -2,7 +2,7 @@
 
 use crate::Violation;
 
-/// `stored` are the newest values of a counter as a new leader has loaded them, sorted.
+/// `stored` holds the counter's newest values as loaded by a new leader, sorted.
 pub(crate) fn check(stored: &[u64], acknowledged: u64) -> Result<(), Violation> {
     let is_whole = stored.windows(2).all(|pair| pair[0] + 1 == pair[1])
         && *stored.last().unwrap_or(&0) >= acknowledged;

@@ -1,9 +1,8 @@
 //! Engines that hang: they take calls but do not answer for a while.
 //!
-//! The seed decides how. Either calls are carried out only after the hang, late but in order, whether
-//! somebody still waits for them or not; or they take effect at once and only the answers are late. Callers
-//! give up after a while, like a client of the Docker Engine, except those that wait for a container to
-//! exit.
+//! The seed picks one of two modes. In the first, calls are carried out in order after the hang, even if the caller has
+//! given up. In the second, calls take effect immediately and only the answers are delayed. Callers time out as a
+//! Docker client would, unless they are waiting for a container to exit.
 
 use std::time::Duration;
 
@@ -55,7 +54,7 @@ impl Engine {
 }
 
 impl World {
-    /// Lets the engine hang for a while.
+    /// Makes the engine hang for a while.
     pub(crate) fn hang_engine(&mut self, machine: usize, length: Duration) {
         let kind = if self.random.percent(50) { Kind::Calls } else { Kind::Answers };
         let engine = &mut self.machines[machine].engine;
@@ -83,7 +82,7 @@ impl World {
         }
     }
 
-    /// Holds a call back if the engine hangs that way; returns whether it did.
+    /// Holds a call back if the engine is delaying calls; returns whether it did.
     pub(crate) fn holds_call(
         &mut self,
         machine: usize,
@@ -104,7 +103,7 @@ impl World {
         true
     }
 
-    /// Holds an answer back if the engine hangs that way; returns whether it did.
+    /// Holds an answer back if the engine is delaying answers; returns whether it did.
     pub(crate) fn holds_answer(
         &mut self,
         machine: usize,

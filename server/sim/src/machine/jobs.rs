@@ -15,7 +15,7 @@ use crate::world::World;
 /// Identifies a job within a process.
 pub(crate) type JobId = u64;
 
-/// Pause before a call is repeated to an engine that did not answer.
+/// Delay before retrying a call that the engine did not answer.
 const RETRY: Duration = Duration::from_secs(2);
 
 /// A call to the engine.

@@ -37,7 +37,7 @@ impl Journal {
         Some((record, end))
     }
 
-    /// Appends records. They survive a crash of the process, and a power loss if one of them requires a sync.
+    /// Appends records. They always survive a process crash, and also survive a power loss if any requires a sync.
     pub(crate) fn append(&mut self, records: &[Record]) {
         self.bytes.extend_from_slice(&encode(records));
         if records.iter().any(Record::is_synced) {
@@ -46,7 +46,7 @@ impl Journal {
         }
     }
 
-    /// Appends a random part of `records`, as a process does that crashes while it writes.
+    /// Appends a random part of `records`, simulating a crash in the middle of a write.
     pub(crate) fn append_torn(&mut self, records: &[Record], random: &mut Random) {
         let bytes = encode(records);
         self.bytes.extend_from_slice(&bytes[..random.index(bytes.len() + 1)]);

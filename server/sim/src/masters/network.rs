@@ -20,7 +20,7 @@ type Caller = oneshot::Sender<io::Result<Bytes>>;
 #[derive(Debug)]
 pub(crate) struct Network {
     pub(crate) lossy_until: Instant,
-    /// Until when nothing gets from one host to another.
+    /// The time until which traffic from one host to another is blocked.
     cuts: BTreeMap<(usize, usize), Instant>,
     sent: (Sender<Packet>, Receiver<Packet>),
     travelling: Vec<(Instant, Packet)>,
@@ -123,7 +123,7 @@ impl coordination::Network for Port {
         Box::pin(async move {
             tokio::select! {
                 biased;
-                // A packet that is dropped tells nobody.
+                // A dropped packet causes no error; the caller just times out.
                 Ok(reply) = reply => reply,
                 () = tokio::time::sleep(patience) => Err(io::ErrorKind::TimedOut.into()),
             }

@@ -21,7 +21,7 @@ pub(super) struct Process {
     port: Arc<Port>,
     /// The boot-time clock in nanoseconds.
     boot_clock: Arc<AtomicU64>,
-    /// Up to which reading of that clock the runtime's own clock has been advanced.
+    /// The boot-time clock reading that the runtime's own clock has caught up to.
     ran_until: Instant,
     asleep_until: Instant,
     disk: Arc<Notify>,
@@ -46,7 +46,7 @@ impl<T> Task<T> {
         self.0.is_finished()
     }
 
-    /// The result, if there is one. The task must not be used after it is over and this was called.
+    /// The result, if there is one. After calling this on a finished task, do not use the task again.
     pub(crate) fn take(&mut self) -> Option<T> {
         match self.is_over().then(|| (&mut self.0).now_or_never())?? {
             Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
@@ -67,7 +67,7 @@ impl Process {
             (Arc::clone(&boot_clock), Arc::clone(&disk), AtomicBool::new(host.forgets_lease));
         let config = Config {
             network: Some(Arc::clone(&port) as _),
-            // A node's first reading is when it started. To forget its lease, it must believe that this was long ago.
+            // A node takes its first clock reading as its start time. Backdating it makes the node forget its lease.
             boot_clock: Arc::new(move || match forgets.swap(false, Ordering::Relaxed) {
                 true => Instant::ZERO,
                 false => Instant::from_nanos(clock.load(Ordering::Relaxed)),
@@ -112,7 +112,7 @@ impl Process {
             self.disk.notify_waiters();
         }
         self.runtime.block_on(async {
-            // A paused clock moves on only when all tasks are idle, so the sleep runs them as far as they get.
+            // A paused clock advances only when all tasks are idle, so this sleep runs every task until it blocks.
             let last = Duration::from_millis(1);
             tokio::time::advance(due - last).await;
             tokio::time::sleep(last).await;

@@ -1,7 +1,7 @@
 //! Damages every file of a small log at every offset in every way, and checks how the log is read at start.
 //!
-//! The rule: a last write that was cut off before it was acknowledged is dropped. Any other damage is refused
-//! with file and offset, and acknowledged data is never lost silently.
+//! The rule: a torn final write that was never acknowledged is dropped. Any other damage causes an error that names the
+//! file and offset. Acknowledged data is never lost silently.
 
 use std::fs;
 use std::path::PathBuf;
@@ -33,7 +33,7 @@ impl Disk for QuickDisk {
     }
 }
 
-/// What is read at start.
+/// The state recovered at startup.
 #[derive(Debug, Clone, PartialEq)]
 struct Found {
     entries: Vec<EntryOf<TypeConfig>>,
@@ -97,7 +97,7 @@ struct Last {
     begin: usize,
     /// The end of its content, after which there is only padding.
     end: usize,
-    /// What is read at start without it.
+    /// The state recovered if this group is dropped.
     before: Found,
 }
 

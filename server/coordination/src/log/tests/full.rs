@@ -118,7 +118,7 @@ async fn a_new_segment_that_cannot_be_synced_ends_the_process_unless_the_disk_is
 async fn a_change_larger_than_what_is_left_waits_for_the_segments_it_needs_or_is_refused() {
     let folder = tempfile::tempdir().unwrap();
     let (mut log, disk) = full_log(folder.path(), io::ErrorKind::StorageFull).await;
-    // Less than half of the segment is used, so no other was ordered, and the full disk has not been noticed yet.
+    // The segment is less than half full, so no spare was requested and the full disk has not been noticed yet.
     append(&mut log, vec![entry(1, 25_000)]).await;
     assert!(!log.storage().is_full());
     assert_eq!(log.make_space(20_000, Purpose::Change).await, Ok(()));

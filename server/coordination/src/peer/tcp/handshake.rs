@@ -19,7 +19,7 @@ const PROTOCOLS: RangeInclusive<u8> = 1..=1;
 
 pub(super) type Secret = Option<[u8; 32]>;
 
-/// Part of each proof, so that a proof cannot be sent back to its author.
+/// Included in each proof to prevent reflection attacks.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Side {
     Caller = 0,
