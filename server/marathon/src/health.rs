@@ -137,7 +137,7 @@ pub(crate) struct Judgement {
 }
 
 impl Health {
-    /// Applies one result of a task that has been running for `ran`, or that is not running if `ran` is `None`.
+    /// Applies one health check result. `ran` is how long the task has been running, or `None` if it is not running.
     ///
     /// Failures are ignored while the task is not running, and during the grace period until the first success.
     /// The task must be killed if `maxConsecutiveFailures` failures had already happened **before** this one.

@@ -40,13 +40,13 @@ usage: cargo xtask <command>
      [--net 127.0.N.0/24]
   test                                     every check, as CI runs it; changes no file
   bench [JOURNEY ...]                      measure the journeys and their lower bounds and print the tables: no-op, docker, agent,
-                                           log-tail, losses, swarm, commands, master, bundle, commits; all by default
+                                           log-tail, losses, swarm, commands, master, failover, bundle, commits; all by default
   pictures                                 take the README's screenshots again, from a running cluster
   data-folder NAME                         create the data folder of a whole cluster, for the test that starts later builds with it
   package [--out DIR] [--program FILE]     make a Debian package and an archive, in target/package by default; FILE is a program that
                                            is built already
   bundle                                   build the files that browsers load and print their folder; `cargo install` runs this
-  sim [--seeds A..B | --seed N]            simulate a cluster under faults for many seeds, or replay one with its last events
+  sim [consensus] [--seeds A..B|--seed N]  simulate a cluster under faults for many seeds, or replay one with its last events
   images                                   build stand-ins for docker.io/nginx, docker.io/tomcat and busybox, for machines that cannot reach a registry
   tidy                                     check sizes, module headers, names and the dependency rule
   fix                                      format, and apply clippy's automatic fixes

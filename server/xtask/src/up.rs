@@ -133,7 +133,9 @@ pub(crate) fn run(workspace: &Workspace, options: &Options) -> Result<()> {
 /// Builds the browser code and the server that embeds it; returns the path of the server.
 pub fn build(workspace: &Workspace, profile: Profile) -> Result<PathBuf> {
     // In a terminal, cargo shows below each line how many crates are left.
-    println!("step 1 of 3: the libraries and the consoles' scripts (two thirds of a first build)");
+    println!(
+        "step 1 of 3: the libraries and the consoles' scripts (three quarters of a first build)"
+    );
     if profile != Profile::Ci {
         compile_side_by_side(workspace, profile)?;
     }

@@ -677,8 +677,8 @@ proptest! {
         }
     }
 
-    /// When every framework competes for every agent, each agent goes to the share with the lowest dominant share,
-    /// calculated from everything granted and held so far.
+    /// When every framework competes for every agent, each grant goes to the role or framework with the lowest dominant
+    /// share. Resources already held and earlier grants of the same round both count.
     #[test]
     fn whoever_is_granted_stood_furthest_behind(steps in steps()) {
         let mut play = Play::new();

@@ -31,8 +31,8 @@ pub(super) struct Cache {
     /// Reserved bytes, including those of unfinished files.
     used: Arc<AtomicU64>,
     contents: Mutex<Contents>,
-    /// Held during an eviction, even if the task that needed the space has given up. The file being evicted is no
-    /// longer listed in the cache, but still occupies its space.
+    /// Held until an evicted file is deleted, even if the fetch that needed the space is cancelled. Other fetches that
+    /// lack space wait for this lock, because the file is no longer listed but its space is not free yet.
     removing: Arc<tokio::sync::Mutex<()>>,
 }
 

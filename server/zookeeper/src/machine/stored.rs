@@ -156,7 +156,7 @@ impl StateMachine {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum RestoreError {
     /// The clock is missing, is not the first piece, or comes twice.
-    #[error("the stored state must begin with its clock and contain no other")]
+    #[error("the stored state must contain exactly one clock entry, and it must come first")]
     Clock,
     /// A node does not come after its parent.
     #[error("stored node `{path}` does not come after its parent")]
