@@ -27,8 +27,8 @@ use crate::{
 /// The folders contain addresses of this network. An agent keeps its id only if it keeps its address.
 const NETWORK: u8 = 252;
 
-/// Size limit of a packed folder in the repository.
-const MOST_BYTES: u64 = 100 * 1024;
+/// Size limit of a packed folder in the repository: 100 KiB for each master.
+const MOST_BYTES: u64 = 300 * 1024;
 
 /// Runtime files, unneeded files, and the executor binary, which is unpacked again anyway.
 const LEFT_OUT: [&str; 7] = [
