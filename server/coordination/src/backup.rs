@@ -9,7 +9,7 @@ use model::RecordWrite;
 use openraft::Membership;
 use openraft::storage::RaftLogStorage as _;
 use openraft::type_config::alias::StoredMembershipOf;
-use zookeeper_core::{Command, Entry, StateMachine};
+use zookeeper_core::{Command, Entry, Maintenance, StateMachine};
 
 use crate::config::Config;
 use crate::data_dir::{DataDir, DataDirError};
@@ -92,6 +92,10 @@ fn first_term(old: &Image, config: &Config) -> u64 {
 fn without_old_masters(mut state: StateMachine, term: u64, config: &Config) -> StateMachine {
     let mut commands = cluster_write(RecordWrite::delete(Roster::PATH));
     commands.extend(state.sessions().map(|(session, _)| Command::CloseSession { session }));
+    let clients: Vec<_> = state.client_sessions().keys().copied().collect();
+    if !clients.is_empty() {
+        commands.push(Command::Maintain(Maintenance::Expire(clients)));
+    }
     for command in commands {
         state.apply(term, &Entry { time: (config.wall_clock)(), command });
     }

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 use tokio::runtime::Handle;
 use tokio::sync::watch;
-use zookeeper_core::{Election, NodeId, Zxid};
+use zookeeper_core::{Election, NodeId, StateMachine, Zxid};
 
 use crate::membership::MemberChange;
 use crate::peer::{Handler, Message};
@@ -39,6 +39,8 @@ pub enum Role {
     Learner,
     /// Has not been started yet.
     Invited,
+    /// Stores all writes and serves clients, but never votes or leads.
+    Observer,
 }
 
 /// The state of a running master.
@@ -154,6 +156,11 @@ impl Cluster {
             }
         });
         asked.await.unwrap_or_else(|_| self.members.borrow().clone())
+    }
+
+    /// The newest state on this master.
+    pub fn state(&self) -> Arc<StateMachine> {
+        self.published.state()
     }
 
     /// The master that leads an election.

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
 
 use model::{Instant, Timestamp};
 use rustix::time::{ClockId, clock_gettime};
@@ -38,6 +39,10 @@ pub struct Config {
     pub masters: Masters,
     /// Whether this node may take part in founding a cluster. If not, it waits until it can join one.
     pub may_found: bool,
+    /// Whether to join as an observer, which copies the data but never votes or leads. `masters` lists only voters.
+    pub is_observer: bool,
+    /// How often expired container and TTL nodes are deleted.
+    pub reap_interval: Duration,
     /// Receives messages that tell the operator what startup is waiting for.
     pub waiting_for: watch::Sender<Option<String>>,
     /// Timing settings for raft and leases.
@@ -82,6 +87,8 @@ impl Config {
             address: String::new(),
             masters: Masters::new(),
             may_found: true,
+            is_observer: false,
+            reap_interval: Duration::from_secs(60),
             waiting_for: watch::Sender::default(),
             timing: Timing::default(),
             newest_format: NEWEST_FORMAT,

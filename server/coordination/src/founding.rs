@@ -60,11 +60,11 @@ pub(crate) async fn find_cluster(
     service: &Service,
     mut own: Newcomer,
 ) -> Result<Identity, StartError> {
-    let is_alone = config.may_found && config.masters.len() < 2;
+    let mut may_found = config.may_found && !config.is_observer;
+    let is_alone = may_found && config.masters.len() < 2;
     let Some(network) = config.network.as_deref().filter(|_| !is_alone) else {
         return Ok(new_cluster(config.node));
     };
-    let mut may_found = config.may_found;
     let mut round = 0_u32;
     loop {
         let answers = peer::survey(network, &config.masters, config.timing).await;
@@ -108,7 +108,8 @@ async fn apply(
     member: NodeId,
     own: &Newcomer,
 ) -> Admission {
-    let request = Request::Join(Application {
+    let kind = if config.is_observer { Request::Observe } else { Request::Join };
+    let request = kind(Application {
         node: own.node,
         address: config.address.clone(),
         folder: own.folder,

@@ -61,8 +61,17 @@ pub(crate) struct Grants {
 #[derive(Debug)]
 struct Leading {
     id: LeaderId,
+    since: Instant,
     confirmed_at: Instant,
     deadlines: Deadlines,
+}
+
+/// A raft leadership of this node, and when a quorum first and last confirmed it.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Tenure {
+    pub(crate) id: LeaderId,
+    pub(crate) since: Instant,
+    pub(crate) confirmed_at: Instant,
 }
 
 impl Grants {
@@ -78,6 +87,13 @@ impl Grants {
 }
 
 impl Replica {
+    /// `None` unless this node is the raft leader.
+    pub(crate) fn tenure(&self) -> Option<Tenure> {
+        let leader = self.leader()?;
+        let Leading { id, since, confirmed_at, .. } = *lock(&self.grants).leading.as_ref()?;
+        (id == leader).then_some(Tenure { id, since, confirmed_at })
+    }
+
     /// Must be called before a message of the leader is acknowledged.
     pub(crate) fn heard_leader(&self) {
         lock(&self.grants).heard_leader_at = self.now();
@@ -140,15 +156,12 @@ impl Replica {
         grants: &'a mut Grants,
     ) -> Result<&'a mut Deadlines, Unavailable> {
         let (state, timing, now) = (self.published.state(), self.config.timing, self.now());
-        let others = || {
-            state
-                .sessions()
-                .filter(|(_, session)| session.is_platform() && session.node != self.config.node)
-        };
+        let others = || state.sessions().filter(|(_, session)| session.node != self.config.node);
         grants.leading.take_if(|earlier| earlier.id < id);
         let is_new = grants.leading.is_none();
         let leading = grants.leading.get_or_insert_with(|| Leading {
             id,
+            since: now,
             confirmed_at: now,
             deadlines: Deadlines::new(timing),
         });
@@ -175,7 +188,7 @@ impl Replica {
     /// Closes the sessions that had expired when a quorum last confirmed this node.
     pub(crate) fn close_expired_sessions(self: &Arc<Self>) {
         let mut grants = lock(&self.grants);
-        let Some(Leading { id, confirmed_at, deadlines }) = &mut grants.leading else { return };
+        let Some(Leading { id, confirmed_at, deadlines, .. }) = &mut grants.leading else { return };
         let state = self.published.state();
         for session in deadlines.due(*confirmed_at).collect::<Vec<_>>() {
             let Some(node) = state.session(session).map(|session| session.node) else { continue };
@@ -209,6 +222,8 @@ impl Replica {
                 Role::Leader
             } else if voters.contains(&id) {
                 Role::Follower
+            } else if seat.is_observer() {
+                Role::Observer
             } else if seat.has_joined() {
                 Role::Learner
             } else {

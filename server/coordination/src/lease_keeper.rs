@@ -179,9 +179,7 @@ impl LeaseKeeper {
         {
             return;
         }
-        if self.has_had_session
-            && state.sessions().any(|(_, session)| session.node == node && session.is_platform())
-        {
+        if self.has_had_session && state.sessions().any(|(_, session)| session.node == node) {
             error!("another process of master {node} has started; this one will not lead again");
             self.session_lease.superseded();
             return;

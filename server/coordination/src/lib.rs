@@ -6,14 +6,14 @@
 //!
 //! Every node can write: writes are forwarded to the raft leader and resent after a leader change. The leader of an
 //! election may act only while the raft leader keeps renewing its node's lease ([`Lease`]). [`Cluster`] lists and
-//! changes the members. All raft types stay inside this crate.
+//! changes the members. [`Clients`] serves ZooKeeper clients. All raft types stay inside this crate.
 
 #![forbid(unsafe_code)]
 #![deny(missing_docs)]
 
 mod backup;
 mod candidacy;
-mod client;
+mod clients;
 mod cluster;
 mod config;
 mod data_dir;
@@ -24,6 +24,7 @@ mod grants;
 mod lease_keeper;
 mod log;
 mod membership;
+mod multi;
 mod node;
 mod peer;
 mod proposer;
@@ -38,7 +39,7 @@ mod submitter;
 mod subscription;
 
 pub use backup::{RestoreError, restore};
-pub use client::Multi;
+pub use clients::Clients;
 pub use cluster::{Cluster, ClusterError, EntryId, Member, Progress, Role};
 pub use config::{Config, Masters, SEGMENT_BYTES, SNAPSHOT_LOG_BYTES};
 pub use data_dir::{DataDirError, stored_node};
@@ -46,6 +47,7 @@ pub use execution::{Execution, Stepped};
 pub use features::CLUSTER_RECORD;
 pub use log::LogError;
 pub use membership::MemberChange;
+pub use multi::Multi;
 pub use node::{Node, StartError};
 pub use peer::{Handler, Network, Tcp};
 pub use proposer::{MAX_CHANGE_BYTES, MAX_ENTRY_BYTES, PendingWrite, WriteError};

@@ -2,6 +2,7 @@
 //! membership to match (`reconciler.rs`). An acknowledged change therefore completes even if the leader changes.
 
 mod discovery;
+mod observers;
 mod reconciler;
 mod roster;
 
@@ -96,7 +97,7 @@ impl Replica {
                 return Admission::Refused("the cluster runs a newer version of Ekiden; upgrade this master".to_owned());
             }
             // The newcomer's first session would close that of its predecessor, whose lease may still be valid.
-            let has_session = self.published.state().sessions().any(|(_, it)| it.node == *node && it.is_platform());
+            let has_session = self.published.state().sessions().any(|(_, it)| it.node == *node);
             if has_session && !roster.joined().any(|id| node_of(id) == *node) {
                 return Admission::Postponed(format!("waiting for the session of the former master {node} to end"));
             }

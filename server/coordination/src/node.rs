@@ -16,8 +16,10 @@ use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::time::timeout;
 use tracing::warn;
 use zookeeper_core::Command;
+use zookeeper_core::sessions::{Host, Settings};
 
 pub(crate) use self::start::open_stores;
+use crate::clients::Clients;
 use crate::cluster::Cluster;
 use crate::config::Config;
 use crate::data_dir::DataDirError;
@@ -125,6 +127,16 @@ impl Node {
     /// The cluster that this node is a member of.
     pub fn cluster(&self) -> Cluster {
         Cluster::new(&self.replica, self.session.runtime.clone())
+    }
+
+    /// Creates the node's ZooKeeper server. There must be only one. `host` is called for each four-letter word.
+    pub fn clients(
+        &self,
+        settings: Settings,
+        host: impl Fn() -> Host + Send + Sync + 'static,
+    ) -> Arc<Clients> {
+        let (replica, runtime) = (Arc::clone(&self.replica), self.session.runtime.clone());
+        Arc::new(Clients::new(replica, self.submitter.clone(), runtime, settings, Box::new(host)))
     }
 
     /// Resolves when raft has stopped, on its own or through [`Self::shutdown`]. Nothing can be written after that, so

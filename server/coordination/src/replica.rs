@@ -12,6 +12,7 @@ use openraft::async_runtime::WatchReceiver as _;
 use openraft::impls::ProgressResponder;
 use tokio::sync::{Notify, watch};
 use tokio::time::timeout;
+use zookeeper_core::sessions::Expiry;
 use zookeeper_core::{Command, Entry, NodeId, Outcome, Write};
 
 use crate::cluster::Member;
@@ -35,6 +36,8 @@ pub(crate) struct Replica {
     pub(crate) published: Arc<Published>,
     pub(crate) peers: Arc<Peers>,
     pub(crate) grants: Mutex<Grants>,
+    /// The timers of client sessions. They matter only on the raft leader.
+    pub(crate) expiry: Mutex<Expiry>,
     pub(crate) accepted: Mutex<Accepted>,
     /// The members as the raft leader last described them; empty while this node has no contact with one.
     pub(crate) members: watch::Sender<Vec<Member>>,

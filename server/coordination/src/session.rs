@@ -15,6 +15,7 @@ use zookeeper_core::{
 
 use crate::candidacy::Candidacy;
 use crate::log::Purpose;
+use crate::membership::Roster;
 use crate::proposer::{Changes, PendingWrite, Proposer, WriteError};
 use crate::raft::Published;
 use crate::session_lease::{Lease, SessionLease};
@@ -53,7 +54,7 @@ impl Session {
     /// Campaigns for the leadership of an election. Returns once this process is the leader and holds its lease.
     ///
     /// `content` is the data of the election node: the `MasterInfo` as JSON, or Marathon's host and port.
-    /// Dropping the future, or the [`Leadership`], withdraws the candidacy.
+    /// Dropping the future, or the [`Leadership`], withdraws the candidacy. An observer never wins.
     ///
     /// # Errors
     /// If this process can no longer take part in elections, or if the election node cannot be created.
@@ -64,6 +65,10 @@ impl Session {
     ) -> Result<Leadership, SessionError> {
         loop {
             self.open_session().await?;
+            if self.is_observer() {
+                self.session_lease.ended().cancelled().await;
+                return Err(SessionError::Stopped);
+            }
             // Create the node in a separate task. If this future were dropped halfway, the node would
             // otherwise stay behind and could become the leader. The task runs to its end and drops the
             // candidacy, which deletes the node.
@@ -76,6 +81,11 @@ impl Session {
                 return Ok(leadership);
             }
         }
+    }
+
+    fn is_observer(&self) -> bool {
+        let state = self.published.state();
+        state.session(self.id()).is_some_and(|session| Roster::read(&state).observes(session.node))
     }
 
     /// Waits until this process has an open session.

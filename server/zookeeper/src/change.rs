@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use crate::Acl;
+
 /// One of the two trees of paths.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Namespace {
@@ -31,6 +33,8 @@ pub struct Change {
     pub path: Arc<str>,
     /// What happened to it.
     pub kind: ChangeKind,
+    /// The ACL that the node had at the time. Records have the default.
+    pub acl: Acl,
 }
 
 impl Change {

@@ -81,9 +81,9 @@ impl Election {
         let node = state.client().get(&path)?;
         Some(Leader {
             node: path,
-            session: node.ephemeral_owner,
+            session: node.ephemeral_owner(),
             epoch: Epoch(node.czxid.as_u64()),
-            content: node.data.clone(),
+            content: node.data.clone().unwrap_or_default(),
         })
     }
 }

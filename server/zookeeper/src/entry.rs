@@ -3,7 +3,10 @@
 use model::{RecordWrite, Timestamp};
 use serde::{Deserialize, Serialize};
 
-use crate::{ErrorCode, Fence, NodeId, Operation, OperationResult, RecordError, SessionId, Zxid};
+use crate::{
+    Batch, ErrorCode, Fence, Maintenance, NodeId, Operation, OperationResult, RecordError,
+    SessionId, Zxid,
+};
 
 /// One log entry: a command and the wall-clock time of the node that proposed it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -15,7 +18,10 @@ pub struct Entry {
 }
 
 /// Newest entry format, which is also the highest feature level of a cluster.
-pub const NEWEST_FORMAT: u16 = 2;
+pub const NEWEST_FORMAT: u16 = 3;
+
+/// The entry format that introduced ZooKeeper clients.
+pub const CLIENTS_FORMAT: u16 = 3;
 
 /// What an entry does. Append new variants at the end and give them a new format, so that older entries stay
 /// readable.
@@ -35,15 +41,8 @@ pub enum Command {
     },
     /// Changes the client tree and the platform's records atomically.
     Write(Write),
-    /// Opens a client session. It survives a restart of the node through which it was opened.
-    OpenClientSession {
-        /// Id of the new session; must never have been used before.
-        session: SessionId,
-        /// The node that the client is connected to.
-        node: NodeId,
-        /// Session time-out: how long the client may stay silent, in milliseconds.
-        timeout_ms: u32,
-    },
+    /// Does nothing and is never proposed. It keeps the numbers of the following variants unchanged.
+    Reserved,
     /// Stages records for a later [`Command::WriteStaged`]. Readers do not see them until then.
     Stage(Chunk),
     /// Completes a write whose records did not fit into one entry. Applies the chunks staged under the
@@ -55,6 +54,10 @@ pub enum Command {
         /// Number of staged chunks that belong to the write.
         chunks: u32,
     },
+    /// Requests from the ZooKeeper clients of one master.
+    Clients(Batch),
+    /// Routine work on the clients' sessions and nodes, decided by the raft leader.
+    Maintain(Maintenance),
 }
 
 impl Command {
@@ -65,7 +68,8 @@ impl Command {
     pub const fn format(&self) -> u16 {
         match self {
             Self::OpenSession { .. } | Self::CloseSession { .. } | Self::Write(_) => 1,
-            Self::OpenClientSession { .. } | Self::Stage(_) | Self::WriteStaged { .. } => 2,
+            Self::Reserved | Self::Stage(_) | Self::WriteStaged { .. } => 2,
+            Self::Clients(_) | Self::Maintain(_) => CLIENTS_FORMAT,
         }
     }
 }
@@ -165,11 +169,5 @@ pub enum Refusal {
         sequence: u64,
         /// Number of chunks that the write needs.
         chunks: u32,
-    },
-    /// A client session tried to write platform records.
-    #[error("client session {session} may not write platform records")]
-    NotPlatform {
-        /// The session.
-        session: SessionId,
     },
 }

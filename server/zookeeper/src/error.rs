@@ -1,8 +1,8 @@
-//! Error codes of refused tree operations, with ZooKeeper's numbers.
+//! Error codes of refused requests, with ZooKeeper's numbers.
 
 use serde::{Deserialize, Serialize};
 
-/// The ZooKeeper error codes that tree operations can return.
+/// The ZooKeeper error codes that this server uses. They are stored, so append new ones at the end.
 ///
 /// Source: apache/zookeeper: zookeeper-server/src/main/java/org/apache/zookeeper/KeeperException.java
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
@@ -28,9 +28,36 @@ pub enum ErrorCode {
     /// The node has children.
     #[error("the node has children")]
     NotEmpty,
-    /// The node belongs to the platform.
-    #[error("the node belongs to the platform")]
+    /// The node's ACL forbids the operation, or the node belongs to the platform.
+    #[error("the operation is not allowed on this node")]
     NoAuth,
+    /// The ACL is empty, too long or malformed.
+    #[error("the ACL is invalid")]
+    InvalidAcl,
+    /// The session has ended, or the password is wrong.
+    #[error("the session has expired")]
+    SessionExpired,
+    /// The session now belongs to another connection.
+    #[error("the session has moved to another connection")]
+    SessionMoved,
+    /// The authentication scheme is not supported.
+    #[error("authentication has failed")]
+    AuthFailed,
+    /// The connection has no such watch.
+    #[error("the watch does not exist")]
+    NoWatcher,
+    /// The request cannot be decoded.
+    #[error("the request is malformed")]
+    Marshalling,
+    /// The opcode is unknown.
+    #[error("the operation is not implemented")]
+    Unimplemented,
+    /// Clients cannot change the members.
+    #[error("reconfiguration is disabled")]
+    ReconfigDisabled,
+    /// A limit of the server was reached. Old clients abort on this code, so their connection is closed instead.
+    #[error("a limit was reached")]
+    QuotaExceeded,
 }
 
 impl ErrorCode {
@@ -38,6 +65,8 @@ impl ErrorCode {
     pub const fn number(self) -> i32 {
         match self {
             Self::RuntimeInconsistency => -2,
+            Self::Marshalling => -5,
+            Self::Unimplemented => -6,
             Self::BadArguments => -8,
             Self::NoNode => -101,
             Self::NoAuth => -102,
@@ -45,6 +74,13 @@ impl ErrorCode {
             Self::NoChildrenForEphemerals => -108,
             Self::NodeExists => -110,
             Self::NotEmpty => -111,
+            Self::SessionExpired => -112,
+            Self::InvalidAcl => -114,
+            Self::AuthFailed => -115,
+            Self::SessionMoved => -118,
+            Self::NoWatcher => -121,
+            Self::ReconfigDisabled => -123,
+            Self::QuotaExceeded => -125,
         }
     }
 }

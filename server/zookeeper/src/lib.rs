@@ -8,38 +8,48 @@
 //! nodes that clients can read but not change ([`belongs_to_platform`]). `platform` holds the records of the
 //! Mesos master and of Marathon, which only code in this process can reach.
 //!
+//! [`sessions::Server`] speaks ZooKeeper's client protocol on top of that state.
+//!
 //! This crate knows nothing about raft, disks, sockets or clocks.
 #![forbid(unsafe_code)]
 #![deny(missing_docs)]
 #![warn(clippy::wildcard_enum_match_arm)]
 
+mod acl;
+mod batch;
 mod change;
 mod election;
 mod entry;
 mod error;
+pub mod jute;
 pub mod lease;
 mod machine;
+mod mutation;
 mod operation;
 mod ownership;
 mod path;
 mod records;
 mod session;
+pub mod sessions;
 mod staged;
 mod tree;
+mod watches;
 mod znode;
 mod zxid;
 
+pub use acl::{Acl, AclEntry, Permissions};
+pub use batch::{Batch, ClientSession, ConnectionId, Maintenance, Password, Report};
 pub use change::{Change, ChangeKind, Namespace};
 pub use election::{Election, Leader};
-pub use entry::{Chunk, Command, Entry, NEWEST_FORMAT, Outcome, Refusal, Write};
+pub use entry::{CLIENTS_FORMAT, Chunk, Command, Entry, NEWEST_FORMAT, Outcome, Refusal, Write};
 pub use error::ErrorCode;
 pub use machine::{Piece, RestoreError, Restoring, StateMachine, Stored, StoredNode};
 pub use operation::{CreateMode, Operation, OperationResult};
 pub use ownership::belongs_to_platform;
 pub use path::{name, parent, validate};
 pub use records::{MAX_RECORD_BYTES, Record, RecordError, Records};
-pub use session::{Fence, NodeId, Session, SessionId, SessionKind};
+pub use session::{Fence, NodeId, Session, SessionId};
 pub use staged::{MAX_STAGED_BYTES, Staged};
-pub use tree::Tree;
-pub use znode::{Stat, Znode};
+pub use tree::{CONFIG_NODE, Tree};
+pub use znode::{Lifetime, Stat, Znode};
 pub use zxid::Zxid;

@@ -1,4 +1,4 @@
-//! Operations on the client tree. Several of them form a multi, which applies atomically.
+//! The platform's operations on the client tree. Several of them form a multi, which applies atomically.
 
 use std::sync::Arc;
 
@@ -81,7 +81,7 @@ pub enum OperationResult {
     },
     /// The node was deleted.
     Deleted,
-    /// The data was replaced.
+    /// The data or the ACL was replaced.
     Set {
         /// The node's stat.
         stat: Stat,

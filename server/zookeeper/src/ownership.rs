@@ -3,6 +3,8 @@
 //! Tools written for Mesos and Marathon read these nodes to find the leaders. A client that could write them
 //! could depose a leader or block an election, so clients are refused even while a node does not exist yet.
 
+use crate::{Acl, Permissions};
+
 /// Subtrees that belong to the platform, including their roots.
 const SUBTREES: [&str; 2] = ["/mesos", "/marathon/leader-curator"];
 /// Nodes that belong to the platform, but under which clients may create children.
@@ -16,6 +18,14 @@ pub fn belongs_to_platform(path: &str) -> bool {
         path.strip_prefix(*root).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
     };
     SUBTREES.iter().any(is_under) || NODES.contains(&path)
+}
+
+/// The ACL that describes what clients may do with one of the platform's nodes.
+pub(crate) fn platform_acl(path: &str) -> Acl {
+    Acl::world(match NODES.contains(&path) {
+        true => Permissions::READ.and(Permissions::CREATE).and(Permissions::DELETE),
+        false => Permissions::READ,
+    })
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Sessions: they own ephemeral nodes, fence the writes of leaders, and remember which writes were applied.
+//! The masters' own sessions: they own ephemeral nodes, fence the writes of leaders, and remember which writes were applied.
 
 use std::fmt;
 use std::sync::Arc;
@@ -43,27 +43,15 @@ pub struct Fence {
     pub epoch: Epoch,
 }
 
-/// Who holds a session.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum SessionKind {
-    /// One process of a master node, which writes on behalf of the platform.
-    Node,
-    /// A ZooKeeper client, which can read the platform's nodes but not change them.
-    Client {
-        /// Session time-out: how long the client may stay silent, in milliseconds.
-        timeout_ms: u32,
-    },
-}
-
-/// An open session.
+/// The open session of a master's process.
 ///
 /// Snapshots store the whole session in its serialised form.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Session {
-    /// The node whose process holds the session, or through which the client opened it.
+    /// The node whose process holds the session.
     pub node: NodeId,
-    /// Who holds it.
-    pub kind: SessionKind,
+    /// Always 0. It only keeps the stored form unchanged.
+    reserved: u8,
     /// Outcomes of writes whose answer the writer may not have received yet, by sequence number.
     pub(crate) outcomes: OrdMap<u64, Outcome>,
     /// Every write below this number has been answered.
@@ -73,13 +61,8 @@ pub struct Session {
 }
 
 impl Session {
-    pub(crate) fn new(node: NodeId, kind: SessionKind) -> Self {
-        Self { node, kind, outcomes: OrdMap::new(), answered: 0, staged: OrdMap::new() }
-    }
-
-    /// Whether the session belongs to a master node, which may change everything.
-    pub const fn is_platform(&self) -> bool {
-        matches!(self.kind, SessionKind::Node)
+    pub(crate) fn new(node: NodeId) -> Self {
+        Self { node, reserved: 0, outcomes: OrdMap::new(), answered: 0, staged: OrdMap::new() }
     }
 
     /// Total size of the records staged in the session, in bytes.

@@ -6,33 +6,36 @@
 use std::ops::Bound;
 use std::sync::Arc;
 
-use bytes::Bytes;
 use imbl::{OrdMap, OrdSet};
 use model::Timestamp;
 
-use crate::path::{name, parent, validate};
-use crate::{CreateMode, ErrorCode, Operation, OperationResult, SessionId, Znode, Zxid};
+use crate::path::{name, parent};
+use crate::{Change, ChangeKind, Namespace, SessionId, Znode, Zxid};
 
-mod stored;
+mod built_in;
+mod writes;
 
-/// The session, entry and time of a change to the tree.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct Stamp {
-    pub(crate) session: SessionId,
-    pub(crate) zxid: Zxid,
-    pub(crate) time: Timestamp,
-}
+pub use built_in::CONFIG_NODE;
+pub(crate) use writes::{Author, MAX_EPHEMERALS, Stamp};
 
 /// All znodes of a namespace. A clone is an O(1) snapshot.
 #[derive(Debug, Clone)]
 pub struct Tree {
     nodes: OrdMap<Arc<str>, Arc<Znode>>,
     ephemerals: OrdMap<SessionId, OrdSet<Arc<str>>>,
+    /// Container and TTL nodes without children, by the time at which they expire.
+    expiring: OrdSet<(Timestamp, Arc<str>)>,
+    bytes: u64,
 }
 
 impl Default for Tree {
     fn default() -> Self {
-        Self { nodes: OrdMap::unit("/".into(), Arc::default()), ephemerals: OrdMap::new() }
+        Self {
+            nodes: OrdMap::unit("/".into(), Arc::default()),
+            ephemerals: OrdMap::new(),
+            expiring: OrdSet::new(),
+            bytes: Znode::default().weight("/"),
+        }
     }
 }
 
@@ -45,6 +48,11 @@ impl Tree {
     /// Number of nodes, the root included.
     pub fn len(&self) -> usize {
         self.nodes.len()
+    }
+
+    /// Estimated memory use of all nodes in bytes.
+    pub fn bytes(&self) -> u64 {
+        self.bytes
     }
 
     /// Whether the tree has no nodes besides the root.
@@ -84,151 +92,92 @@ impl Tree {
         self.nodes.ptr_eq(&other.nodes)
     }
 
-    /// Performs one operation.
-    pub(crate) fn perform(
-        &mut self,
-        stamp: Stamp,
-        operation: &Operation,
-    ) -> Result<OperationResult, ErrorCode> {
-        match operation {
-            Operation::Create { path, data, mode } => self.create(stamp, path, data, *mode),
-            Operation::Delete { path, version } => self.delete(stamp.zxid, path, *version),
-            Operation::SetData { path, data, version } => {
-                self.set_data(stamp, path, data, *version)
-            }
-            Operation::Check { path, version } => {
-                validate(path)?;
-                self.existing(path, *version).map(|_| OperationResult::Checked)
-            }
-        }
+    /// The sessions that own ephemeral nodes.
+    pub fn owners(&self) -> impl Iterator<Item = SessionId> {
+        self.ephemerals.keys().copied()
     }
 
-    fn existing(&self, path: &str, version: Option<i32>) -> Result<&Znode, ErrorCode> {
-        let node = self.get(path).ok_or(ErrorCode::NoNode)?;
-        if version.is_some_and(|version| version != node.version) {
-            return Err(ErrorCode::BadVersion);
-        }
-        Ok(node)
+    pub(crate) fn count_ephemerals(&self, session: SessionId) -> usize {
+        self.ephemerals.get(&session).map_or(0, OrdSet::len)
     }
 
-    fn create(
-        &mut self,
-        stamp: Stamp,
-        path: &str,
-        data: &Bytes,
-        mode: CreateMode,
-    ) -> Result<OperationResult, ErrorCode> {
-        if path == "/" && !mode.is_sequential() {
-            return Err(ErrorCode::NodeExists);
-        }
-        // A sequential path may end with `/`; the name is then just the number.
-        let slash = path.rfind('/').ok_or(ErrorCode::BadArguments)?;
-        let parent_path = if slash == 0 { "/" } else { &path[..slash] };
-        let parent = self.get(parent_path).ok_or(ErrorCode::NoNode)?;
-        let path: Arc<str> = if mode.is_sequential() {
-            format!("{path}{:010}", parent.creates).into()
-        } else {
-            path.into()
-        };
-        validate(&path)?;
-        if self.nodes.contains_key(&path) {
-            return Err(ErrorCode::NodeExists);
-        }
-        if parent.ephemeral_owner.is_some() {
-            return Err(ErrorCode::NoChildrenForEphemerals);
-        }
-        let node = Znode {
-            data: data.clone(),
-            czxid: stamp.zxid,
-            mzxid: stamp.zxid,
-            pzxid: stamp.zxid,
-            ctime: stamp.time,
-            mtime: stamp.time,
-            ephemeral_owner: mode.is_ephemeral().then_some(stamp.session),
-            ..Znode::default()
-        };
-        let stat = node.stat();
-        self.update_parent(&path, |parent, name| {
-            parent.children.insert(name.into());
-            parent.creates = parent.creates.wrapping_add(1);
-            parent.pzxid = stamp.zxid;
-        });
-        if mode.is_ephemeral() {
-            self.ephemerals.entry(stamp.session).or_default().insert(Arc::clone(&path));
-        }
-        self.nodes.insert(Arc::clone(&path), Arc::new(node));
-        Ok(OperationResult::Created { path, stat })
+    /// The container and TTL nodes that have expired at `now`.
+    pub fn expired(&self, now: Timestamp) -> impl Iterator<Item = &Arc<str>> {
+        self.expiring.iter().take_while(move |(at, _)| *at < now).map(|(_, path)| path)
     }
 
-    fn delete(
+    /// Deletes all ephemeral nodes of a session that is being closed, in the order of their paths.
+    pub(crate) fn end_session(
         &mut self,
         zxid: Zxid,
-        path: &str,
-        version: Option<i32>,
-    ) -> Result<OperationResult, ErrorCode> {
-        if path == "/" || !path.contains('/') {
-            return Err(ErrorCode::BadArguments);
-        }
-        let node = self.existing(path, version)?;
-        if !node.children.is_empty() {
-            return Err(ErrorCode::NotEmpty);
-        }
-        if let Some(session) = node.ephemeral_owner {
-            self.forget_ephemeral(session, path);
-        }
-        self.remove(zxid, path);
-        Ok(OperationResult::Deleted)
-    }
-
-    fn set_data(
-        &mut self,
-        stamp: Stamp,
-        path: &str,
-        data: &Bytes,
-        version: Option<i32>,
-    ) -> Result<OperationResult, ErrorCode> {
-        validate(path)?;
-        self.existing(path, version)?;
-        let Some(node) = self.nodes.get_mut(path) else { return Err(ErrorCode::NoNode) };
-        let node = Arc::make_mut(node);
-        node.data = data.clone();
-        node.version = node.version.wrapping_add(1);
-        node.mzxid = stamp.zxid;
-        node.mtime = stamp.time;
-        Ok(OperationResult::Set { stat: node.stat() })
-    }
-
-    /// Deletes all ephemeral nodes of a session that is being closed and returns their paths, sorted.
-    pub(crate) fn end_session(&mut self, zxid: Zxid, session: SessionId) -> OrdSet<Arc<str>> {
+        session: SessionId,
+        changes: &mut Vec<Change>,
+    ) {
         let paths = self.ephemerals.remove(&session).unwrap_or_default();
-        for path in &paths {
-            self.remove(zxid, path);
-        }
-        paths
+        changes.extend(paths.iter().filter_map(|path| self.remove(zxid, path)));
     }
 
-    fn forget_ephemeral(&mut self, session: SessionId, path: &str) {
-        if let Some(paths) = self.ephemerals.get_mut(&session) {
-            paths.remove(path);
+    /// Restores a node without touching its parent's counters. Returns false if the parent is missing.
+    pub(crate) fn put_back(&mut self, path: Arc<str>, node: Znode) -> bool {
+        let list = |parent: &mut Znode| parent.children.insert(name(&path).into());
+        let has_parent = parent(&path).is_none_or(|parent| self.update(parent, list).is_some());
+        if has_parent {
+            self.insert(path, node);
+        }
+        has_parent
+    }
+
+    /// Adds a node that its parent already lists.
+    fn insert(&mut self, path: Arc<str>, node: Znode) {
+        if let Some(session) = node.ephemeral_owner() {
+            self.ephemerals.entry(session).or_default().insert(Arc::clone(&path));
+        }
+        self.expiring.extend(node.expires_at().map(|at| (at, Arc::clone(&path))));
+        self.bytes += node.weight(&path);
+        // Restoring the root replaces the empty one.
+        if let Some(replaced) = self.nodes.insert(Arc::clone(&path), Arc::new(node)) {
+            self.bytes -= replaced.weight(&path);
+        }
+    }
+
+    /// Changes a node, if it exists, and keeps the indexes up to date.
+    fn update<T>(&mut self, path: &str, change: impl FnOnce(&mut Znode) -> T) -> Option<T> {
+        let node = Arc::make_mut(self.nodes.get_mut(path)?);
+        let (weight, expiry) = (node.weight(path), node.expires_at());
+        let result = change(node);
+        self.bytes = self.bytes - weight + node.weight(path);
+        if expiry != node.expires_at() {
+            if let Some(at) = expiry {
+                self.expiring.remove(&(at, Arc::from(path)));
+            }
+            self.expiring.extend(node.expires_at().map(|at| (at, Arc::<str>::from(path))));
+        }
+        Some(result)
+    }
+
+    /// Deletes a node, which must have no children.
+    pub(crate) fn remove(&mut self, zxid: Zxid, path: &str) -> Option<Change> {
+        let (path, node) = self.nodes.remove_with_key(path)?;
+        self.bytes -= node.weight(&path);
+        if let Some(at) = node.expires_at() {
+            self.expiring.remove(&(at, Arc::clone(&path)));
+        }
+        if let Some(session) = node.ephemeral_owner()
+            && let Some(paths) = self.ephemerals.get_mut(&session)
+        {
+            paths.remove(&path);
             if paths.is_empty() {
                 self.ephemerals.remove(&session);
             }
         }
-    }
-
-    fn remove(&mut self, zxid: Zxid, path: &str) {
-        self.nodes.remove(path);
-        self.update_parent(path, |parent, name| {
-            parent.children.remove(name);
+        self.update(parent(&path)?, |parent| {
+            parent.children.remove(name(&path));
             parent.pzxid = zxid;
         });
+        Some(change(&path, &node, ChangeKind::Deleted))
     }
+}
 
-    fn update_parent(&mut self, path: &str, update: impl FnOnce(&mut Znode, &str)) {
-        let node = parent(path).and_then(|parent| self.nodes.get_mut(parent));
-        debug_assert!(node.is_some(), "`{path}` must have a parent");
-        if let Some(node) = node {
-            update(Arc::make_mut(node), name(path));
-        }
-    }
+fn change(path: &Arc<str>, node: &Znode, kind: ChangeKind) -> Change {
+    Change { namespace: Namespace::Client, path: Arc::clone(path), kind, acl: node.acl.clone() }
 }

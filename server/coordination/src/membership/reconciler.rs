@@ -36,7 +36,8 @@ pub(crate) async fn reconcile(replica: Arc<Replica>) {
         {
             debug!("the raft leader's routine work will be tried again: {reason}");
         }
-        let has_learners = replica.raft.learner_ids().next().is_some();
+        let has_learners =
+            replica.raft.learner_ids().any(|id| !replica.roster().observes(node_of(id)));
         tokio::select! {
             () = sleep(if has_learners { timing.heartbeat_interval() } else { timing.election_timeout }) => {}
             () = replica.roster_changed.notified() => {}
@@ -74,7 +75,8 @@ impl Replica {
     }
 
     fn next_step(&self) -> Option<Step> {
-        let wanted: BTreeSet<_> = self.roster().joined().collect();
+        let roster = self.roster();
+        let wanted: BTreeSet<_> = roster.joined().collect();
         let is_unfit = self.log.storage().is_full()
             && has_healthy_majority(&self.members.borrow(), self.config.node);
         if is_unfit || !wanted.contains(&self.identity.id) {
@@ -86,10 +88,13 @@ impl Replica {
             return Some(Step::SetVoters(unfinished.clone()));
         }
         let voters: BTreeSet<_> = membership.voter_ids().collect();
-        let has_caught_up =
-            |id| self.is_healthy(id) && lag(&metrics, id).is_some_and(|lag| lag <= CAUGHT_UP);
+        let is_promotable = |id| {
+            !roster.observes(node_of(id))
+                && self.is_healthy(id)
+                && lag(&metrics, id).is_some_and(|lag| lag <= CAUGHT_UP)
+        };
         let ready: BTreeSet<_> =
-            wanted.iter().copied().filter(|id| voters.contains(id) || has_caught_up(*id)).collect();
+            wanted.iter().copied().filter(|id| voters.contains(id) || is_promotable(*id)).collect();
         let missing = wanted.iter().copied().find(|id| membership.get_node(id).is_none());
         let surplus = membership.learner_ids().find(|id| !wanted.contains(id));
         missing

@@ -51,6 +51,10 @@ enum Stage {
     },
     /// The seat stays, so that its raft id is never used again.
     Removed,
+    /// Has joined as an observer. Only stored from feature level 3 on.
+    Observing {
+        folder: u64,
+    },
 }
 
 /// Why a master cannot join.
@@ -63,7 +67,11 @@ pub(crate) enum NotAdmitted {
 
 impl Seat {
     pub(crate) fn has_joined(&self) -> bool {
-        matches!(self.stage, Stage::Joined { .. })
+        matches!(self.stage, Stage::Joined { .. } | Stage::Observing { .. })
+    }
+
+    pub(crate) fn is_observer(&self) -> bool {
+        matches!(self.stage, Stage::Observing { .. })
     }
 }
 
@@ -136,13 +144,41 @@ impl Roster {
         let seat = self.0.get_mut(&node).ok_or(NotAdmitted::NotInvited)?;
         let joined = Stage::Joined { folder: Some(folder) };
         match seat.stage {
-            Stage::Removed => Err(NotAdmitted::NotInvited),
+            Stage::Removed | Stage::Observing { .. } => Err(NotAdmitted::NotInvited),
             Stage::Joined { .. } if seat.stage != joined => Err(NotAdmitted::LostItsData),
             Stage::Joined { .. } | Stage::Invited => {
                 seat.stage = joined;
                 Ok(raft_id(node, seat.incarnation))
             }
         }
+    }
+
+    pub(crate) fn has_seat(&self, node: NodeId) -> bool {
+        self.seats().any(|(id, _)| node_of(id) == node)
+    }
+
+    pub(crate) fn observes(&self, node: NodeId) -> bool {
+        self.0.get(&node).is_some_and(Seat::is_observer)
+    }
+
+    /// Lets an observer join. With a new folder, it replaces the earlier observer of that number.
+    pub(crate) fn admit_observer(
+        &mut self,
+        node: NodeId,
+        address: &str,
+        folder: u64,
+    ) -> Result<RaftId, String> {
+        if self.has_seat(node) && !self.observes(node) {
+            return Err(format!(
+                "the number {node} belongs to a voting master; give the observer another one, or first run `ekiden member remove {node}`"
+            ));
+        }
+        let stage = Stage::Observing { folder };
+        if self.0.get(&node).is_none_or(|seat| seat.stage != stage) {
+            self.invite(node, address)?;
+            self.0.entry(node).and_modify(|seat| seat.stage = stage);
+        }
+        Ok(raft_id(node, self.0[&node].incarnation))
     }
 
     /// Applies a change, or explains why it is not allowed given the state of the members.

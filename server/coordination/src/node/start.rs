@@ -11,6 +11,7 @@ use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 
 use super::{Node, RaftRuntime, StartError, close};
+use crate::clients;
 use crate::config::Config;
 use crate::data_dir::{DataDir, Identity};
 use crate::features;
@@ -164,6 +165,7 @@ async fn start_raft(
         published,
         peers,
         grants,
+        expiry: Mutex::default(),
         accepted: Mutex::default(),
         members: watch::Sender::default(),
         roster_lock: tokio::sync::Mutex::default(),
@@ -232,6 +234,7 @@ fn start_tasks(replica: Arc<Replica>) -> Node {
     });
     spawn_with_raft(&replica, membership::reconcile);
     spawn_with_raft(&replica, membership::discover);
+    spawn_with_raft(&replica, clients::upkeep);
     let (published, storage) = (Arc::clone(published), log.storage());
     let session =
         Session { session_lease, proposer, published, storage, runtime: Handle::current() };
@@ -277,6 +280,11 @@ async fn first_session(node: &Node) -> Result<(), StartError> {
     if config.masters.len() > replica.roster().seats().count() {
         warn!(
             "the configuration lists more masters than the cluster has; `ekiden member add` lets the others join"
+        );
+    }
+    if config.is_observer != replica.roster().observes(config.node) {
+        warn!(
+            "this master keeps the role that it joined with, although `:observer` in zoo.cfg has changed; to change the role, run `ekiden member remove` and let it join again with an empty data folder"
         );
     }
     info!(node.id = %config.node, session.id = %session.id(), "master {} has opened session {}", config.node, session.id());

@@ -75,15 +75,13 @@ async fn the_session_of_a_silent_node_is_closed_and_no_others() {
     let folder = tempfile::tempdir().unwrap();
     let node = started(&folder).await;
     let session = node.session();
-    let (silent, client) = (SessionId(5), SessionId(6));
+    let silent = SessionId(5);
     apply(&node, Command::OpenSession { session: silent, node: NodeId(2) }).await;
-    let (id, timeout_ms) = (NodeId(2), 30_000);
-    apply(&node, Command::OpenClientSession { session: client, node: id, timeout_ms }).await;
     while session.published.state().session(silent).is_some() {
         tokio::time::sleep(Duration::from_millis(5)).await;
     }
     let state = session.published.state();
-    assert!(state.session(client).is_some() && state.session(session.id()).is_some());
+    assert!(state.session(session.id()).is_some());
 }
 
 #[tokio::test(flavor = "multi_thread")]

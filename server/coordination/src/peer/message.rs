@@ -9,6 +9,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use openraft::type_config::alias::EntryOf;
 use serde::{Deserialize, Serialize};
+use zookeeper_core::SessionId;
 
 use crate::data_dir::Identity;
 use crate::founding::Newcomer;
@@ -27,6 +28,8 @@ pub(crate) enum Request {
     Join(Application),
     /// A message between two members of one cluster.
     Member { from: Identity, to: RaftId, election_timeout: Duration, message: Message },
+    /// Like `Join`, for an observer.
+    Observe(Application),
 }
 
 /// A message between members.
@@ -59,6 +62,10 @@ pub(crate) enum Message {
     Members,
     /// A request of the program that uses this crate. Replies with bytes.
     Query(Bytes),
+    /// To the leader: these client sessions are alive. Replies like `ReadIndex`.
+    Alive(Vec<SessionId>),
+    /// Like `Join`, for an observer.
+    Observe(Application),
 }
 
 /// Why a request was not carried out.

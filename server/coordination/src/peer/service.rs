@@ -51,11 +51,14 @@ impl Service {
             (Request::Status, Some(replica)) => {
                 success(Status::Member { identity: replica.identity, retired: replica.retired() })
             }
-            (Request::Join(_) | Request::Member { .. }, None) => {
+            (Request::Join(_) | Request::Observe(_) | Request::Member { .. }, None) => {
                 reply::<()>(Err("it is still starting"))
             }
             (Request::Join(application), Some(replica)) => {
                 reply(replica.relay_application(application).await)
+            }
+            (Request::Observe(application), Some(replica)) => {
+                reply(replica.relay_observer(application).await)
             }
             (Request::Member { from, to, election_timeout, message }, Some(replica)) => {
                 match replica.check_envelope(from, to, election_timeout) {
@@ -115,6 +118,8 @@ impl Replica {
             Message::Submit(batch) => reply(self.accept_batch(from, batch).await),
             Message::ReadIndex => reply(self.confirm().await.map(|id| id.index())),
             Message::Join(application) => reply(self.admit(&application).await),
+            Message::Observe(application) => reply(self.admit_observer(&application).await),
+            Message::Alive(sessions) => reply(self.keep_alive(sessions).await),
             Message::Change(change) => reply(self.change_members(&change).await),
             Message::Members => success(self.current_members()),
             Message::Query(query) => match self.queries.get() {

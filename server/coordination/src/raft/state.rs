@@ -21,6 +21,7 @@ use tokio::sync::watch;
 use zookeeper_core::{Election, Leader, StateMachine};
 
 use super::{Applied, LeaderId, LogId, TypeConfig};
+use crate::clients::Feed;
 use crate::subscription::Subscriptions;
 
 /// The state at one log position; a clone costs O(1).
@@ -38,6 +39,7 @@ pub(crate) struct Published {
     /// The log position of that state. Updated after the state itself.
     pub(crate) position: watch::Sender<Position>,
     pub(crate) subscriptions: Subscriptions,
+    pub(crate) feed: Feed,
     mesos: ElectionStatus,
     marathon: ElectionStatus,
 }
@@ -76,6 +78,7 @@ impl Published {
             state: ArcSwap::default(),
             position: watch::Sender::default(),
             subscriptions: Subscriptions::default(),
+            feed: Feed::default(),
             mesos: ElectionStatus::default(),
             marathon: ElectionStatus::default(),
         })
@@ -109,6 +112,7 @@ impl Published {
         self.publish(&image.state);
         self.position.send_replace(Position { applied: image.applied, former_leader: None });
         self.subscriptions.replaced();
+        self.feed.push(self.state(), None);
     }
 
     fn publish(&self, state: &StateMachine) {
@@ -226,7 +230,7 @@ impl RaftStateMachine<TypeConfig> for StateStore {
                 EntryPayload::Normal(proposal) => {
                     let entry = proposal.entry().map_err(io::Error::other)?;
                     let outcome = self.image.state.apply(id.leader_id.term, &entry);
-                    changed.push((self.image.state.zxid(), self.image.state.changes().to_vec()));
+                    changed.push((self.image.state.zxid(), self.image.state.take_report()));
                     Some(outcome)
                 }
                 EntryPayload::Blank | EntryPayload::Membership(_) => None,
@@ -236,10 +240,12 @@ impl RaftStateMachine<TypeConfig> for StateStore {
             }
         }
         self.published.publish(&self.image.state);
-        self.published.position.send_replace(position);
-        for (zxid, changes) in changed {
-            self.published.subscriptions.changed(zxid, &changes);
+        for (zxid, report) in &changed {
+            self.published.subscriptions.changed(*zxid, report.changes());
         }
+        let reports = changed.into_iter().map(|(_, report)| report).collect();
+        self.published.feed.push(self.published.state(), Some(reports));
+        self.published.position.send_replace(position);
         for (responder, applied) in answers {
             responder.send(applied);
         }

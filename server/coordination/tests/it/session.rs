@@ -23,7 +23,7 @@ async fn ephemeral_and_sequential_nodes_are_made_and_go_with_the_session() {
     }
     let paths: Vec<_> = paths.iter().map(|path| &**path).collect();
     assert_eq!(paths, ["/q/n-0000000000", "/q/n-0000000001", "/q/n-0000000002"]);
-    assert_eq!(session.node("/q/n-0000000001").unwrap().data, "data");
+    assert_eq!(session.node("/q/n-0000000001").unwrap().bytes(), b"data");
     node.shutdown().await;
     let node = crate::node(folder.path()).await;
     let found = node.session().node("/q").unwrap();
@@ -46,7 +46,7 @@ async fn a_multi_with_a_failing_check_changes_nothing_and_names_the_operation() 
     assert!(session.node("/b").is_none());
     let results = session.multi(None, multi(0)).await.unwrap();
     assert_eq!(results.len(), 4);
-    assert_eq!(session.node("/a").unwrap().data, "2");
+    assert_eq!(session.node("/a").unwrap().bytes(), b"2");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -4,7 +4,7 @@
 //! state twice. Data that can be derived from other pieces (the children of a node, the ephemeral nodes of a
 //! session) is not stored.
 //!
-//! Invariants: every piece ever written stays readable, so a new layout gets a new variant of [`Stored`]; a
+//! Invariants: every piece ever written stays readable, so a new layout gets a new variant at the end; a
 //! restored state responds to every entry exactly as the original would. Checksums, files and log positions
 //! are handled elsewhere.
 
@@ -15,7 +15,7 @@ use model::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::StateMachine;
-use crate::{Record, Session, SessionId, Znode, Zxid};
+use crate::{Acl, ClientSession, Lifetime, NodeId, Record, Session, SessionId, Znode, Zxid};
 
 /// A piece, tagged with the version of its format.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -59,9 +59,28 @@ pub enum Piece {
         /// Zxid of the entry that last put it.
         mzxid: Zxid,
     },
+    /// A node with properties that only ZooKeeper clients can set.
+    ExtendedNode {
+        /// Its path.
+        path: Arc<str>,
+        /// Its data and counters.
+        node: StoredNode,
+        /// Whether the data is null instead of empty.
+        is_null: bool,
+        /// Its ACL.
+        acl: Acl,
+        /// The version of the ACL.
+        aversion: i32,
+        /// When it is deleted automatically.
+        lifetime: Lifetime,
+    },
+    /// The open session of a ZooKeeper client.
+    ClientSession(SessionId, ClientSession),
+    /// The number of a master's last batch of client requests.
+    LastBatch(NodeId, u64),
 }
 
-/// A [`Znode`] without its children.
+/// The fields of a [`Znode`] that every version stores.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StoredNode {
     data: Bytes,
@@ -75,10 +94,28 @@ pub struct StoredNode {
     ephemeral_owner: Option<SessionId>,
 }
 
-impl From<&Znode> for StoredNode {
-    fn from(node: &Znode) -> Self {
+impl Piece {
+    /// Uses the older form where it is enough, so that older versions can read the snapshot until clients are served.
+    fn of_node(path: &str, node: &Znode) -> Self {
         // Names every field, so that adding one does not compile until it is handled here.
         let Znode {
+            ref data,
+            ref acl,
+            aversion,
+            czxid,
+            mzxid,
+            pzxid,
+            ctime,
+            mtime,
+            version,
+            creates,
+            lifetime,
+            children: _,
+        } = *node;
+        let (path, is_null, ephemeral_owner) =
+            (path.into(), data.is_none(), node.ephemeral_owner());
+        let data = data.clone().unwrap_or_default();
+        let node = StoredNode {
             data,
             czxid,
             mzxid,
@@ -88,18 +125,12 @@ impl From<&Znode> for StoredNode {
             version,
             creates,
             ephemeral_owner,
-            children: _,
-        } = node;
-        Self {
-            data: data.clone(),
-            czxid: *czxid,
-            mzxid: *mzxid,
-            pzxid: *pzxid,
-            ctime: *ctime,
-            mtime: *mtime,
-            version: *version,
-            creates: *creates,
-            ephemeral_owner: *ephemeral_owner,
+        };
+        let is_plain = matches!(lifetime, Lifetime::Persistent | Lifetime::Ephemeral(_));
+        if is_plain && !is_null && aversion == 0 && *acl == Acl::default() {
+            Self::Node { path, node }
+        } else {
+            Self::ExtendedNode { path, node, is_null, acl: acl.clone(), aversion, lifetime }
         }
     }
 }
@@ -118,7 +149,7 @@ impl From<StoredNode> for Znode {
             ephemeral_owner,
         } = stored;
         Self {
-            data,
+            data: Some(data),
             czxid,
             mzxid,
             pzxid,
@@ -126,8 +157,8 @@ impl From<StoredNode> for Znode {
             mtime,
             version,
             creates,
-            ephemeral_owner,
-            children: imbl::OrdSet::new(),
+            lifetime: ephemeral_owner.map_or(Lifetime::Persistent, Lifetime::Ephemeral),
+            ..Self::default()
         }
     }
 }
@@ -136,19 +167,27 @@ impl StateMachine {
     /// The pieces of this state, in the order that [`Restoring`] expects.
     pub fn pieces(&self) -> impl Iterator<Item = Stored> {
         // Names every field, so that adding one does not compile until it is handled here.
-        let Self { client, platform, sessions, zxid, time, changes: _ } = self;
+        let Self { client, platform, sessions, client_sessions, batches, zxid, time, report: _ } =
+            self;
         let clock = Piece::Clock { zxid: *zxid, time: *time };
         let sessions = sessions
             .iter()
             .map(|(id, session)| Piece::Session { id: *id, session: session.clone() });
-        let nodes = client
-            .iter()
-            .map(|(path, node)| Piece::Node { path: path.into(), node: StoredNode::from(node) });
+        let nodes = client.iter().map(|(path, node)| Piece::of_node(path, node));
+        let clients =
+            client_sessions.iter().map(|(id, session)| Piece::ClientSession(*id, session.clone()));
+        let batches = batches.iter().map(|(node, number)| Piece::LastBatch(*node, *number));
         let records = platform.iter().map(|(path, record)| {
             let Record { value, czxid, mzxid } = record;
             Piece::Record { path: path.into(), value: value.clone(), czxid: *czxid, mzxid: *mzxid }
         });
-        std::iter::once(clock).chain(sessions).chain(nodes).chain(records).map(Stored::V1)
+        std::iter::once(clock)
+            .chain(sessions)
+            .chain(clients)
+            .chain(batches)
+            .chain(nodes)
+            .chain(records)
+            .map(Stored::V1)
     }
 }
 
@@ -191,16 +230,30 @@ impl Restoring {
             Piece::Session { id, session } => {
                 self.machine.sessions.insert(id, session);
             }
-            Piece::Node { path, node } => {
-                if !self.machine.client.put_back(Arc::clone(&path), node.into()) {
-                    return Err(RestoreError::Orphan { path });
-                }
+            Piece::Node { path, node } => self.put_back(path, node.into())?,
+            Piece::ExtendedNode { path, node, is_null, acl, aversion, lifetime } => {
+                let node = Znode::from(node);
+                let data = node.data.filter(|_| !is_null);
+                self.put_back(path, Znode { data, acl, aversion, lifetime, ..node })?;
+            }
+            Piece::ClientSession(id, session) => {
+                self.machine.client_sessions.insert(id, session);
+            }
+            Piece::LastBatch(node, number) => {
+                self.machine.batches.insert(node, number);
             }
             Piece::Record { path, value, czxid, mzxid } => {
                 self.machine.platform.put_back(path, Record { value, czxid, mzxid });
             }
         }
         Ok(())
+    }
+
+    fn put_back(&mut self, path: Arc<str>, node: Znode) -> Result<(), RestoreError> {
+        match self.machine.client.put_back(Arc::clone(&path), node) {
+            true => Ok(()),
+            false => Err(RestoreError::Orphan { path }),
+        }
     }
 
     /// Returns the state after the last piece was added.

@@ -7,7 +7,7 @@ use model::Epoch;
 use proptest::prelude::*;
 
 use super::*;
-use crate::CreateMode;
+use crate::{CreateMode, ErrorCode};
 
 const ONE: SessionId = SessionId(1);
 const TWO: SessionId = SessionId(2);
@@ -329,11 +329,11 @@ fn check_tree(machine: &StateMachine) {
                 parent.children.contains(crate::name(path)),
                 "the parent of `{path}` must list it"
             );
-            assert!(parent.ephemeral_owner.is_none());
+            assert!(parent.ephemeral_owner().is_none());
         }
         assert!(node.mzxid >= node.czxid && node.pzxid >= node.czxid);
         assert!(usize::try_from(node.creates).unwrap() >= node.children.len());
-        if let Some(session) = node.ephemeral_owner {
+        if let Some(session) = node.ephemeral_owner() {
             assert!(
                 machine.session(session).is_some(),
                 "the session that owns `{path}` must be open"
@@ -424,7 +424,7 @@ proptest! {
     }
 }
 
-mod clients;
+mod sessions;
 mod staging;
 mod stored;
 mod watching;

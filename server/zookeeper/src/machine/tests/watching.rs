@@ -25,6 +25,7 @@ fn a_closed_session_shows_each_of_its_nodes_as_deleted() {
         namespace: Namespace::Client,
         path: path.into(),
         kind: ChangeKind::Deleted,
+        acl: Acl::default(),
     };
     assert_eq!(fixture.machine.changes(), [change("/a"), change("/b")]);
     fixture.command(Command::CloseSession { session: ONE });
@@ -37,6 +38,7 @@ fn a_change_is_under_its_own_path_and_under_each_ancestor() {
         namespace: Namespace::Platform,
         path: "/master/agents/a".into(),
         kind: ChangeKind::Set,
+        acl: Acl::default(),
     };
     for prefix in ["/", "", "/master", "/master/", "/master/agents/a"] {
         assert!(change.is_under(prefix), "{prefix}");

@@ -1,0 +1,59 @@
+//! Hands applied entries to the ZooKeeper server. Applying never waits for the server; one that falls too far behind
+//! starts afresh.
+
+use std::sync::{Arc, Mutex};
+
+use tokio::sync::Notify;
+use zookeeper_core::{Report, StateMachine};
+
+use crate::log::lock;
+
+/// Maximum memory of the reports that wait for the server, in bytes.
+const MAX_BYTES: usize = 128 << 20;
+
+#[derive(Debug, Default)]
+pub(crate) struct Feed {
+    backlog: Mutex<Backlog>,
+    changed: Notify,
+}
+
+#[derive(Debug, Default)]
+struct Backlog {
+    state: Arc<StateMachine>,
+    /// The reports that lead to `state`; `None` if some are missing, or if there is no server.
+    reports: Option<Vec<Report>>,
+    bytes: usize,
+}
+
+impl Feed {
+    /// Announces a new state. `reports` is `None` if it comes from a snapshot.
+    pub(crate) fn push(&self, state: Arc<StateMachine>, reports: Option<Vec<Report>>) {
+        let mut backlog = lock(&self.backlog);
+        let bytes =
+            backlog.bytes.saturating_add(reports.iter().flatten().map(Report::weight).sum());
+        match (&mut backlog.reports, reports) {
+            (Some(waiting), Some(new)) if bytes <= MAX_BYTES => waiting.extend(new),
+            (waiting, _) => *waiting = None,
+        }
+        (backlog.state, backlog.bytes) = (state, bytes);
+        drop(backlog);
+        self.changed.notify_one();
+    }
+
+    /// Returns the current state, and collects reports from now on.
+    pub(super) fn start(&self) -> Arc<StateMachine> {
+        self.take().0
+    }
+
+    /// Waits for a new state, and returns it with the reports since the last call.
+    pub(super) async fn next(&self) -> (Arc<StateMachine>, Option<Vec<Report>>) {
+        self.changed.notified().await;
+        self.take()
+    }
+
+    fn take(&self) -> (Arc<StateMachine>, Option<Vec<Report>>) {
+        let mut backlog = lock(&self.backlog);
+        backlog.bytes = 0;
+        (Arc::clone(&backlog.state), backlog.reports.replace(Vec::new()))
+    }
+}

@@ -1,0 +1,49 @@
+//! How observers join. They never vote, so they need no invitation, and one that has lost its data simply joins again.
+
+use super::{Admission, Application};
+use crate::data_dir::Identity;
+use crate::features;
+use crate::peer::Message;
+use crate::replica::{Replica, Unavailable};
+
+impl Replica {
+    /// Forwards an observer's application to the raft leader.
+    pub(crate) async fn relay_observer(
+        &self,
+        application: Application,
+    ) -> Result<Admission, Unavailable> {
+        match self.remote_leader()? {
+            None => self.admit_observer(&application).await,
+            Some(leader) => Ok(self.peers.call(leader, Message::Observe(application)).await?),
+        }
+    }
+
+    /// Accepts or rejects an observer. Works only on the raft leader.
+    pub(crate) async fn admit_observer(
+        &self,
+        application: &Application,
+    ) -> Result<Admission, Unavailable> {
+        let Application { node, address, folder, newest_format } = application;
+        self.edit_roster(|roster| {
+            let state = self.published.state();
+            if !self.supports_clients()
+                || features::level(&state).is_ok_and(|level| level > *newest_format)
+            {
+                return Admission::Postponed(
+                    "waiting for all masters to run the same version of Ekiden".to_owned(),
+                );
+            }
+            // The observer's first session would close that of a removed voter, whose lease may still be valid.
+            if !roster.has_seat(*node) && state.sessions().any(|(_, it)| it.node == *node) {
+                return Admission::Postponed(format!(
+                    "waiting for the session of the former master {node} to end"
+                ));
+            }
+            match roster.admit_observer(*node, address, *folder) {
+                Ok(id) => Admission::Admitted(Identity { id, is_founder: false, ..self.identity }),
+                Err(reason) => Admission::Refused(reason),
+            }
+        })
+        .await
+    }
+}

@@ -1,0 +1,162 @@
+//! How the requests of ZooKeeper clients are stored in the log, and what applying them reports.
+
+use std::fmt;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::acl::Identity;
+use crate::mutation::Mutation;
+use crate::{Change, ErrorCode, NodeId, OperationResult, SessionId, Tree, Zxid};
+
+/// A random number that identifies one client connection in the whole cluster.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct ConnectionId(pub u64);
+
+/// The secret with which a client resumes its session.
+#[derive(Clone, Copy, Eq, Serialize, Deserialize)]
+pub struct Password(pub [u8; 16]);
+
+impl PartialEq for Password {
+    /// Compares all bytes at once, so that the time taken does not reveal a matching prefix.
+    fn eq(&self, other: &Self) -> bool {
+        u128::from_be_bytes(self.0) ^ u128::from_be_bytes(other.0) == 0
+    }
+}
+
+impl fmt::Debug for Password {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Password(..)")
+    }
+}
+
+/// The open session of a ZooKeeper client.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ClientSession {
+    /// The master that the client last connected to.
+    pub node: NodeId,
+    /// Where it connected from.
+    pub address: SocketAddr,
+    /// How long it may stay silent.
+    pub timeout: Duration,
+    pub(crate) password: Password,
+    /// The only connection whose writes are accepted.
+    pub(crate) connection: Option<ConnectionId>,
+}
+
+/// Requests that one master has collected from its connections.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Batch {
+    pub(crate) node: NodeId,
+    /// Increases with each batch of the node. A batch that is resent after a leader change is recognised by it.
+    pub(crate) number: u64,
+    /// The size limit of the tree. It is part of the entry, because the masters' flags may differ.
+    pub(crate) max_bytes: u64,
+    pub(crate) groups: Vec<Group>,
+}
+
+/// Consecutive requests of one connection.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Group {
+    pub(crate) connection: ConnectionId,
+    pub(crate) session: SessionId,
+    pub(crate) identity: Identity,
+    pub(crate) requests: Vec<Logged>,
+}
+
+/// A request that goes through the log.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Logged {
+    pub(crate) action: Action,
+    /// Whether the client sent a read just before this request. That read must not see the effect of this request.
+    pub(crate) follows_read: bool,
+}
+
+/// What a request does. Append new variants at the end.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Action {
+    Open(Box<ClientSession>),
+    Resume(Box<ClientSession>),
+    Close,
+    /// An atomic write. `sync` is a write without mutations.
+    Write(Vec<Mutation>),
+}
+
+impl Action {
+    /// An upper bound of its size in a log entry, in bytes.
+    pub(crate) fn weight(&self) -> usize {
+        match self {
+            Self::Open(_) | Self::Resume(_) | Self::Close => 128,
+            Self::Write(mutations) => 48 + mutations.iter().map(Mutation::weight).sum::<usize>(),
+        }
+    }
+}
+
+impl Batch {
+    /// An upper bound of its size in the log, in bytes.
+    pub fn weight(&self) -> usize {
+        let requests =
+            |group: &Group| group.requests.iter().map(|it| it.action.weight()).sum::<usize>();
+        self.groups.iter().map(|group| group.identity.weight() + requests(group)).sum()
+    }
+}
+
+/// Routine work of the raft leader. Append new variants at the end.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Maintenance {
+    /// Closes sessions whose clients were silent for too long.
+    Expire(Vec<SessionId>),
+    /// Deletes up to this many expired container and TTL nodes.
+    Reap(usize),
+    /// Replaces the `server.N` lines of `/zookeeper/config`.
+    ListServers(String),
+}
+
+/// What one entry did.
+#[derive(Debug, Clone, Default)]
+pub struct Report {
+    pub(crate) changes: Vec<Change>,
+    pub(crate) receipts: Vec<Receipt>,
+}
+
+impl Report {
+    /// The changes to nodes and records, in order.
+    pub fn changes(&self) -> &[Change] {
+        &self.changes
+    }
+
+    /// Estimated memory use in bytes.
+    pub fn weight(&self) -> usize {
+        256 * (self.changes.len() + self.receipts.len())
+    }
+}
+
+/// The result of one request, or the expiry of a session.
+#[derive(Debug, Clone)]
+pub(crate) struct Receipt {
+    pub(crate) zxid: Zxid,
+    pub(crate) session: SessionId,
+    /// `None` for an expiry.
+    pub(crate) connection: Option<ConnectionId>,
+    /// The state just before the request, if it follows a read.
+    pub(crate) before: Option<Box<(Tree, Zxid)>>,
+    /// How many of the report's changes this request made.
+    pub(crate) changes: usize,
+    pub(crate) verdict: Verdict,
+}
+
+/// How a request ended.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Verdict {
+    /// The session was opened or resumed.
+    Attached,
+    Closed,
+    Written(Vec<OperationResult>),
+    Failed {
+        index: u32,
+        code: ErrorCode,
+    },
+    /// The connection cannot be used any more.
+    Rejected(ErrorCode),
+}

@@ -1,0 +1,304 @@
+//! One server's side of the client protocol, without I/O: bytes go in, and bytes and [`Batch`]es come out.
+//!
+//! The server reads from its own copy of the state, which advances only in [`Server::advance`], after the watch events
+//! of the new entries were queued. A client therefore gets an event before any reply that shows the change, and however
+//! many watches there are, they never delay the log.
+//!
+//! Invariant: each connection gets its replies in the order of its requests. A read sees all earlier writes of its
+//! connection and none of the later ones.
+
+mod connection;
+mod delivery;
+mod expiry;
+mod reads;
+mod requests;
+mod settings;
+mod statistics;
+#[cfg(test)]
+mod tests;
+mod words;
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use model::Instant;
+
+use self::connection::Connection;
+pub use self::connection::{Arrival, Next};
+pub use self::expiry::{Expiry, REPORT_INTERVAL};
+pub use self::settings::Settings;
+use self::statistics::Statistics;
+pub use self::words::{Facts, Host, Mode, WORDS};
+use crate::batch::{Action, Group};
+use crate::watches::Watches;
+use crate::{Batch, ConnectionId, NodeId, SessionId, StateMachine};
+
+/// Size in bytes at which a batch is closed. A write of the platform waits for at most one batch per master.
+const BATCH_BYTES: usize = 256 << 10;
+/// How long a client may take for its handshake, or to receive the last bytes before its connection is closed.
+const PATIENCE: Duration = Duration::from_secs(10);
+/// Connections stay open for at least this long without contact with the raft leader, which covers a failover.
+const MIN_ISOLATION: Duration = Duration::from_secs(2);
+/// How many warnings are kept until the driver takes them.
+const MAX_WARNINGS: usize = 8;
+
+/// The client connections of one master.
+#[derive(Debug)]
+pub struct Server {
+    connections: BTreeMap<ConnectionId, Box<Connection>>,
+    by_session: BTreeMap<SessionId, ConnectionId>,
+    per_address: BTreeMap<IpAddr, usize>,
+    shared: Shared,
+    /// Connections with writes that are not in a batch yet. They take turns.
+    writers: VecDeque<ConnectionId>,
+    last_batch: u64,
+    woken: BTreeSet<ConnectionId>,
+    /// The sum of the memory that is charged to the connections.
+    memory: usize,
+    /// When the last report was sent that the raft leader has confirmed.
+    contact: Instant,
+    started: Instant,
+}
+
+/// The parts of the server that a connection uses while it handles requests.
+#[derive(Debug)]
+struct Shared {
+    node: NodeId,
+    settings: Settings,
+    state: Arc<StateMachine>,
+    /// Whether new handshakes are accepted.
+    is_serving: bool,
+    watches: Watches,
+    /// The sessions that have sent something since the last report.
+    heard: BTreeSet<SessionId>,
+    deadlines: BTreeSet<(Instant, ConnectionId)>,
+    statistics: Statistics,
+    warnings: BTreeSet<String>,
+}
+
+impl Shared {
+    fn warn(&mut self, warning: String) {
+        if self.warnings.len() < MAX_WARNINGS {
+            self.warnings.insert(warning);
+        }
+    }
+}
+
+impl Server {
+    /// Creates a server. `state` must include every batch of this node's earlier processes.
+    pub fn new(node: NodeId, settings: Settings, state: Arc<StateMachine>, now: Instant) -> Self {
+        Self {
+            connections: BTreeMap::new(),
+            by_session: BTreeMap::new(),
+            per_address: BTreeMap::new(),
+            writers: VecDeque::new(),
+            // Each batch takes a zxid, so no earlier batch has a higher number.
+            last_batch: state.zxid().as_u64(),
+            woken: BTreeSet::new(),
+            memory: 0,
+            contact: now,
+            started: now,
+            shared: Shared {
+                node,
+                settings,
+                state,
+                is_serving: false,
+                watches: Watches::default(),
+                heard: BTreeSet::new(),
+                deadlines: BTreeSet::new(),
+                statistics: Statistics::default(),
+                warnings: BTreeSet::new(),
+            },
+        }
+    }
+
+    /// Sets whether handshakes are accepted. Refused clients try another server.
+    pub fn set_serving(&mut self, is_serving: bool) {
+        self.shared.is_serving = is_serving;
+    }
+
+    /// Adds a connection, unless there are too many. A refused connection counts as closed.
+    pub fn connect(&mut self, arrival: Arrival, now: Instant) {
+        let Settings { max_connections, max_connections_per_address: per_address, .. } =
+            self.shared.settings;
+        let ip = arrival.address.ip();
+        if self.connections.len() >= max_connections {
+            self.shared.warn(format!("refusing ZooKeeper clients: this master has reached its limit of {max_connections} connections"));
+        } else if self.per_address.get(&ip) == Some(&per_address) {
+            self.shared.warn(format!("refusing ZooKeeper clients from {ip}, which has {per_address} connections; raise `maxClientCnxns` in zoo.cfg to allow more"));
+        } else {
+            *self.per_address.entry(ip).or_default() += 1;
+            let mut connection = Connection::new(arrival, now);
+            connection.set_deadline(&mut self.shared, Some(now + PATIENCE));
+            self.connections.insert(arrival.id, Box::new(connection));
+        }
+    }
+
+    /// Takes bytes from a client. An empty slice means that it has stopped sending; it still gets its replies.
+    pub fn receive(&mut self, id: ConnectionId, bytes: &[u8]) {
+        if let Some(connection) = self.connections.get_mut(&id) {
+            connection.receive(bytes);
+        }
+    }
+
+    /// Does a limited amount of a connection's work, and says what it needs next.
+    pub fn step(&mut self, id: ConnectionId, now: Instant) -> Next {
+        let Some(connection) = self.connections.get_mut(&id) else { return Next::Close };
+        let had_writes = !connection.unsent.is_empty();
+        let next = connection.step(&mut self.shared, now);
+        if !had_writes && !connection.unsent.is_empty() {
+            self.writers.push_back(id);
+        }
+        self.charge(id);
+        next
+    }
+
+    /// The bytes that wait to be sent to a client.
+    pub fn output(&self, id: ConnectionId) -> &[u8] {
+        self.connections.get(&id).map_or(&[], |connection| connection.output.pending())
+    }
+
+    /// Drops the first bytes of [`Self::output`].
+    pub fn sent(&mut self, id: ConnectionId, count: usize) {
+        if let Some(connection) = self.connections.get_mut(&id) {
+            connection.output.consume(count);
+        }
+    }
+
+    /// Closes a connection. Its session stays open.
+    pub fn disconnect(&mut self, id: ConnectionId) {
+        let Some(mut connection) = self.connections.remove(&id) else { return };
+        connection.set_deadline(&mut self.shared, None);
+        self.shared.watches.remove_all(id);
+        self.memory -= connection.charged;
+        let Arrival { session, address, .. } = connection.client;
+        if self.by_session.get(&session) == Some(&id) {
+            self.by_session.remove(&session);
+        }
+        if let Some(count @ 2..) = self.per_address.remove(&address.ip()) {
+            self.per_address.insert(address.ip(), count - 1);
+        }
+        self.woken.insert(id);
+    }
+
+    /// Takes the next connection that needs a [`Self::step`] for a reason other than its socket.
+    pub fn next_woken(&mut self) -> Option<ConnectionId> {
+        self.woken.pop_first()
+    }
+
+    /// Whether [`Self::next_batch`] may have something to return.
+    pub fn has_writes(&self) -> bool {
+        !self.writers.is_empty()
+    }
+
+    /// Collects waiting writes. Batches must enter the log in order, each at least once, or be [abandoned](Self::abandon).
+    pub fn next_batch(&mut self) -> Option<Batch> {
+        let (mut groups, mut bytes) = (Vec::new(), 0);
+        while bytes < BATCH_BYTES
+            && let Some(id) = self.writers.pop_front()
+        {
+            let Some(connection) = self.connections.get_mut(&id) else { continue };
+            let (session, mut requests) = (connection.client.session, Vec::new());
+            while bytes < BATCH_BYTES
+                && let Some(request) = connection.unsent.pop_front()
+            {
+                bytes += request.action.weight();
+                if request.action == Action::Close {
+                    // The request is small, but deleting the session's nodes takes time.
+                    bytes += 32 * self.shared.state.client().count_ephemerals(session);
+                }
+                requests.push(request);
+            }
+            if !connection.unsent.is_empty() {
+                self.writers.push_back(id);
+            }
+            bytes += connection.identity.weight();
+            groups.push(Group {
+                connection: id,
+                session,
+                identity: connection.identity.clone(),
+                requests,
+            });
+        }
+        (!groups.is_empty()).then(|| {
+            self.last_batch += 1;
+            Batch {
+                node: self.shared.node,
+                number: self.last_batch,
+                max_bytes: self.shared.settings.tree_max_bytes,
+                groups,
+            }
+        })
+    }
+
+    /// Closes the connections of a batch that will never enter the log.
+    pub fn abandon(&mut self, batch: &Batch, reason: &str) {
+        self.shared
+            .warn(format!("closing the connections of ZooKeeper clients that write: {reason}"));
+        for group in &batch.groups {
+            self.disconnect(group.connection);
+        }
+    }
+
+    /// Takes the sessions to report to the raft leader as alive; `None` if there is no need for a report.
+    pub fn take_heard(&mut self) -> Option<Vec<SessionId>> {
+        let heard = std::mem::take(&mut self.shared.heard);
+        (!heard.is_empty() || !self.by_session.is_empty()).then(|| heard.into_iter().collect())
+    }
+
+    /// Notes that the leader has received the report that was sent at `sent`, and that this server has caught up.
+    pub fn reported(&mut self, sent: Instant) {
+        self.contact = sent;
+    }
+
+    /// Keeps the sessions of a failed report for the next one.
+    pub fn report_failed(&mut self, sessions: Vec<SessionId>) {
+        self.shared.heard.extend(sessions);
+    }
+
+    /// Closes connections that are overdue.
+    ///
+    /// Without contact with the leader, that includes working connections: their clients must have time to move to
+    /// another server, and must not believe that they hold a lock when their session may have expired.
+    pub fn tick(&mut self, now: Instant) {
+        while let Some((_, id)) = self.shared.deadlines.first().filter(|(at, _)| *at <= now) {
+            self.disconnect(*id);
+        }
+        let contact = self.contact;
+        if now >= contact + MIN_ISOLATION {
+            self.disconnect_where(|it| {
+                it.timeout.is_some_and(|timeout| {
+                    now >= contact.max(it.since) + (timeout / 2).clamp(MIN_ISOLATION, PATIENCE)
+                })
+            });
+        }
+    }
+
+    /// Takes the warnings for the log. There are never more than a few, whatever clients do.
+    pub fn take_warnings(&mut self) -> BTreeSet<String> {
+        std::mem::take(&mut self.shared.warnings)
+    }
+
+    fn disconnect_where(&mut self, is_chosen: impl Fn(&Connection) -> bool) {
+        let chosen = self.connections.values().filter(|connection| is_chosen(connection));
+        for id in chosen.map(|connection| connection.client.id).collect::<Vec<_>>() {
+            self.disconnect(id);
+        }
+    }
+
+    /// Updates a connection's share of the memory. If the total is too high, the largest connections are closed.
+    fn charge(&mut self, id: ConnectionId) {
+        let Some(connection) = self.connections.get_mut(&id) else { return };
+        let weight = connection.weight() + self.shared.watches.weight(id);
+        self.memory = self.memory - std::mem::replace(&mut connection.charged, weight) + weight;
+        while self.memory > self.shared.settings.buffer_max_bytes
+            && let Some(largest) = self.connections.values().max_by_key(|it| it.charged)
+        {
+            let Arrival { id, address, .. } = largest.client;
+            self.shared.warn(format!("closing the connection of ZooKeeper client {address}: the memory for buffers and watches is used up, and it holds the largest share"));
+            self.disconnect(id);
+        }
+    }
+}
