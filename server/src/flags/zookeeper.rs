@@ -1,11 +1,13 @@
 //! Reads `zoo.cfg` and `myid`, the configuration files of a ZooKeeper server.
 //!
-//! The master replaces the ZooKeeper ensemble, so these files matter only for the members of the cluster. Their
-//! time-outs, limits and directories are ignored.
+//! They name the members of the cluster and configure the port for ZooKeeper clients.
 
-use std::collections::BTreeMap;
+mod options;
+
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+pub(crate) use self::options::ClientOptions;
 use super::{Server, file};
 
 /// What the files say about the cluster.
@@ -15,37 +17,80 @@ pub(crate) struct ZooKeeperFiles {
     pub(crate) servers: BTreeMap<u8, Server>,
     /// The number of this machine's line.
     pub(crate) myid: Option<u8>,
+    /// The servers that are marked `:observer`.
+    pub(crate) observers: BTreeSet<u8>,
+    clients: ClientOptions,
+    /// The client addresses that `server.N` lines name after a semicolon.
+    addresses: BTreeMap<u8, ClientOptions>,
 }
 
 /// Reads `etc/zookeeper/conf/zoo.cfg` below `root`, and `myid` in its data directory.
-pub(super) fn read(root: &Path, problems: &mut Vec<String>) -> ZooKeeperFiles {
-    let path = root.join("etc/zookeeper/conf/zoo.cfg");
-    let Some(text) = text_of(&path, problems) else { return ZooKeeperFiles::default() };
-    let mut servers = BTreeMap::new();
-    let mut folder = None;
+pub(super) fn read(
+    root: &Path,
+    problems: &mut Vec<String>,
+    warnings: &mut Vec<String>,
+) -> ZooKeeperFiles {
+    let (path, mut files) = (root.join("etc/zookeeper/conf/zoo.cfg"), ZooKeeperFiles::default());
+    let Some(text) = text_of(&path, problems) else { return files };
+    let (mut folder, mut ignored) = (None, Vec::new());
     for (name, value) in file::settings(&text).filter_map(setting) {
-        if name == "dataDir" {
-            folder = Some(PathBuf::from(value));
-        }
-        let Some(number) = name.strip_prefix("server.") else { continue };
-        let problem = match server(number, value) {
-            None => "expected a line such as `server.1=10.0.0.1:2888:3888`",
-            Some(_) if value.contains(":observer") => {
-                "observers are not supported; remove the line"
+        let has_effect = match name.strip_prefix("server.") {
+            Some(number) => files.add_server(number, value).map(|()| true),
+            None if name == "dataDir" => {
+                folder = Some(PathBuf::from(value));
+                continue;
             }
-            Some((number, server)) => match servers.insert(number, server) {
-                Some(_) => "an earlier line has the same number; give each server its own",
-                None => continue,
-            },
+            None => files.clients.set(name, value),
         };
-        problems.push(format!("`{name}={value}` in {}: {problem}", path.display()));
+        match has_effect {
+            Ok(true) => {}
+            Ok(false) => ignored.push(name),
+            Err(problem) => {
+                problems.push(format!("`{name}={value}` in {}: {problem}", path.display()))
+            }
+        }
     }
+    if !ignored.is_empty() {
+        warnings.push(format!(
+            "these keys in {} have no effect: {}",
+            path.display(),
+            ignored.join(", ")
+        ));
+    }
+    if !files.servers.is_empty() && files.servers.len() == files.observers.len() {
+        problems
+            .push(format!("{} lists only observers; add the servers that vote", path.display()));
+    }
+    files.clients.check(problems, warnings);
     // Without a `server.N` line the number has no meaning, and packages install a file that contains no number.
-    let myid = folder.filter(|_| !servers.is_empty()).and_then(|folder| {
+    files.myid = folder.filter(|_| !files.servers.is_empty()).and_then(|folder| {
         let myid = root.join(folder.strip_prefix("/").unwrap_or(&folder)).join("myid");
-        own_number(&myid, &path, &servers, problems)
+        own_number(&myid, &path, &files.servers, problems)
     });
-    ZooKeeperFiles { servers, myid }
+    files
+}
+
+impl ZooKeeperFiles {
+    /// The options of the master with this number.
+    pub(crate) fn options_of(&self, number: u64) -> ClientOptions {
+        let own = u8::try_from(number).ok().and_then(|number| self.addresses.get(&number));
+        let (own, all) = (own.cloned().unwrap_or_default(), self.clients.clone());
+        ClientOptions { port: own.port.or(all.port), host: own.host.or(all.host), ..all }
+    }
+
+    fn add_server(&mut self, number: &str, value: &str) -> Result<(), String> {
+        let (number, server) =
+            server(number, value).ok_or("expected a line such as `server.1=10.0.0.1:2888:3888`")?;
+        if self.servers.insert(number, server).is_some() {
+            return Err("an earlier line has the same number; give each server its own".to_owned());
+        }
+        let (peer, address) = value.split_once(';').unwrap_or((value, ""));
+        self.observers.extend(peer.ends_with(":observer").then_some(number));
+        if !address.is_empty() {
+            self.addresses.entry(number).or_default().set_address(address)?;
+        }
+        Ok(())
+    }
 }
 
 /// Splits a line into `name` and `value`.
@@ -120,6 +165,44 @@ mod tests {
     }
 
     #[test]
+    fn keys_take_effect_or_are_reported() {
+        let root = tempfile::tempdir().unwrap();
+        let folder = root.path().join("etc/zookeeper/conf");
+        std::fs::create_dir_all(&folder).unwrap();
+        let lines = [
+            "tickTime=500 # remark",
+            "maxSessionTimeout=-1",
+            "maxClientCnxns=many",
+            "jute.maxbuffer=0x1000000",
+            "ssl.keyStore.password=secret",
+            "clientPort=2182",
+            "server.1=a:1:2",
+            "server.2=b:1:2:observer;[::1]:2183",
+        ];
+        std::fs::write(folder.join("zoo.cfg"), lines.join("\r\n")).unwrap();
+        let (mut problems, mut warnings) = (Vec::new(), Vec::new());
+        let files = read(root.path(), &mut problems, &mut warnings);
+        let (first, second) = (files.options_of(1), files.options_of(2));
+        assert_eq!(
+            (first.port, second.port, second.host.as_deref()),
+            (Some(2182), Some(2183), Some("::1"))
+        );
+        assert_eq!(
+            (first.settings.timeouts().1.as_secs(), first.settings.max_packet_bytes),
+            (10, 3 << 20)
+        );
+        assert_eq!(files.observers, [2].into());
+        assert!(
+            problems.len() == 1 && problems[0].starts_with("`maxClientCnxns=many`"),
+            "{problems:?}"
+        );
+        assert!(
+            warnings[0].ends_with("no effect: ssl.keyStore.password")
+                && warnings[1].contains("lowered")
+        );
+    }
+
+    #[test]
     fn the_number_of_this_machine_is_the_one_of_its_line() {
         let root = tempfile::tempdir().unwrap();
         let put = |path: &str, text: &str| {
@@ -129,7 +212,7 @@ mod tests {
         };
         let problems = || {
             let mut problems = Vec::new();
-            read(root.path(), &mut problems);
+            read(root.path(), &mut problems, &mut Vec::new());
             problems
         };
         put("etc/zookeeper/conf/zoo.cfg", "dataDir=/data\n");

@@ -86,7 +86,7 @@ async fn a_folder_with_snapshots_starts_and_has_what_was_acknowledged() {
         let node = Node::start(config(folder.path())).await.unwrap();
         let session = node.session();
         assert_eq!(records(&session, "/written"), expected("/written", 100, 3));
-        let data = |path: &str| session.node(path).map(|node| node.data);
+        let data = |path: &str| session.node(path).and_then(|node| node.data);
         assert_eq!(data("/kept"), Some(Bytes::from_static(b"set 1")));
         assert_eq!(data("/kept/n-0000000000"), Some(Bytes::from_static(b"first")));
         assert_eq!(data("/kept/n-0000000001"), Some(Bytes::from_static(b"second")));

@@ -1,0 +1,99 @@
+//! The port for ZooKeeper clients, 2181 by default.
+//!
+//! `zookeeper_core::sessions` speaks the protocol. It runs on one thread of its own and gets at most half of the file
+//! descriptors, so that its clients cannot starve Mesos or Marathon.
+
+mod host;
+
+use std::io;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use coordination::{Clients, Node};
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use tokio::net::{TcpListener, TcpSocket};
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+use tracing::{debug, error, info, warn};
+use zookeeper_core::sessions::Settings;
+
+pub(crate) use self::host::Process;
+
+/// Length of the kernel's queue of new connections. All clients of a failed master arrive at once.
+const BACKLOG: u32 = 4_096;
+/// Pause after a failed accept, so that the loop does not spin.
+const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
+
+/// Serves clients until `stop` is cancelled. If the server fails, it cancels `stop` itself.
+///
+/// A port that is taken is only reported, because Mesos and Marathon do not need it.
+pub(crate) fn start(node: &Node, mut settings: Settings, process: Process, tracker: &TaskTracker, stop: CancellationToken) -> io::Result<()> {
+    let address = process.address;
+    let listener = match bind(address) {
+        Ok(listener) => listener,
+        Err(error) => {
+            warn!("cannot serve ZooKeeper clients on {address}: {error}; choose another port with --client_port, or 0 for none");
+            return Ok(());
+        }
+    };
+    let max_files = raise_file_limit();
+    settings.max_connections = settings.max_connections.min(usize::try_from(max_files / 2).unwrap_or(usize::MAX));
+    info!("serving up to {} ZooKeeper clients on {address}", settings.max_connections);
+    let clients = node.clients(settings, host::reporter(process, max_files));
+    let running = tracker.token();
+    std::thread::Builder::new().name("zookeeper".to_owned()).spawn(move || {
+        let _guards = (running, stop.clone().drop_guard());
+        if let Err(error) = run(listener, clients, &stop) {
+            error!("cannot serve ZooKeeper clients on {address}: {error}");
+        }
+    })?;
+    Ok(())
+}
+
+fn bind(address: SocketAddr) -> io::Result<std::net::TcpListener> {
+    let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+    socket.set_reuseaddr(true)?;
+    // Accepted sockets inherit this.
+    socket.set_nodelay(true)?;
+    socket.bind(address)?;
+    socket.listen(BACKLOG)?.into_std()
+}
+
+/// Raises the limit of open files as far as allowed, and returns it. Shells usually set it to 1,024.
+fn raise_file_limit() -> u64 {
+    let maximum = getrlimit(Resource::Nofile).maximum;
+    if let Err(error) = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum }) {
+        debug!("could not raise the limit of open files: {error}");
+    }
+    getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX)
+}
+
+fn run(listener: std::net::TcpListener, clients: Arc<Clients>, stop: &CancellationToken) -> io::Result<()> {
+    tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(async {
+        tokio::select! {
+            () = accept(TcpListener::from_std(listener)?, Arc::clone(&clients)) => {}
+            () = clients.run() => {}
+            () = stop.cancelled() => {}
+        }
+        Ok(())
+    })
+}
+
+async fn accept(listener: TcpListener, clients: Arc<Clients>) {
+    loop {
+        match listener.accept().await {
+            Ok((stream, peer)) => {
+                let clients = Arc::clone(&clients);
+                // The task ends with this thread's runtime.
+                tokio::spawn(async move { clients.serve(stream, peer).await });
+                // Let it check the limits first, so that a flood of connections holds no descriptors.
+                tokio::task::yield_now().await;
+            }
+            Err(error) => {
+                warn!("could not accept a ZooKeeper client: {error}");
+                tokio::time::sleep(ACCEPT_PAUSE).await;
+            }
+        }
+    }
+}
