@@ -5,6 +5,7 @@
 
 mod body;
 pub(crate) mod client;
+pub(crate) mod full_disk;
 mod guard;
 mod jsonp;
 pub(crate) mod listen;

@@ -32,9 +32,6 @@ pub(crate) enum AskError {
         "this Marathon lost its leadership during the change; check whether the change was stored before you try again"
     )]
     LeadershipLost,
-    /// There is no room to store the change; nothing was changed.
-    #[error(transparent)]
-    NoSpace(#[from] NoSpace),
 }
 
 /// Access to Marathon; cheap to clone.
@@ -104,7 +101,7 @@ impl Handle {
     /// Sends a command and waits until its outcome is stored. The next snapshot contains it.
     ///
     /// # Errors
-    /// If this process does not lead, loses leadership in the meantime, or has no room to store the change.
+    /// If this process does not lead, or loses leadership in the meantime.
     pub(crate) async fn ask(
         &self,
         command: impl FnOnce(RequestId) -> Command + Send,
@@ -112,9 +109,6 @@ impl Handle {
         let core = self.0.core.borrow().clone().ok_or(AskError::NotLeading)?;
         if tokio::time::timeout(LEASE_WAIT, core.lease().held()).await.is_err() {
             return Err(AskError::NotLeading);
-        }
-        if let Some(why) = self.no_space() {
-            return Err(why.into());
         }
         let mut expected = self.0.replies.expect();
         if core.send(command(expected.request)).await.is_err() {

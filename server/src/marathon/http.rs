@@ -31,10 +31,13 @@ use std::time::Duration;
 
 use axum::Router;
 use axum::extract::{DefaultBodyLimit, State};
-use axum::http::{Method, Uri};
+use axum::http::request::Parts;
+use axum::http::{Method, StatusCode, Uri};
 use axum::middleware;
 use axum::response::{IntoResponse as _, Response};
 use axum::routing::any;
+use bytes::Bytes;
+use coordination::NoSpace;
 use marathon_core::Snapshot;
 use marathon_core::run_spec::name_networks;
 use store::History;
@@ -46,6 +49,7 @@ pub(crate) use backend::Backend;
 
 use self::abdication::Abdication;
 use self::error::ApiError;
+use crate::web::full_disk::{self, StoringApi};
 use crate::web::query;
 
 /// How long a request waits for this process to become ready.
@@ -107,6 +111,22 @@ impl Api {
     }
 }
 
+impl StoringApi for Api {
+    const MAX_BODY: usize = body::MAX_BODY;
+
+    fn no_space(&self) -> Option<NoSpace> {
+        self.backend.no_space()
+    }
+
+    fn is_stored(_: &Parts, _: &Bytes) -> bool {
+        true
+    }
+
+    fn error(status: StatusCode, message: String) -> Response {
+        ApiError::new(status, message).into_response()
+    }
+}
+
 /// All routes of the API; every other path gets a JSON error. The routes in `ours` are served with them.
 ///
 /// Trailing slashes are ignored.
@@ -114,15 +134,17 @@ pub(crate) fn router(api: Api, ours: Router) -> Router {
     let routes = Router::new()
         .route("/v2/apps", any(apps::collection))
         .route("/v2/apps/{*rest}", any(member::dispatch))
+        .route("/v2/tasks/delete", any(tasks::delete_named))
+        .route("/v2/deployments/{id}", any(deployments::member))
+        .route("/v2/queue/{*rest}", any(queue::delay))
+        // Every route that stores changes belongs above this layer.
+        .route_layer(middleware::from_fn_with_state(api.clone(), full_disk::refuse::<Api>))
         .route("/v2/groups", any(groups::dispatch))
         .route("/v2/groups/{*rest}", any(groups::dispatch))
         .route("/v2/tasks", any(tasks::collection))
-        .route("/v2/tasks/delete", any(tasks::delete_named))
         .route("/v2/deployments", any(deployments::collection))
-        .route("/v2/deployments/{id}", any(deployments::member))
         .route("/ekiden/v1/deployments/{id}/rollback", any(deployments::rollback))
         .route("/v2/queue", any(queue::collection))
-        .route("/v2/queue/{*rest}", any(queue::delay))
         .route("/v2/events", any(events::stream))
         .route("/v2/info", any(info::info))
         .route("/v2/leader", any(info::leader))

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use coordination::NoSpace;
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use marathon_core::effect::Reply;
@@ -20,6 +21,8 @@ pub(crate) trait Backend: Send + Sync + 'static {
     fn snapshot(&self) -> Option<Arc<Snapshot>>;
     /// Sends a command and waits until its outcome is stored.
     fn ask(&self, command: MakeCommand) -> BoxFuture<'_, Result<Reply, AskError>>;
+    /// Why changes cannot be stored; `None` while they can.
+    fn no_space(&self) -> Option<NoSpace>;
     /// Subscribes to events from now on.
     fn events(&self) -> EventStream;
     /// Number of event readers.
@@ -43,6 +46,10 @@ impl Backend for Handle {
 
     fn ask(&self, command: MakeCommand) -> BoxFuture<'_, Result<Reply, AskError>> {
         Self::ask(self, command).boxed()
+    }
+
+    fn no_space(&self) -> Option<NoSpace> {
+        Self::no_space(self)
     }
 
     fn events(&self) -> EventStream {

@@ -14,7 +14,7 @@ use super::query::Query;
 use crate::web;
 
 /// Largest accepted body in bytes, enough for some forty thousand apps.
-const MAX_BODY: usize = 40 << 20;
+pub(super) const MAX_BODY: usize = 40 << 20;
 
 /// Reads a JSON body.
 ///

@@ -112,7 +112,7 @@ impl From<AskError> for ApiError {
     fn from(error: AskError) -> Self {
         match error {
             AskError::NotLeading => Self::not_leading(),
-            AskError::LeadershipLost | AskError::NoSpace(_) => {
+            AskError::LeadershipLost => {
                 Self::new(StatusCode::SERVICE_UNAVAILABLE, error.to_string())
             }
         }

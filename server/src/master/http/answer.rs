@@ -30,11 +30,6 @@ pub(super) fn method_not_allowed(expected: &'static str, received: &Method) -> R
     response
 }
 
-/// Rejects a request that needs a write while storage is full.
-pub(super) fn no_space(why: &coordination::NoSpace) -> Response {
-    text(StatusCode::SERVICE_UNAVAILABLE, why.to_string())
-}
-
 /// Rejects a request that the core has not accepted.
 pub(super) fn unavailable(busy: Busy) -> Response {
     let why = match busy {

@@ -25,7 +25,7 @@ use crate::web;
 pub(super) const STREAM_ID: HeaderName = HeaderName::from_static("mesos-stream-id");
 
 /// Maximum size of a call in bytes; enough for an ACCEPT with thousands of tasks.
-const MAX_CALL: usize = 16 << 20;
+pub(super) const MAX_CALL: usize = 16 << 20;
 
 /// Answers one call.
 pub(super) async fn call(shared: Arc<Shared>, request: Request) -> Response {
@@ -42,7 +42,7 @@ pub(super) async fn call(shared: Arc<Shared>, request: Request) -> Response {
         Ok(media) => media,
         Err((status, problem)) => return answer::text(status, problem),
     };
-    let body = match web::read(body, MAX_CALL).await {
+    let body = match web::full_disk::read_once(&parts, body, MAX_CALL).await {
         Ok(body) => body,
         Err(error) => return answer::text(error.status(), error.to_string()),
     };
@@ -53,14 +53,6 @@ pub(super) async fn call(shared: Arc<Shared>, request: Request) -> Response {
     if let Err(problem) = validation::call(&call) {
         let problem = format!("Failed to validate scheduler::Call: {problem}");
         return answer::text(StatusCode::BAD_REQUEST, problem);
-    }
-    // These calls are stored before they are answered.
-    let is_stored = matches!(
-        call.r#type(),
-        call::Type::Subscribe | call::Type::Teardown | call::Type::UpdateFramework
-    );
-    if is_stored && let Some(why) = shared.storage.no_space() {
-        return answer::no_space(&why);
     }
     if call.r#type() == call::Type::Subscribe {
         return subscribe(leading, &parts.headers, call).await;
@@ -88,6 +80,15 @@ pub(super) async fn call(shared: Arc<Shared>, request: Request) -> Response {
         Ok(Reply::Refused(refusal)) => answer::text(status(&refusal), refusal.to_string()),
         Err(busy) => answer::unavailable(busy),
     }
+}
+
+/// Whether this is a call that is stored before it is answered.
+pub(super) fn is_stored(headers: &HeaderMap, body: &Bytes) -> bool {
+    let call = Media::of_content(headers).ok().and_then(|media| parse(media, body).ok());
+    matches!(
+        call.as_ref().map(Call::r#type),
+        Some(call::Type::Subscribe | call::Type::Teardown | call::Type::UpdateFramework)
+    )
 }
 
 fn parse(media: Media, body: &Bytes) -> Result<Call, String> {

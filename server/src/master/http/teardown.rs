@@ -33,9 +33,6 @@ pub(super) async fn teardown(shared: Arc<Shared>, request: Request) -> Response 
         let problem = "Missing 'frameworkId' query parameter in the request body";
         return answer::text(StatusCode::BAD_REQUEST, problem);
     };
-    if let Some(why) = shared.storage.no_space() {
-        return answer::no_space(&why);
-    }
     let framework = framework.into();
     match leading.call(|request| Command::Teardown { request, framework }).await {
         Ok(Reply::Accepted | Reply::Done | Reply::Operations(_)) => StatusCode::OK.into_response(),

@@ -347,6 +347,10 @@ async fn on_a_full_disk_changes_answer_503_with_the_reason_and_reads_go_on() {
             ("PUT", "/v2/apps/nginx?force=true", scaled),
             ("DELETE", "/v2/apps/nginx", None),
             ("POST", "/v2/apps/nginx/restart", None),
+            ("POST", "/v2/apps", Some(nginx())),
+            ("POST", "/v2/tasks/delete", Some(json!({"ids": []}))),
+            ("DELETE", "/v2/deployments/some", None),
+            ("DELETE", "/v2/queue/nginx/delay", None),
         ] {
             assert_eq!(send(&api, method, path, body).await.error(), refused, "{method} {path}");
         }

@@ -174,9 +174,6 @@ impl Backend for Cluster {
     }
 
     fn ask(&self, command: MakeCommand) -> BoxFuture<'_, Result<Reply, AskError>> {
-        if let Some(why) = self.no_space.lock().unwrap().clone() {
-            return async move { Err(why.into()) }.boxed();
-        }
         let request = {
             let mut state = self.core.lock().unwrap();
             state.requests += 1;
@@ -184,6 +181,10 @@ impl Backend for Cluster {
         };
         let answer = self.apply(command(request)).expect("the core replies to every request");
         async move { Ok(answer) }.boxed()
+    }
+
+    fn no_space(&self) -> Option<NoSpace> {
+        self.no_space.lock().unwrap().clone()
     }
 
     fn events(&self) -> EventStream {

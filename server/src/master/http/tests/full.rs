@@ -41,3 +41,13 @@ async fn on_a_full_disk_subscriptions_and_teardowns_answer_503_with_the_reason_u
     full.send_replace(None);
     assert_eq!(said(teardown().await).await, (200, String::new()));
 }
+
+#[tokio::test]
+async fn a_master_that_does_not_lead_answers_the_same_on_a_full_disk() {
+    let (full, is_full) = watch::channel(None);
+    let cluster = follower_on(Storage::new(is_full));
+    let end = json!({"type": "TEARDOWN", "framework_id": {"value": "some"}});
+    let with_room = cluster.post(None, &end).await;
+    full.send_replace(Some(NoSpace::DiskFull));
+    assert_eq!(cluster.post(None, &end).await, with_room);
+}
