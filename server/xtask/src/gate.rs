@@ -192,7 +192,7 @@ impl Gate<'_> {
         }
         println!("{:>7.1}  total", self.whole.elapsed().as_secs_f64() / 60.0);
         let slowest = slowest::read(
-            &self.workspace.target().join("nextest/ci/junit.xml"),
+            &self.workspace.root().join("target/nextest/ci/junit.xml"),
             self.whole.elapsed(),
         );
         if !slowest.is_empty() {
