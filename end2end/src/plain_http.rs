@@ -1,4 +1,4 @@
-//! A minimal HTTP/1.1 client over a plain socket, for timing-sensitive requests.
+//! A minimal HTTP client over a plain socket, for timing-sensitive requests.
 
 use anyhow::{Context, Result, ensure};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
@@ -6,25 +6,36 @@ use tokio::net::TcpStream;
 
 /// Sends one request on `stream` and returns the status and the body. The connection is not reused.
 pub async fn exchange(
-    mut stream: impl AsyncRead + AsyncWrite + Unpin,
+    stream: impl AsyncRead + AsyncWrite + Unpin,
     host: &str,
     method: &str,
     path: &str,
     body: &str,
 ) -> Result<(u16, String)> {
+    let (status, answer) = send(stream, host, &format!("{method} {path} HTTP/1.1"), body).await?;
+    Ok((status, String::from_utf8_lossy(&answer).into_owned()))
+}
+
+/// Like [`exchange`], but takes the whole request line and returns the body as it was received.
+pub async fn send(
+    mut stream: impl AsyncRead + AsyncWrite + Unpin,
+    host: &str,
+    line: &str,
+    body: &str,
+) -> Result<(u16, Vec<u8>)> {
     let request = format!(
-        "{method} {path} HTTP/1.1\r\nHost: {host}\r\nConnection: close\r\nContent-Type: application/json\r\nContent-Length: {}\r\n\r\n{body}",
+        "{line}\r\nHost: {host}\r\nConnection: close\r\nContent-Type: application/json\r\nContent-Length: {}\r\n\r\n{body}",
         body.len()
     );
     stream.write_all(request.as_bytes()).await?;
     let mut answer = Vec::new();
     stream.read_to_end(&mut answer).await?;
-    let answer = String::from_utf8_lossy(&answer);
-    let (head, body) =
-        answer.split_once("\r\n\r\n").context("the response has no header section")?;
+    let end = answer.windows(4).position(|bytes| bytes == b"\r\n\r\n");
+    let body = answer.split_off(end.context("the response has no header section")? + 4);
+    let head = String::from_utf8_lossy(&answer);
     let status =
         head.split_whitespace().nth(1).context("the response has no status code")?.parse()?;
-    Ok((status, body.to_owned()))
+    Ok((status, body))
 }
 
 /// Sends one request to `authority` (`host:port`) and fails unless the status is 2xx.

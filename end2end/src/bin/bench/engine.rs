@@ -3,8 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
+use end2end::plain_http;
 use serde_json::Value;
-use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
+use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::UnixStream;
 
 /// Version of the Docker Engine API that is used.
@@ -34,24 +35,16 @@ impl Engine {
 
     /// Like [`Self::call`], but returns the response body as text.
     pub(crate) async fn text(&self, method: &str, path: &str, body: &Value) -> Result<String> {
-        let mut stream = UnixStream::connect(&self.socket)
+        let stream = UnixStream::connect(&self.socket)
             .await
             .context("could not connect to the Docker Engine")?;
         let body = if body.is_null() { String::new() } else { body.to_string() };
         // With HTTP/1.0 the engine does not send the response in chunks.
-        let request = format!(
-            "{method} {VERSION}{path} HTTP/1.0\r\nHost: docker\r\nContent-Type: application/json\r\nContent-Length: {}\r\n\r\n{body}",
-            body.len()
-        );
-        stream.write_all(request.as_bytes()).await?;
-        let mut answer = Vec::new();
-        stream.read_to_end(&mut answer).await?;
-        let answer = String::from_utf8_lossy(&answer);
-        let (head, body) =
-            answer.split_once("\r\n\r\n").context("the response has no header section")?;
-        let status = head.split_whitespace().nth(1).context("the response has no status code")?;
-        ensure!(status.starts_with('2'), "{method} {path} returned {status}: {body}");
-        Ok(body.to_owned())
+        let line = format!("{method} {VERSION}{path} HTTP/1.0");
+        let (status, answer) = plain_http::send(stream, "docker", &line, &body).await?;
+        let answer = String::from_utf8_lossy(&answer).into_owned();
+        ensure!((200..300).contains(&status), "{method} {path} returned {status}: {answer}");
+        Ok(answer)
     }
 
     /// Subscribes to the events of containers that exit, from now on.
