@@ -27,6 +27,8 @@ use crate::{hosts_file::HostsFile, waiting::until};
 const NETWORK_CHANGED: &str = "ERR_NETWORK_CHANGED";
 /// How long to wait for a page to show the expected content.
 const PATIENCE: Duration = Duration::from_secs(60);
+/// Chromium widens narrower windows to this many pixels, so smaller screens are emulated.
+const NARROWEST_WINDOW: u32 = 500;
 
 /// Preferences of the person who uses the browser.
 #[derive(Debug, Clone, Copy)]
@@ -373,6 +375,11 @@ fn capabilities(reader: Reader, downloads: &Path) -> Result<thirtyfour::ChromeCa
         chrome.add_arg(argument)?;
     }
     chrome.add_arg(&format!("--window-size={width},{height}"))?;
+    if width < NARROWEST_WINDOW {
+        // A mobile viewport would grow to fit content that is too wide, which tests must notice.
+        let metrics = json!({"width": width, "height": height, "pixelRatio": 1, "mobile": false, "touch": false});
+        chrome.add_experimental_option("mobileEmulation", json!({"deviceMetrics": metrics}))?;
+    }
     chrome.add_arg(&format!("--lang={}", reader.language))?;
     // 0 means dark.
     chrome

@@ -251,7 +251,7 @@ async fn a_change_is_reviewed_in_chinese_on_a_narrow_screen() -> Result<()> {
     let cluster = Cluster::start(1).await?;
     cluster.post(&fixture("guide/basic-0.json")).await?.expect(201)?;
     let before = task(&cluster, "basic-0").await?;
-    let reader = Reader { window: (500, 844), ..Reader::CHINESE_IN_THE_DARK };
+    let reader = Reader { window: (390, 844), ..Reader::CHINESE_IN_THE_DARK };
     Browser::read("editing-narrow", reader, async |browser| {
         browser.go(&cluster.marathon("/ui/apps/basic-0/-/configuration?modal=edit")).await?;
         browser.type_into(&hook("field-instances"), "2").await?;
@@ -269,12 +269,9 @@ async fn a_change_is_reviewed_in_chinese_on_a_narrow_screen() -> Result<()> {
     Ok(())
 }
 
-/// Checks the dialog at a width of 390 pixels. Chromium cannot make a window that narrow, but at 500 pixels the same
-/// CSS rules apply.
 async fn the_dialog_fits_a_telephone(browser: &Browser) -> Result<()> {
     let script = "
         const dialog = document.querySelector('dialog');
-        dialog.style.inlineSize = '390px';
         const buttons = [...dialog.querySelectorAll('footer .btn')].filter(it => it.offsetWidth);
         return {
             beyond: dialog.scrollWidth - dialog.clientWidth,

@@ -1,22 +1,33 @@
 //! The consoles on a follower, while the leader is lost.
 
+use std::net::SocketAddr;
+
 use end2end::browser::{Browser, Reader, hook, row};
+use end2end::hosts_file::HostsFile;
+use thirtyfour::Key;
 
 use super::*;
 
 #[tokio::test]
 async fn a_person_on_a_follower_sees_a_deployment_finish_and_keeps_a_half_typed_form() -> Result<()>
 {
-    let mut cluster = Ensemble::start("mesos").await?;
-    let leader = cluster.leaders().await?.marathon;
+    let mut cluster = Ensemble::prepare().await?;
+    // Each master knows only its own name.
+    let name = |master: usize| format!("m{master}.ekiden.test");
+    for master in MASTERS {
+        cluster.configure(master, "etc/mesos-master/allowed_hosts", &name(master))?;
+    }
+    let leader = cluster.start_all("mesos").await?.marathon;
     let (follower, gate) = (next(leader), cluster.machine(0).path("healthy"));
     let mut app = sleeper(2);
     let command = json!({"value": format!("test -e {}", gate.display())});
     app["healthChecks"] = json!([{"protocol": "COMMAND", "command": command, "delaySeconds": 0, "intervalSeconds": 2, "timeoutSeconds": 1}]);
     put(follower, "web", &app).await?;
     let status = |app| format!("{} {}", row(app), hook("app-status"));
-    Browser::read("failover", Reader::ENGLISH, async |browser| {
-        browser.go(&format!("http://{}/ui/apps", address(follower, 8080))).await?;
+    let ip = address(follower, 8080).parse::<SocketAddr>()?.ip();
+    let hosts = HostsFile::new(&[(name(follower).as_str(), ip)])?;
+    Browser::read_by_name("failover", Reader::ENGLISH, Some(&hosts), async |browser| {
+        browser.go(&format!("http://{}:8080/ui/apps", name(follower))).await?;
         browser.attribute(&hook("live-dot"), "class", "live", PATIENCE).await?;
         browser.attribute(&status("/web"), "data-status", "deploying", PATIENCE).await?;
         browser.text(&hook("masters"), |text| text.contains("3 / 3")).await?;
@@ -28,7 +39,7 @@ async fn a_person_on_a_follower_sees_a_deployment_finish_and_keeps_a_half_typed_
         browser.text(&hook("toast"), |text| text.contains("Another master has taken over")).await?;
         fs::write(&gate, "")?;
         browser.type_into(&hook("field-cmd"), "sleep 1000").await?;
-        browser.click(&hook("btn-submit-app")).await?;
+        browser.press(Key::Control + Key::Enter).await?;
         for app in ["/web", "/typed"] {
             browser.attribute(&status(app), "data-status", "running", PATIENCE).await?;
         }
@@ -39,7 +50,10 @@ async fn a_person_on_a_follower_sees_a_deployment_finish_and_keeps_a_half_typed_
         browser.still_marked().await
     })
     .await?;
+    a_phone_shows_the_loss_of_the_mesos_leader(&mut cluster).await
+}
 
+async fn a_phone_shows_the_loss_of_the_mesos_leader(cluster: &mut Ensemble) -> Result<()> {
     let leader = cluster.heal().await?.mesos;
     Browser::read(
         "failover-on-a-phone",
@@ -52,10 +66,8 @@ async fn a_person_on_a_follower_sees_a_deployment_finish_and_keeps_a_half_typed_
             browser
                 .text(&hook("masters"), |text| text.contains("2 / 3") && text.contains("失联"))
                 .await?;
-            ensure!(
-                browser.script("return document.documentElement.scrollWidth <= innerWidth").await?
-                    == true
-            );
+            let width = browser.script("return document.documentElement.scrollWidth").await?;
+            ensure!(width == 390, "the page is {width} pixels wide");
             browser.keep_picture("failover-on-a-phone").await?;
             browser.still_marked().await
         },
