@@ -7,7 +7,7 @@ use std::fs::{self, File};
 use std::io::Write as _;
 use std::os::fd::AsFd as _;
 use std::os::unix::fs::OpenOptionsExt as _;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
@@ -136,6 +136,11 @@ impl Ensemble {
     /// The machine of the given master, or of the agent for 0. A master's node is named `node`.
     pub fn machine(&self, number: usize) -> &OwnMachine {
         &self.machines[number]
+    }
+
+    /// Chooses the program that a machine's node runs from its next start on.
+    pub fn install(&mut self, number: usize, program: &Path) {
+        self.machines[number].install(program);
     }
 
     /// Writes a configuration file on a machine.

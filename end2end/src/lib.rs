@@ -28,6 +28,7 @@ pub mod registry;
 pub mod reverse_proxy;
 pub mod shape;
 pub mod small_disk;
+pub mod upgrade;
 pub mod waiting;
 
 use std::path::{Path, PathBuf};

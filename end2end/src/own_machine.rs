@@ -70,6 +70,11 @@ impl OwnMachine {
         &self.program
     }
 
+    /// Replaces the program under test on this machine.
+    pub fn install(&mut self, program: &Path) {
+        self.program = program.to_owned();
+    }
+
     /// A command that runs `program` in this namespace.
     pub fn command(&self, program: impl AsRef<std::ffi::OsStr>) -> Command {
         let mut command = Command::new("nsenter");

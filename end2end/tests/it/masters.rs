@@ -166,3 +166,9 @@ async fn a_leader_with_a_full_disk_stands_back_and_catches_up_later() -> Result<
     put(full, "web", &sleeper(1)).await?;
     running(full, "web", 1).await.map(drop)
 }
+
+#[tokio::test]
+async fn a_rolling_restart_under_load_keeps_writes_and_tasks_and_the_states_equal() -> Result<()> {
+    let program = end2end::cluster::program()?;
+    Box::pin(end2end::upgrade::from(&program, 5)).await.map(drop)
+}

@@ -25,6 +25,7 @@ mod packages;
 mod simulation;
 mod tidy;
 pub mod up;
+mod upgrade;
 mod waiting;
 mod web;
 mod workspace;
@@ -41,6 +42,7 @@ usage: cargo xtask <command>
   test                                     every check, as CI runs it; changes no file
   bench [JOURNEY ...]                      measure the journeys and their lower bounds and print the tables: no-op, docker, agent,
                                            log-tail, losses, swarm, commands, master, failover, bundle, commits; all by default
+  upgrade-test REV|PROGRAM                 upgrade three masters and an agent under load, from that commit or program to this checkout
   pictures                                 take the README's screenshots again, from a running cluster
   data-folder NAME                         create the data folder of a whole cluster, for the test that starts later builds with it
   package [--out DIR] [--program FILE]     make a Debian package and an archive, in target/package by default; FILE is a program that
@@ -89,6 +91,7 @@ fn dispatch(arguments: &[String]) -> Result<()> {
         "sim" => simulation::run(&workspace, rest),
         "test" => gate::run(&workspace),
         "bench" => bench::run(&workspace, rest),
+        "upgrade-test" => upgrade::run(&workspace, rest),
         "images" => images::run(),
         "pictures" => end_to_end(&workspace, "pictures", rest),
         "data-folder" => end_to_end(&workspace, "data_folder", rest),

@@ -39,6 +39,11 @@ impl Workspace {
         Ok(Self { root, target, host })
     }
 
+    /// Another copy of the sources on this machine, with its own target folder.
+    pub(crate) fn elsewhere(&self, root: PathBuf, target: PathBuf) -> Self {
+        Self { root, target, host: self.host.clone() }
+    }
+
     /// Root folder of the checkout.
     pub fn root(&self) -> &Path {
         &self.root

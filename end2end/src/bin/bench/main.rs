@@ -18,6 +18,7 @@ mod restarts;
 mod starts;
 mod stored;
 mod swarm;
+mod upgrade;
 
 use anyhow::{Context as _, Result};
 
@@ -42,6 +43,8 @@ enum Journey {
     Master,
     Failover,
     Bundle,
+    /// Needs an earlier program, so it runs only when it is named.
+    Upgrade,
 }
 
 impl Journey {
@@ -70,6 +73,7 @@ impl Journey {
             Self::Master => "master",
             Self::Failover => "failover",
             Self::Bundle => "bundle",
+            Self::Upgrade => "upgrade",
         }
     }
 
@@ -85,6 +89,7 @@ impl Journey {
             Self::Master => restarts::master().await,
             Self::Failover => failover::rows().await,
             Self::Bundle => machine::bundle_bytes(),
+            Self::Upgrade => upgrade::rows().await,
         }
     }
 }
@@ -95,6 +100,9 @@ fn chosen(names: impl Iterator<Item = String>) -> Result<Vec<Journey>> {
         .map(|name| {
             if let Some(most) = name.strip_prefix("swarm=") {
                 return Ok(Journey::Swarm(Some(most.parse()?)));
+            }
+            if name == Journey::Upgrade.name() {
+                return Ok(Journey::Upgrade);
             }
             let journey = Journey::ALL.into_iter().find(|journey| journey.name() == name);
             journey.with_context(|| {

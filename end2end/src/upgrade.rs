@@ -1,0 +1,199 @@
+//! A rolling upgrade under load, from an earlier program to the one under test.
+//!
+//! After every step the writes pause and the backups of all masters are compared. Each master encodes a backup from its
+//! own state, so equal bytes show that both versions have made the same of the same log.
+
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
+use std::convert::Infallible;
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use futures_util::future::try_join_all;
+use serde_json::{Value, json};
+use tokio::net::TcpStream;
+use tokio::time::{MissedTickBehavior, interval, timeout};
+use wire::members::BACKUP_PATH;
+
+use crate::ensemble::{Ensemble, Fault, MASTERS, PATIENCE, address, ask, get, next};
+use crate::plain_http;
+use crate::waiting::until;
+use crate::zookeeper::four_letters;
+
+/// The number of the agent's machine.
+const AGENT: usize = 0;
+/// Tasks are real commands, so that they have to outlive the agent.
+const CONTAINERIZER: &str = "mesos";
+const INSTANCES: usize = 3;
+/// Shortest time between two writes.
+const PACE: Duration = Duration::from_millis(10);
+
+/// Upgrades three masters and an agent one at a time, and returns the number of acknowledged writes. At least `writes`
+/// are acknowledged before each node stops, while it is down, and after it is back.
+pub async fn from(earlier: &Path, writes: usize) -> Result<usize> {
+    let mut cluster = Ensemble::prepare().await?;
+    let later = cluster.machine(AGENT).program().to_owned();
+    for number in MASTERS.into_iter().chain([AGENT]) {
+        cluster.install(number, earlier);
+    }
+    let leader = cluster.start_all(CONTAINERIZER).await?.raft;
+    let tasks = launch("before").await.with_context(|| cluster.logs())?;
+    let load = Load { per_phase: writes, ..Load::default() };
+    for (step, number, program, fault) in [
+        ("upgrading the first follower", next(leader), later.as_path(), Fault::Stop),
+        ("upgrading the second follower", next(next(leader)), later.as_path(), Fault::Stop),
+        // While it is down, only upgraded masters can lead, so it has to catch up on entries that they have written.
+        ("restarting the last earlier master", leader, earlier, Fault::Kill),
+        ("upgrading the last master", leader, later.as_path(), Fault::Stop),
+        ("upgrading the agent", AGENT, later.as_path(), Fault::Stop),
+    ] {
+        cluster.install(number, program);
+        let restarted = tokio::select! {
+            restarted = Box::pin(restart(&mut cluster, number, fault, &load)) => restarted,
+            never = load.write() => match never {},
+        };
+        restarted.with_context(|| format!("{step}: {}", cluster.logs()))?;
+        compare_states().await.with_context(|| format!("after {step}: {}", cluster.logs()))?;
+    }
+    let acknowledged = load.acknowledged.into_inner();
+    check_outcome(&acknowledged, &tasks).await.with_context(|| cluster.logs())?;
+    Ok(acknowledged.len())
+}
+
+async fn restart(cluster: &mut Ensemble, number: usize, fault: Fault, load: &Load) -> Result<()> {
+    load.advanced().await?;
+    cluster.inflict(fault, number).await?;
+    load.advanced().await?;
+    cluster.start_all(CONTAINERIZER).await?;
+    load.advanced().await
+}
+
+/// A stream of writes through all masters in turn. Each creates an app, so that none can hide the loss of another.
+#[derive(Default)]
+struct Load {
+    per_phase: usize,
+    sent: Cell<usize>,
+    acknowledged: RefCell<BTreeSet<String>>,
+    last_error: RefCell<String>,
+}
+
+impl Load {
+    /// Writes until the future is dropped.
+    async fn write(&self) -> Infallible {
+        let app = json!({"cmd": "true", "instances": 0, "portDefinitions": []});
+        let mut pace = interval(PACE);
+        pace.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        loop {
+            pace.tick().await;
+            let number = self.sent.replace(self.sent.get() + 1);
+            let (master, id) = (MASTERS[number % MASTERS.len()], format!("/write-{number}"));
+            match ask(master, 8080, "PUT", &format!("/v2/apps{id}"), &app).await {
+                Ok(_) => {
+                    self.acknowledged.borrow_mut().insert(id);
+                }
+                Err(error) => *self.last_error.borrow_mut() = format!("{error:#}"),
+            }
+        }
+    }
+
+    /// Waits until the writes of one more phase are acknowledged.
+    async fn advanced(&self) -> Result<()> {
+        let goal = self.acknowledged.borrow().len() + self.per_phase;
+        until(&format!("{goal} writes are acknowledged"), PATIENCE, async || {
+            let count = self.acknowledged.borrow().len();
+            ensure!(count >= goal, "only {count} are; last error: {}", self.last_error.borrow());
+            Ok(())
+        })
+        .await
+    }
+}
+
+/// A backup, split at the end of its first frame. `server/coordination/src/snapshot/format.rs` describes the layout.
+struct Backup {
+    position: Vec<u8>,
+    state: Vec<u8>,
+}
+
+impl Backup {
+    const HEADER: usize = 24;
+    const FRAME_HEADER: usize = 12;
+
+    async fn of(master: usize) -> Result<Self> {
+        let host = address(master, 5050);
+        let (stream, line) =
+            (TcpStream::connect(&host).await?, format!("GET {BACKUP_PATH} HTTP/1.1"));
+        let (status, bytes) = plain_http::send(stream, &host, &line, "").await?;
+        ensure!(status == 200, "master {master} returned {status}: {}", bytes.escape_ascii());
+        Self::split(&bytes).with_context(|| format!("the backup of master {master} is cut off"))
+    }
+
+    fn split(bytes: &[u8]) -> Option<Self> {
+        let frames = bytes.get(Self::HEADER..)?;
+        let length = usize::try_from(u32::from_le_bytes(*frames.first_chunk()?)).ok()?;
+        let (position, state) = frames.get(Self::FRAME_HEADER..)?.split_at_checked(length)?;
+        Some(Self { position: position.to_vec(), state: state.to_vec() })
+    }
+}
+
+async fn compare_states() -> Result<()> {
+    let backups = until("all masters are at the same log position", PATIENCE, async || {
+        let backups = timeout(PATIENCE, try_join_all(MASTERS.map(Backup::of))).await??;
+        let positions: BTreeSet<_> = backups.iter().map(|it| it.position.clone()).collect();
+        ensure!(positions.len() == 1, "the encoded positions are {positions:?}");
+        Ok(backups)
+    })
+    .await?;
+    let first = &backups[0].state;
+    for (master, Backup { state, .. }) in MASTERS.into_iter().zip(&backups) {
+        ensure!(
+            state == first,
+            "masters 1 and {master} have different states at the same log position ({} and {} bytes)",
+            first.len(),
+            state.len()
+        );
+    }
+    Ok(())
+}
+
+async fn check_outcome(acknowledged: &BTreeSet<String>, tasks: &BTreeSet<String>) -> Result<()> {
+    // Once the upgraded agent runs new tasks, it has also reported what became of the old ones.
+    launch("after").await?;
+    let now = running("before").await?;
+    ensure!(now == *tasks, "the tasks were {tasks:?} and are now {now:?}");
+    let apps =
+        until("the apps are listed", PATIENCE, async || get(1, 8080, "/v2/apps").await).await?;
+    let lost = acknowledged - &ids(&apps["apps"]);
+    ensure!(lost.is_empty(), "acknowledged apps are missing: {lost:?}");
+    for master in MASTERS {
+        until(&format!("master {master} serves ZooKeeper clients"), PATIENCE, async || {
+            let answer = four_letters(address(master, 2181).parse()?, "srvr").await?;
+            ensure!(answer.contains("Mode:"), "`srvr` returned {answer}");
+            Ok(())
+        })
+        .await?;
+    }
+    Ok(())
+}
+
+/// Starts an app and returns the ids of its tasks.
+async fn launch(id: &str) -> Result<BTreeSet<String>> {
+    let app = json!({"cmd": "sleep 10000", "cpus": 0.01, "mem": 16, "instances": INSTANCES});
+    let path = format!("/v2/apps/{id}?force=true");
+    until("the app is accepted", PATIENCE, async || ask(1, 8080, "PUT", &path, &app).await).await?;
+    running(id).await
+}
+
+async fn running(id: &str) -> Result<BTreeSet<String>> {
+    until(&format!("all instances of `{id}` run"), PATIENCE, async || {
+        let app = get(1, 8080, &format!("/v2/apps/{id}")).await?["app"].take();
+        ensure!(app["tasksRunning"] == INSTANCES && app["deployments"] == json!([]), "{app}");
+        Ok(ids(&app["tasks"]))
+    })
+    .await
+}
+
+fn ids(list: &Value) -> BTreeSet<String> {
+    let items = list.as_array().into_iter().flatten();
+    items.filter_map(|item| item["id"].as_str().map(str::to_owned)).collect()
+}

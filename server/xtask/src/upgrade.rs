@@ -1,0 +1,74 @@
+//! `cargo xtask upgrade-test`: upgrades a running cluster from an earlier program to the one of this checkout.
+
+use std::{
+    fs,
+    path::{self, Path, PathBuf},
+    process::Command,
+};
+
+use crate::{Failure, Result, Workspace, command, up, workspace::Profile};
+
+/// Runs the journey `upgrade` from the revision or the program that `arguments` names.
+pub(crate) fn run(workspace: &Workspace, arguments: &[String]) -> Result<()> {
+    let [earlier] = arguments else {
+        return Err(Failure::new(
+            "`cargo xtask upgrade-test` takes one argument: the revision or the program to upgrade from",
+        ));
+    };
+    let file = Path::new(earlier);
+    let earlier = if file.is_file() {
+        path::absolute(file).map_err(|error| Failure::file("find", file, &error))?
+    } else {
+        build(workspace, &resolve(workspace, earlier)?)?
+    };
+    let program = up::build(workspace, Profile::Ci)?;
+    let mut cargo = workspace.cargo();
+    cargo.args(["run", "--package", "end2end", "--bin", "bench"]);
+    cargo.args(["--profile", Profile::Ci.name(), "--", "upgrade"]);
+    command::run(cargo.env("EKIDEN_PROGRAM", program).env("EKIDEN_EARLIER_PROGRAM", earlier))
+}
+
+/// The hash of the commit that `revision` names.
+fn resolve(workspace: &Workspace, revision: &str) -> Result<String> {
+    let mut ask = git(workspace);
+    ask.args(["rev-parse", "--verify", "--end-of-options", &format!("{revision}^{{commit}}")]);
+    command::capture(&mut ask).map(|hash| hash.trim().to_owned()).map_err(|failure| {
+        Failure::new(format!("`{revision}` is neither a file nor a commit: {failure}"))
+    })
+}
+
+/// Builds the program of a commit, without the consoles' scripts, and keeps it for later runs.
+fn build(workspace: &Workspace, commit: &str) -> Result<PathBuf> {
+    let folder = workspace.target().join("earlier");
+    let kept = folder.join(format!("ekiden-{commit}"));
+    if kept.is_file() {
+        return Ok(kept);
+    }
+    let earlier = workspace.elsewhere(folder.join("source"), folder.join("target"));
+    export(workspace, commit, earlier.root())?;
+    let mut cargo = earlier.cargo();
+    cargo.args(["build", "--package", "ekiden", "--profile", Profile::Ci.name()]);
+    command::run(cargo.env("CARGO_TARGET_DIR", earlier.target()).env_remove("EKIDEN_BUNDLE_DIR"))?;
+    let built = earlier.program(Profile::Ci, "ekiden");
+    fs::rename(&built, &kept).map_err(|error| Failure::file("move", &built, &error))?;
+    Ok(kept)
+}
+
+/// Replaces the content of `folder` with the files of a commit.
+fn export(workspace: &Workspace, commit: &str, folder: &Path) -> Result<()> {
+    if folder.exists() {
+        fs::remove_dir_all(folder).map_err(|error| Failure::file("remove", folder, &error))?;
+    }
+    fs::create_dir_all(folder).map_err(|error| Failure::file("create", folder, &error))?;
+    let archive = folder.with_extension("tar");
+    command::run(git(workspace).args(["archive", "--output"]).arg(&archive).arg(commit))?;
+    // If the files kept the commit's date, cargo would take the build of another commit to be up to date.
+    let mut tar = Command::new("tar");
+    command::run(tar.current_dir(folder).args(["--extract", "--touch", "--file"]).arg(&archive))
+}
+
+fn git(workspace: &Workspace) -> Command {
+    let mut git = Command::new("git");
+    git.current_dir(workspace.root());
+    git
+}
