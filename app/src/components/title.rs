@@ -13,7 +13,9 @@ pub fn PageTitle(
 ) -> impl IntoView {
     // Read the text now, while its signals still exist. The server writes the title after rendering, and may take it
     // from an earlier pass that only discovered what data to load. By then, that pass's signals have been disposed.
+    // It also writes the title without escaping it, and titles contain names that anybody can choose.
     #[cfg(feature = "ssr")]
-    let text = untrack(|| TextProp::from(text.get()));
+    let text =
+        untrack(|| TextProp::from(text.get().as_str().replace('&', "&amp;").replace('<', "&lt;")));
     view! { <Title text/> }
 }
