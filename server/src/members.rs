@@ -69,6 +69,7 @@ fn with_leaders(members: Vec<coordination::Member>, cluster: &Cluster) -> Vec<Me
         role: match member.role {
             coordination::Role::Leader => Role::Leader,
             coordination::Role::Follower => Role::Follower,
+            coordination::Role::Observer => Role::Observer,
             coordination::Role::Learner => Role::Learner,
             coordination::Role::Invited => Role::Invited,
         },

@@ -27,10 +27,16 @@ fn host(member: &Member) -> &str {
     member.address.rsplit_once(':').map_or(&member.address, |(host, _)| host)
 }
 
-fn panel(words: &'static ClusterWords, masters: &[Member], leads: fn(&Member) -> bool) -> AnyView {
+/// How many masters are in service, and how many should be. Observers do not count towards the quorum.
+fn voters_in_service(masters: &[Member]) -> (usize, usize) {
     let serving = masters.iter().filter(|member| member.is_in_service()).count();
-    let tone = if serving == masters.len() { "ok" } else { "warn" };
-    let count = format!("{} {serving} / {}", words.in_service, masters.len());
+    (serving, masters.iter().filter(|member| member.role != Role::Observer).count())
+}
+
+fn panel(words: &'static ClusterWords, masters: &[Member], leads: fn(&Member) -> bool) -> AnyView {
+    let (serving, voters) = voters_in_service(masters);
+    let tone = if serving == voters { "ok" } else { "warn" };
+    let count = format!("{} {serving} / {voters}", words.in_service);
     let rows: Vec<_> = masters.iter().map(|member| row(words, member, leads(member))).collect();
     view! {
         <section class="panel masters" data-testid="masters">
@@ -66,6 +72,7 @@ fn row(words: &'static ClusterWords, member: &Member, leads: bool) -> AnyView {
         (Role::Learner, _) => ("badge", words.role_learner),
         (Role::Leader, _) => ("", words.role_leader),
         (Role::Follower, _) => ("dim", words.role_follower),
+        (Role::Observer, _) => ("dim", words.role_observer),
     };
     let services = match (member.leads_mesos, member.leads_marathon) {
         (true, true) => "Mesos, Marathon",
@@ -87,4 +94,25 @@ fn row(words: &'static ClusterWords, member: &Member, leads: bool) -> AnyView {
         </tr>
     }
     .into_any()
+}
+
+#[cfg(test)]
+mod tests {
+    use wire::members::Status;
+
+    use super::*;
+
+    #[test]
+    fn an_observer_does_not_count_towards_the_quorum() {
+        let member = |role| Member {
+            id: 1,
+            address: String::new(),
+            role,
+            leads_mesos: false,
+            leads_marathon: false,
+            status: Some(Status { lag: 0, version: String::new(), disk_full: false }),
+        };
+        assert_eq!(voters_in_service(&[Role::Leader, Role::Observer].map(member)), (1, 1));
+        assert_eq!(voters_in_service(&[Role::Leader, Role::Learner].map(member)), (1, 2));
+    }
 }

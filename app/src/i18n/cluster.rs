@@ -26,6 +26,7 @@ words! {
         member_version: "Version", "版本";
         role_leader: "Log leader", "日志 Leader";
         role_follower: "Follower", "Follower";
+        role_observer: "Observer (no vote)", "Observer（不参与投票）";
         role_learner: "Copying data", "正在同步数据";
         role_invited: "Not started yet", "尚未启动";
         member_disk_full: "Disk full", "磁盘已满";

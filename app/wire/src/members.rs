@@ -46,6 +46,8 @@ pub enum Role {
     Leader,
     /// Stores all writes and takes part in voting.
     Follower,
+    /// Copies the data and serves clients, but never votes or leads.
+    Observer,
     /// Is copying the data, and does not vote yet.
     Learner,
     /// Has not been started yet.

@@ -137,6 +137,7 @@ fn table(members: &[Member]) -> String {
         let role = match member.role {
             Role::Leader => "leader",
             Role::Follower => "follower",
+            Role::Observer => "observer",
             Role::Learner => "learner",
             Role::Invited => "invited",
         };
