@@ -59,6 +59,7 @@ fn ClusterRoutes() -> impl IntoView {
             <Route path=path!("/ui/agents/:id") view=cluster::AgentPage/>
             <Route path=path!("/ui/agents/:id/browse") view=SandboxPage/>
             <Route path=path!("/ui/frameworks") view=cluster::FrameworksPage/>
+            <Route path=path!("/ui/zookeeper") view=cluster::ZooKeeperPage/>
         </Routes>
     }
 }

@@ -8,7 +8,8 @@ use serde::{Deserialize, Serialize};
 use wire::console::{
     AgentDetail, AgentRow, AppDetail, AppList, AppQuery, AppsQuery, DeploymentList,
     DeploymentsQuery, FileEntry, FilePart, Folder, Found, Frameworks, Home, ListQuery, Overview,
-    Page, PartQuery, Places, Review, SandboxPath, SearchQuery, TaskRow, TaskScope,
+    Page, PartQuery, Places, Review, SandboxPath, SearchQuery, TaskRow, TaskScope, ZnodeLookup,
+    ZnodeQuery,
 };
 use wire::marathon::ErrorBody;
 
@@ -98,6 +99,8 @@ pub trait ClusterBackend: FilesBackend {
     fn agent(&self, id: String) -> Answer<'_, AgentDetail>;
     /// Lists frameworks.
     fn frameworks(&self, query: ListQuery) -> Answer<'_, Frameworks>;
+    /// Looks up a node of the ZooKeeper tree.
+    fn znode(&self, query: ZnodeQuery) -> Answer<'_, ZnodeLookup>;
 }
 
 /// Data of the application console (port 8080).

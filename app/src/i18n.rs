@@ -9,11 +9,13 @@ pub mod cluster;
 pub mod definition;
 pub mod phrases;
 pub mod shell;
+pub mod zookeeper;
 
 pub use apps::{AppWords, DeploymentWords, InstanceWords};
 pub use cluster::ClusterWords;
 pub use definition::FormWords;
 pub use shell::ShellWords;
+pub use zookeeper::ZnodeWords;
 
 /// Defines a set of strings: `field: "English", "中文";`.
 macro_rules! words {
@@ -58,7 +60,7 @@ mod tests {
     fn all() -> impl Iterator<Item = &'static (&'static str, &'static str, &'static str)> {
         let pages = AppWords::ALL.iter().chain(InstanceWords::ALL).chain(DeploymentWords::ALL);
         let consoles = ShellWords::ALL.iter().chain(ClusterWords::ALL).chain(pages);
-        consoles.chain(FormWords::ALL)
+        consoles.chain(FormWords::ALL).chain(ZnodeWords::ALL)
     }
 
     #[test]

@@ -19,6 +19,7 @@ mod security;
 #[cfg(test)]
 mod tests;
 mod unchanged;
+pub(crate) mod zookeeper;
 
 use std::sync::Arc;
 use std::time::Duration;

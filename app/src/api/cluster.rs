@@ -1,6 +1,8 @@
 //! The cluster console's requests.
 
-use wire::console::{AgentDetail, AgentRow, Frameworks, Home, ListQuery, Overview, Page};
+use wire::console::{
+    AgentDetail, AgentRow, Frameworks, Home, ListQuery, Overview, Page, ZnodeLookup, ZnodeQuery,
+};
 
 use super::Pending;
 #[cfg(not(feature = "hydrate"))]
@@ -42,7 +44,7 @@ impl HomeQuery {
 mod side {
     use super::{
         AgentDetail, AgentRow, ClusterBackend, Frameworks, Home, HomeQuery, ListQuery, Overview,
-        Page, Pending,
+        Page, Pending, ZnodeLookup, ZnodeQuery,
     };
     use crate::api::ask;
 
@@ -63,6 +65,9 @@ mod side {
     pub(super) fn frameworks(query: ListQuery) -> Pending<Frameworks> {
         ask::<dyn ClusterBackend, _, _>(move |backend| backend.frameworks(query))
     }
+    pub(super) fn znode(query: ZnodeQuery) -> Pending<ZnodeLookup> {
+        ask::<dyn ClusterBackend, _, _>(move |backend| backend.znode(query))
+    }
 }
 
 #[cfg(feature = "hydrate")]
@@ -71,6 +76,7 @@ mod side {
 
     use super::{
         AgentDetail, AgentRow, Frameworks, Home, HomeQuery, ListQuery, Overview, Page, Pending,
+        ZnodeLookup, ZnodeQuery,
     };
     use crate::api::fetch;
 
@@ -88,6 +94,9 @@ mod side {
     }
     pub(super) fn frameworks(query: ListQuery) -> Pending<Frameworks> {
         fetch::json(format!("/ui/api/v1/frameworks?{}", query.to_query("")))
+    }
+    pub(super) fn znode(query: ZnodeQuery) -> Pending<ZnodeLookup> {
+        fetch::json(format!("/ui/api/v1/zookeeper?{}", query.to_query()))
     }
 }
 
@@ -114,4 +123,9 @@ pub fn agent(id: String) -> Pending<AgentDetail> {
 /// Lists frameworks.
 pub fn frameworks(query: ListQuery) -> Pending<Frameworks> {
     side::frameworks(query)
+}
+
+/// Looks up a node of the ZooKeeper tree.
+pub fn znode(query: ZnodeQuery) -> Pending<ZnodeLookup> {
+    side::znode(query)
 }

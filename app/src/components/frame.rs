@@ -55,6 +55,7 @@ fn tabs(kind: ConsoleKind) -> Vec<Tab> {
         ConsoleKind::Cluster => vec![
             Tab::new("/ui/frameworks", "nav-frameworks", words.frameworks, "framework"),
             Tab::new("/ui/agents", "nav-agents", words.agents, "agent"),
+            Tab::new("/ui/zookeeper", "nav-zookeeper", words.zookeeper, "tree"),
         ],
         ConsoleKind::Apps => vec![
             Tab::new("/ui/apps", "nav-apps", words.applications, "app"),

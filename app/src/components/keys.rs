@@ -46,6 +46,7 @@ fn act(kind: ConsoleKind, key: &str, is_after_g: bool, is_in_field: bool) -> Opt
         (ConsoleKind::Cluster, "h", true) => Some(Act::Go("/")),
         (ConsoleKind::Cluster, "a", true) => Some(Act::Go("/ui/agents")),
         (ConsoleKind::Cluster, "f", true) => Some(Act::Go("/ui/frameworks")),
+        (ConsoleKind::Cluster, "z", true) => Some(Act::Go("/ui/zookeeper")),
         (_, _, true) => None,
         (ConsoleKind::Apps, "c", false) => Some(Act::Go("/ui/apps?modal=new-app")),
         (_, "/" | "s", false) => Some(Act::Find),
@@ -63,7 +64,12 @@ fn shortcuts(kind: ConsoleKind, words: &ShellWords) -> Vec<(&'static str, &'stat
             vec![("c", words.key_create), ("g a", words.key_apps), ("g d", words.key_deployments)]
         }
         ConsoleKind::Cluster => {
-            vec![("g h", words.key_home), ("g a", words.key_agents), ("g f", words.key_frameworks)]
+            vec![
+                ("g h", words.key_home),
+                ("g a", words.key_agents),
+                ("g f", words.key_frameworks),
+                ("g z", words.zookeeper),
+            ]
         }
     };
     let common = [

@@ -43,12 +43,13 @@ struct Entry {
 /// A page of a console: its translated name, icon and path.
 type PageOf = (fn(&ShellWords) -> &'static str, &'static str, &'static str);
 
-const CLUSTER_PAGES: [PageOf; 3] = [
+const CLUSTER_PAGES: &[PageOf] = &[
     (|words| words.key_home, "cluster", "/"),
     (|words| words.frameworks, "framework", "/ui/frameworks"),
     (|words| words.agents, "agent", "/ui/agents"),
+    (|words| words.zookeeper, "tree", "/ui/zookeeper"),
 ];
-const APPS_PAGES: [PageOf; 3] = [
+const APPS_PAGES: &[PageOf] = &[
     (|words| words.applications, "app", "/ui/apps"),
     (|words| words.deployments, "deploy", "/ui/deployments"),
     (|words| words.key_create, "plus", "/ui/apps?modal=new-app"),
@@ -59,8 +60,8 @@ fn pages(boot: &Boot, text: &str) -> Vec<Entry> {
     let text = text.to_lowercase();
     let has = |word: &str| word.to_lowercase().contains(&text);
     let words = ShellWords::of(boot.lang);
-    let of = |pages: [PageOf; 3], origin: &str| {
-        let pages = pages.into_iter().filter(|(word, ..)| {
+    let of = |pages: &[PageOf], origin: &str| {
+        let pages = pages.iter().copied().filter(|(word, ..)| {
             [Lang::En, Lang::ZhCn].into_iter().any(|lang| has(word(ShellWords::of(lang))))
         });
         let entries = pages.map(|(word, icon, path)| Entry {
@@ -218,7 +219,7 @@ mod tests {
         let boot = Boot { cluster_url: "//h:5050/".to_owned(), ..Boot::sample(ConsoleKind::Apps) };
         assert_eq!(hrefs(pages(&boot, "FRAME")), ["//h:5050/ui/frameworks"]);
         assert_eq!(hrefs(pages(&boot, "部署")), ["/ui/deployments"]);
-        assert_eq!(pages(&boot, "").len(), 6);
+        assert_eq!(pages(&boot, "").len(), 7);
         assert_eq!(pages(&boot, "")[0].href, "/ui/apps");
     }
 

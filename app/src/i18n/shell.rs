@@ -31,6 +31,7 @@ words! {
         agent: "Agent", "节点 Agent";
         frameworks: "Frameworks", "框架 Frameworks";
         agents: "Agents", "节点 Agents";
+        zookeeper: "ZooKeeper", "ZooKeeper";
         applications: "Applications", "应用";
         deployments: "Deployments", "部署";
         live: "Live", "实时";

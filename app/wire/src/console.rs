@@ -15,6 +15,7 @@ pub mod find;
 pub mod list;
 pub mod review;
 pub mod search;
+pub mod zookeeper;
 
 pub use crate::mesos::v0::FileEntry;
 pub use app::*;
@@ -26,3 +27,4 @@ pub use files::*;
 pub use find::*;
 pub use list::*;
 pub use review::*;
+pub use zookeeper::*;

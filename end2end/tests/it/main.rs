@@ -33,3 +33,4 @@ mod slow_disk;
 mod starts;
 mod stopped;
 mod up_again;
+mod zookeeper_console;

@@ -14,7 +14,7 @@ use axum::routing::{get, post};
 use serde::Serialize;
 use wire::console::{
     AppQuery, AppsQuery, DeploymentsQuery, ListQuery, PartQuery, SearchQuery, TaskScope,
-    query_pairs,
+    ZnodeQuery, query_pairs,
 };
 
 use super::files::{Asked, Download, MAX_READ};
@@ -65,6 +65,9 @@ pub(super) fn cluster_routes(backend: Arc<dyn ClusterBackend>) -> Router {
         let query = query.as_deref();
         reply(backend.home(list(query, ""), list(query, "u-"), list(query, "c-")).await)
     };
+    let znode = |backend: Shared, RawQuery(query): RawQuery| async move {
+        reply(backend.znode(ZnodeQuery::from_query(query.as_deref().unwrap_or_default())).await)
+    };
     let tasks = |backend: Shared, RawQuery(query): RawQuery| async move {
         let query = query.as_deref();
         let named = value(query, "scope");
@@ -87,6 +90,7 @@ pub(super) fn cluster_routes(backend: Arc<dyn ClusterBackend>) -> Router {
         .route("/cluster", get(|backend: Shared| async move { reply(backend.overview().await) }))
         .route("/home", get(home))
         .route("/tasks", get(tasks))
+        .route("/zookeeper", get(znode))
         .route(
             "/agents",
             get(|backend: Shared, RawQuery(query): RawQuery| async move {

@@ -18,6 +18,7 @@ use tokio::sync::watch;
 use wire::console::{
     AgentDetail, AgentRow, FileEntry, FilePart, Folder, Found, Frameworks, Home, ListQuery,
     Overview, Page, PartQuery, Places, SandboxPath, SearchQuery, TaskRow, TaskScope, Topic,
+    ZnodeLookup, ZnodeQuery,
 };
 
 pub(crate) use self::rows::{amount_of, task_row};
@@ -217,6 +218,10 @@ impl ClusterBackend for ClusterConsole {
 
     fn agent(&self, id: String) -> Answer<'_, AgentDetail> {
         self.read(|snapshot| rows::agent(snapshot, &self.facts, &id).ok_or_else(|| no_agent(&id)))
+    }
+
+    fn znode(&self, query: ZnodeQuery) -> Answer<'_, ZnodeLookup> {
+        Box::pin(super::zookeeper::answer(self.facts.masters.as_ref(), query))
     }
 
     fn frameworks(&self, query: ListQuery) -> Answer<'_, Frameworks> {

@@ -43,12 +43,19 @@ pub(crate) fn page_of<T: Listed>(rows: Vec<T>, query: &ListQuery) -> Page<T> {
         order.then_with(|| a.key().cmp(b.key()))
     });
     let matching = rows.len() as u64;
+    let (page, before) = page_start(matching, query);
+    let size = query.page_size();
+    let rows = rows.into_iter().skip(before).take(size as usize).collect();
+    Page { rows, total, matching, page, size, states }
+}
+
+/// The number of the page to show, which is at most the last one, and how many rows come before it.
+pub(super) fn page_start(matching: u64, query: &ListQuery) -> (u32, usize) {
     let (size, page) = (query.page_size(), query.page_number());
     let pages = u32::try_from(matching.div_ceil(u64::from(size)).max(1)).unwrap_or(u32::MAX);
     let page = page.min(pages);
     let before = usize::try_from(u64::from(page - 1) * u64::from(size)).unwrap_or(usize::MAX);
-    let rows = rows.into_iter().skip(before).take(size as usize).collect();
-    Page { rows, total, matching, page, size, states }
+    (page, before)
 }
 
 fn count_states<T: Listed>(rows: &[T]) -> Vec<StateCount> {

@@ -6,11 +6,13 @@ use axum::response::IntoResponse;
 use wire::console::{
     AgentCounts, AgentDetail, AgentPlace, AgentRow, AgentState, Amount, ClusterResources,
     FileEntry, FilePart, Folder, Found, FrameworkRow, Frameworks, Home, ListQuery, Overview, Page,
-    PartQuery, Places, SandboxPath, SearchQuery, TaskCounts, TaskRow, TaskScope,
+    PartQuery, Places, SandboxPath, SearchQuery, TaskCounts, TaskRow, TaskScope, ZnodeLookup,
+    ZnodeQuery,
 };
 
 use super::files::{Asked, Download, folder};
 use super::lists::page_of;
+use super::zookeeper;
 
 /// 2026-11-22T14:02:11Z
 pub(crate) const NOW: u64 = 1_795_356_131_000;
@@ -291,6 +293,10 @@ impl ClusterBackend for SampleCluster {
                 agent,
             },
         ))
+    }
+
+    fn znode(&self, query: ZnodeQuery) -> Answer<'_, ZnodeLookup> {
+        ready(Ok(zookeeper::look_up(&zookeeper::tests::sample(), &query)))
     }
 
     fn frameworks(&self, query: ListQuery) -> Answer<'_, Frameworks> {

@@ -25,7 +25,7 @@ pub(super) fn config() -> ConsoleConfig {
     }
 }
 
-fn cluster() -> Router {
+pub(super) fn cluster() -> Router {
     cluster_router(Arc::new(SampleCluster::default()), ChangeFeed::new().1, config())
 }
 

@@ -174,6 +174,7 @@ impl Parts<'_> {
         let published = service.handle.subscribe();
         let (feed, changes) = self.change_feed();
         let past = self.record_tasks(&published, &feed);
+        process.spawn(console::zookeeper::mark_changes(node.cluster(), feed.clone()));
         process.spawn(console::cluster::mark_changes(published.clone(), feed));
         let backend = Arc::new(ClusterConsole::new(published.clone(), facts).with_past(past));
         let console = console::cluster_router(backend, changes, self.consoles(None));

@@ -2,6 +2,14 @@
 
 use wire::console::{TaskRow, escape};
 
+/// Path of the ZooKeeper page.
+pub(super) const ZOOKEEPER: &str = "/ui/zookeeper";
+
+/// URL of a znode's page.
+pub(super) fn znode(path: &str) -> String {
+    format!("{ZOOKEEPER}?path={}", escape(path))
+}
+
 /// URL of an agent's page.
 pub(super) fn agent(id: &str) -> String {
     format!("/ui/agents/{}", escape(id))

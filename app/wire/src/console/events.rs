@@ -25,11 +25,13 @@ pub enum Topic {
     Metrics,
     /// The leading master or the leading Marathon.
     Leader,
+    /// The ZooKeeper tree.
+    ZooKeeper,
 }
 
 impl Topic {
     /// Every topic, in the order of the documentation.
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 9] = [
         Self::App,
         Self::Deployment,
         Self::Queue,
@@ -38,6 +40,7 @@ impl Topic {
         Self::Framework,
         Self::Metrics,
         Self::Leader,
+        Self::ZooKeeper,
     ];
 
     /// The text of the `event:` line.
@@ -51,6 +54,7 @@ impl Topic {
             Self::Framework => "framework",
             Self::Metrics => "metrics",
             Self::Leader => "leader",
+            Self::ZooKeeper => "zookeeper",
         }
     }
 }

@@ -1,0 +1,205 @@
+//! One node of the ZooKeeper tree, as `/ui/api/v1/zookeeper` returns it.
+//!
+//! Zxids and session ids are hexadecimal strings, because JavaScript's numbers cannot hold them.
+
+use serde::{Deserialize, Serialize};
+
+use super::{ListQuery, Page, escape, query_pairs};
+
+/// A request for a node.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ZnodeQuery {
+    /// Absolute path of the node.
+    pub path: String,
+    /// How to show the data; `None` chooses by its content.
+    pub format: Option<DataFormat>,
+    /// Filter, order and page of the children.
+    pub list: ListQuery,
+}
+
+impl ZnodeQuery {
+    /// Parses a query string. People type the path, so missing or extra slashes at either end are corrected.
+    pub fn from_query(query: &str) -> Self {
+        let value =
+            |name: &str| query_pairs(query).find(|(key, _)| key == name).map(|(_, value)| value);
+        let format = match value("format").as_deref() {
+            Some("text") => Some(DataFormat::Text),
+            Some("hex") => Some(DataFormat::Hex),
+            _ => None,
+        };
+        let path = format!("/{}", value("path").unwrap_or_default().trim_matches('/'));
+        Self { path, format, list: ListQuery::from_query(query, "") }
+    }
+
+    /// Formats the request as a query string without `?`.
+    pub fn to_query(&self) -> String {
+        let format = match self.format {
+            Some(DataFormat::Text) => "&format=text",
+            Some(DataFormat::Hex) => "&format=hex",
+            None => "",
+        };
+        let list = self.list.to_query("");
+        let separator = if list.is_empty() { "" } else { "&" };
+        format!("path={}{format}{separator}{list}", escape(&self.path))
+    }
+}
+
+/// How a node's data is shown.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum DataFormat {
+    /// As UTF-8, with U+FFFD in place of anything unprintable.
+    Text,
+    /// As a hex dump with offsets, 16 bytes per line.
+    Hex,
+}
+
+/// The response to a [`ZnodeQuery`].
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct ZnodeLookup {
+    /// The requested path.
+    pub path: String,
+    /// Whether ZooKeeper allows such a path.
+    pub is_valid: bool,
+    /// The path itself if the node exists, otherwise that of its closest existing ancestor.
+    pub closest: String,
+    /// `None` if the node does not exist.
+    pub node: Option<ZnodeDetail>,
+    /// Number of nodes in the whole tree.
+    pub tree_nodes: u64,
+    /// Estimated memory use of the whole tree in bytes.
+    pub tree_bytes: u64,
+}
+
+/// A node that exists.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct ZnodeDetail {
+    /// When the node is deleted automatically.
+    pub kind: ZnodeKind,
+    /// Its counters and times.
+    pub stat: ZnodeStat,
+    /// Who may do what.
+    pub acl: Vec<AclRow>,
+    /// The session that holds the node if it is ephemeral.
+    pub owner: Option<ZnodeOwner>,
+    /// `None` unless `world:anyone` may read the node.
+    pub content: Option<ZnodeContent>,
+}
+
+/// When a node is deleted automatically.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ZnodeKind {
+    /// Never.
+    Persistent,
+    /// When its session ends.
+    Ephemeral,
+    /// After its last child was deleted.
+    Container,
+    /// When it has no children and has not been set for this many milliseconds.
+    Ttl(u64),
+}
+
+/// ZooKeeper's `Stat`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ZnodeStat {
+    /// The transaction that created the node.
+    pub czxid: String,
+    /// The transaction that last set the data.
+    pub mzxid: String,
+    /// The transaction that last created or deleted a child.
+    pub pzxid: String,
+    /// When the node was created; `None` for built-in nodes.
+    pub created_ms: Option<u64>,
+    /// When the data was last set; `None` for built-in nodes that were never set.
+    pub modified_ms: Option<u64>,
+    /// How many times the data was set.
+    pub version: i32,
+    /// How many times a child was created or deleted.
+    pub cversion: i32,
+    /// How many times the ACL was set.
+    pub aversion: i32,
+    /// Length of the data in bytes.
+    pub data_length: u32,
+    /// Number of children.
+    pub num_children: u32,
+}
+
+/// An entry of an ACL.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AclRow {
+    /// `scheme:id`, with `x` in place of a password hash.
+    pub id: String,
+    /// A subset of `cdrwa`.
+    pub permissions: String,
+}
+
+/// The session that holds an ephemeral node.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ZnodeOwner {
+    /// The session's id.
+    pub session: String,
+    /// Id of the master that serves the session.
+    pub master: u64,
+    /// `IP:PORT` of the client; `None` for the master's own session.
+    pub client: Option<String>,
+    /// The session timeout; `None` for the master's own session.
+    pub timeout_ms: Option<u64>,
+}
+
+/// The parts of a node that require read permission.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct ZnodeContent {
+    /// `None` if the data is null, which ZooKeeper distinguishes from empty.
+    pub data: Option<ZnodeData>,
+    /// One page of the children.
+    pub children: Page<ZnodeRow>,
+}
+
+/// The beginning of a node's data, ready for display.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ZnodeData {
+    /// The format of `text`.
+    pub format: DataFormat,
+    /// The formatted data.
+    pub text: String,
+    /// How many bytes `text` covers.
+    pub shown: u64,
+    /// Length of the whole data in bytes.
+    pub length: u64,
+    /// Whether unprintable bytes were replaced in `text`.
+    pub is_lossy: bool,
+}
+
+/// A child of a node.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ZnodeRow {
+    /// Absolute path of the child.
+    pub path: String,
+    /// When it is deleted automatically.
+    pub kind: ZnodeKind,
+    /// Its counters and times.
+    pub stat: ZnodeStat,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_odd_path_survives_the_query_string() {
+        let query = ZnodeQuery {
+            path: "/a b+%2F?#&page=9/配置 ".to_owned(),
+            format: Some(DataFormat::Hex),
+            list: ListQuery::default().at_page(2),
+        };
+        assert_eq!(ZnodeQuery::from_query(&query.to_query()), query);
+    }
+
+    #[test]
+    fn slashes_at_the_ends_of_a_path_are_corrected() {
+        for (query, path) in [("", "/"), ("path=/", "/"), ("path=a/b/", "/a/b")] {
+            assert_eq!(ZnodeQuery::from_query(query).path, path);
+        }
+    }
+}
