@@ -28,6 +28,7 @@ mod reference;
 mod topology;
 mod value;
 mod words;
+mod zk_cli;
 mod zookeeper;
 
 pub(crate) use agent::AgentFlags;
@@ -47,6 +48,7 @@ pub(crate) use master::MasterFlags;
 pub(crate) use place::{MasterAddress, PEER_PORT, Server, ZkUrl, split_credentials};
 pub(crate) use reference::{completions, write_manual_pages};
 pub(crate) use topology::Topology;
+pub(crate) use zk_cli::{ZkCommand, ZkCreate, ZkEnsemble, ZkFlags};
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -77,6 +79,8 @@ pub(crate) enum Command {
     Local(LocalFlags),
     #[command(flatten)]
     Cluster(ClusterCommand),
+    /// Reads, changes, watches and imports ZooKeeper nodes.
+    Zk(ZkFlags),
     /// Prints the completion script for a shell.
     Completions {
         /// The shell that reads the script.

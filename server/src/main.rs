@@ -25,6 +25,7 @@ mod probe;
 mod readiness;
 mod shutdown;
 mod web;
+mod zk_cli;
 
 use std::ffi::OsString;
 use std::io::Write as _;
@@ -59,6 +60,7 @@ fn main() -> ExitCode {
         Command::Agent(words) => flags::agent(&Sources::of_process(words.words)).map(Task::Agent),
         Command::Local(flags) => Ok(Task::Local(flags)),
         Command::Cluster(command) => return manage(command),
+        Command::Zk(flags) => return zk_cli::main(flags),
         Command::Completions { shell } => Err(Stop::Answer(flags::completions(shell))),
         Command::ManualPages { folder } => Err(match flags::write_manual_pages(&folder) {
             Ok(()) => Stop::Answer(String::new()),

@@ -34,3 +34,4 @@ mod starts;
 mod stopped;
 mod up_again;
 mod zookeeper_console;
+mod zk_command;

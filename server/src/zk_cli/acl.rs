@@ -1,0 +1,56 @@
+//! ACLs in the notation of `zkCli.sh`: `SCHEME:ID:PERMISSIONS`, separated by commas.
+
+use anyhow::{Context as _, Result};
+use zookeeper_client::{Acl, AuthId, Permission};
+
+const LETTERS: [(char, Permission); 5] = [
+    ('c', Permission::CREATE),
+    ('d', Permission::DELETE),
+    ('r', Permission::READ),
+    ('w', Permission::WRITE),
+    ('a', Permission::ADMIN),
+];
+
+/// The error does not repeat the text, because people write passwords into it.
+pub(super) fn parse(text: &str) -> Result<Vec<Acl>> {
+    text.split(',').map(entry).collect::<Option<_>>().context(
+        "--acl: expected `SCHEME:ID:PERMISSIONS,…` with letters of `cdrwa`, as in `auth::cdrwa,world:anyone:r`",
+    )
+}
+
+fn entry(text: &str) -> Option<Acl> {
+    let (scheme, rest) = text.trim().split_once(':')?;
+    let (id, letters) = rest.rsplit_once(':')?;
+    let permission = letters.chars().try_fold(Permission::NONE, |all, letter| {
+        Some(all | LETTERS.iter().find(|(known, _)| *known == letter)?.1)
+    })?;
+    Some(Acl::new(permission, AuthId::new(scheme, id)))
+}
+
+pub(super) fn show(acl: &[Acl]) -> String {
+    let entries = acl.iter().map(|entry| {
+        let granted = LETTERS.iter().filter(|(_, permission)| entry.permission().has(*permission));
+        let letters: String = granted.map(|(letter, _)| letter).collect();
+        format!("{}:{}:{letters}", entry.scheme(), entry.id())
+    });
+    entries.collect::<Vec<_>>().join(",")
+}
+
+/// Whether the server has replaced the password hashes with `x`, as it does for clients without the admin permission.
+pub(super) fn is_masked(acl: &[Acl]) -> bool {
+    acl.iter().any(|entry| entry.scheme() == "digest" && entry.id().ends_with(":x"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_acl_is_shown_as_it_is_written() {
+        let text = "digest:me:aGFzaA==:cdrwa,ip:::1:rw,auth::a,world:anyone:";
+        assert_eq!(show(&parse(text).unwrap()), text);
+        for wrong in ["", "world:anyone", "world:anyone:x", "world:anyone:r,"] {
+            assert!(parse(wrong).is_err(), "{wrong}");
+        }
+    }
+}

@@ -1,0 +1,74 @@
+//! `import`: copies a tree from another ZooKeeper.
+//!
+//! The whole tree is read and compared with the destination first, so an unreadable node or a conflict changes
+//! nothing. Then come the nodes, the sequence counters, and last the ACLs that could lock the importer out. Wherever
+//! that is interrupted, another run completes it.
+
+mod counters;
+mod destination;
+mod source;
+
+use anyhow::{Context as _, Result, ensure};
+use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use zookeeper_client::Client;
+
+pub(super) use self::destination::Destination;
+use self::destination::State;
+use self::source::{Node, Tree};
+use super::{IN_FLIGHT, stdio, writes};
+
+pub(super) async fn run(from: Client, to: &Destination, root: &str, overwrite: bool) -> Result<()> {
+    let tree = Tree::read(from, root).await.context("nothing was imported from the source")?;
+    let plan: Vec<_> = stream::iter(&tree.nodes)
+        .map(async |node| to.compare(node).await.map(|state| (node, state)))
+        .buffered(IN_FLIGHT)
+        .try_collect()
+        .await
+        .context("nothing was imported into the destination")?;
+    let (mut created, mut unchanged, mut different, mut hidden) = (0, 0, 0, 0);
+    for (Node { path, .. }, state) in &plan {
+        match state {
+            State::Missing | State::Unfinished => created += 1,
+            State::Equal => unchanged += 1,
+            State::Different { data, .. } => {
+                different += 1;
+                let what = if *data { "different data" } else { "a different ACL" };
+                stdio::note(&format!("{path} exists with {what}"));
+            }
+            State::Hidden => {
+                hidden += 1;
+                stdio::note(&format!("{path} exists, but its data or ACL may not be read"));
+            }
+        }
+    }
+    ensure!(
+        overwrite || different == 0,
+        "nothing was imported, because the destination differs in {different} of the nodes; add --overwrite to replace them"
+    );
+    write(to, &tree, &plan).await.context("the import is incomplete and must be run again")?;
+    ensure!(
+        hidden == 0,
+        "{hidden} of the existing nodes could not be compared, but the rest was imported; give the credentials of their owner or of the destination's superuser with --digest"
+    );
+    let skipped = tree.skipped;
+    stdio::print(format!(
+        "{created} created, {different} overwritten, {unchanged} unchanged, {skipped} skipped\n"
+    ))
+    .await
+}
+
+async fn write(to: &Destination, tree: &Tree, plan: &[(&Node, State)]) -> Result<()> {
+    for path in tree.entrances() {
+        writes::create_parents(&to.client, path).await?;
+    }
+    let depth = |node: &Node| node.path.matches('/').count();
+    for level in plan.chunk_by(|a, b| depth(a.0) == depth(b.0)) {
+        let writes = stream::iter(level).map(|(node, state)| to.write(node, *state));
+        writes.buffered(IN_FLIGHT).try_collect::<()>().await?;
+    }
+    let counters = stream::iter(&tree.counters);
+    let counters = counters.map(|(path, next)| counters::raise(&to.client, path, *next));
+    counters.buffer_unordered(counters::IN_FLIGHT).try_collect::<()>().await?;
+    let acls = stream::iter(plan).map(|(node, state)| to.finish(node, *state));
+    acls.buffered(IN_FLIGHT).try_collect().await
+}

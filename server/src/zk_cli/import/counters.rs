@@ -1,0 +1,58 @@
+//! Makes new sequential nodes sort after the imported ones.
+//!
+//! A sequence number is the number of children that the parent has ever had. No request sets it, so it is raised by
+//! creating and deleting a child. Both happen in one transaction, which can leave nothing behind.
+
+use anyhow::Result;
+use zookeeper_client::{Acls, Client, CreateMode, Error, Stat};
+
+use crate::zk_cli::failure::failure;
+use crate::zk_cli::reads::child;
+use crate::zk_cli::stdio;
+
+/// How many counters are raised at once.
+pub(super) const IN_FLIGHT: usize = 8;
+const DIGITS: usize = 10;
+/// Size of one transaction, well below the usual `jute.maxbuffer`.
+const BATCH_BYTES: usize = 128 << 10;
+/// What a create and a delete take in addition to their paths.
+const PAIR_BYTES: usize = 65;
+/// A gap that takes long enough to be worth a message.
+const LARGE_GAP: u32 = 100_000;
+
+/// The number that the node's next sequential child gets. `cversion` counts both creates and deletes.
+pub(super) fn of(stat: &Stat) -> u32 {
+    stat.cversion.wrapping_add(stat.num_children).cast_unsigned() / 2
+}
+
+/// The sequence number in a path. Digits that the parent's counter has not reached are something else, such as a time.
+pub(super) fn number(path: &str, parents_counter: u32) -> Option<u32> {
+    let digits = path.get(path.len().checked_sub(DIGITS)?..)?;
+    digits.parse().ok().filter(|number| *number < parents_counter)
+}
+
+/// Raises the counter of the node at `path` to at least `next`.
+pub(super) async fn raise(client: &Client, path: &str, next: u32) -> Result<()> {
+    fill_gap(client, path, next)
+        .await
+        .map_err(|error| failure("raise the sequence counter of", path, &error))
+}
+
+async fn fill_gap(client: &Client, path: &str, next: u32) -> Result<(), Error> {
+    let now = of(&client.check_stat(path).await?.ok_or(Error::NoNode)?);
+    if next.saturating_sub(now) >= LARGE_GAP {
+        stdio::note(&format!("raising the sequence counter of {path} from {now} to {next}"));
+    }
+    let filler = child(path, ".ekiden-import");
+    let options = CreateMode::Persistent.with_acls(Acls::anyone_all());
+    let batch = BATCH_BYTES.div_ceil(2 * filler.len() + PAIR_BYTES);
+    for start in (now..next).step_by(batch) {
+        let mut multi = client.new_multi_writer();
+        for _ in (start..next).take(batch) {
+            multi.add_create(&filler, &[], &options)?;
+            multi.add_delete(&filler, None)?;
+        }
+        multi.commit().await?;
+    }
+    Ok(())
+}

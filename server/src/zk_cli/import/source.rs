@@ -1,0 +1,135 @@
+//! Reads the tree to import. It may change meanwhile, but no node is taken without its parent.
+
+use std::collections::BTreeMap;
+
+use anyhow::{Result, bail, ensure};
+use futures_util::{StreamExt as _, stream};
+use zookeeper_client::{Acl, Client, Error};
+use zookeeper_core::{belongs_to_platform, parent};
+
+use super::counters;
+use crate::zk_cli::failure::failure;
+use crate::zk_cli::reads::child;
+use crate::zk_cli::{IN_FLIGHT, acl, stdio};
+
+const CURE: &str = "give the credentials of a user with read and admin permission, or of the superuser, as in `zk://USER:PASSWORD@HOST/PATH`";
+
+/// What is to be copied.
+#[derive(Default)]
+pub(super) struct Tree {
+    /// Ordered by depth.
+    pub(super) nodes: Vec<Node>,
+    /// For each parent of sequential nodes, the lowest number that its next child may get.
+    pub(super) counters: BTreeMap<String, u32>,
+    pub(super) skipped: usize,
+}
+
+pub(super) struct Node {
+    pub(super) path: String,
+    pub(super) data: Vec<u8>,
+    pub(super) acl: Vec<Acl>,
+    pub(super) has_children: bool,
+}
+
+enum Found {
+    Skipped(&'static str),
+    /// Without `node`, only the children are copied.
+    Taken {
+        node: Option<Node>,
+        children: Vec<String>,
+        counter: u32,
+    },
+}
+
+impl Tree {
+    pub(super) async fn read(client: Client, root: &str) -> Result<Self> {
+        let mut tree = Self::default();
+        // Each path comes with the sequence counter of its parent.
+        let mut level = vec![(root.to_owned(), 0)];
+        while !level.is_empty() {
+            let mut answers = stream::iter(std::mem::take(&mut level))
+                .map(async |(path, counter)| (visit(&client, &path).await, path, counter))
+                .buffered(IN_FLIGHT);
+            while let Some((answer, path, parents_counter)) = answers.next().await {
+                match answer {
+                    Ok(Found::Taken { node, mut children, counter }) => {
+                        children.sort_unstable();
+                        level.extend(children.iter().map(|name| (child(&path, name), counter)));
+                        match node {
+                            Some(node) => tree.add(node, parents_counter)?,
+                            None if path == "/" => {}
+                            None => tree.skip(&path, "only its children can be copied"),
+                        }
+                    }
+                    Ok(Found::Skipped(why)) if path == root => {
+                        bail!("{path} cannot be copied: {why}")
+                    }
+                    Ok(Found::Skipped(why)) => tree.skip(&path, why),
+                    Err(Error::NoNode) if path != root => tree.skip(&path, "it has been deleted"),
+                    Err(Error::NoAuth) => bail!("{path} may not be read; {CURE}"),
+                    Err(error) => return Err(failure("read", &path, &error)),
+                }
+            }
+        }
+        Ok(tree)
+    }
+
+    /// Paths whose parents are not copied, and so may be missing at the destination.
+    pub(super) fn entrances(&self) -> impl Iterator<Item = &str> {
+        let mut paths = self.nodes.iter().map(|node| node.path.as_str());
+        let first = paths.next();
+        first.into_iter().chain(paths.filter(|path| parent(path).is_some_and(belongs_to_platform)))
+    }
+
+    fn add(&mut self, node: Node, parents_counter: u32) -> Result<()> {
+        let path = &node.path;
+        ensure!(
+            !acl::is_masked(&node.acl),
+            "the ACL of {path} is masked as `{}`; {CURE}",
+            acl::show(&node.acl)
+        );
+        if let Some((parent, number)) = parent(path).zip(counters::number(path, parents_counter)) {
+            let next = self.counters.entry(parent.to_owned()).or_default();
+            *next = (number + 1).max(*next);
+        }
+        self.nodes.push(node);
+        Ok(())
+    }
+
+    fn skip(&mut self, path: &str, why: &str) {
+        self.skipped += 1;
+        stdio::note(&format!("skipped {path}: {why}"));
+    }
+}
+
+async fn visit(client: &Client, path: &str) -> Result<Found, Error> {
+    let below = child(path, "");
+    if below.starts_with("/zookeeper/") {
+        return Ok(Found::Skipped("it belongs to ZooKeeper"));
+    }
+    if belongs_to_platform(&below) {
+        return Ok(Found::Skipped("it belongs to Mesos or Marathon"));
+    }
+    let (listed, data, acl) =
+        tokio::join!(client.get_children(path), client.get_data(path), client.get_acl(path));
+    let stat = match &data {
+        Ok((_, stat)) => *stat,
+        // An ephemeral node need not be readable.
+        Err(Error::NoAuth) => client.check_stat(path).await?.ok_or(Error::NoNode)?,
+        Err(error) => return Err(error.clone()),
+    };
+    if stat.ephemeral_owner != 0 {
+        return Ok(Found::Skipped("it is ephemeral"));
+    }
+    let (children, stat) = listed?;
+    let has_children = !children.is_empty();
+    let node = Node { path: path.to_owned(), data: data?.0, acl: distinct(&acl?.0), has_children };
+    let is_copied = path != "/" && !belongs_to_platform(path);
+    Ok(Found::Taken { node: is_copied.then_some(node), children, counter: counters::of(&stat) })
+}
+
+/// Expanding `auth:` can repeat an entry. The destination would drop the repetition, and a second run would see a conflict.
+fn distinct(acl: &[Acl]) -> Vec<Acl> {
+    let firsts = acl.iter().enumerate().filter(|(at, entry)| !acl[..*at].contains(entry));
+    firsts.map(|(_, entry)| entry.clone()).collect()
+}

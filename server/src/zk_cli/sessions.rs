@@ -1,0 +1,88 @@
+//! Opens sessions, says why each server failed if none can be opened, and waits for them to close.
+
+use std::time::Duration;
+
+use anyhow::{Result, bail};
+use tokio::net::TcpStream;
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+use zookeeper_client::{Client, Error, SessionState, StateWatcher};
+
+use crate::flags::{FlagDuration, Server, ZkEnsemble};
+
+/// The client gives up on a silent connection after two fifths of this.
+const SESSION_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The sessions of one command.
+pub(super) struct Sessions {
+    patience: Duration,
+    states: Vec<StateWatcher>,
+}
+
+impl Sessions {
+    pub(super) fn new(patience: Duration) -> Self {
+        Self { patience, states: Vec::new() }
+    }
+
+    /// Opens a session on the first server that grants one.
+    pub(super) async fn open(&mut self, ensemble: &ZkEnsemble) -> Result<Client> {
+        // The client would wait for one dead machine after the other, and does not say why a connection failed.
+        let mut probes = JoinSet::new();
+        for server in &ensemble.servers {
+            let connect = timeout(self.patience, TcpStream::connect(server.to_string()));
+            let server = server.clone();
+            probes.spawn(async move { (server, connect.await.map(|stream| stream.map(drop))) });
+        }
+        let silence = format!("no answer within {}", FlagDuration(self.patience));
+        let mut problems = Vec::new();
+        while let Some(probe) = probes.join_next().await {
+            let (server, reached) = probe?;
+            let problem = match reached {
+                Ok(Ok(())) => match timeout(self.patience, self.start(&server, ensemble)).await {
+                    Ok(Ok(client)) => return Ok(client),
+                    Ok(Err(Error::NoHosts)) => "it accepts connections but grants no session; it may lack a quorum, have too many clients, or not be ZooKeeper".to_owned(),
+                    Ok(Err(error)) => error.to_string(),
+                    Err(_) => silence.clone(),
+                },
+                Ok(Err(error)) => error.to_string(),
+                Err(_) => silence.clone(),
+            };
+            problems.push(format!("\n  {server}: {problem}"));
+        }
+        problems.sort();
+        bail!(
+            "could not connect to ZooKeeper; check the address and that the server is running{}",
+            problems.concat()
+        )
+    }
+
+    async fn start(&mut self, server: &Server, ensemble: &ZkEnsemble) -> Result<Client, Error> {
+        let mut connector = Client::connector()
+            .with_session_timeout(SESSION_TIMEOUT)
+            // Makes the client use the create request that every version understands.
+            .with_server_version(3, 4, 0)
+            .with_fail_eagerly();
+        for digest in &ensemble.digests {
+            connector = connector.with_auth("digest", digest.as_bytes());
+        }
+        let client = connector.connect(&server.to_string()).await?;
+        self.states.retain(|state| !state.peek_state().is_terminated());
+        self.states.push(client.state_watcher());
+        // The previous command of a script may have written through another server.
+        client.sync("/").await?;
+        Ok(client)
+    }
+
+    /// Waits for the sessions to end: a client that has been dropped closes its session in the background.
+    pub(super) async fn closed(self) {
+        let all = async {
+            for mut state in self.states {
+                while state.state() == SessionState::SyncConnected {
+                    state.changed().await;
+                }
+            }
+        };
+        // A session that cannot be closed expires.
+        let _ = timeout(self.patience, all).await;
+    }
+}

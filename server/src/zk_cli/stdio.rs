@@ -1,0 +1,41 @@
+//! Standard input and output. Both are asynchronous, so that a slow pipe holds up neither pings nor signals.
+
+use std::ffi::OsStr;
+use std::io::{ErrorKind, Write as _};
+
+use anyhow::{Context as _, Result, ensure};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+
+/// Far more than servers accept; it only keeps endless input from filling the memory.
+const MAX_INPUT_MIB: u64 = 256;
+
+/// The reader has seen enough, as `head` does. This ends the command, but is not a failure.
+#[derive(Debug, thiserror::Error)]
+#[error("standard output is closed")]
+pub(super) struct PipeClosed;
+
+/// The bytes of an argument, or those of standard input if it is `-`.
+pub(super) async fn data(argument: &OsStr) -> Result<Vec<u8>> {
+    if argument != "-" {
+        return Ok(argument.as_encoded_bytes().to_vec());
+    }
+    let mut data = Vec::new();
+    let mut input = tokio::io::stdin().take(MAX_INPUT_MIB << 20);
+    input.read_to_end(&mut data).await.context("could not read standard input")?;
+    ensure!(input.limit() > 0, "the data must be smaller than {MAX_INPUT_MIB} MiB");
+    Ok(data)
+}
+
+pub(super) async fn print(bytes: impl AsRef<[u8]>) -> Result<()> {
+    let mut output = tokio::io::stdout();
+    let written = output.write_all(bytes.as_ref()).await;
+    match written.and(output.flush().await) {
+        Err(error) if error.kind() == ErrorKind::BrokenPipe => Err(PipeClosed.into()),
+        result => result.context("could not write to standard output"),
+    }
+}
+
+/// Writes a line to standard error, unless that is closed.
+pub(super) fn note(line: &str) {
+    let _ = writeln!(std::io::stderr(), "{line}");
+}
