@@ -41,7 +41,8 @@ usage: cargo xtask <command>
      [--net 127.0.N.0/24]
   test                                     every check, as CI runs it; changes no file
   bench [JOURNEY ...]                      measure the journeys and their lower bounds and print the tables: no-op, docker, agent,
-                                           log-tail, losses, swarm, commands, master, failover, bundle, commits; all by default
+                                           log-tail, losses, swarm, commands, master, failover, bundle, zookeeper, commits;
+                                           all by default
   upgrade-test REV|PROGRAM                 upgrade three masters and an agent under load, from that commit or program to this checkout
   pictures                                 take the README's screenshots again, from a running cluster
   data-folder NAME                         create the data folder of a whole cluster, for the test that starts later builds with it

@@ -1,6 +1,7 @@
 //! The machine and its load, the memory of our processes, and the size of the browser bundle.
 
 use std::env;
+use std::fmt::Display;
 use std::fs;
 use std::path::Path;
 
@@ -35,19 +36,24 @@ pub(crate) fn memory(cluster: &Cluster) -> Result<Vec<Row>> {
     for pid in cluster.nodes()? {
         let words = fs::read_to_string(format!("/proc/{pid}/cmdline"))?;
         let role = words.split('\0').nth(1).unwrap_or_default().to_owned();
-        let rollup = fs::read_to_string(format!("/proc/{pid}/smaps_rollup"))?;
-        let kib: f64 = rollup
-            .lines()
-            .find_map(|line| line.strip_prefix("Pss:")?.split_whitespace().next()?.parse().ok())
-            .context("/proc/PID/smaps_rollup has no line `Pss`")?;
         let goal = if role == "master" { 48 } else { 20 };
         rows.push(Row {
             what: format!("memory of an idle {role} (PSS)"),
-            ours: format!("{:.1} MiB", kib / 1024.0),
+            ours: format!("{:.1} MiB", pss_mib(pid)?),
             floor: format!("goal {goal} MiB"),
         });
     }
     Ok(rows)
+}
+
+/// Proportional set size of a process.
+pub(crate) fn pss_mib(pid: impl Display) -> Result<f64> {
+    let rollup = fs::read_to_string(format!("/proc/{pid}/smaps_rollup"))?;
+    let kib: f64 = rollup
+        .lines()
+        .find_map(|line| line.strip_prefix("Pss:")?.split_whitespace().next()?.parse().ok())
+        .context("/proc/PID/smaps_rollup has no line `Pss`")?;
+    Ok(kib / 1024.0)
 }
 
 /// Number of bytes that a browser loads for the consoles' code.

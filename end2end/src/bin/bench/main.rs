@@ -19,6 +19,7 @@ mod starts;
 mod stored;
 mod swarm;
 mod upgrade;
+mod zookeeper;
 
 use anyhow::{Context as _, Result};
 
@@ -45,10 +46,12 @@ enum Journey {
     Bundle,
     /// Needs an earlier program, so it runs only when it is named.
     Upgrade,
+    /// Prints tables of its own.
+    ZooKeeper,
 }
 
 impl Journey {
-    const ALL: [Self; 10] = [
+    const ALL: [Self; 11] = [
         Self::NoOp,
         Self::Docker,
         Self::Agent,
@@ -59,6 +62,7 @@ impl Journey {
         Self::Master,
         Self::Failover,
         Self::Bundle,
+        Self::ZooKeeper,
     ];
 
     const fn name(self) -> &'static str {
@@ -74,6 +78,7 @@ impl Journey {
             Self::Failover => "failover",
             Self::Bundle => "bundle",
             Self::Upgrade => "upgrade",
+            Self::ZooKeeper => "zookeeper",
         }
     }
 
@@ -90,6 +95,7 @@ impl Journey {
             Self::Failover => failover::rows().await,
             Self::Bundle => machine::bundle_bytes(),
             Self::Upgrade => upgrade::rows().await,
+            Self::ZooKeeper => zookeeper::print_tables().await.map(|()| Vec::new()),
         }
     }
 }
@@ -125,6 +131,9 @@ async fn main() -> Result<()> {
         rows.extend(
             journey.measure().await.with_context(|| format!("could not measure {journey:?}"))?,
         );
+    }
+    if rows.is_empty() {
+        return Ok(());
     }
     let after = machine::load()?;
     let mut table = format!(

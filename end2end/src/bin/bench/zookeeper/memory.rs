@@ -1,0 +1,128 @@
+//! The memory of fresh servers with a small and a large tree, and how the platform fares while the tree grows.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use end2end::plain_http::request;
+use end2end::waiting::until;
+use end2end::zookeeper::{Kind, Servers};
+use serde_json::json;
+use tokio::task::{JoinHandle, spawn_blocking};
+use tokio::time::{Instant, sleep, timeout};
+
+use super::connection::{BODY, Connection, EPOCH, LONGEST_TIMEOUT_MS, PATIENCE, int};
+use super::generator::{Generator, INITIAL_NODES, Load, Operation};
+use super::{Goal, packets, verdict, with_servers};
+use crate::machine;
+
+const SMALL: usize = 10_000;
+const LARGE: usize = 1_000_000;
+/// The tree grows in steps, so that a session that is done early does not expire while it waits for the others.
+const STEP: usize = 90_000;
+const PAUSE_BETWEEN_WRITES: Duration = Duration::from_millis(20);
+
+pub(super) async fn tables() -> Result<String> {
+    let mut memory = "| PSS per server | servers | Ekiden | ZooKeeper | ratio | goal |\n|---|--:|--:|--:|--:|---|\n".to_owned();
+    let mut platform = String::from(
+        "| Ekiden | servers | time | slowest Marathon write | failed writes | goal: same leaders |\n|---|--:|--:|--:|--:|---|\n",
+    );
+    for count in [1, 3] {
+        let (ours, cells) = with_servers(Kind::Ekiden, count, measure_ekiden).await?;
+        let theirs = with_servers(Kind::Apache, count, measure_apache).await?;
+        platform += &format!("| growing to {LARGE} nodes | {count} | {cells} |\n");
+        for (index, (nodes, goal)) in [(SMALL, 0.2), (LARGE, 1.0)].into_iter().enumerate() {
+            let ours = ours[index];
+            let comparison = match theirs.get(index) {
+                Some(theirs) => {
+                    format!("{theirs:.0} MiB | {}", Goal::AtMost(goal).cells(ours / theirs))
+                }
+                None => "not measured | |".to_owned(),
+            };
+            memory += &format!("| {nodes} nodes | {count} | {ours:.0} MiB | {comparison} |\n");
+        }
+    }
+    Ok(format!("{memory}\n{platform}"))
+}
+
+/// The memory with each tree.
+async fn measure_apache(servers: &Servers) -> Result<Vec<f64>> {
+    let generator = create_small_tree(servers.addresses()).await??;
+    let mut sizes = vec![mean_mib(servers)?];
+    // Filling three JVMs on a small machine would take minutes.
+    if servers.addresses().len() == 1 {
+        grow_tree(generator).await??;
+        sizes.push(mean_mib(servers)?);
+    }
+    Ok(sizes)
+}
+
+/// The memory with each tree, and the cells that say how the platform fared.
+async fn measure_ekiden(servers: &Servers) -> Result<([f64; 2], String)> {
+    let generator = create_small_tree(servers.addresses()).await??;
+    let small = mean_mib(servers)?;
+    for address in servers.addresses() {
+        until("Marathon accepts writes", PATIENCE, async || write_app(address, 0).await).await?;
+    }
+    let leaders_before = leaders(servers.address(0))?;
+    let (began, growing) = (Instant::now(), grow_tree(generator));
+    let (mut writes, mut failed, mut slowest) = (0, 0, Duration::ZERO);
+    for address in servers.addresses().into_iter().cycle().take_while(|_| !growing.is_finished()) {
+        let sent = Instant::now();
+        writes += 1;
+        failed += usize::from(write_app(address, writes).await.is_err());
+        slowest = slowest.max(sent.elapsed());
+        sleep(PAUSE_BETWEEN_WRITES).await;
+    }
+    growing.await??;
+    let cells = format!(
+        "{:.1} s | {} ms | {failed} of {writes} | {}",
+        began.elapsed().as_secs_f64(),
+        slowest.as_millis(),
+        verdict(leaders(servers.address(0))? == leaders_before)
+    );
+    Ok(([small, mean_mib(servers)?], cells))
+}
+
+fn create_small_tree(addresses: Vec<SocketAddr>) -> JoinHandle<Result<Generator>> {
+    spawn_blocking(move || {
+        let generator = Generator::connect(&addresses)?;
+        generator.run(Load::exactly(SMALL - INITIAL_NODES, Operation::Create))?;
+        Ok(generator)
+    })
+}
+
+fn grow_tree(generator: Generator) -> JoinHandle<Result<()>> {
+    spawn_blocking(move || {
+        for nodes in (SMALL..LARGE).step_by(STEP) {
+            generator.run(Load::exactly(STEP.min(LARGE - nodes), Operation::Create))?;
+        }
+        Ok(())
+    })
+}
+
+fn mean_mib(servers: &Servers) -> Result<f64> {
+    let pids = servers.pids();
+    Ok(pids.iter().map(machine::pss_mib).sum::<Result<f64>>()? / pids.len() as f64)
+}
+
+/// Stores a new version of an app through the Marathon next to this client port.
+async fn write_app(server: SocketAddr, version: usize) -> Result<()> {
+    let marathon = SocketAddr::new(server.ip(), 8080).to_string();
+    let app = json!({"cmd": format!("echo {version}"), "instances": 0}).to_string();
+    timeout(PATIENCE, request(&marathon, "PUT", "/v2/apps/writes?force=true", &app))
+        .await?
+        .map(drop)
+}
+
+/// Raft's epoch and the nodes of both elections. Unlike addresses, they also change if a leader is elected again.
+fn leaders(server: SocketAddr) -> Result<[(i32, Vec<u8>); 2]> {
+    let connection = Connection::open(server, LONGEST_TIMEOUT_MS)?;
+    let list = |path: &str| {
+        let reply = connection.ask(&packets::children(path));
+        reply
+            .map(|reply| (int(&reply, EPOCH), reply[BODY..].to_vec()))
+            .with_context(|| format!("could not list {path}"))
+    };
+    Ok([list("/mesos")?, list("/marathon/leader-curator")?])
+}

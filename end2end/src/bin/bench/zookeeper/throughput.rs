@@ -1,0 +1,129 @@
+//! Operations per second, and the servers' CPU time per get.
+
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use end2end::zookeeper::Kind;
+use tokio::task::spawn_blocking;
+use tokio::time::Instant;
+
+use super::generator::{Generator, Load, Operation};
+use super::{Goal, usage, with_servers};
+
+/// Creates come last, so that the faster product does not run the other rows on a larger tree.
+const OPERATIONS: [(&str, Operation); 5] = [
+    ("gets", Operation::Get),
+    ("sets", Operation::Set),
+    ("multis (check, 2 sets)", Operation::Multi),
+    ("watches (get, set, event)", Operation::Watch),
+    ("creates", Operation::Create),
+];
+const IN_FLIGHT: [usize; 3] = [1, 64, 1_000];
+const TIME_PER_ROW: Duration = Duration::from_millis(1_250);
+
+struct Figures {
+    per_second: f64,
+    /// CPU time of all servers together for one operation, without the JVM's compiler.
+    server_micros: f64,
+    /// Near 100, the row shows the limit of the generator and not that of the servers.
+    generator_percent: f64,
+    /// Unless this is small, the JVM needs a longer warm-up.
+    compiler_percent: f64,
+}
+
+pub(super) async fn table(count: usize) -> Result<String> {
+    let ours = measure(Kind::Ekiden, count).await?;
+    let theirs = measure(Kind::Apache, count).await?;
+    let title = if count == 1 { "1 server".to_owned() } else { format!("{count} servers") };
+    let mut rates = format!(
+        "| {title} | in flight | Ekiden | ZooKeeper | ratio | goal | generator, % of a core | JIT, % of a core |\n|---|--:|--:|--:|--:|---|--:|--:|\n"
+    );
+    let mut costs = String::new();
+    for ((name, load), (ours, theirs)) in rows().zip(ours.iter().zip(&theirs)) {
+        let Load { operation, in_flight, .. } = load;
+        let goal = Goal::AtLeast(match (operation, in_flight) {
+            (Operation::Get, _) => 1.2,
+            (_, 1) => 1.0,
+            _ => 1.5,
+        });
+        rates += &format!(
+            "| {name} | {in_flight} | {:.0}/s | {:.0}/s | {} | {:.0} / {:.0} | {:.0} |\n",
+            ours.per_second,
+            theirs.per_second,
+            goal.cells(ours.per_second / theirs.per_second),
+            ours.generator_percent,
+            theirs.generator_percent,
+            theirs.compiler_percent
+        );
+        if operation == Operation::Get {
+            let (ours, theirs) = (ours.server_micros, theirs.server_micros);
+            let cells = Goal::AtMost(0.5).cells(ours / theirs);
+            costs += &format!(
+                "| server CPU per get | {in_flight} | {ours:.1} µs | {theirs:.1} µs | {cells} | | |\n"
+            );
+        }
+    }
+    Ok(format!("{rates}{costs}"))
+}
+
+fn rows() -> impl Iterator<Item = (&'static str, Load)> {
+    OPERATIONS.into_iter().flat_map(|(name, operation)| {
+        IN_FLIGHT.map(|in_flight| {
+            // On a fast machine, unlimited creates would reach `--tree_max_bytes`.
+            let max_operations = if operation == Operation::Create { 300_000 } else { usize::MAX };
+            (name, Load { operation, in_flight, max_operations, max_time: TIME_PER_ROW })
+        })
+    })
+}
+
+async fn measure(kind: Kind, count: usize) -> Result<Vec<Figures>> {
+    // Several JVMs on one machine take longer to compile their code than one. Ekiden has nothing to compile.
+    let warm_up_time = Duration::from_secs(match (kind, std::env::var("EKIDEN_BENCH_WARM_UP")) {
+        (Kind::Ekiden, _) => 2,
+        (Kind::Apache, Ok(seconds)) => seconds.parse().with_context(|| {
+            format!("EKIDEN_BENCH_WARM_UP must be a number of seconds, but is `{seconds}`")
+        })?,
+        (Kind::Apache, Err(_)) if count == 1 => 20,
+        (Kind::Apache, Err(_)) => 45,
+    });
+    with_servers(kind, count, async |servers| {
+        let (addresses, pids) = (servers.addresses(), servers.pids());
+        spawn_blocking(move || {
+            let generator = Generator::connect(&addresses)?;
+            warm_up(&generator, warm_up_time)?;
+            rows().map(|(_, load)| measure_row(&generator, &pids, load)).collect()
+        })
+        .await?
+    })
+    .await
+}
+
+/// Runs all rows in short turns, because the JVM discards compiled code when it meets a new kind of request.
+fn warm_up(generator: &Generator, time: Duration) -> Result<()> {
+    let began = Instant::now();
+    while began.elapsed() < time {
+        for (_, mut load) in rows() {
+            load.max_time = Duration::from_millis(150);
+            if load.operation == Operation::Create {
+                // A large tree would make the snapshots during the measurement expensive.
+                load.max_operations = 1_000;
+            }
+            generator.run(load)?;
+        }
+    }
+    Ok(())
+}
+
+fn measure_row(generator: &Generator, pids: &[u32], load: Load) -> Result<Figures> {
+    let (compiler_before, before) = (usage::compiler_cpu(pids)?, usage::cpu(pids)?);
+    let outcome = generator.run(load)?;
+    let server_cpu: Duration = usage::cpu_since(pids, &before)?.into_iter().sum();
+    let compiler_cpu = usage::compiler_cpu(pids)?.saturating_sub(compiler_before);
+    let operations = outcome.operations as f64;
+    Ok(Figures {
+        per_second: operations / outcome.elapsed.as_secs_f64(),
+        server_micros: server_cpu.saturating_sub(compiler_cpu).as_secs_f64() * 1e6 / operations,
+        generator_percent: outcome.own_cpu.div_duration_f64(outcome.elapsed) * 100.0,
+        compiler_percent: compiler_cpu.div_duration_f64(outcome.elapsed) * 100.0,
+    })
+}
