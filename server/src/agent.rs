@@ -110,7 +110,7 @@ pub(crate) async fn start(
         None => info!(
             "started a new agent in {}; registering with {}",
             work_dir.path().display(),
-            config.masters.join(", ")
+            config.zk.as_ref().map_or_else(|| config.masters.join(", "), ToString::to_string)
         ),
     }
 
@@ -119,9 +119,7 @@ pub(crate) async fn start(
     let engines = engines(&config, &work_dir, process, &tracker, stop.clone());
     let (inbox, commands) = mpsc::channel(INBOX);
     let (publisher, snapshot) = watch::channel(Arc::new(core.snapshot()));
-    let master =
-        link::Masters { addresses: config.masters.clone(), secret: config.cluster_secret.clone() };
-    let link = Link::spawn(master, inbox.clone(), &tracker, stop.clone());
+    let link = Link::spawn(&config, inbox.clone(), &tracker, stop.clone());
     let prober = Prober::new(inside, inbox.clone(), tracker.clone(), stop.clone());
     let fetcher = fetcher(&config, &work_dir)?;
     let images = images(&config, &work_dir);

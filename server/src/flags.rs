@@ -25,6 +25,7 @@ mod packaged;
 mod place;
 mod reasons;
 mod reference;
+mod services;
 mod topology;
 mod value;
 mod words;
@@ -43,7 +44,7 @@ pub(crate) use isolation::Isolation;
 pub(crate) use layers::{Layers, Reader, Sources};
 pub(crate) use level::{MarathonLevel, MesosLevel};
 pub(crate) use local::{LocalCommand, LocalFlags};
-pub(crate) use marathon::MarathonFlags;
+pub(crate) use marathon::{MarathonFlags, ProcessFlags};
 pub(crate) use master::MasterFlags;
 pub(crate) use place::{MasterAddress, PEER_PORT, Server, ZkUrl, split_credentials};
 pub(crate) use reference::{completions, write_manual_pages};
@@ -75,6 +76,9 @@ pub(crate) enum Command {
     /// Runs an agent, which starts containers on this machine for a master.
     #[command(disable_help_flag = true)]
     Agent(Words),
+    /// Runs Marathon alone, as a framework of the master that `--master` names.
+    #[command(disable_help_flag = true)]
+    Marathon(Words),
     /// Runs a whole cluster on this machine, with one loopback address for each node.
     Local(LocalFlags),
     #[command(flatten)]
@@ -116,15 +120,28 @@ pub(crate) static MASTER: Program = Program {
             qualifier: "mesos_",
             flags: &[MasterFlags::FLAGS, master::UNSUPPORTED],
         },
-        Group {
-            title: "Marathon",
-            variables: "MARATHON_",
-            folder: "etc/marathon/conf",
-            negations: &["disable_", "no-", "no_"],
-            qualifier: "marathon_",
-            flags: &[MarathonFlags::FLAGS, marathon::UNSUPPORTED],
-        },
+        MARATHON_GROUP,
     ],
+};
+
+const MARATHON_GROUP: Group = Group {
+    title: "Marathon",
+    variables: "MARATHON_",
+    folder: "etc/marathon/conf",
+    negations: &["disable_", "no-", "no_"],
+    qualifier: "marathon_",
+    flags: &[MarathonFlags::FLAGS, marathon::UNSUPPORTED],
+};
+
+/// `ekiden marathon`.
+pub(crate) static MARATHON: Program = Program {
+    name: "ekiden marathon",
+    about: "Runs Marathon alone, as a framework of the master that `--master` names.",
+    zk_file_sets: "master",
+    groups: &[Group {
+        flags: &[ProcessFlags::FLAGS, MarathonFlags::FLAGS, marathon::UNSUPPORTED],
+        ..MARATHON_GROUP
+    }],
 };
 
 /// `ekiden agent`.
@@ -148,6 +165,15 @@ pub(crate) struct MasterNode {
     pub(crate) mesos: MasterFlags,
     pub(crate) marathon: MarathonFlags,
     pub(crate) topology: Topology,
+}
+
+/// Configuration of `ekiden marathon`.
+#[derive(Debug, Clone)]
+pub(crate) struct MarathonNode {
+    pub(crate) process: ProcessFlags,
+    pub(crate) marathon: MarathonFlags,
+    /// `--master`, which is required here.
+    pub(crate) master: MasterAddress,
 }
 
 /// Valid flags, and the messages to log about them once logging is set up.
@@ -190,7 +216,8 @@ pub(crate) fn master(sources: &Sources) -> Result<Read<MasterNode>, Stop> {
         layers.warnings.extend(marathon.iter().flat_map(MarathonFlags::warnings));
         let topology = Topology::new(mesos.as_ref()?, zookeeper, &mut layers.problems);
         layers.warnings.extend(topology.warning());
-        let mesos = MasterFlags { quorum: Some(topology.quorum()), ..mesos? };
+        let mut mesos = mesos?;
+        mesos.quorum.get_or_insert(topology.quorum());
         Some(MasterNode { mesos, marathon: marathon?, topology })
     })
 }
@@ -202,6 +229,21 @@ pub(crate) fn agent(sources: &Sources) -> Result<Read<AgentFlags>, Stop> {
         layers.problems.extend(flags.problems());
         layers.warnings.extend(flags.warnings());
         Some(flags)
+    })
+}
+
+/// Reads the flags of `ekiden marathon` from all sources.
+pub(crate) fn marathon(sources: &Sources) -> Result<Read<MarathonNode>, Stop> {
+    read(&MARATHON, sources, |layers| {
+        let process = ProcessFlags::read(&mut layers.reader(0));
+        let marathon = MarathonFlags::read(&mut layers.reader(0))?;
+        layers.problems.extend(marathon.problems());
+        layers.warnings.extend(marathon.warnings());
+        if marathon.master.is_none() {
+            let problem = "`--master` is missing: give `zk://HOST:2181/mesos` or `HOST:PORT`";
+            layers.problems.push(problem.to_owned());
+        }
+        Some(MarathonNode { process: process?, master: marathon.master.clone()?, marathon })
     })
 }
 

@@ -1,5 +1,6 @@
 //! What the Mesos master and Marathon have in common as elected services: campaign, load, run, resign.
 
+mod announce;
 mod forward;
 mod unreadable;
 
@@ -10,6 +11,7 @@ use coordination::{Election, Leadership, Session, SessionError};
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info, warn};
 
+pub(crate) use self::announce::announce;
 pub(crate) use self::forward::Forwarder;
 use self::unreadable::Unreadable;
 

@@ -15,7 +15,7 @@ use tracing_subscriber::util::SubscriberInitExt as _;
 use tracing_subscriber::{EnvFilter, fmt};
 
 use crate::clock::Clock;
-use crate::flags::{AgentFlags, MasterNode, MesosLevel};
+use crate::flags::{AgentFlags, MarathonNode, MasterNode, MesosLevel};
 
 /// What to log, and where.
 #[derive(Debug, Clone)]
@@ -60,11 +60,18 @@ impl From<&AgentFlags> for LogConfig {
     }
 }
 
+impl From<&MarathonNode> for LogConfig {
+    fn from(node: &MarathonNode) -> Self {
+        let level = node.marathon.logging_level.map_or(LevelFilter::INFO, |level| level.0);
+        Self { level, ..Self::default() }
+    }
+}
+
 impl LogConfig {
     /// The filter to use if `RUST_LOG` is not set.
     fn directives(&self) -> String {
-        // Openraft logs every failed heartbeat. `coordination` already logs the relevant problem once.
-        let mut directives = format!("{},openraft=off", self.level);
+        // These crates log every failed attempt. `coordination` and `discovery` already log the relevant problem once.
+        let mut directives = format!("{},openraft=off,zookeeper_client=off", self.level);
         if let Some(level) = self.marathon {
             directives += &format!(",ekiden::marathon={level},marathon_core={level}");
         }
@@ -148,12 +155,12 @@ mod tests {
     #[test]
     fn levels_are_those_of_the_flags() {
         let config = LogConfig::default();
-        assert_eq!(config.directives(), "info,openraft=off");
+        assert_eq!(config.directives(), "info,openraft=off,zookeeper_client=off");
         let level = LevelFilter::ERROR;
         let config = LogConfig { level, marathon: Some(LevelFilter::DEBUG), ..config };
         assert_eq!(
             config.directives(),
-            "error,openraft=off,ekiden::marathon=debug,marathon_core=debug"
+            "error,openraft=off,zookeeper_client=off,ekiden::marathon=debug,marathon_core=debug"
         );
     }
 }

@@ -9,6 +9,7 @@ mod build_info;
 mod clock;
 mod cluster_secret;
 mod console;
+mod discovery;
 mod driver;
 mod durable;
 mod flags;
@@ -34,7 +35,9 @@ use std::process::ExitCode;
 
 use clap::Parser as _;
 
-use crate::flags::{AgentFlags, Cli, Command, LocalFlags, MasterNode, Read, Sources, Stop};
+use crate::flags::{
+    AgentFlags, Cli, Command, LocalFlags, MarathonNode, MasterNode, Read, Sources, Stop,
+};
 use crate::log::LogConfig;
 
 /// Exit status if the flags are invalid.
@@ -44,6 +47,7 @@ const WRONG_FLAGS: u8 = 2;
 enum Task {
     Master(Read<MasterNode>),
     Agent(Read<AgentFlags>),
+    Marathon(Read<MarathonNode>),
     Local(LocalFlags),
 }
 
@@ -58,6 +62,9 @@ fn main() -> ExitCode {
             flags::master(&Sources::of_process(words.words)).map(Task::Master)
         }
         Command::Agent(words) => flags::agent(&Sources::of_process(words.words)).map(Task::Agent),
+        Command::Marathon(words) => {
+            flags::marathon(&Sources::of_process(words.words)).map(Task::Marathon)
+        }
         Command::Local(flags) => Ok(Task::Local(flags)),
         Command::Cluster(command) => return manage(command),
         Command::Zk(flags) => return zk_cli::main(flags),
@@ -82,7 +89,7 @@ fn words(mut words: Vec<OsString>) -> Result<Vec<OsString>, Stop> {
         Some("mesos-master") => "master",
         Some("mesos-agent" | "mesos-slave") => "agent",
         Some("marathon") => {
-            let problem = "Marathon runs inside `mesos-master`, which takes Marathon's flags too; start only `mesos-master`";
+            let problem = "Marathon runs inside `mesos-master`, which takes Marathon's flags too; start only `mesos-master`, or run `ekiden marathon` for a Marathon with a state of its own";
             return Err(Stop::Problems(vec![problem.to_owned()]));
         }
         Some(_) | None => return Ok(words),
@@ -125,6 +132,7 @@ fn run(task: Task) -> ExitCode {
     let log = match &task {
         Task::Master(read) => LogConfig::from(&*read.flags),
         Task::Agent(read) => LogConfig::from(&*read.flags),
+        Task::Marathon(read) => LogConfig::from(&*read.flags),
         Task::Local(_) => LogConfig::default(),
     };
     if let Err(error) = log.open() {
@@ -146,6 +154,10 @@ fn run(task: Task) -> ExitCode {
             Task::Agent(read) => {
                 read.log();
                 nodes::agent(*read.flags).await
+            }
+            Task::Marathon(read) => {
+                read.log();
+                Box::pin(nodes::marathon(*read.flags)).await
             }
             Task::Local(flags) => local::run(flags).await,
         }

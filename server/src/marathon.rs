@@ -5,6 +5,7 @@
 
 mod config;
 mod core;
+mod detector;
 mod event_stream;
 mod handle;
 pub(crate) mod http;
@@ -23,6 +24,7 @@ use tokio_util::task::TaskTracker;
 use tracing::Instrument as _;
 
 pub(crate) use config::MarathonConfig;
+pub(crate) use detector::detect;
 pub(crate) use event_stream::{EventStream, Events};
 pub(crate) use handle::{AskError, Handle};
 
@@ -69,21 +71,9 @@ pub(crate) fn start(
     let api = http::Api::new(Arc::new(handle.clone()), stop.clone())
         .with_history(history.clone())
         .with_abdication(Arc::clone(&abdication), backups);
-    let candidate = Candidate {
-        session: session.clone(),
-        config,
-        clock,
-        core,
-        replies,
-        events,
-        abdication,
-        stop: stop.clone(),
-    };
+    let candidate = Candidate { session, config, clock, core, replies, events, abdication, stop };
     // If this task dies, no part of Marathon works. It only ends when `stop` is cancelled.
-    tracker.spawn(
-        crate::leader::campaign(candidate, session, stop)
-            .instrument(tracing::info_span!("marathon")),
-    );
+    tracker.spawn(candidate.campaign().instrument(tracing::info_span!("marathon")));
     Service { router: http::router(api, apps_routes(history)), handle }
 }
 

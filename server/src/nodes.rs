@@ -1,4 +1,4 @@
-//! Starts and connects the services of one process, for `ekiden master` and `ekiden agent`.
+//! Starts and connects the services of one process, for `ekiden master`, `ekiden agent` and `ekiden marathon`.
 //!
 //! Sockets are bound first, so that a port conflict fails without side effects. Shutdown runs in order: stop accepting
 //! connections, close streams, drain services, and finally stop the replicated log.
@@ -6,7 +6,10 @@
 mod address;
 mod agent;
 mod joining;
+mod marathon;
 mod master;
+mod meeting;
+mod parts;
 mod position;
 
 use std::net::SocketAddr;
@@ -17,6 +20,7 @@ use tracing::{info, warn};
 
 use self::address::{Address, AddressFlags, System as _, ThisMachine};
 pub(crate) use self::agent::agent;
+pub(crate) use self::marathon::marathon;
 pub(crate) use self::master::master;
 use crate::web::{Site, listen};
 use crate::{readiness, shutdown};

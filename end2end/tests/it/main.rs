@@ -23,6 +23,7 @@ mod master_killed;
 mod masters;
 mod operations;
 mod other_machine;
+mod own_zookeeper;
 mod packages;
 mod placement;
 mod registries;

@@ -12,6 +12,7 @@ use wire::mesos::v1::DomainInfo;
 
 use super::reconfiguration::Policy;
 use crate::cluster_secret::ClusterSecret;
+use crate::flags::ZkUrl;
 
 /// Configuration of an agent.
 #[derive(Debug, Clone)]
@@ -26,6 +27,8 @@ pub(crate) struct AgentConfig {
     pub(crate) hostname: String,
     /// `HOST:PORT` of each master; never empty.
     pub(crate) masters: Vec<String>,
+    /// Where to look for masters while none of those answers.
+    pub(crate) zk: Option<ZkUrl>,
     /// Shared secret for mutual authentication with the master; without one the master must be on loopback.
     pub(crate) cluster_secret: Option<Arc<ClusterSecret>>,
     /// Folder that holds the sandboxes and the journal.

@@ -30,6 +30,7 @@ use wire::link::{AgentFrame, EPOCH, MAX_FRAME, MasterFrame, NONCE, PATH, PROOF, 
 use wire::recordio;
 
 use self::detector::Detector;
+use super::AgentConfig;
 use crate::cluster_secret::{ClusterSecret, Nonce, Nonces, Proof, Side};
 
 /// Capacity of the link task's command queue and of the outgoing frame queue. If either overflows,
@@ -88,14 +89,6 @@ enum Error {
     Overrun,
 }
 
-/// The masters' addresses, and the secret that authenticates them.
-pub(super) struct Masters {
-    /// `HOST:PORT` of each; never empty.
-    pub(super) addresses: Vec<String>,
-    /// Shared secret for mutual authentication; without one the master must be on loopback.
-    pub(super) secret: Option<Arc<ClusterSecret>>,
-}
-
 /// Handle of the link's task.
 pub(super) struct Link {
     orders: mpsc::Sender<Order>,
@@ -106,7 +99,7 @@ pub(super) struct Link {
 impl Link {
     /// Starts the link's task, which runs until `stop` is cancelled.
     pub(super) fn spawn(
-        masters: Masters,
+        config: &AgentConfig,
         inbox: mpsc::Sender<Command>,
         tracker: &TaskTracker,
         stop: CancellationToken,
@@ -114,8 +107,8 @@ impl Link {
         let (orders, waiting) = mpsc::channel(QUEUE);
         let (lost, losses) = watch::channel(ConnectionId(0));
         let mut client = Client {
-            detector: Detector::start(masters.addresses, tracker, &stop),
-            secret: masters.secret,
+            detector: Detector::start(config.masters.clone(), config.zk.clone(), tracker, &stop),
+            secret: config.cluster_secret.clone(),
             inbox,
             orders: waiting,
             losses,
@@ -196,6 +189,7 @@ impl Client {
                 },
                 Err(Error::Redirected(leader)) if self.detector.redirect(&leader) => continue,
                 Err(error) => {
+                    self.detector.note_failure();
                     if self.failures == 0 {
                         warn!("could not connect to the master at {address}; retrying: {error}");
                     }

@@ -78,6 +78,7 @@ fn config(folder: &TempDir, master: &Master, engine: Engine) -> AgentConfig {
         port: 5051,
         hostname: "node1".to_owned(),
         masters: vec![master.address()],
+        zk: None,
         cluster_secret: None,
         work_dir: folder.path().join("work"),
         resources: Resources::parse("cpus:4;mem:1024;disk:1000;ports:[31000-31999]").unwrap(),

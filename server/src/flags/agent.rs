@@ -25,6 +25,7 @@ flags! {
     /// Flags of the Mesos agent.
     pub(crate) struct AgentFlags {
         /// The masters: `HOST:PORT,HOST:PORT`, or `zk://HOST:2181,HOST:2181/mesos` for port 5050 on those machines.
+        /// While no master answers there, the agent follows the masters that are announced in that ZooKeeper.
         master: MasterAddress;
         /// Address to listen on; host ports of containers are published on it too. By default the agent listens on all
         /// addresses if `--hostname` names an address of this machine that other machines can reach, and on 127.0.0.1

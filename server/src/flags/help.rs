@@ -147,7 +147,7 @@ The first of these sources that has a value wins:
 3. **The files of the classic packages**: one file per flag in `/etc/mesos-master`, `/etc/mesos-slave` and
    `/etc/marathon/conf`, named like the flag. An empty file `?name` turns a switch on, `?no-name` turns it off.
    `/etc/mesos-slave/attributes` and `/etc/mesos-slave/resources` can be directories with one file per item.
-4. **`/etc/mesos/zk`**: `--zk` of a master, `--master` of an agent.
+4. **`/etc/mesos/zk`**: `--zk` of a master, `--master` of an agent and of `ekiden marathon`.
 5. The default.
 
 Files can contain blank lines and comments: a `#` at the start of a line or after whitespace.
@@ -169,5 +169,6 @@ the effective values and their sources; secrets are masked. `GET /flags` shows t
 ## The masters
 
 `--zk`, `--quorum`, and the `server.N` lines of `zoo.cfg` with `myid` name the masters: see
-[Three masters](masters.md). They store the state themselves and do not contact a ZooKeeper server.
+[Three masters](masters.md). They store the state themselves, even with [your own ZooKeeper](own-zookeeper.md). That page
+also describes `ekiden marathon`, which takes Marathon's flags, `--work_dir`, `--allowed_hosts` and `--config_root`.
 ";

@@ -14,7 +14,8 @@ use super::{file, packaged, words};
 /// Flag that sets another directory in place of `/` for the packaged files.
 pub(super) const ROOT_FLAG: &str = "config_root";
 /// Environment variables that set it.
-const ROOT_VARIABLES: [&str; 2] = ["MESOS_CONFIG_ROOT", "EKIDEN_CONFIG_ROOT"];
+const ROOT_VARIABLES: [&str; 3] =
+    ["MESOS_CONFIG_ROOT", "MARATHON_CONFIG_ROOT", "EKIDEN_CONFIG_ROOT"];
 /// Prefix of the variables that Marathon sets for its tasks, one of which may be another Marathon.
 const OF_TASKS: &str = "MARATHON_APP_";
 

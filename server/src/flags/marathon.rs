@@ -1,5 +1,6 @@
 //! Flags of Marathon. Times are in milliseconds, as in the original, unless the text says otherwise.
 
+mod alone;
 mod unsupported;
 
 use std::net::IpAddr;
@@ -10,24 +11,27 @@ use marathon_core::{OLD_APP_FORM, Settings};
 
 use super::declare::flags;
 use super::value::{FlagValue, List};
-use super::{MarathonLevel, MasterAddress, MasterFlags, ZkUrl};
+use super::{MarathonLevel, MasterAddress, ZkUrl};
 use crate::marathon::MarathonConfig;
 use crate::web::AllowedOrigin;
 
+pub(crate) use alone::ProcessFlags;
 pub(super) use unsupported::UNSUPPORTED;
 
 flags! {
     /// Flags of Marathon.
     pub(crate) struct MarathonFlags {
-        /// Address of the Mesos master, `zk://HOST:2181/mesos` or `HOST:PORT`. Marathon always uses the leading master
-        /// of its own cluster, so any other address is reported.
+        /// Address of the Mesos master, `zk://HOST:2181/mesos` or `HOST:PORT`. `ekiden marathon` requires it. In
+        /// `ekiden master`, Marathon always uses the leading master of its own cluster.
         master: Option<MasterAddress>;
-        /// Address of Marathon: `zk://HOST:2181/marathon`. This process stores the state itself; a ZooKeeper server is
-        /// neither needed nor contacted.
+        /// Where Marathon's leader latch is: `zk://HOST:2181/marathon`. `ekiden master` announces its leading Marathon
+        /// there, and `ekiden marathon` leads only while it holds the latch. The state stays in the work directory.
         zk: Option<ZkUrl>;
-        /// Name or address under which others reach Marathon; that of the Mesos master by default.
+        /// Name or address under which others reach Marathon; by default that of the Mesos master in the same process,
+        /// or else Marathon's address.
         hostname: Option<String>;
-        /// Address to listen on; that of the Mesos master by default.
+        /// Address to listen on; by default that of the Mesos master in the same process. `ekiden marathon` listens on
+        /// all addresses if other machines can reach it as `--hostname`, and on 127.0.0.1 otherwise.
         http_address: Option<IpAddr>;
         /// Port of Marathon and its console.
         http_port: u16 = "8080";
@@ -84,7 +88,7 @@ flags! {
         // Compat: 50 in the original, which has no history.
         zk_max_versions: usize = "10";
         /// Lowest severity of Marathon's messages that is logged: `off`, `error`, `warn`, `info`, `debug` or `trace`;
-        /// that of the Mesos master by default.
+        /// by default that of the Mesos master in the same process, or else `info`.
         logging_level: Option<MarathonLevel>;
     }
 }
@@ -148,19 +152,21 @@ impl MarathonFlags {
         all.map(str::trim).filter(|feature| !feature.is_empty())
     }
 
-    /// Marathon's configuration in the process of a master that is reached as `hostname`.
-    pub(crate) fn config(&self, mesos: &MasterFlags, hostname: &str) -> MarathonConfig {
+    /// Where a master with this `--zk` announces its leading Marathon.
+    pub(crate) fn announced_in(&self, mesos_zk: Option<&ZkUrl>) -> Option<ZkUrl> {
+        // Another path suggests a shared ZooKeeper, in which `/marathon` may belong to somebody else.
+        let standard = mesos_zk.filter(|url| url.path() == "/mesos");
+        self.zk.clone().or_else(|| standard.map(|url| url.with_path("/marathon")))
+    }
+
+    /// Marathon's configuration in a process that is reached as `hostname`. `mesos_zk` is the `--zk` of its master.
+    pub(crate) fn config(&self, mesos_zk: Option<&ZkUrl>, hostname: &str) -> MarathonConfig {
         let hostname = self.hostname.as_deref().unwrap_or(hostname);
         let default = MarathonConfig::new(hostname, self.http_port);
-        let zk = |own: Option<&ZkUrl>, path| match own {
-            Some(url) => Some(url.shown()),
-            // Like the classic packages, which read `/etc/mesos/zk` if Marathon has no file of its own.
-            None => mesos.zk.as_ref().map(|url| url.with_path(path).shown()),
-        };
         let master = self.master.as_ref().map(MasterAddress::shown);
         MarathonConfig {
-            master: master.or_else(|| zk(None, "/mesos")).unwrap_or(default.master),
-            zk: zk(self.zk.as_ref(), "/marathon").unwrap_or(default.zk),
+            master: master.or_else(|| mesos_zk.map(ZkUrl::shown)).unwrap_or(default.master),
+            zk: self.announced_in(mesos_zk).map_or(default.zk, |url| url.shown()),
             webui_url: self.webui_url.clone(),
             framework_name: self.framework_name.clone(),
             mesos_user: self.mesos_user.clone(),

@@ -9,6 +9,7 @@ use std::time::Duration;
 use allocator::MinimumAllocatable;
 
 use super::declare::flags;
+use super::services::Services;
 use super::value::{List, Written};
 use super::{FlagDuration, MesosLevel, ZkUrl};
 use crate::history::Bounds;
@@ -35,10 +36,12 @@ flags! {
         /// Resolves the address of this machine to a host name if `--hostname` is not set.
         // Compat: on by default in Mesos, whose clients then need a DNS server that knows every machine.
         hostname_lookup: bool = "false";
-        /// The machines of all masters, in the same order on each: `zk://HOST:2181,HOST:2181,HOST:2181/mesos`. The
-        /// masters store the state themselves; a ZooKeeper server is neither needed nor contacted.
+        /// The machines of all masters, in the same order on each: `zk://HOST:2181,HOST:2181,HOST:2181/mesos`. It may
+        /// also name an existing ZooKeeper, in which the leader is then announced; `zk://USER:PASSWORD@…` protects its
+        /// node. The masters always store the state themselves.
         zk: Option<ZkUrl>;
-        /// Number of masters that must agree. If given, it must be the smallest majority: 2 of 3, or 3 of 5.
+        /// Number of masters that must agree. If given, it must be the smallest majority: 2 of 3, or 3 of 5. If it is
+        /// above 1 and `--zk` names only other machines, the masters find each other through that ZooKeeper.
         quorum: Option<usize>;
         /// Number of this master, from 1 to 255. By default it comes from ZooKeeper's file `myid`, or from the position
         /// of this machine in `--zk`.
@@ -54,6 +57,9 @@ flags! {
         /// `*.example.com`, separated by commas; `*` accepts any name. Addresses, names without a dot, private domains
         /// such as `.internal` and the machine's own names always work.
         allowed_hosts: List<AllowedHost> = "";
+        /// What this process runs, separated by commas; the same on all masters. `zookeeper` and `marathon` can be left
+        /// out.
+        services: Services = "zookeeper,mesos,marathon";
         /// Name of the cluster, shown in the consoles.
         cluster: Option<String> => free_text();
         /// Directory for the replicated log and the history.

@@ -55,16 +55,40 @@ impl fmt::Display for Server {
     }
 }
 
-/// `zk://HOST:PORT,HOST:PORT/PATH`, which names the machines of the masters.
+/// `zk://HOST:PORT,HOST:PORT/PATH`, which names the machines of the masters or another ZooKeeper.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ZkUrl {
     /// The servers as they were written.
     text: String,
     servers: Vec<Server>,
     path: String,
+    credentials: Option<Credentials>,
+}
+
+/// `USER:PASSWORD`, which is never shown.
+#[derive(Clone, PartialEq, Eq)]
+struct Credentials(String);
+
+impl fmt::Debug for Credentials {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("***")
+    }
 }
 
 impl ZkUrl {
+    /// The path as ZooKeeper wants it: only the root ends with a slash.
+    pub(crate) fn path(&self) -> &str {
+        match self.path.trim_end_matches('/') {
+            "" => "/",
+            path => path,
+        }
+    }
+
+    /// `USER:PASSWORD` for the `digest` scheme.
+    pub(crate) fn credentials(&self) -> Option<&str> {
+        self.credentials.as_ref().map(|credentials| credentials.0.as_str())
+    }
+
     pub(crate) fn servers(&self) -> &[Server] {
         &self.servers
     }
@@ -84,18 +108,24 @@ impl FlagValue for ZkUrl {
     fn parse(text: &str) -> Result<Self, String> {
         let wanted = || "expected a URL such as `zk://10.0.0.1:2181/mesos`".to_owned();
         let rest = text.strip_prefix("zk://").ok_or_else(wanted)?;
-        // Credentials are ignored: they protect ZooKeeper nodes, which only the platform itself can write here.
-        let (_, rest) = split_credentials(rest);
+        let (credentials, rest) = split_credentials(rest);
         let (text, path) = rest.split_once('/').unwrap_or((rest, ""));
         Ok(Self {
             text: text.to_owned(),
             servers: Server::list(text, ZOOKEEPER_PORT)?,
             path: format!("/{path}"),
+            credentials: credentials.map(|text| Credentials(text.to_owned())),
         })
     }
 
     fn shown(&self) -> String {
-        format!("zk://{}{}", self.text, self.path)
+        self.to_string()
+    }
+}
+
+impl fmt::Display for ZkUrl {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "zk://{}{}", self.text, self.path)
     }
 }
 
@@ -115,6 +145,7 @@ pub(crate) fn split_credentials(rest: &str) -> (Option<&str>, &str) {
 pub(crate) struct MasterAddress {
     text: String,
     servers: Vec<Server>,
+    url: Option<Box<ZkUrl>>,
 }
 
 impl MasterAddress {
@@ -122,7 +153,16 @@ impl MasterAddress {
     pub(crate) fn of(hosts: impl Iterator<Item = impl ToString>) -> Self {
         let servers: Vec<_> =
             hosts.map(|host| Server { host: host.to_string(), port: MASTER_PORT }).collect();
-        Self { text: servers.iter().map(Server::to_string).collect::<Vec<_>>().join(","), servers }
+        Self {
+            text: servers.iter().map(Server::to_string).collect::<Vec<_>>().join(","),
+            servers,
+            url: None,
+        }
+    }
+
+    /// The `zk://` URL, if the masters were given as one.
+    pub(crate) fn url(&self) -> Option<&ZkUrl> {
+        self.url.as_deref()
     }
 
     pub(crate) fn servers(&self) -> &[Server] {
@@ -139,12 +179,13 @@ impl FlagValue for MasterAddress {
     fn parse(text: &str) -> Result<Self, String> {
         if text.starts_with("zk://") {
             let url = ZkUrl::parse(text)?;
-            // The URL gives the hosts of the masters, but not their ports; only `HOST:PORT` can specify another port.
-            return Ok(Self { text: url.shown(), servers: url.on_port(MASTER_PORT).collect() });
+            // Usually these hosts are the masters. Otherwise only that ZooKeeper knows where they are.
+            let servers = url.on_port(MASTER_PORT).collect();
+            return Ok(Self { text: url.shown(), servers, url: Some(Box::new(url)) });
         }
         let servers = Server::list(text, MASTER_PORT)
             .map_err(|_| "expected `HOST:PORT` or `zk://HOST:PORT/mesos`")?;
-        Ok(Self { text: text.to_owned(), servers })
+        Ok(Self { text: text.to_owned(), servers, url: None })
     }
 
     fn shown(&self) -> String {
@@ -184,6 +225,8 @@ mod tests {
     fn credentials_of_a_url_are_not_shown() {
         let url = ZkUrl::parse("zk://user:secret@master-1:2181/mesos").unwrap();
         assert_eq!(url.shown(), "zk://master-1:2181/mesos");
+        assert_eq!(url.credentials(), Some("user:secret"));
+        assert!(!format!("{url:?}").contains("secret"));
         assert_eq!(url.with_path("/marathon").shown(), "zk://master-1:2181/marathon");
     }
 }

@@ -18,5 +18,6 @@ pub(super) const NO_PROFILER: &[&str] =
     &["the memory profiler belongs to the original's allocator"];
 pub(super) const STDERR_ONLY: &[&str] =
     &["the consoles only show the logs of tasks; read this file directly"];
-pub(super) const NO_ZK_SESSIONS: &[&str] =
-    &["the master stores the state itself, so there is no ZooKeeper session that can time out"];
+pub(super) const FIXED_ZK_SESSIONS: &[&str] = &[
+    "ZooKeeper only holds addresses; its sessions ask for a time-out of 10 s and are reopened when they fail",
+];

@@ -13,7 +13,7 @@ use clap_mangen::Man;
 
 use super::flag::{Flag, Program, State};
 use super::help::visible;
-use super::{AGENT, Cli, MASTER};
+use super::{AGENT, Cli, MARATHON, MASTER};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
@@ -57,6 +57,7 @@ fn command_line() -> Command {
         .map(|subcommand| match subcommand.get_name() {
             "master" => described("master", &MASTER),
             "agent" => described("agent", &AGENT),
+            "marathon" => described("marathon", &MARATHON),
             _ => subcommand.clone(),
         })
         .collect();
@@ -136,7 +137,7 @@ mod tests {
     #[test]
     fn every_supported_flag_is_described_once_and_leads_to_itself() {
         command_line().debug_assert();
-        for program in [&MASTER, &AGENT] {
+        for program in [&MASTER, &AGENT, &MARATHON] {
             let described = described("described", program);
             let names: Vec<_> =
                 described.get_arguments().map(|argument| argument.get_id()).collect();

@@ -91,7 +91,7 @@ fn every_flag_of_the_originals_has_a_row() {
 
 #[test]
 fn a_name_leads_to_one_flag() {
-    for group in MASTER.groups.iter().chain(AGENT.groups) {
+    for group in MASTER.groups.iter().chain(AGENT.groups).chain(MARATHON.groups) {
         let mut names = BTreeSet::new();
         for flag in group.flags() {
             for name in std::iter::once(&flag.name).chain(flag.aliases) {
@@ -119,7 +119,7 @@ fn the_packaged_settings_start_a_master_and_an_agent_for_this_machine_alone() {
 #[test]
 fn the_defaults_are_those_of_the_cores() {
     let node = Start::default().master();
-    let config = node.marathon.config(&node.mesos, "127.0.0.1");
+    let config = node.marathon.config(None, "127.0.0.1");
     assert_eq!(config.core, marathon_core::Settings::default());
     let mut core = master_core::Config::new(Default::default(), Default::default());
     let default = format!("{core:?}");
@@ -183,7 +183,7 @@ fn flags_are_taken_in_each_spelling_of_the_originals() {
 fn older_behaviour_is_switched_on_or_said_to_be_gone() {
     let start = Start::with(&["--deprecated_features=text_plain_tasks,marathon_1_4_fields,other"]);
     let node = start.master();
-    assert!(node.marathon.config(&node.mesos, "127.0.0.1").core.old_app_form);
+    assert!(node.marathon.config(None, "127.0.0.1").core.old_app_form);
     let warnings = start.warnings();
     assert_eq!(warnings.len(), 1, "{warnings:?}");
     assert!(warnings[0].contains("`--deprecated_features=other` has no effect"), "{warnings:?}");
@@ -388,7 +388,7 @@ fn an_impossible_list_of_masters_is_refused_in_one_sentence() {
     let two = "server.1=a:2888:3888\nserver.2=b:2888:3888\n";
     for (words, zoo, cure) in [
         ("--zk=zk://a,b,c/mesos --quorum=1", "", "which is 3; give 2"),
-        ("--zk=zk://a,b,c/mesos --quorum=3", "", "which is 3; give 2"),
+        ("--zk=zk://a,b,c/mesos --quorum=3 --myid=1", "", "which is 3; give 2"),
         ("--quorum=2", "", "which is 1; give 1"),
         ("--zk=zk://a:1,a:2,c/mesos", "", "two masters would use a:2888"),
         ("--zk=zk://0.0.0.0,b,c/mesos", "", "its real address"),
@@ -425,7 +425,7 @@ fn the_guides_files_start_one_master_and_its_agent_however_they_were_saved() {
         assert_eq!(mesos.hostname.as_deref(), Some("182.48.115.233"));
         assert_eq!(mesos.cluster.as_deref(), Some("demo"));
         assert_eq!(topology.masters[&1].host, "182.48.115.233");
-        let config = marathon.config(&mesos, "another");
+        let config = marathon.config(mesos.zk.as_ref(), "another");
         assert_eq!(config.hostname, "182.48.115.233");
         assert_eq!(config.master, "zk://182.48.115.233:2181/mesos");
         assert_eq!(config.zk, "zk://182.48.115.233:2181/marathon");
@@ -454,6 +454,15 @@ fn start_lines_of_the_originals_are_taken_without_a_word() {
     let read = agent(&start.sources()).unwrap();
     assert_eq!(read.warnings, [""; 0]);
     assert_eq!(read.flags.executor_registration_timeout.0.as_secs(), 600);
+}
+
+#[test]
+fn marathon_alone_needs_a_master() {
+    assert!(
+        problems_of(marathon(&Start::default().sources()))[0].contains("`--master` is missing")
+    );
+    let start = Start::default().file("/etc/mesos/zk", "zk://a/prod/\n");
+    assert_eq!(marathon(&start.sources()).unwrap().flags.master.url().unwrap().path(), "/prod");
 }
 
 #[test]

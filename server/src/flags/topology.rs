@@ -15,6 +15,17 @@ pub(crate) struct Topology {
     pub(crate) is_numbered: bool,
     /// This master's number, if it was given.
     pub(crate) myid: Option<u8>,
+    /// Set if the hosts of `--zk` may be only a ZooKeeper. That depends on this machine's address, which is chosen later.
+    pub(crate) meeting: Option<Meeting>,
+}
+
+/// What applies if the masters may have to find each other through ZooKeeper.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Meeting {
+    /// The number of masters that `--quorum` implies.
+    pub(crate) founders: usize,
+    /// What is wrong with `--zk` if it turns out to be the list of masters.
+    pub(crate) problem: Option<String>,
 }
 
 impl Topology {
@@ -35,8 +46,21 @@ impl Topology {
             ));
         }
         let masters = if is_numbered { files.servers } else { of_url };
-        let topology = Self { masters, is_numbered, myid: flags.myid.or(files.myid) };
-        problems.extend(topology.problem(flags.quorum));
+        let topology =
+            Self { masters, is_numbered, myid: flags.myid.or(files.myid), meeting: None };
+        let problem = topology.problem(flags.quorum);
+        // A master with a number claims an entry of the list, even if it does not have that address, as behind NAT.
+        if let Some(quorum @ 2..=128) = flags.quorum
+            && flags.zk.is_some()
+            && !is_numbered
+            && topology.myid.is_none()
+        {
+            return Self {
+                meeting: Some(Meeting { founders: 2 * quorum - 1, problem }),
+                ..topology
+            };
+        }
+        problems.extend(problem);
         if flags.join && !topology.has_several() {
             problems
                 .push("`--join` needs the list of all masters, in `--zk` or zoo.cfg".to_owned());

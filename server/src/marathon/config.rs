@@ -2,6 +2,10 @@
 
 use std::time::Duration;
 
+use bytes::Bytes;
+use tokio::sync::watch;
+
+use crate::discovery::Latch;
 use crate::web::AllowedOrigin;
 
 /// Marathon's configuration; the defaults are those of the original's flags.
@@ -27,6 +31,10 @@ pub(crate) struct MarathonConfig {
     pub(crate) allowed_origins: Vec<AllowedOrigin>,
     /// `--event_stream_max_outstanding_messages`.
     pub(crate) event_stream_capacity: usize,
+    /// `MasterInfo` of the leading master, if that does not belong to this process's cluster.
+    pub(crate) leading_master: Option<watch::Receiver<Option<Bytes>>>,
+    /// The latch that this Marathon must hold to lead.
+    pub(crate) latch: Option<Latch>,
     /// Settings of the core.
     pub(crate) core: marathon_core::Settings,
 }
@@ -45,6 +53,8 @@ impl MarathonConfig {
             failover_timeout: Duration::from_secs(604_800),
             allowed_origins: Vec::new(),
             event_stream_capacity: 1_024,
+            leading_master: None,
+            latch: None,
             core: marathon_core::Settings::default(),
         }
     }

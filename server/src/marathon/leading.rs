@@ -26,6 +26,7 @@ use crate::leader;
 const INBOX: usize = 4_096;
 
 /// What a candidate for leadership needs.
+#[derive(Clone)]
 pub(super) struct Candidate {
     pub(super) session: Session,
     pub(super) config: MarathonConfig,
@@ -67,6 +68,25 @@ impl leader::Candidate for Candidate {
 }
 
 impl Candidate {
+    /// Campaigns until the process stops. If there is a latch, it does so only while it holds that.
+    pub(super) async fn campaign(self) {
+        let until = |stop: CancellationToken| {
+            let candidate = Self { stop: stop.clone(), ..self.clone() };
+            Box::pin(leader::campaign(candidate, self.session.clone(), stop))
+        };
+        let Some(latch) = &self.config.latch else { return until(self.stop.clone()).await };
+        let address = self.config.address();
+        while let Some(mut held) = self.stop.run_until_cancelled(latch.acquire(&address)).await {
+            let term = self.stop.child_token();
+            let mut campaign = until(term.clone());
+            tokio::select! {
+                () = &mut campaign => return,
+                () = held.lost() => term.cancel(),
+            }
+            campaign.await;
+        }
+    }
+
     async fn run_core(&self, core: Marathon, leadership: &Leadership) {
         let (handle, inbox) = driver::channel(&core, INBOX, leadership.lease());
         let (calls, outgoing) = scheduler::calls();
@@ -80,7 +100,11 @@ impl Candidate {
         let scheduler = Scheduler {
             config: self.config.clone(),
             core: handle.clone(),
-            master: self.session.leader(Election::Mesos),
+            master: self
+                .config
+                .leading_master
+                .clone()
+                .unwrap_or_else(|| self.session.leader(Election::Mesos)),
             calls: outgoing,
         };
         let journal = Fenced::new(self.session.clone(), leadership);

@@ -14,8 +14,8 @@ use crate::cluster_secret::ClusterSecret;
 use crate::flags::{self, AgentFlags};
 use crate::web::{Access, Site, listen};
 
-/// Reads the secret given by the agent's flags. If there is none and the master is known to be on another machine,
-/// fails at once.
+/// Reads the secret given by the agent's flags. If there is none and `--master` names another machine, fails at
+/// once. The link checks again for every master that it finds later.
 async fn agent_secret(flags: &AgentFlags) -> anyhow::Result<Option<Arc<ClusterSecret>>> {
     if let Some(path) = &flags.cluster_secret_file {
         return Ok(Some(Arc::new(ClusterSecret::read(path)?)));
@@ -25,9 +25,13 @@ async fn agent_secret(flags: &AgentFlags) -> anyhow::Result<Option<Arc<ClusterSe
         let addresses = tokio::net::lookup_host(&master).await;
         let is_elsewhere =
             addresses.is_ok_and(|mut found| !found.any(|address| address.ip().is_loopback()));
+        let named = match flags.master.url() {
+            Some(url) => url.to_string(),
+            None => format!("the master at {master}"),
+        };
         anyhow::ensure!(
             !is_elsewhere,
-            "the master at {master} is on another machine; start this agent with --cluster_secret_file and a copy of the master's secret"
+            "{named} is on another machine; start this agent with --cluster_secret_file and a copy of the master's secret"
         );
     }
     Ok(None)
@@ -72,6 +76,7 @@ fn agent_config(
         port: flags.advertise_port.unwrap_or(flags.port),
         hostname: address.hostname.clone(),
         masters: flags.master.addresses(),
+        zk: flags.master.url().cloned(),
         cluster_secret,
         work_dir: flags.work_dir.clone(),
         resources: flags.resources.value.clone(),
@@ -129,6 +134,7 @@ pub(crate) async fn agent(flags: AgentFlags) -> anyhow::Result<()> {
     let hosts = flags.allowed_hosts.0;
     let access = Access::new(address.ip(), hosts, flags.access_control_allow_origin.0)
         .with_member(&config.hostname);
+    // Only configured hosts are trusted: whoever can write to ZooKeeper can announce any name there.
     let access = config.masters.iter().fold(access, |access, master| access.with_member(master));
     let service =
         agent::start(config, Clock, process.tracker.clone(), process.stop.clone()).await?;

@@ -119,7 +119,7 @@ pub(super) async fn start(
 }
 
 /// While startup is blocked, answers every request with the reason. Returns when the process is told to stop.
-async fn explain_the_wait(
+pub(super) async fn explain_the_wait(
     mut waiting_for: watch::Receiver<Option<String>>,
     ports: &[(TcpListener, Access)],
     follow_stdin: bool,

@@ -1,95 +1,80 @@
 //! `ekiden master`: starts the Mesos master, Marathon and their consoles from the flags.
 
 use std::net::SocketAddr;
-use std::sync::Arc;
-use std::time::Duration;
 
-use axum::Router;
-use coordination::{Election, Node};
-use store::History;
+use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tracing::warn;
-use wire::console::Topic;
 
 use super::address::{self, Address, AddressFlags, System as _, ThisMachine};
+use super::parts::{self, ConsolePorts, Parts};
 use super::position::Position;
-use super::{Process, joining, warn_when_closed, warn_when_open};
-use crate::build_info::{Build, MESOS_VERSION};
-use crate::clock::Clock;
-use crate::cluster_secret::ClusterSecret;
-use crate::console::apps::{AppsConsole, MasterFiles};
-use crate::console::cluster::{ClusterConsole, Past, ProcessFacts};
-use crate::console::{self, ChangeFeed, Changes, ConsoleConfig};
-use crate::flags::{self, MasterAddress, MasterNode, ZkUrl};
-use crate::leader::Forwarder;
+use super::{Process, joining, meeting, warn_when_closed, warn_when_open};
+use crate::flags::{MasterNode, Server};
 use crate::marathon::MarathonConfig;
-use crate::master::{self, MasterConfig};
-use crate::members::{self, Backups};
-use crate::web::{Access, Site, authority, listen};
-use crate::{history, marathon};
-
-/// How long rendering waits for data before sending the page anyway.
-const PAGE_DEADLINE: Duration = Duration::from_millis(300);
-/// How often the consoles are notified of changes to the masters. Under load, replication lag changes constantly.
-const MASTERS_REFRESH: Duration = Duration::from_secs(1);
+use crate::web::{Access, listen};
 
 /// Runs a master node until it is told to stop.
-pub(crate) async fn master(settings: MasterNode) -> anyhow::Result<()> {
-    let (flags, address) = (&settings.mesos, choose_address(&settings)?);
-    let stored = coordination::stored_node(&flags.work_dir);
-    let position =
-        Position::find(&settings.topology, flags.peer_port, &address, stored, &ThisMachine)?;
-    let config = settings.marathon.config(flags, &address.hostname);
-    let marathon_ip = settings.marathon.http_address.unwrap_or(address.listen);
-    let mut ports = Vec::new();
-    for socket in [
-        SocketAddr::new(address.listen, flags.port),
-        SocketAddr::new(marathon_ip, settings.marathon.http_port),
-    ] {
-        let access =
-            Access::new(socket.ip(), flags.allowed_hosts.0.clone(), config.allowed_origins.clone());
-        let masters = settings.topology.masters.values().map(|server| &server.host);
-        let names = [&address.hostname, &config.hostname].into_iter().chain(masters);
-        let listener = listen::bind(socket).await?;
-        if ports.is_empty() || marathon_ip != address.listen {
-            warn_when_open(socket);
-        }
-        ports.push((listener, names.fold(access, |access, name| access.with_member(name))));
+pub(crate) async fn master(mut settings: MasterNode) -> anyhow::Result<()> {
+    let (address, follow_stdin) = (choose_address(&settings)?, settings.mesos.follow_stdin);
+    let config = settings.marathon.config(settings.mesos.zk.as_ref(), &address.hostname);
+    let mut ports = bind(&settings, &address, &config).await?;
+    let (report, waiting_for) = watch::channel(None);
+    tokio::select! {
+        met = meeting::meet(&mut settings, &address, report) => met?,
+        stopped = joining::explain_the_wait(waiting_for, &ports, follow_stdin) => return stopped,
     }
+    warn_of_another_master(&settings);
+    let MasterNode { mesos: flags, marathon, topology } = &settings;
+    for (_, access) in &mut ports {
+        let masters = topology.masters.values();
+        *access = masters.fold(access.clone(), |access, master| access.with_member(&master.host));
+    }
+    let stored = coordination::stored_node(&flags.work_dir);
+    let position = Position::find(topology, flags.peer_port, &address, stored, &ThisMachine)?;
     let peer_listener = joining::bind(&settings, &address, &position).await?;
     let secret = joining::secret(&settings, &address, &position)?;
     let node_config = joining::config(&settings, position, peer_listener, secret.as_deref());
-    let Some(node) = joining::start(node_config, &ports, flags.follow_stdin).await? else {
+    let Some(node) = joining::start(node_config, &ports, follow_stdin).await? else {
         return Ok(());
     };
 
-    let process = Process::new(flags.follow_stdin);
-    // Nothing can be stored once the replicated log has ended.
-    let (log_ended, stop) = (node.stopped(), process.stop.clone());
-    process.spawn(async move {
-        log_ended.await;
-        stop.cancel();
-    });
-    let (history, writer) = history::open(&flags.work_dir, flags.history_bounds(), Clock);
-    // If the writer fails, records are skipped and counted; nothing else depends on it.
-    process.tracker.spawn(writer.run(process.stop.clone().cancelled_owned()));
-    process.spawn(history::share(node.cluster(), history.clone()));
-    let key = Arc::new(ClusterSecret::of_masters(secret.as_deref(), node.cluster().id()));
-    let parts = Parts {
-        settings: &settings,
-        node: &node,
-        process: &process,
-        history,
-        key: Arc::clone(&key),
-    };
-    let routers = [parts.mesos_router(&address, secret), parts.marathon_router(config)];
-    let site = |((listener, access), router): ((_, Access), _)| {
-        (listener, Site::new(router, access.trusting(Arc::clone(&key))))
-    };
-    let outcome = process.serve(ports.into_iter().zip(routers).map(site).collect()).await;
-    let failure = node.failure();
-    node.shutdown().await;
-    failure.map_or(outcome, |reason| Err(anyhow::anyhow!(reason)))
+    let process = Process::new(follow_stdin);
+    let consoles = ConsolePorts { cluster: flags.port, apps: marathon.http_port };
+    let bounds = flags.history_bounds();
+    let parts = Parts::start(&node, &process, &flags.work_dir, bounds, secret.as_deref(), consoles);
+    let mut routers = vec![parts.mesos_router(flags, &address, secret)];
+    if flags.services.has_marathon() {
+        routers.push(parts.marathon_router(config, marathon.announced_in(flags.zk.as_ref())));
+    }
+    let sites = parts.into_sites(ports, routers);
+    parts::serve(process, node, sites).await
+}
+
+/// Binds the port of the Mesos master, and then Marathon's unless it is left out.
+async fn bind(
+    MasterNode { mesos: flags, marathon, .. }: &MasterNode,
+    address: &Address,
+    config: &MarathonConfig,
+) -> anyhow::Result<Vec<(TcpListener, Access)>> {
+    let mut sockets = vec![SocketAddr::new(address.listen, flags.port)];
+    if flags.services.has_marathon() {
+        sockets.push(SocketAddr::new(
+            marathon.http_address.unwrap_or(address.listen),
+            marathon.http_port,
+        ));
+    }
+    let mut ports = Vec::new();
+    for socket in sockets {
+        let listener = listen::bind(socket).await?;
+        if ports.is_empty() || socket.ip() != address.listen {
+            warn_when_open(socket);
+        }
+        let access =
+            Access::new(socket.ip(), flags.allowed_hosts.0.clone(), config.allowed_origins.clone());
+        ports.push((listener, access.with_member(&address.hostname).with_member(&config.hostname)));
+    }
+    Ok(ports)
 }
 
 /// Chooses the address of a master node, and warns about flags that name other machines.
@@ -107,176 +92,23 @@ fn choose_address(settings: &MasterNode) -> anyhow::Result<Address> {
     };
     let address = Address::choose(&flags, &ThisMachine);
     warn_when_closed(&address, &flags);
-    warn_of_other_clusters(settings);
     Ok(address)
 }
 
-/// Warns about flags that name no master of this cluster. No external ZooKeeper or Mesos is used.
-fn warn_of_other_clusters(MasterNode { mesos, marathon, topology }: &MasterNode) {
-    let named = [
-        ("--zk", mesos.zk.as_ref().map(ZkUrl::servers)),
-        ("Marathon's --zk", marathon.zk.as_ref().map(ZkUrl::servers)),
-        ("Marathon's --master", marathon.master.as_ref().map(MasterAddress::servers)),
-    ];
-    let is_listed =
-        |host: &str| topology.has_several() && topology.masters.values().any(|it| it.host == host);
-    for (flag, servers) in named {
-        if let Some(servers @ [first, ..]) = servers
-            && !servers
-                .iter()
-                .any(|server| is_listed(&server.host) || ThisMachine.is_here(&server.host))
-        {
-            warn!(
-                "{flag} names `{}`, which is not this machine; ignoring that host, because the master and Marathon run in this process",
-                first.host
-            );
-        }
-    }
-}
-
-/// Dependencies shared by the services on both ports.
-struct Parts<'a> {
-    settings: &'a MasterNode,
-    node: &'a Node,
-    process: &'a Process,
-    history: History,
-    /// The key that only masters know.
-    key: Arc<ClusterSecret>,
-}
-
-impl Parts<'_> {
-    /// The Mesos master and the cluster console: everything on 5050.
-    fn mesos_router(&self, address: &Address, secret: Option<Arc<ClusterSecret>>) -> Router {
-        let Self { settings: MasterNode { mesos: flags, .. }, node, process, history, .. } = self;
-        let build = Build::this();
-        let port = flags.advertise_port.unwrap_or(flags.port);
-        let mut config =
-            MasterConfig::new(address.ip, port, address.hostname.clone(), build.clone());
-        config.cluster = flags.cluster.clone();
-        config.cluster_secret = secret;
-        config.flags = flags::shown(&flags::MASTER, flags, address.listen);
-        flags.set_core(&mut config.core);
-        let server = authority(&address.hostname, port);
-        let facts = ProcessFacts {
-            cluster: flags.cluster.clone(),
-            server: server.clone(),
-            version: MESOS_VERSION.to_owned(),
-            built_ms: u64::try_from(build.at.as_millis()).ok(),
-            built_by: build.by,
-            started_ms: wall_ms(),
-            open_without_credentials: !address.listen.is_loopback(),
-            storage: node.session().storage().clone(),
-            masters: Some(node.cluster()),
-        };
-        let (tracker, stop) = (process.tracker.clone(), process.stop.clone());
-        let ours = history::cluster_routes(history.clone()).merge(members::routes(node.cluster()));
-        let service = master::start(node.session(), config, Clock, tracker, stop, ours);
-        let published = service.handle.subscribe();
-        let (feed, changes) = self.change_feed();
-        let past = self.record_tasks(&published, &feed);
-        process.spawn(console::zookeeper::mark_changes(node.cluster(), feed.clone()));
-        process.spawn(console::cluster::mark_changes(published.clone(), feed));
-        let backend = Arc::new(ClusterConsole::new(published.clone(), facts).with_past(past));
-        let console = console::cluster_router(backend, changes, self.consoles(None));
-        let forwarder =
-            self.forwarder(Election::Mesos, server, move || published.borrow().is_some());
-        service.router.merge(forwarder.before(console))
-    }
-
-    /// Records ended tasks, and gives the console the tasks recorded by earlier masters.
-    fn record_tasks(&self, published: &console::cluster::Published, feed: &ChangeFeed) -> Past {
-        let (publish, earlier) = watch::channel(Arc::default());
-        self.process.spawn(history::follow_tasks(
-            published.clone(),
-            self.history.clone(),
-            publish,
-            Clock,
-        ));
-        let past = Past { earlier, status: self.history.status() };
-        self.process.spawn(console::cluster::mark_past(past.clone(), feed.clone()));
-        past
-    }
-
-    /// Marathon and the application console: everything on 8080.
-    fn marathon_router(&self, config: MarathonConfig) -> Router {
-        let Self { settings, node, process, history, .. } = self;
-        let (address, stop) = (config.address(), process.stop.clone());
-        let backups = Backups::new(node.cluster(), &settings.mesos.work_dir);
-        let marathon::Service { router, handle } = marathon::start(
-            node.session(),
-            config,
-            Clock,
-            &process.tracker,
-            stop,
-            history.clone(),
-            backups,
+/// Warns if Marathon's `--master` does not lead to this cluster.
+fn warn_of_another_master(MasterNode { mesos, marathon, topology }: &MasterNode) {
+    let is_ours = |server: &Server| {
+        let of_zk = mesos.zk.iter().flat_map(|url| url.servers());
+        topology.masters.values().chain(of_zk).any(|known| known.host == server.host)
+            || ThisMachine.is_here(&server.host)
+    };
+    if let Some(master) = &marathon.master
+        && mesos.services.has_marathon()
+        && !master.servers().iter().any(is_ours)
+    {
+        warn!(
+            "ignoring Marathon's --master, which names `{}`: the built-in Marathon uses its own cluster; for another one, run `ekiden marathon`",
+            master.servers()[0].host
         );
-        process.spawn(history::follow_changes(handle.clone(), history.clone(), Clock));
-        let (feed, changes) = self.change_feed();
-        process.spawn(console::apps::mark_changes(handle.leading(), feed));
-        let subscribed = handle.clone();
-        let files = MasterFiles::new(Arc::new(move || {
-            subscribed.snapshot()?.master.as_ref().map(ToString::to_string)
-        }));
-        let apps = AppsConsole::new(Arc::new(handle.clone()), files)
-            .with_history(history.clone())
-            .with_masters(node.cluster());
-        let console =
-            console::apps_router(Arc::new(apps), changes, self.consoles(Some(router.clone())));
-        self.forwarder(Election::Marathon, address, move || handle.snapshot().is_some())
-            .before(router.merge(console))
     }
-
-    fn consoles(&self, marathon: Option<Router>) -> ConsoleConfig {
-        ConsoleConfig {
-            cluster_port: self.settings.mesos.port,
-            apps_port: self.settings.marathon.http_port,
-            deadline: PAGE_DEADLINE,
-            wall_ms: Arc::new(wall_ms),
-            stop: self.process.stop.clone(),
-            form_token: self.key.sign(&[b"forms"]).to_string().into(),
-            marathon,
-        }
-    }
-
-    fn forwarder(
-        &self,
-        election: Election,
-        address: String,
-        is_ready: impl Fn() -> bool + Send + Sync + 'static,
-    ) -> Forwarder {
-        Forwarder {
-            election,
-            session: self.node.session(),
-            cluster: self.node.cluster(),
-            is_ready: Box::new(is_ready),
-            key: Arc::clone(&self.key),
-            address,
-            stop: self.process.stop.clone(),
-        }
-    }
-
-    /// A console's change feed, already subscribed to free disk space and to the masters' status.
-    fn change_feed(&self) -> (ChangeFeed, Changes) {
-        let (feed, changes) = ChangeFeed::new();
-        let (mut storage, cluster, marker) =
-            (self.node.session().storage().clone(), self.node.cluster(), feed.clone());
-        self.process.spawn(async move {
-            let mut shown = console::masters(Some(&cluster));
-            loop {
-                let has_storage_changed =
-                    tokio::time::timeout(MASTERS_REFRESH, storage.changed()).await.is_ok();
-                if std::mem::replace(&mut shown, console::masters(Some(&cluster))) != shown
-                    || has_storage_changed
-                {
-                    marker.mark(&[Topic::Leader]);
-                }
-            }
-        });
-        (feed, changes)
-    }
-}
-
-fn wall_ms() -> u64 {
-    u64::try_from(Clock.wall().as_millis()).unwrap_or(0)
 }

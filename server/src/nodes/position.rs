@@ -6,6 +6,9 @@ use coordination::NodeId;
 use super::address::{Address, System};
 use crate::flags::{Server, Topology};
 
+pub(super) const NOT_LISTED: &str =
+    "this machine is not in the list of masters; add it, or set --ip or --hostname to its entry";
+
 /// This master's place in its cluster.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Position {
@@ -23,7 +26,7 @@ impl Position {
         stored: Option<NodeId>,
         system: &impl System,
     ) -> anyhow::Result<Self> {
-        let Topology { masters, is_numbered, myid } = topology;
+        let Topology { masters, is_numbered, myid, .. } = topology;
         let given = myid.map(|number| NodeId(number.into()));
         if !topology.has_several() {
             let port = masters.values().next().map_or(peer_port, |server| server.port);
@@ -31,19 +34,9 @@ impl Position {
             let node = stored.or(given).unwrap_or(NodeId(1));
             return Ok(Self { node, peer: Server { host: address.hostname.clone(), port } });
         }
-        let is_elsewhere =
-            |server: &&Server| system.addresses(&server.host).iter().any(|ip| !ip.is_loopback());
-        let is_own = |server: &Server| {
-            let listens_on = |ip| address.listen.is_unspecified() && system.is_own(ip);
-            server.host == address.hostname
-                || system
-                    .addresses(&server.host)
-                    .into_iter()
-                    .any(|ip| ip == address.own || ip == address.ip || listens_on(ip))
-        };
         let own: Vec<u8> = masters
             .iter()
-            .filter(|(_, server)| is_own(server))
+            .filter(|(_, server)| is_own(server, address, system))
             .map(|(number, _)| *number)
             .collect();
         let listed = match (&own[..], *myid) {
@@ -54,15 +47,13 @@ impl Position {
             }
             ([found], _) => *found,
             (_, Some(myid)) => myid,
-            ([], None) => bail!(
-                "this machine is not in the list of masters; add it, or set --ip or --hostname to its entry"
-            ),
+            ([], None) => bail!(NOT_LISTED),
             (_, None) => bail!(
                 "this machine is in the list of masters more than once; choose its entry with --myid"
             ),
         };
         if address.listen.is_loopback()
-            && let Some(other) = masters.values().find(is_elsewhere)
+            && let Some(other) = masters.values().find(|server| is_elsewhere(server, system))
         {
             bail!(
                 "this master would listen only on {}, which {} cannot reach; set --ip",
@@ -83,6 +74,21 @@ impl Position {
     }
 }
 
+/// Whether a listed host stands for the node at `address`.
+pub(super) fn is_own(server: &Server, address: &Address, system: &impl System) -> bool {
+    let listens_on = |ip| address.listen.is_unspecified() && system.is_own(ip);
+    server.host == address.hostname
+        || system
+            .addresses(&server.host)
+            .into_iter()
+            .any(|ip| ip == address.own || ip == address.ip || listens_on(ip))
+}
+
+/// Whether a listed host has an address other than loopback.
+pub(super) fn is_elsewhere(server: &Server, system: &impl System) -> bool {
+    system.addresses(&server.host).iter().any(|ip| !ip.is_loopback())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -93,8 +99,10 @@ mod tests {
         let masters =
             (1..=3).map(|n| (n, Server { host: format!("127.0.0.{n}"), port: 2888 })).collect();
         let flags = AddressFlags { ip: Some([127, 0, 0, last].into()), ..AddressFlags::default() };
-        let (topology, address) =
-            (Topology { masters, is_numbered, myid }, Address::choose(&flags, &ThisMachine));
+        let (topology, address) = (
+            Topology { masters, is_numbered, myid, ..Topology::default() },
+            Address::choose(&flags, &ThisMachine),
+        );
         let found = Position::find(&topology, 2888, &address, stored.map(NodeId), &ThisMachine);
         found.map_or_else(|error| error.to_string(), |position| position.node.to_string())
     }

@@ -2,23 +2,34 @@
 //!
 //! With several masters, the agent long-polls each of them for a new leader. Until one is reported, it tries the
 //! masters in turn and follows their redirects.
+//!
+//! While no host of a `zk://` URL answers as a master, the agent also polls the masters that are announced in that
+//! ZooKeeper. Epochs always come from the masters, because the zxids of another ZooKeeper say nothing about them.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::StreamExt as _;
+use futures_util::future::join_all;
+use futures_util::stream::FuturesUnordered;
 use http::{Method, StatusCode};
 use tokio::net::TcpStream;
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use wire::members::{LEADER_PATH, LEADER_WAIT, Leader};
 
 use super::CONNECT_TIMEOUT;
+use crate::discovery::ZooKeeper;
+use crate::flags::ZkUrl;
 use crate::web::client;
 
 /// Pause before a master that did not answer is asked again.
 const RETRY: Duration = Duration::from_millis(500);
+/// How often an agent that uses ZooKeeper checks whether it still has to.
+const RECHECK: Duration = Duration::from_secs(5);
 
 /// Chooses the master to connect to.
 pub(super) struct Detector {
@@ -29,11 +40,13 @@ pub(super) struct Detector {
     is_following_redirect: bool,
     /// Whether the last attempt went to the reported leader.
     has_tried_leader: bool,
+    failed: Arc<Notify>,
 }
 
 impl Detector {
     pub(super) fn start(
         masters: Vec<String>,
+        zk: Option<ZkUrl>,
         tracker: &TaskTracker,
         stop: &CancellationToken,
     ) -> Self {
@@ -43,6 +56,12 @@ impl Detector {
                 stop.clone().run_until_cancelled_owned(follow(master.clone(), report.clone())),
             );
         }
+        let failed = Arc::new(Notify::new());
+        if let Some(url) = zk {
+            let zookeeper = ZooKeeper::new(url, tracker);
+            let fallback = fall_back(zookeeper, masters.clone(), Arc::clone(&failed), report);
+            tracker.spawn(stop.clone().run_until_cancelled_owned(fallback));
+        }
         let masters = masters.into_iter().cycle();
         Self {
             masters,
@@ -50,6 +69,7 @@ impl Detector {
             redirect: None,
             is_following_redirect: false,
             has_tried_leader: false,
+            failed,
         }
     }
 
@@ -69,6 +89,11 @@ impl Detector {
     pub(super) fn redirect(&mut self, leader: &str) -> bool {
         self.redirect = (!self.is_following_redirect).then(|| leader.to_owned());
         self.redirect.is_some()
+    }
+
+    /// Notes that an attempt has failed, which may mean that the masters are not on the listed hosts.
+    pub(super) fn note_failure(&self) {
+        self.failed.notify_one();
     }
 
     /// Resolves once a leader was reported since the last attempt began.
@@ -95,6 +120,68 @@ async fn news(mut newest: watch::Receiver<Option<Leader>>, matters: impl Fn(&Lea
         }
     }
     std::future::pending().await
+}
+
+/// Uses ZooKeeper only while none of the `listed` masters answers, so that a failover causes no flood of sessions.
+async fn fall_back(
+    zookeeper: ZooKeeper,
+    listed: Vec<String>,
+    failed: Arc<Notify>,
+    report: watch::Sender<Option<Leader>>,
+) {
+    loop {
+        if !any_answers(&listed).await {
+            let (publish, announced) = watch::channel(Vec::new());
+            let publish = |masters: Vec<Bytes>| {
+                publish.send_replace(
+                    masters.iter().filter_map(|info| crate::master::address(info)).collect(),
+                );
+            };
+            let answered = async {
+                while !any_answers(&listed).await {
+                    sleep(RECHECK).await;
+                }
+            };
+            tokio::select! {
+                () = zookeeper.follow_masters(&publish) => {}
+                () = follow_announced(announced, &report) => {}
+                () = answered => {}
+            }
+        }
+        failed.notified().await;
+    }
+}
+
+async fn any_answers(masters: &[String]) -> bool {
+    let mut answers: FuturesUnordered<_> =
+        masters.iter().map(|master| timeout(CONNECT_TIMEOUT, ask(master, 0))).collect();
+    while let Some(answer) = answers.next().await {
+        if matches!(answer, Ok(Ok(_))) {
+            return true;
+        }
+    }
+    false
+}
+
+/// Follows all announced masters, because a crashed leader's node stays the oldest until its session expires.
+async fn follow_announced(
+    mut announced: watch::Receiver<Vec<String>>,
+    report: &watch::Sender<Option<Leader>>,
+) {
+    loop {
+        let masters = announced.borrow_and_update().clone();
+        let has_masters = !masters.is_empty();
+        if has_masters {
+            // A cluster that was founded anew starts with lower epochs, which the old report would hide.
+            report.send_replace(None);
+        }
+        let following = join_all(masters.into_iter().map(|master| follow(master, report.clone())));
+        tokio::select! {
+            _ = following, if has_masters => {}
+            Ok(()) = announced.changed() => {}
+            else => return,
+        }
+    }
 }
 
 /// Reports every leader that `master` learns of.

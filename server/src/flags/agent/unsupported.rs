@@ -2,8 +2,8 @@
 
 use crate::flags::Flag;
 use crate::flags::reasons::{
-    LOG_IS_UNBUFFERED, NO_ACCOUNTS, NO_DRIVER, NO_MODULES, NO_PROFILER, NO_TLS,
-    NO_V0_AUTHENTICATION, NO_ZK_SESSIONS, STDERR_ONLY,
+    FIXED_ZK_SESSIONS, LOG_IS_UNBUFFERED, NO_ACCOUNTS, NO_DRIVER, NO_MODULES, NO_PROFILER, NO_TLS,
+    NO_V0_AUTHENTICATION, STDERR_ONLY,
 };
 
 const NO_IMAGES: &[&str] = &["the Docker Engine pulls and stores images"];
@@ -168,5 +168,5 @@ pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
     Flag::ignored("xfs_kill_containers", NO_XFS).switch("false"),
     Flag::ignored("xfs_project_range", NO_XFS),
     Flag::ignored("xfs_quota_headroom", NO_XFS),
-    Flag::ignored("zk_session_timeout", NO_ZK_SESSIONS),
+    Flag::ignored("zk_session_timeout", FIXED_ZK_SESSIONS),
 ];

@@ -1,7 +1,7 @@
 //! Flags of Marathon that are not supported, with the reasons.
 
 use crate::flags::Flag;
-use crate::flags::reasons::{NO_ACCOUNTS, NO_TLS, NO_ZK_SESSIONS};
+use crate::flags::reasons::{FIXED_ZK_SESSIONS, NO_ACCOUNTS, NO_TLS};
 
 const NO_TUNING: &[&str] = &["it tunes internals of the original that do not exist here"];
 const NO_LIMIT: &[&str] = &["there is no such limit"];
@@ -79,7 +79,7 @@ pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
     Flag::ignored("logger", &["Marathon logs to standard error, which the service manager can forward"]).switch("false"),
     Flag::ignored("logstash", SENDS_ITS_OWN_LOG),
     Flag::ignored("maintenance_mode", &["maintenance windows are not supported"]).switch("true"),
-    Flag::ignored("marathon_store_timeout", NO_ZK_SESSIONS),
+    Flag::ignored("marathon_store_timeout", NO_ZK_NODES),
     Flag::ignored("max_actor_startup_time", NO_TUNING),
     Flag::ignored("max_apps", NO_LIMIT),
     Flag::ignored("max_parallel_offers", NO_TUNING),
@@ -153,11 +153,11 @@ pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
     Flag::ignored("tracing", NO_TUNING).switch("false").aliases(&["enable_tracing"]),
     Flag::ignored("zk_compression", NO_ZK_NODES).switch("true"),
     Flag::ignored("zk_compression_threshold", NO_ZK_NODES),
-    Flag::ignored("zk_connection_timeout", NO_ZK_SESSIONS),
+    Flag::ignored("zk_connection_timeout", FIXED_ZK_SESSIONS),
     Flag::ignored("zk_max_concurrency", NO_ZK_NODES),
     Flag::ignored("zk_max_node_size", NO_ZK_NODES),
-    Flag::ignored("zk_operation_base_retry_sleep_ms", NO_ZK_SESSIONS),
-    Flag::ignored("zk_operation_max_retries", NO_ZK_SESSIONS),
-    Flag::ignored("zk_session_timeout", NO_ZK_SESSIONS),
-    Flag::ignored("zk_timeout", NO_ZK_SESSIONS),
+    Flag::ignored("zk_operation_base_retry_sleep_ms", FIXED_ZK_SESSIONS),
+    Flag::ignored("zk_operation_max_retries", FIXED_ZK_SESSIONS),
+    Flag::ignored("zk_session_timeout", FIXED_ZK_SESSIONS),
+    Flag::ignored("zk_timeout", FIXED_ZK_SESSIONS),
 ];

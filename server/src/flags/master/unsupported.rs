@@ -2,8 +2,8 @@
 
 use crate::flags::Flag;
 use crate::flags::reasons::{
-    LOG_IS_UNBUFFERED, NO_ACCOUNTS, NO_DRIVER, NO_MODULES, NO_PROFILER, NO_TLS,
-    NO_V0_AUTHENTICATION, NO_ZK_SESSIONS, STDERR_ONLY,
+    FIXED_ZK_SESSIONS, LOG_IS_UNBUFFERED, NO_ACCOUNTS, NO_DRIVER, NO_MODULES, NO_PROFILER, NO_TLS,
+    NO_V0_AUTHENTICATION, STDERR_ONLY,
 };
 
 pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
@@ -64,5 +64,5 @@ pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
     Flag::ignored("webui_dir", &["the consoles are built into the program"]),
     Flag::ignored("weights", &["all roles have the same weight"]),
     Flag::refused("whitelist", &["offers cannot be limited to a list of agents, so tasks would start on machines that are not in the list; stop the agents there"]).default("*"),
-    Flag::ignored("zk_session_timeout", NO_ZK_SESSIONS),
+    Flag::ignored("zk_session_timeout", FIXED_ZK_SESSIONS),
 ];

@@ -62,6 +62,10 @@ fn told(program: &Program, start: &Start) -> Result<(Vec<String>, Vec<String>), 
         let read = agent(&start.sources()).map_err(problems)?;
         return Ok((read.in_force, read.warnings));
     }
+    if program.name == MARATHON.name {
+        let read = marathon(&start.sources()).map_err(problems)?;
+        return Ok((read.in_force, read.warnings));
+    }
     let read = master(&start.sources()).map_err(problems)?;
     Ok((read.in_force, read.warnings))
 }
@@ -70,7 +74,7 @@ fn told(program: &Program, start: &Start) -> Result<(Vec<String>, Vec<String>), 
 fn given(program: &Program, group: &Group, flag: &Flag, value: &str) -> Vec<(Start, String)> {
     let base = || match flag.name {
         "master" => Start::default(),
-        _ if program.name == AGENT.name => Start::with(&["--master=127.0.0.1:5050"]),
+        _ if program.name != MASTER.name => Start::with(&["--master=127.0.0.1:5050"]),
         _ => Start::default(),
     };
     let shown = if flag.is_secret { "***" } else { value };
@@ -91,7 +95,7 @@ fn given(program: &Program, group: &Group, flag: &Flag, value: &str) -> Vec<(Sta
 }
 
 fn each(check: impl Fn(&Program, &Group, &Flag)) {
-    for program in [&MASTER, &AGENT] {
+    for program in [&MASTER, &AGENT, &MARATHON] {
         for group in program.groups {
             group.flags().for_each(|flag| check(program, group, flag));
         }

@@ -1,0 +1,234 @@
+//! Masters, agents and Marathon find each other through Apache ZooKeeper.
+
+use std::{fs, process::Stdio, time::Duration};
+
+use anyhow::{Context, Result, ensure};
+use end2end::{
+    cluster, commands,
+    curl::{get, send},
+    network::Network,
+    waiting::until,
+    zookeeper::{Kind, Servers},
+};
+use serde_json::{Value, json};
+use tempfile::TempDir;
+use tokio::process::{Child, Command};
+use zookeeper_client::{Acls, Client, CreateMode, Error};
+
+const PATIENCE: Duration = Duration::from_secs(60);
+/// Not the standard port, so that only ZooKeeper can tell it.
+const MASTER_PORT: u16 = 5151;
+const AGENT: u8 = 11;
+const LATCH: &str = "/marathon/leader-curator";
+
+/// Daemons that are known by the last part of their address, and their ZooKeeper.
+struct Daemons {
+    apache: Servers,
+    client: Client,
+    network: Network,
+    folder: TempDir,
+}
+
+impl Daemons {
+    async fn prepare() -> Result<Self> {
+        let apache = Servers::start(Kind::Apache, 1, &[]).await?;
+        let connector = Client::connector().with_session_timeout(PATIENCE);
+        let client = Box::pin(connector.connect(&apache.address(0).to_string())).await?;
+        Ok(Self {
+            apache,
+            client,
+            network: Network::take()?,
+            folder: TempDir::with_prefix("ekiden-")?,
+        })
+    }
+
+    fn zk(&self, flag: &str, path: &str) -> String {
+        format!("--{flag}=zk://ops:sesame@{}{path}", self.apache.address(0))
+    }
+
+    fn start(&self, role: &str, host: u8, more: &[&str]) -> Result<Child> {
+        let folder = self.folder.path();
+        let log = fs::File::create(folder.join(format!("{host}.log")))?;
+        let listen = if role == "marathon" { "http_address" } else { "ip" };
+        Command::new(cluster::program()?)
+            .args([role, "--follow_stdin"])
+            .arg(format!("--{listen}={}", self.network.address(host)))
+            .arg(format!("--work_dir={}/{role}-{host}", folder.display()))
+            .args(more)
+            .env("EKIDEN_CONFIG_ROOT", folder)
+            .stdin(Stdio::piped())
+            .stderr(log)
+            .kill_on_drop(true)
+            .spawn()
+            .with_context(|| format!("could not start the {role}"))
+    }
+
+    fn master(&self, host: u8, path: &str, flag: &str) -> Result<Child> {
+        self.start("master", host, &[&self.zk("zk", path), &format!("--port={MASTER_PORT}"), flag])
+    }
+
+    fn agent(&self, path: &str) -> Result<Child> {
+        self.start(
+            "agent",
+            AGENT,
+            &[&self.zk("master", path), "--containerizers=mesos", "--no-switch_user"],
+        )
+    }
+
+    fn url(&self, host: u8, port: u16, path: &str) -> String {
+        format!("http://{}:{port}{path}", self.network.address(host))
+    }
+
+    fn log(&self, host: u8) -> String {
+        fs::read_to_string(self.folder.path().join(format!("{host}.log"))).unwrap_or_default()
+    }
+
+    async fn says(&self, host: u8, words: &str) -> Result<()> {
+        until(&format!("the log says `{words}`"), PATIENCE, async || {
+            ensure!(self.log(host).contains(words), "{}", self.log(host));
+            Ok(())
+        })
+        .await
+    }
+
+    /// Waits until exactly one child of `folder` has `label` in its name, and returns its path and data.
+    async fn node(&self, folder: &str, label: &str) -> Result<(String, String)> {
+        until(&format!("{folder} has one `{label}` node"), PATIENCE, async || {
+            let mut names = self.client.list_children(folder).await?;
+            names.retain(|name| name.contains(label));
+            ensure!(names.len() == 1, "{names:?}\n{}", self.log(1));
+            let path = format!("{folder}/{}", names[0]);
+            let (data, _) = self.client.get_data(&path).await?;
+            Ok((path, String::from_utf8(data)?))
+        })
+        .await
+    }
+
+    /// Waits until one of the masters leads with an active agent, and returns that master.
+    async fn leader(&self) -> Result<u8> {
+        until("the agent is active", PATIENCE, async || {
+            for host in 1..=3 {
+                let reply = get(&self.url(host, MASTER_PORT, "/slaves")).await;
+                if reply.is_ok_and(|reply| reply.body.contains("\"active\":true")) {
+                    return Ok(host);
+                }
+            }
+            anyhow::bail!("{}\n{}", self.log(1), self.log(AGENT))
+        })
+        .await
+    }
+
+    /// Waits until the Marathon on `host` runs one instance of a command.
+    async fn runs_an_app(&self, host: u8) -> Result<()> {
+        let url = self.url(host, 8080, "/v2/apps/nap");
+        let app = json!({"id": "/nap", "cmd": "sleep 300", "cpus": 0.01, "mem": 16});
+        until("the app runs", PATIENCE, async || {
+            let reply = get(&url).await?;
+            if reply.status == 404 {
+                send("POST", &self.url(host, 8080, "/v2/apps"), &app).await?.expect(201)?;
+            }
+            ensure!(reply.expect(200)?["app"]["tasksRunning"] == 1, "{}", reply.body);
+            Ok(())
+        })
+        .await
+        .with_context(|| self.log(host))
+    }
+}
+
+impl Drop for Daemons {
+    fn drop(&mut self) {
+        commands::end_all(self.folder.path());
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn three_daemons_find_each_other_and_run_an_app() -> Result<()> {
+    let daemons = Daemons::prepare().await?;
+    let (client, path) = (&daemons.client, "/prod/mesos");
+    let _agent = daemons.agent(path)?;
+    let _master = daemons.master(1, path, "--services=mesos")?;
+    daemons.leader().await?;
+    ensure!(get(&daemons.url(1, 8080, "/ping")).await.is_err(), "the built-in Marathon runs");
+
+    // The credentials protect the master's node, which comes back if it is lost.
+    let (node, info) = daemons.node(path, "json.info_").await?;
+    assert_eq!(serde_json::from_str::<Value>(&info)?["address"]["port"], MASTER_PORT);
+    assert_eq!(client.delete(&node, None).await, Err(Error::NoAuth));
+    client.auth("digest", b"ops:sesame").await?;
+    client.delete(&node, None).await?;
+    daemons.node(path, "json.info_").await?;
+
+    // Marathon waits for the holder of the latch.
+    let open = CreateMode::Persistent.with_acls(Acls::anyone_all());
+    let original = format!("{LATCH}/_c_original-latch-0000000000");
+    client.mkdir(LATCH, &open).await?;
+    client.create(&original, b"original:8080", &open).await?;
+    let latch = daemons.zk("zk", "/marathon");
+    let mut first = daemons.start("marathon", 21, &[&daemons.zk("master", path), &latch])?;
+    daemons.says(21, "original:8080 holds the latch").await?;
+    assert_eq!(get(&daemons.url(21, 8080, "/v2/apps")).await?.status, 503);
+    client.delete(&original, None).await?;
+    daemons.runs_an_app(21).await?;
+    assert_eq!(get(&daemons.url(21, 8080, "/ui/apps")).await?.status, 200);
+    let (node, holder) = daemons.node(LATCH, "-latch-").await?;
+    assert_eq!(holder, format!("{}:8080", daemons.network.address(21)));
+
+    let flags = get(&daemons.url(1, MASTER_PORT, "/flags")).await?.body;
+    let info = get(&daemons.url(21, 8080, "/v2/info")).await?.body;
+    for text in [flags, info, daemons.log(1), daemons.log(AGENT), daemons.log(21)] {
+        ensure!(!text.contains("sesame"), "the password is shown: {text}");
+    }
+
+    // It steps down when it loses the latch, and leads again when it has it back.
+    client.delete(&node, None).await?;
+    daemons.says(21, "Marathon is no longer the leader").await?;
+    daemons.runs_an_app(21).await?;
+
+    // A Marathon with another state takes over only when the operator allows it.
+    let by_address = format!("--master={}:{MASTER_PORT}", daemons.network.address(1));
+    let _second = daemons.start("marathon", 22, &[&by_address, &latch])?;
+    drop(first.stdin.take());
+    daemons.says(22, "delete /marathon/ekiden-owner").await?;
+    client.delete("/marathon/ekiden-owner", None).await?;
+    daemons.runs_an_app(22).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn three_masters_found_one_cluster_and_the_agent_follows_a_failover() -> Result<()> {
+    let mut daemons = Daemons::prepare().await?;
+    let master = |daemons: &Daemons, host| daemons.master(host, "/mesos", "--quorum=2");
+    let mut masters = vec![master(&daemons, 1)?];
+    daemons.says(1, "waiting for 3 masters to register").await?;
+    masters.extend([master(&daemons, 2)?, master(&daemons, 3)?]);
+    let _agent = daemons.agent("/mesos")?;
+    three_vote(&daemons, 1).await?;
+    daemons.node(LATCH, "-latch-").await?;
+
+    let _fourth = master(&daemons, 4)?;
+    daemons.says(4, "`ekiden member add 4 ").await?;
+    // A URL that names the master itself is still the list of masters.
+    let itself = format!("--zk=zk://{}/mesos", daemons.network.address(5));
+    let _mistaken = daemons.start("master", 5, &[&itself, "--quorum=2"])?;
+    daemons.says(5, "`--quorum=2` does not fit").await?;
+
+    let old = daemons.leader().await?;
+    masters[usize::from(old) - 1].kill().await?;
+    assert_ne!(daemons.leader().await?, old);
+
+    // A restart does not need ZooKeeper.
+    daemons.apache.kill(0).await?;
+    let _again = master(&daemons, old)?;
+    three_vote(&daemons, old).await
+}
+
+async fn three_vote(daemons: &Daemons, host: u8) -> Result<()> {
+    until("three masters vote", PATIENCE, async || {
+        let list = get(&daemons.url(host, MASTER_PORT, "/ekiden/v1/members")).await?.expect(200)?;
+        let members = list["members"].as_array().context("no list of members")?;
+        let votes = |member: &&Value| member["role"] == "leader" || member["role"] == "follower";
+        ensure!(members.iter().filter(votes).count() == 3, "{list}");
+        Ok(())
+    })
+    .await
+    .with_context(|| daemons.log(host))
+}

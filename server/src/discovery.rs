@@ -1,0 +1,66 @@
+//! Finds and announces daemons through the ZooKeeper that a `zk://` URL names, with the nodes that the originals use.
+//!
+//! Invariant: only addresses are kept there. State, epochs and the elections among the masters stay in our own log, so
+//! running masters and agents do not depend on that ZooKeeper.
+
+mod connection;
+mod latch;
+mod leaders;
+mod roster;
+
+use std::time::Duration;
+
+use tokio_util::task::TaskTracker;
+use tracing::warn;
+use zookeeper_client::Error;
+
+use self::connection::Connection;
+pub(crate) use self::connection::Role;
+pub(crate) use self::latch::Latch;
+pub(crate) use self::roster::{Applicant, Roster};
+use crate::flags::ZkUrl;
+
+/// Pause between a failed session and the next.
+const RETRY: Duration = Duration::from_secs(1);
+
+/// A path in a ZooKeeper, which may be Apache's or this cluster's own.
+#[derive(Debug, Clone)]
+pub(crate) struct ZooKeeper {
+    url: ZkUrl,
+    /// Keeps a stopping process alive until its sessions are closed.
+    tracker: TaskTracker,
+}
+
+impl ZooKeeper {
+    pub(crate) fn new(url: ZkUrl, tracker: &TaskTracker) -> Self {
+        Self { url, tracker: tracker.clone() }
+    }
+
+    /// Runs `work` in one new session after another until it succeeds. Ephemeral nodes end with their session, so a
+    /// failed attempt needs no cleaning up.
+    async fn retry<T, F>(&self, purpose: &str, work: impl Fn(Connection) -> F) -> T
+    where
+        F: Future<Output = anyhow::Result<T>>,
+    {
+        let mut reported = String::new();
+        loop {
+            let reason = match Box::pin(async { work(Connection::open(self).await?).await }).await {
+                Ok(outcome) => return outcome,
+                Err(error) => explain(&error),
+            };
+            if reason != reported {
+                warn!("cannot {purpose} in {}, retrying: {reason}", self.url);
+                reported = reason;
+            }
+            tokio::time::sleep(RETRY).await;
+        }
+    }
+}
+
+fn explain(error: &anyhow::Error) -> String {
+    match error.downcast_ref() {
+        Some(Error::NoAuth) => "access is denied; check the credentials in the URL, and note that Ekiden's own ZooKeeper reserves /mesos and /marathon".to_owned(),
+        Some(Error::Timeout) => "no server answers".to_owned(),
+        _ => format!("{error:#}"),
+    }
+}

@@ -1,0 +1,162 @@
+//! One ZooKeeper session, and the election nodes of Mesos and Marathon as it sees them.
+//!
+//! Source: apache/mesos: src/zookeeper/group.cpp; apache/curator: `LeaderLatch`.
+
+use std::time::Duration;
+
+use tokio_util::sync::{CancellationToken, DropGuard};
+use zookeeper_client::{Acl, Acls, Client, CreateMode, CreateOptions, Error, Permission};
+
+use super::ZooKeeper;
+use crate::flags::ZkUrl;
+
+/// The default of both Mesos and Marathon.
+const SESSION_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long a stopping process waits for a session to close.
+const CLOSED_WITHIN: Duration = Duration::from_secs(1);
+
+/// What Mesos gives its nodes if the URL has credentials.
+static EVERYONE_READ_CREATOR_ALL: [Acl; 2] = [
+    Acl::new_const(Permission::READ, "world", "anyone"),
+    Acl::new_const(Permission::ALL, "auth", ""),
+];
+
+/// The daemon that an election node stands for.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Role {
+    Master,
+    Marathon,
+}
+
+impl Role {
+    /// What precedes the sequence number in a node's name.
+    fn label(self) -> &'static str {
+        match self {
+            Self::Master => "json.info_",
+            Self::Marathon => "latch-",
+        }
+    }
+}
+
+/// A session, which is closed when this value is dropped.
+pub(super) struct Connection {
+    pub(super) client: Client,
+    pub(super) url: ZkUrl,
+    _in_use: DropGuard,
+}
+
+impl Connection {
+    pub(super) async fn open(ZooKeeper { url, tracker }: &ZooKeeper) -> Result<Self, Error> {
+        // Many Mesos clusters still run ZooKeeper 3.4, and later versions understand its requests.
+        let mut connector =
+            Client::connector().with_session_timeout(SESSION_TIMEOUT).with_server_version(3, 4, 0);
+        if let Some(credentials) = url.credentials() {
+            connector = connector.with_auth("digest", credentials.as_bytes());
+        }
+        let servers: Vec<_> = url.servers().iter().map(ToString::to_string).collect();
+        let client = Box::pin(connector.connect(&servers.join(","))).await?;
+        let (mut state, dropped) = (client.state_watcher(), CancellationToken::new());
+        let _in_use = dropped.clone().drop_guard();
+        // The client closes its session in the background. If the process exited first, its nodes would stay behind.
+        tracker.spawn(async move {
+            dropped.cancelled().await;
+            if !state.state().is_terminated() {
+                let _ = tokio::time::timeout(CLOSED_WITHIN, state.changed()).await;
+            }
+        });
+        Ok(Self { client, url: url.clone(), _in_use })
+    }
+
+    pub(super) fn options(&self, mode: CreateMode) -> CreateOptions<'static> {
+        mode.with_acls(match self.url.credentials() {
+            Some(_) => Acls::new(&EVERYONE_READ_CREATOR_ALL),
+            None => Acls::anyone_all(),
+        })
+    }
+
+    /// The parent of a role's election nodes.
+    pub(super) fn folder(&self, role: Role) -> String {
+        match role {
+            Role::Master => self.url.path().to_owned(),
+            Role::Marathon => child(self.url.path(), "leader-curator"),
+        }
+    }
+
+    /// Like [`Self::folder`], but creates it if it is missing.
+    pub(super) async fn make_folder(&self, role: Role) -> Result<String, Error> {
+        let folder = self.folder(role);
+        // Below a protected parent, creating is denied even if the node exists.
+        if self.client.check_stat(&folder).await?.is_none() {
+            self.client.mkdir(&folder, &self.options(CreateMode::Persistent)).await?;
+        }
+        Ok(folder)
+    }
+
+    /// Creates an election node and returns its path.
+    pub(super) async fn enter(&self, role: Role, content: &[u8]) -> Result<String, Error> {
+        let name = match role {
+            Role::Master => role.label().to_owned(),
+            Role::Marathon => format!("_c_{}-{}", uuid::Uuid::new_v4(), role.label()),
+        };
+        let prefix = child(&self.make_folder(role).await?, &name);
+        let options = self.options(CreateMode::EphemeralSequential);
+        let (_, number) = self.client.create(&prefix, content, &options).await?;
+        Ok(format!("{prefix}{number}"))
+    }
+
+    /// The paths of a role's election nodes, the leader's first.
+    pub(super) async fn candidates(&self, role: Role) -> Result<Vec<String>, Error> {
+        let folder = self.folder(role);
+        let names = found(self.client.list_children(&folder).await)?.unwrap_or_default();
+        Ok(in_order(role, &folder, &names))
+    }
+
+    /// The data of a node, if it exists.
+    pub(super) async fn read(&self, path: &str) -> Result<Option<Vec<u8>>, Error> {
+        Ok(found(self.client.get_data(path).await)?.map(|(data, _)| data))
+    }
+
+    /// Returns when a node no longer exists, and fails when the session ends.
+    pub(super) async fn deleted(&self, path: &str) -> Result<(), Error> {
+        while let Some((.., watcher)) = found(self.client.get_and_watch_data(path).await)? {
+            watcher.changed().await;
+        }
+        Ok(())
+    }
+}
+
+/// Turns the error for a missing node into `None`.
+pub(super) fn found<T>(answer: Result<T, Error>) -> Result<Option<T>, Error> {
+    match answer {
+        Err(Error::NoNode) => Ok(None),
+        answer => answer.map(Some),
+    }
+}
+
+pub(super) fn child(folder: &str, name: &str) -> String {
+    format!("{}/{name}", folder.trim_end_matches('/'))
+}
+
+/// The paths of the election nodes among the children of `folder`, by sequence number.
+pub(super) fn in_order(role: Role, folder: &str, names: &[String]) -> Vec<String> {
+    let number = |name: &str| name.rsplit_once(role.label())?.1.parse::<i64>().ok();
+    let mut names: Vec<_> = names.iter().filter_map(|name| Some((number(name)?, name))).collect();
+    names.sort_unstable();
+    names.into_iter().map(|(_, name)| child(folder, name)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_sequence_number_orders_election_nodes() {
+        let names =
+            ["_c_a-latch-02", "log_replicas", "json.info_07", "_c_b-latch-01"].map(str::to_owned);
+        assert_eq!(
+            in_order(Role::Marathon, "/m", &names),
+            ["/m/_c_b-latch-01", "/m/_c_a-latch-02"]
+        );
+        assert_eq!(in_order(Role::Master, "/", &names), ["/json.info_07"]);
+    }
+}

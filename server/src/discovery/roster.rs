@@ -1,0 +1,162 @@
+//! How masters that no configuration lists learn of each other: each adds its peer address to one persistent node.
+//!
+//! Invariant: the list only grows, by writes that check its version, and the first write fixes the number of founders.
+//! So all founders start with the same list, from which only one cluster can result.
+
+use std::time::Duration;
+
+use anyhow::{anyhow, ensure};
+use serde::{Deserialize, Serialize};
+use zookeeper_client::{CreateMode, Error};
+
+use super::connection::{Connection, Role, child, found};
+use super::{ZooKeeper, explain};
+
+/// Name of the node. Mesos' detectors skip it, because it does not end with a number.
+const NODE: &str = "ekiden-masters";
+/// How often a waiting master reads the list.
+const POLL: Duration = Duration::from_millis(250);
+
+/// The masters that have registered.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Roster {
+    /// How many of the first masters found the cluster.
+    pub(crate) founders: usize,
+    /// Their peer addresses. A master's number is its position, starting at 1.
+    pub(crate) masters: Vec<String>,
+}
+
+/// A master that looks for the others.
+#[derive(Debug)]
+pub(crate) struct Applicant {
+    /// `HOST:PORT` of its peer port.
+    pub(crate) address: String,
+    /// The number of masters that its `--quorum` implies.
+    pub(crate) founders: usize,
+    /// `--join`.
+    pub(crate) joins: bool,
+    /// Whether its work directory belongs to a cluster already.
+    pub(crate) has_data: bool,
+}
+
+impl Roster {
+    fn is_complete(&self) -> bool {
+        self.masters.len() >= self.founders
+    }
+
+    /// Adds a master unless it is listed. Returns whether the list has changed.
+    fn admit(&mut self, own: &Applicant, has_leader: bool) -> anyhow::Result<bool> {
+        ensure!(
+            self.is_complete() || !has_leader,
+            "a master of an existing cluster leads there; to found another cluster, choose another path"
+        );
+        if self.masters.contains(&own.address) {
+            return Ok(false);
+        }
+        ensure!(
+            !own.has_data,
+            "{} is not registered there, but its work directory belongs to a cluster; restore its earlier settings, or empty the directory",
+            own.address
+        );
+        if self.is_complete() {
+            ensure!(
+                own.joins,
+                "the cluster there has the masters {}; to add this one, run `ekiden member add {} {}` and start it with --join",
+                self.masters.join(", "),
+                self.masters.len() + 1,
+                own.address
+            );
+        } else {
+            ensure!(!own.joins, "there is no cluster to join; to found one, start without --join");
+            ensure!(
+                self.founders == own.founders,
+                "the others wait for {} masters, and this one for {}; give all the same --quorum",
+                self.founders,
+                own.founders
+            );
+        }
+        self.masters.push(own.address.clone());
+        Ok(true)
+    }
+}
+
+impl ZooKeeper {
+    /// Registers a master, and returns once all founders have registered. Until then, `waiting` is told the reason.
+    ///
+    /// # Errors
+    /// If the master is refused or ZooKeeper fails. There is no retry, because the URL may be a mistaken list of masters.
+    pub(crate) async fn register(
+        &self,
+        own: &Applicant,
+        waiting: impl Fn(String),
+    ) -> anyhow::Result<Roster> {
+        let registered = async { register(&Connection::open(self).await?, own, waiting).await };
+        Box::pin(registered).await.map_err(|error| anyhow!(explain(&error)))
+    }
+}
+
+async fn register(
+    connection: &Connection,
+    own: &Applicant,
+    waiting: impl Fn(String),
+) -> anyhow::Result<Roster> {
+    let (client, options) = (&connection.client, connection.options(CreateMode::Persistent));
+    let path = child(&connection.make_folder(Role::Master).await?, NODE);
+    loop {
+        // Read this first: a leader that results from the list is then never seen with an incomplete list.
+        let has_leader = !connection.candidates(Role::Master).await?.is_empty();
+        let stored = found(client.get_data(&path).await)?;
+        let mut roster = match &stored {
+            Some((data, _)) => serde_json::from_slice(data)
+                .map_err(|error| anyhow!("{path} is not a list of masters: {error}"))?,
+            None => Roster { founders: own.founders, masters: Vec::new() },
+        };
+        if roster.admit(own, has_leader)? {
+            let data = serde_json::to_vec(&roster)?;
+            let written = match stored {
+                Some((_, stat)) => {
+                    client.set_data(&path, &data, Some(stat.version)).await.map(drop)
+                }
+                None => client.create(&path, &data, &options).await.map(drop),
+            };
+            match written {
+                Err(Error::BadVersion | Error::NodeExists) => continue,
+                written => written?,
+            }
+        }
+        if roster.is_complete() {
+            return Ok(roster);
+        }
+        waiting(format!(
+            "waiting for {} masters to register in {}; so far: {}",
+            roster.founders,
+            connection.url,
+            roster.masters.join(", ")
+        ));
+        tokio::time::sleep(POLL).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn nobody_who_could_found_a_second_cluster_is_admitted() {
+        let new = || Applicant { address: "n".into(), founders: 3, joins: false, has_data: false };
+        for (listed, own, has_leader, outcome) in [
+            ("a", new(), false, "Ok(true)"),
+            ("a n c", Applicant { has_data: true, ..new() }, true, "Ok(false)"),
+            ("a b c", Applicant { joins: true, ..new() }, true, "Ok(true)"),
+            ("a b c", new(), false, "`ekiden member add 4 n`"),
+            ("n", new(), true, "an existing cluster"),
+            ("a", Applicant { founders: 5, ..new() }, false, "the same --quorum"),
+            ("a", Applicant { joins: true, ..new() }, false, "no cluster to join"),
+            ("a", Applicant { has_data: true, ..new() }, false, "belongs to a cluster"),
+        ] {
+            let masters = listed.split(' ').map(str::to_owned).collect();
+            let found = format!("{:?}", Roster { founders: 3, masters }.admit(&own, has_leader));
+            assert!(found.contains(outcome), "{listed}, {own:?}: {found}");
+        }
+    }
+}

@@ -1,0 +1,22 @@
+//! Flags that Marathon needs only when it does not share the process of a master.
+
+use std::path::PathBuf;
+
+use crate::flags::declare::flags;
+use crate::flags::value::List;
+use crate::web::AllowedHost;
+
+flags! {
+    /// Flags of the process of `ekiden marathon`.
+    pub(crate) struct ProcessFlags {
+        /// Directory for Marathon's state and history.
+        work_dir: PathBuf = "/var/lib/ekiden/marathon";
+        /// Additional names under which browsers and clients reach this machine, such as `ekiden.example.com` or
+        /// `*.example.com`, separated by commas; `*` accepts any name.
+        allowed_hosts: List<AllowedHost> = "";
+        /// Directory to use in place of `/` when looking for the files of the classic packages.
+        config_root: Option<PathBuf> => variables(&["EKIDEN_CONFIG_ROOT"]);
+        /// Stops when standard input closes.
+        follow_stdin: bool = "false" => hidden();
+    }
+}

@@ -1,0 +1,259 @@
+//! Builds the Mesos master, Marathon and their consoles on a running coordination node.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Router;
+use coordination::{Election, Node};
+use store::History;
+use tokio::net::TcpListener;
+use tokio::sync::watch;
+use wire::console::Topic;
+
+use super::Process;
+use super::address::Address;
+use crate::build_info::{Build, MESOS_VERSION};
+use crate::clock::Clock;
+use crate::cluster_secret::ClusterSecret;
+use crate::console::apps::{AppsConsole, MasterFiles};
+use crate::console::cluster::{ClusterConsole, Past, ProcessFacts};
+use crate::console::{self, ChangeFeed, Changes, ConsoleConfig};
+use crate::discovery::ZooKeeper;
+use crate::flags::{self, MasterFlags, ZkUrl};
+use crate::history::{self, Bounds};
+use crate::leader::{self, Forwarder};
+use crate::marathon::{self, MarathonConfig};
+use crate::master::{self, MasterConfig};
+use crate::members::{self, Backups};
+use crate::web::{Access, Site, authority};
+
+/// How long rendering waits for data before sending the page anyway.
+const PAGE_DEADLINE: Duration = Duration::from_millis(300);
+/// How often the consoles are notified of changes to the masters. Under load, replication lag changes constantly.
+const MASTERS_REFRESH: Duration = Duration::from_secs(1);
+
+/// The ports with which the consoles link to each other.
+pub(super) struct ConsolePorts {
+    pub(super) cluster: u16,
+    pub(super) apps: u16,
+}
+
+/// Dependencies shared by the services on both ports.
+pub(super) struct Parts<'a> {
+    work_dir: &'a Path,
+    ports: ConsolePorts,
+    node: &'a Node,
+    process: &'a Process,
+    history: History,
+    /// The key that only masters know.
+    key: Arc<ClusterSecret>,
+}
+
+impl<'a> Parts<'a> {
+    /// Opens the history, and ties the process to the life of the node.
+    pub(super) fn start(
+        node: &'a Node,
+        process: &'a Process,
+        work_dir: &'a Path,
+        bounds: Bounds,
+        secret: Option<&ClusterSecret>,
+        ports: ConsolePorts,
+    ) -> Self {
+        // Nothing can be stored once the replicated log has ended.
+        let (log_ended, stop) = (node.stopped(), process.stop.clone());
+        process.spawn(async move {
+            log_ended.await;
+            stop.cancel();
+        });
+        let (history, writer) = history::open(work_dir, bounds, Clock);
+        // If the writer fails, records are skipped and counted; nothing else depends on it.
+        process.tracker.spawn(writer.run(process.stop.clone().cancelled_owned()));
+        process.spawn(history::share(node.cluster(), history.clone()));
+        let key = Arc::new(ClusterSecret::of_masters(secret, node.cluster().id()));
+        Self { work_dir, ports, node, process, history, key }
+    }
+
+    /// Puts each router on its port.
+    pub(super) fn into_sites(
+        self,
+        ports: Vec<(TcpListener, Access)>,
+        routers: Vec<Router>,
+    ) -> Vec<(TcpListener, Site)> {
+        let site = |((listener, access), router): ((_, Access), _)| {
+            (listener, Site::new(router, access.trusting(Arc::clone(&self.key))))
+        };
+        ports.into_iter().zip(routers).map(site).collect()
+    }
+
+    /// The Mesos master and the cluster console: everything on 5050.
+    pub(super) fn mesos_router(
+        &self,
+        flags: &MasterFlags,
+        address: &Address,
+        secret: Option<Arc<ClusterSecret>>,
+    ) -> Router {
+        let Self { node, process, history, .. } = self;
+        let build = Build::this();
+        let port = flags.advertise_port.unwrap_or(flags.port);
+        let mut config =
+            MasterConfig::new(address.ip, port, address.hostname.clone(), build.clone());
+        config.cluster = flags.cluster.clone();
+        config.cluster_secret = secret;
+        config.flags = flags::shown(&flags::MASTER, flags, address.listen);
+        flags.set_core(&mut config.core);
+        let server = authority(&address.hostname, port);
+        let facts = ProcessFacts {
+            cluster: flags.cluster.clone(),
+            server: server.clone(),
+            version: MESOS_VERSION.to_owned(),
+            built_ms: u64::try_from(build.at.as_millis()).ok(),
+            built_by: build.by,
+            started_ms: wall_ms(),
+            open_without_credentials: !address.listen.is_loopback(),
+            storage: node.session().storage().clone(),
+            masters: Some(node.cluster()),
+        };
+        let (tracker, stop) = (process.tracker.clone(), process.stop.clone());
+        let ours = history::cluster_routes(history.clone()).merge(members::routes(node.cluster()));
+        let service = master::start(node.session(), config, Clock, tracker, stop, ours);
+        let published = service.handle.subscribe();
+        let (feed, changes) = self.change_feed();
+        let past = self.record_tasks(&published, &feed);
+        process.spawn(console::zookeeper::mark_changes(node.cluster(), feed.clone()));
+        process.spawn(console::cluster::mark_changes(published.clone(), feed));
+        let backend = Arc::new(ClusterConsole::new(published.clone(), facts).with_past(past));
+        let console = console::cluster_router(backend, changes, self.consoles(None));
+        let is_ready = move || published.borrow().is_some();
+        self.announce(Election::Mesos, flags.zk.clone(), is_ready.clone());
+        let forwarder = self.forwarder(Election::Mesos, server, is_ready);
+        service.router.merge(forwarder.before(console))
+    }
+
+    /// Records ended tasks, and gives the console the tasks recorded by earlier masters.
+    fn record_tasks(&self, published: &console::cluster::Published, feed: &ChangeFeed) -> Past {
+        let (publish, earlier) = watch::channel(Arc::default());
+        self.process.spawn(history::follow_tasks(
+            published.clone(),
+            self.history.clone(),
+            publish,
+            Clock,
+        ));
+        let past = Past { earlier, status: self.history.status() };
+        self.process.spawn(console::cluster::mark_past(past.clone(), feed.clone()));
+        past
+    }
+
+    /// Marathon and the application console: everything on 8080. The leader is announced in `zk`.
+    pub(super) fn marathon_router(&self, config: MarathonConfig, zk: Option<ZkUrl>) -> Router {
+        let Self { node, process, history, .. } = self;
+        let (address, stop) = (config.address(), process.stop.clone());
+        let backups = Backups::new(node.cluster(), self.work_dir);
+        let marathon::Service { router, handle } = marathon::start(
+            node.session(),
+            config,
+            Clock,
+            &process.tracker,
+            stop,
+            history.clone(),
+            backups,
+        );
+        process.spawn(history::follow_changes(handle.clone(), history.clone(), Clock));
+        let (feed, changes) = self.change_feed();
+        process.spawn(console::apps::mark_changes(handle.leading(), feed));
+        let subscribed = handle.clone();
+        let files = MasterFiles::new(Arc::new(move || {
+            subscribed.snapshot()?.master.as_ref().map(ToString::to_string)
+        }));
+        let apps = AppsConsole::new(Arc::new(handle.clone()), files)
+            .with_history(history.clone())
+            .with_masters(node.cluster());
+        let console =
+            console::apps_router(Arc::new(apps), changes, self.consoles(Some(router.clone())));
+        let is_ready = move || handle.snapshot().is_some();
+        self.announce(Election::Marathon, zk, is_ready.clone());
+        self.forwarder(Election::Marathon, address, is_ready).before(router.merge(console))
+    }
+
+    fn announce(
+        &self,
+        election: Election,
+        url: Option<ZkUrl>,
+        is_ready: impl Fn() -> bool + Send + Sync + 'static,
+    ) {
+        if let Some(url) = url {
+            let zookeeper = ZooKeeper::new(url, &self.process.tracker);
+            self.process.spawn(leader::announce(
+                zookeeper,
+                election,
+                self.node.session(),
+                is_ready,
+            ));
+        }
+    }
+
+    fn consoles(&self, marathon: Option<Router>) -> ConsoleConfig {
+        ConsoleConfig {
+            cluster_port: self.ports.cluster,
+            apps_port: self.ports.apps,
+            deadline: PAGE_DEADLINE,
+            wall_ms: Arc::new(wall_ms),
+            stop: self.process.stop.clone(),
+            form_token: self.key.sign(&[b"forms"]).to_string().into(),
+            marathon,
+        }
+    }
+
+    fn forwarder(
+        &self,
+        election: Election,
+        address: String,
+        is_ready: impl Fn() -> bool + Send + Sync + 'static,
+    ) -> Forwarder {
+        Forwarder {
+            election,
+            session: self.node.session(),
+            cluster: self.node.cluster(),
+            is_ready: Box::new(is_ready),
+            key: Arc::clone(&self.key),
+            address,
+            stop: self.process.stop.clone(),
+        }
+    }
+
+    /// A console's change feed, already subscribed to free disk space and to the masters' status.
+    fn change_feed(&self) -> (ChangeFeed, Changes) {
+        let (feed, changes) = ChangeFeed::new();
+        let (mut storage, cluster, marker) =
+            (self.node.session().storage().clone(), self.node.cluster(), feed.clone());
+        self.process.spawn(async move {
+            let mut shown = console::masters(Some(&cluster));
+            loop {
+                let has_storage_changed =
+                    tokio::time::timeout(MASTERS_REFRESH, storage.changed()).await.is_ok();
+                if std::mem::replace(&mut shown, console::masters(Some(&cluster))) != shown
+                    || has_storage_changed
+                {
+                    marker.mark(&[Topic::Leader]);
+                }
+            }
+        });
+        (feed, changes)
+    }
+}
+
+/// Serves `sites` until the process stops, and then shuts the node down.
+pub(super) async fn serve(
+    process: Process,
+    node: Node,
+    sites: Vec<(TcpListener, Site)>,
+) -> anyhow::Result<()> {
+    let outcome = process.serve(sites).await;
+    let failure = node.failure();
+    Box::pin(node.shutdown()).await;
+    failure.map_or(outcome, |reason| Err(anyhow::anyhow!(reason)))
+}
+
+fn wall_ms() -> u64 {
+    u64::try_from(Clock.wall().as_millis()).unwrap_or(0)
+}
