@@ -70,7 +70,7 @@ pub(crate) struct Cli {
 /// The subcommands.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Runs a master node: the Mesos master on 5050 and Marathon on 8080.
+    /// Runs a master node: ZooKeeper on 2181, the Mesos master on 5050 and Marathon on 8080.
     #[command(disable_help_flag = true)]
     Master(Words),
     /// Runs an agent, which starts containers on this machine for a master.
@@ -165,6 +165,7 @@ pub(crate) struct MasterNode {
     pub(crate) mesos: MasterFlags,
     pub(crate) marathon: MarathonFlags,
     pub(crate) topology: Topology,
+    pub(crate) zookeeper: zookeeper::ZooKeeperFiles,
 }
 
 /// Configuration of `ekiden marathon`.
@@ -210,15 +211,15 @@ pub(crate) fn master(sources: &Sources) -> Result<Read<MasterNode>, Stop> {
     read(&MASTER, sources, |layers| {
         let mesos = MasterFlags::read(&mut layers.reader(0));
         let marathon = MarathonFlags::read(&mut layers.reader(1));
-        let zookeeper = zookeeper::read(&layers.root, &mut layers.problems);
+        let zookeeper = zookeeper::read(&layers.root, &mut layers.problems, &mut layers.warnings);
         layers.problems.extend(mesos.iter().flat_map(MasterFlags::problems));
         layers.problems.extend(marathon.iter().flat_map(MarathonFlags::problems));
         layers.warnings.extend(marathon.iter().flat_map(MarathonFlags::warnings));
-        let topology = Topology::new(mesos.as_ref()?, zookeeper, &mut layers.problems);
+        let topology = Topology::new(mesos.as_ref()?, &zookeeper, &mut layers.problems);
         layers.warnings.extend(topology.warning());
         let mut mesos = mesos?;
         mesos.quorum.get_or_insert(topology.quorum());
-        Some(MasterNode { mesos, marathon: marathon?, topology })
+        Some(MasterNode { mesos, marathon: marathon?, topology, zookeeper })
     })
 }
 

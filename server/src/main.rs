@@ -27,6 +27,7 @@ mod readiness;
 mod shutdown;
 mod web;
 mod zk_cli;
+mod zookeeper;
 
 use std::ffi::OsString;
 use std::io::Write as _;

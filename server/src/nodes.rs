@@ -5,6 +5,7 @@
 
 mod address;
 mod agent;
+mod client_port;
 mod joining;
 mod marathon;
 mod master;

@@ -28,17 +28,26 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 /// Serves clients until `stop` is cancelled. If the server fails, it cancels `stop` itself.
 ///
 /// A port that is taken is only reported, because Mesos and Marathon do not need it.
-pub(crate) fn start(node: &Node, mut settings: Settings, process: Process, tracker: &TaskTracker, stop: CancellationToken) -> io::Result<()> {
+pub(crate) fn start(
+    node: &Node,
+    mut settings: Settings,
+    process: Process,
+    tracker: &TaskTracker,
+    stop: CancellationToken,
+) -> io::Result<()> {
     let address = process.address;
     let listener = match bind(address) {
         Ok(listener) => listener,
         Err(error) => {
-            warn!("cannot serve ZooKeeper clients on {address}: {error}; choose another port with --client_port, or 0 for none");
+            warn!(
+                "cannot serve ZooKeeper clients on {address}: {error}; choose another port with --client_port, or 0 for none"
+            );
             return Ok(());
         }
     };
     let max_files = raise_file_limit();
-    settings.max_connections = settings.max_connections.min(usize::try_from(max_files / 2).unwrap_or(usize::MAX));
+    settings.max_connections =
+        settings.max_connections.min(usize::try_from(max_files / 2).unwrap_or(usize::MAX));
     info!("serving up to {} ZooKeeper clients on {address}", settings.max_connections);
     let clients = node.clients(settings, host::reporter(process, max_files));
     let running = tracker.token();
@@ -69,7 +78,11 @@ fn raise_file_limit() -> u64 {
     getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX)
 }
 
-fn run(listener: std::net::TcpListener, clients: Arc<Clients>, stop: &CancellationToken) -> io::Result<()> {
+fn run(
+    listener: std::net::TcpListener,
+    clients: Arc<Clients>,
+    stop: &CancellationToken,
+) -> io::Result<()> {
     tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(async {
         tokio::select! {
             () = accept(TcpListener::from_std(listener)?, Arc::clone(&clients)) => {}

@@ -34,5 +34,5 @@ mod slow_disk;
 mod starts;
 mod stopped;
 mod up_again;
-mod zookeeper_console;
 mod zk_command;
+mod zookeeper_console;

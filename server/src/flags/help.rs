@@ -151,7 +151,7 @@ The first of these sources that has a value wins:
 5. The default.
 
 Files can contain blank lines and comments: a `#` at the start of a line or after whitespace.
-`/etc/zookeeper/conf/zoo.cfg` and its `myid` are read for the `server.N` lines. With `--config_root=DIR`, all these
+`/etc/zookeeper/conf/zoo.cfg` and its `myid` are [read too](zookeeper.md#settings). With `--config_root=DIR`, all these
 files are read from below `DIR` instead of `/`; the nodes of `ekiden local` read them from below their data directory.
 `/etc/default/marathon` and similar files are meant for the service manager (`EnvironmentFile=`).
 

@@ -11,7 +11,7 @@ use allocator::MinimumAllocatable;
 use super::declare::flags;
 use super::services::Services;
 use super::value::{List, Written};
-use super::{FlagDuration, MesosLevel, ZkUrl};
+use super::{FlagBytes, FlagDuration, MesosLevel, ZkUrl};
 use crate::history::Bounds;
 use crate::web::AllowedHost;
 
@@ -48,6 +48,11 @@ flags! {
         myid: Option<u8>;
         /// Port on which the masters talk to each other, unless `zoo.cfg` names one.
         peer_port: u16 = "2888";
+        /// Port for ZooKeeper clients, or 0 for none. By default `clientPort` of `zoo.cfg`, else this machine's port in
+        /// `--zk`, else 2181.
+        client_port: Option<u16>;
+        /// Memory that ZooKeeper clients may fill with nodes. A write beyond it closes the client's connection.
+        tree_max_bytes: FlagBytes = "1GB";
         /// With an empty work directory, waits for the existing cluster and never founds a new one.
         join: bool = "false";
         /// How long the masters wait for a silent leader, from 100ms to 10secs; a failover takes about twice as long. It

@@ -397,7 +397,7 @@ fn an_impossible_list_of_masters_is_refused_in_one_sentence() {
         ("--myid=3", two, "no master with that number"),
         ("--join", "", "needs the list"),
         ("", "server.1=a:1:2\nserver.1=b:1:2\n", "the same number"),
-        ("", "server.1=a:1:2:observer\n", "observers are not supported"),
+        ("", "server.1=a:1:2:observer\n", "lists only observers"),
     ] {
         let words: Vec<_> = words.split_whitespace().collect();
         let problems = Start::with(&words).file("/etc/zookeeper/conf/zoo.cfg", zoo).problems();
@@ -421,7 +421,7 @@ fn the_guides_files_start_one_master_and_its_agent_however_they_were_saved() {
         };
         let start = on("master-1").file("/etc/mesos-master/cluster", "demo\n");
         assert_eq!(start.warnings(), [""; 0], "{at}");
-        let MasterNode { mesos, marathon, topology } = start.master();
+        let MasterNode { mesos, marathon, topology, .. } = start.master();
         assert_eq!(mesos.hostname.as_deref(), Some("182.48.115.233"));
         assert_eq!(mesos.cluster.as_deref(), Some("demo"));
         assert_eq!(topology.masters[&1].host, "182.48.115.233");

@@ -1,6 +1,6 @@
 //! The masters that the configuration names, from `zoo.cfg` or else from `--zk`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use super::zookeeper::ZooKeeperFiles;
@@ -11,6 +11,8 @@ use super::{MasterFlags, Server};
 pub(crate) struct Topology {
     /// The peer port of each master, by number; empty if the configuration names none.
     pub(crate) masters: BTreeMap<u8, Server>,
+    /// The masters that do not vote.
+    pub(crate) observers: BTreeSet<u8>,
     /// Whether the numbers come from `zoo.cfg`. Positions in `--zk` shift when a master is removed.
     pub(crate) is_numbered: bool,
     /// This master's number, if it was given.
@@ -31,23 +33,30 @@ pub(crate) struct Meeting {
 impl Topology {
     pub(super) fn new(
         flags: &MasterFlags,
-        files: ZooKeeperFiles,
+        files: &ZooKeeperFiles,
         problems: &mut Vec<String>,
     ) -> Self {
         let of_url: BTreeMap<_, _> = (1..=u8::MAX)
             .zip(flags.zk.iter().flat_map(|url| url.on_port(flags.peer_port)))
             .collect();
         let is_numbered = !files.servers.is_empty();
-        if is_numbered && of_url.len() > 1 && of_url.len() != files.servers.len() {
+        // The URL may leave out observers.
+        let counts = files.servers.len() - files.observers.len()..=files.servers.len();
+        if is_numbered && of_url.len() > 1 && !counts.contains(&of_url.len()) {
             problems.push(format!(
                 "`--zk` names {} masters, but zoo.cfg names {}; list the same masters in both",
                 of_url.len(),
                 files.servers.len()
             ));
         }
-        let masters = if is_numbered { files.servers } else { of_url };
-        let topology =
-            Self { masters, is_numbered, myid: flags.myid.or(files.myid), meeting: None };
+        let masters = if is_numbered { files.servers.clone() } else { of_url };
+        let topology = Self {
+            masters,
+            observers: files.observers.clone(),
+            is_numbered,
+            myid: flags.myid.or(files.myid),
+            meeting: None,
+        };
         let problem = topology.problem(flags.quorum);
         // A master with a number claims an entry of the list, even if it does not have that address, as behind NAT.
         if let Some(quorum @ 2..=128) = flags.quorum
@@ -68,9 +77,13 @@ impl Topology {
         topology
     }
 
+    pub(crate) fn voters(&self) -> impl Iterator<Item = (&u8, &Server)> {
+        self.masters.iter().filter(|(number, _)| !self.observers.contains(number))
+    }
+
     /// Number of masters that must agree.
     pub(crate) fn quorum(&self) -> usize {
-        self.masters.len() / 2 + 1
+        self.voters().count() / 2 + 1
     }
 
     pub(crate) fn has_several(&self) -> bool {
@@ -80,7 +93,7 @@ impl Topology {
     fn problem(&self, quorum: Option<usize>) -> Option<String> {
         let servers = || self.masters.values();
         if let Some(given) = quorum.filter(|given| *given != self.quorum()) {
-            let count = self.masters.len().max(1);
+            let count = self.voters().count().max(1);
             return Some(format!(
                 "`--quorum={given}` does not fit the number of masters, which is {count}; give {}, or list all masters in `--zk`",
                 self.quorum()
@@ -108,8 +121,8 @@ impl Topology {
     }
 
     pub(super) fn warning(&self) -> Option<String> {
-        let count = self.masters.len();
-        (self.has_several() && count.is_multiple_of(2)).then(|| {
+        let count = self.voters().count();
+        (count > 1 && count.is_multiple_of(2)).then(|| {
             format!(
                 "{count} masters survive no more failures than {}; use an odd number",
                 count - 1

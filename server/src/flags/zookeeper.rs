@@ -7,7 +7,7 @@ mod options;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-pub(crate) use self::options::ClientOptions;
+use self::options::ClientOptions;
 use super::{Server, file};
 
 /// What the files say about the cluster.

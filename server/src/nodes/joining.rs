@@ -85,7 +85,8 @@ pub(super) fn config(
     secret: Option<&ClusterSecret>,
 ) -> Config {
     let MasterNode { mesos: flags, topology, .. } = settings;
-    let masters = topology.masters.iter().filter(|_| topology.has_several());
+    let masters = topology.voters().filter(|_| topology.has_several());
+    let defaults = Config::new(position.node, &flags.work_dir, || Clock.wall());
     Config {
         network: listener.map(|listener| {
             Arc::new(Tcp::new(listener, secret.map(ClusterSecret::bytes))) as Arc<dyn Network>
@@ -95,10 +96,16 @@ pub(super) fn config(
             .map(|(number, server)| (NodeId((*number).into()), server.to_string()))
             .collect(),
         may_found: !flags.join,
+        is_observer: topology.observers.iter().any(|number| u64::from(*number) == position.node.0),
+        reap_interval: settings
+            .zookeeper
+            .options_of(position.node.0)
+            .reap_interval
+            .unwrap_or(defaults.reap_interval),
         timing: Timing { election_timeout: flags.election_timeout.0 },
         exit_after_durable_write: flags.exit_after_durable_write,
         stall_durable_writes_for: flags.stall_durable_writes_for.clone(),
-        ..Config::new(position.node, &flags.work_dir, || Clock.wall())
+        ..defaults
     }
 }
 

@@ -1,4 +1,4 @@
-//! `ekiden master`: starts the Mesos master, Marathon and their consoles from the flags.
+//! `ekiden master`: starts the ZooKeeper server, the Mesos master, Marathon and their consoles from the flags.
 
 use std::net::SocketAddr;
 
@@ -9,10 +9,11 @@ use tracing::warn;
 use super::address::{self, Address, AddressFlags, System as _, ThisMachine};
 use super::parts::{self, ConsolePorts, Parts};
 use super::position::Position;
-use super::{Process, joining, meeting, warn_when_closed, warn_when_open};
+use super::{Process, client_port, joining, meeting, warn_when_closed, warn_when_open};
 use crate::flags::{MasterNode, Server};
 use crate::marathon::MarathonConfig;
 use crate::web::{Access, listen};
+use crate::zookeeper;
 
 /// Runs a master node until it is told to stop.
 pub(crate) async fn master(mut settings: MasterNode) -> anyhow::Result<()> {
@@ -25,7 +26,7 @@ pub(crate) async fn master(mut settings: MasterNode) -> anyhow::Result<()> {
         stopped = joining::explain_the_wait(waiting_for, &ports, follow_stdin) => return stopped,
     }
     warn_of_another_master(&settings);
-    let MasterNode { mesos: flags, marathon, topology } = &settings;
+    let MasterNode { mesos: flags, marathon, topology, .. } = &settings;
     for (_, access) in &mut ports {
         let masters = topology.masters.values();
         *access = masters.fold(access.clone(), |access, master| access.with_member(&master.host));
@@ -34,12 +35,16 @@ pub(crate) async fn master(mut settings: MasterNode) -> anyhow::Result<()> {
     let position = Position::find(topology, flags.peer_port, &address, stored, &ThisMachine)?;
     let peer_listener = joining::bind(&settings, &address, &position).await?;
     let secret = joining::secret(&settings, &address, &position)?;
+    let client_port = client_port::choose(&settings, &address, &position)?;
     let node_config = joining::config(&settings, position, peer_listener, secret.as_deref());
     let Some(node) = joining::start(node_config, &ports, follow_stdin).await? else {
         return Ok(());
     };
 
     let process = Process::new(follow_stdin);
+    if let Some((limits, place)) = client_port {
+        zookeeper::start(&node, limits, place, &process.tracker, process.stop.clone())?;
+    }
     let consoles = ConsolePorts { cluster: flags.port, apps: marathon.http_port };
     let bounds = flags.history_bounds();
     let parts = Parts::start(&node, &process, &flags.work_dir, bounds, secret.as_deref(), consoles);
@@ -79,7 +84,7 @@ async fn bind(
 
 /// Chooses the address of a master node, and warns about flags that name other machines.
 fn choose_address(settings: &MasterNode) -> anyhow::Result<Address> {
-    let MasterNode { mesos, marathon, topology } = settings;
+    let MasterNode { mesos, marathon, topology, .. } = settings;
     let masters =
         topology.masters.values().filter(|_| topology.is_numbered || topology.has_several());
     let other_names = marathon.hostname.iter().chain(masters.map(|server| &server.host));
@@ -96,7 +101,7 @@ fn choose_address(settings: &MasterNode) -> anyhow::Result<Address> {
 }
 
 /// Warns if Marathon's `--master` does not lead to this cluster.
-fn warn_of_another_master(MasterNode { mesos, marathon, topology }: &MasterNode) {
+fn warn_of_another_master(MasterNode { mesos, marathon, topology, .. }: &MasterNode) {
     let is_ours = |server: &Server| {
         let of_zk = mesos.zk.iter().flat_map(|url| url.servers());
         topology.masters.values().chain(of_zk).any(|known| known.host == server.host)

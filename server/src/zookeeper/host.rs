@@ -57,7 +57,10 @@ fn environment(hostname: String) -> Vec<(&'static str, String)> {
         ("os.name", "Linux".to_owned()),
         ("os.arch", env::consts::ARCH.replace("x86_64", "amd64")),
         ("os.version", sysinfo::System::kernel_version().unwrap_or_default()),
-        ("user.name", env::var("USER").unwrap_or_else(|_| rustix::process::getuid().as_raw().to_string())),
+        (
+            "user.name",
+            env::var("USER").unwrap_or_else(|_| rustix::process::getuid().as_raw().to_string()),
+        ),
         ("user.home", env::home_dir().unwrap_or_default().display().to_string()),
         ("user.dir", env::current_dir().unwrap_or_default().display().to_string()),
     ]
@@ -65,5 +68,8 @@ fn environment(hostname: String) -> Vec<(&'static str, String)> {
 
 fn with_size(folder: &Path) -> (String, u64) {
     let files = fs::read_dir(folder).into_iter().flatten();
-    (folder.display().to_string(), files.filter_map(|file| Some(file.ok()?.metadata().ok()?.len())).sum())
+    (
+        folder.display().to_string(),
+        files.filter_map(|file| Some(file.ok()?.metadata().ok()?.len())).sum(),
+    )
 }

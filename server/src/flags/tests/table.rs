@@ -30,6 +30,7 @@ const SAMPLES: &[(&str, &str)] = &[
     ("logging_level", "error"),
     ("master", "zk://127.0.0.1:2181/mesos"),
     ("myid", "1"),
+    ("client_port", "2182"),
     ("quorum", "1"),
     ("resources", "cpus:4"),
     ("stall_durable_writes_for", "/nowhere"),

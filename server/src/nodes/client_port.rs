@@ -1,0 +1,47 @@
+//! Decides where, and with which limits, a master serves ZooKeeper clients.
+
+use std::net::SocketAddr;
+
+use anyhow::Context as _;
+use tracing::warn;
+use zookeeper_core::sessions::Settings;
+
+use super::address::{Address, System as _, ThisMachine};
+use super::position::{Position, is_own};
+use crate::flags::MasterNode;
+use crate::zookeeper::Process;
+
+const DEFAULT_PORT: u16 = 2181;
+
+/// Returns `None` if the port is turned off.
+pub(super) fn choose(
+    MasterNode { mesos: flags, zookeeper, .. }: &MasterNode,
+    address: &Address,
+    position: &Position,
+) -> anyhow::Result<Option<(Settings, Process)>> {
+    let options = zookeeper.options_of(position.node.0);
+    let listed = || {
+        let mut servers = flags.zk.iter().flat_map(|url| url.servers());
+        Some(servers.find(|server| is_own(server, address, &ThisMachine))?.port)
+    };
+    let port = flags.client_port.or(options.port).or_else(listed).unwrap_or(DEFAULT_PORT);
+    if port == 0 || !flags.services.has_zookeeper() {
+        return Ok(None);
+    }
+    let ip = match options.host {
+        None => address.listen,
+        Some(host) => ThisMachine.addresses(&host).into_iter().next().with_context(|| format!("cannot resolve `{host}`, the client address in zoo.cfg; give an address of this machine"))?,
+    };
+    if ip != address.listen && !ip.is_loopback() {
+        warn!(
+            "zoo.cfg opens port {port} to other machines: anybody who can connect can change nodes that have no ACL"
+        );
+    }
+    let process = Process {
+        address: SocketAddr::new(ip, port),
+        peer_port: position.peer.port,
+        hostname: address.hostname.clone(),
+        work_dir: flags.work_dir.clone(),
+    };
+    Ok(Some((Settings { tree_max_bytes: flags.tree_max_bytes.0, ..options.settings }, process)))
+}
