@@ -4,6 +4,8 @@
 //! cluster reported when it was packed. `cargo xtask data-folder NAME` adds one ([`make`]); see the `README.md` in that
 //! folder.
 
+mod znodes;
+
 use std::{
     fs,
     path::{Path, PathBuf},
@@ -93,8 +95,8 @@ pub async fn unpack(name: &str) -> Result<Cluster> {
     Ok(cluster)
 }
 
-/// What a cluster must report unchanged after every restart and upgrade: ids, app definitions, versions, and ended
-/// tasks.
+/// What a cluster must report unchanged after every restart and upgrade: ids, app definitions, versions, znodes,
+/// and ended tasks.
 pub async fn told(cluster: &Cluster) -> Result<Value> {
     let info = get(&cluster.marathon("/v2/info")).await?.expect(200)?;
     let slaves = crate::curl::get_from_leader(&cluster.master("/slaves")).await?.expect(200)?;
@@ -115,6 +117,7 @@ pub async fn told(cluster: &Cluster) -> Result<Value> {
         "framework": info["frameworkId"],
         "agent": slaves["slaves"][0]["id"],
         "apps": apps,
+        "znodes": znodes::describe(cluster).await?,
         "ended": tasks["rows"],
     }))
 }
@@ -153,7 +156,9 @@ pub async fn make(name: &str) -> Result<()> {
     let asleep =
         json!({"id": format!("/{ASLEEP}"), "cmd": "true", "instances": 0, "labels": {"of": "old"}});
     send("POST", &cluster.marathon("/v2/apps"), &asleep).await?.expect(201)?;
+    let session = znodes::create(&cluster, "in-snapshot").await?;
     grow(&cluster).await?;
+    drop(session);
     cluster.stop().await?;
     // So far the history contains only the tasks and apps that made the log grow.
     for file in ["history.sqlite", "history.sqlite-wal", "history.sqlite-shm"] {
@@ -162,6 +167,7 @@ pub async fn make(name: &str) -> Result<()> {
     cluster.set_masters(3);
     cluster.run().await?;
     live(&cluster).await?;
+    let _session = znodes::create(&cluster, "in-log").await?;
     let mut told = told(&cluster).await?;
     told["running"] = json!({
         BOXED: tasks(&cluster, BOXED).await?, PLAIN: tasks(&cluster, PLAIN).await?,

@@ -22,7 +22,7 @@ async fn ended(cluster: &Cluster) -> Result<Vec<Value>> {
 /// Checks that ids, definitions and versions are unchanged, and that the history still has all tasks that had ended.
 async fn is_as_then(cluster: &Cluster, then: &Value) -> Result<()> {
     let now = data_folders::told(cluster).await?;
-    for part in ["framework", "agent", "apps"] {
+    for part in ["framework", "agent", "apps", "znodes"] {
         ensure!(now[part] == then[part], "{part}: {}\nthen: {}", now[part], then[part]);
     }
     let rows = ended(cluster).await?;
