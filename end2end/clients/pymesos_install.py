@@ -11,6 +11,7 @@ package also contains a parser in plain Python as a fallback, which pymesos supp
 Python files are unpacked, unchanged.
 """
 
+import fcntl
 import os
 import pathlib
 import subprocess
@@ -22,7 +23,7 @@ import venv
 PYMESOS = "pymesos==0.3.15"
 HTTP_PARSER = "http-parser==0.9.0"
 OTHERS = ["addict==2.4.0", "kazoo==2.11.0", "six==1.17.0"]
-CHECK = "import addict, kazoo, pymesos; from http_parser.http import HttpParser"
+CHECK = "import addict, pymesos.detector; from http_parser.http import HttpParser"
 
 # Replaces what http-parser's setup script needs from the removed module.
 IMP = """
@@ -39,6 +40,14 @@ def main():
     if len(sys.argv) != 2:
         sys.exit("usage: pymesos_install.py FOLDER")
     folder = pathlib.Path(sys.argv[1]).absolute()
+    folder.parent.mkdir(parents=True, exist_ok=True)
+    # Tests that run in parallel share the environment.
+    with open(f"{folder}.lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        install(folder)
+
+
+def install(folder):
     python = folder / "bin" / "python"
     if python.exists() and subprocess.call([python, "-c", CHECK]) == 0:
         return

@@ -30,6 +30,7 @@ pub mod shape;
 pub mod small_disk;
 pub mod upgrade;
 pub mod waiting;
+pub mod zookeeper;
 
 use std::path::{Path, PathBuf};
 

@@ -31,6 +31,21 @@ async fn an_unmodified_pymesos_framework_runs_and_kills_a_container() -> Result<
     Ok(())
 }
 
+/// The framework knows only the client port of a master that does not lead.
+#[tokio::test]
+async fn an_unmodified_pymesos_framework_finds_the_leader_through_zookeeper() -> Result<()> {
+    let client = Client::install("pymesos", "pymesos_framework.py").await?;
+    let mut cluster = Cluster::prepare(1, &[])?;
+    cluster.set_masters(3);
+    cluster.run().await?;
+    let first_leads = get(&cluster.master("/slaves")).await?.status == 200;
+    let standby = cluster.network().address(if first_leads { 2 } else { 1 });
+    let told = client.run(&[&format!("zk://{standby}:2181/mesos"), "docker.io/nginx"]).await?;
+    find(&told, "event", "registered")?;
+    find(&told, "event", "finished")?;
+    Ok(())
+}
+
 /// A script based on the Python library `marathon`, whose classes reject unknown members.
 #[tokio::test]
 async fn the_unmodified_python_library_of_marathon_reads_every_answer() -> Result<()> {

@@ -36,3 +36,4 @@ mod stopped;
 mod up_again;
 mod zk_command;
 mod zookeeper_console;
+mod zookeeper;

@@ -21,7 +21,7 @@ mod slowest;
 const LIMIT: Duration = Duration::from_secs(60 * 60);
 
 /// Debian packages that the tests use.
-const PACKAGES: [&str; 8] = [
+const PACKAGES: [&str; 10] = [
     "chromium",
     "chromium-driver",
     "fonts-wqy-zenhei",
@@ -30,6 +30,8 @@ const PACKAGES: [&str; 8] = [
     "iproute2",
     "busybox-static",
     "docker-registry",
+    "zookeeper",
+    "python3-kazoo",
 ];
 
 /// All packages that run on this machine; `frontend` is built for another target.

@@ -1,0 +1,110 @@
+//! The answers to four-letter words have the form that monitoring tools parse.
+
+use anyhow::{Result, ensure};
+use end2end::zookeeper::{Kind, PATIENCE, Servers, four_letters};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::time::timeout;
+
+use super::raw_client::RawClient;
+use super::transcript::compare;
+
+/// The keys of `mntr` that tools read. Apache has hundreds more.
+const METRICS: &str = "server_state avg_latency min_latency max_latency packets_received packets_sent \
+    num_alive_connections outstanding_requests znode_count watch_count ephemerals_count \
+    approximate_data_size open_file_descriptor_count max_file_descriptor_count uptime \
+    global_sessions local_sessions last_client_response_size min_client_response_size \
+    max_client_response_size connection_drop_probability";
+
+/// Words whose answers depend on the machine, with the beginnings of the lines that they must have.
+const BEGINNINGS: [(&str, &str); 4] = [
+    ("mntr", "zk_version\t3.8.0-|zk_watch_count\t1\n"),
+    (
+        "envi",
+        "Environment:|zookeeper.version=3.8.0-|host.name=|os.name=Linux|os.arch=|os.version=|\
+         user.name=|user.home=|user.dir=",
+    ),
+    (
+        "conf",
+        "clientPort=2181\n|secureClientPort=-1\n|dataDir=/|dataDirSize=|dataLogDir=/|dataLogSize=|\
+         tickTime=500\n|maxClientCnxns=60\n|minSessionTimeout=1000\n|maxSessionTimeout=120000\n|\
+         clientPortListenBacklog=|serverId=",
+    ),
+    (
+        "dump",
+        "SessionTracker dump:|ephemeral nodes dump:|Sessions with Ephemerals (|0x|\t/e\n|\
+         Connections dump:|\tip: /127.",
+    ),
+];
+
+#[tokio::test]
+async fn four_letter_words_have_the_same_shape() -> Result<()> {
+    compare("four_letter_words", async |address, transcript| {
+        let mut client = RawClient::connect(address).await?;
+        client.expect("create /e x - 1", "Ok").await?;
+        client.expect("getData /e watch", "Ok").await?;
+        // Apache may count a request after answering it, and `cons` names the last one.
+        client.expect("getData /e", "Ok").await?;
+        for word in ["srvr", "stat", "cons", "dirs"] {
+            transcript.note(&format!("{word} => {:?}", shape(&four_letters(address, word).await?)));
+        }
+        let metrics = shape(&four_letters(address, "mntr").await?);
+        for key in METRICS.split(' ') {
+            let line = metrics.iter().find(|line| line.starts_with(&format!("zk_{key}\t")));
+            transcript.note(&format!("mntr {key} => {line:?}"));
+        }
+        for (word, beginnings) in BEGINNINGS {
+            let answer = four_letters(address, word).await?;
+            for beginning in beginnings.split('|') {
+                let found = answer.split_inclusive('\n').any(|line| line.starts_with(beginning));
+                transcript.note(&format!("{word} has {beginning:?} => {found}"));
+            }
+        }
+        let id = format!("{:#x}", client.session.id);
+        for word in ["ruok", "isro", "gtmk", "wchs", "wchc", "wchp", "srst", "crst"] {
+            let answer = four_letters(address, word).await?.replace(&id, "<session>");
+            transcript.note(&format!("{word} => {answer:?}"));
+        }
+        Ok(())
+    })
+    .await
+}
+
+#[tokio::test]
+async fn the_whitelist_is_honoured_and_netcat_gets_its_answer() -> Result<()> {
+    let servers = Servers::start(Kind::Ekiden, 1, &["4lw.commands.whitelist=ruok, mntr"]).await?;
+    let refused = four_letters(servers.address(0), "dump").await?;
+    assert_eq!(refused, "dump is not executed because it is not in the whitelist.\n");
+    ensure!(four_letters(servers.address(0), "mntr").await?.contains("zk_version"));
+
+    // `echo ruok | nc` adds a newline and closes its half of the connection.
+    let mut stream = RawClient::open(servers.address(0)).await?.stream;
+    stream.write_all(b"ruok\n").await?;
+    stream.shutdown().await?;
+    let mut answer = String::new();
+    timeout(PATIENCE, stream.read_to_string(&mut answer)).await??;
+    assert_eq!(answer, "imok");
+    Ok(())
+}
+
+/// The lines without their numbers. Connections are sorted, and those that look alike are listed once.
+fn shape(answer: &str) -> Vec<String> {
+    let mut lines: Vec<_> = answer.split('\n').map(without_numbers).collect();
+    lines.chunk_by_mut(|a, b| a.starts_with(" /") && b.starts_with(" /")).for_each(<[_]>::sort);
+    lines.dedup_by(|a, b| a == b && a.starts_with(" /"));
+    lines
+}
+
+fn without_numbers(line: &str) -> String {
+    if line.starts_with("Zookeeper version: 3.8.0-") && line.contains(", built on ") {
+        return "Zookeeper version: 3.8.0-BUILD, built on DATE".to_owned();
+    }
+    let is_separator = |it: char| !it.is_alphanumeric() && it != '.' && it != '-';
+    let pieces = line.split_inclusive(is_separator).flat_map(|piece| {
+        match piece.split_at(piece.trim_end_matches(is_separator).len()) {
+            (word, separator) if word.starts_with("0x") => ["0xN", separator],
+            (word, separator) if word.parse::<f64>().is_ok() => ["N", separator],
+            (word, separator) => [word, separator],
+        }
+    });
+    pieces.collect()
+}

@@ -1,0 +1,163 @@
+//! Clients can read who leads Mesos and Marathon, but nothing they do unseats or stalls the leaders.
+
+use anyhow::{Context, Result, ensure};
+use end2end::curl;
+use end2end::waiting::until;
+use end2end::zookeeper::{Kind, Options, PATIENCE, Servers};
+use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use serde_json::{Value, json};
+
+use super::programs::{kazoo, zk_cli};
+use super::raw_client::{CLOSED, RawClient, Session};
+
+#[tokio::test]
+async fn deleting_everything_and_reconfig_leave_the_leaders_in_place() -> Result<()> {
+    let mut platform = Platform::start(&[]).await?;
+    let address = platform.servers.address(0);
+    let delete = "deleteall /\ndeleteall /mesos\ndeleteall /marathon\n";
+    let commands = format!("{delete}addauth digest super:admin\n{delete}sync /\n");
+    let (printed, errors) = zk_cli(address, &commands).await?;
+    ensure!(printed.contains("Sync is OK"), "the script ended early:\n{printed}\n{errors}");
+
+    // `deleteall` gives up at the first error; this client does not.
+    let mut client = RawClient::connect(address).await?;
+    let parents = ["/mesos", "/marathon/leader-curator"];
+    for credentials in ["ann:secret", "super:admin"] {
+        client.expect(&format!("auth 0 digest {credentials}"), "Ok").await?;
+        for path in
+            platform.candidates.iter().map(String::as_str).chain(parents).chain(["/marathon"])
+        {
+            for operation in ["delete", "setData", "setACL"] {
+                client.expect(&format!("{operation} {path}"), "NoAuth").await?;
+            }
+            client.expect(&format!("multi delete {path}"), "Ok [-1 NoAuth").await?;
+        }
+        for parent in parents {
+            client.expect(&format!("create {parent}/json.info_ x - 3"), "NoAuth").await?;
+        }
+        client.expect("reconfig null 1 null -1", "ReconfigDisabled").await?;
+    }
+    platform.is_unharmed().await
+}
+
+#[tokio::test]
+async fn a_full_tree_refuses_only_growth_by_clients() -> Result<()> {
+    let mut platform = Platform::start(&["--tree_max_bytes=1MB"]).await?;
+    let address = platform.servers.address(0);
+    let mut client = RawClient::connect(address).await?;
+    let (mut nodes, mut bytes) = (0, 0);
+    // Ever smaller nodes use up the last bytes.
+    for size in [100_000, 5000, 1] {
+        loop {
+            let answer = client.ask(&format!("create /n{nodes} {}", "x".repeat(size))).await?;
+            if answer == CLOSED {
+                break;
+            }
+            (nodes, bytes) = (nodes + 1, bytes + size);
+            ensure!(answer.starts_with("Ok") && bytes <= 1 << 20, "at {bytes} bytes: {answer}");
+        }
+        client = RawClient::connect_as(address, client.session).await?;
+    }
+    ensure!(bytes >= 800_000, "the tree was full at {bytes} bytes");
+    client.expect(&format!("exists /n{nodes}"), "NoNode").await?;
+    client.expect(&format!("setData /n0 {}", "x".repeat(150_000)), CLOSED).await?;
+    platform.is_unharmed().await?;
+
+    let mut cleaner = RawClient::connect(address).await?;
+    cleaner.expect("delete /n0 0", "Ok").await?;
+    cleaner.expect(&format!("create /again {}", "x".repeat(50_000)), "Ok").await?;
+    Ok(())
+}
+
+#[tokio::test]
+async fn ten_thousand_connections_leave_the_leaders_in_place() -> Result<()> {
+    // The master inherits too few descriptors, so it must raise its limit or turn clients away.
+    let limit = getrlimit(Resource::Nofile);
+    setrlimit(Resource::Nofile, Rlimit { current: Some(4096), ..limit })?;
+    let mut platform = Platform::start(&[]).await?;
+    setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, ..limit })?;
+    let address = platform.servers.address(0);
+    let connections = stream::iter(0..10_000).map(async |_| {
+        let mut client = RawClient::open(address).await?;
+        client.handshake(Session::NEW).await?;
+        anyhow::Ok(client)
+    });
+    let clients: Vec<_> = connections.buffer_unordered(100).try_collect().await?;
+    let served = clients.iter().filter(|client| client.session.id != 0).count();
+    ensure!(served >= 1000, "only {served} connections got a session");
+    platform.is_unharmed().await?;
+    drop(clients);
+    RawClient::connect(address).await?.expect("create /after", "Ok").await?;
+    platform.is_unharmed().await
+}
+
+#[tokio::test]
+async fn kazoo_finds_both_leaders_among_three_masters() -> Result<()> {
+    let servers = Servers::start(Kind::Ekiden, 3, &[]).await?;
+    until("the election nodes name the leaders", PATIENCE, async || {
+        let found: Value =
+            serde_json::from_str(&kazoo("kazoo_leaders.py", servers.address(2)).await?)?;
+        let state = curl::get_from_leader(&url(&servers, 5050, "/state")).await?.expect(200)?;
+        let marathon = curl::get(&url(&servers, 8080, "/v2/leader")).await?.expect(200)?;
+        let wanted =
+            json!({"mesos": state["leader"], "marathon": marathon["leader"], "candidates": [3, 3]});
+        ensure!(found == wanted, "wanted {wanted}, found {found}");
+        Ok(())
+    })
+    .await
+}
+
+/// One master that leads Mesos and Marathon.
+struct Platform {
+    servers: Servers,
+    witness: RawClient,
+    /// Its election nodes. After a lost leadership they would have other names.
+    candidates: Vec<String>,
+    apps: usize,
+}
+
+impl Platform {
+    async fn start(arguments: &[&str]) -> Result<Self> {
+        // Other tests on this machine must not make the master miss its lease.
+        let arguments = &[arguments, &["--election_timeout=2secs"]].concat();
+        let settings = &[super::SUPERUSER, "maxClientCnxns=0", "maxSessionTimeout=120000"];
+        let servers =
+            Servers::start_with(Kind::Ekiden, 1, Options { observers: 0, settings, arguments })
+                .await?;
+        until("Mesos and Marathon answer", PATIENCE, async || {
+            curl::get(&url(&servers, 5050, "/state")).await?.expect(200)?;
+            curl::get(&url(&servers, 8080, "/v2/apps")).await?.expect(200)
+        })
+        .await?;
+        let mut witness = RawClient::connect(servers.address(0)).await?;
+        let candidates = candidates(&mut witness).await?;
+        ensure!(candidates.len() == 2, "wanted one node for each election, found {candidates:?}");
+        Ok(Self { servers, witness, candidates, apps: 0 })
+    }
+
+    /// Checks that Mesos answers, that Marathon stores an app, and that there was no election.
+    async fn is_unharmed(&mut self) -> Result<()> {
+        let servers = &self.servers;
+        curl::get(&url(servers, 5050, "/state"))
+            .await?
+            .expect(200)
+            .with_context(|| servers.logs())?;
+        self.apps += 1;
+        let app = json!({"id": format!("/app-{}", self.apps), "cmd": "true", "instances": 0});
+        curl::send("POST", &url(servers, 8080, "/v2/apps"), &app).await?.expect(201)?;
+        assert_eq!(candidates(&mut self.witness).await?, self.candidates, "{}", servers.logs());
+        Ok(())
+    }
+}
+
+async fn candidates(client: &mut RawClient) -> Result<Vec<String>> {
+    let mut paths = client.children("/mesos").await?;
+    paths.retain(|path| path.starts_with("/mesos/json.info_"));
+    paths.extend(client.children("/marathon/leader-curator").await?);
+    Ok(paths)
+}
+
+fn url(servers: &Servers, port: u16, path: &str) -> String {
+    format!("http://{}:{port}{path}", servers.address(0).ip())
+}

@@ -1,0 +1,95 @@
+//! Conversations held by Debian's kazoo and `zkCli.sh`.
+
+use std::io::{Seek as _, Write as _};
+use std::net::SocketAddr;
+use std::path::Path;
+
+use anyhow::{Context, Result, ensure};
+use end2end::zookeeper::{PATIENCE, QUICK_JVM};
+use tokio::process::Command;
+use tokio::time::timeout;
+
+use super::transcript::compare;
+
+#[tokio::test]
+async fn kazoo_and_its_recipes_see_no_difference() -> Result<()> {
+    compare("kazoo", async |address, transcript| {
+        kazoo("kazoo_conversation.py", address)
+            .await?
+            .lines()
+            .for_each(|line| transcript.note(line));
+        Ok(())
+    })
+    .await
+}
+
+#[tokio::test]
+async fn zk_cli_sees_no_difference() -> Result<()> {
+    let script = include_str!("scripts/zk_cli.txt");
+    compare("zk_cli", async |address, transcript| {
+        // There is no prompt, so the client's own version separates the answers.
+        let input = format!("version\n{}", script.replace('\n', "\nversion\n"));
+        let (printed, errors) = zk_cli(address, &input).await?;
+        let (printed, events) = separate_events(&printed);
+        ensure!(printed.contains("Sync is OK"), "the script ended early:\n{printed}\n{errors}");
+        for (command, answer) in script.lines().zip(printed.split("ZooKeeper CLI version").skip(1))
+        {
+            let lines: Vec<_> = answer.lines().skip(1).map(without_date).collect();
+            transcript.note(&format!("{command} => {}", lines.join(" | ")));
+        }
+        events.iter().for_each(|event| transcript.note(event));
+        errors
+            .lines()
+            .filter(|line| !line.starts_with("SLF4J"))
+            .for_each(|line| transcript.note(line));
+        Ok(())
+    })
+    .await
+}
+
+/// Runs a script of `end2end/clients` and returns its output.
+pub(super) async fn kazoo(script: &str, address: SocketAddr) -> Result<String> {
+    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("clients").join(script);
+    // Another Python on the path would not find Debian's package.
+    let mut python = Command::new("/usr/bin/python3");
+    python.arg(script).arg(address.to_string()).kill_on_drop(true);
+    let output = timeout(PATIENCE, python.output()).await.context("kazoo did not finish")??;
+    let printed = String::from_utf8(output.stdout)?;
+    ensure!(output.status.success(), "{printed}\n{}", String::from_utf8_lossy(&output.stderr));
+    Ok(printed)
+}
+
+/// Feeds commands to `zkCli.sh` and returns its standard output and standard error.
+pub(super) async fn zk_cli(address: SocketAddr, commands: &str) -> Result<(String, String)> {
+    let mut input = tempfile::tempfile()?;
+    writeln!(input, "{commands}quit")?;
+    input.rewind()?;
+    let mut cli = Command::new("/usr/share/zookeeper/bin/zkCli.sh");
+    cli.args(["-server", &address.to_string()]).stdin(input).kill_on_drop(true);
+    // Preparing for SASL would look up the server's name.
+    cli.env("CLIENT_JVMFLAGS", QUICK_JVM.join(" ") + " -Dzookeeper.sasl.client=false");
+    let output = timeout(PATIENCE, cli.output()).await.context("zkCli.sh did not finish")?;
+    let output = output.context("could not start zkCli.sh; install Debian's `zookeeper`")?;
+    Ok((String::from_utf8(output.stdout)?, String::from_utf8(output.stderr)?))
+}
+
+/// Splits off the events of nodes, which another thread prints at any point of the output.
+fn separate_events(printed: &str) -> (String, Vec<String>) {
+    let printed = printed.replace("\nWATCHER::\n", "");
+    let mut parts = printed.split("\nWatchedEvent ");
+    let (mut answers, mut events) = (parts.next().unwrap_or_default().to_owned(), Vec::new());
+    for (event, rest) in parts.filter_map(|part| part.split_once('\n')) {
+        answers += rest;
+        if !event.contains("type:None") {
+            events.push(event.to_owned());
+        }
+    }
+    (answers, events)
+}
+
+fn without_date(line: &str) -> &str {
+    match line.split_once(" = ") {
+        Some((name @ ("ctime" | "mtime"), date)) if !date.ends_with("1970") => name,
+        _ => line,
+    }
+}
