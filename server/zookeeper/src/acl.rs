@@ -17,6 +17,8 @@ const MAX_ENTRIES: usize = 128;
 const MAX_USERS: usize = 16;
 /// Maximum length of an id in bytes.
 const MAX_ID_BYTES: usize = 512;
+/// Length of the longest IPv6 network in bytes. A network is parsed for each check, so padding would slow down the log.
+const MAX_NETWORK_BYTES: usize = 49;
 
 /// A set of permissions, with ZooKeeper's bits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -67,7 +69,7 @@ impl AclEntry {
         self.id.len() <= MAX_ID_BYTES
             && match &*self.scheme {
                 "world" => &*self.id == "anyone",
-                "ip" => network(&self.id).is_some(),
+                "ip" => self.id.len() <= MAX_NETWORK_BYTES && network(&self.id).is_some(),
                 "digest" => self.id.trim_end_matches(':').split(':').count() == 2,
                 _ => false,
             }
@@ -128,6 +130,11 @@ impl Acl {
 
     pub(crate) fn allows(&self, identity: &Identity, needed: Permissions) -> bool {
         identity.is_super || self.grants(needed, |entry| entry.matches(identity))
+    }
+
+    /// How many entries [`Self::allows`] looks at in the worst case.
+    pub(crate) fn cost(&self) -> usize {
+        self.0.as_deref().map_or(0, <[_]>::len)
     }
 
     /// Whether everybody may read the node.

@@ -10,6 +10,9 @@ use crate::acl::Identity;
 use crate::mutation::Mutation;
 use crate::{Change, ErrorCode, NodeId, OperationResult, SessionId, Tree, Zxid};
 
+/// Estimated size in bytes of the map nodes that a write copies while a snapshot of the tree exists.
+const SNAPSHOT_BYTES: usize = 4 << 10;
+
 /// A random number that identifies one client connection in the whole cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct ConnectionId(pub u64);
@@ -118,6 +121,8 @@ pub enum Maintenance {
 pub struct Report {
     pub(crate) changes: Vec<Change>,
     pub(crate) receipts: Vec<Receipt>,
+    /// The weight of the entry's batch. Reports keep its paths and data alive even after they have left the tree.
+    pub(crate) batch_bytes: usize,
 }
 
 impl Report {
@@ -128,7 +133,10 @@ impl Report {
 
     /// Estimated memory use in bytes.
     pub fn weight(&self) -> usize {
+        let snapshots = self.receipts.iter().filter(|receipt| receipt.before.is_some()).count();
         256 * (self.changes.len() + self.receipts.len())
+            + SNAPSHOT_BYTES * snapshots
+            + self.batch_bytes
     }
 }
 

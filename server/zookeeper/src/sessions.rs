@@ -94,8 +94,8 @@ impl Server {
             by_session: BTreeMap::new(),
             per_address: BTreeMap::new(),
             writers: VecDeque::new(),
-            // Each batch takes a zxid, so no earlier batch has a higher number.
-            last_batch: state.zxid().as_u64(),
+            // Abandoned batches take no zxid, so the numbers can be ahead of it.
+            last_batch: state.zxid().as_u64().max(state.last_batch(node)),
             woken: BTreeSet::new(),
             memory: 0,
             contact: now,

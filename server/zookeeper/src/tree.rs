@@ -6,6 +6,7 @@
 use std::ops::Bound;
 use std::sync::Arc;
 
+use bytes::Bytes;
 use imbl::{OrdMap, OrdSet};
 use model::Timestamp;
 
@@ -16,7 +17,7 @@ mod built_in;
 mod writes;
 
 pub use built_in::CONFIG_NODE;
-pub(crate) use writes::{Author, MAX_EPHEMERALS, Stamp};
+pub(crate) use writes::{Author, MAX_ACL_CHECKS, MAX_EPHEMERALS, Stamp};
 
 /// All znodes of a namespace. A clone is an O(1) snapshot.
 #[derive(Debug, Clone)]
@@ -30,11 +31,13 @@ pub struct Tree {
 
 impl Default for Tree {
     fn default() -> Self {
+        // The data is not null, because older versions could not read that from a snapshot.
+        let root = Znode { data: Some(Bytes::new()), ..Znode::default() };
         Self {
-            nodes: OrdMap::unit("/".into(), Arc::default()),
+            bytes: root.weight("/"),
+            nodes: OrdMap::unit("/".into(), Arc::new(root)),
             ephemerals: OrdMap::new(),
             expiring: OrdSet::new(),
-            bytes: Znode::default().weight("/"),
         }
     }
 }

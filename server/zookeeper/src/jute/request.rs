@@ -26,7 +26,7 @@ pub(crate) struct Handshake {
 impl Handshake {
     pub(crate) fn decode(mut body: Reader<'_>) -> Option<Self> {
         let (_version, last_zxid, timeout, session) =
-            (body.int()?, body.long()?, body.int()?, body.long()?);
+            (body.int()?, last_zxid(&mut body)?, body.int()?, body.long()?);
         let password = Password(body.buffer()?.try_into().unwrap_or_default());
         Some(Self {
             last_zxid,
@@ -94,6 +94,22 @@ pub(crate) enum ReplyForm {
     /// The opcode of each step.
     Multi(Vec<i32>),
     Sync(Arc<str>),
+}
+
+impl ReplyForm {
+    /// Estimated memory use in bytes.
+    pub(crate) fn weight(&self) -> usize {
+        match self {
+            Self::Handshake { .. } | Self::Single => 0,
+            Self::Multi(codes) => size_of_val(codes.as_slice()),
+            Self::Sync(path) => path.len(),
+        }
+    }
+}
+
+/// Reads the last zxid that a client has seen. It is signed, so a negative one precedes all others.
+fn last_zxid(body: &mut Reader<'_>) -> Option<u64> {
+    body.long().map(|zxid| zxid.cast_signed().max(0).cast_unsigned())
 }
 
 /// Decodes the body of one request.
@@ -180,7 +196,7 @@ impl<'a> Decoder<'a, '_> {
     }
 
     fn set_watches(&mut self, code: i32) -> Option<SetWatches> {
-        let last_zxid = self.body.long()?;
+        let last_zxid = last_zxid(&mut self.body)?;
         let mut paths = || self.body.list(Reader::string);
         let (data, missing, children) = (paths()?, paths()?, paths()?);
         let (persistent, recursive) =

@@ -1,23 +1,31 @@
 //! Applies the requests of ZooKeeper clients. Each request is a transaction with a zxid of its own.
 
+use std::cell::Cell;
+
 use model::Timestamp;
 
 use super::StateMachine;
 use crate::batch::{Action, Group, Receipt, Verdict};
 use crate::mutation::Mutation;
 use crate::tree::{Author, Stamp};
-use crate::{Batch, ClientSession, ErrorCode, Maintenance, Outcome, SessionId};
+use crate::{Batch, ClientSession, ErrorCode, Maintenance, NodeId, Outcome, SessionId};
 
 /// Maximum number of client sessions. They do not count towards the size of the tree, because a client must be able to
 /// connect to a full tree and delete nodes.
 pub(crate) const MAX_SESSIONS: usize = 100_000;
 
 impl StateMachine {
+    /// The number of a master's last batch, or 0.
+    pub(crate) fn last_batch(&self, node: NodeId) -> u64 {
+        self.batches.get(&node).copied().unwrap_or(0)
+    }
+
     pub(super) fn apply_batch(&mut self, batch: &Batch) -> Outcome {
-        if self.batches.get(&batch.node).is_some_and(|last| *last >= batch.number) {
+        if batch.number <= self.last_batch(batch.node) {
             return self.applied();
         }
         self.batches.insert(batch.node, batch.number);
+        self.report.batch_bytes = batch.weight();
         self.client.add_built_in_nodes();
         for group in &batch.groups {
             for request in &group.requests {
@@ -108,7 +116,8 @@ impl StateMachine {
         mutations: &[Mutation],
         max_bytes: u64,
     ) -> Verdict {
-        let author = Author::Client { identity: &group.identity, max_bytes };
+        let author =
+            Author::Client { identity: &group.identity, max_bytes, acl_checks: &Cell::new(0) };
         let stamp = Stamp { author, zxid: self.zxid, time: self.time };
         match self.client.perform_all(stamp, mutations, &mut self.report.changes) {
             Ok(results) => Verdict::Written(results),

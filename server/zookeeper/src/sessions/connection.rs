@@ -75,6 +75,8 @@ pub(super) struct Connection {
     pub(super) unsent: VecDeque<Logged>,
     /// This connection's share of the server's memory count.
     pub(super) charged: usize,
+    /// How many nodes the reads between writes have visited since the last step. Other connections get no turn meanwhile.
+    pub(super) cost_since_step: usize,
     pub(super) statistics: Statistics,
     pub(super) last_reply: LastReply,
 }
@@ -102,6 +104,7 @@ impl Connection {
             queue: Queue::default(),
             unsent: VecDeque::new(),
             charged: 0,
+            cost_since_step: 0,
             statistics: Statistics::default(),
             last_reply: LastReply::default(),
         }

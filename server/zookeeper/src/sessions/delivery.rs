@@ -10,7 +10,7 @@ use crate::batch::{Receipt, Verdict};
 use crate::jute::reply;
 use crate::jute::request::ReplyForm;
 use crate::machine::MAX_SESSIONS;
-use crate::tree::MAX_EPHEMERALS;
+use crate::tree::{MAX_ACL_CHECKS, MAX_EPHEMERALS};
 use crate::watches::Event;
 use crate::{
     Acl, Change, ChangeKind, ConnectionId, ErrorCode, Namespace, Permissions, Report, StateMachine,
@@ -46,7 +46,9 @@ impl Server {
         if let (Some(id), Some((tree, zxid))) = (receipt.connection, receipt.before.as_deref())
             && let Some(connection) = self.connections.get_mut(&id)
         {
-            while connection.answer_next_read(&mut self.shared, tree, *zxid, now).is_some() {}
+            while let Some(cost) = connection.answer_next_read(&mut self.shared, tree, *zxid, now) {
+                connection.cost_since_step += cost;
+            }
             self.woken.insert(id);
             self.charge(id);
         }
@@ -102,7 +104,7 @@ impl Server {
             }
             (Verdict::Rejected(ErrorCode::QuotaExceeded), _) => {
                 let limit = shared.settings.tree_max_bytes;
-                connection.warn(shared, &format!("its write would exceed --tree_max_bytes ({limit} bytes) or {MAX_EPHEMERALS} ephemeral nodes per session; delete nodes or raise the flag"));
+                connection.warn(shared, &format!("its write would exceed --tree_max_bytes ({limit} bytes), {MAX_EPHEMERALS} ephemeral nodes per session or {MAX_ACL_CHECKS} checked ACL entries per multi; delete nodes, raise the flag or split the multi"));
             }
             (_, ReplyForm::Handshake { has_read_only_flag }) => {
                 let timeout = connection.timeout.filter(|_| *verdict == Verdict::Attached);

@@ -14,7 +14,7 @@ use crate::{ConnectionId, ErrorCode, Permissions, SessionId, Tree, Znode, Zxid};
 
 /// A connection is closed instead of getting another reply on top of this many bytes.
 const MAX_OUTPUT_BYTES: usize = 128 << 20;
-/// Maximum number of nodes that one `multiRead` may visit.
+/// Maximum number of nodes and ACL entries that a connection may visit before the others get a turn.
 const MAX_COST: usize = 4_000_000;
 
 impl Connection {
@@ -34,7 +34,7 @@ impl Connection {
             id,
             session,
             identity: &self.identity,
-            cost: 0,
+            cost: self.cost_since_step,
         };
         if let Read::SetWatches(watches) = &read {
             reading.restore(watches, output);
@@ -44,7 +44,7 @@ impl Connection {
             outcome = reading.answer(&read, writer);
             outcome
         });
-        let cost = reading.cost;
+        let cost = reading.cost - self.cost_since_step;
         if outcome == Err(ErrorCode::QuotaExceeded) {
             output.truncate(start);
             self.warn(
@@ -142,7 +142,7 @@ impl Reading<'_> {
         }
         let path = if read.path.is_empty() { "/" } else { &*read.path };
         let node = self.tree.shown(path).ok_or(ErrorCode::NoNode)?;
-        self.cost += self.tree.cost_of_showing(path);
+        self.cost += self.tree.cost_of_showing(path) + node.acl.cost();
         let may = |needed| node.acl.allows(self.identity, needed);
         match read.opcode {
             opcode::EXISTS => &mut *writer,

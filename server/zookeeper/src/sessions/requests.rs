@@ -25,6 +25,7 @@ const MAX_WRITE_BYTES: usize = Settings::LARGEST_PACKET + (512 << 10);
 impl Connection {
     pub(super) fn step(&mut self, shared: &mut Shared, now: Instant) -> Next {
         let (state, received) = (Arc::clone(&shared.state), self.statistics.received);
+        self.cost_since_step = 0;
         let mut work = 0;
         let next = loop {
             if self.output.pending().len() >= OUTPUT_BYTES {
@@ -70,9 +71,9 @@ impl Connection {
                 }
                 self.finish(shared, now);
             }
-            // Writes are logged with the identity that the connection has then, so new credentials have to wait.
+            // Queued requests use the identity that the connection has when their turn comes, so new credentials wait.
             Some(_)
-                if !self.unsent.is_empty()
+                if self.queue.len() > 0
                     && front.0.get(4..8) == Some(&opcode::AUTH.to_be_bytes()) =>
             {
                 return Break(Next::Wait);
@@ -153,7 +154,7 @@ impl Connection {
                     return false;
                 }
                 shared.statistics.proposal_bytes.record(weight as u64);
-                self.queue_write(Header { weight, ..header }, action, form);
+                self.queue_write(Header { weight: weight + form.weight(), ..header }, action, form);
                 return code != opcode::CLOSE_SESSION;
             }
         };

@@ -77,8 +77,10 @@ impl Tree {
 
     /// Checks the quotas one by one, and describes those that are exceeded.
     pub fn check_quotas(&self) -> impl Iterator<Item = Option<String>> {
-        self.under(QUOTAS).map(|(path, node)| {
-            let subtree = quota_subtree(path, "/zookeeper_limits")?;
+        let quotas = self
+            .under(QUOTAS)
+            .filter_map(|(path, node)| Some((quota_subtree(path, "/zookeeper_limits")?, node)));
+        quotas.map(|(subtree, node)| {
             let (count, bytes) = self.usage(subtree);
             str::from_utf8(node.bytes()).ok()?.split([',', ';']).find_map(|setting| {
                 let (name, limit) = setting.trim_end_matches('=').split_once('=')?;

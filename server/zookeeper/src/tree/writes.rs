@@ -1,5 +1,6 @@
 //! The rules for changing the tree. The checks run in ZooKeeper's order, which decides the error that a client sees.
 
+use std::cell::Cell;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -17,6 +18,8 @@ use crate::{
 
 /// Maximum number of ephemeral nodes per session. They are deleted in one step, which the platform's writes wait for.
 pub(crate) const MAX_EPHEMERALS: usize = 50_000;
+/// Maximum number of ACL entries that one multi is checked against. The platform's writes wait for that too.
+pub(crate) const MAX_ACL_CHECKS: usize = 250_000;
 
 /// The author, transaction and time of a change.
 #[derive(Debug, Clone, Copy)]
@@ -34,13 +37,17 @@ pub(crate) enum Author<'a> {
     Client {
         identity: &'a Identity,
         max_bytes: u64,
+        /// How many ACL entries the write was checked against so far.
+        acl_checks: &'a Cell<usize>,
     },
 }
 
 impl Author<'_> {
     /// Checks the permission for an operation on `path`. For create and delete, `guard` is the parent.
     fn may(self, needed: Permissions, path: &str, guard: &Znode) -> Result<(), ErrorCode> {
-        let Self::Client { identity, .. } = self else { return Ok(()) };
+        let Self::Client { identity, acl_checks, .. } = self else { return Ok(()) };
+        acl_checks.set(acl_checks.get() + guard.acl.cost());
+        require(acl_checks.get() <= MAX_ACL_CHECKS, ErrorCode::QuotaExceeded)?;
         let is_reserved =
             needed != Permissions::READ && (belongs_to_platform(path) || path == CONFIG_NODE);
         require(!is_reserved && guard.acl.allows(identity, needed), ErrorCode::NoAuth)
