@@ -1,1 +1,22 @@
+//! Tests of two servers over one state machine, driven by bytes alone.
 
+mod books;
+mod cluster;
+mod fuzz;
+mod lifetimes;
+mod limits;
+mod order;
+mod packets;
+mod platform;
+mod protocol;
+mod stored;
+
+use model::Timestamp;
+
+use self::cluster::{Cluster, SUPER};
+use self::packets::*;
+use super::*;
+use crate::ErrorCode::{self, *};
+use crate::jute::{Reader, opcode};
+use crate::watches::Event;
+use crate::{Command, Entry, Maintenance, Password};
