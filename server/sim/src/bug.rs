@@ -36,11 +36,25 @@ pub enum Bug {
     LinkReorders,
     /// A restarted voter votes to replace the raft leader whose lease it has just extended.
     VoterForgetsLease,
+    /// A ZooKeeper client's unanswered write is submitted again when its session resumes.
+    WriteRepeated,
+    /// A ZooKeeper server answers a sync without asking the raft leader.
+    SyncSkipped,
+    /// Replies overtake watch events.
+    EventAfterReply,
+    /// A restored watch does not fire for a change that happened during the move.
+    MissedEventDropped,
+    /// Ephemeral nodes stay when their session ends.
+    EphemeralKept,
+    /// A ZooKeeper session is closed when its client leaves the server.
+    SessionEndsWithConnection,
+    /// An open connection keeps a ZooKeeper session alive, even if its client is silent.
+    SilentSessionKept,
 }
 
 impl Bug {
     /// All bugs.
-    pub const ALL: [Self; 14] = [
+    pub const ALL: [Self; 21] = [
         Self::ReleaseBeforeDurable,
         Self::JournalAfterEngine,
         Self::AcknowledgementDropped,
@@ -55,5 +69,12 @@ impl Bug {
         Self::KillDropped,
         Self::LinkReorders,
         Self::VoterForgetsLease,
+        Self::WriteRepeated,
+        Self::SyncSkipped,
+        Self::EventAfterReply,
+        Self::MissedEventDropped,
+        Self::EphemeralKept,
+        Self::SessionEndsWithConnection,
+        Self::SilentSessionKept,
     ];
 }

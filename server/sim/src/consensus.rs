@@ -1,8 +1,9 @@
 //! Simulates only the masters (three or five), with production timing, frequent faults and membership changes.
 //!
 //! The leader of each election increments a counter with pipelined writes, which is enough to detect a lost write, a
-//! stale read or a broken fence.
+//! stale read or a broken fence. [`run_with_clients`] adds ZooKeeper clients.
 
+mod clients;
 mod counter;
 mod operator;
 #[cfg(test)]
@@ -13,8 +14,10 @@ use std::time::Duration;
 use coordination::{Election, Timing};
 use model::Instant;
 
+use self::clients::Clients;
 use self::counter::Counter;
 use self::operator::Operator;
+use crate::invariants::expiry;
 use crate::masters::Masters;
 use crate::random::Random;
 use crate::trace::Trace;
@@ -30,19 +33,28 @@ const PATIENCE: Duration = Duration::from_secs(30);
 /// # Errors
 /// When an invariant is violated.
 pub fn run(seed: u64, options: Options) -> Result<Report, Box<Failure>> {
-    let mut scene = Scene::new(seed, if seed % 4 == 3 { 5 } else { 3 }, options);
-    match scene.play() {
-        Ok(healing) => {
-            Ok(Report { events: scene.counters.iter().map(|it| it.acknowledged).sum(), healing })
-        }
-        Err(violation) => {
-            Err(Box::new(Failure { seed, violation, trace: scene.trace.into_lines() }))
-        }
-    }
+    let mut scene = Scene::new(seed, masters_of(seed), options);
+    let outcome = scene.play();
+    scene.report(seed, outcome)
+}
+
+/// Like [`run`], with ZooKeeper clients on all masters.
+///
+/// # Errors
+/// When an invariant is violated.
+pub fn run_with_clients(seed: u64, options: Options) -> Result<Report, Box<Failure>> {
+    let mut scene = Scene::new(seed, masters_of(seed), options);
+    let outcome = scene.play_with_clients(options.bug);
+    scene.report(seed, outcome)
+}
+
+fn masters_of(seed: u64) -> usize {
+    if seed % 4 == 3 { 5 } else { 3 }
 }
 
 struct Scene {
     counters: [Counter; 2],
+    clients: Clients,
     operator: Operator,
     masters: Masters,
     /// When each host's process is started, if it is not running.
@@ -61,6 +73,7 @@ impl Scene {
             .for_each(|host| host.forgets_lease = options.bug == Some(Bug::VoterForgetsLease));
         Self {
             counters: Election::ALL.map(|election| Counter::new(election, count, options.bug)),
+            clients: Clients::default(),
             operator: Operator::Idle,
             masters,
             starts_at: (0..count).map(|_| now + random.millis(0, 300)).collect(),
@@ -82,6 +95,46 @@ impl Scene {
         let since = self.masters.now;
         self.converge()?;
         Ok(self.masters.now.duration_since(since))
+    }
+
+    fn play_with_clients(&mut self, bug: Option<Bug>) -> Result<Duration, Violation> {
+        self.clients = Clients::new(self.starts_at.len(), bug);
+        // One series of faults is hardly longer than a session time-out.
+        let healing = self.play()?.max(self.play()?);
+        self.clients.are_restless = false;
+        self.serve_clients()?;
+        let since = self.masters.now;
+        self.clients.silence(since + PATIENCE);
+        while self.clients.open_sessions() > 0 {
+            self.run_for(self.masters.tick)?;
+            expiry::check_silence(
+                self.clients.open_sessions(),
+                self.masters.now.duration_since(since),
+            )?;
+        }
+        Ok(healing)
+    }
+
+    /// Runs until each ZooKeeper client has counted further than its writes in flight could take it.
+    fn serve_clients(&mut self) -> Result<(), Violation> {
+        let goals = self.clients.counts().map(|count| count + 21);
+        self.run_until("all ZooKeeper clients write", |scene| {
+            scene.clients.counts().into_iter().zip(goals).all(|(count, goal)| count >= goal)
+        })
+    }
+
+    fn report(
+        self,
+        seed: u64,
+        outcome: Result<Duration, Violation>,
+    ) -> Result<Report, Box<Failure>> {
+        let writes: u64 = self.counters.iter().map(|it| it.acknowledged).sum();
+        match outcome {
+            Ok(healing) => Ok(Report { events: writes + self.clients.tally().replies, healing }),
+            Err(violation) => {
+                Err(Box::new(Failure { seed, violation, trace: self.trace.into_lines() }))
+            }
+        }
     }
 
     fn fault(&mut self) -> String {
@@ -139,6 +192,7 @@ impl Scene {
         }
         self.masters.step()?;
         self.operator.step(&mut self.masters, &mut self.random);
+        self.clients.step(&mut self.masters, &mut self.random, &mut self.trace)?;
         self.counters.iter_mut().try_for_each(|counter| {
             counter.step(&mut self.masters, &mut self.random, &mut self.trace)
         })

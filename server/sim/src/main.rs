@@ -1,6 +1,6 @@
 //! `sim --seeds A..B` runs many seeds and prints those that fail; `sim --seed N` replays one seed and
 //! prints its trace if it fails. `--bug NAME` before either switches a bug on. With `consensus` as the first
-//! word, only the masters are simulated.
+//! word, only the masters are simulated; with `zookeeper`, the masters and ZooKeeper clients.
 #![expect(clippy::print_stdout, reason = "a command-line tool prints to stdout")]
 
 use std::process::ExitCode;
@@ -17,6 +17,7 @@ fn main() -> ExitCode {
     let words: Vec<&str> = arguments.iter().map(String::as_str).collect();
     let (run, words): (Simulation, _) = match words.as_slice() {
         ["consensus", rest @ ..] => (sim::consensus::run, rest),
+        ["zookeeper", rest @ ..] => (sim::consensus::run_with_clients, rest),
         words => (sim::run, words),
     };
     let (bug, words) = match words {
@@ -45,7 +46,7 @@ fn main() -> ExitCode {
 fn usage() -> ExitCode {
     let bugs = Bug::ALL.map(|bug| format!("{bug:?}")).join(", ");
     println!(
-        "usage: sim [consensus] [--bug NAME] [--seeds A..B | --seed N]; available bugs: {bugs}"
+        "usage: sim [consensus | zookeeper] [--bug NAME] [--seeds A..B | --seed N]; available bugs: {bugs}"
     );
     ExitCode::FAILURE
 }

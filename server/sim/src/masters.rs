@@ -13,6 +13,7 @@ use std::time::Duration;
 use coordination::{Cluster, Config, Election, Leader, Node, NodeId, Role, Session, Timing};
 use model::{Instant, Timestamp};
 use tempfile::TempDir;
+use tokio::io::DuplexStream;
 
 use self::network::Network;
 use self::process::Process;
@@ -235,6 +236,11 @@ impl Masters {
         Some(self.hosts[host].process.as_ref()?.spawn(work))
     }
 
+    /// Connects to the host's ZooKeeper server, if its node runs. Cuts between masters do not affect the connection.
+    pub(crate) fn connect(&mut self, host: usize) -> Option<DuplexStream> {
+        self.hosts[host].process.as_mut()?.connect()
+    }
+
     fn clusters(&self) -> impl Iterator<Item = (usize, Cluster)> {
         (0..self.hosts.len()).filter_map(|host| Some((host, self.cluster(host)?)))
     }
@@ -262,14 +268,14 @@ impl Masters {
             .ok()
     }
 
-    /// Whether every host votes and sees all others healthy.
+    /// Whether every host votes or observes, and sees all others healthy.
     pub(crate) fn is_whole(&self) -> bool {
         let sees_all = |cluster: Cluster| {
             cluster
                 .members()
                 .borrow()
                 .iter()
-                .filter(|it| it.role.votes() && it.is_healthy())
+                .filter(|it| (it.role.votes() || it.role == Role::Observer) && it.is_healthy())
                 .count()
                 == self.hosts.len()
         };

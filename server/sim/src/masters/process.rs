@@ -1,22 +1,30 @@
 //! The process of one master: its runtime, its clocks and its disk.
 
+use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use coordination::{Config, Execution, Node, StartError, Stepped};
+use coordination::{Clients, Config, Execution, Node, StartError, Stepped};
 use futures_util::FutureExt as _;
 use model::Instant;
+use tokio::io::{DuplexStream, duplex};
 use tokio::runtime::{Builder, RngSeed, Runtime};
 use tokio::sync::Notify;
 use tokio::task::JoinHandle;
+use zookeeper_core::sessions::{self, Settings};
 
 use super::Host;
 use super::network::Port;
 
+/// How many bytes a client connection buffers in each direction.
+const SOCKET_BYTES: usize = 4 << 10;
+
 #[derive(Debug)]
 pub(super) struct Process {
     phase: Phase,
+    /// The ZooKeeper server. It starts with its first connection, so that runs without clients do not pay for it.
+    clients: Option<Arc<Clients>>,
     runtime: Runtime,
     port: Arc<Port>,
     /// The boot-time clock in nanoseconds.
@@ -81,6 +89,7 @@ impl Process {
         let phase = Phase::Starting(Task(runtime.spawn(Node::start(config))));
         Self {
             phase,
+            clients: None,
             runtime,
             port,
             boot_clock,
@@ -160,6 +169,19 @@ impl Process {
         work: impl Future<Output = T> + Send + 'static,
     ) -> Task<T> {
         Task(self.runtime.spawn(work))
+    }
+
+    pub(super) fn connect(&mut self) -> Option<DuplexStream> {
+        let Phase::Running(node) = &self.phase else { return None };
+        let clients = Arc::clone(self.clients.get_or_insert_with(|| {
+            let clients = node.clients(Settings::default(), sessions::Host::default);
+            self.runtime.spawn(Arc::clone(&clients).run());
+            clients
+        }));
+        let (near, far) = duplex(SOCKET_BYTES);
+        let address = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
+        self.runtime.spawn(async move { clients.serve(far, address).await });
+        Some(near)
     }
 
     pub(super) fn endpoint(&self) -> (&Runtime, &Port) {

@@ -1,0 +1,97 @@
+//! A ZooKeeper client's requests take effect in order and at most once, and its reads never go back in time, on whichever
+//! server. A read after a sync is at least as new as anything that any client had seen before the sync was sent.
+//!
+//! Each client counts in a node of its own, with writes that check no version. The count equals the node's version only
+//! as long as no write is repeated, skipped or overtaken.
+
+use std::collections::BTreeMap;
+
+use crate::Violation;
+
+pub(crate) const NAME: &str = "session order";
+
+/// What one client knows.
+#[derive(Debug, Default)]
+pub(crate) struct SessionOrder {
+    /// The zxid of the latest reply.
+    pub(crate) zxid: u64,
+    /// The last count that the client has sent.
+    pub(crate) sent: i32,
+    /// The last of its counts that is known to be stored.
+    pub(crate) stored: i32,
+    /// False from a handshake until the client has read how many of its unanswered writes were applied.
+    pub(crate) is_certain: bool,
+    /// The lowest count that a read may return, by the owner of the counter.
+    floors: BTreeMap<usize, i32>,
+}
+
+impl SessionOrder {
+    pub(crate) fn replied(&mut self, xid: i32, oldest: i32, zxid: u64) -> Result<(), Violation> {
+        Violation::unless(xid == oldest, NAME, || {
+            format!("request {xid} was answered before request {oldest}")
+        })?;
+        let before = std::mem::replace(&mut self.zxid, zxid);
+        Violation::unless(zxid >= before, NAME, || {
+            format!("the zxid went back from {before:#x} to {zxid:#x}")
+        })
+    }
+
+    pub(crate) fn written(&mut self, count: i32, version: i32) -> Result<(), Violation> {
+        self.stored = count;
+        check_version(count, version)
+    }
+
+    /// `known` is the highest count that any client had seen when the sync was sent.
+    pub(crate) fn synced(&mut self, owner: usize, known: i32) {
+        let floor = self.floors.entry(owner).or_default();
+        *floor = known.max(*floor);
+    }
+
+    pub(crate) fn read(&mut self, owner: usize, count: i32, version: i32) -> Result<(), Violation> {
+        check_version(count, version)?;
+        let floor = self.floors.insert(owner, count).unwrap_or(0);
+        Violation::unless(count >= floor, NAME, || {
+            format!("counter {owner} shows {count}, but it had already reached {floor}")
+        })
+    }
+
+    /// A client sees all of its earlier writes and none of its later ones.
+    pub(crate) fn read_own(&mut self, count: i32) -> Result<(), Violation> {
+        let possible = self.stored..=(if self.is_certain { self.stored } else { self.sent });
+        if !std::mem::replace(&mut self.is_certain, true) {
+            (self.stored, self.sent) = (count, count);
+        }
+        Violation::unless(possible.contains(&count), NAME, || {
+            format!("its own counter shows {count} instead of {possible:?}")
+        })
+    }
+}
+
+fn check_version(count: i32, version: i32) -> Result<(), Violation> {
+    Violation::unless(count == version, NAME, || {
+        format!("write number {count} was applied as number {version}")
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_overtaking_reply_and_an_older_zxid_are_found() {
+        let holds = |(xid, zxid)| {
+            SessionOrder { zxid: 5, ..Default::default() }.replied(xid, 1, zxid).is_ok()
+        };
+        assert_eq!([(1, 5), (2, 5), (1, 4)].map(holds), [true, false, false]);
+    }
+
+    #[test]
+    fn only_the_writes_of_a_lost_connection_may_go_either_way() {
+        for (is_certain, wanted) in
+            [(true, [false, true, false, false]), (false, [false, true, true, false])]
+        {
+            let order = || SessionOrder { stored: 2, sent: 3, is_certain, ..Default::default() };
+            assert_eq!([1, 2, 3, 4].map(|count| order().read_own(count).is_ok()), wanted);
+        }
+    }
+}
