@@ -40,7 +40,7 @@ fn check_flags() -> io::Result<()> {
 fn tell_origin() {
     println!("cargo::rerun-if-env-changed=EKIDEN_GIT_SHA");
     let of_environment = |name| env::var(name).unwrap_or_default();
-    #[expect(clippy::disallowed_methods, reason = "the moment of the build is what is asked for")]
+    #[expect(clippy::disallowed_methods, reason = "the build time has to come from the real clock")]
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     println!("cargo::rustc-env=EKIDEN_BUILT_MS={}", now.as_millis());
     println!("cargo::rustc-env=EKIDEN_BUILT_BY={}", of_environment("USER"));

@@ -148,7 +148,7 @@ pub async fn make(name: &str) -> Result<()> {
     );
     ensure!(
         !archive(name).exists(),
-        "`{name}` exists already and cannot be made again, because its build is gone"
+        "`{name}` already exists and cannot be recreated, because the build that wrote it is gone"
     );
     let network = Network::wait_for(NETWORK).await?;
     let mut cluster = Cluster::over(TempDir::with_prefix("ekiden-")?, network, 1)?;

@@ -1,7 +1,7 @@
 //! A rolling upgrade under load, from an earlier program to the one under test.
 //!
 //! After every step the writes pause and the backups of all masters are compared. Each master encodes a backup from its
-//! own state, so equal bytes show that both versions have made the same of the same log.
+//! own state, so equal bytes show that both versions derived the same state from the log.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;

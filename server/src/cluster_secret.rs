@@ -36,7 +36,7 @@ pub(crate) enum SecretError {
     },
     /// Other accounts may read the file.
     #[error(
-        "the cluster secret `{path}` may be read by other accounts (mode {mode:03o}); run `chmod 600 {path}`"
+        "the cluster secret `{path}` is readable by other users (mode {mode:03o}); run `chmod 600 {path}`"
     )]
     Exposed {
         /// The file.
@@ -46,7 +46,7 @@ pub(crate) enum SecretError {
     },
     /// The file has the wrong length.
     #[error(
-        "the cluster secret `{path}` has {bytes} bytes, but must have {SECRET_BYTES} random ones"
+        "the cluster secret `{path}` has {bytes} bytes, but must have {SECRET_BYTES} random bytes"
     )]
     Length {
         /// The file.

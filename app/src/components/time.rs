@@ -108,7 +108,7 @@ mod browser {
     #[expect(
         clippy::cast_possible_truncation,
         clippy::cast_precision_loss,
-        reason = "minutes of a zone, and milliseconds of this age fit 53 bits"
+        reason = "time zone offsets and milliseconds since 1970 fit into 53 bits"
     )]
     pub(super) fn minutes_east(at: u64) -> i64 {
         let date = js_sys::Date::new(&(at as f64).into());

@@ -57,11 +57,13 @@ impl fmt::Display for Mistake {
         match &self.kind {
             MistakeKind::Syntax(text) => return f.write_str(text),
             MistakeKind::Utf16 => {
-                return f.write_str("the text is UTF-16, JSON is UTF-8: save the file as UTF-8");
+                return f.write_str(
+                    "the text is UTF-16, but JSON must be UTF-8: save the file as UTF-8",
+                );
             }
-            MistakeKind::Gbk => {
-                f.write_str("the text looks like GBK, JSON is UTF-8: save the file as UTF-8")
-            }
+            MistakeKind::Gbk => f.write_str(
+                "the text looks like GBK, but JSON must be UTF-8: save the file as UTF-8",
+            ),
             MistakeKind::OtherEncoding => {
                 f.write_str("the text is not UTF-8: save the file as UTF-8")
             }
@@ -327,7 +329,7 @@ mod tests {
 
     #[test]
     fn other_encodings_are_named() {
-        let utf16 = "the text is UTF-16, JSON is UTF-8: save the file as UTF-8";
+        let utf16 = "the text is UTF-16, but JSON must be UTF-8: save the file as UTF-8";
         let text = "{\"id\": \"/a\"}";
         let little: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
         let big: Vec<u8> = text.encode_utf16().flat_map(u16::to_be_bytes).collect();
@@ -337,7 +339,7 @@ mod tests {
         let gbk = b"{\"labels\": {\"name\": \"\xCA\xD7\xD2\xB3\"}}";
         assert_eq!(
             told(gbk),
-            "the text looks like GBK, JSON is UTF-8: save the file as UTF-8 (line 1, column 22)"
+            "the text looks like GBK, but JSON must be UTF-8: save the file as UTF-8 (line 1, column 22)"
         );
         let latin = b"{\"name\": \"caf\xE9\"}";
         assert_eq!(

@@ -179,7 +179,7 @@ async fn the_list_shows_on_a_tablet_how_many_instances_run() -> Result<()> {
     .await
 }
 
-/// Pages with many instances are split into pages of 50 rows, and unchanged data is not sent again.
+/// Long lists of instances are split into pages of 50 rows, and unchanged data is not sent again.
 #[tokio::test]
 async fn a_page_of_many_instances_is_a_page() -> Result<()> {
     let cluster = Cluster::start_with(2, &["--containerizers=mesos"]).await?;

@@ -21,7 +21,7 @@ const MASTER_PORT: u16 = 5151;
 const AGENT: u8 = 11;
 const LATCH: &str = "/marathon/leader-curator";
 
-/// Daemons that are known by the last part of their address, and their ZooKeeper.
+/// Daemons, identified by the last octet of their address, and their ZooKeeper.
 struct Daemons {
     apache: Servers,
     client: Client,

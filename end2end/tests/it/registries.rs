@@ -91,7 +91,7 @@ async fn a_private_image_is_pulled_with_what_the_task_has_fetched_and_not_withou
     private_file(&wrong, &json!({"credsStore": "desktop"}).to_string())?;
     post(&cluster, "keeper", &image, &[format!("file://{}", wrong.display())]).await?;
     let why = failure(&cluster, "keeper").await?;
-    let told = "`docker-credential-desktop` was not run, since a task names it";
+    let told = "`docker-credential-desktop` was not run, because a task may not choose a credential helper";
     ensure!(why.contains("no basic auth credentials") && why.contains(told), "{why}");
     delete(&cluster.marathon("/v2/apps/keeper")).await?.expect(200)?;
 

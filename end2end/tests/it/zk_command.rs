@@ -188,7 +188,7 @@ async fn protected_nodes_keep_their_acls(old: &Zk, new: &Zk) -> Result<()> {
     old.run("create -p /safe/in/own x --acl auth::ra,auth:me:ra --digest me:secret").await?;
     from.set_acl("/safe/in", &Acls::anyone_read(), None).await?;
     let anonymous = format!("import zk://{}/safe", old.0);
-    new.fails(&anonymous, "/safe/in/own may not be read").await?;
+    new.fails(&anonymous, "/safe/in/own is not readable").await?;
     let shared =
         [Acl::new(Permission::ALL, AuthId::authed()), Acl::new(Permission::READ, AuthId::anyone())];
     from.set_acl("/safe", &shared, None).await?;

@@ -175,7 +175,7 @@ impl Peers {
                 warn!(node.id = %node, "cannot reach master {node} at {address}: {error}");
             }
         } else if failing.remove(&member).is_some() {
-            info!(node.id = %node, "master {node} at {address} answers again");
+            info!(node.id = %node, "master {node} at {address} is reachable again");
         }
     }
 }

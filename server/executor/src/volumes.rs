@@ -32,7 +32,7 @@ pub(crate) fn mount(spec: &Spec, account: Option<&Account>) -> Result<(), String
     }
     begin().map_err(|error| {
         format!(
-            "volumes of a command need an agent with the right to mount (run it as root): {error}"
+            "the agent needs permission to mount the volumes of a command (run it as root): {error}"
         )
     })?;
     // Setuid programs trust files such as /etc/passwd, which a volume may hide.

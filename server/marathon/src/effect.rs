@@ -158,7 +158,7 @@ pub enum Refusal {
         max: u16,
     },
     /// The app has changed since the request was merged with it; merge and send again.
-    #[error("App '{0}' has changed meanwhile")]
+    #[error("App '{0}' has changed in the meantime")]
     Outdated(AppId),
     /// HTTP 422: the id already belongs to a group with apps.
     #[error("Groups and Applications may not have the same identifier.")]

@@ -66,7 +66,7 @@ impl Master {
             return false;
         }
         warn!(
-            "asked an agent at {} to come back later: there is no room to store its admission",
+            "asked an agent at {} to come back later: there is no disk space to store its registration",
             description.info.hostname
         );
         let refused = Refused {

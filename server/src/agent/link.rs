@@ -79,7 +79,7 @@ enum Error {
     Frame(#[from] recordio::Malformed),
     #[error("could not decode a frame: {0}")]
     Message(#[from] prost::DecodeError),
-    #[error("it does not lead; the leader is at {0}")]
+    #[error("it is not the leader; the leader is at {0}")]
     Redirected(String),
     #[error("another master has been elected")]
     Replaced,

@@ -105,7 +105,7 @@ impl Offered {
                     policy: policy.name(),
                 });
             }
-            Some(before) => info!("agent `{agent}` offered {before} before and now offers {self}"),
+            Some(before) => info!("agent `{agent}` used to offer {before} and now offers {self}"),
             None => {}
         }
         match self.write(file) {

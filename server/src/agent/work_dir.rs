@@ -41,7 +41,7 @@ pub(crate) enum Error {
     #[error(transparent)]
     Journal(#[from] journal::Error),
     #[error(
-        "agent `{agent}` offered {before} before and now offers {now}, which --reconfiguration_policy={policy} does not allow: \
+        "agent `{agent}` used to offer {before} and now offers {now}, which --reconfiguration_policy={policy} does not allow: \
          undo the change, start with a policy that allows it (additive, any), or remove `meta/slaves/latest` to start as a new agent"
     )]
     Reconfigured { agent: String, before: String, now: String, policy: &'static str },

@@ -48,7 +48,7 @@ impl Roster {
     fn admit(&mut self, own: &Applicant, has_leader: bool) -> anyhow::Result<bool> {
         ensure!(
             self.is_complete() || !has_leader,
-            "a master of an existing cluster leads there; to found another cluster, choose another path"
+            "the path is in use by the leader of an existing cluster; to found another cluster, choose another path"
         );
         if self.masters.contains(&own.address) {
             return Ok(false);
@@ -70,7 +70,7 @@ impl Roster {
             ensure!(!own.joins, "there is no cluster to join; to found one, start without --join");
             ensure!(
                 self.founders == own.founders,
-                "the others wait for {} masters, and this one for {}; give all the same --quorum",
+                "the others expect {} masters, but this one expects {}; give all masters the same --quorum",
                 self.founders,
                 own.founders
             );

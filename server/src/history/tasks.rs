@@ -138,7 +138,7 @@ impl Seen {
             && tasks.len() == framework.completed_tasks.len()
             && tasks.len() >= limit
         {
-            debug!(framework.id = %framework.id, "more tasks of a framework ended at once than the master remembers, so the history lacks some of them");
+            debug!(framework.id = %framework.id, "some tasks are missing from the history, because too many tasks of one framework ended at once");
             self.missed += 1;
         }
         tasks.reverse();

@@ -297,7 +297,7 @@ async fn lists_are_paged_and_filtered_and_refuse_what_they_do_not_take() {
     assert_eq!(ids(&failed), ["t2"]);
     for (query, message) in [
         ("limit=x", "'x' is not a valid value of 'limit'"),
-        ("cursor=x", "`x` is not a cursor of this list"),
+        ("cursor=x", "`x` is not a valid cursor for this list"),
         ("since_ms=today", "'today' is not a valid value of 'since_ms'"),
         ("staet=TASK_FAILED", "unknown parameter 'staet'"),
     ] {

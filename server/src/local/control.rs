@@ -78,7 +78,7 @@ pub(super) fn listen(data: &Path) -> anyhow::Result<mpsc::Receiver<Request>> {
     tokio::spawn(async move {
         while let Ok((stream, _)) = listener.accept().await {
             if let Err(error) = answer(stream, &sender).await {
-                tracing::debug!(%error, "could not answer an order to the cluster: {error}");
+                tracing::debug!(%error, "could not answer a control command: {error}");
             }
         }
     });
@@ -99,7 +99,7 @@ async fn answer(stream: UnixStream, orders: &mpsc::Sender<Request>) -> anyhow::R
             orders.send(Request { order, node, reply }).await?;
             answer.await?
         }
-        None => Err(format!("`{}` is not a valid order", line.trim())),
+        None => Err(format!("`{}` is not a valid command", line.trim())),
     };
     let (word, text) = match &outcome {
         Ok(text) => (DONE, text),
@@ -121,7 +121,7 @@ pub(super) async fn send(data: &Path, order: Order, node: &str) -> anyhow::Resul
     match answer.trim_end().split_once(' ') {
         Some((DONE, text)) => Ok(text.to_owned()),
         Some((FAILED, text)) => anyhow::bail!("{text}"),
-        Some(_) | None => anyhow::bail!("the cluster ended before it could carry out the order"),
+        Some(_) | None => anyhow::bail!("the cluster stopped before it could run the command"),
     }
 }
 

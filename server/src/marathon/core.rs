@@ -33,7 +33,7 @@ impl driver::EffectHandlers for EffectHandlers {
             Effect::Call(call) => self.calls.push(call),
             Effect::Probe(order) => {
                 if self.probes.send(*order).is_err() {
-                    debug!("the prober has stopped, so an order for it is dropped");
+                    debug!("dropped a request to the prober, which has stopped");
                 }
             }
             // The pipeline has already handled these effects.

@@ -124,7 +124,7 @@ impl Candidate {
         }
         self.core.send_replace(Some(handle.clone()));
         tokio::select! {
-            ended = driver.ended() => info!(?ended, "the driver of Marathon has ended"),
+            ended = driver.ended() => info!(?ended, "Marathon's driver has stopped"),
             () = leadership.lost() => {}
             () = abdicated => {}
             () = scheduler.run() => {}

@@ -56,8 +56,9 @@ fn line(event: &Event) -> Option<Line<'_>> {
         Event::StatusUpdate(update) => of_task(update),
         Event::UnhealthyInstanceKill(kill) => {
             let (task, host, reason) = (&kill.task_id, &kill.host, &kill.reason);
-            let text =
-                format!("task {task} on {host} is killed because its health check fails: {reason}");
+            let text = format!(
+                "task {task} on {host} is being killed because its health check failed: {reason}"
+            );
             Some(Line { app: Some(&kill.app_id), is_trouble: true, text, ..Line::default() })
         }
         _ => None,
@@ -72,7 +73,7 @@ fn of_instance(changed: &InstanceChanged) -> Option<Line<'_>> {
     } else if is(Condition::Unreachable) {
         format!("instance {id} on {host} is unreachable")
     } else if is(Condition::UnreachableInactive) {
-        format!("instance {id} on {host} has been unreachable for too long and is replaced")
+        format!("instance {id} on {host} has been unreachable for too long and is being replaced")
     } else if is(Condition::Killed) {
         format!("instance {id} on {host} was killed")
     } else if is(Condition::Finished) {

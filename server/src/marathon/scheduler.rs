@@ -246,7 +246,7 @@ async fn send_one(
         match connection.call(stream_id, call).await {
             // The master has not accepted the call. If the master is gone for good, the event reader notices.
             Err(error) if error.is_busy() => {
-                warn!("the Mesos master is too busy for a call, which is retried: {error}");
+                warn!("the Mesos master is busy, retrying the call: {error}");
             }
             outcome => return outcome,
         }

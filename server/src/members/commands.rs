@@ -99,7 +99,7 @@ async fn call(
             Err(error) => problems.push(format!("{address}: {error}")),
         }
     }
-    bail!("no master is available; --master names others to ask\n  {}", problems.join("\n  "))
+    bail!("no master is available; use --master to try others\n  {}", problems.join("\n  "))
 }
 
 async fn call_one(

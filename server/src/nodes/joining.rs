@@ -119,7 +119,7 @@ pub(super) async fn start(
     tokio::select! {
         started = Node::start(config) => match started {
             Err(refused @ StartError::Refused(_)) => Err(refused.into()),
-            started => started.map(Some).with_context(|| format!("cannot start on the data in {}", folder.display())),
+            started => started.map(Some).with_context(|| format!("cannot start with the data in {}", folder.display())),
         },
         stopped = explain_the_wait(waiting_for, ports, follow_stdin) => stopped.map(|()| None),
     }

@@ -32,7 +32,7 @@ pub(crate) async fn marathon(settings: MarathonNode) -> anyhow::Result<()> {
     };
     let address = Address::choose(&given, &ThisMachine);
     let socket = SocketAddr::new(address.listen, flags.http_port);
-    let listener = listen::bind(socket).await.context("cannot serve Marathon; a master on this machine runs one of its own unless its --services leaves it out")?;
+    let listener = listen::bind(socket).await.context("cannot serve Marathon; if a master runs on this machine, it already serves Marathon unless --services excludes it")?;
     warn_when_open(socket);
     if given.ip.is_none() && address.listen.is_loopback() {
         warn!(

@@ -76,7 +76,7 @@ pub(super) fn supervise(request: Request, patience: Patience) -> (Request, Arc<A
 
 /// The body was not complete after [`Patience::whole`].
 #[derive(Debug, thiserror::Error)]
-#[error("the body was not complete in time")]
+#[error("timed out reading the body")]
 struct Overdue;
 
 /// A body on its way to a handler.
@@ -155,7 +155,7 @@ impl Drop for Upload {
 pub(crate) enum BodyError {
     #[error("the body is larger than {}, the limit of this endpoint", size(*.limit))]
     TooLarge { limit: usize },
-    #[error("the body was not complete in time")]
+    #[error("timed out reading the body")]
     Stalled,
     #[error("the body was cut off before it was complete: {0}")]
     Broken(String),

@@ -15,7 +15,7 @@ pub(super) fn failure(action: &str, path: &str, error: &Error) -> anyhow::Error 
             "permission denied; it belongs to Mesos or Marathon"
         }
         Error::NoAuth => {
-            "permission denied; give the credentials of a user who is allowed to, or of the superuser, with --digest"
+            "permission denied; give the credentials of an authorized user, or of the superuser, with --digest"
         }
         Error::InvalidAcl => {
             "the server refuses the ACL; use `world:anyone`, `ip:ADDRESS`, `digest:USER:HASH`, or `auth:` together with --digest"

@@ -37,7 +37,7 @@ pub(super) async fn run(from: Client, to: &Destination, root: &str, overwrite: b
             }
             State::Hidden => {
                 hidden += 1;
-                stdio::note(&format!("{path} exists, but its data or ACL may not be read"));
+                stdio::note(&format!("{path} exists, but its data or ACL is not readable"));
             }
         }
     }

@@ -27,7 +27,7 @@ pub(super) async fn run(
         // Servers accept the watch, but recent ones then withhold its events.
         if client.get_data(path).await == Err(Error::NoAuth) {
             stdio::note(&format!(
-                "warning: {path} may not be read, so its changes may not be shown; use --digest"
+                "warning: {path} is not readable, so some changes may be missed; use --digest"
             ));
         }
         stdio::note(&format!("watching {path}"));

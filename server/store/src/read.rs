@@ -105,7 +105,7 @@ pub struct DeploymentFilter {
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
     /// The cursor does not come from a page of this list.
-    #[error("`{0}` is not a cursor of this list")]
+    #[error("`{0}` is not a valid cursor for this list")]
     Cursor(String),
     /// The file is not open.
     #[error("the history cannot be read at the moment")]

@@ -132,7 +132,7 @@ pub enum Outcome {
 
 /// A stored string that is not a known outcome.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("`{0}` is not an outcome of a deployment")]
+#[error("`{0}` is not a valid deployment outcome")]
 pub struct UnknownOutcome(String);
 
 impl Outcome {

@@ -62,7 +62,7 @@ fn ensure(recipe: &Recipe, docker: &dyn Fn() -> Command) -> Result<()> {
             return Ok(());
         }
         Ok(found) if matches!(found.trim(), "" | "<no value>") => {
-            println!("{}: this engine has another image of that name, which is kept", recipe.image);
+            println!("{}: keeping the different image that already has this name", recipe.image);
             return Ok(());
         }
         Ok(_) | Err(_) => {}

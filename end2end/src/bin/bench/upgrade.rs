@@ -6,7 +6,7 @@ use anyhow::{Context as _, Result};
 
 use crate::Row;
 
-/// Writes before each node stops, while it is down, and after it is back.
+/// Number of writes before each node stops, while it is down, and after it is back.
 const WRITES: usize = 100;
 
 /// Upgrades a cluster from the program in `EKIDEN_EARLIER_PROGRAM`; fails if anything is lost.

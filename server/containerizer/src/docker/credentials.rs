@@ -180,7 +180,7 @@ impl Config {
                 }
             } else {
                 notes.push(format!(
-                    "`docker-credential-{}` was not run, since a task names it (in `{}`)",
+                    "`docker-credential-{}` was not run, because a task may not choose a credential helper (in `{}`)",
                     name.escape_debug(),
                     self.source
                 ));
@@ -353,7 +353,8 @@ mod tests {
         let found = find("a.b/c", folder.path(), &files).await.unwrap();
         let note = found.note.unwrap();
         assert!(
-            found.header.is_none() && note.contains("was not run, since a task names it"),
+            found.header.is_none()
+                && note.contains("was not run, because a task may not choose a credential helper"),
             "{note}"
         );
         assert_eq!(find("c.d/c", folder.path(), &files).await.unwrap(), Found::default());

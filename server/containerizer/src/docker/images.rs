@@ -44,7 +44,7 @@ impl Docker {
         let config = tokio::fs::read_to_string(CONTAINERD_CONFIG).await.unwrap_or_default();
         folder_of(&info, &config).ok_or_else(|| Error::Malformed {
             operation: operation.to_owned(),
-            message: "the response names no folder".to_owned(),
+            message: "the response does not include the folder".to_owned(),
         })
     }
 

@@ -114,7 +114,7 @@ async fn from_file(
 fn refused(source: &Source, error: &reqwest::Error) -> FetchError {
     let mut why = innermost(error);
     if error.is_timeout() {
-        why = format!("no data for too long ({why}; --fetcher_stall_timeout)");
+        why = format!("the download stalled ({why}; --fetcher_stall_timeout)");
     } else if why.contains(UNKNOWN_AUTHORITY) {
         why = format!(
             "this machine does not know who signed the server's certificate ({why}): \
@@ -127,7 +127,7 @@ fn refused(source: &Source, error: &reqwest::Error) -> FetchError {
 /// The innermost cause of an error; the outermost message only repeats the URL.
 fn innermost(error: &reqwest::Error) -> String {
     let mut why = match error.is_timeout() {
-        true => "no data for too long".to_owned(),
+        true => "the download stalled".to_owned(),
         false => error.to_string(),
     };
     let mut inner = std::error::Error::source(error);

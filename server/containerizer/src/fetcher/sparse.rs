@@ -108,7 +108,7 @@ fn map_in_front(content: &mut impl Read) -> io::Result<Vec<Piece>> {
 fn pieces(numbers: &[u64]) -> io::Result<Vec<Piece>> {
     let (pairs, rest) = numbers.as_chunks::<2>();
     if !rest.is_empty() {
-        return Err(broken("its map has an odd number of numbers"));
+        return Err(broken("its map has an offset without a length"));
     }
     Ok(pairs.iter().map(|[offset, length]| (*offset, *length)).collect())
 }

@@ -196,7 +196,7 @@ async fn a_server_that_falls_silent_is_not_waited_for() {
     let bench = Bench::with(|config| config.stall_timeout = Duration::from_millis(200));
     for path in ["/silent", "/stalls"] {
         let failed = bench.fetch(&[item(web.url(path))]).await.unwrap_err().to_string();
-        assert!(failed.contains("no data for too long"), "{failed}");
+        assert!(failed.contains("the download stalled"), "{failed}");
     }
     assert!(bench.listing().is_empty());
 }

@@ -36,7 +36,7 @@ pub(crate) async fn upkeep(replica: Arc<Replica>) {
         if let Err(reason) =
             replica.commit_as(tenure.id, work.into_iter().map(Command::Maintain).collect()).await
         {
-            debug!("the upkeep of ZooKeeper sessions and nodes will be tried again: {reason}");
+            debug!("could not clean up ZooKeeper sessions and nodes, will retry: {reason}");
         }
     }
 }

@@ -184,7 +184,7 @@ impl<D: Disk> Work<D> {
                 if self.space.segment_failed(why) {
                     let sentence = error.sentence();
                     tracing::error!(
-                        "the log cannot grow by segment {number}: {sentence}; writes are refused until it can"
+                        "cannot add log segment {number}: {sentence}; writes are refused until that succeeds"
                     );
                 }
                 Making::Failed

@@ -53,8 +53,7 @@ pub(crate) fn recover(
         if let Some(before) = &recovered {
             let last = before.spares.back().unwrap_or(&before.current);
             if segment.number != last.number + 1 {
-                let what =
-                    format!("segment {} is missing, which must come before it", last.number + 1);
+                let what = format!("the preceding segment {} is missing", last.number + 1);
                 return Err(damaged(&segment, 0, what));
             }
         }
@@ -348,7 +347,7 @@ impl Scan {
             if !std::mem::replace(&mut is_said, true) {
                 let sentence = error.sentence();
                 tracing::error!(
-                    "the disk is full: the raft log {sentence}; the start waits until there is room"
+                    "the disk is full: the raft log {sentence}; waiting for free space before starting"
                 );
             }
         })

@@ -62,7 +62,10 @@ impl VoteFile {
             (Slot::Bad, Slot::Bad) => return Err(damaged(path, "neither slot holds a valid vote")),
             (Slot::Empty | Slot::Bad, Slot::Empty | Slot::Bad) if may_lack_vote => None,
             (Slot::Empty | Slot::Bad, Slot::Empty | Slot::Bad) => {
-                return Err(damaged(path, "there is no vote, but the log has entries of a leader"));
+                return Err(damaged(
+                    path,
+                    "there is no vote, but the log has entries written by a leader",
+                ));
             }
         };
         let found = newest.as_ref().map_or(0, |(sequence, _)| *sequence);

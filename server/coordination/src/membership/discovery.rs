@@ -83,7 +83,7 @@ impl Replica {
         let is_majority =
             |cluster| foreign.iter().filter(|other| *other == cluster).count() > masters.len() / 2;
         if masters.len() > 1 && *masters == self.config.masters && foreign.iter().any(is_majority) {
-            return Err("the data folder belongs to another cluster than that of the other masters; start with an \
+            return Err("the data folder belongs to another cluster, not that of the other masters; start with an \
                  empty folder to join them, or correct the list of masters".to_owned());
         }
         Ok(())

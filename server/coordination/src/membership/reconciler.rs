@@ -34,7 +34,7 @@ pub(crate) async fn reconcile(replica: Arc<Replica>) {
         if replica.is_leader()
             && let Err(reason) = replica.reconcile().await
         {
-            debug!("the raft leader's routine work will be tried again: {reason}");
+            debug!("the raft leader's housekeeping failed, will retry: {reason}");
         }
         let has_learners =
             replica.raft.learner_ids().any(|id| !replica.roster().observes(node_of(id)));

@@ -267,7 +267,7 @@ async fn first_session(node: &Node) -> Result<(), StartError> {
         if let Some(reason) = session.storage.no_space() {
             config.report_waiting(&format!("waiting for disk space: {reason}"));
         } else if replica.roster().seats().count() != 1 {
-            config.report_waiting("waiting for the other masters: more than half of all must run and reach each other");
+            config.report_waiting("waiting for the other masters: more than half of the masters must run and reach each other");
         }
     };
     opened.map_err(|error| node.failure().map_or_else(|| failed(error), StartError::Refused))?;

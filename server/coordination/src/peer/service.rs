@@ -93,7 +93,7 @@ impl Replica {
             Err("it has been replaced".to_owned())
         } else if timeout != own {
             Err(format!(
-                "its --election_timeout is {own:?}, not {timeout:?}; give all masters the same"
+                "its --election_timeout is {own:?}, not {timeout:?}; use the same value on all masters"
             ))
         } else {
             Ok(())

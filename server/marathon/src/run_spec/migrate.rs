@@ -57,7 +57,7 @@ fn take_ip_address(
     found.forbid(is_given(&ports.cloned()), "/ipAddress", error);
     found.forbid(is_given(&given.groups), "/ipAddress/groups", "groups are not supported");
     let mode = network.as_ref().map(mode_of);
-    let error = "must not specify ipAddress beside another container.docker.network than USER";
+    let error = "must not specify ipAddress unless container.docker.network is USER";
     found.forbid(mode.is_some_and(|mode| mode != "container"), "/", error);
     let definitions = posted.port_definitions.iter().flatten().count();
     let has_ports = posted.ports.iter().flatten().count() + definitions > 0;

@@ -9,7 +9,7 @@ pub enum InvalidResource {
     #[error("a resource has no name")]
     NoName,
     /// An entry that lacks the value its type requires.
-    #[error("resource `{0}` has no value that fits its type")]
+    #[error("resource `{0}` has no value that matches its type")]
     NoValue(String),
     /// An entry of a type that resources cannot have.
     #[error("resource `{0}` must be of type SCALAR, RANGES or SET")]

@@ -62,7 +62,7 @@ async fn an_agent_with_other_resources_keeps_its_id_unless_the_policy_forbids_it
         let (tracker, stop) = (super::TaskTracker::new(), super::CancellationToken::new());
         let started = super::super::start(with(resources, policy), super::Clock, tracker, stop);
         let refusal = started.await.err().unwrap().to_string();
-        assert!(refusal.contains("agent `S0` offered `cpus:4; "), "{refusal}");
+        assert!(refusal.contains("agent `S0` used to offer `cpus:4; "), "{refusal}");
         assert!(refusal.contains("does not allow"), "{refusal}");
     }
 

@@ -66,7 +66,7 @@ impl Tree {
                     }
                     Ok(Found::Skipped(why)) => tree.skip(&path, why),
                     Err(Error::NoNode) if path != root => tree.skip(&path, "it has been deleted"),
-                    Err(Error::NoAuth) => bail!("{path} may not be read; {CURE}"),
+                    Err(Error::NoAuth) => bail!("{path} is not readable; {CURE}"),
                     Err(error) => return Err(failure("read", &path, &error)),
                 }
             }

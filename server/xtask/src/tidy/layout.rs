@@ -97,7 +97,10 @@ pub(super) fn banned_name(file: &File) -> Option<Finding> {
         let stem = part.strip_suffix(".rs").unwrap_or(part);
         BANNED_NAMES.contains(&stem)
     })?;
-    Some(Finding::Breach(format!("{}: `{found}` is not a concept; say what is in it", file.path)))
+    Some(Finding::Breach(format!(
+        "{}: `{found}` is too vague; name it after what it contains",
+        file.path
+    )))
 }
 
 /// Rejects `foo/mod.rs`, which should be `foo.rs` next to `foo/`, and large files.

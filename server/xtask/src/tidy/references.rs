@@ -30,16 +30,20 @@ impl Repository<'_> {
                 is_elsewhere |= is_project(word);
                 let name = word.trim_end_matches(['.', ':']);
                 if !is_elsewhere && is_document(name) && !self.has(name) {
-                    found
-                        .push((at, format!("`{name}` is not in the repository; say what it says")));
+                    found.push((
+                        at,
+                        format!("`{name}` is not in the repository; state the point here instead"),
+                    ));
                 }
             }
             if cites_a_section(&text) {
-                found
-                    .push((at, "cites a section of another document; say what it says".to_owned()));
+                found.push((
+                    at,
+                    "cites a section of another document; state the point here instead".to_owned(),
+                ));
             }
             if has_date(&text) {
-                found.push((at, "has a date; a reason that still holds needs none".to_owned()));
+                found.push((at, "has a date; give the reason without it".to_owned()));
             }
         }
         let at_line = |(at, what)| Finding::Breach(format!("{}:{}: {what}", file.path, at + 1));
@@ -179,7 +183,7 @@ mod tests {
     fn a_document_that_does_not_exist_is_reported_with_its_line() {
         assert_eq!(
             found("a.rs", "//! Flags.\n//! See `notes/design.md`.\n"),
-            ["a.rs:2: `notes/design.md` is not in the repository; say what it says"]
+            ["a.rs:2: `notes/design.md` is not in the repository; state the point here instead"]
         );
         assert_eq!(found("README.md", "See design.md.\n").len(), 1);
         assert_eq!(found("a.toml", "x = 1 # see design.md\n").len(), 1);

@@ -15,7 +15,7 @@ pub(super) fn trailing_blanks(file: &File) -> Vec<Finding> {
         .lines()
         .enumerate()
         .filter(|(_, line)| line.ends_with([' ', '\t']))
-        .map(|(at, _)| Finding::Breach(format!("{}:{}: ends with a blank", file.path, at + 1)))
+        .map(|(at, _)| Finding::Breach(format!("{}:{}: ends with whitespace", file.path, at + 1)))
         .collect();
     if !text.is_empty() && !text.ends_with('\n') {
         findings.push(Finding::Breach(format!("{}: ends without a line break", file.path)));
@@ -73,7 +73,7 @@ mod tests {
     fn a_blank_at_a_lines_end_is_reported_with_its_line() {
         assert_eq!(
             breaches(trailing_blanks(&file("a.rs", "one\ntwo \n"))),
-            ["a.rs:2: ends with a blank"]
+            ["a.rs:2: ends with whitespace"]
         );
         assert_eq!(
             breaches(trailing_blanks(&file("a.rs", "one"))),

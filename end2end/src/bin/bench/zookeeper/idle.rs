@@ -15,7 +15,7 @@ const TIMEOUT_MS: i32 = 10_000;
 /// The Java and C clients ping after a third of the time-out.
 const PING_PERIOD: Duration = Duration::from_millis(TIMEOUT_MS as u64 / 3);
 const WARM_UP_ROUNDS: usize = 10;
-/// Ten seconds, in which one tick of the kernel's accounting is 0.1 % of a core.
+/// Over ten seconds, one tick of the kernel's CPU accounting equals 0.1 % of a core.
 const MEASURED_ROUNDS: usize = 3;
 
 pub(super) async fn table() -> Result<String> {

@@ -57,7 +57,7 @@ async fn measure_apache(servers: &Servers) -> Result<Vec<f64>> {
     Ok(sizes)
 }
 
-/// The memory with each tree, and the cells that say how the platform fared.
+/// Memory use for each tree size, and the table cells that show the effect on the platform.
 async fn measure_ekiden(servers: &Servers) -> Result<([f64; 2], String)> {
     let generator = create_small_tree(servers.addresses()).await??;
     let small = mean_mib(servers)?;

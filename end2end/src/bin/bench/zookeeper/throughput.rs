@@ -25,7 +25,7 @@ struct Figures {
     per_second: f64,
     /// CPU time of all servers together for one operation, without the JVM's compiler.
     server_micros: f64,
-    /// Near 100, the row shows the limit of the generator and not that of the servers.
+    /// A value near 100 means that the generator is the bottleneck, not the servers.
     generator_percent: f64,
     /// Unless this is small, the JVM needs a longer warm-up.
     compiler_percent: f64,

@@ -160,7 +160,7 @@ async fn what_is_coming_has_its_room_before_it_is_there() {
     let (bench, web) = (Bench::with(|config| config.cache_size = 20_000), Web::start().await);
     let others = async {
         until(|| bench.fetcher.cache.used() == 1_000).await;
-        // The first file announces that it is too large, the second turns out to be.
+        // The first file announces that it is too large, the second only turns out to be too large.
         let large = bench.file("large", &[b'x'; 19_001]);
         assert_eq!(get(&bench, large.display().to_string()).await.unwrap(), None);
         let most = async {

@@ -66,6 +66,8 @@ pub(super) async fn perform(
     };
     match proof(other, &theirs, &ours).verify_slice(&received) {
         Ok(()) => Ok(stream),
-        Err(_) => denied("it has another cluster secret; give all masters a copy of the same file"),
+        Err(_) => {
+            denied("it has a different cluster secret; give all masters a copy of the same file")
+        }
     }
 }

@@ -33,7 +33,7 @@ async fn a_master_with_another_secret_or_none_is_refused() {
     let (_tcp, address) = echo(Some([1; 32]));
     for secret in [Some([2; 32]), None] {
         let error = echo(secret).0.call(&address, "x".into(), PATIENCE).await.unwrap_err();
-        assert!(error.to_string().contains("another cluster secret"), "{error}");
+        assert!(error.to_string().contains("a different cluster secret"), "{error}");
     }
 }
 

@@ -191,7 +191,7 @@ fn networks_that_contradict_each_other_are_refused() {
         (
             json!({"ipAddress": {"networkName": "a"}}),
             "/",
-            "must not specify ipAddress beside another container.docker.network than USER",
+            "must not specify ipAddress unless container.docker.network is USER",
         ),
         (
             json!({"ipAddress": {"networkName": "a"}, "networks": [{"name": "b"}],
