@@ -13,7 +13,7 @@ const THIRTY_YEARS: Duration = Duration::from_secs(30 * 365 * 24 * 60 * 60);
 
 async fn connect(cluster: &Cluster) -> Result<Client> {
     let connector = Client::connector().with_auth("digest", b"owner:test");
-    Ok(Box::pin(connector.connect(&format!("{}:2181", cluster.master_host()))).await?)
+    Ok(Box::pin(connector.connect(&format!("{}:2181", cluster.network().address(1)))).await?)
 }
 
 /// Creates nodes of every kind, with every kind of write. The returned session owns an ephemeral node.

@@ -35,5 +35,5 @@ mod starts;
 mod stopped;
 mod up_again;
 mod zk_command;
-mod zookeeper_console;
 mod zookeeper;
+mod zookeeper_console;

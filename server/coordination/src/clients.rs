@@ -183,8 +183,9 @@ impl Clients {
         loop {
             sleep(QUOTA_INTERVAL).await;
             let tree = self.replica.published.state().client().clone();
-            let size = Some((tree.len(), tree.bytes()));
-            if std::mem::replace(&mut checked, size) == size {
+            let newest_quota = tree.under("/zookeeper/quota").map(|(_, node)| node.mzxid).max();
+            let inputs = Some((tree.len(), tree.bytes(), newest_quota));
+            if std::mem::replace(&mut checked, inputs) == inputs {
                 continue;
             }
             for exceeded in tree.check_quotas() {

@@ -92,6 +92,9 @@ pub(crate) async fn find_cluster(
             }
             // When two masters disagree, the one that started later gives up.
             Decision::Conflict(reason) if round == 0 => return Err(StartError::Refused(reason)),
+            Decision::Wait(_) if config.is_observer => {
+                "waiting for the voting masters to start the cluster".to_owned()
+            }
             Decision::Conflict(reason) | Decision::Wait(reason) => reason,
         };
         round = round.saturating_add(1);

@@ -44,6 +44,8 @@ pub struct ClientSession {
     /// How long it may stay silent.
     pub timeout: Duration,
     pub(crate) password: Password,
+    /// When the session was last opened or resumed. In a request: the newest zxid that its server knew.
+    pub(crate) attached: Zxid,
     /// The only connection whose writes are accepted.
     pub(crate) connection: Option<ConnectionId>,
 }

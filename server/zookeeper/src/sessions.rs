@@ -146,6 +146,11 @@ impl Server {
     /// Does a limited amount of a connection's work, and says what it needs next.
     pub fn step(&mut self, id: ConnectionId, now: Instant) -> Next {
         let Some(connection) = self.connections.get_mut(&id) else { return Next::Close };
+        // After a pause of the process, a request may come before the next tick.
+        if connection.is_isolated(self.contact, now) {
+            self.disconnect(id);
+            return Next::Close;
+        }
         let had_writes = !connection.unsent.is_empty();
         let next = connection.step(&mut self.shared, now);
         if !had_writes && !connection.unsent.is_empty() {
@@ -268,11 +273,7 @@ impl Server {
         }
         let contact = self.contact;
         if now >= contact + MIN_ISOLATION {
-            self.disconnect_where(|it| {
-                it.timeout.is_some_and(|timeout| {
-                    now >= contact.max(it.since) + (timeout / 2).clamp(MIN_ISOLATION, PATIENCE)
-                })
-            });
+            self.disconnect_where(|connection| connection.is_isolated(contact, now));
         }
     }
 

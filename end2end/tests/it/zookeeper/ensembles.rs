@@ -93,7 +93,7 @@ async fn an_observer_is_listed_and_serves_but_does_not_vote() -> Result<()> {
         let config = client.expect("getData /zookeeper/config", "Ok").await?;
         for (number, address) in (1..).zip(servers.addresses()) {
             let role = if number == 4 { "observer" } else { "participant" };
-            let line = format!("server.{number}={}:2888:3888:{role}", address.ip());
+            let line = format!("server.{number}={}:2888:2888:{role}", address.ip());
             ensure!(config.contains(&line) && config.contains("\nversion="), "{config}");
         }
         Ok(())

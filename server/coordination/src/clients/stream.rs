@@ -85,6 +85,9 @@ impl Clients {
             if let output @ [_, ..] = server.output(id)
                 && let Poll::Ready(count) = stream.as_mut().poll_write(context, output)?
             {
+                if count == 0 {
+                    return Poll::Ready(Err(io::ErrorKind::WriteZero.into()));
+                }
                 server.sent(id, count);
                 continue;
             }

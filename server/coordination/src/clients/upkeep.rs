@@ -72,7 +72,16 @@ impl Replica {
     ) -> Result<(), Unavailable> {
         let index = match self.remote_leader()? {
             None => self.keep_alive(sessions).await?,
-            Some(leader) => self.peers.call(leader, Message::Alive(sessions)).await?,
+            // Give up early, so that a lost message leaves time for another report.
+            Some(leader) => {
+                self.peers
+                    .call_within(
+                        leader,
+                        Message::Alive(sessions),
+                        self.config.timing.election_timeout,
+                    )
+                    .await?
+            }
         };
         self.published.applied(index).await;
         Ok(())

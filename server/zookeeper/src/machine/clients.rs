@@ -83,7 +83,11 @@ impl StateMachine {
             }
             (Action::Open(new), None) if !self.sessions.contains_key(&id) => self.attach(id, new),
             (Action::Resume(new), Some(open)) if new.password == open.password => {
-                self.attach(id, new)
+                match new.attached >= open.attached {
+                    true => self.attach(id, new),
+                    // The request was stuck on a server that was cut off, and the client has found another one since.
+                    false => Verdict::Rejected(ErrorCode::SessionMoved),
+                }
             }
             (Action::Open(_) | Action::Resume(_), _) | (_, None) => {
                 Verdict::Rejected(ErrorCode::SessionExpired)
@@ -99,7 +103,7 @@ impl StateMachine {
     }
 
     fn attach(&mut self, id: SessionId, session: &ClientSession) -> Verdict {
-        self.client_sessions.insert(id, session.clone());
+        self.client_sessions.insert(id, ClientSession { attached: self.zxid, ..session.clone() });
         Verdict::Attached
     }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 use model::{Instant, Timestamp};
 
 use super::statistics::Statistics;
-use super::{PATIENCE, Shared};
+use super::{MIN_ISOLATION, PATIENCE, Shared};
 use crate::acl::Identity;
 use crate::batch::Logged;
 use crate::jute::request::{Read, ReplyForm};
@@ -120,6 +120,12 @@ impl Connection {
             shared.deadlines.remove(&(old, self.client.id));
         }
         shared.deadlines.extend(deadline.map(|at| (at, self.client.id)));
+    }
+
+    /// Whether the last contact with the raft leader is too long ago for this session.
+    pub(super) fn is_isolated(&self, contact: Instant, now: Instant) -> bool {
+        let allowed = self.timeout.map(|timeout| (timeout / 2).clamp(MIN_ISOLATION, PATIENCE));
+        allowed.is_some_and(|allowed| now >= contact.max(self.since) + allowed)
     }
 
     /// Takes no more requests.

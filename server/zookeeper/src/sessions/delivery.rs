@@ -106,6 +106,8 @@ impl Server {
                 let limit = shared.settings.tree_max_bytes;
                 connection.warn(shared, &format!("its write would exceed --tree_max_bytes ({limit} bytes), {MAX_EPHEMERALS} ephemeral nodes per session or {MAX_ACL_CHECKS} checked ACL entries per multi; delete nodes, raise the flag or split the multi"));
             }
+            // Any answer would mean "expired". Without one, a client that is still there tries again.
+            (Verdict::Rejected(ErrorCode::SessionMoved), ReplyForm::Handshake { .. }) => {}
             (_, ReplyForm::Handshake { has_read_only_flag }) => {
                 let timeout = connection.timeout.filter(|_| *verdict == Verdict::Attached);
                 let session = timeout.map(|timeout| {

@@ -121,6 +121,7 @@ impl Connection {
             address: client.address,
             timeout,
             password: client.password,
+            attached: shared.state.zxid(),
             connection: Some(client.id),
         });
         (self.phase, self.timeout, self.since) = (Phase::Attaching, Some(timeout), now);

@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// Maximum number of ephemeral nodes per session. They are deleted in one step, which the platform's writes wait for.
-pub(crate) const MAX_EPHEMERALS: usize = 50_000;
+pub(crate) const MAX_EPHEMERALS: usize = 20_000;
 /// Maximum number of ACL entries that one multi is checked against. The platform's writes wait for that too.
 pub(crate) const MAX_ACL_CHECKS: usize = 250_000;
 

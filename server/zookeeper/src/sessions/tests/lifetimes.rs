@@ -161,3 +161,24 @@ fn a_handshake_of_one_byte_a_second_is_cut_off() {
     }
     books::check_empty(&cluster.servers[0]);
 }
+
+#[test]
+fn a_handshake_that_was_stuck_does_not_take_the_session_back() {
+    let mut cluster = Cluster::new();
+    let (_, hello) = cluster.open(0);
+    let stuck = cluster.connect(0);
+    cluster.send(stuck, &hello.encode(0));
+    let late = cluster.servers[0].next_batch().unwrap();
+    let (new, _) = cluster.greet(1, hello, 0);
+    cluster.commit(Command::Clients(late));
+    cluster.ok(new, &[create("/e", EPHEMERAL)]);
+    assert!(cluster.is_closed(stuck) && cluster.receive(stuck).is_empty());
+}
+
+#[test]
+fn a_server_that_was_paused_answers_nothing_from_its_old_state() {
+    let mut cluster = Cluster::new();
+    let client = cluster.client(0);
+    cluster.now = cluster.now + PATIENCE;
+    assert!(cluster.pipeline(client, &[Request::new(opcode::PING)]).is_empty());
+}
