@@ -376,7 +376,7 @@ fn with_one_master(text: &str) -> String {
 #[test]
 fn the_guides_files_name_three_masters() {
     let start = guide("master-1");
-    assert_eq!(start.warnings(), [""; 0]);
+    assert_only_the_peer_limits_are_ignored(&start);
     let topology = start.master().topology;
     assert_eq!((topology.myid, topology.quorum()), (Some(1), 2));
     assert_eq!(topology.masters[&3].to_string(), "182.48.115.236:2888");
@@ -420,7 +420,7 @@ fn the_guides_files_start_one_master_and_its_agent_however_they_were_saved() {
             start
         };
         let start = on("master-1").file("/etc/mesos-master/cluster", "demo\n");
-        assert_eq!(start.warnings(), [""; 0], "{at}");
+        assert_only_the_peer_limits_are_ignored(&start);
         let MasterNode { mesos, marathon, topology, .. } = start.master();
         assert_eq!(mesos.hostname.as_deref(), Some("182.48.115.233"));
         assert_eq!(mesos.cluster.as_deref(), Some("demo"));
@@ -490,5 +490,15 @@ fn the_manuals_page_is_the_table() {
     assert!(
         written == page,
         "server/docs/flags.md differs from the flag table; regenerate it with `EKIDEN_BLESS=1 cargo nextest run -p ekiden -E 'test(manuals_page)'`"
+    );
+}
+
+/// `--election_timeout` takes the place of these two keys of the guide's `zoo.cfg`.
+#[track_caller]
+fn assert_only_the_peer_limits_are_ignored(start: &Start) {
+    let warnings = start.warnings();
+    assert!(
+        matches!(&warnings[..], [only] if only.ends_with("no effect: initLimit, syncLimit")),
+        "{warnings:?}"
     );
 }
