@@ -1,0 +1,58 @@
+//! Compiles out openraft's histograms by taking the place of the crate `base2histogram`.
+//!
+//! Openraft always records them, although they can only be read with its feature `runtime-stats`, which Ekiden does not
+//! use. The real crate builds lookup tables of 26 MiB for that, almost half of an idle master's memory. Remove this patch
+//! once it builds them on demand, or once openraft makes it optional.
+//!
+//! The feature `runtime-stats` does not compile against this crate, so nobody gets empty statistics by accident.
+
+use std::fmt;
+use std::marker::PhantomData;
+
+/// A histogram that discards its values.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Histogram<T = ()>(PhantomData<T>);
+
+impl<T> Histogram<T> {
+    pub fn new() -> Self {
+        Self(PhantomData)
+    }
+
+    pub fn record(&mut self, _value: u64) {}
+
+    pub fn record_n(&mut self, _value: u64, _count: u64) {}
+
+    pub fn percentile_stats(&self) -> PercentileStats {
+        PercentileStats::default()
+    }
+}
+
+/// Only named by code in openraft that is never called.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct PercentileStats {
+    pub samples: u64,
+    pub p50: u64,
+    pub p90: u64,
+    pub p99: u64,
+    pub p99_9: u64,
+}
+
+impl fmt::Display for PercentileStats {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("not recorded")
+    }
+}
+
+/// Only named by code in openraft that is never called.
+#[derive(Debug, Default)]
+pub struct AsciiChart;
+
+impl AsciiChart {
+    pub fn new() -> Self {
+        Self
+    }
+
+    pub fn add(self, _name: &str, _histogram: Histogram) -> Self {
+        self
+    }
+}
