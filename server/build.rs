@@ -32,7 +32,7 @@ fn check_flags() -> io::Result<()> {
         return Ok(());
     }
     Err(io::Error::other(
-        "compiler flags are missing; run `RUSTFLAGS=\"--cfg tokio_unstable --cfg erase_components\" cargo install --locked --git URL ekiden`",
+        "compiler flags are missing; run `RUSTFLAGS=\"--cfg erase_components\" cargo install --locked --git URL ekiden`",
     ))
 }
 

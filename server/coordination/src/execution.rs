@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::{fmt, io};
 
 use futures_util::future::BoxFuture;
+use tokio::runtime::{Handle, RuntimeFlavor};
 
 /// Where a node's work runs.
 #[derive(Debug, Clone, Default)]
@@ -45,4 +46,16 @@ impl Execution {
             }
         }
     }
+}
+
+/// Runs `work` on the spot. If it may be slow, another thread takes over raft's other tasks meanwhile, so that heartbeats
+/// stay on time.
+pub(crate) fn compute<T>(may_be_slow: bool, work: impl FnOnce() -> T) -> T {
+    if may_be_slow && has_threads() { tokio::task::block_in_place(work) } else { work() }
+}
+
+/// Whether work can move to other threads, which is not so in a simulation.
+pub(crate) fn has_threads() -> bool {
+    Handle::try_current()
+        .is_ok_and(|runtime| runtime.runtime_flavor() == RuntimeFlavor::MultiThread)
 }

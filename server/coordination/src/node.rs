@@ -30,9 +30,9 @@ use crate::replica::Replica;
 use crate::session::Session;
 use crate::submitter::Submitter;
 
-/// Threads of raft's runtime. Applying and encoding changes may keep two of them busy for a while, which
-/// leaves one for raft itself and for the lease.
-const THREADS: usize = 3;
+/// Worker threads of raft's runtime. A commit passes through many short tasks, and waking another thread takes longer
+/// than running them. Anything slow must go through [`crate::execution::compute`].
+const THREADS: usize = 1;
 /// Nice value of these threads. They do little work, but a late lease renewal suspends the leaders.
 const NICE: i32 = -10;
 /// How long a shutdown waits for the session to close.
@@ -110,9 +110,6 @@ impl Node {
             .thread_name("raft")
             .on_thread_start(raise_priority)
             .enable_all();
-        // Lets another thread steal a task that is queued behind a long-running one.
-        #[cfg(tokio_unstable)]
-        builder.disable_lifo_slot();
         let runtime = builder.build()?;
         let started = runtime.spawn(start::start(config));
         let runtime = RaftRuntime(Some(runtime));

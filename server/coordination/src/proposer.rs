@@ -28,6 +28,7 @@ use zookeeper_core::{
     Write, Zxid,
 };
 
+use crate::execution::compute;
 use crate::features;
 use crate::log::{LogStore, Purpose};
 use crate::raft::{Proposal, Published};
@@ -330,9 +331,10 @@ impl Proposals {
 
     /// Refuses a change that cannot be written completely, and waits while room for it is being made.
     async fn admit(&self, changes: &Changes, in_log: u64) -> Result<(), WriteError> {
-        for record in &changes.records {
-            Records::check(record).map_err(|error| WriteError::Refused(Refusal::Record(error)))?;
-        }
+        compute(in_log > CHUNK_BYTES as u64, || {
+            changes.records.iter().try_for_each(Records::check)
+        })
+        .map_err(|error| WriteError::Refused(Refusal::Record(error)))?;
         let bytes = changes.records.iter().map(size).sum();
         if bytes > MAX_CHANGE_BYTES {
             return Err(WriteError::TooLarge { bytes });

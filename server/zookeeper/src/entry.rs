@@ -3,6 +3,7 @@
 use model::{RecordWrite, Timestamp};
 use serde::{Deserialize, Serialize};
 
+use crate::batch::Action;
 use crate::{
     Batch, ErrorCode, Fence, Maintenance, NodeId, Operation, OperationResult, RecordError,
     SessionId, Zxid,
@@ -61,6 +62,23 @@ pub enum Command {
 }
 
 impl Command {
+    /// Whether applying the command can take much longer than its size suggests.
+    pub fn may_be_slow(&self) -> bool {
+        match self {
+            Self::WriteStaged { .. } | Self::Maintain(_) => true,
+            Self::Clients(batch) => batch
+                .groups
+                .iter()
+                .flat_map(|group| &group.requests)
+                .any(|it| it.action == Action::Close),
+            Self::OpenSession { .. }
+            | Self::CloseSession { .. }
+            | Self::Write(_)
+            | Self::Reserved
+            | Self::Stage(_) => false,
+        }
+    }
+
     /// The oldest entry format that includes this command.
     ///
     /// A node stops when it meets an entry in a format that it does not know. A command may therefore be

@@ -31,6 +31,8 @@ pub(crate) struct Location {
 pub(crate) struct LogIndex {
     pub(crate) vote: Option<VoteOf<TypeConfig>>,
     pub(crate) committed: Option<LogIdOf<TypeConfig>>,
+    /// The commit position is only written along with something else, so the writer is not woken for it.
+    pub(crate) is_commit_unsent: bool,
     purged: Option<LogIdOf<TypeConfig>>,
     last: Option<LogIdOf<TypeConfig>>,
     /// The newest entries, without a gap, up to `last`.

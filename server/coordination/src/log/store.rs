@@ -224,13 +224,21 @@ impl LogStore {
     /// Writes everything that is pending and closes the log.
     pub(crate) async fn close(&self) {
         let (closed, done) = oneshot::channel();
-        if self.requests.0.send(Request::Close(closed)).is_ok() {
+        if self.ask(Request::Close(closed)).is_ok() {
             let _ = done.await;
         }
     }
 
     fn ask(&self, request: Request) -> Result<(), io::Error> {
-        self.requests.0.send(request).map_err(|_| io::Error::other("the raft log is closed"))
+        let mut index = lock(&self.reader.index);
+        let committed = std::mem::take(&mut index.is_commit_unsent)
+            .then_some(Request::Committed(index.committed));
+        drop(index);
+        committed
+            .into_iter()
+            .chain([request])
+            .try_for_each(|request| self.requests.0.send(request))
+            .map_err(|_| io::Error::other("the raft log is closed"))
     }
 }
 
@@ -355,8 +363,9 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         &mut self,
         committed: Option<LogIdOf<TypeConfig>>,
     ) -> Result<(), io::Error> {
-        lock(&self.reader.index).committed = committed;
-        self.ask(Request::Committed(committed))
+        let mut index = lock(&self.reader.index);
+        (index.committed, index.is_commit_unsent) = (committed, true);
+        Ok(())
     }
 
     async fn read_committed(&mut self) -> Result<Option<LogIdOf<TypeConfig>>, io::Error> {

@@ -12,7 +12,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use std::{fmt, io};
 
-use bytes::{Buf as _, BufMut as _, Bytes, BytesMut};
+use bytes::{Buf as _, Bytes, BytesMut};
 use futures_util::future::BoxFuture;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
@@ -162,19 +162,36 @@ async fn write_frame(stream: &mut TcpStream, body: Bytes, patience: Duration) ->
 
 /// Reads one frame. The time-out applies per read, so a large frame can still arrive over a slow network.
 async fn read_frame(stream: &mut TcpStream, patience: Duration) -> io::Result<Bytes> {
-    let length = within(patience, stream.read_u32()).await? as usize;
+    // Nothing follows a frame until it is answered, so a small one can be read together with its length.
+    let mut frame = BytesMut::with_capacity(1_000);
+    fill(stream, &mut frame, 4, patience).await?;
+    let length = frame.get_u32() as usize;
     if length > MAX_FRAME {
         return Err(io::Error::other(format!(
             "a frame has {length} bytes; at most {MAX_FRAME} are allowed"
         )));
     }
-    let mut body = BytesMut::with_capacity(length).limit(length);
-    while body.has_remaining_mut() {
-        if within(patience, stream.read_buf(&mut body)).await? == 0 {
+    fill(stream, &mut frame, length, patience).await?;
+    if frame.len() > length {
+        return Err(io::Error::other("a frame is longer than announced"));
+    }
+    Ok(frame.freeze())
+}
+
+/// Reads until `buffer` holds at least `length` bytes.
+async fn fill(
+    stream: &mut TcpStream,
+    buffer: &mut BytesMut,
+    length: usize,
+    patience: Duration,
+) -> io::Result<()> {
+    buffer.reserve(length.saturating_sub(buffer.len()));
+    while buffer.len() < length {
+        if within(patience, stream.read_buf(buffer)).await? == 0 {
             return Err(io::ErrorKind::UnexpectedEof.into());
         }
     }
-    Ok(body.into_inner().freeze())
+    Ok(())
 }
 
 async fn within<T>(time: Duration, work: impl Future<Output = io::Result<T>>) -> io::Result<T> {

@@ -22,7 +22,11 @@ use zookeeper_core::{Election, Leader, StateMachine};
 
 use super::{Applied, LeaderId, LogId, TypeConfig};
 use crate::clients::Feed;
+use crate::execution::{compute, has_threads};
 use crate::subscription::Subscriptions;
+
+/// Applying this many bytes of entries takes a few milliseconds.
+const QUICK_BYTES: usize = 128 << 10;
 
 /// The state at one log position; a clone costs O(1).
 #[derive(Debug, Clone, Default)]
@@ -181,10 +185,18 @@ impl StateStore {
 
 /// Replaces the snapshot, unless the leader has installed a newer one while this one was being written.
 fn keep_newer(snapshot: &ArcSwap<Option<Image>>, image: &Image) {
-    snapshot.rcu(|kept| match &**kept {
+    let replaced = snapshot.rcu(|kept| match &**kept {
         Some(newer) if newer.applied > image.applied => Arc::clone(kept),
         Some(_) | None => Arc::new(Some(image.clone())),
     });
+    free(replaced);
+}
+
+/// Drops an old state on another thread. With a million nodes, that takes longer than a lease lasts.
+fn free(state: impl Send + 'static) {
+    if has_threads() {
+        tokio::task::spawn_blocking(move || drop(state));
+    }
 }
 
 impl Image {
@@ -218,7 +230,7 @@ impl RaftStateMachine<TypeConfig> for StateStore {
     {
         let mut answers = Vec::new();
         let mut position = *self.published.position.borrow();
-        let mut changed = Vec::new();
+        let (mut changed, mut bytes, mut is_slow) = (Vec::new(), 0, false);
         while let Some((entry, responder)) = entries.try_next().await? {
             let id = entry.log_id();
             self.image.applied = Some(id);
@@ -229,7 +241,10 @@ impl RaftStateMachine<TypeConfig> for StateStore {
             let outcome = match &entry.payload {
                 EntryPayload::Normal(proposal) => {
                     let entry = proposal.entry().map_err(io::Error::other)?;
-                    let outcome = self.image.state.apply(id.leader_id.term, &entry);
+                    bytes += proposal.body.len();
+                    is_slow |= bytes > QUICK_BYTES || entry.command.may_be_slow();
+                    let outcome =
+                        compute(is_slow, || self.image.state.apply(id.leader_id.term, &entry));
                     changed.push((self.image.state.zxid(), self.image.state.take_report()));
                     Some(outcome)
                 }
@@ -239,12 +254,15 @@ impl RaftStateMachine<TypeConfig> for StateStore {
                 answers.push((responder, Applied(outcome)));
             }
         }
-        self.published.publish(&self.image.state);
-        for (zxid, report) in &changed {
-            self.published.subscriptions.changed(*zxid, report.changes());
-        }
-        let reports = changed.into_iter().map(|(_, report)| report).collect();
-        self.published.feed.push(self.published.state(), Some(reports));
+        // Publishing frees what the entries have replaced.
+        compute(is_slow, || {
+            self.published.publish(&self.image.state);
+            for (zxid, report) in &changed {
+                self.published.subscriptions.changed(*zxid, report.changes());
+            }
+            let reports = changed.into_iter().map(|(_, report)| report).collect();
+            self.published.feed.push(self.published.state(), Some(reports));
+        });
         self.published.position.send_replace(position);
         for (responder, applied) in answers {
             responder.send(applied);
@@ -270,9 +288,12 @@ impl RaftStateMachine<TypeConfig> for StateStore {
         _meta: &SnapshotMetaOf<TypeConfig>,
         image: Image,
     ) -> Result<(), io::Error> {
-        self.image = image.clone();
-        self.snapshot.store(Arc::new(Some(image)));
+        let replaced = (
+            std::mem::replace(&mut self.image, image.clone()),
+            self.snapshot.swap(Arc::new(Some(image))),
+        );
         self.published.replace(&self.image);
+        free(replaced);
         Ok(())
     }
 
