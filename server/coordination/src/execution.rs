@@ -54,8 +54,15 @@ pub(crate) fn compute<T>(may_be_slow: bool, work: impl FnOnce() -> T) -> T {
     if may_be_slow && has_threads() { tokio::task::block_in_place(work) } else { work() }
 }
 
+/// Drops a large value on another thread. Freeing a state with a million nodes takes longer than a lease lasts.
+pub(crate) fn free(value: impl Send + 'static) {
+    if has_threads() {
+        tokio::task::spawn_blocking(move || drop(value));
+    }
+}
+
 /// Whether work can move to other threads, which is not so in a simulation.
-pub(crate) fn has_threads() -> bool {
+fn has_threads() -> bool {
     Handle::try_current()
         .is_ok_and(|runtime| runtime.runtime_flavor() == RuntimeFlavor::MultiThread)
 }

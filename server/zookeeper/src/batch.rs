@@ -99,6 +99,12 @@ impl Action {
 }
 
 impl Batch {
+    /// Whether it closes a session, which may own many nodes, or has very many small steps.
+    pub(crate) fn may_be_slow(&self) -> bool {
+        let mut actions = self.groups.iter().flat_map(|group| &group.requests).map(|it| &it.action);
+        self.weight() > 128 << 10 || actions.any(|action| *action == Action::Close)
+    }
+
     /// An upper bound of its size in the log, in bytes.
     pub fn weight(&self) -> usize {
         let requests =

@@ -3,7 +3,6 @@
 use model::{RecordWrite, Timestamp};
 use serde::{Deserialize, Serialize};
 
-use crate::batch::Action;
 use crate::{
     Batch, ErrorCode, Fence, Maintenance, NodeId, Operation, OperationResult, RecordError,
     SessionId, Zxid,
@@ -66,11 +65,7 @@ impl Command {
     pub fn may_be_slow(&self) -> bool {
         match self {
             Self::WriteStaged { .. } | Self::Maintain(_) => true,
-            Self::Clients(batch) => batch
-                .groups
-                .iter()
-                .flat_map(|group| &group.requests)
-                .any(|it| it.action == Action::Close),
+            Self::Clients(batch) => batch.may_be_slow(),
             Self::OpenSession { .. }
             | Self::CloseSession { .. }
             | Self::Write(_)

@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex};
 use tokio::sync::Notify;
 use zookeeper_core::{Report, StateMachine};
 
+use crate::execution::free;
 use crate::log::lock;
 
 /// Maximum memory of the reports that wait for the server, in bytes.
@@ -33,7 +34,8 @@ impl Feed {
             backlog.bytes.saturating_add(reports.iter().flatten().map(Report::weight).sum());
         match (&mut backlog.reports, reports) {
             (Some(waiting), Some(new)) if bytes <= MAX_BYTES => waiting.extend(new),
-            (waiting, _) => *waiting = None,
+            (Some(_), _) => free((backlog.reports.take(), Arc::clone(&backlog.state))),
+            (None, _) => {}
         }
         (backlog.state, backlog.bytes) = (state, bytes);
         drop(backlog);

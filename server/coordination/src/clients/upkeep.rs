@@ -9,6 +9,7 @@ use tracing::debug;
 use zookeeper_core::sessions::{Expiry, REPORT_INTERVAL};
 use zookeeper_core::{Command, Maintenance, SessionId};
 
+use crate::execution::{compute, free};
 use crate::grants::Tenure;
 use crate::log::lock;
 use crate::peer::Message;
@@ -30,7 +31,9 @@ pub(crate) async fn upkeep(replica: Arc<Replica>) {
         if last.replace(tenure).is_none_or(|last| {
             last.id != tenure.id || tenure.confirmed_at > last.confirmed_at + gap
         }) {
-            *lock(&replica.expiry) = Expiry::default();
+            let (mut timers, state) = (Expiry::default(), replica.published.state());
+            compute(true, || timers.observe(&state, replica.now()));
+            free(std::mem::replace(&mut *lock(&replica.expiry), timers));
         }
         let work = replica.due_work(tenure, &mut next_reaping);
         if let Err(reason) =

@@ -14,6 +14,7 @@ use tracing::info;
 use super::message::{Failure, encode};
 use super::{Appended, Ballot, Handler, Message, Request, Status, VoteKind};
 use crate::data_dir::Identity;
+use crate::execution::free;
 use crate::log::{lock, weight};
 use crate::raft::{LogId, RaftId, TypeConfig, Vote, node_of};
 use crate::replica::{Replica, Unavailable};
@@ -192,6 +193,9 @@ impl Replica {
         }
         let Some(image) = self.snapshots.receive(part).await? else { return Ok(vote) };
         info!(log.index = image.index(), "received a snapshot from the raft leader");
-        Ok(self.raft.install_full_snapshot(vote, image.snapshot()).await?.vote)
+        let installed = self.raft.install_full_snapshot(vote, image.clone().snapshot()).await;
+        // This is the last copy if raft has ignored the snapshot.
+        free(image);
+        Ok(installed?.vote)
     }
 }

@@ -13,6 +13,7 @@ use openraft::type_config::alias::SnapshotOf;
 use openraft::{AnyError, BasicNode, OptionalSend};
 
 use super::{Image, RaftId, TypeConfig, Vote};
+use crate::execution::free;
 use crate::peer::{Appended, Ballot, CallError, Message, Peers, VoteKind};
 use crate::snapshot::Snapshots;
 
@@ -71,6 +72,8 @@ impl Client {
             let message = Message::Snapshot { vote, part };
             let theirs = self.peers.call_within(self.target, message, patience).await?;
             if is_last || theirs != vote {
+                // Closing the file deletes it if a newer snapshot has replaced it.
+                free(outgoing);
                 return Ok(theirs);
             }
         }
@@ -121,9 +124,12 @@ impl RaftNetworkV2<TypeConfig> for Client {
         cancel: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
         _option: RPCOption,
     ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
+        // The file is sent, not the state in memory.
+        let index = snapshot.snapshot.index().unwrap_or(0);
+        free(snapshot);
         tokio::select! {
             closed = cancel => Err(closed.into()),
-            sent = self.send_snapshot(vote, snapshot.snapshot.index().unwrap_or(0)) => {
+            sent = self.send_snapshot(vote, index) => {
                 Ok(SnapshotResponse { vote: sent.map_err(unreachable)? })
             }
         }

@@ -22,7 +22,7 @@ use zookeeper_core::{Election, Leader, StateMachine};
 
 use super::{Applied, LeaderId, LogId, TypeConfig};
 use crate::clients::Feed;
-use crate::execution::{compute, has_threads};
+use crate::execution::{compute, free};
 use crate::subscription::Subscriptions;
 
 /// Applying this many bytes of entries takes a few milliseconds.
@@ -190,13 +190,6 @@ fn keep_newer(snapshot: &ArcSwap<Option<Image>>, image: &Image) {
         Some(_) | None => Arc::new(Some(image.clone())),
     });
     free(replaced);
-}
-
-/// Drops an old state on another thread. With a million nodes, that takes longer than a lease lasts.
-fn free(state: impl Send + 'static) {
-    if has_threads() {
-        tokio::task::spawn_blocking(move || drop(state));
-    }
 }
 
 impl Image {
