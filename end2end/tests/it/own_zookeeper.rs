@@ -120,13 +120,20 @@ impl Daemons {
 
     /// Waits until the Marathon on `host` runs one instance of a command.
     async fn runs_an_app(&self, host: u8) -> Result<()> {
-        let url = self.url(host, 8080, "/v2/apps/nap");
         let app = json!({"id": "/nap", "cmd": "sleep 300", "cpus": 0.01, "mem": 16});
+        until("the app exists", PATIENCE, async || {
+            let reply = send("POST", &self.url(host, 8080, "/v2/apps"), &app).await?;
+            ensure!(matches!(reply.status, 201 | 409), "{}", reply.body);
+            Ok(())
+        })
+        .await
+        .with_context(|| self.log(host))?;
+        self.still_runs_the_app(host).await
+    }
+
+    async fn still_runs_the_app(&self, host: u8) -> Result<()> {
         until("the app runs", PATIENCE, async || {
-            let reply = get(&url).await?;
-            if reply.status == 404 {
-                send("POST", &self.url(host, 8080, "/v2/apps"), &app).await?.expect(201)?;
-            }
+            let reply = get(&self.url(host, 8080, "/v2/apps/nap")).await?;
             ensure!(reply.expect(200)?["app"]["tasksRunning"] == 1, "{}", reply.body);
             Ok(())
         })
@@ -182,7 +189,7 @@ async fn three_daemons_find_each_other_and_run_an_app() -> Result<()> {
     // It steps down when it loses the latch, and leads again when it has it back.
     client.delete(&node, None).await?;
     daemons.says(21, "Marathon is no longer the leader").await?;
-    daemons.runs_an_app(21).await?;
+    daemons.still_runs_the_app(21).await?;
 
     // A Marathon with another state takes over only when the operator allows it.
     let by_address = format!("--master={}:{MASTER_PORT}", daemons.network.address(1));

@@ -413,7 +413,7 @@ fn the_guides_files_start_one_master_and_its_agent_however_they_were_saved() {
     let with_remarks = |text: &str| format!("# 说明\n\n{}   # 说明\n\n", text.trim_end());
     let saved: [&dyn Fn(&str) -> String; 4] =
         [&as_printed, &by_another_system, &without_an_end, &with_remarks];
-    for (at, save) in saved.into_iter().enumerate() {
+    for save in saved {
         let on = |machine: &str| {
             let start = guide(machine);
             edit(start.root.as_ref().unwrap().path(), &|text| save(&with_one_master(text)));

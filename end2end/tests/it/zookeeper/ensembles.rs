@@ -60,17 +60,17 @@ async fn only_the_silent_session_expires_and_its_ephemeral_goes_everywhere() -> 
     }
     // This session would expire first if the follower did not report its reads to the leader.
     let mut busy =
-        RawClient::connect_as(follower, Session { timeout_ms: 3000, ..Session::NEW }).await?;
+        RawClient::connect_as(follower, Session { timeout_ms: 8000, ..Session::NEW }).await?;
     busy.expect("multi create /group ; create /group/busy x - 1", "Ok [1 Ok").await?;
     let start = Instant::now();
     let mut silent =
-        RawClient::connect_as(follower, Session { timeout_ms: 4500, ..Session::NEW }).await?;
+        RawClient::connect_as(follower, Session { timeout_ms: 9500, ..Session::NEW }).await?;
     silent.expect("create /group/silent x - 1", "Ok").await?;
     let group = until("the silent session has expired", PATIENCE, async || {
         busy.expect("getChildren2 /group", "Ok ['busy']").await
     })
     .await?;
-    ensure!(start.elapsed() >= Duration::from_millis(4500), "it took only {:?}", start.elapsed());
+    ensure!(start.elapsed() >= Duration::from_millis(9500), "it took only {:?}", start.elapsed());
     for watcher in &mut watchers {
         assert_eq!(watcher.receive().await?, "(Created '/group/silent')");
         assert_eq!(watcher.receive().await?, "(Deleted '/group/silent')");
@@ -144,7 +144,7 @@ async fn data_acls_and_sessions_survive_a_restart() -> Result<()> {
         before.push((read, client.expect(read, "Ok").await?));
     }
     let mut abandoned =
-        RawClient::connect_as(address, Session { timeout_ms: 3000, ..Session::NEW }).await?;
+        RawClient::connect_as(address, Session { timeout_ms: 8000, ..Session::NEW }).await?;
     abandoned.expect("create /abandoned x - 1", "Ok").await?;
 
     servers.restart(0).await?;
