@@ -150,8 +150,8 @@ impl Browser {
         until(&format!("`{css}` is shown"), PATIENCE, async || self.find_now(css).await).await
     }
 
-    /// Like [`Self::find`] for a browser without JavaScript: reloads the page until it shows the element. The server
-    /// sends a page without the data that did not arrive in time.
+    /// Like [`Self::find`] for a browser without JavaScript: reloads the page until it shows the element. That is
+    /// needed because the server omits data that loads too slowly.
     pub async fn find_by_reloading(&self, css: &str) -> Result<WebElement> {
         until(&format!("`{css}` is shown"), PATIENCE, async || match self.find_now(css).await {
             Ok(found) => Ok(found),

@@ -29,7 +29,7 @@ pub enum SessionError {
     #[error("cannot create the election node")]
     Campaign(#[source] WriteError),
     /// Another process of this node has started, so this one takes part in no more elections.
-    #[error("another process of this node has started")]
+    #[error("a newer process has taken over as this master")]
     Superseded,
     /// The coordination node was shut down, or raft stopped.
     #[error("the coordination node has stopped")]

@@ -234,8 +234,7 @@ impl World {
         } else if let Some(task) = self.batch.tasks.get_mut(&update.task) {
             (task.state, task.heard) = (update.state, self.now);
         } else if let Some(agent) = update.agent.clone() {
-            // The task was reported as over before, or is unknown to the framework; either way it is not
-            // needed.
+            // Kill the task: the framework either does not know it or was already told that it ended.
             self.batch_calls(&Call::Kill { task: update.task.clone(), agent: Some(agent) });
         }
         self.framework_hears(&Heard::StatusUpdate(update));

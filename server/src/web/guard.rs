@@ -52,7 +52,7 @@ enum Refusal {
         "pages from {0} may not do this; if that is the address of a proxy in front of this server, start the server with --allowed_hosts and the proxy's name, otherwise with --access_control_allow_origin={0}"
     )]
     ForeignPage(String),
-    #[error("pages from other sites may not do this")]
+    #[error("this cross-site request is not allowed")]
     CrossSite,
     #[error("pages from other sites may not set the headers of a proxy")]
     ForgedProxy,

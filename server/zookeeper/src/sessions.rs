@@ -240,8 +240,9 @@ impl Server {
 
     /// Closes the connections of a batch that will never enter the log.
     pub fn abandon(&mut self, batch: &Batch, reason: &str) {
-        self.shared
-            .warn(format!("closing the connections of ZooKeeper clients that write: {reason}"));
+        self.shared.warn(format!(
+            "disconnecting ZooKeeper clients whose writes cannot be stored: {reason}"
+        ));
         for group in &batch.groups {
             self.disconnect(group.connection);
         }

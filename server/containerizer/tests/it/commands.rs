@@ -196,7 +196,7 @@ async fn a_command_leads_a_session_and_a_process_group_of_its_own() {
     world.process.remove(NAME).await.unwrap();
 }
 
-/// On machines with cgroups of version 2, only the tests in `unified` cover this.
+/// Does nothing on cgroups v2; the tests in `unified` cover that case.
 #[tokio::test]
 async fn processor_time_is_shared_and_bounded_in_cgroups_of_version_1() {
     let mounts = std::fs::read_to_string("/proc/self/mounts").unwrap();

@@ -75,8 +75,8 @@ impl Api {
         })
     }
 
-    /// Versions that the state no longer contains, newest first. Empty if the history cannot be read, because the
-    /// newest versions are still available.
+    /// Versions that the state no longer contains, newest first. If the history cannot be read, the list is
+    /// empty, so that the caller can still serve the newest versions.
     async fn past_versions(
         &self,
         snapshot: &Snapshot,
