@@ -72,7 +72,9 @@ pub enum InvalidReservation {
     #[error("has a reservation without a type; the only supported type is `STATIC`")]
     NoType,
     /// The older and the newer field name different roles.
-    #[error("has the role `{role}` and a reservation for `{reserved_for}`; name one of them")]
+    #[error(
+        "has the role `{role}` but is reserved for `{reserved_for}`; set either `role` or `reservations`"
+    )]
     Two {
         /// The role in the older field `role`.
         role: String,

@@ -109,7 +109,7 @@ fn json_that_cannot_be_kept_is_refused_with_the_reason() {
         ),
         (
             r#""role":"b","reservations":[{"type":"STATIC","role":"a"}]"#,
-            "has the role `b` and a reservation for `a`; name one of them",
+            "has the role `b` but is reserved for `a`; set either `role` or `reservations`",
         ),
         (
             r#""disk":{"source":{"type":"MOUNT"}}"#,
