@@ -162,7 +162,7 @@ mod tests {
             written(&[("GNU.sparse.size", "4"), ("GNU.sparse.map", map)], content).unwrap_err()
         };
         assert!(of("2,3", b"abc").to_string().contains("beyond its end"));
-        assert!(of("0,2,3", b"ab").to_string().contains("odd number"));
+        assert!(of("0,2,3", b"ab").to_string().contains("without a length"));
         assert!(of("x", b"").to_string().contains("not a list of numbers"));
         assert_eq!(of("0,4", b"ab").kind(), io::ErrorKind::UnexpectedEof);
         assert!(Sparse::of([("path", &b"a"[..])].into_iter()).unwrap().is_none());
