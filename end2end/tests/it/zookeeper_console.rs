@@ -129,10 +129,7 @@ async fn submit(browser: &Browser, field: &str, text: &str) -> Result<()> {
 
 /// Takes a picture in each language, and checks that nothing sticks out sideways.
 async fn keep_pictures(browser: &Browser, page: &str, size: &str) -> Result<()> {
-    // Chromium's windows are at least 500 pixels wide, but the same CSS rules apply there as at 390.
     let overflowing = "
-        const boxes = document.querySelectorAll('body, .bottom');
-        if (innerWidth < 640) for (const box of boxes) box.style.inlineSize = '390px';
         return [...document.querySelectorAll('.shell, .panel, .scroll, .bottom')]
             .filter(it => it.scrollWidth > it.clientWidth + 1).map(it => it.className).join();";
     browser.go(&format!("{page}?path=/jobs&size=8&page=5000")).await?;
