@@ -1,4 +1,5 @@
-//! Commands: events that the link, the engine and the clock report to the agent.
+//! Commands: the inputs to the agent's state machine. They are events from the master connection, the container engine
+//! and timers.
 
 use model::{ContainerId, Timestamp};
 use wire::link::MasterFrame;
@@ -14,7 +15,7 @@ pub struct ConnectionId(pub u64);
 /// An event that the driver reports.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Command {
-    /// A connection to a master is open. The previous one is closed, and no more of its frames will be delivered.
+    /// A connection to a master has opened. Any previous connection is closed and will deliver no more frames.
     LinkOpened(ConnectionId),
     /// The connection was closed.
     LinkClosed(ConnectionId),
@@ -49,13 +50,13 @@ pub enum Command {
     },
     /// The containers that the engine holds for this agent.
     ContainersFound(Vec<FoundContainer>),
-    /// The commands of this agent that exist on the machine.
+    /// The containers of this agent's command tasks (tasks without an image) that were found on the machine.
     ProcessesFound(Vec<FoundContainer>),
-    /// When a container ended, if the engine knows.
+    /// The exit time of the named container; `None` if the engine does not know it.
     EndFound(String, Option<Timestamp>),
-    /// The disk of the work directory is full, or has free space again.
+    /// The disk that holds the work directory has become full, or has free space again.
     DiskChanged {
-        /// Whether there is too little free space for the sandbox and the records of another task.
+        /// Whether there is too little free space for another task's sandbox and journal records.
         is_full: bool,
     },
     /// A timer fired.
@@ -63,8 +64,8 @@ pub enum Command {
 }
 
 impl Command {
-    /// The name of the variant, for logging. Its contents are left out because definitions and inspections may hold
-    /// secrets.
+    /// The name of the variant, for logging. The payload is omitted because task definitions and inspect output may
+    /// contain secrets.
     pub fn name(&self) -> &'static str {
         match self {
             Self::LinkOpened(_) => "LinkOpened",
@@ -91,10 +92,10 @@ impl Command {
 /// Why a launch failed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum LaunchFailure {
-    /// It was cancelled before the container was started.
+    /// The launch was cancelled before the container was started.
     Cancelled,
-    /// The engine, the file system, a file server or the agent itself refused. Whatever was already created is removed
-    /// before this is reported, unless the engine does not answer.
+    /// The engine, the file system, a file server or the agent itself returned an error. A partly created container is
+    /// removed before the failure is reported, unless the engine is unresponsive.
     Failed(String),
     /// The engine did not answer, and may still carry out the request.
     NoAnswer(String),
@@ -103,17 +104,17 @@ pub enum LaunchFailure {
 /// What a timer is for. A timer that is no longer needed has no effect.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
-    /// Resend an update if it is still unacknowledged: the task, the update's UUID, and how often it had been sent.
+    /// Resend an update if it is still unacknowledged. The fields are the task, the update's UUID and its send count.
     ResendUpdate(TaskKey, Vec<u8>, u32),
-    /// The master should have answered the registration by now.
+    /// Timeout for the master's answer to the registration.
     AwaitAdmission(ConnectionId),
-    /// The master should have sent a ping by now.
+    /// Timeout for the master's next ping.
     AwaitPing(ConnectionId),
-    /// The engine should have reported all containers by now; registration on this connection waits for that.
+    /// Timeout for the engine's container listing, which delays registration on this connection.
     AwaitRecovery(ConnectionId),
     /// List the engine's containers and compare them with the tasks.
     LookAgain,
-    /// List the commands and compare them with the tasks.
+    /// List the containers of command tasks and compare them with the agent's tasks.
     LookForProcesses,
     /// A check of a task is due.
     Check(TaskKey, ContainerId, CheckKind),

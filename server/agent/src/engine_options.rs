@@ -24,7 +24,7 @@ pub struct EngineOptions {
     pub never_pulls: bool,
     /// `--ip`: address in a named network.
     pub ip: Option<String>,
-    /// `--ip6`: the same for IPv6.
+    /// `--ip6`: IPv6 address in a named network.
     pub ip6: Option<String>,
     /// `--link-local-ip`.
     pub link_local_ips: Vec<String>,
@@ -64,7 +64,8 @@ pub struct EngineOptions {
     pub added_capabilities: Vec<String>,
     /// `--cap-drop`.
     pub dropped_capabilities: Vec<String>,
-    /// `--security-opt`; a `seccomp=` other than `unconfined` and `builtin` names a file of the host.
+    /// `--security-opt`. Any `seccomp=` value other than `unconfined` or `builtin` is the path of a profile on the
+    /// host.
     pub security_options: Vec<String>,
     /// `--group-add`.
     pub groups: Vec<String>,
@@ -173,7 +174,7 @@ pub struct DeviceRate {
 /// A resource limit of the main process.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Ulimit {
-    /// `nofile` and the like.
+    /// Name of the limit, such as `nofile`.
     pub name: String,
     /// The soft limit; -1 for none.
     pub soft: i64,
@@ -218,7 +219,7 @@ pub struct HealthCheck {
 pub struct Mount {
     /// `bind`, `volume`, `tmpfs` or `image`.
     pub kind: MountKind,
-    /// Path on the host, or name of a volume or an image; a new volume if absent.
+    /// Host path, volume name or image name. If absent, a new volume is created.
     pub source: Option<String>,
     /// Path in the container.
     pub target: String,
@@ -226,15 +227,15 @@ pub struct Mount {
     pub is_read_only: bool,
     /// Mount propagation of a bind mount, such as `rslave`.
     pub propagation: Option<String>,
-    /// Whether a bind mount leaves out the mounts below it.
+    /// Whether a bind mount excludes submounts.
     pub is_not_recursive: bool,
     /// Whether a new volume stays empty instead of being filled with the image's files.
     pub is_not_copied: bool,
-    /// The part of a volume or an image that is mounted.
+    /// The subdirectory of the volume or image to mount.
     pub subpath: Option<String>,
     /// Driver of a volume.
     pub driver: Option<String>,
-    /// Options of that driver.
+    /// Options for the volume driver.
     pub driver_options: BTreeMap<String, String>,
     /// Labels of a new volume.
     pub labels: BTreeMap<String, String>,

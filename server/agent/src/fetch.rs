@@ -11,9 +11,9 @@ pub struct FetchItem {
     pub uri: String,
     /// Whether to make the file executable; executable files are not unpacked.
     pub executable: bool,
-    /// Whether to unpack the file if its name says that it is an archive.
+    /// Whether to unpack the file if it has an archive file extension.
     pub extract: bool,
-    /// Whether to take the file from the agent's cache, and to keep it there.
+    /// Whether to use the agent's fetcher cache for this file.
     pub cache: bool,
     /// The destination, relative to the sandbox; the last part of the URI if absent.
     pub output_file: Option<String>,

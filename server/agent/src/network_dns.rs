@@ -29,14 +29,14 @@ pub enum DnsNetwork {
     AnyNamed,
 }
 
-/// Puts the name servers of the container's network before those that its task specifies.
+/// Prepends the name servers configured for the container's network to those that the task specifies.
 pub(crate) fn add(known: &[NetworkDns], network: &Network, options: &mut EngineOptions) {
     let of = |wanted: &DnsNetwork| known.iter().find(|dns| dns.network == *wanted);
     let found = match network {
         Network::Host => of(&DnsNetwork::Host),
         Network::Bridge => of(&DnsNetwork::Bridge),
         Network::None => None,
-        // It uses the name servers of the container whose network it shares.
+        // A container that shares another container's network also uses that container's name servers.
         Network::Named(name) if name.starts_with("container:") => None,
         Network::Named(name) => {
             of(&DnsNetwork::Named(name.clone())).or_else(|| of(&DnsNetwork::AnyNamed))

@@ -1,8 +1,8 @@
-//! Journal records: what a restarted agent has to know about the previous process.
+//! Journal records, from which a restarted agent rebuilds its state.
 //!
-//! A record states a fact that holds from then on. It is written before the outside world can notice: a task before its
-//! container is created, an update before it is sent. Replaying any prefix of a journal yields a state that the agent
-//! was once in.
+//! A record is written before its change becomes externally visible: a task is recorded before its container is
+//! created, and an update is recorded before it is sent. Replaying any prefix of a journal yields a state that the
+//! agent was once in.
 
 use model::{AgentId, ContainerId, Epoch, FrameworkId, TaskId};
 use prost::Message;
@@ -26,7 +26,7 @@ pub enum Entry {
         /// The agent's id from now on.
         agent: AgentId,
     },
-    /// The agent follows a master of this epoch, and rejects masters with a lower one.
+    /// The agent has accepted a master with this leadership epoch, and now rejects masters with a lower epoch.
     Follows {
         /// Epoch of the master.
         epoch: Epoch,
@@ -40,11 +40,11 @@ pub enum Entry {
     Taken {
         /// Framework of the task.
         framework: FrameworkId,
-        /// Id of the launch that the task came with.
+        /// Id of the master's launch request for the task.
         launch_id: String,
         /// `mesos.v1.TaskInfo`.
         info: Proto,
-        /// Container id of the run.
+        /// Id assigned to the task's container.
         container: ContainerId,
     },
     /// There is a status update for a task; it awaits acknowledgement.
@@ -79,14 +79,14 @@ pub enum Entry {
         /// The framework.
         framework: FrameworkId,
     },
-    /// The agent has left its cluster. This voids all earlier records except the epoch and the boot ID.
+    /// The agent has left its cluster. All earlier records become obsolete, except for the epoch and the boot ID.
     Left,
     /// The machine was booted. Containers of tasks accepted before this record are no longer running.
     Booted {
         /// The boot ID reported by the operating system.
         boot: String,
     },
-    /// The task has reached its time limit and is being killed for that.
+    /// The task is being killed because it has reached its time limit.
     OutOfTime {
         /// Framework of the task.
         framework: FrameworkId,
@@ -136,8 +136,8 @@ impl Record {
         postcard::from_bytes(bytes).map_err(|error| UnreadableRecord(error.to_string()))
     }
 
-    /// Whether the record must survive a power failure. Tasks and updates need not, because the containers are lost as
-    /// well.
+    /// Whether the record must be synced to disk to survive a power failure. Task and update records are not synced: a
+    /// power failure also terminates the containers, so it leaves no running task to recover from those records.
     #[must_use]
     pub fn is_synced(&self) -> bool {
         let Record::V1(entry) = self;

@@ -19,9 +19,9 @@ pub struct Settings {
     pub work_dir: String,
     /// Name of the cluster, for the containers' labels.
     pub cluster: String,
-    /// Random id of the work directory; containers labelled with it belong to this agent.
+    /// Random id of the work directory. The agent labels its containers with this id in order to recognise them.
     pub directory_id: String,
-    /// Nonce of the first registration, chosen once per work directory.
+    /// Nonce sent with the agent's first registration; generated once per work directory.
     pub nonce: Bytes,
     /// Whether Docker containers may be run.
     pub runs_docker: bool,
@@ -29,7 +29,7 @@ pub struct Settings {
     pub runs_processes: bool,
     /// Whether commands run as the user they specify; otherwise they run as the agent's user.
     pub switches_user: bool,
-    /// Whether tasks are limited to the CPU time of their `cpus` even when the machine is idle.
+    /// Whether a task's `cpus` is enforced as a hard CPU quota, even when the machine is idle.
     pub bounds_cpu: bool,
     /// Maximum number of processes and threads per command; `None` means no limit.
     pub max_processes: Option<u64>,
@@ -39,8 +39,8 @@ pub struct Settings {
     pub container_dns: Vec<NetworkDns>,
     /// Path of the sandbox inside a container.
     pub sandbox_mount: String,
-    /// The executor shutdown grace period: time between the request to stop and the kill, unless the kill order or the
-    /// task specifies another.
+    /// The executor shutdown grace period: the time between the stop signal and the forced kill, unless the kill
+    /// request or the task specifies a different grace period.
     pub kill_grace: Duration,
     /// Minimum grace period of Docker containers, and the grace period of containers that belong to no task.
     pub docker_stop_timeout: Duration,
@@ -62,9 +62,9 @@ impl Settings {
     /// Default of [`Settings::sandbox_mount`].
     pub const SANDBOX_MOUNT: &'static str = "/mnt/mesos/sandbox";
 
-    /// Default grace period of a task that is killed, unless the kill order or the task specifies one.
+    /// Default grace period of a task that is killed, unless the kill request or the task specifies one.
     ///
-    /// Compat: as in Mesos, a plain command gets three seconds, whatever the flags say.
+    /// Compat: as in Mesos, a command task gets three seconds, regardless of the agent's flags.
     pub(crate) fn kill_grace_of(&self, kind: Kind) -> Duration {
         const OF_COMMANDS: Duration = Duration::from_secs(3);
         match kind {
@@ -73,11 +73,11 @@ impl Settings {
         }
     }
 
-    /// Default grace period of a task that is shut down with its framework or agent, unless the task specifies one: the
-    /// executor keeps two seconds for itself.
+    /// Default grace period of a task when its framework or agent shuts down. It is the executor's shutdown grace
+    /// period minus two seconds, which are reserved for the executor itself.
     ///
-    /// Compat: Mesos leaves the task no time at all if the period is two seconds or less; here it keeps up to one
-    /// second.
+    /// Compat: if the executor's period is two seconds or less, Mesos gives the task no time at all. Here the task
+    /// still gets up to one second.
     pub(crate) fn shutdown_grace_of(&self, kind: Kind) -> Duration {
         const OF_EXECUTOR: Duration = Duration::from_secs(2);
         const LEAST: Duration = Duration::from_secs(1);

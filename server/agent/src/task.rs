@@ -1,4 +1,4 @@
-//! One task on this agent, from the launch order to the acknowledgement of its last update.
+//! One task on this agent, from the launch request to the acknowledgement of its last status update.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -44,7 +44,7 @@ pub enum Phase {
 pub struct Task {
     /// Identifies the task.
     pub key: TaskKey,
-    /// Id of the launch that the task came with.
+    /// Id of the master's launch request for the task.
     pub launch_id: String,
     /// The definition of the task.
     pub info: Arc<v1::TaskInfo>,
@@ -58,7 +58,7 @@ pub struct Task {
     pub phase: Phase,
     /// The latest state.
     pub state: TaskState,
-    /// The history of its statuses, without `data`; consecutive updates with the same state replace one another.
+    /// The task's status history, without `data`. Of consecutive updates with the same state, only the latest is kept.
     pub statuses: Vec<v1::TaskStatus>,
     /// The updates that are not acknowledged yet.
     pub updates: UpdateStream,
@@ -66,7 +66,7 @@ pub struct Task {
     pub kill: Option<Duration>,
     /// Whether it is being killed for reaching its time limit.
     pub is_out_of_time: bool,
-    /// Whether the engine has yet to report the state of the container after a restart of the agent.
+    /// Whether the agent has restarted and is still waiting for the engine to report the container's state.
     pub is_recovering: bool,
     /// Whether the machine has rebooted since the task was accepted. If so, the task must not be started again: the
     /// tail of the journal may be lost, including a record that the task has ended.
@@ -90,7 +90,7 @@ impl Task {
         self.phase == Phase::Ended && self.updates.is_empty()
     }
 
-    /// Whether the task ended before its container was known to run. The engine may have created one nevertheless.
+    /// Whether the task ended before its container was seen running. The engine may still have created the container.
     #[must_use]
     pub fn failed_to_launch(&self) -> bool {
         use v1::task_status::Reason;
@@ -154,7 +154,7 @@ impl Task {
         }
     }
 
-    /// The addresses in the latest status; empty before the first one.
+    /// The IP addresses in the task's latest status; empty if the task has no status yet.
     pub(crate) fn addresses(&self) -> Vec<String> {
         let latest = self.statuses.last().and_then(|status| status.container_status.as_ref());
         let networks = latest.into_iter().flat_map(|status| &status.network_infos);
@@ -201,19 +201,20 @@ pub(crate) struct StatusChange {
     pub(crate) reason: Option<v1::task_status::Reason>,
     pub(crate) message: Option<String>,
     pub(crate) data: Option<Bytes>,
-    /// Addresses of the container; if empty, those of the previous update are reported again. The first update has the
-    /// agent's address.
+    /// The container's IP addresses. If empty, the previous update's addresses are reused, or the agent's address if
+    /// there is no previous update.
     pub(crate) addresses: Vec<String>,
     /// The resources whose limit the task exceeded.
     pub(crate) limitation: Option<v1::TaskResourceLimitation>,
     /// Result of the health check.
     pub(crate) healthy: Option<bool>,
-    /// Result of the plain check.
+    /// Result of the task's report-only check (`TaskInfo.check`).
     pub(crate) check_status: Option<v1::CheckStatusInfo>,
 }
 
 impl StatusChange {
-    /// An update from the executor, which is what Mesos calls the process that watches the container.
+    /// An update with the source `SOURCE_EXECUTOR`. In Mesos, the executor is the process that supervises the
+    /// container.
     pub(crate) fn from_executor(state: TaskState) -> Self {
         Self {
             state,
@@ -247,7 +248,7 @@ impl StatusChange {
         }
     }
 
-    /// Turns the update into the failure of a task that has reached its time limit.
+    /// Converts the update into a failure that reports that the task reached its time limit.
     pub(crate) fn out_of_time(self) -> Self {
         Self {
             state: TaskState::Failed,

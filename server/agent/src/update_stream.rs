@@ -19,7 +19,7 @@ const LAST_RESEND: Duration = Duration::from_secs(600);
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct UpdateStream {
     pending: VecDeque<TaskStatus>,
-    /// How often the head has been sent on the current link.
+    /// How many times the oldest update has been sent on the current connection to the master.
     sendings: u32,
 }
 
@@ -73,7 +73,7 @@ impl UpdateStream {
         self.pending.clear();
     }
 
-    /// Resets the back-off for a new link.
+    /// Resets the resend back-off after reconnecting to a master.
     pub(crate) fn restart(&mut self) {
         self.sendings = 0;
     }

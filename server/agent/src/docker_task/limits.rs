@@ -1,7 +1,7 @@
-//! Derives the limits for the engine from a task's resources and limits.
+//! Derives a Docker container's resource limits from the task's `resources` and `limits`.
 //!
-//! `cpus` is a relative weight, and a limit only if the agent or the task says so; `mem` is a limit. Disk space is not
-//! limited, and GPUs are not assigned.
+//! `cpus` sets a relative CPU weight; a hard CPU quota applies only if the agent's settings or the task ask for one.
+//! `mem` is a hard limit. Disk space is not limited, and GPUs are not assigned.
 //!
 //! Source: apache/mesos: src/docker/docker.cpp (`Docker::RunOptions::create`).
 
@@ -21,7 +21,7 @@ pub(super) struct Limits {
     pub(super) memory_reservation_bytes: Option<i64>,
 }
 
-/// The limits of a task; an infinite limit means none.
+/// Computes a task's limits. An infinite value means unlimited.
 pub(super) fn of(task: &TaskInfo, bounds_cpu: bool) -> Limits {
     let limit =
         |name: &str| task.limits.get(name).map(|scalar| Scalar::from_f64(scalar.value).ok());

@@ -9,7 +9,7 @@ use wire::mesos::v1::{ContainerInfo, Volume};
 use super::{LaunchContext, Refusal, unsupported};
 use crate::container::BoundVolume;
 
-/// The volumes of the task, and the volume driver that they name.
+/// Returns the task's volumes and the volume driver that they specify, if any.
 pub(super) fn bound(
     container: &ContainerInfo,
     docker: &DockerInfo,
@@ -48,7 +48,7 @@ fn wrong<T>(text: impl Into<String>) -> Result<T, Refusal> {
     Err(Refusal::Options(text.into()))
 }
 
-/// Returns `path` itself if it is absolute, otherwise the path below `root`.
+/// Returns `path` unchanged if it is absolute, and otherwise resolves it relative to `root`.
 fn inside(path: &str, root: &str) -> Result<String, Refusal> {
     if path.is_empty() {
         return wrong("a volume has an empty path");

@@ -11,8 +11,8 @@ use crate::container::{FoundContainer, FoundState};
 use crate::fixtures::{marathon, nginx_task};
 use crate::{Command, Effect, Launch};
 
-/// nginx with an HTTP check: probed after 15 s and then every 10 s, with a grace period of 10 s; the second failure
-/// kills it.
+/// An nginx task with an HTTP health check: first probe after 15 s, then every 10 s, with a grace period of 10 s. The
+/// second failure kills the task.
 fn checked(task: &str) -> v1::TaskInfo {
     let http = v1::health_check::HttpCheckInfo {
         port: 80,
@@ -79,7 +79,7 @@ fn a_task_is_asked_in_its_time_and_its_health_is_told() {
     let network = &told.container_status.unwrap().network_infos[0];
     assert_eq!(network.ip_addresses[0].ip_address(), "172.17.0.2", "the container's own address");
     harness.acknowledge_head("t");
-    // The next probe follows after the interval. The overdue timer of the first probe triggers nothing.
+    // The next probe starts after the interval. The first probe's stale timer has no effect.
     let second = probe(&pass(&mut harness, 10)).unwrap();
     assert!(
         updates(&answer(&mut harness, &second, Outcome::Answered(302))).is_empty(),
@@ -117,7 +117,7 @@ fn every_counted_failure_is_told_and_the_last_one_ends_the_task() {
     assert_eq!((last.state(), last.healthy), (v1::TaskState::TaskKilled, Some(false)), "{told:?}");
 }
 
-/// Sends the order to run a task whose id was used before.
+/// Launches a task that reuses the id of an earlier task.
 fn run_again(harness: &mut Harness, info: v1::TaskInfo) -> Launch {
     let order = RunTask { framework: marathon(), task: info, launch_id: "another".to_owned() };
     let launch = launch(&harness.answer(master_frame::Body::RunTask(Box::new(order))));
@@ -149,7 +149,7 @@ fn a_task_whose_id_was_used_before_is_checked_in_its_own_time() {
     harness.ended("t", &container, 0);
     harness.acknowledge_head("t");
     let again = run_again(&mut harness, checked("t"));
-    // The timer of the previous run fires in the meantime.
+    // The check timer from the task's previous launch fires during this wait, and must not trigger a probe.
     assert_eq!(probe(&pass(&mut harness, 14)), None);
     let first = probe(&pass(&mut harness, 1)).expect("the check of the new run");
     assert_eq!(first.container, again.container);

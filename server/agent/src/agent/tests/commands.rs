@@ -9,7 +9,7 @@ use crate::container::{Exit, Inspection, ProcessExit, ProcessSpec};
 use crate::fixtures::{nginx_task, settings, shell_task};
 use crate::{Command, Effect, Launch, Settings, TaskKey};
 
-/// The order to start a command, from among the effects.
+/// Extracts the `LaunchProcess` request from the effects.
 pub(super) fn process(effects: &[Effect]) -> Launch<ProcessSpec> {
     let launch = effects.iter().find_map(|effect| match effect {
         Effect::LaunchProcess(launch) => Some(Launch::clone(launch)),

@@ -54,7 +54,7 @@ impl Harness {
         }));
     }
 
-    /// A registered agent that remembers this many ended tasks.
+    /// A registered agent that keeps at most `ended` completed tasks per framework.
     pub(super) fn remembering(ended: usize) -> Self {
         Self::with(Settings { max_completed_tasks: ended, ..settings() })
     }
@@ -67,7 +67,7 @@ impl Harness {
         harness
     }
 
-    /// Ends the process and starts it again from its journal; returns the effects of the start.
+    /// Restarts the agent from its journal, and returns its start-up effects.
     pub(super) fn restart(&mut self) -> Vec<Effect> {
         self.seed += 1;
         self.agent =
@@ -77,8 +77,8 @@ impl Harness {
         self.agent.start()
     }
 
-    /// Reboots the machine: the journal keeps only its first `records`, and the new process compacts it, as every
-    /// process does.
+    /// Simulates a reboot: truncates the journal to its first `records` records, restarts the agent, and compacts the
+    /// journal as on every start.
     pub(super) fn boot(&mut self, boot: &str, records: usize) {
         self.settings.description.boot_id = Some(boot.to_owned());
         self.journal.truncate(records);
@@ -236,7 +236,7 @@ pub(super) fn inspection() -> Inspection {
     Inspection { json: r#"[{"Id":"b35f"}]"#.to_owned(), addresses: vec!["172.17.0.2".to_owned()] }
 }
 
-/// The launch among the effects.
+/// Extracts the launch from the effects.
 pub(super) fn launch(effects: &[Effect]) -> Launch {
     let launch = effects.iter().find_map(|effect| match effect {
         Effect::Launch(launch) => Some(Launch::clone(launch)),
@@ -245,7 +245,7 @@ pub(super) fn launch(effects: &[Effect]) -> Launch {
     launch.unwrap_or_else(|| panic!("no launch in {effects:?}"))
 }
 
-/// The bodies of the frames among the effects.
+/// Extracts the bodies of the sent frames from the effects.
 pub(super) fn frames(effects: &[Effect]) -> Vec<agent_frame::Body> {
     let body = |effect: &Effect| match effect {
         Effect::Send(_, frame) => AgentFrame::clone(frame).body,
@@ -254,7 +254,7 @@ pub(super) fn frames(effects: &[Effect]) -> Vec<agent_frame::Body> {
     effects.iter().filter_map(body).collect()
 }
 
-/// The updates among the effects.
+/// Extracts the status updates from the effects.
 pub(super) fn updates(effects: &[Effect]) -> Vec<UpdateStatus> {
     let update = |body| match body {
         agent_frame::Body::UpdateStatus(update) => Some(update),
@@ -263,7 +263,7 @@ pub(super) fn updates(effects: &[Effect]) -> Vec<UpdateStatus> {
     frames(effects).into_iter().filter_map(update).collect()
 }
 
-/// The only update among the effects.
+/// Extracts the single status update from the effects.
 pub(super) fn update(effects: &[Effect]) -> UpdateStatus {
     let updates = updates(effects);
     assert_eq!(updates.len(), 1, "{effects:?}");

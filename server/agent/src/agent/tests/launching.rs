@@ -1,4 +1,4 @@
-//! The life of a task: accepted, started, ended, killed.
+//! Tests the task lifecycle: accepting, starting, exiting and killing.
 
 use std::time::Duration;
 
@@ -284,7 +284,7 @@ fn a_framework_that_is_over_has_its_tasks_ended_without_a_word() {
     assert!(harness.reconnect().0.tasks.is_empty());
 }
 
-/// The master that handled the teardown is gone, and the next one knows nothing about it.
+/// Simulates a failover after a framework teardown: the new master does not know about the teardown.
 #[test]
 fn a_framework_that_was_over_and_comes_back_hears_of_its_tasks() {
     for restarts in [false, true] {
@@ -383,7 +383,7 @@ fn a_container_made_while_its_launch_is_called_off_is_removed_before_its_end_is_
 fn what_a_refused_launch_has_left_goes_before_its_failure_is_told() {
     let mut harness = Harness::admitted();
     let launch = launch(&harness.run("nginx.1"));
-    // The engine may still be working on a start that the previous process requested.
+    // The engine may still be processing a start request from before the agent restarted.
     harness.apply(Command::ImageReady(launch.task.clone(), launch.container.clone()));
     let (task, container) = (launch.task, launch.container);
     let failure = LaunchFailure::Failed("no such image".to_owned());
@@ -435,7 +435,7 @@ fn a_start_that_failed_may_have_succeeded_all_the_same_and_is_removed_at_once() 
     assert!(!effects.iter().any(|e| matches!(e, Effect::Stop { .. })), "{effects:?}");
 }
 
-/// A framework launches a task, which is refused, and is then shut down.
+/// Launches a task that the agent rejects, then shuts down the task's framework.
 fn come_and_go(harness: &mut Harness, framework: &str) {
     let id = v1::FrameworkId { value: framework.to_owned() };
     let framework = v1::FrameworkInfo { id: Some(id.clone()), ..marathon() };
@@ -450,7 +450,7 @@ fn come_and_go(harness: &mut Harness, framework: &str) {
 #[test]
 fn the_framework_that_was_shut_down_first_is_forgotten_first_whatever_its_id() {
     let mut harness = Harness::admitted();
-    // Ids begin with the random id of the master that minted them.
+    // Framework ids start with the issuing master's random id, so their sort order says nothing about their age.
     come_and_go(&mut harness, "f00d-0000");
     for number in 0..49 {
         come_and_go(&mut harness, &format!("beef-{number:04}"));

@@ -1,4 +1,4 @@
-//! Registration, liveness, epochs, and updates until they are acknowledged.
+//! Tests registration, pings, master epochs, and the resending of unacknowledged updates.
 
 use model::TaskState;
 use wire::link::{Ping, Refused, Registered, agent_frame, master_frame, refused};
@@ -122,7 +122,7 @@ fn a_refusal_says_when_to_come_again() {
     assert_eq!(wait, Some(std::time::Duration::from_millis(700)));
 }
 
-/// The agent connects again, to a master that does not know it.
+/// Reconnects the agent to a master that does not know its id.
 fn disown(harness: &mut Harness) -> Vec<Effect> {
     harness.close();
     harness.open();

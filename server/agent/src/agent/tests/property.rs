@@ -168,13 +168,14 @@ proptest! {
     #[test]
     fn updates_arrive_in_order_and_containers_start_once(steps in prop::collection::vec(step(), 1..60)) {
         let mut harness = Harness::remembering(10);
-        // The agent remembers all ended tasks here, so that each number stands for one task.
+        // The agent's limit on completed tasks is high enough that it forgets none, so a task number always identifies
+        // the same task.
         let mut world = World::default();
         for step in &steps {
             let effects = take(&mut harness, &mut world, step);
             world.take_in(&effects);
         }
-        // Everything in progress ends and every update is acknowledged; nothing may be left to report.
+        // Finish all tasks and acknowledge every update. After that, no updates may be pending.
         for task in ["t0", "t1", "t2"] {
             let container = world.containers.get(task).cloned();
             if let Some((container, _)) = container {

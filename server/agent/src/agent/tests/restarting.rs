@@ -139,7 +139,7 @@ fn a_kill_is_told_only_once_a_start_of_the_process_before_can_have_no_effect_any
         .apply(Command::ContainersFound(vec![found(&before.container, FoundState::Created)]));
     assert!(updates(&effects).is_empty(), "{effects:?}");
     assert_eq!(discarded(&effects), Some(&before.container));
-    // If the process dies before the engine has answered, the next one starts over.
+    // If the agent crashes before the engine has answered, it starts over after the restart.
     harness.restart();
     let effects = harness.apply(Command::ContainersFound(Vec::new()));
     assert_eq!(discarded(&effects), Some(&before.container));
@@ -189,7 +189,8 @@ fn a_shortened_journal_tells_the_same() {
     for (key, task) in &before.tasks {
         let mut again = crate::Task::clone(&after.tasks[key]);
         (again.is_recovering, again.may_exist) = (false, task.may_exist);
-        // The number of times an update was sent belongs to the link, not to the task.
+        // Compare the pending updates, but not the stream's send count, which is per link and does not survive a
+        // restart.
         let pending: Vec<_> = task.updates.iter().collect();
         assert_eq!(again.updates.iter().collect::<Vec<_>>(), pending);
         assert_eq!(crate::Task { updates: task.updates.clone(), ..again }, **task);
@@ -205,7 +206,8 @@ fn a_launch_that_a_power_loss_cut_off_is_not_taken_up_again() {
         harness.reconnect();
         let lost = launch(&harness.run("nginx.1"));
         let kept = harness.journal.len();
-        // The end of the task is reported and acknowledged, but the power failure removes it from the journal.
+        // The task's terminal update is sent and acknowledged, but a power failure then loses these records from the
+        // journal.
         harness.kill("nginx.1", None);
         harness.apply(Command::LaunchFailed(
             lost.task,
@@ -225,7 +227,7 @@ fn a_launch_that_a_power_loss_cut_off_is_not_taken_up_again() {
         };
         harness.apply(Command::ContainerDiscarded(task.clone(), container.clone()));
         assert_eq!(harness.state("nginx.1"), TaskState::Failed);
-        // Tasks accepted from here on are launched again after a restart of the process.
+        // A task accepted after the reboot is launched again if only the agent process restarts.
         harness.reconnect();
         let taken = launch(&harness.run("nginx.2"));
         harness.boot("second", usize::MAX);
@@ -245,7 +247,7 @@ fn the_boot_that_an_agent_was_admitted_in_is_remembered() {
     assert_eq!(launch(&effects), taken);
 }
 
-/// The re-registration among the effects.
+/// Extracts the `Reregister` message from the effects.
 fn told(effects: &[Effect]) -> Option<wire::link::Reregister> {
     frames(effects).into_iter().find_map(|body| match body {
         agent_frame::Body::Reregister(told) => Some(told),
@@ -289,7 +291,7 @@ fn an_engine_that_does_not_answer_keeps_a_master_waiting_for_five_seconds_only()
     assert_eq!(late.tasks[0].task.state, TaskState::Running.number());
     harness.close();
     assert!(told(&harness.open()).is_some(), "the next master does not have to wait again");
-    // The engine's answer still counts when it arrives.
+    // The agent still processes the engine's container listing when it arrives late.
     let effects = harness.apply(Command::ContainersFound(Vec::new()));
     assert!(effects.iter().any(|e| matches!(e, Effect::Journal(_))));
     assert_eq!(harness.state("nginx.1"), TaskState::Failed);
@@ -339,7 +341,7 @@ fn a_task_that_a_listing_does_not_show_goes_on() {
     harness.apply(Command::ContainersFound(Vec::new()));
     harness.reconnect();
     harness.running("nginx.1");
-    // The listing is older than the container.
+    // The listing was taken before the container was created.
     let effects = harness.apply(Command::ContainersFound(Vec::new()));
     assert!(updates(&effects).is_empty());
     assert_eq!(harness.state("nginx.1"), TaskState::Running);

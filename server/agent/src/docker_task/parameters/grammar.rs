@@ -18,7 +18,7 @@ pub(super) fn bytes(text: &str) -> Option<i64> {
         "t" | "tb" | "tib" => 40,
         _ => return None,
     };
-    // Three decimals are kept, as for every other amount.
+    // Keep three decimal places, as for Mesos scalar resources.
     let amount = model::Scalar::from_f64(number.parse().ok()?).ok()?.thousandths();
     Some(amount.checked_mul(1_i64 << shift)? / 1_000)
 }
@@ -104,7 +104,7 @@ pub(super) fn device_rate(
     }
 }
 
-/// The limits that `docker run` supports.
+/// The limit names that `docker run --ulimit` accepts.
 const ULIMITS: [&str; 16] = [
     "core",
     "cpu",
