@@ -6,7 +6,8 @@ use std::collections::BTreeMap;
 
 use model::{AgentId, FrameworkId, Resources, Role};
 
-/// A framework in one of its roles; shares compete with each other for resources.
+/// A framework paired with one of its roles. Resources are allocated to these pairs. This crate calls such a pair a
+/// "share", which is distinct from the dominant share of DRF.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Share {
     /// The framework.
@@ -15,11 +16,11 @@ pub struct Share {
     pub role: Role,
 }
 
-/// The internal number of an agent.
+/// The allocator's internal index of an agent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct AgentSlot(pub(crate) usize);
 
-/// The internal number of a share.
+/// The allocator's internal index of a share (a framework and role pair).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct ShareSlot(pub(crate) usize);
 
@@ -31,7 +32,7 @@ pub(crate) struct Account {
     pub(crate) free: Resources,
     /// Whether the agent's resources may be offered.
     pub(crate) is_active: bool,
-    /// The agent's place in the queue of agents with something worth offering.
+    /// The agent's position in the allocation queue; `None` if it is not queued.
     pub(crate) place: Option<u64>,
     held: BTreeMap<ShareSlot, Resources>,
     /// Whether the held resources exceed the agent's total.
@@ -39,7 +40,7 @@ pub(crate) struct Account {
 }
 
 impl Account {
-    /// An account on which nothing is held.
+    /// Creates the account of an agent whose resources are all free.
     pub(crate) fn new(id: AgentId, total: Resources) -> Self {
         Self {
             id,
@@ -68,8 +69,8 @@ impl Account {
         self.settle();
     }
 
-    /// Marks `resources` as held by `share`. Returns false, and changes nothing, when the share already holds one
-    /// of the ports or items.
+    /// Marks `resources` as held by `share`. Returns false, and changes nothing, if the share already holds one of the
+    /// ports or set items.
     pub(crate) fn hold(&mut self, share: ShareSlot, resources: &Resources) -> bool {
         let held = match self.held.get(&share) {
             Some(held) => held.checked_add(resources),
@@ -86,7 +87,7 @@ impl Account {
         true
     }
 
-    /// Gives `share` everything free that `role` may use, and returns it.
+    /// Allocates to `share` all free resources that `role` may use, and returns those resources.
     pub(crate) fn hold_all(&mut self, share: ShareSlot, role: &Role) -> Option<Resources> {
         let taken = self.free.allocatable_to(role);
         let held = match self.held.get(&share) {

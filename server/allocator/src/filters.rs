@@ -10,7 +10,7 @@ use model::{Instant, Resources};
 
 use crate::accounts::{AgentSlot, ShareSlot};
 
-/// How long a refusal lasts when the framework does not say.
+/// How long declined resources are withheld from a framework that does not set `refuse_seconds`.
 pub const DEFAULT_REFUSAL: Duration = Duration::from_secs(5);
 
 /// The longest time that a refusal can last.
@@ -42,7 +42,7 @@ pub(crate) struct Filters {
 }
 
 impl Filters {
-    /// Withholds `refused` and any part of it from `share` until `until`.
+    /// Adds a filter that keeps `refused`, or any subset of it, from being offered to `share` before the time `until`.
     pub(crate) fn refuse(
         &mut self,
         share: ShareSlot,
@@ -51,7 +51,7 @@ impl Filters {
         until: Instant,
     ) {
         let filters = self.by_share.entry(share).or_default().entry(agent).or_default();
-        // A filter that the new one covers has no effect any more. Dropping it bounds the list.
+        // Drop old filters that the new filter makes redundant, so that the list does not keep growing.
         filters.retain(|old| {
             let keep = old.until > until || !refused.contains(&old.refused);
             if !keep {
@@ -60,7 +60,8 @@ impl Filters {
             keep
         });
         filters.push(Filter { refused, until });
-        // A dropped filter may share its expiry time with a remaining one, so reinsert all expiry times.
+        // Dropping a filter also removed its entry from `expiries`, which a remaining filter with the same expiry time
+        // may still need. So reinsert the entries of all remaining filters.
         self.expiries.extend(filters.iter().map(|filter| (filter.until, share, agent)));
         self.by_agent.entry(agent).or_default().insert(share);
     }

@@ -1,15 +1,16 @@
 //! Decides who gets the next offer: hierarchical dominant resource fairness, offer filters and suppression.
 //!
-//! [`Allocator`] tracks the free resources of every agent, what each framework holds, and which offers frameworks
-//! do not want. [`Allocator::allocate`] grants everything free on an agent to the eligible share with the lowest
-//! dominant share. Callers use ids; internally, agents and shares are numbers, and shares stay sorted while
-//! resources are granted and released.
+//! [`Allocator`] tracks the free resources of every agent, what each framework holds, and which offers frameworks do
+//! not want. Resources are allocated to pairs of a framework and a role, which this crate calls "shares".
+//! [`Allocator::allocate`] grants all free resources of an agent to the eligible pair with the lowest dominant share.
+//! Callers use ids; internally, agents and pairs are integer indices, and the pairs are kept sorted as resources are
+//! granted and released.
 //!
-//! **Invariant:** for every agent, the free resources plus those held by all frameworks equal its total. The
-//! exception is an agent that reported more tasks than it has resources for: nothing on it counts as free.
+//! **Invariant:** for every agent, the free resources plus those held by all frameworks equal its total. The exception
+//! is an agent that reported more tasks than it has resources for: nothing on it counts as free.
 //!
-//! The allocator does not know offers: an offer is simply resources that a framework holds. Quota is not supported
-//! yet; it would need a race before the existing ones and a limit within them.
+//! The allocator has no concept of offers: an offer is simply resources that a framework holds. Quota is not supported
+//! yet; it would need an extra allocation pass before the existing ones, and a limit within each pass.
 #![forbid(unsafe_code)]
 #![deny(missing_docs)]
 #![warn(clippy::wildcard_enum_match_arm)]

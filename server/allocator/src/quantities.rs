@@ -4,7 +4,7 @@ use model::Resources;
 
 /// The number of resources that count towards a dominant share: `cpus`, `mem`, `disk`, `gpus`.
 ///
-/// Other scalars, ports and sets are offered too, but holding them does not increase a share.
+/// Other scalars, ports and sets are offered too, but holding them does not increase the dominant share.
 pub(crate) const KINDS: usize = 4;
 
 /// Amounts of `cpus`, `mem`, `disk` and `gpus`, in thousandths.
@@ -12,7 +12,7 @@ pub(crate) const KINDS: usize = 4;
 pub(crate) struct Quantities([u64; KINDS]);
 
 impl Quantities {
-    /// The amounts as given.
+    /// Creates quantities directly from raw amounts, for tests.
     #[cfg(test)]
     pub(crate) const fn new(amounts: [u64; KINDS]) -> Self {
         Self(amounts)

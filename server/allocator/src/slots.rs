@@ -1,8 +1,8 @@
 //! Stores values by small integer index, so that hot paths avoid look-ups by name.
 //!
-//! The number of a removed value is reused, so callers must forget a number once its value is removed.
+//! Indices are reused, so callers must not keep an index after removing its value.
 
-/// Values by number; the numbers of removed values are reused.
+/// A slab of values addressed by index. The indices of removed values are reused.
 #[derive(Debug)]
 pub(crate) struct Slots<T> {
     things: Vec<Option<T>>,
@@ -16,7 +16,7 @@ impl<T> Default for Slots<T> {
 }
 
 impl<T> Slots<T> {
-    /// Stores a value and returns its number.
+    /// Stores a value and returns its index.
     pub(crate) fn insert(&mut self, thing: T) -> usize {
         if let Some(slot) = self.vacant.pop() {
             self.things[slot] = Some(thing);
@@ -26,7 +26,7 @@ impl<T> Slots<T> {
         self.things.len() - 1
     }
 
-    /// Removes a value; its number may be reused from now on.
+    /// Removes a value; its index may be reused from now on.
     pub(crate) fn remove(&mut self, slot: usize) -> Option<T> {
         let thing = self.things.get_mut(slot)?.take()?;
         self.vacant.push(slot);
@@ -41,7 +41,7 @@ impl<T> Slots<T> {
         self.things.get_mut(slot)?.as_mut()
     }
 
-    /// All values with their numbers.
+    /// All values with their indices.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (usize, &T)> {
         self.things.iter().enumerate().filter_map(|(slot, thing)| Some((slot, thing.as_ref()?)))
     }
