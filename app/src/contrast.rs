@@ -1,6 +1,6 @@
 //! Tests that all text meets the WCAG 2 minimum contrast ratio of 4.5 in both themes.
 
-/// The colour tokens of both consoles.
+/// The style sheet that defines the colour tokens (CSS variables) for both consoles.
 const TOKENS: &str = include_str!("../../style/tokens.css");
 /// Style sheets that use the colour tokens.
 const RULES: [&str; 3] = [
@@ -36,7 +36,7 @@ fn contrast(a: Colour, b: Colour) -> f64 {
     (a.max(b) + 0.05) / (a.min(b) + 0.05)
 }
 
-/// Fails if text in the colour `ink` is not readable on `ground`.
+/// Asserts that the text colour `ink` has enough contrast against the background colour `ground`.
 pub(crate) fn assert_readable(ink: &str, ground: &str) {
     for ((ink_value, ground_value), theme) in
         token(ink).into_iter().zip(token(ground)).zip(["light", "dark"])
@@ -74,7 +74,8 @@ fn text_can_be_read_on_every_surface() {
 
 #[test]
 fn no_text_is_made_paler_than_its_token() {
-    // Exceptions: icons, drawings, disabled controls, and text that a program prints dimmed in its log.
+    // Exempt from the contrast rule: icons, illustrations, disabled controls, and log output with the ANSI "dim"
+    // attribute.
     let may_be_pale = [".i {", ".d {", "::before {", "[disabled]", "-a {", ".a {", ".ad {"];
     for rules in RULES {
         for (before, after) in rules.match_indices("opacity: .").map(|(at, _)| rules.split_at(at)) {

@@ -1,4 +1,4 @@
-//! Formats numbers, sizes and times. All functions are pure and use neither the clock nor the system's language.
+//! Formats numbers, sizes and times. All functions are pure and depend on neither the clock nor the system locale.
 
 mod time;
 
@@ -48,7 +48,7 @@ pub fn bytes(value: f64) -> String {
     format!("{value:.places$} {}", UNITS[step])
 }
 
-/// MiB in the style of the cluster console: "512 MB".
+/// Formats a size given in MiB for the cluster console: "512 MB".
 pub fn mebibytes(value: f64) -> String {
     bytes(value * 1_048_576.0)
 }
@@ -61,7 +61,7 @@ pub fn bytes_iec(value: f64, places: usize) -> String {
     format!("{} {}", decimals(value, places), UNITS[step])
 }
 
-/// A long Mesos id as shown by the cluster console: `…` and everything after the fourth dash, "…7d3507a6f0ca-S9".
+/// Shortens a Mesos id for the cluster console by keeping only the part after the fourth dash: "…7d3507a6f0ca-S9".
 pub fn short_id(id: &str) -> String {
     match id.match_indices('-').nth(3) {
         Some((dash, _)) if dash + 1 < id.len() => format!("…{}", &id[dash + 1..]),
@@ -69,7 +69,7 @@ pub fn short_id(id: &str) -> String {
     }
 }
 
-/// Names up to this length are not shortened in task ids.
+/// Maximum length of a name within a task id before it is shortened for display.
 const TASK_NAME: usize = 20;
 
 /// Shortens a task id to the parts that tell an app's tasks apart: the start of the UUID, the container name, and the
@@ -93,7 +93,7 @@ pub fn short_task(id: &str) -> String {
     text
 }
 
-/// Shortens a text to at most `most` characters by removing its middle: "legacy-monolit…red-to-rename".
+/// Shortens `text` to at most `most` characters by removing its middle: "legacy-monolit…red-to-rename".
 pub fn clipped(text: &str, most: usize) -> String {
     let length = text.chars().count();
     if length <= most {

@@ -1,4 +1,4 @@
-//! Requests for sandbox files, the same in both consoles.
+//! Requests for sandbox files. Both consoles use them.
 
 use serde::{Deserialize, Serialize};
 use wire::console::{
@@ -46,7 +46,7 @@ pub struct Opened {
     pub part: FilePart,
 }
 
-/// URL for a file operation on an agent. `what` selects reading, listing or downloading.
+/// URL for a file operation on an agent. `what` is the path segment that names the operation (read, list, download).
 pub fn address(agent: &str, what: &str, path: &str) -> String {
     format!("/ui/api/v1/agents/{}/files/{what}?path={}", escape(agent), escape(path))
 }
@@ -119,7 +119,8 @@ pub fn read(query: PartQuery) -> Pending<FilePart> {
     super::ask::<dyn FilesBackend, _, _>(move |backend| backend.read(query))
 }
 
-/// Finds the next match in a file on an agent, or the offset from which to continue the search.
+/// Finds the next match in a file on an agent. If only part of the file was searched, returns the offset from which to
+/// continue.
 pub fn search(query: SearchQuery) -> Pending<Found> {
     #[cfg(feature = "hydrate")]
     return super::fetch::json(format!(

@@ -9,7 +9,7 @@ use leptos::prelude::*;
 use crate::components::Icon;
 use crate::i18n::ShellWords;
 
-/// Copies `text`. The button is visible only while its row is hovered or focused.
+/// A button that copies `text`. It is visible only while the row that contains it is hovered or focused.
 #[component]
 pub fn CopyButton(
     /// The text to copy.

@@ -4,7 +4,7 @@ use leptos::prelude::*;
 
 use crate::boot::Boot;
 
-/// Adds the form token, which proves that the form comes from this server, and the given fields.
+/// Renders hidden inputs for `fields` and for the CSRF token, which proves that this server issued the form.
 #[component]
 pub fn FormFields(
     /// Names and values.

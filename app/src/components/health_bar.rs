@@ -41,12 +41,12 @@ pub fn segment_word(class: &str) -> &'static str {
     }
 }
 
-/// The bar. Its numbers are also in its tooltip and in its label for screen readers.
+/// Renders the health bar. The instance counts also appear in its tooltip and its screen reader label.
 #[component]
 pub fn HealthBar(
     /// Instance counts.
     tally: Memo<Tally>,
-    /// Whether it fills the available width.
+    /// Whether the bar fills the available width.
     #[prop(optional)]
     is_large: bool,
 ) -> impl IntoView {

@@ -9,7 +9,7 @@ use crate::i18n::AppWords;
 use crate::i18n::apps::phrases;
 use crate::json::paint;
 
-/// A note on a line.
+/// A message attached to a line in the editor.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Note {
     /// Line number, starting at 1.
@@ -51,7 +51,7 @@ pub fn JsonLines(
 pub fn JsonEditor(
     /// The edited text.
     text: RwSignal<String>,
-    /// Notes on lines.
+    /// Messages to show below individual lines.
     #[prop(into)]
     notes: Signal<Vec<Note>>,
     /// Buttons above the editor.

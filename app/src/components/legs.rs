@@ -1,4 +1,4 @@
-//! The steps of a deployment as the segments of a progress bar.
+//! Shows a deployment as a progress bar with one segment ("leg") per step.
 
 use leptos::prelude::*;
 use wire::console::{ActionRow, DeploymentRow};
@@ -19,7 +19,7 @@ pub enum Leg {
     Ahead,
 }
 
-/// The segments of a deployment.
+/// The progress bar segments for a deployment, one per step.
 pub fn legs(deployment: &DeploymentRow) -> Vec<Leg> {
     let current = deployment.current_step as usize;
     let leg = |(at, actions): (usize, &Vec<ActionRow>)| match (at + 1).cmp(&current) {
@@ -36,7 +36,7 @@ fn percent(actions: &[ActionRow]) -> u32 {
     let (mut done, mut all) = (0, 0);
     for action in actions {
         let (from, to) = action.instances;
-        // When instances are replaced, only new ones count, however many old ones are running.
+        // When instances are replaced, progress counts only the new instances and ignores any old ones still running.
         let is_anew = from == to || action.action == "RestartApplication";
         let from = if is_anew { 0 } else { from };
         let way = from.abs_diff(to);

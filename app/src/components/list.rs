@@ -24,7 +24,7 @@ pub struct ListLinks {
 }
 
 impl ListLinks {
-    /// The list whose query parameters start with `prefix`.
+    /// Creates the link builder for the list whose query parameters start with `prefix`.
     pub fn here(prefix: &'static str) -> Self {
         let location = use_location();
         Self { path: location.pathname, search: location.search, prefix }
@@ -44,7 +44,7 @@ impl ListLinks {
         if search.is_empty() { path } else { format!("{path}?{search}") }
     }
 
-    /// The query parameters of other lists.
+    /// The URL's query parameters that do not belong to this list.
     fn others(self) -> Vec<(String, String)> {
         self.search.with(|search| {
             query_pairs(plain(search)).filter(|(key, _)| !belongs(key, self.prefix)).collect()
@@ -60,7 +60,7 @@ fn belongs(key: &str, prefix: &str) -> bool {
     key.strip_prefix(prefix).is_some_and(|key| KEYS.contains(&key))
 }
 
-/// Replaces the parameters of one list in `search` by `query`.
+/// Returns the query string `search` with this list's parameters (those starting with `prefix`) replaced by `query`.
 fn replaced(search: &str, prefix: &str, query: &ListQuery) -> String {
     let kept = search.split('&').filter(|part| {
         let key = part.split_once('=').map_or(*part, |(key, _)| key);
@@ -70,7 +70,7 @@ fn replaced(search: &str, prefix: &str, query: &ListQuery) -> String {
     kept.chain((!own.is_empty()).then_some(own.as_str())).collect::<Vec<_>>().join("&")
 }
 
-/// The filter box. It is a form without JavaScript; with JavaScript, the list is filtered while the user types.
+/// The filter box. With JavaScript, it filters the list as the user types; otherwise it is submitted as a plain form.
 #[component]
 pub fn Find(
     /// The list to filter.
@@ -167,7 +167,7 @@ pub fn SortHead(
     }
 }
 
-/// One filter button for each state; only one can be selected.
+/// One filter button for each state that a row can have. Only one button can be selected at a time.
 #[component]
 pub fn StateChips(
     /// The list to filter.
@@ -204,7 +204,7 @@ pub fn StateChips(
 #[component]
 pub fn Pager(
     links: ListLinks,
-    /// The position in the list.
+    /// The current page number, row range and totals.
     numbers: Memo<PageNumbers>,
 ) -> impl IntoView {
     let words = ShellWords::here();

@@ -1,4 +1,4 @@
-//! The masters of the cluster, as both consoles show them.
+//! The panel that lists the cluster's masters in both consoles.
 
 use leptos::prelude::*;
 use wire::members::{Member, Role};
@@ -7,7 +7,7 @@ use super::{Icon, Toasts};
 use crate::format;
 use crate::i18n::ClusterWords;
 
-/// A panel listing all masters, hidden if there are none. `leads` identifies the leader for this console. A
+/// A panel listing all masters, hidden if there are none. The `leads` predicate selects the master to show as leader. A
 /// notification appears when the leader changes.
 #[component]
 pub fn Masters(masters: Memo<Vec<Member>>, leads: fn(&Member) -> bool) -> impl IntoView {
@@ -27,7 +27,7 @@ fn host(member: &Member) -> &str {
     member.address.rsplit_once(':').map_or(&member.address, |(host, _)| host)
 }
 
-/// How many masters are in service, and how many should be. Observers do not count towards the quorum.
+/// Returns the number of masters in service and the total number of voting masters, which excludes observers.
 fn voters_in_service(masters: &[Member]) -> (usize, usize) {
     let serving = masters.iter().filter(|member| member.is_in_service()).count();
     (serving, masters.iter().filter(|member| member.role != Role::Observer).count())

@@ -1,4 +1,5 @@
-//! Arrow keys in menus: they move through the open menu, or open the menu whose button has the focus.
+//! Arrow key navigation for menus. The arrow keys move the focus within an open menu, or open a menu whose button is
+//! focused.
 
 #[cfg(feature = "hydrate")]
 pub(super) use browser::listen;
@@ -47,7 +48,7 @@ mod browser {
         }
     }
 
-    /// The menu that the element belongs to, opens or filters.
+    /// Finds the menu associated with an element, which may be a menu entry, the menu's button or its filter field.
     fn menu_of(at: &Element) -> Option<Element> {
         if let Some(menu) = at.closest(".menu").ok().flatten() {
             return Some(menu);

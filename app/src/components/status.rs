@@ -1,4 +1,4 @@
-//! States are always shown as an icon and a word, never by colour alone.
+//! Status indicators. A state is always shown as an icon and a label, never by colour alone.
 
 use leptos::prelude::*;
 
@@ -76,7 +76,7 @@ pub fn TaskStatus(
 /// Shows the latest health status.
 #[component]
 pub fn Health(
-    /// `None` if there was no report.
+    /// `None` if no health status has been reported.
     #[prop(into)]
     healthy: Signal<Option<bool>>,
 ) -> impl IntoView {

@@ -1,4 +1,5 @@
-//! Relative or exact timestamps. Clicking one toggles them all, and the browser remembers the choice.
+//! Relative or exact timestamps. Clicking any timestamp switches the format of all of them, and the browser remembers
+//! the choice.
 
 use leptos::prelude::*;
 
@@ -10,8 +11,8 @@ use crate::format;
 pub struct Times(RwSignal<bool>);
 
 impl Times {
-    /// Provides the time format in the leptos context. It is initially relative, because the browser's first render
-    /// must match the server's.
+    /// Provides the time format in the leptos context. It starts out as relative, whatever the user has chosen: the
+    /// server does not know the choice, and the browser's first render must match the server's.
     pub fn provide() {
         let times = Self(RwSignal::new(false));
         provide_context(times);
@@ -68,7 +69,7 @@ mod browser {
 
     use super::Times;
 
-    /// Storage key for the time format, the same as in the original console.
+    /// Browser storage key for the time format. The original Mesos web UI uses the same key.
     const KEY: &str = "longDate";
 
     /// Restores the saved time format, and toggles it whenever a timestamp is clicked.
@@ -104,7 +105,7 @@ mod browser {
         window().local_storage().ok().flatten()
     }
 
-    /// Offset of the user's time zone from UTC at that time, in minutes.
+    /// Offset of the user's time zone from UTC at the given time, in minutes.
     #[expect(
         clippy::cast_possible_truncation,
         clippy::cast_precision_loss,

@@ -5,7 +5,7 @@ use serde_json::Value;
 /// The operators that Marathon supports.
 const OPERATORS: [&str; 7] = ["UNIQUE", "CLUSTER", "GROUP_BY", "LIKE", "UNLIKE", "MAX_PER", "IS"];
 
-/// Formats `[["hostname", "UNIQUE"], …]`. Empty elements at the end are left out.
+/// Formats JSON constraints such as `[["hostname", "UNIQUE"], …]` as text, omitting trailing empty elements.
 pub(super) fn show(all: &[Value]) -> String {
     let one = |constraint: &Value| {
         let words: Vec<&str> =
@@ -15,7 +15,7 @@ pub(super) fn show(all: &[Value]) -> String {
     all.iter().map(one).collect::<Vec<_>>().join(", ")
 }
 
-/// Parses the text; `None` if a part is not a constraint.
+/// Parses comma-separated constraints; `None` if any of them is invalid.
 ///
 /// A value may contain commas (`rack:LIKE:a{1,2}`), so a comma is a separator only if the text after it looks like a
 /// constraint. Full-width colons and commas, which Chinese input methods produce, are accepted too.

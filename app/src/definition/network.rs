@@ -46,7 +46,7 @@ pub(super) fn write(text: &str, mode: &str, name: &str) -> Option<String> {
     let known = read(&text).0 == mode;
     let root = parse(&text)?;
     let first = root.at(&["networks"]).and_then(|networks| networks.items().first());
-    // Labels are kept only if the network stays the same.
+    // Keep the existing network's labels only if the network mode is unchanged.
     let kept = first.filter(|_| known).map(|first| text[first.span.clone()].to_owned());
     let marathons = match mode {
         "host" => "host",

@@ -49,7 +49,7 @@ pub(super) fn problem(kind: Kind, text: &str) -> Option<Problem> {
     }
 }
 
-/// Lowercase letters, digits, hyphens and dots, in segments separated by slashes.
+/// Whether `text` is a valid app id: slash-separated segments of lowercase letters, digits, hyphens and dots.
 fn is_id(text: &str) -> bool {
     let is_label = |label: &str| {
         let is_known = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';

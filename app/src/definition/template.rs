@@ -37,7 +37,7 @@ const TOMCAT: &str = r#"{
 }
 "#;
 
-/// The template with this name, or an almost empty one if there is none.
+/// Returns the named template, or a minimal definition if the name is unknown.
 pub fn template(name: &str) -> &'static str {
     match name {
         "nginx" => NGINX,

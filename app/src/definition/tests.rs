@@ -1,4 +1,4 @@
-//! Form and JSON stay consistent, whatever is typed.
+//! Tests that the form and the JSON stay consistent for any input.
 
 use proptest::prelude::*;
 use serde_json::{Value, json};
@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::*;
 use crate::json::{text_at, value_at};
 
-/// The example file from the guide, in Marathon 1.4 format.
+/// The example app definition from the user guide, in Marathon 1.4 format.
 const GUIDE: &str = r#"{
   "id": "nginx",
   "cpus": 0.2,
@@ -24,7 +24,7 @@ const GUIDE: &str = r#"{
   }
 }"#;
 
-/// Uses every section of the form, and has members that the form does not know.
+/// A definition that uses every section of the form, plus JSON members that have no form field.
 const FULL: &str = r#"{
   "id": "/prod/web", "unknown": {"a": [1, 2.50]},
   "cpus": 0.5, "mem": 64.0, "disk": 0.0, "instances": 2, "cmd": "run \"it\"",
@@ -45,7 +45,7 @@ const FULL: &str = r#"{
   "upgradeStrategy": {"maximumOverCapacity": 1.0, "minimumHealthCapacity": 0.5}, "user": "www"
 }"#;
 
-/// A definition in the old format.
+/// A definition in the format used before Marathon 1.5.
 const OLD: &str =
     r#"{"id": "a", "cmd": "sleep 1", "ports": [8080, 0], "uris": ["http://a", "http://b"]}"#;
 
@@ -350,7 +350,7 @@ proptest! {
         let places = every_place(&form);
         let place = places[at.index(places.len())];
         prop_assume!(matches!(place.kind(), Kind::Text | Kind::Id | Kind::Number { .. } | Kind::Constraints));
-        // Changing the image or the volumes also changes the container around them. Other tests cover that.
+        // Skip fields whose edits also change other parts of the definition. Other tests cover them.
         prop_assume!(!matches!(place, Place::Field(Field::Image | Field::NetworkName) | Place::Cell(List::Volumes, ..)));
         // Setting a port removes the port index.
         prop_assume!(!place.id().ends_with("-port") || !place.id().starts_with("healthChecks"));

@@ -5,7 +5,8 @@ use serde_json::Value;
 use super::compare::is_same;
 use crate::json::{Node, parse, pretty, value_at};
 
-/// Members never sent: the id is already in the URL, and a `version` would make Marathon restore that version.
+/// JSON members that are never sent: the id is already in the URL, and sending `version` would make Marathon roll back
+/// to that version.
 const NOT_SENT: [&str; 2] = ["id", "version"];
 
 /// An app update.
@@ -13,8 +14,8 @@ const NOT_SENT: [&str; 2] = ["id", "version"];
 pub struct Update {
     /// The changed members as JSON, or the whole definition.
     pub body: String,
-    /// Whether the body replaces the definition. Marathon merges a partial body into the existing definition, so
-    /// removing a member requires sending all of it.
+    /// Whether the body replaces the whole definition. This is the only way to remove a member, because Marathon merges
+    /// a partial body into the existing definition.
     pub is_whole: bool,
 }
 
@@ -44,7 +45,7 @@ pub fn update(begun: &str, latest: &str, edited: &str) -> Option<Update> {
     Some(Update { body, is_whole })
 }
 
-/// A member exactly as written in the text.
+/// The source text of the JSON member `key`, with its original formatting.
 fn written(text: &str, root: &Node, key: &str) -> Option<String> {
     let member = root.member(key)?;
     Some(format!("{}: {}", &text[member.key_span.clone()], &text[member.value.span.clone()]))
@@ -57,7 +58,7 @@ fn value(text: &str, root: &Node, key: &str) -> Value {
     value.unwrap_or_default()
 }
 
-/// Whether the text is the definition of an app other than `id`.
+/// Whether the definition in `text` names an app other than `id`.
 pub fn is_other_app(id: &str, text: &str) -> bool {
     match value_at(text, &["id"]) {
         Some(Value::String(named)) => named.trim_matches('/') != id.trim_matches('/'),

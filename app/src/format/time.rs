@@ -8,7 +8,7 @@ const MINUTE: u64 = 60 * SECOND;
 const HOUR: u64 = 60 * MINUTE;
 const DAY: u64 = 24 * HOUR;
 
-/// Formats `then` relative to `now`, using the original cluster console's thresholds: "4 minutes ago".
+/// Formats `then_ms` relative to `now_ms`, using the same thresholds as the original Mesos web UI: "4 minutes ago".
 pub fn ago(lang: Lang, now_ms: u64, then_ms: u64) -> String {
     phrases::ago(lang, steps(now_ms.saturating_sub(then_ms)))
 }
@@ -44,8 +44,8 @@ struct Civil {
     millis: u64,
 }
 
-/// The days-to-civil algorithm for the proleptic Gregorian calendar, with eras of 400 years and years that start in
-/// March.
+/// Converts a timestamp to a UTC date and time. Uses the days-to-civil algorithm for the proleptic Gregorian calendar,
+/// which works with 400-year eras and years that start in March.
 fn civil(ms: u64) -> Civil {
     let days = ms / DAY;
     let in_day = ms % DAY;

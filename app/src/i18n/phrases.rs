@@ -18,7 +18,7 @@ pub fn allocated_of(lang: Lang, part: &str, whole: &str) -> String {
     }
 }
 
-/// "by ci", after the build time.
+/// Names the user who built the program, shown after the build time: "by ci".
 pub fn built_by(lang: Lang, user: &str) -> String {
     match lang {
         Lang::En => format!("by {user}"),
@@ -50,7 +50,7 @@ pub fn search_failed(lang: Lang, reason: &str) -> String {
     }
 }
 
-/// A relative time before it is put into words.
+/// A language-independent relative time, such as 4 minutes ago.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Ago {
     /// Under 42 seconds, or in the future.

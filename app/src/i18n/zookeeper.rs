@@ -1,4 +1,4 @@
-//! Strings for the ZooKeeper page. The fields of a stat keep the names that `zkCli.sh` prints.
+//! Strings for the ZooKeeper page. Fields of a znode's `Stat` keep the names that `zkCli.sh` prints.
 
 use super::words;
 use crate::boot::Lang;
@@ -51,7 +51,7 @@ pub fn go_to(lang: Lang, path: &str) -> String {
     }
 }
 
-/// The note below data that is too long to show in full.
+/// The note shown below a znode's data when it has been truncated.
 pub fn truncated(lang: Lang, shown: u64, length: u64) -> String {
     let (shown, length) = (format::count(shown), format::count(length));
     match lang {

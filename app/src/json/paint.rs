@@ -1,4 +1,4 @@
-//! Simple syntax highlighting, one line at a time. That is enough because JSON strings never span lines.
+//! Simple JSON syntax highlighting. Each line is handled on its own, which works because JSON strings never span lines.
 
 /// A part of a line with its CSS class; "" means no class.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -1,11 +1,11 @@
-//! Finds the line that the path of a validation error refers to.
+//! Maps the JSON path in a validation error to a line number.
 
 use serde_json::Value;
 use wire::json_text::{self, Mistake, MistakeKind};
 
 use super::tree::{Node, parse};
 
-/// Paths in the current format, and the corresponding paths in older definitions.
+/// Maps JSON paths in the current definition format to their equivalents in the older format.
 const OLDER: [(&str, &str); 3] = [
     ("/container/portMappings", "/container/docker/portMappings"),
     ("/networks(0)/mode", "/container/docker/network"),
@@ -75,7 +75,7 @@ pub fn text_at_path<'a>(text: &'a str, path: &str) -> Option<&'a str> {
     text.get(node.span.clone())
 }
 
-/// The first error that prevents `text` from being a JSON object.
+/// Returns the first error if `text` is not a valid JSON object.
 pub fn problem(text: &str) -> Option<Mistake> {
     match json_text::read(text.as_bytes()) {
         Err(mistake) => Some(mistake),

@@ -8,14 +8,14 @@ use leptos::prelude::*;
 /// How long a changed row stays highlighted; slightly longer than the animation.
 const FLASH: Duration = Duration::from_millis(700);
 
-/// Renders the body rows of a table by key. `cells` creates the cells of one row, which read it through a memo.
+/// Renders keyed table rows. `cells` renders one row's cells from a memo of that row's data.
 #[component]
 pub fn Rows<T, F, V>(
     /// The rows, in display order.
     rows: Memo<Vec<T>>,
     /// Returns a row's key, which must stay stable across updates.
     key: fn(&T) -> String,
-    /// Returns the value of the test hook `data-key`; by default the key.
+    /// Returns the value of the `data-key` attribute, which tests use to find a row. Defaults to the row's key.
     #[prop(optional)]
     hook: Option<fn(&T) -> String>,
     /// Creates the cells of one row.
@@ -27,7 +27,8 @@ where
     V: IntoView + 'static,
 {
     let keys = move || rows.with(|rows| rows.iter().map(key).collect::<Vec<_>>());
-    // Every row looks up its data again after each change.
+    // Index the rows by key. Every row looks up its data after each change, so a linear search would make an update
+    // quadratic.
     let places = Memo::new(move |_| {
         let places = rows.with(|rows| (0..).zip(rows).map(|(at, row)| (key(row), at)).collect());
         let places: BTreeMap<String, usize> = places;

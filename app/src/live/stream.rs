@@ -3,7 +3,7 @@
 use leptos::prelude::*;
 use wire::console::Topic;
 
-/// How the page learns of changes.
+/// The connection state of the event stream.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum StreamState {
     /// No stream: JavaScript is disabled or has not started yet.
@@ -15,7 +15,7 @@ pub enum StreamState {
     Reconnecting,
 }
 
-/// The event stream, reduced to one counter per topic.
+/// Tracks the event stream with one change counter per topic.
 #[derive(Debug, Clone, Copy)]
 pub struct Stream {
     /// Whether the stream is open.
@@ -25,7 +25,7 @@ pub struct Stream {
     attention: StoredValue<Attention>,
 }
 
-/// Whether the page is visible. A hidden page ignores changes and catches up when it is shown.
+/// Tracks whether the page is visible. A hidden page does not reload on changes, and catches up when it is shown again.
 #[cfg(any(feature = "hydrate", test))]
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 struct Attention {
@@ -41,7 +41,7 @@ impl Attention {
         !self.is_hidden
     }
 
-    /// Records that the page was hidden or shown. Returns whether it has to catch up.
+    /// Records that the page was hidden or shown. Returns whether it must reload data that changed while it was hidden.
     fn turned(&mut self, is_hidden: bool) -> bool {
         self.is_hidden = is_hidden;
         !is_hidden && std::mem::take(&mut self.has_missed)
@@ -101,7 +101,7 @@ impl Stream {
         }
     }
 
-    /// Records that anything may have changed.
+    /// Marks every topic as changed, so that the page reloads all its data.
     pub(super) fn resync(self) {
         if self.attention.try_update_value(Attention::heard) == Some(true) {
             self.counts.update(|counts| counts.iter_mut().for_each(|count| *count += 1));

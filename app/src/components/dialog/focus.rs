@@ -1,4 +1,4 @@
-//! Moves the keyboard focus when something opens or closes.
+//! Moves the keyboard focus as dialogs and other components open and close.
 
 /// Remembers the focused element, and focuses it again after the calling component is removed.
 #[cfg(feature = "hydrate")]
@@ -12,8 +12,8 @@ pub fn return_focus() {
     let Ok(before) = before.dyn_into::<HtmlElement>() else { return };
     let before = SendWrapper::new(before);
     on_cleanup(move || {
-        // Deferred, because the component is still in the page during cleanup, and an open modal dialog keeps the focus
-        // inside itself.
+        // Defer restoring the focus. During cleanup the component is still in the DOM, and if it is a modal dialog, no
+        // element outside it can be focused.
         let give_back = move || {
             let is_lost = document().active_element().is_none_or(|at| at.tag_name() == "BODY");
             if is_lost && before.is_connected() {

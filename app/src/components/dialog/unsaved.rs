@@ -2,11 +2,11 @@
 
 use leptos::prelude::*;
 
-/// Calls `ask` when the user presses Back while the dialog has unsaved input. On reload or close, the browser shows its
-/// own prompt. Returns a callback that closes the dialog without asking.
+/// Calls `ask` when the user presses Back while the dialog has unsaved input. If the user reloads or closes the tab,
+/// the browser shows its own prompt. Returns a callback that closes the dialog without asking.
 ///
-/// A page cannot prevent the browser from going back. Therefore unsaved input adds a history entry with the same URL:
-/// Back removes only that entry, and the dialog stays open.
+/// A page cannot block the Back button, so an extra history entry with the same URL is pushed once there is unsaved
+/// input. Back then pops only that entry, and the dialog stays open.
 pub fn keep_unsaved(
     is_unsaved: Memo<bool>,
     ask: Callback<()>,

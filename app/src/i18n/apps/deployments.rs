@@ -34,7 +34,7 @@ words! {
     }
 }
 
-/// "Deployment 97c136bf", the title of its page.
+/// The title of a deployment's page: "Deployment 97c136bf".
 pub fn title(lang: Lang, short: &str) -> String {
     match lang {
         Lang::En => format!("Deployment {short}"),
@@ -42,7 +42,7 @@ pub fn title(lang: Lang, short: &str) -> String {
     }
 }
 
-/// "48 s", "2 min 5 s", "3 h 20 min".
+/// Formats a duration: "48 s", "2 min 5 s", "3 h 20 min".
 pub fn duration(lang: Lang, ms: u64) -> String {
     let seconds = ms.div_ceil(1_000);
     let (minutes, hours) = (seconds / 60, seconds / 3_600);
@@ -74,7 +74,7 @@ pub fn change(lang: Lang, change: &AppChange) -> String {
     .to_owned()
 }
 
-/// "instances 1 → 3"; a missing value is "–".
+/// Formats a changed field: "instances 1 → 3". A missing value is shown as "–".
 fn field(field: &FieldChange) -> String {
     let value = |value: &Option<String>| value.clone().unwrap_or_else(|| "–".to_owned());
     format!("{} {} → {}", field.path, value(&field.from), value(&field.to))
@@ -112,7 +112,7 @@ pub fn rollback_question(lang: Lang, apps: &[String], created: &[String]) -> Str
     go.into_iter().chain(back).collect::<Vec<_>>().join(" ")
 }
 
-/// "/a, /b and 3 more".
+/// Formats an abbreviated list of apps: "/a, /b and 3 more".
 pub fn names(lang: Lang, apps: &[String]) -> String {
     /// Number of apps that are listed by name.
     const NAMED: usize = 4;

@@ -1,4 +1,4 @@
-//! Strings about instances: the list, a task's page, kills, and reasons for failures.
+//! Strings for the instance list, the task page, the kill dialog and failure reasons.
 
 use wire::console::{Trouble, TroubleKind};
 
@@ -78,7 +78,7 @@ pub fn killing(lang: Lang, count: usize) -> String {
     }
 }
 
-/// The problem in one sentence: "Command exited with status 3".
+/// Describes an app's problem in one sentence: "Command exited with status 3".
 pub fn trouble(lang: Lang, trouble: &Trouble) -> String {
     let message = &trouble.message;
     match (lang, trouble.kind) {

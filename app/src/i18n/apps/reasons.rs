@@ -1,4 +1,4 @@
-//! Explains why no agent can run the next instance, as precisely as the launch queue allows.
+//! Uses the launch queue's data to explain why no agent can run an app's next instance.
 
 use serde_json::Value;
 use wire::marathon::QueueItem;
@@ -6,7 +6,8 @@ use wire::marathon::QueueItem;
 use super::phrases::reject_reason;
 use crate::boot::Lang;
 
-/// "every agent already runs one (hostname:UNIQUE)", "port 9 is outside 31000–32000", or the general text for `reason`.
+/// Explains why an instance cannot be placed, such as "port 9 is outside 31000–32000". Falls back to the generic text
+/// for `reason`.
 pub fn unplaced(lang: Lang, item: &QueueItem, reason: &str) -> String {
     let exact = match reason {
         "UnfulfilledConstraint" => constraint(lang, &item.app.constraints),

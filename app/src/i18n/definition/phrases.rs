@@ -1,4 +1,4 @@
-//! Strings about definitions that contain numbers or reasons.
+//! Parameterised messages about app definitions, such as validation errors.
 
 use wire::console::Effect;
 use wire::json_text::MistakeKind;
@@ -15,7 +15,7 @@ fn of(lang: Lang, en: &str, zh: &str) -> String {
     .to_owned()
 }
 
-/// Explains how to correct a value.
+/// The validation message for a problem, which tells the user how to correct the value.
 pub fn problem(lang: Lang, problem: Problem) -> String {
     match problem {
         Problem::Missing => of(lang, "Enter a value.", "请填写此项。"),
@@ -41,7 +41,7 @@ pub fn problem(lang: Lang, problem: Problem) -> String {
 
 fn range(lang: Lang, least: f64, most: f64, is_whole: bool) -> String {
     let least = format::number(least);
-    // Very large limits are technical and not worth showing.
+    // Omit very large maximums: they are implementation limits and would not help the user.
     let most = (most < 1e9).then(|| format!("{most}"));
     match (lang, most) {
         (Lang::En, most) => {
@@ -100,7 +100,7 @@ pub fn refused(lang: Lang, place: Option<Place>, error: &str, explanation: &str)
     }
 }
 
-/// Explains why a text is not a valid definition.
+/// Explains why the entered JSON is not a valid definition.
 pub fn not_json(lang: Lang, mistake: &MistakeKind) -> String {
     match (lang, mistake) {
         (_, MistakeKind::Syntax(words)) => syntax(lang, words),
@@ -172,7 +172,7 @@ fn syntax(lang: Lang, words: &str) -> String {
     of(lang, en, zh)
 }
 
-/// The effect of a change on the instances.
+/// Describes how many instances a change restarts, starts and stops.
 pub fn effect(lang: Lang, effect: Effect) -> String {
     let instances = |count: u32| {
         if count == 1 { "1 instance".to_owned() } else { format!("{count} instances") }

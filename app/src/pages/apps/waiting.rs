@@ -9,7 +9,8 @@ pub(super) enum Cause {
     BackOff(u64),
     /// There has been no offer yet.
     NoOffer,
-    /// Every agent's latest offer failed this requirement or an earlier one.
+    /// No offer meets all requirements. The agents' latest offers are checked against the requirements in a fixed
+    /// order, and this holds the requirement that eliminated the last of them.
     Stage(String),
     /// The agents' offers failed different requirements.
     Mixed,
@@ -18,7 +19,7 @@ pub(super) enum Cause {
 /// A suggestion for the user.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Help {
-    /// Scale down to the instances that are running.
+    /// Scale down to the number of instances that are already running.
     ScaleTo(u32),
     /// Request less of a resource, because no offer had enough.
     AskForLess {
@@ -26,10 +27,10 @@ pub(crate) enum Help {
         resource: &'static str,
         /// What one instance requests.
         asks: f64,
-        /// The largest amount in an offer.
+        /// The largest amount that any offer contained.
         most: f64,
     },
-    /// Let the agents choose the host port.
+    /// Use a dynamically assigned host port instead of a fixed one.
     AnyPort,
     /// Loosen these constraints.
     Constraint(Vec<String>),
@@ -39,7 +40,7 @@ pub(crate) enum Help {
     LastFailure,
 }
 
-/// The first requirement that rejected all remaining offers.
+/// The first requirement that rejected every offer that had passed the earlier requirements.
 pub(super) fn blocking(steps: &[RejectStep]) -> Option<&RejectStep> {
     steps.iter().find(|step| step.processed > 0 && step.declined == step.processed)
 }
@@ -71,7 +72,7 @@ pub(super) fn offered(offer: &UnusedOfferDetails, resource: &str) -> f64 {
     named.filter_map(|entry| entry["scalar"].as_f64()).sum()
 }
 
-/// Suggestions for the user, starting with the smallest change.
+/// Suggests ways to get the waiting instances launched, smallest change first.
 pub(super) fn helps(item: &QueueItem, running: u32) -> Vec<Help> {
     let reason = match cause(item) {
         Cause::BackOff(_) => return vec![Help::LastFailure],
@@ -91,8 +92,8 @@ pub(super) fn helps(item: &QueueItem, running: u32) -> Vec<Help> {
         "UnfulfilledConstraint" => Some(Help::Constraint(constraints(item))),
         _ => None,
     };
-    // If no instances are running, scaling down would suspend the app. If all are running, an upgrade is waiting for
-    // room for an extra instance, and scaling would not help.
+    // Suggest scaling down to the running instances only if some are running but not all. If none are, that would
+    // suspend the app. If all are, the waiting instance is an extra one for an upgrade, so scaling would not help.
     let fewer = (1..item.app.instances).contains(&running).then_some(Help::ScaleTo(running));
     fewer.into_iter().chain(own).chain([Help::AddAgent]).collect()
 }

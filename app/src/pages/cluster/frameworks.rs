@@ -59,7 +59,7 @@ fn frameworks(live: Live<Frameworks>) -> impl IntoView {
 #[component]
 pub(super) fn FrameworkTable(
     title: &'static str,
-    /// Test hook of the table.
+    /// The table's `data-testid` attribute.
     slug: &'static str,
     /// Text to show if there are no rows.
     empty: &'static str,

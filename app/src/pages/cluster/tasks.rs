@@ -56,12 +56,12 @@ fn shape(scope: TaskScope) -> Shape {
     }
 }
 
-/// Text of a state filter. States are written as in the API.
+/// The label of a state filter button. States are spelled as in the Mesos API.
 fn state_word(state: &str) -> String {
     format::short_state(state).to_owned()
 }
 
-/// A table of tasks with filter, sorting and pages.
+/// A task table with filtering, sorting and pagination.
 #[component]
 pub(super) fn TaskTable(
     /// The kind of tasks in the table.

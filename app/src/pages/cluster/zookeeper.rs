@@ -22,7 +22,8 @@ use crate::i18n::{ClusterWords, ZnodeWords};
 use crate::live::{Live, live_page};
 use crate::{api, format};
 
-/// Maximum number of ancestors in the breadcrumbs. Each link repeats the path, so their size grows quadratically.
+/// Maximum number of ancestors in the breadcrumbs. Each link holds a full path, so without a limit the HTML would grow
+/// quadratically with the znode's depth.
 const MAX_ANCESTORS: usize = 12;
 /// Names longer than this many characters are shortened.
 const MAX_NAME: usize = 120;
@@ -106,7 +107,7 @@ fn GoTo(path: Memo<String>) -> impl IntoView {
     }
 }
 
-/// Explains why there is no node, and links to its closest ancestor.
+/// Explains why the requested znode cannot be shown, and links to its closest ancestor.
 #[component]
 fn Missing(live: Live<ZnodeLookup>) -> impl IntoView {
     let (words, lang) = (ZnodeWords::here(), Boot::here().lang);
@@ -130,7 +131,7 @@ fn content(lookup: &ZnodeLookup) -> Option<&ZnodeContent> {
     lookup.node.as_ref()?.content.as_ref()
 }
 
-/// The last segment of a path. The root has no name, so it takes that of the page.
+/// The last segment of a path, or "ZooKeeper" for the root.
 fn name_of(path: &str) -> String {
     let name = path.rsplit('/').find(|name| !name.is_empty());
     format::clipped(name.unwrap_or("ZooKeeper"), MAX_NAME)

@@ -24,7 +24,7 @@ pub(super) struct Span {
     pub(super) style: Style,
 }
 
-/// Returns the visible text of a line and its styled parts in order. The line end, escape sequences and other control
+/// Returns the visible text of a line and its styled parts in order. The line break, escape sequences and other control
 /// characters are removed.
 pub(super) fn read(raw: &str) -> (String, Vec<Span>) {
     let mut text = String::with_capacity(raw.len());
@@ -48,7 +48,7 @@ pub(super) fn read(raw: &str) -> (String, Vec<Span>) {
             Role::Text
                 if c == '\r' && chars.as_str().contains(|c: char| c != '\r' && c != '\n') =>
             {
-                // The following text overwrites the line, as progress bars do.
+                // Text after a carriage return overwrites the line. Progress bars rely on this.
                 (begin, style) = (0, Style::default());
                 text.clear();
                 spans.clear();
@@ -71,7 +71,7 @@ fn role(escapes: &mut Escapes, c: char) -> Role {
     role
 }
 
-/// Number of bytes at the end of `text` that belong to an incomplete sequence. A line must not be split there.
+/// Length in bytes of the incomplete escape sequence at the end of `text`, if any. A line must not be split inside it.
 pub(super) fn open_escape(text: &str) -> usize {
     let Some(begin) = text.rfind(ESCAPE) else { return 0 };
     let mut escapes = Escapes::default();

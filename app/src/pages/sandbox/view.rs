@@ -40,7 +40,7 @@ fn offset_of(anchor: &str) -> Option<u64> {
     anchor.strip_prefix('B')?.parse().ok()
 }
 
-/// Scrolls a line to the middle unless it is visible already.
+/// Scrolls a line to the middle of the viewer, unless it is already visible.
 #[cfg(feature = "hydrate")]
 pub(super) fn bring(lines: NodeRef<Div>, offset: u64) {
     // Wait until the page has rendered its new lines.

@@ -1,4 +1,4 @@
-//! "What will run", the summary next to the JSON.
+//! The "What will run" summary, shown next to the JSON editor.
 
 use leptos::prelude::*;
 
@@ -8,7 +8,7 @@ use crate::definition::summary;
 use crate::i18n::FormWords;
 use crate::i18n::apps::phrases;
 
-/// The summary. While the JSON is invalid, the last valid summary stays.
+/// Renders a summary of the definition. While the JSON is invalid, it keeps showing the last valid summary.
 #[component]
 pub(super) fn Aside(definition: Memo<String>) -> impl IntoView {
     let words = FormWords::here();

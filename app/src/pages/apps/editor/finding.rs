@@ -1,4 +1,5 @@
-//! Marathon's rejection of a definition. Each error is shown until the value it refers to has been changed.
+//! Tracks the errors with which Marathon rejected a definition. Each error is shown until the user changes the value
+//! that caused it.
 
 use super::super::form::Issue;
 use crate::api::apps::Refusal;
@@ -9,7 +10,7 @@ use crate::i18n::definition::phrases;
 use crate::json;
 use wire::marathon::Violation;
 
-/// A rejection with the definition that it refers to.
+/// A rejection, together with the definition that was rejected.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Refused {
     definition: String,
@@ -22,7 +23,7 @@ impl Refused {
         Self { definition, refusal }
     }
 
-    /// A rejection by the console itself.
+    /// Builds a rejection for an error at `path` that the console found without asking Marathon.
     pub(super) fn at(path: &str, error: &str) -> Refusal {
         let violation = Violation {
             path: path.to_owned(),
@@ -32,7 +33,8 @@ impl Refused {
         Refusal { violations: vec![violation], ..Refusal::default() }
     }
 
-    /// Whether a conflicting deployment can be cancelled. If the user edits the definition, they must confirm again.
+    /// Whether the request was blocked by a deployment and the current definition (`now`) has not been edited since. If
+    /// so, resubmitting forces the change. After an edit, the user must confirm again.
     pub(super) fn is_locked(&self, now: &str) -> bool {
         !self.refusal.locked_by.is_empty() && self.definition == now
     }

@@ -1,4 +1,4 @@
-//! The editor without JavaScript: a text area that the browser submits, or a command to run instead.
+//! The editor's fallback for browsers without JavaScript: either a plain text area, or a `curl` command to run instead.
 
 use leptos::prelude::*;
 

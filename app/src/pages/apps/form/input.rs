@@ -7,14 +7,14 @@ use crate::components::Icon;
 use crate::definition::{Field, Kind, Place};
 use crate::i18n::FormWords;
 
-/// A field with its label and, below it, a help text or an error.
+/// A field with its label and, below it, help text or an error.
 ///
-/// The element is created once and then updated. Creating it again while the user types would lose the focus.
+/// The element is created once and then updated in place. Recreating it while the user types would lose the focus.
 #[component]
 pub(super) fn Input(
     sheet: Sheet,
     place: Place,
-    /// Width in twelfths of the form.
+    /// Width on the form's 12-column grid.
     width: u8,
     /// Whether the field is read-only.
     #[prop(optional)]

@@ -63,7 +63,7 @@ pub(super) fn ChildTable(listing: Memo<Page<ZnodeRow>>) -> impl IntoView {
 #[component]
 fn ChildCells(row: Memo<ZnodeRow>) -> impl IntoView {
     let words = ZnodeWords::here();
-    // The path is the row's key, so it never changes.
+    // The path is the row's key and never changes, so it can be read once, untracked.
     let (href, name) = row.with_untracked(|row| (znode(&row.path), name_of(&row.path)));
     let count = move || row.with(|row| u64::from(row.stat.num_children));
     let modified = Memo::new(move |_| row.with(|row| row.stat.modified_ms));

@@ -1,4 +1,4 @@
-//! The data of a znode, with the switch between text and hex.
+//! Shows a znode's data, with a switch between text and hex display.
 
 use leptos::prelude::*;
 use wire::console::{DataFormat, ZnodeData, ZnodeQuery};
@@ -13,7 +13,7 @@ use crate::pages::cluster::links;
 #[component]
 pub(super) fn DataPanel(query: Memo<ZnodeQuery>, data: Memo<Option<ZnodeData>>) -> impl IntoView {
     let (words, lang) = (ZnodeWords::here(), Boot::here().lang);
-    // Separate memos keep the focus and the scroll position while the data changes.
+    // Use separate memos, so that a data update does not reset the focus or the scroll position.
     let current = Memo::new(move |_| data.with(|data| data.as_ref().map(|it| it.format)));
     let absence = Memo::new(move |_| {
         data.with(|data| match data {
@@ -41,7 +41,7 @@ pub(super) fn DataPanel(query: Memo<ZnodeQuery>, data: Memo<Option<ZnodeData>>) 
     let shown = move || {
         match absence.get() {
             Some(why) => view! { <p class="empty sm" data-testid="znode-data">{why}</p> }.into_any(),
-            // Not a `pre`, whose first line break the HTML parser would drop.
+            // Avoid a `pre` element here, because the HTML parser would drop a leading line break in the data.
             None => view! {
                 <div class="code" class:hex=is_hex tabindex="0" role="region" aria-label=words.data data-testid="znode-data">{text}</div>
             }.into_any(),

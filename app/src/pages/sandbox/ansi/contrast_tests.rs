@@ -1,10 +1,10 @@
-//! Every combination of text and background colours in a log is readable in both themes.
+//! Tests that every combination of text and background colours in a log is readable in both themes.
 
 use crate::contrast::assert_readable;
 
 const PAGES: &str = include_str!("../../../../../style/pages.css");
 
-/// The colour tokens that the style sheet assigns with this property: `.c1 { --fg: var(--danger); }`.
+/// The colour tokens that the style sheet assigns to `property`, in rules such as `.c1 { --fg: var(--danger); }`.
 fn tokens_of(property: &str) -> Vec<&'static str> {
     let log = PAGES.lines().skip_while(|line| !line.contains(".log .lines { .c1")).take(2);
     let rules = log.flat_map(|line| line.split('}'));

@@ -1,7 +1,8 @@
-//! Applies "select graphic rendition" sequences to a line's style, limited to colours that work in both themes.
+//! Applies ANSI SGR ("select graphic rendition") sequences to a line's style, using only colours that work in both
+//! themes.
 //!
-//! Each colour is replaced by the closest one of a small palette: six hues and grey for text, and additionally black
-//! and white for backgrounds. The style sheet defines them so that all text is readable on every background.
+//! Each colour is mapped to the closest entry in a small palette: six hues and grey for text, plus black and white for
+//! backgrounds. The style sheet defines the palette so that all text is readable on every background.
 
 /// The style of a part of a line.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -19,7 +20,7 @@ pub(in crate::pages::sandbox) struct Style {
     ground: Option<Colour>,
 }
 
-/// 0 to 7 as in a terminal, 8 for grey.
+/// A palette index: 0 to 7 are the standard ANSI colours, and 8 is grey.
 type Colour = u8;
 
 const BLACK: Colour = 0;
@@ -95,8 +96,8 @@ impl Style {
         }
     }
 
-    /// A parameter with sub-parameters. ISO 8613-6 writes colours this way: `38:5:196`, `48:2::255:0:0`. `4:3` is a
-    /// wavy underline.
+    /// Applies a parameter that has colon-separated sub-parameters. ISO 8613-6 writes colours this way (`38:5:196`,
+    /// `48:2::255:0:0`), and `4:3` is a wavy underline.
     fn set_by_colons(&mut self, name: Option<u16>, values: &str) {
         match name {
             Some(4) => self.underline = values != "0",
@@ -108,7 +109,8 @@ impl Style {
         }
     }
 
-    /// Parameter 58 (underline colour) is ignored: underlines always use the text colour.
+    /// Sets the text or background colour. Parameter 58 (underline colour) is ignored: underlines always use the text
+    /// colour.
     fn colour(&mut self, name: u16, colour: Option<Colour>) {
         match name {
             38 if colour.is_some() => self.ink = colour,
@@ -123,7 +125,7 @@ fn number(text: &str) -> Option<u16> {
     if text.is_empty() { Some(0) } else { text.parse().ok() }
 }
 
-/// Reads a colour from the following parameters. They are consumed even if they are not a valid colour.
+/// Reads a colour from the next semicolon-separated parameters, consuming them even if the colour is invalid.
 fn in_semicolons<'a>(left: &mut impl Iterator<Item = &'a str>) -> Option<Colour> {
     match number(left.next()?)? {
         5 => of_256(number(left.next()?)?),
@@ -168,7 +170,7 @@ fn of_256(colour: u16) -> Option<Colour> {
     })
 }
 
-/// The palette colour with the same dominant components, or black, white or grey if none dominates.
+/// Maps an RGB colour to the palette by its strongest channels. If no channel stands out, returns black, white or grey.
 fn nearest(red: u8, green: u8, blue: u8) -> Colour {
     let (most, least) = (red.max(green).max(blue), red.min(green).min(blue));
     if most < 64 {
@@ -186,7 +188,7 @@ fn nearest(red: u8, green: u8, blue: u8) -> Colour {
 mod tests {
     use super::*;
 
-    /// The classes after these parameters have been applied.
+    /// The CSS classes that result from applying `parameters`.
     fn class(parameters: &str) -> String {
         let mut style = Style::default();
         style.apply(parameters);
