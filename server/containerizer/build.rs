@@ -1,14 +1,14 @@
 //! Builds `ekiden-executor`, which is embedded in this crate.
 //!
-//! The build runs in a separate cargo with its target folder inside `OUT_DIR`. The outer cargo locks only its own
-//! target folder, so neither waits for the other. The inner build uses the workspace's lock file, but none of the
-//! flags and wrappers of the outer one.
+//! This script runs a nested cargo with its own target folder inside `OUT_DIR`. Each cargo locks only its own target
+//! folder, so neither waits for the other. The nested build uses the workspace's `Cargo.lock`, but none of the outer
+//! build's compiler flags and wrappers.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{env, fs, io};
 
-/// Variables that the outer cargo or clippy sets for its own build; the inner one must not see them.
+/// Environment variables that cargo or clippy sets for this build, and that the nested cargo run must not inherit.
 const FOREIGN: [&str; 7] = [
     "CARGO_ENCODED_RUSTFLAGS",
     "CARGO_BUILD_TARGET",
@@ -39,11 +39,11 @@ fn main() -> io::Result<()> {
         for name in FOREIGN {
             build.env_remove(name);
         }
-        // An empty list takes precedence over the flags in the workspace's configuration.
+        // An empty value overrides the rustflags in the workspace's configuration.
         build.env("CARGO_ENCODED_RUSTFLAGS", "").status()
     };
-    // The workspace has the same dependencies, so they are usually downloaded already. The network is used only if
-    // building without it has failed.
+    // Try an offline build first: the executor's dependencies are also the workspace's, so they are usually downloaded
+    // already. Use the network only if that build fails.
     if !build(&["--offline"])?.success() && !build(&[])?.success() {
         return Err(io::Error::other("ekiden-executor could not be built"));
     }
@@ -51,7 +51,7 @@ fn main() -> io::Result<()> {
     let bytes = fs::read(&program)?;
     fs::write(out.join("ekiden-executor"), &bytes)?;
     println!("cargo::rustc-env=EKIDEN_EXECUTOR_SUM={:016x}", sum(&bytes));
-    // From now on only the program itself is needed.
+    // Delete the nested build's target folder, since only the executor binary is needed.
     fs::remove_dir_all(&folder)
 }
 

@@ -1,6 +1,6 @@
 //! Combines several engines, routing each call by the container's name.
 //!
-//! If the agent does not use one of the engines, that engine has no containers, and creating one fails.
+//! An engine that is not enabled on this agent lists no containers, and creating a container in it fails.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -23,7 +23,7 @@ pub struct Engines {
 }
 
 impl Engines {
-    /// Lists the commands. All of them belong to this agent.
+    /// Lists the containers of command tasks. No label filter is needed, because all of them belong to this agent.
     ///
     /// # Errors
     /// When they cannot be listed.
@@ -110,8 +110,8 @@ impl Containerizer for Engines {
         .boxed()
     }
 
-    /// Lists Docker containers only, so that commands can be found even when the Docker engine does not answer (see
-    /// [`Engines::processes`]).
+    /// Lists Docker containers only. Command tasks are listed separately by [`Engines::processes`], so that they can be
+    /// found even when the Docker engine does not answer.
     fn containers<'a>(
         &'a self,
         label: &'a str,

@@ -1,6 +1,7 @@
 //! An engine that starts nothing. Benchmarks and simulations use it to measure the platform without containers.
 //!
-//! Every image is present, every started container runs until it is stopped, and nothing survives the process.
+//! It reports every image as present and every started container as running until it is stopped. All state is in
+//! memory.
 
 use std::collections::BTreeMap;
 use std::path::Path;

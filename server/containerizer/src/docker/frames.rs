@@ -10,12 +10,12 @@ use bytes::{Buf, Bytes, BytesMut};
 /// Length of a frame's header.
 const HEAD: usize = 8;
 
-/// A piece of one stream.
+/// A chunk of `stdout` or `stderr`, or an error from the engine.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Piece {
     Stdout(Bytes),
     Stderr(Bytes),
-    /// An error message of the engine, which cannot continue; not output of the container.
+    /// An error that stopped the engine from streaming. This is not container output.
     Failure(Bytes),
 }
 

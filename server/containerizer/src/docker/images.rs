@@ -28,7 +28,8 @@ pub struct HeldImage {
 pub enum Removal {
     /// The image was removed, or did not exist.
     Removed,
-    /// The image is still needed by a container (running or not), by another image, or under another name.
+    /// The image is still used by a container (running or not) or by another image, or is still tagged with another
+    /// name.
     Needed,
 }
 
@@ -68,7 +69,7 @@ impl Docker {
         }
     }
 
-    /// Removes an image unless it is needed; the engine decides that at the moment of removal.
+    /// Removes an image unless it is in use. The engine checks for use at the moment of removal.
     ///
     /// # Errors
     /// When the engine does not answer.
@@ -88,7 +89,8 @@ impl Docker {
     }
 }
 
-/// The folder for images: the engine's own, unless containerd keeps them, as in new installations of Docker 29.
+/// The folder in which images are stored: the engine's data root, or containerd's root if the containerd image store is
+/// used, as in new installations of Docker 29.
 ///
 /// Source: moby/moby: daemon/containerd/service.go (`LayerStoreStatus`), daemon/command/daemon.go
 /// (`containerdRootDir`).
@@ -108,7 +110,7 @@ fn folder_of(info: &SystemInfo, containerd_config: &str) -> Option<PathBuf> {
     }
 }
 
-/// The value of `root` in a containerd configuration, which comes before the first table.
+/// Extracts the top-level `root` key from a containerd TOML configuration. Top-level keys come before the first table.
 fn configured(text: &str) -> Option<PathBuf> {
     let lines = text.lines().map(str::trim).take_while(|line| !line.starts_with('['));
     let value = lines.filter_map(|line| line.split_once('=')).find(|(key, _)| key.trim() == "root");

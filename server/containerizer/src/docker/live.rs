@@ -1,6 +1,6 @@
 //! The live output of a container, which is available whatever its log driver is.
 //!
-//! The engine blocks a container when about a megabyte of its output has not been read. Whoever attaches must
+//! The engine blocks a container when about a megabyte of its output has not been read. An attached client must
 //! therefore keep reading or disconnect.
 
 use std::sync::{MutexGuard, PoisonError};
@@ -72,7 +72,7 @@ impl Docker {
         self.heard().insert(name.to_owned(), live);
     }
 
-    /// Takes the output that was attached before the start, if it has not been taken yet.
+    /// Takes the output stream stored by `keep_live`; `None` if there is none or it was already taken.
     pub(super) fn take_live(&self, name: &str) -> Option<Live> {
         self.heard().remove(name)
     }

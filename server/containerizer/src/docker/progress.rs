@@ -6,7 +6,7 @@ use serde::Deserialize;
 
 use crate::Pulled;
 
-/// The status by which the engine reports a new image. Without it the image was up to date.
+/// The status that the engine sends after downloading a new image. If it never appears, the image was up to date.
 const NEW_IMAGE: &str = "Status: Downloaded newer image";
 
 /// One line of the engine's response to a pull.
@@ -62,7 +62,7 @@ pub(super) struct Progress {
 }
 
 impl Progress {
-    /// Records a step.
+    /// Updates the progress from one line of the engine's pull response.
     pub(super) fn take(&mut self, step: &Step) {
         self.is_new |= step.status.starts_with(NEW_IMAGE);
         let is_layer = ["Pulling fs layer", "Waiting", "Downloading", "Already exists"];
@@ -90,7 +90,7 @@ impl Progress {
         if self.is_new { Pulled::Image } else { Pulled::Nothing }
     }
 
-    /// The summary.
+    /// A one-line summary of the pull's progress.
     pub(super) fn text(&self, image: &str) -> String {
         let there = self.layers.values().filter(|layer| layer.is_there).count();
         let sum = |part: fn(&Layer) -> u64| self.layers.values().map(part).sum::<u64>();

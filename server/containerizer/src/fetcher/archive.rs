@@ -1,7 +1,8 @@
 //! Unpacks archives into the sandbox: tar with the usual compressions, zip, and single gzipped files.
 //!
 //! *Invariant:* nothing is written outside the sandbox, not even through a link. Owners and set-user-id bits in the
-//! archive are ignored. Every byte is counted before it is written. Devices and pipes are rejected.
+//! archive are ignored. Every byte is counted against the task's size limit before it is written. Devices and pipes are
+//! rejected.
 
 use std::ffi::OsStr;
 use std::fs::{self, File};
@@ -18,7 +19,7 @@ use super::confined;
 use super::source::Source;
 use super::sparse::Sparse;
 
-/// Bytes charged per entry on top of its content. This limits the number of entries.
+/// Bytes deducted from the fetch budget for each archive entry, on top of its content. This limits the entry count.
 const ENTRY: u64 = 512;
 
 /// How many bytes are unpacked at once.
@@ -31,7 +32,7 @@ pub(super) enum Archive {
     Tar(Compression),
     /// A zip file.
     Zip,
-    /// A single compressed file, which contains no name.
+    /// A single gzipped file rather than an archive of named entries.
     Gzip,
 }
 
@@ -148,7 +149,7 @@ impl Unpacking {
         name: &str,
         entry: tar::Entry<'_, impl Read>,
     ) -> Result<(), FetchError> {
-        // The holes take no space on disk, but whoever copies the file may fill them.
+        // Deduct the sparse file's full size from the budget: holes take no disk space, but a copy may fill them.
         self.budget.take(sparse.size, &self.source)?;
         let below = normal(sparse.name.as_deref().unwrap_or(Path::new(name)));
         let mode = entry.header().mode().unwrap_or(0o644) & 0o777;
@@ -160,7 +161,8 @@ impl Unpacking {
         written.map_err(|error| self.broken(error))
     }
 
-    /// Clears the path for a hard link, as `tar` does. If the same link already exists, keeps it and returns true.
+    /// Returns true if `below` is already a hard link to `target`. Otherwise removes any file at `below`, as `tar`
+    /// does.
     fn is_linked(&self, below: &Path, target: &Path) -> io::Result<bool> {
         let path = confined::path_in(&self.sandbox, below)?;
         let Ok(found) = fs::symlink_metadata(&path) else { return Ok(false) };
@@ -172,11 +174,11 @@ impl Unpacking {
         Ok(is_target)
     }
 
-    /// Makes a folder writable for the agent's user until everything is unpacked; returns its path without links.
+    /// Makes a folder writable by the agent for the duration of the unpacking. Returns its path with symlinks resolved.
     fn open_up(&self, below: &Path) -> io::Result<PathBuf> {
         let path = confined::path_in(&self.sandbox, below)?;
-        // Set the mode by path, since the folder may be unreadable even for its owner. That is safe, because
-        // the folder was created just now and cannot have been replaced by a link.
+        // Set the mode by path, because even the folder's owner may lack the permission to open it. This does not
+        // follow a symlink: the folder was created by this fetch, and nothing can replace it after the check below.
         if fs::symlink_metadata(&path)?.is_dir() {
             fs::set_permissions(&path, fs::Permissions::from_mode(0o700))?;
         }
@@ -268,7 +270,7 @@ impl Unpacking {
     }
 }
 
-/// The description of a sparse file in the extended headers of a POSIX entry.
+/// Parses the sparse file metadata in a tar entry's PAX extended headers, if there is any.
 fn sparse(entry: &mut tar::Entry<'_, impl Read>) -> io::Result<Option<Sparse>> {
     let Some(extensions) = entry.pax_extensions()? else { return Ok(None) };
     let extensions: Vec<_> = extensions.collect::<io::Result<_>>()?;
@@ -276,8 +278,8 @@ fn sparse(entry: &mut tar::Entry<'_, impl Read>) -> io::Result<Option<Sparse>> {
     Sparse::of(records.filter_map(|record| Some((record.key().ok()?, record.value_bytes()))))
 }
 
-/// A path relative to the sandbox. A leading `/` is dropped; a path that contains `..` is rejected when it is
-/// written.
+/// Makes an entry's path relative to the sandbox by dropping a leading `/`. Paths that contain `..` are rejected later,
+/// when the entry is written.
 fn normal(path: &Path) -> PathBuf {
     path.components()
         .filter(|part| matches!(part, Component::Normal(_) | Component::ParentDir))

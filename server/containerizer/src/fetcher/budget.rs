@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use super::FetchError;
 use super::source::Source;
 
-/// Counts the bytes of a file before they are written, and limits them.
+/// Counts a file's bytes before they are written, and enforces a size limit.
 pub(super) trait Meter: Send {
     /// Announces the size of the file, if the source reports it.
     fn expect(
@@ -23,7 +23,7 @@ pub(super) trait Meter: Send {
     ) -> impl Future<Output = Result<(), FetchError>> + Send;
 }
 
-/// The remaining bytes, shared by everything that one task fetches and unpacks.
+/// The number of bytes that a task may still fetch, shared by all its downloads and unpacked files.
 #[derive(Debug, Clone)]
 pub(super) struct Budget {
     limit: u64,
@@ -35,7 +35,7 @@ impl Budget {
         Self { limit, left: Arc::new(AtomicU64::new(limit)) }
     }
 
-    /// Sets the remaining bytes to zero, which stops everything that is still being written.
+    /// Sets the remaining budget to zero, which aborts all writes in progress.
     pub(super) fn void(&self) {
         self.left.store(0, Ordering::Relaxed);
     }

@@ -1,7 +1,7 @@
-//! Paths that cannot lead out of the sandbox, whatever links it contains.
+//! Resolves paths so that they cannot escape the sandbox, even through symlinks.
 //!
-//! Only the fetcher writes to a sandbox before its task has started, so checking a path before writing to it is
-//! safe.
+//! Only the fetcher writes to a sandbox before its task has started, so there is no race between checking a path and
+//! writing to it.
 
 use std::fs;
 use std::io::{Error, ErrorKind, Result};

@@ -1,8 +1,8 @@
 //! Removes what an earlier attempt to launch the same task has left in its sandbox.
 //!
-//! If an agent ends during a fetch, it starts over when it is back. By then the sandbox may contain incomplete or
+//! If an agent exits during a fetch, it starts over after restarting. By then the sandbox may contain incomplete or
 //! temporary files, links that would be followed, or folders where files are expected. Everything is removed before
-//! anything is fetched, except for the output files, which may contain messages for people.
+//! anything is fetched, except for the output files, which may contain diagnostics.
 
 use std::fs::{self, Permissions};
 use std::io::{self, ErrorKind};
@@ -14,8 +14,8 @@ use rustix::process::{getegid, geteuid};
 /// Files that the agent creates before anything is fetched.
 const KEPT: [&str; 2] = ["stdout", "stderr"];
 
-/// Empties a sandbox and takes its ownership back from the task's user, so that nobody else writes there while the
-/// agent does; blocks.
+/// Empties a sandbox and makes the agent its owner again, so that the task's user cannot write to it during the fetch.
+/// Blocks.
 pub(super) fn clear(sandbox: &Path) -> io::Result<()> {
     let (user, group) = (geteuid(), getegid());
     if user.is_root() && fs::symlink_metadata(sandbox)?.uid() != user.as_raw() {

@@ -1,8 +1,9 @@
-//! Runs a second command next to a running one, as the same user, in the same sandbox and under the same limits.
+//! Runs an extra command, such as a check, alongside a command task: as the same user, in the same sandbox and under
+//! the same limits.
 //!
-//! The second command runs under the executor program, which kills its whole process tree when the first command ends
-//! or our end of the pipe closes (for example because the future is dropped). Connections go through the host's
-//! network, which commands share.
+//! The extra command runs under the executor binary, which the agent connects to with a pipe. The executor kills the
+//! extra command's process tree when the task ends or the agent closes the pipe (for example because the future is
+//! dropped). HTTP and TCP checks connect through the host's network, which all command tasks use.
 
 use std::process::Stdio;
 
@@ -30,7 +31,7 @@ impl Inside for Process {
 }
 
 impl Process {
-    /// Waits until the second command has ended; the caller must set a time limit.
+    /// Runs an extra command alongside the command `name` and returns its exit code. The caller must set a time limit.
     async fn ask(&self, name: &str, question: Question) -> Result<i64, Error> {
         if !matches!(self.state(name).await?, State::Runs(_)) {
             return Err(Error::UnknownContainer { name: name.to_owned() });
@@ -58,7 +59,7 @@ impl Process {
             answer.read_to_end(&mut bytes).await
         };
         told.await.map_err(Error::io("communicate with", &self.0.program))?;
-        // Closing this end earlier would have killed the command.
+        // Keep the pipe open until here, because closing it kills the command.
         drop(asked);
         let ending = Ending::from_bytes(&bytes).map_err(|error| Error::Launch {
             message: format!("unexpected answer from the executor: {error}"),

@@ -1,6 +1,6 @@
 //! The executor binary, which is embedded in this program and unpacked once per version.
 //!
-//! Running executors keep the file they were started from, even when it is replaced or removed.
+//! Replacing or removing the unpacked file does not affect executors that are already running.
 
 use std::fs::{self, OpenOptions};
 use std::io::{self, Write as _};
@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 /// The program that `build.rs` has built.
 const PROGRAM: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/ekiden-executor"));
 
-/// The file name of this version.
+/// The executor's file name, which includes a checksum to tell versions apart.
 const NAME: &str = concat!("ekiden-executor-", env!("EKIDEN_EXECUTOR_SUM"));
 
 /// Makes sure that the program is in `folder`, and returns its path.

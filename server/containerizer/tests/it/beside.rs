@@ -1,5 +1,5 @@
-//! Commands that run next to a task's own: they share its environment, and are killed when nobody waits for them or
-//! the task has ended.
+//! Extra commands that run alongside a task. They share its environment, and are killed when the caller stops waiting
+//! or the task ends.
 
 use std::time::Duration;
 
@@ -111,7 +111,7 @@ async fn nobody_waits_any_more_so_all_of_it_ends() {
             let first = line(&world, "first").await;
             (first, line(&world, "hidden").await)
         };
-        // The future that loses this race is dropped, like a check that takes too long.
+        // `select!` drops the unfinished `ask` future, as happens when a check times out.
         tokio::select! {
             answer = ask(&world, script) => panic!("{answer:?}"),
             lines = line_of_first => lines,

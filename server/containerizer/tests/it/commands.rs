@@ -23,7 +23,7 @@ impl World {
         Self { folder, process }
     }
 
-    /// Opens the folder as a restarted agent would.
+    /// Opens the containerizer on an existing state folder, as a restarted agent would.
     pub(crate) fn open(folder: &Path) -> Process {
         Process::open(&ProcessConfig {
             folder: folder.join("commands"),

@@ -70,7 +70,7 @@ async fn a_pull_without_progress_is_given_up_and_says_so() {
             progress.len()
         ))
     });
-    // The pull must also begin within that time.
+    // The stall timeout also covers the wait for the pull's first response, so it must not be too short.
     let docker = engine.docker_within(PATIENCE, Duration::from_secs(3));
     let error = docker.pull(&Pull::quiet("busybox", false, Path::new("/none"))).await.unwrap_err();
     assert_eq!(error.to_string(), "failed to pull image `busybox`: no progress for 3 s");
@@ -239,7 +239,8 @@ async fn a_start_may_take_longer_with_every_port_that_is_published() {
     }
 }
 
-/// A frame of output. Stream 3 carries the error that made the engine stop reading.
+/// Builds a frame of the engine's multiplexed output. Stream 3 carries the error that made the engine stop reading the
+/// log.
 fn frame(stream: char, text: &str) -> String {
     let length = char::from(u8::try_from(text.len()).unwrap());
     format!("{stream}\0\0\0\0\0\0{length}{text}")

@@ -1,4 +1,4 @@
-//! Commands in a container whose result nobody waits for any more: they are killed, and nothing else is.
+//! Tests that abandoned `exec` commands are killed, and that the container's other processes survive.
 
 use std::time::Duration;
 
@@ -6,7 +6,7 @@ use containerizer::{Containerizer, Inside};
 
 use crate::engine::{Bench, docker};
 
-/// Runs a shell script in the container and drops the call when `until` is over.
+/// Runs a shell script in the container, and cancels the call when `until` resolves.
 async fn ask_until(bench: &Bench, name: &str, script: &str, until: impl Future<Output = ()>) {
     let line = ["/bin/busybox", "sh", "-c", script].map(str::to_owned);
     tokio::select! {
@@ -50,7 +50,7 @@ async fn a_command_in_a_container_ends_with_the_wait_for_it() {
     bench.docker.create(&spec).await.unwrap();
     bench.docker.start(&spec.name).await.unwrap();
     are(&spec.name, &["sleep 1000"]).await;
-    // The task may run programs of its own that look like those of the command.
+    // An unrelated process must survive, even if it has the same command line as one of the script's processes.
     let beside = bench.shell("other", "exec sleep 888");
     bench.docker.create(&beside).await.unwrap();
     bench.docker.start(&beside.name).await.unwrap();
@@ -75,7 +75,7 @@ async fn a_command_that_is_given_up_while_it_is_started_ends_too() {
         let until = tokio::time::sleep(Duration::from_millis(milliseconds));
         ask_until(&bench, &spec.name, "sleep 888; echo", until).await;
     }
-    // Commands that the engine was already starting may still appear.
+    // Wait, because the engine may still start some of the cancelled commands.
     tokio::time::sleep(Duration::from_secs(2)).await;
     are(&spec.name, &["sleep 1000"]).await;
 }

@@ -113,7 +113,7 @@ async fn a_port_already_taken_is_told_in_the_engines_words() {
 #[tokio::test]
 async fn an_image_that_cannot_be_pulled_fails_in_the_engines_words() {
     let bench = Bench::new();
-    // Bound, so that no other program uses the port, but not listening.
+    // Bind the port so that no other program takes it, but do not listen, so that connections are refused.
     let registry = tokio::net::TcpSocket::new_v4().unwrap();
     registry.bind("127.0.0.1:0".parse().unwrap()).unwrap();
     let name = format!("{}/no-such/image", registry.local_addr().unwrap());

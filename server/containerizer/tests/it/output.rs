@@ -108,7 +108,8 @@ async fn whatever_becomes_of_the_log_the_sandbox_has_the_output() {
     }
 }
 
-/// Prints "日志" in GBK, then a long line of Chinese characters, which log entries split in the middle of characters.
+/// Prints "日志" in GBK, then a line of Chinese characters so long that the log splits it into entries in the middle of a
+/// character.
 const SPEAKS: &str = r"printf 'x\310\325\326\276\n'; i=0; while [ $i -lt 9000 ]; do i=$((i+1)); printf '日志'; done; echo; echo end";
 
 fn spoken() -> Vec<u8> {
@@ -153,7 +154,7 @@ async fn a_copy_goes_on_in_a_log_of_text_that_is_longer_than_what_was_said() {
         ended = bench.docker.copy_output(&spec.name, bench.sandbox.path()) => panic!("{ended:?}"),
         said = tokio::time::timeout(Duration::from_secs(60), is_copied) => said.unwrap(),
     }
-    // From now on nobody is attached.
+    // The container writes the rest of its output while no agent is attached.
     std::fs::write(bench.sandbox.path().join("go"), "").unwrap();
     bench.docker.wait(&spec.name).await;
     let restarted = Docker::new(DockerConfig::default());

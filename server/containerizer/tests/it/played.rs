@@ -1,4 +1,4 @@
-//! An engine simulated by a test, for responses that a real one does not give on demand.
+//! A mock Docker engine, for responses that are hard to provoke from a real engine.
 #![expect(clippy::unwrap_used, reason = "a test cannot run without its simulated engine")]
 
 use std::path::PathBuf;
@@ -18,11 +18,11 @@ pub(crate) const VERSIONS: &str =
 
 /// How a simulated engine reacts to a request.
 pub(crate) enum Answer {
-    /// Sends this and disconnects.
+    /// Sends this response and disconnects.
     Say(String),
-    /// Waits, sends this and disconnects.
+    /// Sends this response after the delay, and disconnects.
     Later(Duration, String),
-    /// Sends this and keeps the connection open.
+    /// Sends this text and keeps the connection open.
     Begin(String),
     /// Disconnects without a response.
     BreakOff,
@@ -43,7 +43,8 @@ impl Played {
         Self::telling(VERSIONS, answer)
     }
 
-    /// Starts an engine that reports `versions`. If that is empty, `answer` handles the request for versions too.
+    /// Starts a mock engine that answers `GET /version` with `versions`. If `versions` is empty, `answer` handles that
+    /// request too.
     pub(crate) fn telling(
         versions: &'static str,
         mut answer: impl FnMut(&str, usize) -> Answer + Send + 'static,

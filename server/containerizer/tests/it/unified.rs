@@ -1,5 +1,5 @@
-//! Commands under the unified cgroup hierarchy (version 2), whatever hierarchy this machine has: their tests run
-//! again in an emulated machine, which boots a Debian kernel with nothing but busybox and this test program.
+//! Reruns the command tests under cgroup v2 in an emulated machine, so the host's cgroup version does not matter.
+//! The machine boots a Debian kernel with only busybox and this test program.
 
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -66,7 +66,7 @@ async fn commands_are_bounded_and_ended_in_the_unified_hierarchy_too() {
     assert!(said.contains("a_command_over_its_memory_ends_whole_and_says_so"), "{said}");
 }
 
-/// The file system of the emulated machine, in the format that the kernel unpacks.
+/// Builds the initramfs of the emulated machine.
 async fn files_of_the_machine() -> Vec<u8> {
     let mut archive = Archive::default();
     let this = env::current_exe().expect("the path of this program must be known");

@@ -1,4 +1,4 @@
-//! Files on the host that `docker run` reads itself instead of passing them to the engine: variables, labels and
+//! Reads the host files that the `docker run` client, not the engine, would read: environment files, label files and
 //! seccomp profiles.
 //!
 //! Source: docker/cli: pkg/kvfile/kvfile.go; cli/command/container/opts.go (`parseSecurityOpts`).
@@ -16,10 +16,10 @@ use crate::Error;
 /// Maximum size of a file in bytes.
 const MOST: u64 = 1 << 20;
 
-/// The contents of the files, and the security options that do not need one.
+/// Variables and labels read from host files, and the security options with any seccomp profile inlined.
 #[derive(Debug, Default)]
 pub(super) struct Given {
-    /// Each `NAME=VALUE`.
+    /// Environment variables in the form `NAME=VALUE`.
     pub(super) environment: Vec<String>,
     pub(super) labels: BTreeMap<String, String>,
     pub(super) security_options: Vec<String>,
@@ -30,8 +30,8 @@ impl Given {
         let mut given = Self::default();
         for path in &options.environment_files {
             let lines = lines("env-file", path, text("env-file", path).await?)?;
-            // `docker run` would take the value of a name without `=` from its own environment. The agent does not
-            // expose its environment.
+            // Skip lines without `=`. `docker run` would take their values from its own environment, but the agent does
+            // not expose its environment to tasks.
             given.environment.extend(lines.into_iter().filter(|line| line.contains('=')));
         }
         for path in &options.label_files {
@@ -57,7 +57,8 @@ async fn text(option: &str, path: &str) -> Result<String, Error> {
     read.map_err(|error| problem(option, path, &error))
 }
 
-/// Reads a regular file. A pipe, a device or an endless file must not block the agent.
+/// Reads a regular file of limited size. Pipes, devices and oversized files are rejected, because they could block the
+/// agent.
 fn regular(path: &str) -> io::Result<String> {
     let careful = (OFlags::NONBLOCK | OFlags::NOCTTY).bits().cast_signed();
     let file = File::options().read(true).custom_flags(careful).open(path)?;

@@ -96,7 +96,7 @@ fn gpus(wanted: &Gpus) -> DeviceRequest {
     }
 }
 
-/// What the container may do, and how it resolves names.
+/// Builds the container's privilege and name resolution settings.
 fn rights(options: &EngineOptions) -> HostConfig {
     let devices: Vec<_> = options
         .devices
@@ -140,8 +140,8 @@ fn pairs(map: &std::collections::BTreeMap<String, String>) -> Option<HashMap<Str
     (!map.is_empty()).then(|| map.clone().into_iter().collect())
 }
 
-/// Whether a volume can be written as `source:target:mode`. Only then does the engine create a missing folder on
-/// the host.
+/// Whether a volume can be written as `source:target:mode`. That form is preferred, because it is the only one for
+/// which the engine creates a missing folder on the host.
 fn is_bind(volume: &BoundVolume) -> bool {
     !volume.source.contains(':') && !volume.target.contains(':')
 }
@@ -155,7 +155,8 @@ fn binds(spec: &ContainerSpec) -> Vec<String> {
     volumes.chain(spec.options.binds.iter().cloned()).collect()
 }
 
-/// The sandbox, the volumes that cannot be binds, and the mounts that the task defines itself.
+/// Builds the mounts: the sandbox, volumes that cannot be written as `source:target:mode`, and the task's `mount`
+/// parameters.
 fn mounts(spec: &ContainerSpec) -> Vec<Mount> {
     let sandbox = BoundVolume {
         source: spec.sandbox.clone(),

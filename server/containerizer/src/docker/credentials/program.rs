@@ -75,7 +75,7 @@ async fn run(program: &str, server: &str) -> std::io::Result<(bool, Vec<u8>)> {
         .spawn()?;
     let (stdin, stdout) = (child.stdin.take(), child.stdout.take());
     if let Some(mut stdin) = stdin {
-        // If the helper does not read the name, its output and exit code tell what is wrong.
+        // Ignore write errors: the helper's output and exit code will show what went wrong.
         let _ = stdin.write_all(format!("{server}\n").as_bytes()).await;
     }
     let mut output = Vec::new();

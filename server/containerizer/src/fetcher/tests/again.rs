@@ -1,4 +1,4 @@
-//! Fetches into a sandbox in which an earlier fetch was interrupted, and archives that are unpacked twice.
+//! Tests fetching into a sandbox after an interrupted fetch, and unpacking an archive twice.
 
 use std::os::unix::fs::{MetadataExt, symlink};
 

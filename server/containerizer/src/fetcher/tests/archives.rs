@@ -134,7 +134,7 @@ async fn a_tar_file_is_unpacked_beside_itself_whatever_its_compression() {
     }
 }
 
-/// macOS stores ordinary programs like this.
+/// Sparse entries must be supported, because `tar` on macOS stores ordinary programs that way.
 #[tokio::test]
 async fn a_file_with_holes_is_itself_again() {
     let content = [&SCRIPT.repeat(100)[..], &[0; 100_000], b"end"].concat();

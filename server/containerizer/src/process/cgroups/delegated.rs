@@ -1,8 +1,8 @@
-//! Finds the part of the unified cgroup hierarchy that systemd has delegated to the agent.
+//! Finds the subtree of the unified cgroup hierarchy that systemd has delegated to the agent.
 //!
-//! Only systemd may write to the rest of it. A unit with `Delegate=yes` manages its own cgroup, which systemd marks
-//! with an extended attribute. Processes may then run only in the leaves of that cgroup, so the agent creates a
-//! leaf for itself.
+//! Only systemd may write outside that subtree. A unit with `Delegate=yes` manages its own cgroup, which systemd marks
+//! with an extended attribute. A cgroup that enables controllers for its children may not contain processes itself, so
+//! the agent moves itself from the unit's cgroup into a new leaf cgroup.
 //!
 //! Source: systemd/systemd: docs/CGROUP_DELEGATION.md.
 
@@ -17,10 +17,10 @@ use super::{Hierarchy, make_folder};
 /// The attributes with which systemd marks a delegated cgroup, one readable by everybody and one by root.
 const NOTES: [&str; 2] = ["user.delegate", "trusted.delegate"];
 
-/// The leaf for the processes that are in the agent's cgroup when it starts.
+/// Name of the leaf cgroup to which the agent moves the processes of its own cgroup at startup.
 const LEAF: &str = "ekiden-agent";
 
-/// Narrows the unified hierarchy to the part delegated to the agent; leaves it as it is if there is none.
+/// Narrows the unified hierarchy to the subtree delegated to the agent. Without delegation, returns it unchanged.
 pub(super) fn part(hierarchy: Hierarchy) -> Hierarchy {
     let Hierarchy::Two { mount } = &hierarchy else { return hierarchy };
     let own = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();

@@ -67,7 +67,7 @@ fn the_kernels_unified_hierarchy_takes_a_command_with_the_limits_that_it_has() {
         assert_eq!(text.as_deref().map(str::trim), wanted, "{file}");
     }
     assert_eq!(made.memory.is_some(), controllers.iter().any(|it| it == "memory"));
-    // The command's own request has no effect unless its ancestors are protected too.
+    // The command's memory protection has no effect unless its parent cgroups are protected too.
     for above in folder.ancestors().skip(1).take(2) {
         let kept = fs::read_to_string(above.join("memory.low")).ok();
         assert_eq!(kept.is_some_and(|text| text.trim() != "0"), made.memory.is_some());
