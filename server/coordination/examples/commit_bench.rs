@@ -1,8 +1,7 @@
-//! Measures how long a commit takes compared with a plain `fdatasync` on the same disk, and how long a start
-//! takes.
+//! Measures commit latency compared with a plain `fdatasync` on the same disk, and node start-up time.
 //!
 //! Usage: `commit_bench [FOLDER] [WRITES] [ENTRIES]`. Prints a Markdown table. Every write is 300 bytes. The baseline
-//! ("floor") overwrites zero-filled space, as the log does, and its samples are interleaved with the commits.
+//! ("floor") overwrites zero-filled space, as the raft log does, and its samples are interleaved with the commits.
 #![expect(
     clippy::cast_precision_loss,
     clippy::disallowed_methods,
@@ -54,7 +53,7 @@ impl Samples {
         Self(samples)
     }
 
-    /// The sample at this rank, in milliseconds.
+    /// The latency at the given quantile, in milliseconds.
     fn at(&self, per_mille: usize) -> f64 {
         let sample = self.0.get(self.0.len() * per_mille / 1_000);
         sample.map_or(0.0, |sample| sample.as_secs_f64() * 1e3)
@@ -127,8 +126,8 @@ async fn measure(folder: &Path, writes: usize, entries: usize) -> Outcome {
     restarts(&folder.join("snapshot"), "with a snapshot", 4 << 20, entries).await
 }
 
-/// Interleaves commits and baseline syncs, so that background load affects both equally. Also measures many commands in
-/// one entry.
+/// Interleaves commits and baseline syncs, so that background load affects both equally. Also measures batches of many
+/// commands in a single log entry.
 async fn one_proposer(
     folder: &Path,
     session: &Session,
@@ -196,7 +195,8 @@ async fn three_voters(folder: &Path, writes: usize) -> Outcome {
         let (mut plain, mut floor, mut commits) =
             (Plain::create(folder, writes)?, Vec::new(), Vec::new());
         for index in 0..writes {
-            // The third voter may still be syncing the last entry, which would slow the floor down.
+            // Pause, because the third voter may still be syncing the last entry, which would inflate the baseline
+            // measurement.
             tokio::time::sleep(Duration::from_millis(1)).await;
             floor.push(plain.write()?);
             let begin = Instant::now();

@@ -1,7 +1,7 @@
-//! Writes the data folder of the fixture `tests/fixtures/second`. Usage: `data_folder FOLDER`.
+//! Generates the data folder for the test fixture `tests/fixtures/second`. Usage: `data_folder FOLDER`.
 //!
-//! `tests/it/written.rs` lists its contents. The zeros at the end of the log's files are left out, because
-//! they would take up most of the space.
+//! `tests/it/written.rs` lists the fixture's contents. Trailing zeros are trimmed from the log files, because they
+//! would take up most of the space.
 
 use std::error::Error;
 use std::fs;
@@ -14,7 +14,7 @@ use model::{RecordWrite, Timestamp};
 
 type Outcome<T = ()> = Result<T, Box<dyn Error>>;
 
-/// Small, so that the log and the snapshots are small too.
+/// Log segment size. Kept small so that the fixture's log and snapshots stay small.
 const SEGMENT_BYTES: u64 = 4 << 10;
 /// Number of times the node is started.
 const ROUNDS: u32 = 2;
@@ -83,7 +83,7 @@ fn written(snapshots: &Path) -> Outcome<u32> {
     Ok(count)
 }
 
-/// Starts a node as soon as the threads of the previous one have released the folder.
+/// Starts a node as soon as the previous node's threads have unlocked the data folder.
 async fn start(config: Config) -> Outcome<Node> {
     loop {
         match Node::start(config.clone()).await {

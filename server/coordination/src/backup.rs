@@ -1,4 +1,4 @@
-//! Backups: the whole replicated state in the format of a snapshot, and how a new cluster starts from one.
+//! Backups, which hold the whole replicated state in snapshot format, and restoring a new cluster from a backup.
 
 use std::fs::File;
 use std::io::{self, BufReader};
@@ -34,7 +34,7 @@ pub enum RestoreError {
     /// A newer version wrote the backup.
     #[error("{0}")]
     Newer(String),
-    /// Restoring never overwrites data.
+    /// The target folder already contains data, which a restore never overwrites.
     #[error("`{0}` already holds the data of a master; move it away, or choose another folder")]
     NotEmpty(PathBuf),
     /// The folder cannot be used.
@@ -51,11 +51,12 @@ pub(crate) fn encode(image: &Image) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// Fills an empty data folder from a backup. The node that starts there founds a new cluster with that state. Blocks on
-/// disk I/O.
+/// Restores a backup into an empty data folder. A node started on that folder bootstraps a new cluster with the
+/// restored state. Blocks on disk I/O.
 ///
 /// # Errors
-/// If the backup is damaged or the folder is not empty; nothing is changed then. Also if the folder cannot be written.
+/// If the backup is damaged or the folder is not empty; in both cases nothing is changed. Also fails if the folder
+/// cannot be written.
 pub async fn restore(backup: &Path, config: &Config) -> Result<(), RestoreError> {
     let file = File::open(backup).map_err(LogError::io("open", backup));
     let old = file.and_then(|file| format::read(backup, NO_CLUSTER, BufReader::new(file)));
@@ -81,9 +82,12 @@ pub async fn restore(backup: &Path, config: &Config) -> Result<(), RestoreError>
     Ok(data_dir.set_identity(identity)?)
 }
 
-/// Agents reject a master whose epoch is lower than one they have already followed, and the term is the upper half of
-/// the epoch. The old cluster may have held any number of elections since the backup, so the term is derived from the
-/// clock: one term per ten seconds since 1970, which will not overflow before the year 2650.
+/// Chooses the first raft term of a restored cluster. It must exceed the old cluster's terms, because the term is the
+/// upper half of the leadership epoch, and agents reject a master with a lower epoch than they have already seen.
+///
+/// The old cluster's last term is unknown, because it may have held any number of elections since the backup. The new
+/// term is therefore derived from the clock, which is assumed to advance faster than terms do: one term per ten seconds
+/// since 1970. This will not overflow before the year 2650.
 fn first_term(old: &Image, config: &Config) -> u64 {
     let by_clock = u64::try_from((config.wall_clock)().as_millis() / 10_000).unwrap_or(0);
     by_clock.max(old.applied.map_or(0, |id| id.leader_id.term) + 1_000)

@@ -1,4 +1,4 @@
-//! A candidate's election node, and how it is withdrawn.
+//! The znode with which a master enters a leader election, and its deletion when the master withdraws.
 
 use std::sync::Arc;
 
@@ -11,21 +11,22 @@ use crate::log::Purpose;
 use crate::proposer::{Changes, Proposer, WriteError};
 use crate::storage::Storage;
 
-/// An election node of this process, which is deleted when this value is dropped.
+/// This process's znode in a leader election. The znode is deleted when this value is dropped.
 #[derive(Debug)]
 pub(crate) struct Candidacy {
     pub(crate) node: Arc<str>,
     pub(crate) session: SessionId,
     pub(crate) proposer: Proposer,
     pub(crate) storage: Storage,
-    /// The runtime on which the node is deleted.
+    /// The runtime that runs the deletion of the election node.
     pub(crate) runtime: Handle,
-    /// Cancelled before the node is deleted. Another master may learn of the deletion first, and take over.
+    /// Cancelled before the znode is deleted, so that this process stops acting as leader before another master can see
+    /// the deletion and take over.
     pub(crate) withdrawn: CancellationToken,
 }
 
 impl Candidacy {
-    /// Takes responsibility for the election node `node`.
+    /// Creates a guard that deletes the election node `node` when dropped.
     pub(crate) fn new(
         node: Arc<str>,
         session: SessionId,
@@ -36,8 +37,8 @@ impl Candidacy {
         Self { node, session, proposer, storage, runtime, withdrawn: CancellationToken::new() }
     }
 
-    /// Starts deleting the node, which continues even if the returned handle is dropped. Returns `None` if
-    /// the deletion was started before.
+    /// Starts deleting the znode. The deletion continues even if the returned handle is dropped. Returns `None` if it
+    /// has already been started.
     pub(crate) fn withdraw(&mut self) -> Option<JoinHandle<()>> {
         if self.withdrawn.is_cancelled() {
             return None;
@@ -54,8 +55,8 @@ impl Drop for Candidacy {
     }
 }
 
-/// Deletes the node, trying again for as long as the log has no room. A node left behind would hold the
-/// leadership with no process acting on it.
+/// Deletes the election znode, retrying while the raft log is full. A leftover znode would hold the leadership without
+/// any process acting as leader.
 async fn withdraw(proposer: Proposer, storage: Storage, node: Arc<str>) {
     loop {
         let delete = Operation::Delete { path: Arc::clone(&node), version: None };
@@ -63,7 +64,7 @@ async fn withdraw(proposer: Proposer, storage: Storage, node: Arc<str>) {
         let changes = Changes { operations, purpose, ..Changes::default() };
         match proposer.write(changes).await {
             Err(WriteError::NoSpace(_)) => storage.wait_for_segment().await,
-            // The node is gone, its session is closed, or this process cannot write any more.
+            // The znode is gone, its session is closed, or this process cannot write any more.
             Ok(_)
             | Err(
                 WriteError::Refused(_)

@@ -1,7 +1,8 @@
-//! Serves ZooKeeper clients: connects the pure [`Server`] with byte streams, the log and the raft leader.
+//! Serves ZooKeeper clients: connects the I/O-free [`Server`] state machine to client connections, the raft log and the
+//! raft leader.
 //!
-//! All of this runs on the caller's runtime, which should have a single thread of its own. The lock around the server is
-//! then never contended, and clients can use up at most one core.
+//! All of this runs on the caller's runtime, which should be a dedicated single-threaded runtime. The server's lock is
+//! then never contended, and clients can use at most one core.
 
 mod ensemble;
 mod feed;
@@ -28,7 +29,7 @@ use crate::proposer::WriteError;
 use crate::replica::Replica;
 use crate::submitter::Submitter;
 
-/// Minimum pause after warnings about clients, so that a client in a retry loop cannot flood the log.
+/// Minimum interval between warnings about clients, so that a client in a retry loop cannot flood the log.
 const WARNING_PAUSE: Duration = Duration::from_secs(10);
 /// How often soft quotas are checked.
 const QUOTA_INTERVAL: Duration = Duration::from_secs(10);
@@ -47,7 +48,7 @@ pub struct Clients {
 struct Inner {
     server: Server,
     wakers: BTreeMap<ConnectionId, Waker>,
-    /// All connections read into this buffer, so that an idle one needs none.
+    /// Read buffer shared by all connections, so that idle connections need no buffer of their own.
     scratch: Vec<u8>,
 }
 
@@ -76,7 +77,7 @@ impl Clients {
         Self { replica, submitter, raft_runtime, host, inner, has_writes: Notify::new() }
     }
 
-    /// Does the work that all connections share, until the node stops.
+    /// Runs the background tasks shared by all connections, until the node stops.
     pub async fn run(self: Arc<Self>) {
         let mut tasks = tokio::task::JoinSet::new();
         tasks.spawn(Arc::clone(&self).follow_log());
@@ -90,7 +91,7 @@ impl Clients {
         }
     }
 
-    /// Calls `work`, and then wakes the tasks that have something new to do.
+    /// Runs `work` with the server locked, then wakes the tasks that have new work.
     fn with<T>(&self, work: impl FnOnce(&mut Inner) -> T) -> T {
         let mut inner = lock(&self.inner);
         let result = work(&mut inner);
@@ -112,12 +113,13 @@ impl Clients {
                 Some(reports) => inner.server.advance(&reports, state, self.replica.now()),
                 None => inner.server.reset(state),
             });
-            // On a busy cluster the next entries are always there, so let the connections send their replies.
+            // On a busy cluster the next entries are always ready, so this loop might never wait. Yield to let the
+            // connections send their replies.
             tokio::task::yield_now().await;
         }
     }
 
-    /// Only one batch is under way at a time, so that clients cannot fill the queue ahead of the platform's writes.
+    /// Submits client writes one batch at a time, so that they cannot crowd out the writes of Mesos and Marathon.
     async fn submit_writes(self: Arc<Self>) {
         loop {
             self.has_writes.notified().await;
@@ -133,7 +135,7 @@ impl Clients {
         let log = &self.replica.log;
         let reservation = log.space().reserve(batch.weight() as u64);
         let admitted = match log.storage().no_space() {
-            // What is left of the log belongs to the platform.
+            // The remaining log space is reserved for Mesos and Marathon.
             Some(full) => Err(full),
             None => log.make_space(reservation.bytes(), Purpose::Change).await,
         };
@@ -192,7 +194,7 @@ impl Clients {
                 if let Some(quota) = exceeded {
                     warn!("ZooKeeper quota exceeded: {quota}");
                 }
-                // Each check walks a subtree, so leave time for the connections.
+                // Each quota check walks a subtree, so pause between checks to let the connections run.
                 sleep(REPORT_INTERVAL).await;
             }
         }

@@ -1,4 +1,4 @@
-//! The cluster of masters as operators see and change it.
+//! The operator's interface for inspecting and changing the cluster of masters.
 
 use std::fmt;
 use std::sync::{Arc, Weak};
@@ -18,13 +18,13 @@ use crate::replica::{Replica, Unavailable};
 /// One master, as the raft leader sees it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Member {
-    /// Its number.
+    /// The master's number.
     pub node: NodeId,
-    /// `HOST:PORT` of its peer port.
+    /// `HOST:PORT` of the master's peer port.
     pub address: String,
     /// Its role in raft.
     pub role: Role,
-    /// What it has last reported; `None` if it is silent.
+    /// The status that the master last reported; `None` if it is unresponsive.
     pub progress: Option<Progress>,
 }
 
@@ -33,11 +33,11 @@ pub struct Member {
 pub enum Role {
     /// Orders all writes.
     Leader,
-    /// Stores all writes and votes.
+    /// Replicates all writes, and takes part in voting.
     Follower,
     /// Is copying the data, and does not vote yet.
     Learner,
-    /// Has not been started yet.
+    /// Has been invited to the cluster, but has not joined yet.
     Invited,
     /// Stores all writes and serves clients, but never votes or leads.
     Observer,
@@ -46,20 +46,20 @@ pub enum Role {
 /// The state of a running master.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Progress {
-    /// How many log entries it is behind the leader.
+    /// The number of log entries by which the master trails the raft leader.
     pub lag: u64,
     /// Its version of Ekiden.
     pub version: String,
-    /// Newest entry format that it understands.
+    /// The newest log entry format that the master supports.
     pub newest_format: u16,
-    /// Whether its log cannot grow.
+    /// Whether the master has no disk space to extend its raft log.
     pub is_disk_full: bool,
 }
 
 /// Identifies an entry of the log.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct EntryId {
-    /// Its position.
+    /// The entry's position in the log.
     pub index: u64,
     /// The term in which it was written.
     pub term: u64,
@@ -75,13 +75,13 @@ impl Role {
 }
 
 impl Member {
-    /// Whether it is running and can store writes.
+    /// Whether the master is running and can store writes.
     pub fn is_healthy(&self) -> bool {
         self.progress.as_ref().is_some_and(|progress| !progress.is_disk_full)
     }
 }
 
-/// Whether writes can commit without the master `apart_from`.
+/// Whether the healthy voters still form a majority without the master `apart_from`.
 pub(crate) fn has_healthy_majority(members: &[Member], apart_from: NodeId) -> bool {
     let voters = || members.iter().filter(|member| member.role.votes());
     voters().filter(|member| member.node != apart_from && member.is_healthy()).count()
@@ -139,7 +139,7 @@ impl Cluster {
         self.node
     }
 
-    /// All masters, sorted by number. Empty while this one has no contact with a raft leader.
+    /// All masters, sorted by number. Empty while the local master has no contact with a raft leader.
     pub fn members(&self) -> watch::Receiver<Vec<Member>> {
         self.members.clone()
     }
@@ -163,7 +163,7 @@ impl Cluster {
         self.published.state()
     }
 
-    /// The master that leads an election.
+    /// The master that is currently the leader of `election`.
     pub fn winner(&self, election: Election) -> Option<NodeId> {
         let state = self.published.state();
         Some(state.session(election.leader(&state)?.session?)?.node)
@@ -186,7 +186,7 @@ impl Cluster {
         (state.zxid(), pieces.fold(Sha256::new(), Sha256::chain_update).finalize().into())
     }
 
-    /// Stores a change of the members. The cluster carries it out in the background.
+    /// Records a membership change, which the cluster then carries out in the background.
     ///
     /// # Errors
     /// If the change is invalid or would break the quorum, or if there is no raft leader.

@@ -30,7 +30,7 @@ pub struct Config {
     pub node: NodeId,
     /// Folder for all data of the node; created if it does not exist.
     pub data_dir: PathBuf,
-    /// Connects this node with the others. Without it the node stays alone.
+    /// The transport to the other masters. If `None`, the node runs standalone.
     pub network: Option<Arc<dyn Network>>,
     /// `HOST:PORT` at which the other nodes reach this one.
     pub address: String,
@@ -47,24 +47,24 @@ pub struct Config {
     pub waiting_for: watch::Sender<Option<String>>,
     /// Timing settings for raft and leases.
     pub timing: Timing,
-    /// Newest entry format that this node announces. Only tests choose an older one, to act as an older version.
+    /// Newest log entry format that this node claims to support. Only tests lower it, to imitate an older version.
     pub newest_format: u16,
-    /// Where the node's work runs.
+    /// Whether the node runs on its own threads or on a simulation's runtime.
     pub execution: Execution,
     /// Reads the wall clock, which is used only for times that people and clients see.
     pub wall_clock: Arc<dyn Fn() -> Timestamp + Send + Sync>,
     /// Reads the boot-time clock, which keeps running while the machine sleeps. Leases depend on this clock
     /// alone.
     pub boot_clock: Arc<dyn Fn() -> Instant + Send + Sync>,
-    /// Segment size of a new log in bytes, [`SEGMENT_BYTES`] by default. Only tests that write little may choose less:
-    /// the process ends when something does not fit into a segment.
+    /// Segment size of a new log in bytes, [`SEGMENT_BYTES`] by default. Only tests with small writes may lower it,
+    /// because the process exits if a write does not fit into a segment.
     pub segment_bytes: u64,
-    /// Growth of the log, in bytes, after which a snapshot is written; [`SNAPSHOT_LOG_BYTES`] by default. If
-    /// the last snapshot is larger than this, its size is used instead.
+    /// Growth of the log, in bytes, after which a snapshot is written; [`SNAPSHOT_LOG_BYTES`] by default. If the last
+    /// snapshot is larger than this value, the snapshot's size is the threshold instead.
     ///
-    /// The data folder stays below the sum of: three times this value, four snapshots (three kept, one being written),
-    /// and three segments (first, last and spare). This bound excludes log entries written during a snapshot and the
-    /// extra spare segments for a change of many megabytes.
+    /// The size of the data folder stays below the sum of: three times this value, four snapshots (three kept, one
+    /// being written), and three segments (first, last and spare). This bound excludes log entries written during a
+    /// snapshot, and the extra spare segments that a write of many megabytes needs.
     pub snapshot_log_bytes: u64,
     /// Exits the process with status 86 as soon as this many batches of the log are durable, before the last
     /// of them is acknowledged. Only for tests of what a crash leaves behind.

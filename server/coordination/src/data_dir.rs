@@ -25,7 +25,7 @@ use crate::raft::{RaftId, node_of};
 /// Why a data folder cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum DataDirError {
-    /// Another process is using it.
+    /// Another process is using the data folder.
     #[error("data folder `{path}` is in use by process {holder}; stop it or choose another folder")]
     InUse {
         /// The folder.
@@ -43,7 +43,7 @@ pub enum DataDirError {
         /// The error from the operating system.
         source: io::Error,
     },
-    /// It belongs to another node.
+    /// The data folder belongs to another node.
     #[error(
         "data folder `{path}` belongs to master {found}, but this is master {wanted}; correct `myid` or choose another folder"
     )]
@@ -55,7 +55,7 @@ pub enum DataDirError {
         /// The node that tried to use it.
         wanted: NodeId,
     },
-    /// The identity is missing or unreadable although there is a log.
+    /// The identity file is missing or unreadable, although the folder contains a raft log.
     #[error("`{path}` {what}")]
     Identity {
         /// The identity file.
@@ -82,7 +82,8 @@ pub fn stored_node(folder: &Path) -> Option<NodeId> {
 }
 
 impl Identity {
-    /// Format 2 marks a member that has joined. Versions that know only format 1 would run it as a cluster of its own.
+    /// Parses the identity file. Members that joined an existing cluster use format 2, so that older versions reject
+    /// the folder instead of running it as a separate cluster.
     fn parse(text: &str) -> Result<Self, &'static str> {
         let mut words = text.split_whitespace();
         let is_founder = match (words.next(), words.next()) {
@@ -112,7 +113,7 @@ impl DataDir {
         Ok(Self { path: path.to_owned(), _lock: lock(path)? })
     }
 
-    /// The identity, which must be that of `node`; `None` if the folder belongs to no cluster yet.
+    /// Reads the stored identity and checks that it matches `node`. Returns `None` if the folder has no cluster yet.
     pub(crate) fn identity(&self, node: NodeId) -> Result<Option<Identity>, DataDirError> {
         let invalid = |what| DataDirError::Identity { path: self.path.join("identity"), what };
         let Some(bytes) = self.read("identity")? else {

@@ -12,8 +12,8 @@ pub enum Execution {
     /// Raft has a runtime of its own, and the disk is used from other threads.
     #[default]
     Threads,
-    /// Everything runs as tasks of the caller's runtime. If that has one thread and a paused clock, a run can be
-    /// repeated exactly.
+    /// Everything runs as tasks on the caller's runtime. With a single thread and a paused clock, runs are
+    /// deterministic.
     Stepped(Stepped),
 }
 
@@ -22,7 +22,7 @@ pub enum Execution {
 pub struct Stepped {
     /// Seeds every random choice, including raft's election time-outs.
     pub seed: u64,
-    /// Resolves when the disk takes its next step. A crash loses any writes still waiting for that step.
+    /// Resolves when the simulation lets the next disk operation run. A crash loses any writes that are still waiting.
     pub disk_step: Arc<dyn Fn() -> BoxFuture<'static, ()> + Send + Sync>,
 }
 
@@ -48,20 +48,21 @@ impl Execution {
     }
 }
 
-/// Runs `work` on the spot. If it may be slow, another thread takes over raft's other tasks meanwhile, so that heartbeats
-/// stay on time.
+/// Runs `work` on the current thread. If `may_be_slow` is set, another thread takes over raft's other tasks meanwhile,
+/// so that heartbeats stay on time.
 pub(crate) fn compute<T>(may_be_slow: bool, work: impl FnOnce() -> T) -> T {
     if may_be_slow && has_threads() { tokio::task::block_in_place(work) } else { work() }
 }
 
-/// Drops a large value on another thread. Freeing a state with a million nodes takes longer than a lease lasts.
+/// Drops a large value on another thread. Freeing a state with a million znodes on raft's thread would block lease
+/// renewals for so long that the lease would expire.
 pub(crate) fn free(value: impl Send + 'static) {
     if has_threads() {
         tokio::task::spawn_blocking(move || drop(value));
     }
 }
 
-/// Whether work can move to other threads, which is not so in a simulation.
+/// Whether work can move to other threads; false in a simulation.
 fn has_threads() -> bool {
     Handle::try_current()
         .is_ok_and(|runtime| runtime.runtime_flavor() == RuntimeFlavor::MultiThread)

@@ -19,8 +19,7 @@ enum Stored {
     V1 { level: u16 },
 }
 
-/// Returns the highest entry format that may be proposed in `state`, or the error message with which the node
-/// stops.
+/// Returns the highest entry format that may be proposed in `state`. An error is fatal to the node.
 ///
 /// A cluster without the record has only seen entries of format 1.
 pub(crate) fn level(state: &StateMachine) -> Result<u16, String> {
@@ -37,8 +36,8 @@ pub(crate) fn level(state: &StateMachine) -> Result<u16, String> {
     Ok(level)
 }
 
-/// The newest format that all members understand; `None` if one of them is silent. Masters that have not joined yet do
-/// not count, because they are checked when they join.
+/// The newest entry format that all members support; `None` if any member is unresponsive. Masters that have not joined
+/// yet are ignored, because their version is checked when they join.
 pub(crate) fn supported_by(members: &[Member]) -> Option<u16> {
     let joined = members.iter().filter(|member| member.role != Role::Invited);
     joined.map(|member| member.progress.as_ref().map(|progress| progress.newest_format)).min()?

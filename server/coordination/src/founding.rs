@@ -24,7 +24,7 @@ use crate::node::StartError;
 use crate::peer::{self, Network, Request, Service, Status};
 use crate::random;
 
-/// Number of rounds before the operator is told why startup is delayed.
+/// Number of polling rounds before the operator is told why startup is delayed.
 const QUIET_ROUNDS: u32 = 5;
 
 /// A master that belongs to no cluster yet.
@@ -34,12 +34,13 @@ pub(crate) struct Newcomer {
     /// Random id of its data folder, which lets the cluster detect that the folder was wiped.
     pub(crate) folder: u64,
     pub(crate) masters: Masters,
-    /// The master that it supports as the founder.
+    /// The master that this newcomer has pledged to support as the cluster's founder.
     pub(crate) pledge: Option<NodeId>,
 }
 
 impl Newcomer {
-    /// Resumes from an earlier process's state. A pledge stays valid only if the list of masters is unchanged.
+    /// Restores the state saved before a restart, if any. The pledge to support a founder is kept only if the list of
+    /// masters is unchanged.
     pub(crate) fn new(config: &Config, earlier: Option<Self>) -> Self {
         let (node, masters) = (config.node, config.masters.clone());
         let folder = earlier.as_ref().map_or_else(|| random::generator().random(), |it| it.folder);
@@ -48,12 +49,12 @@ impl Newcomer {
     }
 }
 
-/// The identity of the founder of a new cluster.
+/// Generates a new cluster id, and returns the identity of `node` as that cluster's founder.
 pub(crate) fn new_cluster(node: NodeId) -> Identity {
     Identity { cluster: random::generator().random(), id: node.0, is_founder: true }
 }
 
-/// Founds or joins a cluster, however long that takes. The caller stores the identity.
+/// Founds or joins a cluster, however long that takes. The caller must store the returned identity.
 pub(crate) async fn find_cluster(
     config: &Config,
     data_dir: &Arc<DataDir>,
@@ -81,7 +82,7 @@ pub(crate) async fn find_cluster(
                 continue;
             }
             Decision::Join(members) => {
-                // A cluster exists, so never found another one, even if its members stop responding.
+                // A cluster already exists, so never create a second one, even if its members stop responding.
                 may_found = false;
                 let member = members[round as usize % members.len()];
                 match apply(config, network, member, &own).await {
@@ -90,7 +91,8 @@ pub(crate) async fn find_cluster(
                     Admission::Postponed(reason) => reason,
                 }
             }
-            // When two masters disagree, the one that started later gives up.
+            // A configuration conflict is fatal only in the first polling round. Of two conflicting masters, the one
+            // that started later therefore exits, and the other keeps waiting.
             Decision::Conflict(reason) if round == 0 => return Err(StartError::Refused(reason)),
             Decision::Wait(_) if config.is_observer => {
                 "waiting for the voting masters to start the cluster".to_owned()

@@ -19,10 +19,10 @@ use crate::membership::Roster;
 use crate::raft::{LeaderId, RaftId, node_of};
 use crate::replica::{Replica, Unavailable};
 
-/// What a member tells the raft leader at every renewal.
+/// The status that a member sends to the raft leader with every lease renewal request.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Report {
-    /// The session to renew, if the member is fit to lead.
+    /// The session to renew; `None` if the member is too unhealthy to lead.
     pub(crate) session: Option<SessionId>,
     pub(crate) applied: u64,
     pub(crate) version: String,
@@ -34,30 +34,32 @@ pub(crate) struct Report {
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Renewal {
     pub(crate) is_granted: bool,
-    /// Whether enough founders have joined for the cluster to start working.
+    /// Whether a majority of the initial masters have joined, so that the cluster can start serving.
     pub(crate) is_founded: bool,
-    /// How far the log is committed.
+    /// The commit index of the raft log.
     pub(crate) committed: u64,
     pub(crate) members: Vec<Member>,
-    /// The leaders of [`Election::ALL`]. Sent to an unhealthy member, whose own log may be out of date.
+    /// The current leader of each election in [`Election::ALL`]. Sent to an unhealthy member, whose own log may be out
+    /// of date.
     pub(crate) leaders: Option<[Option<Leader>; 2]>,
 }
 
-/// What this node has promised to others.
+/// Tracks the leases that this node has granted as raft leader, or has supported as a voter by acknowledging the
+/// leader.
 #[derive(Debug)]
 pub(crate) struct Grants {
     /// When this node last acknowledged a leader. After a restart, this is assumed to have just happened.
     heard_leader_at: Instant,
-    /// When this node last asked a quorum for a lease of its own.
+    /// When this node, as raft leader, last asked a quorum to renew its own lease.
     asked_quorum_at: Instant,
     leading: Option<Leading>,
-    /// The last leadership that this node handed over.
+    /// The last raft leadership that this node transferred to another node.
     given_up: Option<LeaderId>,
     /// The last report of each member, and when it arrived.
     reports: BTreeMap<RaftId, (Instant, Progress)>,
 }
 
-/// This node's newest raft leadership.
+/// This node's most recent term as raft leader.
 #[derive(Debug)]
 struct Leading {
     id: LeaderId,
@@ -66,7 +68,7 @@ struct Leading {
     deadlines: Deadlines,
 }
 
-/// A raft leadership of this node, and when a quorum first and last confirmed it.
+/// A term of this node as raft leader, with the times at which a quorum first and last confirmed it.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Tenure {
     pub(crate) id: LeaderId,
@@ -87,33 +89,35 @@ impl Grants {
 }
 
 impl Replica {
-    /// `None` unless this node is the raft leader.
+    /// This node's current raft leadership; `None` if it is not the raft leader.
     pub(crate) fn tenure(&self) -> Option<Tenure> {
         let leader = self.leader()?;
         let Leading { id, since, confirmed_at, .. } = *lock(&self.grants).leading.as_ref()?;
         (id == leader).then_some(Tenure { id, since, confirmed_at })
     }
 
-    /// Must be called before a message of the leader is acknowledged.
+    /// Records contact with the raft leader. Must be called before the leader's message is acknowledged.
     pub(crate) fn heard_leader(&self) {
         lock(&self.grants).heard_leader_at = self.now();
     }
 
-    /// Whether all leases backed by this voter have expired. Openraft has a similar rule, but does not enforce it after
-    /// a restart, during a leadership transfer, or when a leader is deposed.
+    /// Whether this node may vote. Acknowledging a raft leader lets that leader renew leases, so this node must not
+    /// help to elect a new leader until those leases have expired. Openraft has a similar rule, but does not enforce it
+    /// after a restart, during a leadership transfer, or when a leader is deposed.
     pub(crate) fn may_vote(&self) -> bool {
         let (grants, timing, now) = (lock(&self.grants), self.config.timing, self.now());
         now >= grants.heard_leader_at + timing.election_timeout
             && now >= grants.asked_quorum_at + timing.quorum_lease()
     }
 
-    /// Stops requesting leases for the current leadership. Raft never resumes a leadership once its transfer has begun,
-    /// so this node must become free to vote for another candidate if the successor fails.
+    /// Stops renewing leases under the current raft leadership, which is being transferred. Raft never resumes a
+    /// leadership once its transfer has begun, so a failed transfer needs a new election. Further renewals would keep
+    /// this node from voting in that election.
     pub(crate) fn give_up_leading(&self) {
         lock(&self.grants).given_up = self.leader();
     }
 
-    /// Answers the report of a member, which may be this node itself.
+    /// Handles a lease renewal request from a member, which may be this node itself.
     pub(crate) async fn grant(&self, from: RaftId, report: Report) -> Result<Renewal, Unavailable> {
         if self.leader().is_none_or(|leader| Some(leader) == lock(&self.grants).given_up) {
             return Err(Unavailable::no_leader());
@@ -149,7 +153,8 @@ impl Replica {
         }
     }
 
-    /// Updates and returns the deadlines of a leadership that a quorum has just confirmed.
+    /// Updates and returns the other masters' session deadlines. Call this right after a quorum confirms leadership
+    /// `id`.
     fn deadlines_of<'a>(
         &self,
         id: LeaderId,
@@ -176,7 +181,8 @@ impl Replica {
                 leading.deadlines.outvoted(id, grants.heard_leader_at);
             }
         } else if now >= leading.confirmed_at + timing.quorum_lease() {
-            // This node was stalled or had no quorum, so the others had no chance to renew.
+            // This node was stalled or had no quorum, so the other masters could not renew their sessions. Extend all
+            // their deadlines.
             for (id, _) in others() {
                 leading.deadlines.renewed(id, now);
             }
@@ -185,7 +191,7 @@ impl Replica {
         Ok(&mut leading.deadlines)
     }
 
-    /// Closes the sessions that had expired when a quorum last confirmed this node.
+    /// Closes the sessions that had already expired when a quorum last confirmed this node as raft leader.
     pub(crate) fn close_expired_sessions(self: &Arc<Self>) {
         let mut grants = lock(&self.grants);
         let Some(Leading { id, confirmed_at, deadlines, .. }) = &mut grants.leading else { return };
@@ -194,7 +200,7 @@ impl Replica {
             let Some(node) = state.session(session).map(|session| session.node) else { continue };
             warn!(session.id = %session, "master {node} did not renew its session in time; closing it");
             deadlines.closing(session, *confirmed_at + self.config.timing.stall_timeout());
-            // Runs in its own task, so that a slow disk does not cost this node its lease.
+            // Close the session in a separate task, so that a slow disk cannot delay this node's own lease renewal.
             let (replica, leader) = (Arc::clone(self), *id);
             tokio::spawn(async move {
                 if let Err(reason) =

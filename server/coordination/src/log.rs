@@ -65,7 +65,7 @@ pub enum LogError {
         path: PathBuf,
         /// Byte offset in the file.
         offset: u64,
-        /// What was found.
+        /// A description of the damage.
         what: String,
     },
     /// A newer version wrote the file.

@@ -25,7 +25,7 @@ use crate::peer::Message;
 use crate::raft::{RaftId, node_of};
 use crate::replica::{Replica, Unavailable};
 
-/// The request of an empty master to join.
+/// A join request from a master whose data folder is empty.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Application {
     pub(crate) node: NodeId,
@@ -43,7 +43,7 @@ pub(crate) enum Admission {
     Refused(String),
 }
 
-/// What to tell a member whose data is gone.
+/// The error message for a member that has lost its data.
 pub(crate) fn lost_data(node: NodeId) -> String {
     format!(
         "master {node} has joined the cluster before, but its data is gone; run `ekiden member replace {node}` on \
@@ -63,15 +63,15 @@ impl Replica {
         }
     }
 
-    /// The former members that raft no longer needs.
+    /// The removed or replaced members that are no longer in raft's committed membership.
     pub(crate) fn retired(&self) -> BTreeSet<RaftId> {
         let metrics = self.raft.server_metrics().borrow_watched().clone();
         let membership = metrics.committed_membership_config.membership();
         self.roster().retired().filter(|id| membership.get_node(id).is_none()).collect()
     }
 
-    /// Forwards an application to the raft leader. Even without a leader, an applicant can be told that it lost its
-    /// data.
+    /// Forwards a join request to the raft leader. If no leader can be reached, a request from a member that has lost
+    /// its data is still refused, based on the local roster.
     pub(crate) async fn relay_application(
         &self,
         application: Application,
@@ -89,14 +89,15 @@ impl Replica {
         })
     }
 
-    /// Accepts or rejects an application. Works only on the raft leader.
+    /// Accepts or rejects a join request. Works only on the raft leader.
     pub(crate) async fn admit(&self, application: &Application) -> Result<Admission, Unavailable> {
         let Application { node, address, folder, newest_format } = application;
         self.edit_roster(|roster| {
             if features::level(&self.published.state()).is_ok_and(|level| level > *newest_format) {
                 return Admission::Refused("the cluster runs a newer version of Ekiden; upgrade this master".to_owned());
             }
-            // The newcomer's first session would close that of its predecessor, whose lease may still be valid.
+            // If a replacement joined now, it would close the session of the master that it replaces, whose lease may
+            // still be valid.
             let has_session = self.published.state().sessions().any(|(_, it)| it.node == *node);
             if has_session && !roster.joined().any(|id| node_of(id) == *node) {
                 return Admission::Postponed(format!("waiting for the session of the former master {node} to end"));
@@ -150,7 +151,8 @@ impl Replica {
         if higher().is_none() {
             return Ok(());
         }
-        // A master running an older version must not join between the decision and the write.
+        // Hold the roster lock, so that no master with an older version can join between choosing the new level and
+        // writing it.
         let _alone = self.roster_lock.lock().await;
         let leader = self.confirm().await?.leader_id;
         if let Some(level) = higher() {

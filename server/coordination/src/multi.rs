@@ -1,4 +1,4 @@
-//! Changes that the platform makes to the client tree: single operations and atomic multis.
+//! Writes by Ekiden's own components to the znode tree that ZooKeeper clients see: single operations and atomic multis.
 
 use std::sync::Arc;
 
@@ -53,14 +53,14 @@ impl Multi {
 }
 
 impl Session {
-    /// Changes the client tree. Ephemeral nodes belong to this session. With a fence, the change applies only
-    /// while that leadership lasts.
+    /// Changes the znode tree. Ephemeral nodes belong to this session. If a fence is given, the change applies only
+    /// while the leadership that issued the fence lasts.
     ///
     /// Returns one result per operation, in order.
     ///
     /// # Errors
-    /// If the write was refused, nothing was changed, and the refusal names the failed operation and the
-    /// reason. After [`WriteError::Stopped`] the write may still be applied at the next start.
+    /// If the write was refused, nothing was changed, and the refusal names the failed operation and the reason. After
+    /// [`WriteError::Stopped`] the write may still be applied at the next start.
     pub async fn multi(
         &self,
         fence: Option<&Fence>,
@@ -88,7 +88,7 @@ impl Session {
         }
     }
 
-    /// Returns the current node at `path` of the client tree.
+    /// Returns the current znode at `path`.
     pub fn node(&self, path: &str) -> Option<Znode> {
         self.published.state().client().get(path).cloned()
     }

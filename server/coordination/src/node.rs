@@ -1,6 +1,7 @@
 //! A coordination node: its data folder, raft log, raft instance and session.
 //!
-//! Raft runs on a tokio runtime of its own, so that rendering a page or a busy master never delays a heartbeat.
+//! Raft runs on a tokio runtime of its own, so that heartbeats are never delayed by page rendering or by a busy Mesos
+//! master.
 
 mod start;
 #[cfg(test)]
@@ -30,14 +31,15 @@ use crate::replica::Replica;
 use crate::session::Session;
 use crate::submitter::Submitter;
 
-/// Worker threads of raft's runtime. A commit passes through many short tasks, and waking another thread takes longer
-/// than running them. Anything slow must go through [`crate::execution::compute`].
+/// Number of worker threads in raft's runtime. One is fastest: a commit passes through many short tasks, and waking
+/// another thread takes longer than running them. Anything slow must go through [`crate::execution::compute`].
 const THREADS: usize = 1;
-/// Nice value of these threads. They do little work, but a late lease renewal suspends the leaders.
+/// Nice value of raft's threads. They get a high priority because they renew the lease, and a late renewal suspends the
+/// Mesos and Marathon leaders. They use little CPU time.
 const NICE: i32 = -10;
 /// How long a shutdown waits for the session to close.
 const CLOSED_WITHIN: Duration = Duration::from_secs(2);
-/// How long a shutdown then waits for raft and the log to stop.
+/// How long a shutdown waits for raft and the log to stop, after closing the session.
 const LOG_CLOSED_WITHIN: Duration = Duration::from_secs(10);
 
 /// Why a node did not start.
@@ -126,7 +128,8 @@ impl Node {
         Cluster::new(&self.replica, self.session.runtime.clone())
     }
 
-    /// Creates the node's ZooKeeper server. There must be only one. `host` is called for each four-letter word.
+    /// Creates the node's ZooKeeper server; call this at most once. The callback `host` is invoked for each four-letter
+    /// admin command.
     pub fn clients(
         &self,
         settings: Settings,
@@ -164,8 +167,8 @@ impl Node {
         self.submitter.submit(proposal).await.await.map(drop)
     }
 
-    /// Closes the session and hands the raft leadership over, so that others take over at once. Then stops raft and the
-    /// log.
+    /// Closes the session and transfers the raft leadership, so that other masters take over at once. Then stops raft
+    /// and closes the log.
     pub async fn shutdown(mut self) {
         let _runtime = std::mem::take(&mut self.runtime);
         let _ = Handle::clone(&self.session.runtime).spawn(async move { self.stop().await }).await;

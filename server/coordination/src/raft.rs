@@ -31,7 +31,7 @@ pub(crate) type Raft = openraft::Raft<TypeConfig, StateStore>;
 
 pub(crate) type Vote = openraft::type_config::alias::VoteOf<TypeConfig>;
 pub(crate) type LogId = openraft::type_config::alias::LogIdOf<TypeConfig>;
-/// One raft leadership: a term and the node that won it. Later leaderships are greater.
+/// One raft leadership: a term and the node that won it. Later leaderships compare as greater.
 pub(crate) type LeaderId = openraft::type_config::alias::LeaderIdOf<TypeConfig>;
 
 /// A member's raft id. An id must never be reused with an empty log, so a replaced member gets a new one.
@@ -69,7 +69,7 @@ impl Proposal {
         Ok(Self { format: entry.command.format(), body: postcard::to_stdvec(entry)?.into() })
     }
 
-    /// Decodes the entry, or returns the error message with which the node stops.
+    /// Decodes the entry. An error is fatal to the node.
     pub(crate) fn entry(&self) -> Result<Entry, String> {
         if self.format > ENTRY_FORMAT {
             return Err(format!(
@@ -97,9 +97,9 @@ impl fmt::Display for Proposal {
 
 /// Raft's timing and policies.
 ///
-/// A follower starts an election after its leader lease (the upper election time-out) plus a random time
-/// between both bounds. A restarted leader must be elected again, because its state may be older than what it
-/// had acknowledged.
+/// A follower starts an election after waiting for the leader's lease (the maximum election time-out) to expire, and
+/// then for a random delay between the minimum and maximum time-outs. A restarted leader does not resume leading
+/// without a new election, because it may not yet have reapplied all the writes that it acknowledged.
 pub(crate) fn config(cluster_name: String, timing: Timing) -> Config {
     let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
     Config {
@@ -109,7 +109,7 @@ pub(crate) fn config(cluster_name: String, timing: Timing) -> Config {
         election_timeout_max: millis(timing.election_timeout),
         // A leader that can send but not receive must pause its heartbeats, or its followers would never replace it.
         quorum_loss_probe_interval: Some(millis(timing.election_timeout * 2)),
-        // A leader hands over before it is removed.
+        // No automatic step-down is needed, because a leader transfers its leadership before it is removed.
         removed_leader_step_down: StepDownPolicy::Never,
         install_snapshot_timeout: 120_000,
         backoff: "50ms 100ms 200ms ..500ms".to_owned(),

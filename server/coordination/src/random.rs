@@ -11,7 +11,7 @@ thread_local! {
     static SOURCE: RefCell<StdRng> = RefCell::new(StdRng::from_rng(&mut rand::rng()));
 }
 
-/// Makes all later choices on this thread depend on `seed` alone.
+/// Seeds this thread's generator, making all later random choices on the thread deterministic.
 pub(crate) fn seed(seed: u64) {
     SOURCE.set(StdRng::seed_from_u64(seed));
 }

@@ -1,4 +1,4 @@
-//! The handle through which the platform's components coordinate.
+//! The handle through which the Mesos master and Marathon take part in elections and read and write their records.
 
 use std::sync::Arc;
 
@@ -28,7 +28,7 @@ pub enum SessionError {
     /// The candidate's election node could not be created.
     #[error("cannot create the election node")]
     Campaign(#[source] WriteError),
-    /// Another process of this node has started, so this one takes part in no more elections.
+    /// A newer process has started as the same master, so this process takes part in no more elections.
     #[error("a newer process has taken over as this master")]
     Superseded,
     /// The coordination node was shut down, or raft stopped.
@@ -53,8 +53,8 @@ pub struct Session {
 impl Session {
     /// Campaigns for the leadership of an election. Returns once this process is the leader and holds its lease.
     ///
-    /// `content` is the data of the election node: the `MasterInfo` as JSON, or Marathon's host and port.
-    /// Dropping the future, or the [`Leadership`], withdraws the candidacy. An observer never wins.
+    /// `content` is the data of the election node: the `MasterInfo` as JSON, or Marathon's host and port. Dropping the
+    /// future, or the [`Leadership`], withdraws the candidacy. An observer is never elected.
     ///
     /// # Errors
     /// If this process can no longer take part in elections, or if the election node cannot be created.
@@ -69,9 +69,9 @@ impl Session {
                 self.session_lease.ended().cancelled().await;
                 return Err(SessionError::Stopped);
             }
-            // Create the node in a separate task. If this future were dropped halfway, the node would
-            // otherwise stay behind and could become the leader. The task runs to its end and drops the
-            // candidacy, which deletes the node.
+            // Create the election node in a separate task. Otherwise, if this future were dropped halfway, the node
+            // would be left behind and could win the election. The task always runs to completion. If nobody awaits it
+            // any more, the `Candidacy` that it returns is dropped, which deletes the node.
             let (session, content) = (self.clone(), content.clone());
             let created = self.runtime.spawn(async move { session.stand(election, content).await });
             let candidacy = created.await.map_err(|_| SessionError::Stopped)??;
@@ -153,7 +153,7 @@ impl Session {
         }
     }
 
-    /// Creates the candidate's node and any missing folders. Returns `None` if the session is closed.
+    /// Creates the candidate's election node and any missing parent znodes. Returns `None` if the session is closed.
     async fn stand(
         &self,
         election: Election,
@@ -185,7 +185,7 @@ impl Session {
                         self.runtime.clone(),
                     )));
                 }
-                // Another candidate created the folders in the meantime, or one of them was deleted.
+                // Another candidate created the parent znodes in the meantime, or a parent was deleted.
                 Err(WriteError::Refused(Refusal::Failed {
                     code: ErrorCode::NodeExists | ErrorCode::NoNode,
                     ..
@@ -202,7 +202,8 @@ impl Session {
         Loaded::new(self.published.state(), prefix)
     }
 
-    /// Follows the changes at and below `prefix`, starting with a resync.
+    /// Subscribes to the changes at and below `prefix`. The first event is a resync, which holds the full current
+    /// state.
     ///
     /// A reader that falls behind by more than [`crate::EVENT_QUEUE`] changes gets another resync. It never
     /// delays writers.
@@ -213,28 +214,28 @@ impl Session {
 
     /// Writes records as one atomic change, which applies only while `fence` holds.
     ///
-    /// The change may have at most [`crate::MAX_CHANGE_BYTES`] in total. If it does not fit into one log
-    /// entry it is split into several, and becomes visible with the last of them.
+    /// The change may have at most [`crate::MAX_CHANGE_BYTES`] in total. If it does not fit into one log entry it is
+    /// split into several, and becomes visible with the last of them.
     ///
     /// Returns once the change is durable and applied, so a later [`Self::load`] sees the records.
     ///
     /// # Errors
-    /// If the write was refused, nothing was changed. A refused fence means that the leadership is over.
-    /// There are two exceptions: after [`WriteError::Stopped`] the write may still be applied later, and after
-    /// [`Refusal::SessionClosed`] an earlier attempt may have been applied just before the session ended.
+    /// A refused fence means that the leadership is over. An error means that nothing was changed, with two exceptions:
+    /// after [`WriteError::Stopped`] the write may still be applied later, and after [`Refusal::SessionClosed`] an
+    /// earlier attempt may have been applied just before the session ended.
     pub async fn write(&self, fence: &Fence, writes: Vec<RecordWrite>) -> Result<Zxid, WriteError> {
         self.propose(fence, writes).await.await
     }
 
-    /// Like [`Self::write`], but returns as soon as the write's place in the order is fixed; waits only while
-    /// the queue is full. Writes apply in the order in which they were proposed.
+    /// Like [`Self::write`], but returns as soon as the write is queued, waiting only if the queue is full. Writes
+    /// apply in the order in which they were proposed.
     pub async fn propose(&self, fence: &Fence, writes: Vec<RecordWrite>) -> PendingWrite {
         let fence = Some(fence.clone());
         self.proposer.propose(Changes { fence, records: writes, ..Changes::default() }).await
     }
 
     /// Like [`Self::propose`], but waits until the log has space for the write, however long that takes. This is for
-    /// writes that cannot be refused, such as the end of a task.
+    /// writes that must not be refused, such as recording that a task has ended.
     pub async fn propose_when_admitted(
         &self,
         fence: &Fence,
@@ -283,8 +284,8 @@ impl Leadership {
         self.lease.clone()
     }
 
-    /// Resolves once this process is no longer the leader: its election node is gone, or the coordination
-    /// node has stopped. A lapsed lease does not end the leadership, since it may come back.
+    /// Resolves once this process is no longer the leader: its election node is gone, or the coordination node has
+    /// stopped. An expired lease does not end the leadership, since the lease may be renewed later.
     pub async fn lost(&self) {
         let mut leader = self.leader.clone();
         let node = &self.candidacy.node;
@@ -298,7 +299,7 @@ impl Leadership {
 
     /// Gives up the leadership. Returns once another candidate can take over.
     ///
-    /// On a full disk this takes until there is room. Dropping the future does not cancel it.
+    /// On a full disk, this waits until space is freed. Dropping the future does not cancel the resignation.
     pub async fn resign(mut self) {
         if let Some(withdrawal) = self.candidacy.withdraw() {
             let _ = withdrawal.await;
@@ -306,7 +307,7 @@ impl Leadership {
     }
 }
 
-/// A view of both namespaces under a prefix, at one zxid. Later writes do not change it.
+/// A snapshot of the znodes and platform records under a prefix, at one zxid. Later writes do not change it.
 #[derive(Debug, Clone)]
 pub struct Loaded {
     state: Arc<StateMachine>,

@@ -1,8 +1,7 @@
-//! Whether this process may act right now: its session, and the lease on it.
+//! This process's session and its lease, which determine whether the process may currently act as a leader.
 //!
-//! The keeper updates this state, and everything that acts for the process reads it. Readers compare the
-//! deadline with the clock themselves, so a process that was asleep sees that its lease has expired before
-//! anything notifies it.
+//! `lease_renewer.rs` updates this state, and the Mesos and Marathon leaders read it. Readers compare the deadline with
+//! the clock themselves, so a process that was asleep sees that its lease has expired without having to be notified.
 
 use std::fmt;
 use std::sync::Arc;
@@ -23,11 +22,11 @@ pub(crate) type BootClock = Arc<dyn Fn() -> Instant + Send + Sync>;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Identity {
     pub(crate) session: SessionId,
-    /// Another process of the same node has opened a session, so this one takes part in no more elections.
+    /// A newer process has opened a session as the same master, so this process takes part in no more elections.
     pub(crate) is_superseded: bool,
 }
 
-/// The session and the lease, shared by everything that acts for this process.
+/// The session and the lease, shared by all components of this process.
 pub(crate) struct SessionLease {
     clock: BootClock,
     published: Arc<Published>,
@@ -40,7 +39,7 @@ pub(crate) struct SessionLease {
     identity: watch::Sender<Identity>,
     /// The process is shutting down: its session will not be replaced.
     is_closing: AtomicBool,
-    /// Cancelled when the keeper has stopped, after which there will be no lease.
+    /// Cancelled when the task that renews the lease has stopped, after which the lease is never held again.
     ended: CancellationToken,
 }
 
@@ -83,7 +82,7 @@ impl SessionLease {
         &self.ended
     }
 
-    /// Whether the process may act for its session now.
+    /// Whether the lease is currently valid, so that the process may act as a leader.
     pub(crate) fn is_held(&self) -> bool {
         self.now().as_nanos() < self.until.load(Ordering::Acquire)
     }
@@ -93,7 +92,8 @@ impl SessionLease {
         let had_lapsed = !self.is_held();
         self.until.store(lease.until().as_nanos(), Ordering::Release);
         if had_lapsed && self.is_held() {
-            // Make waiters check again, even if nobody had noticed the lapse.
+            // Wake the tasks that wait for the lease, even if no check had recorded the lapse and the value is still
+            // `true`.
             self.held_at_last_check.send_replace(true);
         }
     }
@@ -105,8 +105,8 @@ impl SessionLease {
         }
     }
 
-    /// Stops acting for the current session and returns its id. Call this before closing the session, because another
-    /// master may see the close first and take over.
+    /// Stops using the current session and returns its id. Call this before closing the session. Otherwise another
+    /// master could see the session close first, and take over while this process still acts as leader.
     pub(crate) fn give_up(&self) -> SessionId {
         let session = self.session();
         self.given_up.store(session.0, Ordering::Release);
@@ -135,9 +135,9 @@ impl SessionLease {
 
 /// Tells whether the leader of one election may act right now. Cheap to clone.
 ///
-/// Without the lease a leader is *suspended*: it keeps its state, but sends nothing and answers no requests
-/// from that state. When the lease is back, the leader continues where it was. Once its leadership is over,
-/// the lease never comes back.
+/// Without the lease a leader is *suspended*: it keeps its state, but sends nothing and answers no requests from that
+/// state. When the lease is renewed, the leader resumes where it left off. Once its leadership is over, it never holds
+/// the lease again.
 #[derive(Debug, Clone)]
 pub struct Lease(Option<Arc<Leased>>);
 
@@ -184,7 +184,7 @@ impl Lease {
         }
     }
 
-    /// Resolves once the lease has lapsed, at most half a second late.
+    /// Resolves once the lease has expired, at most half a second after the expiry.
     ///
     /// To learn that the leadership is over, use [`crate::Leadership::lost`].
     pub async fn lapsed(&self) {

@@ -1,10 +1,10 @@
-//! Gets this node's proposals into the log, in order, whichever node leads.
+//! Submits this node's proposals to the current raft leader, in order.
 //!
 //! All waiting proposals form one batch, which the leader appends atomically. The batch is retried until a leader
 //! commits it; only then is the next one sent. The state machine deduplicates writes by sequence number.
 //!
-//! Invariant: proposals are applied in order and without gaps, and a proposal is answered only after it was applied on
-//! this node. A change of leader is never an error.
+//! Invariant: proposals are applied in order and without gaps, and a proposal's outcome is reported only after it was
+//! applied on this node. A change of leader is never an error.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,7 +23,7 @@ use crate::proposer::WriteError;
 use crate::raft::{LeaderId, Proposal, RaftId};
 use crate::replica::{Replica, Unavailable};
 
-/// Size in bytes at which a batch is closed.
+/// Once a batch reaches this many bytes, no more proposals are added to it.
 const BATCH_BYTES: usize = 1 << 20;
 /// Number of proposals that can be queued before callers have to wait.
 const QUEUE: usize = 1_024;
@@ -43,7 +43,7 @@ impl Submitter {
         (Self(sender), queue)
     }
 
-    /// Queues a proposal. Its place in the order is fixed when this returns.
+    /// Queues a proposal. Proposals are applied in the order in which they were queued.
     pub(crate) async fn submit(&self, proposal: Proposal) -> Submitted {
         let (answer, outcome) = oneshot::channel();
         // If the task has ended, `answer` is dropped, which the caller sees as `Stopped`.
@@ -55,9 +55,9 @@ impl Submitter {
 /// Proposals on their way to the leader.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Batch {
-    /// The leadership that the batch was sent to.
+    /// The raft leader and term that the batch was sent to.
     leader: LeaderId,
-    /// How far the sender had applied the log.
+    /// Index of the last log entry that the sender had applied.
     applied: u64,
     proposals: Vec<Proposal>,
 }
@@ -72,8 +72,9 @@ pub(crate) struct Committed {
 
 /// The last batch that the leader has accepted from each member.
 ///
-/// A delayed batch must not be appended after a newer one, because it could reopen a session. Such a batch is detected
-/// by its `applied` index, which is lower than the index of the newer batch.
+/// A batch that was delayed in the network must not be appended after a newer one, because it could reopen a closed
+/// session. The leader detects such a batch by its `applied` index, which is lower than the log index at which the
+/// newer batch was committed.
 #[derive(Debug, Default)]
 pub(crate) struct Accepted(BTreeMap<(LeaderId, RaftId), LastBatch>);
 

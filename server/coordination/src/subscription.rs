@@ -1,9 +1,8 @@
-//! Subscriptions to the changes in a part of either namespace.
+//! Subscriptions to the changes under a path prefix, in either the znode tree or the platform's records.
 //!
-//! Applying an entry never waits for a reader. Each subscription has a queue of at most [`QUEUE`] changes. If
-//! an entry does not fit, the queue is discarded, and the reader gets the newest state as a whole
-//! ([`Event::Resync`]). A subscription also starts with a resync, so a reader that handles one needs nothing
-//! special for the start.
+//! Applying an entry never waits for a reader. Each subscription has a queue of at most [`QUEUE`] changes. If an entry
+//! does not fit, the queue is discarded, and the reader gets the newest state as a whole ([`Event::Resync`]). A
+//! subscription also starts with a resync, so readers need no separate code for the initial state.
 //!
 //! Invariant: applying all subsequent changes to a resync yields the state at the zxid of the last change. The changes
 //! of one entry arrive together.
@@ -57,7 +56,7 @@ struct Queue {
 struct Waiting {
     entries: VecDeque<(Zxid, Vec<Change>)>,
     count: usize,
-    /// Nothing is queued until the reader has taken a resync.
+    /// While set, no changes are queued. Cleared when the reader receives its resync event.
     is_suspended: bool,
 }
 
@@ -157,9 +156,9 @@ impl Subscription {
         let mut waiting = self.queue.lock();
         if waiting.is_suspended {
             waiting.is_suspended = false;
-            // A state is published before its changes are queued. This state therefore includes everything
-            // that was discarded. It may also include the first changes that are queued from now on, which
-            // are skipped below.
+            // A state is always published before its changes are queued, so the current state includes every change
+            // that was discarded from the queue. It may also include changes that have yet to be queued; the loop below
+            // skips those by their zxid.
             let state: Arc<StateMachine> = self.published.state();
             drop(waiting);
             self.since = state.zxid();

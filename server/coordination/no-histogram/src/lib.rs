@@ -1,8 +1,8 @@
-//! Compiles out openraft's histograms by taking the place of the crate `base2histogram`.
+//! A stub that replaces the crate `base2histogram`, in order to compile out openraft's histograms.
 //!
-//! Openraft always records them, although they can only be read with its feature `runtime-stats`, which Ekiden does not
-//! use. The real crate builds lookup tables of 26 MiB for that, almost half of an idle master's memory. Remove this patch
-//! once it builds them on demand, or once openraft makes it optional.
+//! Openraft always records histograms, although they can only be read with its feature `runtime-stats`, which Ekiden
+//! does not use. The real crate builds 26 MiB of lookup tables for them, almost half of an idle master's memory. Remove
+//! this patch once `base2histogram` builds the tables on demand, or once openraft makes the dependency optional.
 //!
 //! The feature `runtime-stats` does not compile against this crate, so nobody gets empty statistics by accident.
 
@@ -27,7 +27,7 @@ impl<T> Histogram<T> {
     }
 }
 
-/// Only named by code in openraft that is never called.
+/// Exists only so that unused code in openraft compiles.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct PercentileStats {
     pub samples: u64,
@@ -43,7 +43,7 @@ impl fmt::Display for PercentileStats {
     }
 }
 
-/// Only named by code in openraft that is never called.
+/// Exists only so that unused code in openraft compiles.
 #[derive(Debug, Default)]
 pub struct AsciiChart;
 

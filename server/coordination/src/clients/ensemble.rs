@@ -9,7 +9,7 @@ use crate::raft::node_of;
 use crate::replica::Replica;
 
 impl Replica {
-    /// Whether all masters can apply the requests of clients.
+    /// Whether all masters run a version that can apply ZooKeeper client requests.
     pub(crate) fn supports_clients(&self) -> bool {
         features::level(&self.published.state()).is_ok_and(|level| level >= CLIENTS_FORMAT)
     }
@@ -45,7 +45,7 @@ impl Replica {
                 ("synced_followers", followers),
                 ("synced_observers", observers),
                 ("synced_non_voting_followers", learners),
-                // A sync is an ordinary write here, so the leader keeps no list of them.
+                // Ekiden handles `sync` as an ordinary write, so the leader has no queue of pending syncs.
                 ("pending_syncs", 0),
                 ("leader_uptime", uptime),
             ]);
@@ -58,7 +58,7 @@ impl Replica {
         let roster = self.roster();
         let lines = roster.seats().map(|(id, seat)| {
             let role = if seat.is_observer() { "observer" } else { "participant" };
-            // The peer port also carries the elections.
+            // ZooKeeper lists a separate election port, but Ekiden uses the peer port for elections too.
             let port = seat.address.rsplit(':').next().unwrap_or_default();
             format!("server.{}={}:{port}:{role}\n", node_of(id), seat.address)
         });

@@ -1,5 +1,5 @@
-//! Hands applied entries to the ZooKeeper server. Applying never waits for the server; one that falls too far behind
-//! starts afresh.
+//! Passes applied log entries to the ZooKeeper server. The state machine never waits for that server: if the server
+//! falls too far behind, it skips to the newest state.
 
 use std::sync::{Arc, Mutex};
 
@@ -9,7 +9,7 @@ use zookeeper_core::{Report, StateMachine};
 use crate::execution::free;
 use crate::log::lock;
 
-/// Maximum memory of the reports that wait for the server, in bytes.
+/// Memory limit for the reports queued for the server, in bytes.
 const MAX_BYTES: usize = 128 << 20;
 
 #[derive(Debug, Default)]
@@ -21,13 +21,13 @@ pub(crate) struct Feed {
 #[derive(Debug, Default)]
 struct Backlog {
     state: Arc<StateMachine>,
-    /// The reports that lead to `state`; `None` if some are missing, or if there is no server.
+    /// What each log entry up to `state` changed; `None` if some reports are missing or no ZooKeeper server is running.
     reports: Option<Vec<Report>>,
     bytes: usize,
 }
 
 impl Feed {
-    /// Announces a new state. `reports` is `None` if it comes from a snapshot.
+    /// Publishes a new state. `reports` is `None` if the state was loaded from a snapshot.
     pub(crate) fn push(&self, state: Arc<StateMachine>, reports: Option<Vec<Report>>) {
         let mut backlog = lock(&self.backlog);
         let bytes =

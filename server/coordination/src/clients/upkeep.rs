@@ -15,7 +15,7 @@ use crate::log::lock;
 use crate::peer::Message;
 use crate::replica::{Replica, Unavailable};
 
-/// How many container and TTL nodes one entry deletes.
+/// Maximum number of container and TTL znodes deleted by one log entry.
 const REAPED_AT_ONCE: usize = 2_000;
 
 /// Runs until the future is dropped.
@@ -26,7 +26,8 @@ pub(crate) async fn upkeep(replica: Arc<Replica>) {
         sleep(REPORT_INTERVAL).await;
         let is_able = replica.supports_clients() && !replica.log.storage().is_full();
         let Some(tenure) = replica.tenure().filter(|_| is_able) else { continue };
-        // After an outage the clients had no chance to be heard, so their time-outs start again.
+        // After a leader change or a loss of quorum, restart all session time-outs, because clients could not renew
+        // their sessions in the meantime.
         let gap = replica.config.timing.session_timeout() + REPORT_INTERVAL * 2;
         if last.replace(tenure).is_none_or(|last| {
             last.id != tenure.id || tenure.confirmed_at > last.confirmed_at + gap
@@ -68,14 +69,15 @@ impl Replica {
         work
     }
 
-    /// Tells the raft leader that these sessions are alive, and waits until this node has caught up with it.
+    /// Tells the raft leader that these sessions are alive, and waits until this node has caught up with the leader's
+    /// log.
     pub(super) async fn report_sessions(
         &self,
         sessions: Vec<SessionId>,
     ) -> Result<(), Unavailable> {
         let index = match self.remote_leader()? {
             None => self.keep_alive(sessions).await?,
-            // Give up early, so that a lost message leaves time for another report.
+            // Use a short time-out, so that a lost report can be resent before the sessions expire.
             Some(leader) => {
                 self.peers
                     .call_within(

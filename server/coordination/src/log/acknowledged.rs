@@ -1,9 +1,9 @@
 //! Records how far the log and the vote were acknowledged, which is a lower bound for what recovery must find.
 //!
-//! Once a group or a vote is durable, and before it is acknowledged, its sequence number is written here
-//! without a sync. The number is correct whenever it reaches the disk, but may reach it late. If the end of
-//! the log is missing at start, this number tells whether acknowledged data was lost or only an unfinished
-//! write was cut off. It is exact after the process was killed, and may be too low after a power failure.
+//! Once a write group or a vote is durable, and before it is acknowledged, its sequence number is written here without
+//! a sync. The stored number is therefore never too high. It is exact after the process was killed, and may be too low
+//! after a power failure. If the end of the log is missing at startup, the number tells whether acknowledged data was
+//! lost or only an unfinished write was cut off.
 //!
 //! ```text
 //! slot  at byte 0 and 512, the first for even groups: group u64 | segment bytes u64 | vote u64 | crc u32
@@ -24,11 +24,11 @@ const BODY: usize = 28;
 /// The content of the file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Acknowledged {
-    /// The last group that may have been acknowledged; zero before the first.
+    /// Sequence number of the last write group that may have been acknowledged; zero if there is none.
     pub(crate) sequence: u64,
     /// The size of the log's segments in bytes.
     pub(crate) segment_bytes: u64,
-    /// The last vote that may have been acknowledged; zero before the first.
+    /// Sequence number of the last vote that may have been acknowledged; zero if there is none.
     pub(crate) vote: u64,
 }
 
@@ -49,7 +49,7 @@ enum Slot {
 }
 
 impl AcknowledgedFile {
-    /// Opens and reads the file. If the log was written by an old version that did not have it, creates it.
+    /// Opens and reads the `acknowledged` file. Creates it if the log comes from a version that predates the file.
     pub(crate) fn open(
         folder: &Path,
         cluster: u64,
@@ -82,7 +82,7 @@ impl AcknowledgedFile {
         Ok((Self { path, file: Some(file), seed }, found))
     }
 
-    /// Records what is durable.
+    /// Records the sequence numbers of the last durable write group and vote.
     pub(crate) fn note(&self, acknowledged: Acknowledged) -> Result<(), LogError> {
         let Some(file) = &self.file else { return Ok(()) };
         let mut slot = [0; BODY];
@@ -93,7 +93,7 @@ impl AcknowledgedFile {
         slot[24..].copy_from_slice(&crc.to_le_bytes());
         let offset = if acknowledged.sequence.is_multiple_of(2) { 0 } else { SLOT as u64 };
         match file.write_all_at(&slot, offset).map_err(LogError::io("write", &self.path)) {
-            // A full disk is not an error here, because the stored number is allowed to lag.
+            // A full disk is not an error here, because the stored sequence numbers are allowed to be out of date.
             Err(error) if error.is_disk_full() => Ok(()),
             noted => noted,
         }

@@ -1,14 +1,14 @@
-//! Tracks the growth of the log, so that the snapshot keeper knows when to shorten it.
+//! Tracks the growth of the log, so that the snapshot scheduler knows when to compact it.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use tokio::sync::Notify;
 
-/// Growth since the snapshot that the process started from, in bytes of groups.
+/// Bytes written to the log since the snapshot that the process started from.
 #[derive(Debug, Default)]
 pub(crate) struct Growth {
     bytes: AtomicU64,
-    /// The growth at which to wake the waiting task.
+    /// The number of bytes written at which the waiting task is woken.
     wake_at: AtomicU64,
     wake: Notify,
 }

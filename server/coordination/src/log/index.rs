@@ -1,4 +1,4 @@
-//! What the log knows without reading the disk: its bounds, its newest entries, and where older ones are stored.
+//! The log's in-memory index: its bounds, its newest entries, and the disk locations of older entries.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fs::File;
@@ -26,12 +26,14 @@ pub(crate) struct Location {
     pub(crate) offset: u64,
 }
 
-/// The log's in-memory state. The store updates it immediately; the writer updates it after each write.
+/// The log's in-memory state. The log store updates it as soon as raft requests a change; the writer thread updates it
+/// again once the change is on disk.
 #[derive(Debug, Default)]
 pub(crate) struct LogIndex {
     pub(crate) vote: Option<VoteOf<TypeConfig>>,
     pub(crate) committed: Option<LogIdOf<TypeConfig>>,
-    /// The commit position is only written along with something else, so the writer is not woken for it.
+    /// Whether the commit position still has to be sent to the writer thread. It is sent with the next write, to avoid
+    /// waking that thread just for this.
     pub(crate) is_commit_unsent: bool,
     purged: Option<LogIdOf<TypeConfig>>,
     last: Option<LogIdOf<TypeConfig>>,
@@ -48,9 +50,9 @@ pub(crate) struct LogIndex {
 pub(crate) struct Found {
     /// The groups to read from disk for requested entries that were evicted from memory.
     pub(crate) on_disk: Vec<(Location, Arc<File>)>,
-    /// The wanted indexes that are only on disk.
+    /// The requested indexes whose entries are only on disk.
     pub(crate) disk_range: Range<u64>,
-    /// The wanted entries that are in memory. They follow those on disk.
+    /// The requested entries that are in memory. They follow those on disk.
     pub(crate) in_memory: Vec<EntryOf<TypeConfig>>,
 }
 
@@ -103,7 +105,7 @@ impl LogIndex {
         self.locations.front().copied()
     }
 
-    /// Size of the log from this location on, in bytes, if its last segment is filled up to `end`.
+    /// Size of the log in bytes, from location `from` to offset `end` in the last segment.
     pub(crate) fn bytes_from(&self, from: Location, end: u64) -> u64 {
         let Some((last, file)) = self.segments.last_key_value() else { return 0 };
         let segment_bytes = file.metadata().map_or(0, |metadata| metadata.len());

@@ -28,12 +28,12 @@ pub(crate) struct Preparer {
     orders: Option<Sender<Order>>,
     ready: Receiver<Segment>,
     thread: Option<JoinHandle<()>>,
-    /// Replaces the thread in a stepped execution; called after each request.
+    /// In a simulation, does the thread's work inline. Called after each request.
     step: Option<Box<dyn FnMut() + Send>>,
 }
 
 impl Preparer {
-    /// Starts the thread, which creates segments starting at `next` and reports each success or failure to `space`.
+    /// Starts the thread, which creates segments from number `next` on and reports each success or failure to `space`.
     pub(crate) fn start(
         disk: impl Disk,
         folder: PathBuf,
@@ -151,7 +151,7 @@ impl<D: Disk> Work<D> {
     fn take(&mut self, order: Order) {
         match order {
             Order::Make(number) => self.wanted = self.wanted.max(number),
-            // Deleting segments is what frees space.
+            // Deletions must run even on a full disk, because they free space.
             Order::Remove(numbers) => self.remove(numbers),
         }
     }
@@ -167,7 +167,8 @@ impl<D: Disk> Work<D> {
                 }
                 if self.finished.send(segment).is_ok() { Making::Made } else { Making::Stop }
             }
-            // If the sync fails because the disk is full, discarding the file is safe: nothing depends on it yet.
+            // A failed sync is fatal unless the disk is merely full. In that case the new file can be discarded and
+            // created again later, because nothing depends on it yet.
             Err(error @ LogError::Sync { .. }) if !error.is_disk_full() => {
                 let sentence = error.sentence();
                 self.disk.halt(&format!(
@@ -199,7 +200,7 @@ impl<D: Disk> Work<D> {
             let path = path_of(&self.folder, *number);
             // Two deletions may reach the disk in either order, so each is synced before the next.
             let deleted = match fs::remove_file(&path) {
-                // Somebody else deleted the file, or the folder could not be synced the last time.
+                // The file was deleted externally, or by an earlier attempt that then failed to sync the folder.
                 Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
                 removed => removed.map_err(LogError::io("remove", &path)),
             };

@@ -23,7 +23,8 @@ pub(crate) fn sync_folder(folder: &Path) -> Result<(), LogError> {
 
 /// Opens the file `name` in `folder`. If it does not exist, it is created first, filled with `bytes` zeros.
 ///
-/// A new file gets its final name only once it is complete and durable, so a file that is too short was damaged.
+/// A new file gets its final name only once it is complete and durable, so a file that is too short must have been
+/// damaged later.
 pub(crate) fn open_or_make(folder: &Path, name: &str, bytes: usize) -> Result<File, LogError> {
     let path = folder.join(name);
     if !path.exists() {

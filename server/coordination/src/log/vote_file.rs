@@ -15,10 +15,10 @@ use super::{Disk, LogError};
 use crate::raft::TypeConfig;
 
 const SLOT: usize = 4096;
-/// Sequence u64, length u32, crc u32.
+/// Size of a slot's header in bytes: sequence (u64), length (u32) and CRC (u32).
 const HEADER: usize = 16;
 
-/// The open file and the number of the newest vote, which decides the next slot.
+/// The open vote file. The sequence number of the newest vote determines which slot is written next.
 #[derive(Debug)]
 pub(crate) struct VoteFile {
     path: PathBuf,

@@ -7,7 +7,7 @@ use crate::peer::Message;
 use crate::replica::{Replica, Unavailable};
 
 impl Replica {
-    /// Forwards an observer's application to the raft leader.
+    /// Forwards an observer's join request to the raft leader.
     pub(crate) async fn relay_observer(
         &self,
         application: Application,
@@ -33,7 +33,8 @@ impl Replica {
                     "waiting for all masters to run the same version of Ekiden".to_owned(),
                 );
             }
-            // The observer's first session would close that of a removed voter, whose lease may still be valid.
+            // Joining now would close the session of a removed voter with the same number, whose lease may still be
+            // valid.
             if !roster.has_seat(*node) && state.sessions().any(|(_, it)| it.node == *node) {
                 return Admission::Postponed(format!(
                     "waiting for the session of the former master {node} to end"

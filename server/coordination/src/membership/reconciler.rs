@@ -1,5 +1,5 @@
-//! The raft leader's routine work: it makes raft's membership follow the roster, raises the feature level, and hands
-//! over when another node should lead.
+//! The raft leader's routine work: it updates raft's membership to match the roster, raises the feature level, and
+//! transfers the leadership when another node should lead.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use crate::cluster::has_healthy_majority;
 use crate::raft::{RaftId, TypeConfig, node_of};
 use crate::replica::{Replica, Unavailable};
 
-/// How many entries a learner may be behind when it becomes a voter.
+/// Maximum lag, in log entries, at which a learner is promoted to voter.
 const CAUGHT_UP: u64 = 100;
 
 type Metrics = RaftMetrics<TypeConfig>;

@@ -1,4 +1,4 @@
-//! A single node, with entries that only tests can propose.
+//! Tests a single node, using log entries that only tests can propose.
 
 use bytes::Bytes;
 use model::RecordWrite;
@@ -60,7 +60,7 @@ async fn a_node_that_stops_leaves_no_session_behind() {
     let node = started(&folder).await;
     let session = node.session();
     let _leadership = session.campaign(Election::Mesos, Bytes::new()).await.unwrap();
-    // Like a shutdown, but slower: the keeper notices the closed session before raft stops.
+    // Simulate a slow shutdown, in which the lease renewer notices the closed session before raft stops.
     session.session_lease.closing();
     node.close_session().await.unwrap();
     while session.session_lease.is_held() {

@@ -1,7 +1,8 @@
 //! The messages between masters, encoded with postcard.
 //!
 //! Masters of different versions work together, so existing variants never change, and new ones go at the end. Votes,
-//! log ids and entries travel as the log stores them. Every reply is a `Result<T, Failure>`; each request names its `T`.
+//! log ids and entries are encoded as in the log. Every reply is a `Result<T, Failure>`; the comment on each request
+//! says what `T` is.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -22,9 +23,9 @@ use crate::submitter::Batch;
 /// A request to a peer port.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Request {
-    /// Replies with a [`Status`].
+    /// Asks whether the receiver belongs to a cluster. The reply is a [`Status`].
     Status,
-    /// An empty master asks any member to let it in. Replies with an `Admission`.
+    /// A join request from a master without data, sent to any member. The reply is an `Admission`.
     Join(Application),
     /// A message between two members of one cluster.
     Member { from: Identity, to: RaftId, election_timeout: Duration, message: Message },
@@ -35,34 +36,34 @@ pub(crate) enum Request {
 /// A message between members.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Message {
-    /// Replies with [`Appended`].
+    /// Raft's append-entries request. The reply is [`Appended`].
     Append {
         vote: Vote,
         previous: Option<LogId>,
         entries: Vec<EntryOf<TypeConfig>>,
         committed: Option<LogId>,
     },
-    /// Replies with a [`Ballot`].
+    /// Requests the receiver's vote. The reply is a [`Ballot`].
     Vote { vote: Vote, last: Option<LogId>, kind: VoteKind },
-    /// Replies with the receiver's vote.
+    /// Carries one part of a snapshot. The reply is the receiver's vote.
     Snapshot { vote: Vote, part: Part },
-    /// The leader hands over. Replies with `()`.
+    /// Transfers the raft leadership to the member `to`. The reply is `()`.
     Transfer { vote: Vote, to: RaftId, last: Option<LogId> },
-    /// To the leader. Replies with a `Renewal`.
+    /// Asks the leader to renew the sender's lease. The reply is a `Renewal`.
     Renew(Report),
-    /// To the leader. Replies with `Committed`.
+    /// Asks the leader to commit a batch of proposals. The reply is `Committed`.
     Submit(Batch),
-    /// To the leader. Replies with an index that includes every write acknowledged so far.
+    /// Asks the leader for a log index that covers every write acknowledged so far.
     ReadIndex,
-    /// To the leader. Replies with an `Admission`.
+    /// Forwards a join request to the leader. The reply is an `Admission`.
     Join(Application),
-    /// To the leader. Replies with `Result<(), String>`.
+    /// Asks the leader to change the membership. The reply is `Result<(), String>`.
     Change(MemberChange),
-    /// To the leader. Replies with all `Member`s.
+    /// Asks the leader for the list of all `Member`s.
     Members,
-    /// A request of the program that uses this crate. Replies with bytes.
+    /// An application-defined request. Replies with bytes.
     Query(Bytes),
-    /// To the leader: these client sessions are alive. Replies like `ReadIndex`.
+    /// Tells the leader that these client sessions are alive. The reply is the same as for `ReadIndex`.
     Alive(Vec<SessionId>),
     /// Like `Join`, for an observer.
     Observe(Application),
@@ -71,7 +72,7 @@ pub(crate) enum Message {
 /// Why a request was not carried out.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Failure {
-    /// It may work later, or on another master.
+    /// The request may succeed later, or on another master.
     Declined(String),
     /// The two masters cannot work together until the operator acts.
     Mismatch(String),

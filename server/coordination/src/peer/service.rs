@@ -181,7 +181,8 @@ impl Replica {
 
     /// Stores a part of a snapshot. Raft learns of the snapshot only once all of it is durable.
     async fn receive_snapshot(&self, vote: Vote, part: Part) -> Result<Vote, Unavailable> {
-        // An empty append stores the sender's vote. After a crash, a snapshot must not be newer than the vote.
+        // Make raft store the sender's vote first, by passing it an empty append request. Otherwise a crash could leave
+        // a snapshot on disk that is newer than the stored vote.
         let heartbeat = AppendEntriesRequest {
             vote,
             prev_log_id: None,
@@ -194,7 +195,7 @@ impl Replica {
         let Some(image) = self.snapshots.receive(part).await? else { return Ok(vote) };
         info!(log.index = image.index(), "received a snapshot from the raft leader");
         let installed = self.raft.install_full_snapshot(vote, image.clone().snapshot()).await;
-        // This is the last copy if raft has ignored the snapshot.
+        // If raft ignored the snapshot, this is the last reference to it, and dropping it may be slow.
         free(image);
         Ok(installed?.vote)
     }

@@ -77,7 +77,7 @@ fn published(operations: Vec<Operation>) -> Arc<Published> {
     published
 }
 
-/// The proposing task with a real log, which is used only to check for room.
+/// Test fixture: the proposing task with a real log, which is used only to check for free space.
 struct Scene {
     proposer: Proposer,
     proposed: mpsc::Receiver<crate::submitter::Submission>,
@@ -133,7 +133,7 @@ impl Scene {
         (records[0].path.clone(), decide)
     }
 
-    /// Gives the task time to do everything it can.
+    /// Lets the proposing task run until it has nothing left to do.
     async fn rest(&self) {
         for _ in 0..100 {
             tokio::task::yield_now().await;

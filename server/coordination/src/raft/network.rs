@@ -65,14 +65,15 @@ impl Client {
             let part = outgoing.next().await?;
             let is_last = part.is_last;
             let patience = match is_last {
-                // The follower has to parse the whole file.
+                // Allow more time for the last part, after which the follower parses the whole file.
                 true => INSTALLED_WITHIN.min(self.peers.timing.stall_timeout() * outgoing.parts()),
                 false => self.peers.timing.stall_timeout(),
             };
             let message = Message::Snapshot { vote, part };
             let theirs = self.peers.call_within(self.target, message, patience).await?;
             if is_last || theirs != vote {
-                // Closing the file deletes it if a newer snapshot has replaced it.
+                // Close the file on another thread: if it was unlinked meanwhile, closing it frees its blocks, which
+                // can be slow.
                 free(outgoing);
                 return Ok(theirs);
             }
@@ -124,7 +125,7 @@ impl RaftNetworkV2<TypeConfig> for Client {
         cancel: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
         _option: RPCOption,
     ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
-        // The file is sent, not the state in memory.
+        // Only the index is needed, because we send the snapshot file rather than the in-memory state.
         let index = snapshot.snapshot.index().unwrap_or(0);
         free(snapshot);
         tokio::select! {

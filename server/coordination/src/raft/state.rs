@@ -1,11 +1,10 @@
-//! The state machine as openraft's storage interface, and the state that it publishes to readers.
+//! Implements openraft's state machine interface, and publishes the state to readers.
 //!
-//! Invariant: the changes of an entry are published before its outcome is reported, so a writer reads its own
-//! writes.
+//! Invariant: the changes of an entry are published before its outcome is reported, so a writer reads its own writes.
 //!
-//! The state lives in memory and is rebuilt at start from the newest snapshot and the log after it.
-//! `crate::snapshot` writes snapshots to disk. Here a snapshot is an immutable copy in memory, which is given
-//! to raft once it is durable.
+//! The state lives in memory and is rebuilt at startup from the newest snapshot and the log after it. `crate::snapshot`
+//! writes snapshots to disk. In this module, a snapshot is an immutable in-memory copy of the state, which is given to
+//! raft once it has been written to disk.
 
 use std::io;
 use std::sync::Arc;
@@ -25,7 +24,7 @@ use crate::clients::Feed;
 use crate::execution::{compute, free};
 use crate::subscription::Subscriptions;
 
-/// Applying this many bytes of entries takes a few milliseconds.
+/// Size of a batch of entries, in bytes, up to which applying it counts as quick (a few milliseconds).
 const QUICK_BYTES: usize = 128 << 10;
 
 /// The state at one log position; a clone costs O(1).
@@ -40,7 +39,7 @@ pub(crate) struct Image {
 #[derive(Debug)]
 pub(crate) struct Published {
     state: ArcSwap<StateMachine>,
-    /// The log position of that state. Updated after the state itself.
+    /// The log position of the published state. Updated after the state itself.
     pub(crate) position: watch::Sender<Position>,
     pub(crate) subscriptions: Subscriptions,
     pub(crate) feed: Feed,
@@ -52,7 +51,7 @@ pub(crate) struct Published {
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Position {
     pub(crate) applied: Option<LogId>,
-    /// The predecessor of the raft leader that wrote the last applied entry; unknown after a snapshot.
+    /// The raft leader before the one that wrote the last applied entry; `None` after a snapshot has been loaded.
     pub(crate) former_leader: Option<LeaderId>,
 }
 
@@ -69,7 +68,7 @@ impl Position {
     }
 }
 
-/// The leader of one election.
+/// Watch channels that publish the current leader of one election.
 #[derive(Debug, Default)]
 pub(crate) struct ElectionStatus {
     pub(crate) leader: watch::Sender<Option<Leader>>,
@@ -93,7 +92,7 @@ impl Published {
         self.state.load_full()
     }
 
-    /// The leader of an election. Its channels change only when the leader does.
+    /// The watch channels for an election's leader. They are updated only when the leader changes.
     pub(crate) fn election_status(&self, election: Election) -> &ElectionStatus {
         match election {
             Election::Mesos => &self.mesos,
@@ -132,13 +131,14 @@ impl Published {
 
 impl ElectionStatus {
     pub(crate) fn publish(&self, leader: Option<Leader>) {
-        // Publish the content first, so that a new leader is already visible by the time it learns it was elected.
+        // Publish `content` before `leader`, so that the new leader's address is already visible by the time the
+        // winning candidate learns that it was elected.
         replace_if_other(&self.content, leader.as_ref().map(|leader| leader.content.clone()));
         replace_if_other(&self.leader, leader);
     }
 }
 
-/// Publishes `value`, and wakes the readers only if it is new.
+/// Publishes `value`, and wakes the readers only if it has changed.
 pub(crate) fn replace_if_other<T: PartialEq>(sender: &watch::Sender<T>, value: T) {
     sender.send_if_modified(|current| {
         let is_other = *current != value;
@@ -177,13 +177,13 @@ impl StateStore {
         self.image.clone()
     }
 
-    /// Registers a snapshot that is on disk as the one to give to raft.
+    /// Sets the snapshot that raft gets when it asks for one. The snapshot must already be on disk.
     pub(crate) fn set_snapshot(&self, image: Image) {
         keep_newer(&self.snapshot, &image);
     }
 }
 
-/// Replaces the snapshot, unless the leader has installed a newer one while this one was being written.
+/// Stores `image` as the current snapshot, unless a newer snapshot from the leader was installed in the meantime.
 fn keep_newer(snapshot: &ArcSwap<Option<Image>>, image: &Image) {
     let replaced = snapshot.rcu(|kept| match &**kept {
         Some(newer) if newer.applied > image.applied => Arc::clone(kept),
@@ -247,7 +247,7 @@ impl RaftStateMachine<TypeConfig> for StateStore {
                 answers.push((responder, Applied(outcome)));
             }
         }
-        // Publishing frees what the entries have replaced.
+        // Publishing can be slow too: it drops the old state, which frees the data that these entries replaced.
         compute(is_slow, || {
             self.published.publish(&self.image.state);
             for (zxid, report) in &changed {

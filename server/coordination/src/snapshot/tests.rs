@@ -86,7 +86,7 @@ async fn a_snapshot_counts_also_when_an_old_one_cannot_be_deleted_which_goes_wit
     for index in [10, 20, 30] {
         snapshots.save(image(index, 10)).await.unwrap();
     }
-    // A folder with the name of the oldest snapshot cannot be removed as a file.
+    // Replace the oldest snapshot with a folder of the same name, so that deleting it fails.
     let stuck = path(folder.path(), 10);
     fs::remove_file(&stuck).unwrap();
     fs::create_dir(&stuck).unwrap();

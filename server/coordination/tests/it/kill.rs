@@ -14,7 +14,7 @@ const FOLDER: &str = "EKIDEN_TEST_KILLED_WRITER";
 /// Number of acknowledgements to wait for before the kill.
 const ACKNOWLEDGED: usize = 300;
 
-/// The child: writes as fast as it can and prints each index once its write is acknowledged. It never ends on
+/// The child process: writes as fast as it can and prints each index once its write is acknowledged. It never exits on
 /// its own.
 ///
 /// Does nothing when it runs as an ordinary test.

@@ -16,8 +16,8 @@ use crate::node;
 /// Environment variable that tells the child where to write.
 const FOLDER: &str = "EKIDEN_TEST_PAUSED_WRITER";
 
-/// The child: leads, writes while it holds its lease, and prints what happens. Does nothing when it runs as
-/// an ordinary test.
+/// The child process: becomes the leader, writes while it holds its lease, and prints what happens. Does nothing when
+/// it runs as an ordinary test.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_writer_that_is_paused() {
     let Some(folder) = std::env::var_os(FOLDER) else { return };
@@ -102,7 +102,7 @@ async fn a_process_that_was_stopped_for_two_seconds_goes_on_and_loses_nothing() 
     paused.until_acknowledged(50);
     paused.signal(Signal::STOP);
     tokio::time::sleep(Duration::from_secs(2)).await;
-    // Output from before the pause. Anything later was printed after it.
+    // Drain the output printed before the pause, so that any further lines are known to come after it.
     let before: Vec<_> = paused.lines.try_iter().collect();
     paused.seen.extend(before);
     let before = paused.acknowledged().count();

@@ -76,7 +76,7 @@ async fn a_node_that_was_dropped_without_a_stop_finds_its_records_too() {
     lead(&second.session()).await;
 }
 
-/// Starts a node as soon as the threads of the dropped one have released the folder.
+/// Starts a node as soon as the dropped node's threads have unlocked the data folder.
 async fn start_when_free(folder: &std::path::Path) -> Node {
     loop {
         match Node::start(config(folder)).await {
@@ -147,7 +147,7 @@ async fn records_that_memory_has_dropped_are_replayed_from_disk() {
     let first = node(folder.path()).await;
     let session = first.session();
     let leadership = lead(&session).await;
-    // 24 MiB, with segments of 8 MiB and 4 MiB of entries in memory.
+    // Write 24 MiB, which exceeds both a segment (8 MiB) and the in-memory entry cache (4 MiB).
     for index in 0..24_u8 {
         let write = RecordWrite::put(format!("/blobs/{index}"), vec![index; MAX_RECORD_BYTES]);
         session.write(&leadership.fence, vec![write]).await.unwrap();

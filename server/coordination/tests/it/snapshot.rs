@@ -1,4 +1,4 @@
-//! A node that purges its log after snapshots needs limited space, and loses nothing over restarts.
+//! Tests that purging the log after snapshots bounds a node's disk usage, and that no data is lost across restarts.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -33,7 +33,7 @@ fn bytes_of(folder: &Path) -> u64 {
         .sum()
 }
 
-/// Starts a node as soon as the threads of a dropped one have released the folder.
+/// Starts a node as soon as the previous node's threads have unlocked the data folder.
 async fn start_when_free(folder: &Path) -> Node {
     loop {
         match Node::start(config(folder)).await {
@@ -90,7 +90,7 @@ async fn twenty_segments_of_writes_stay_within_the_bound_and_survive_restarts() 
             drop((leadership, session, node));
         }
     }
-    // The last node may still have to delete the fourth snapshot.
+    // Only three snapshots are kept, but the node may not have deleted the surplus one yet.
     let three = async {
         while snapshots(folder.path()) != 3 {
             tokio::task::yield_now().await;

@@ -21,7 +21,7 @@ fn config(folder: &Path) -> Config {
     Config { segment_bytes: 64 << 10, snapshot_log_bytes: 64 << 10, ..config }
 }
 
-/// The full size of a file in bytes, or 0 if it was stored in full.
+/// The size in bytes to which a fixture file must be padded with zeros, or 0 if it needs no padding.
 fn whole_size(name: &str) -> usize {
     match name {
         "vote" => 8 << 10,
@@ -55,7 +55,8 @@ fn records(session: &Session, prefix: &str) -> BTreeMap<String, Bytes> {
     loaded.iter().map(|(path, value)| (path.to_owned(), value.clone())).collect()
 }
 
-/// The records of two rounds, in which every fifth write deleted the previous record.
+/// The records that a fixture should contain. Each fixture was written in two rounds, and every fifth write deleted the
+/// previous record.
 fn expected(prefix: &str, writes: u32, first_deleted: u32) -> BTreeMap<String, Bytes> {
     let all = (0..2).flat_map(|round| (0..writes).map(move |index| (round, index)));
     all.filter(|(_, index)| index % 5 != first_deleted)

@@ -9,7 +9,7 @@ use crate::log::disk::EXIT_AFTER_WRITE;
 const FOLDER: &str = "EKIDEN_TEST_CRASHED_LOG";
 const GROUPS: &str = "EKIDEN_TEST_CRASHED_LOG_GROUPS";
 
-/// A disk on which only the next `syncs_left` syncs succeed. The first failed one ends the process, as on a real disk.
+/// A disk on which only the next `syncs_left` syncs succeed. The first failed sync ends the process, as in production.
 #[derive(Debug, Clone)]
 struct FailingDisk {
     inner: FileDisk,
@@ -41,7 +41,7 @@ async fn write_for_ever(disk: impl Disk, folder: &Path) {
     }
 }
 
-/// The child that exits after a durable write. Does nothing when it runs as an ordinary test.
+/// The child process that exits after a durable write. Does nothing when it runs as an ordinary test.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_writer_that_exits() {
     let Some(folder) = std::env::var_os(FOLDER) else { return };
@@ -49,7 +49,7 @@ async fn the_writer_that_exits() {
     write_for_ever(FileDisk::exiting_after(groups), folder.as_ref()).await;
 }
 
-/// The child whose disk fails. Does nothing when it runs as an ordinary test.
+/// The child process whose disk fails. Does nothing when it runs as an ordinary test.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_writer_whose_disk_fails() {
     let Some(folder) = std::env::var_os(FOLDER) else { return };
@@ -79,7 +79,7 @@ async fn a_process_that_exits_after_a_durable_write_has_told_nobody_of_it() {
         let output = child("the_writer_that_exits", folder.path(), groups);
         assert_eq!(output.status.code(), Some(EXIT_AFTER_WRITE), "{output:?}");
         assert_eq!(acknowledged(&output), groups - 1);
-        // The child never voted, but a log with entries must have a vote.
+        // The child process never voted, and a log that has entries but no vote is rejected.
         let error = open(folder.path()).unwrap_err().to_string();
         assert!(error.contains("there is no vote"), "{error}");
         let (mut file, _) =

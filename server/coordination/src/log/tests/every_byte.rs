@@ -48,7 +48,8 @@ fn start(folder: &Path) -> Result<Found, LogError> {
     Ok(Found { entries: found.in_memory, state: recovered.index.state(), vote })
 }
 
-/// Like [`start`], but reads only the vote file. Use it when nothing else can have changed.
+/// Like [`start`], but reads only the vote file and takes the rest of the result from `whole`. Use it when no other
+/// file can have changed.
 fn start_with(folder: &Path, whole: &Found, acknowledged: u64) -> Result<Found, LogError> {
     let (_, vote) = VoteFile::open(folder, CLUSTER, false, acknowledged)?;
     Ok(Found { vote, ..whole.clone() })
@@ -56,11 +57,11 @@ fn start_with(folder: &Path, whole: &Found, acknowledged: u64) -> Result<Found, 
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Harm {
-    /// The file ends here.
+    /// Truncates the file at the chosen offset.
     Cut,
     /// One bit is flipped.
     Flip,
-    /// This many bytes are zero.
+    /// Zeroes this many bytes.
     Zero(usize),
     /// Everything from here on is zero, as if it had never been written.
     Tear,
@@ -84,18 +85,18 @@ impl Harm {
     }
 }
 
-/// A small log. `last` describes its last group if that was not acknowledged.
+/// A small test log. `last` is set only if the final write group was not acknowledged.
 struct SmallLog {
     folder: tempfile::TempDir,
     whole: Found,
     last: Option<Last>,
 }
 
-/// The last group.
+/// The final write group of a test log.
 struct Last {
     file: PathBuf,
     begin: usize,
-    /// The end of its content, after which there is only padding.
+    /// Offset at which the group's content ends and its padding begins.
     end: usize,
     /// The state recovered if this group is dropped.
     before: Found,
@@ -189,8 +190,8 @@ fn segments_number(path: &Path) -> u64 {
 }
 
 impl SmallLog {
-    /// Damages every file at every offset in every way. Returns how often the start was refused, and how
-    /// often it dropped the last group.
+    /// Applies every kind of damage to every file at every offset. Returns how often recovery failed, and how often it
+    /// dropped the last write group.
     fn harm_everything(&self) -> (usize, usize) {
         let (mut refused, mut dropped) = (0, 0);
         let files: Vec<_> = fs::read_dir(self.folder.path()).unwrap().collect();
@@ -217,7 +218,8 @@ impl SmallLog {
                         dropped += 1;
                     }
                     Err(LogError::Damaged { path: named, offset, .. }) => {
-                        // Data missing from one file may be noticed in the next one.
+                        // Compare only the folders: data missing from one file may be reported as damage in the next
+                        // file.
                         assert_eq!(named.parent(), path.parent(), "{}", case());
                         assert!(named != path || offset <= changed as u64, "{}: {offset}", case());
                         let must_start = self.last.as_ref().is_some_and(|last| {
@@ -236,8 +238,8 @@ impl SmallLog {
 }
 
 impl Last {
-    /// Whether the damage may cause this group to be dropped: it hit nothing else, and looks like a write
-    /// that was cut off.
+    /// Whether recovery may drop this group, which requires that the damage is confined to it and looks like a torn
+    /// write.
     fn may_go(&self, path: &Path, whole: &[u8], harmed: &[u8], harm: Harm) -> bool {
         let is_alone = path == self.file
             && whole.len() == harmed.len()

@@ -33,7 +33,7 @@ async fn without_room_for_the_next_segment_the_log_says_so_and_goes_on_once_ther
     let (mut log, disk) = full_log(folder.path(), io::ErrorKind::StorageFull).await;
     fill_half(&mut log).await;
     wait_for_full(&log, true).await;
-    // The current segment still has room for writes that are under way and for what raft itself must write.
+    // The current segment still has room for in-flight writes and for raft's own entries.
     assert_eq!(log.make_space(5_000, Purpose::Change).await, Ok(()));
     assert_eq!(log.make_space(10_000, Purpose::Change).await, Err(NoSpace::DiskFull));
     vote(&mut log, 2).await;
@@ -78,7 +78,7 @@ async fn only_a_disk_without_space_or_quota_is_said_to_be_full() {
             }
             None => panic!("{kind}"),
         }
-        // The segment is tried again, and the new reason replaces the earlier one.
+        // Creating the segment is retried, and the new error replaces the earlier one.
         *disk.refuses.lock().unwrap() = Some(Kind::StorageFull);
         let mut storage = log.storage();
         while storage.no_space() != Some(NoSpace::DiskFull) {
@@ -118,7 +118,7 @@ async fn a_new_segment_that_cannot_be_synced_ends_the_process_unless_the_disk_is
 async fn a_change_larger_than_what_is_left_waits_for_the_segments_it_needs_or_is_refused() {
     let folder = tempfile::tempdir().unwrap();
     let (mut log, disk) = full_log(folder.path(), io::ErrorKind::StorageFull).await;
-    // The segment is less than half full, so no spare was requested and the full disk has not been noticed yet.
+    // The segment is less than half full, so the log has not requested a spare segment or noticed the full disk yet.
     append(&mut log, vec![entry(1, 25_000)]).await;
     assert!(!log.storage().is_full());
     assert_eq!(log.make_space(20_000, Purpose::Change).await, Ok(()));
@@ -127,7 +127,7 @@ async fn a_change_larger_than_what_is_left_waits_for_the_segments_it_needs_or_is
     *disk.refuses.lock().unwrap() = None;
     wait_for_full(&log, false).await;
     assert_eq!(log.make_space(40_000, Purpose::Change).await, Ok(()));
-    // Needs more than one segment.
+    // This write needs more than one segment.
     assert_eq!(log.make_space(4 * SEGMENT, Purpose::Change).await, Ok(()));
     for index in 2..=10 {
         append(&mut log, vec![entry(index, 25_000)]).await;

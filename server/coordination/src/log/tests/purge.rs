@@ -1,4 +1,4 @@
-//! Segments are deleted once all of their entries are purged, and nothing else is.
+//! Tests that a segment is deleted if and only if all of its entries are purged.
 
 use std::fs;
 
