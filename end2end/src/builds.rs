@@ -1,7 +1,7 @@
-//! Two builds of the program installed one after the other at the same path, as a package manager does it.
+//! Two builds of the program, installed one after the other at the same path, as in a package upgrade.
 //!
-//! The "earlier" build is a copy of the program with a few characters patched, including in the embedded executor,
-//! which therefore gets a different file name. The two builds behave identically but run from different files.
+//! The "earlier" build is a copy of the program with a few characters patched, so that its embedded executor differs in
+//! both content and file name. The two builds behave identically but run from different files.
 
 use std::{
     fs,
@@ -14,15 +14,15 @@ use tempfile::TempDir;
 
 use crate::cluster;
 
-/// File name of the executor of the earlier build.
+/// File name of the earlier build's executor.
 pub const EARLIER_EXECUTOR: &str = "ekiden-executor-0000000000000000";
 
-/// `sed` script that changes the executor's name and a text in place. Lengths stay equal, so every offset in the
-/// program is still right.
+/// `sed` script that patches the executor's file name and usage text in the binary. Each replacement has the same
+/// length as the original, so all offsets in the binary stay valid.
 const CHANGES: &str = r"s/ekiden-executor-[0-9a-f]{16}/ekiden-executor-0000000000000000/g
 s/usage: ekiden-executor run/usage; ekiden-executor run/g";
 
-/// The program at the path where it is installed.
+/// An installed copy of the binary, which a test can upgrade in place.
 #[derive(Debug)]
 pub struct Installed {
     later: PathBuf,

@@ -33,7 +33,7 @@ impl Container {
         self.text("/State/Status")
     }
 
-    /// The image as requested.
+    /// The image name that the container was created with.
     pub fn image(&self) -> &str {
         self.text("/Config/Image")
     }

@@ -1,8 +1,8 @@
 //! A Debian system with systemd for one test, in which packages are installed and services run as on a real machine.
 //!
-//! It is a container that shares the host's network, where its services listen on the loopback addresses of the test.
-//! Agents in it use the Docker Engine of all tests. Since that engine sees the paths of the host, the machine has one
-//! folder with the same path inside and outside.
+//! It is a container that shares the host's network, and its services listen on the test's loopback addresses. Its
+//! agents use the host's Docker Engine, which all tests share. That engine resolves paths on the host, so one folder is
+//! mounted at the same path inside the container as outside.
 
 use std::{
     env,
@@ -19,12 +19,12 @@ use crate::{
     waiting::until,
 };
 
-/// Where the machine sees the socket of the Docker Engine.
+/// Path of the Docker Engine's socket inside the Debian container.
 pub const DOCKER_SOCKET: &str = "/srv/docker.sock";
 
 const BOOT: Duration = Duration::from_secs(60);
 
-/// The machine. Dropping it removes it with all its processes, and the containers of its agents.
+/// A Debian container that acts as a machine. On drop, it is removed along with the containers that its agents started.
 #[derive(Debug)]
 pub struct DebianMachine {
     name: String,
@@ -45,7 +45,7 @@ impl DebianMachine {
         let socket = format!("{socket}:{DOCKER_SOCKET}");
         let mut words = vec!["run", "--detach", "--name", &machine.name, "--network", "host"];
         words.extend(["--volume", &shared, "--volume", &socket]);
-        // systemd mounts file systems and creates cgroups.
+        // systemd needs these options to mount file systems and create cgroups.
         words.extend(["--cap-add", "SYS_ADMIN", "--cgroupns", "private"]);
         words.extend(["--security-opt", "seccomp=unconfined"]);
         words.extend(["--security-opt", "apparmor=unconfined"]);
@@ -80,7 +80,7 @@ impl DebianMachine {
         self.folder().join("agent-1")
     }
 
-    /// Value of `--cluster_label` for the machine's agent, by which its containers are found.
+    /// Value of `--cluster_label` for the machine's agent. Tests use it to find the agent's containers.
     pub fn label(&self) -> &str {
         &self.name
     }

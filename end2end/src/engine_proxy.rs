@@ -25,7 +25,7 @@ use tokio::{
 /// Socket of the machine's Docker Engine.
 const ENGINE: &str = "/var/run/docker.sock";
 
-/// How long to wait for a call that is to be held back.
+/// How long to wait for the agent to make the API call that a test wants to intercept.
 const PATIENCE: Duration = Duration::from_secs(60);
 
 /// How the proxy treats traffic.
@@ -36,7 +36,7 @@ enum Mode {
     Cut,
 }
 
-/// Where a call is held back.
+/// The point at which the proxy pauses an intercepted API call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Where {
     /// The engine has not received the call yet.
@@ -69,7 +69,7 @@ pub struct EngineProxy {
     _folder: TempDir,
 }
 
-/// A call that is being held back, or will be when it arrives.
+/// Handle to an intercepted Docker API call. The call may not have reached the proxy yet.
 #[derive(Debug)]
 pub struct Held {
     what: String,
@@ -85,8 +85,8 @@ impl Held {
         line.with_context(|| format!("no {} arrived", self.what))?.context("the proxy has stopped")
     }
 
-    /// Closes the agent's side of the connection before the engine has received the call. The agent learns that there
-    /// will be no response, and the call stays held back.
+    /// Closes the agent's side of the connection before the engine has received the call. The agent sees its call fail,
+    /// but the proxy keeps holding the call.
     pub fn hang_up(&mut self) {
         if let Some(hang_up) = self.hang_up.take() {
             // The proxy may have stopped already.
@@ -123,7 +123,7 @@ impl EngineProxy {
         self.mode.send_replace(Mode::Stalled);
     }
 
-    /// Breaks every connection, and each new one as soon as it is opened.
+    /// Closes all current connections, and closes each new connection as soon as it is opened.
     pub fn cut(&self) {
         self.mode.send_replace(Mode::Cut);
     }
@@ -223,8 +223,8 @@ async fn exchange(
     to_engine.write_all(&request).await?;
     let upwards = async {
         let passed = pass(from_agent, &mut to_engine, mode.clone()).await;
-        // If the agent disconnects, the connection to the engine stays open: the engine would otherwise cancel the
-        // call.
+        // If the agent disconnects, keep the connection to the engine open, because closing it would make the engine
+        // cancel the call.
         match passed {
             Ok(()) => std::future::pending().await,
             Err(error) => Err::<(), _>(error),
@@ -246,7 +246,7 @@ async fn exchange(
     }
 }
 
-/// Copies bytes until the end of the stream, as the current mode allows.
+/// Copies bytes until the stream ends. Pauses while the proxy is stalled, and fails if connections are cut.
 async fn pass(
     mut from: OwnedReadHalf,
     to: &mut OwnedWriteHalf,
@@ -266,7 +266,7 @@ async fn pass(
     }
 }
 
-/// Waits until the proxy is no longer stalled, and fails if it is cut.
+/// Waits until the proxy is no longer stalled. Fails if connections are cut.
 async fn open(mode: &watch::Receiver<Mode>) -> Result<()> {
     let mut mode = mode.clone();
     let mode = *mode.wait_for(|mode| *mode != Mode::Stalled).await?;

@@ -1,7 +1,7 @@
-//! Three masters, each in a network namespace of its own, joined by a bridge whose links can be cut.
+//! Three masters, each in its own network namespace, joined by a bridge whose links can be cut.
 //!
-//! The bridge is in a fourth namespace, with the agent. The calling thread moves there too, so that its sockets and the
-//! programs that it starts reach the masters. It must therefore run a single-threaded runtime.
+//! The bridge and the agent are in a fourth namespace. The calling thread also moves into that namespace, so that its
+//! sockets and child processes can reach the masters. The caller must therefore use a single-threaded runtime.
 
 use std::fs::{self, File};
 use std::io::Write as _;
@@ -28,17 +28,17 @@ pub const MASTERS: [usize; 3] = [1, 2, 3];
 pub const PATIENCE: Duration = Duration::from_secs(60);
 const ZK: &str = "zk://192.0.2.1:2181,192.0.2.2:2181,192.0.2.3:2181/mesos";
 
-/// The machines and their processes, which end when this is dropped.
+/// A three-master cluster on simulated machines. Dropping it stops all its processes.
 #[derive(Debug)]
 pub struct Ensemble {
-    /// By master number; the agent is at 0.
+    /// Indexed by master number; index 0 is the agent.
     processes: [Option<Child>; 4],
     machines: Vec<OwnMachine>,
-    /// The namespace that the thread came from.
+    /// The calling thread's original network namespace.
     home: File,
 }
 
-/// The master that holds each leadership.
+/// Which masters currently lead Raft, Mesos and Marathon.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Leaders {
     pub raft: usize,
@@ -46,12 +46,12 @@ pub struct Leaders {
     pub marathon: usize,
 }
 
-/// `HOST:PORT` on a master.
+/// The `HOST:PORT` address of the given port on a master.
 pub fn address(master: usize, port: u16) -> String {
     format!("192.0.2.{master}:{port}")
 }
 
-/// The master after this one.
+/// The number of the next master, wrapping around after the last.
 pub const fn next(master: usize) -> usize {
     master % 3 + 1
 }
@@ -72,7 +72,7 @@ pub async fn ask(
     serde_json::from_str(&answer).with_context(|| format!("{method} {path} returned {answer}"))
 }
 
-/// Like [`ask`], for a read.
+/// Sends a GET request using [`ask`].
 pub async fn get(master: usize, port: u16, path: &str) -> Result<Value> {
     ask(master, port, "GET", path, &Value::Null).await
 }
@@ -133,12 +133,13 @@ impl Ensemble {
         Ok(ensemble)
     }
 
-    /// The machine of the given master, or of the agent for 0. A master's node is named `node`.
+    /// The machine that runs master `number`, or the agent if `number` is 0. A master's work folder and log are named
+    /// `node`.
     pub fn machine(&self, number: usize) -> &OwnMachine {
         &self.machines[number]
     }
 
-    /// Chooses the program that a machine's node runs from its next start on.
+    /// Sets the binary for a machine's node, taking effect at the next start.
     pub fn install(&mut self, number: usize, program: &Path) {
         self.machines[number].install(program);
     }
@@ -201,7 +202,7 @@ impl Ensemble {
     /// Waits until a master has exited, and returns its log.
     pub async fn exited(&mut self, master: usize) -> Result<String> {
         if let Some(mut process) = self.processes[master].take() {
-            // Waiting on the child would close its stdin, which tells a node to stop.
+            // Take stdin first: `wait` would otherwise close it, and a node shuts down when its stdin closes.
             let _input = process.stdin.take();
             timeout(PATIENCE, process.wait()).await.with_context(|| self.logs())??;
         }
@@ -294,7 +295,7 @@ pub enum Fault {
     Pause,
     /// The master is cut off in both directions.
     CutLink,
-    /// Its packets to the other masters are dropped. Clients and the agent can still reach it.
+    /// The master's packets to the other masters are dropped. Clients and the agent can still reach it.
     MuteTowardsMasters,
     StallDisk,
 }
@@ -310,7 +311,7 @@ impl Fault {
     ];
 }
 
-/// The name of a machine's node, which is also that of its folder and its log.
+/// The name of the node on a machine, which is also used for the node's work folder and log.
 const fn name(machine: usize) -> &'static str {
     if machine == 0 { "agent-1" } else { "node" }
 }

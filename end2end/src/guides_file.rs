@@ -1,5 +1,5 @@
-//! `/mnt/test`, the only host file that the guide uses. A test that runs the guide's shell task unchanged must first
-//! acquire exclusive use of this file.
+//! Guards `/mnt/test`, the only host file that the deployment guide uses. A test that runs the guide's shell task
+//! unchanged must first acquire exclusive use of this file.
 
 use std::{
     fs::{self, File},

@@ -1,8 +1,8 @@
-//! Checks that the history of one register is linearizable, if no value is written twice.
+//! Checks that the history of one register is linearizable. Assumes that no value is written twice.
 //!
 //! A write and the reads of its value form a group. If one operation in a group ends before another begins, the
 //! register held that value throughout the gap. A history is linearizable if and only if no read precedes its write and
-//! no two groups must each precede the other.
+//! there are no two groups that would each have to come before the other.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -53,7 +53,7 @@ pub fn check(history: &[Operation]) -> Result<(), String> {
 mod tests {
     use super::*;
 
-    /// Tries every order that respects real time.
+    /// Brute-force check: tries every ordering of the operations that is consistent with their start and end times.
     fn has_an_order(left: &[Operation], value: Option<u64>) -> bool {
         left.is_empty()
             || left.iter().enumerate().any(|(index, next)| {

@@ -34,8 +34,7 @@ pub struct OwnEngine {
 }
 
 impl OwnEngine {
-    /// Starts an engine with `flags` in addition to those that isolate it, and copies `image` from the machine's
-    /// engine.
+    /// Starts an isolated Docker Engine with the extra `flags`, and copies `image` into it from the host's engine.
     pub async fn start(flags: &[&str], image: &str) -> Result<Self> {
         let namespace = Command::new("unshare")
             .args(["--net", "sh", "-c", "ip link set lo up && echo up && exec sleep infinity"])
@@ -62,8 +61,8 @@ impl OwnEngine {
     /// Starts the engine with its existing data.
     pub async fn run(&mut self) -> Result<()> {
         ensure!(self.daemon.is_none(), "the engine is already running");
-        // A killed engine leaves this file behind. If its process id is in use again, the next engine would refuse to
-        // start.
+        // A killed engine leaves its PID file behind. If another process has reused that PID, the next engine would
+        // refuse to start.
         let _not_there = fs::remove_file(self.file("docker.pid"));
         let log = fs::OpenOptions::new().create(true).append(true).open(self.file("log"))?;
         let pid = self.namespace.id().context("the network namespace is gone")?;
@@ -96,8 +95,8 @@ impl OwnEngine {
     /// Kills the engine's process and its containerd.
     pub async fn kill(&mut self) -> Result<()> {
         self.signal("-KILL").await?;
-        // containerd dies with the engine. But if nobody reaps the process, its id stays in use, and the next engine
-        // would wait for it.
+        // Remove containerd's PID file. containerd dies with the engine, but its PID exists until the process is
+        // reaped, and the next engine would read the file and wait for that PID to disappear.
         let helper = self.file("exec/containerd/containerd.pid");
         let pid = fs::read_to_string(&helper)
             .context("could not read the process id of the engine's containerd")?;
@@ -173,7 +172,7 @@ impl Drop for OwnEngine {
         quiet(std::process::Command::new("sh").args(["-c", script, "sh", &self.host()]));
         if let Some(pid) = self.daemon.as_ref().and_then(Child::id) {
             quiet(std::process::Command::new("kill").args(["-TERM", &pid.to_string()]));
-            // Wait for the engine, which unmounts its own mounts on exit.
+            // Wait for the engine to exit, because it unmounts its own mounts as it shuts down.
             let wait = format!(
                 "while kill -0 {pid} && ! grep -q 'State:.Z' /proc/{pid}/status; do sleep 0.1; done"
             );

@@ -1,6 +1,6 @@
-//! Simulates another machine: a network namespace with addresses that are not loopback, and nodes that run in it.
+//! Simulates another machine: a network namespace with non-loopback addresses, in which nodes can run.
 //!
-//! The addresses belong to the namespace's loopback device, so packets to them never leave the machine.
+//! The addresses are assigned to the namespace's loopback device, so packets sent to them never leave the host.
 
 use std::{
     fs,
@@ -21,7 +21,7 @@ use crate::{cluster, waiting::until};
 /// How long to wait for a node to reach an expected state.
 pub const PATIENCE: Duration = Duration::from_secs(30);
 
-/// A network namespace. It exists as long as the standard input of its holder process is open.
+/// A simulated machine. A helper process keeps its network namespace alive until that process's stdin is closed.
 #[derive(Debug)]
 pub struct OwnMachine {
     _holder: Child,
@@ -82,12 +82,12 @@ impl OwnMachine {
         command
     }
 
-    /// Path for a file of the test.
+    /// Path of the file `name` in this machine's temporary folder.
     pub fn path(&self, name: &str) -> PathBuf {
         self.folder.path().join(name)
     }
 
-    /// Starts a node with its own work folder. It stops with the test, and its log is in `NAME.log`.
+    /// Starts a node with its own work folder. The node logs to `NAME.log` and stops when the test ends.
     pub fn node(&self, name: &str, program: &Path, words: &[&str]) -> Result<Child> {
         let log = fs::File::create(self.path(&format!("{name}.log")))?;
         let mut command = self.command(program);

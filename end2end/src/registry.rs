@@ -1,5 +1,4 @@
-//! A Docker registry on loopback with a proxy in front of it that can slow down the download of image layers or stop it
-//! in the middle.
+//! A Docker registry on loopback, behind a proxy that can throttle image layer downloads or stall them partway through.
 //!
 //! The registry is Debian's `docker-registry` with its own data folder. Docker accepts registries on loopback without
 //! TLS. Images are pushed directly to the registry and pulled through the proxy.
@@ -34,7 +33,7 @@ pub const PASSWORD: &str = "correct horse";
 /// The user's line in the registry's htpasswd file: the bcrypt hash of the password, with the lowest cost.
 const PASSWORD_LINE: &str = "puller:$2y$05$EkidenEkidenEkidenEki.MLlgdIME70ynuldWZ6q3UyzTq0VggIu\n";
 
-/// A registry with its proxy. Dropping it stops both and removes the images that it pushed from the Docker Engine.
+/// A registry with its proxy. Dropping it stops both and removes the registry's images from the Docker Engine.
 #[derive(Debug)]
 pub struct Registry {
     port: u16,
@@ -116,7 +115,7 @@ impl Registry {
     }
 
     /// Builds an image from busybox and a layer with random content, pushes it, and removes it from the Docker Engine.
-    /// Returns its name for pulls.
+    /// Returns the name by which the image can be pulled.
     pub async fn push(&mut self, name: &str) -> Result<String> {
         let mut random = vec![0; LAYER];
         tokio::fs::File::open("/dev/urandom").await?.read_exact(&mut random).await?;
@@ -140,17 +139,17 @@ impl Registry {
         Ok(self.image(name))
     }
 
-    /// From now on, downloads of layers stop in the middle until [`Self::open`] is called.
+    /// Makes layer downloads stall partway through, until [`Self::open`] is called.
     pub fn close(&self) {
         self.gate.set(Pace::Closed);
     }
 
-    /// From now on, layers are downloaded at most at this rate.
+    /// Limits layer downloads to the given rate.
     pub fn slow_down(&self, bytes_per_second: usize) {
         self.gate.set(Pace::Slow(bytes_per_second));
     }
 
-    /// Lifts all restrictions and continues downloads that were stopped.
+    /// Lifts all restrictions and resumes stalled downloads.
     pub fn open(&self) {
         self.gate.set(Pace::Free);
     }
@@ -160,7 +159,7 @@ impl Registry {
         self.gate.manifests()
     }
 
-    /// Waits until at least `layers` downloads have been stopped so far.
+    /// Waits until the proxy has stalled at least `layers` downloads in total.
     pub async fn has_stopped(&self, layers: usize) -> Result<()> {
         self.gate.has_stopped(layers, START).await
     }

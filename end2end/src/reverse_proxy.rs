@@ -35,7 +35,7 @@ pub struct ReverseProxy {
 }
 
 impl ReverseProxy {
-    /// Starts a proxy on a free port of `address`, which belongs to the test, for `server`, given as `host:port`.
+    /// Starts a proxy that forwards to `server` (`host:port`). It listens on a free port of the test's own `address`.
     pub async fn start(address: Ipv4Addr, server: &str) -> Result<Self> {
         let listener = TcpListener::bind((address, 0)).await?;
         let address = listener.local_addr()?;

@@ -47,7 +47,7 @@ fn walk(at: &str, golden: &Value, found: &Value, differences: &mut Vec<String>) 
                 walk(&format!("{at}[{index}]"), value, found, differences);
             }
         }
-        // To every client 1 and 1.0 are the same number.
+        // Clients do not distinguish between 1 and 1.0.
         (Value::Number(wanted), Value::Number(have)) if wanted.as_f64() == have.as_f64() => {}
         _ if golden == found => {}
         _ => differences.push(format!("{at}: {found} instead of {golden}")),

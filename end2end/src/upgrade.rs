@@ -1,7 +1,7 @@
-//! A rolling upgrade under load, from an earlier program to the one under test.
+//! A rolling upgrade under load, from an earlier build to the build under test.
 //!
-//! After every step the writes pause and the backups of all masters are compared. Each master encodes a backup from its
-//! own state, so equal bytes show that both versions derived the same state from the log.
+//! After every step, writes are paused and backups from all masters are compared. Each master encodes its backup from
+//! its own state, so identical backups show that both versions derived the same state from the log.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
@@ -23,14 +23,14 @@ use crate::zookeeper::four_letters;
 
 /// The number of the agent's machine.
 const AGENT: usize = 0;
-/// Tasks are real commands, so that they have to outlive the agent.
+/// Run tasks as real processes, so that the test checks that they survive the agent's restart.
 const CONTAINERIZER: &str = "mesos";
 const INSTANCES: usize = 3;
 /// Shortest time between two writes.
 const PACE: Duration = Duration::from_millis(10);
 
-/// Upgrades three masters and an agent one at a time, and returns the number of acknowledged writes. At least `writes`
-/// are acknowledged before each node stops, while it is down, and after it is back.
+/// Upgrades three masters and an agent one at a time, and returns the number of acknowledged writes. `writes` is the
+/// minimum for each phase: before a node stops, while it is down, and after it is back.
 pub async fn from(earlier: &Path, writes: usize) -> Result<usize> {
     let mut cluster = Ensemble::prepare().await?;
     let later = cluster.machine(AGENT).program().to_owned();
@@ -43,7 +43,8 @@ pub async fn from(earlier: &Path, writes: usize) -> Result<usize> {
     for (step, number, program, fault) in [
         ("upgrading the first follower", next(leader), later.as_path(), Fault::Stop),
         ("upgrading the second follower", next(next(leader)), later.as_path(), Fault::Stop),
-        // While it is down, only upgraded masters can lead, so it has to catch up on entries that they have written.
+        // While the last old master is down, an upgraded master leads. The old master must then catch up on log entries
+        // written by the new version.
         ("restarting the last earlier master", leader, earlier, Fault::Kill),
         ("upgrading the last master", leader, later.as_path(), Fault::Stop),
         ("upgrading the agent", AGENT, later.as_path(), Fault::Stop),
@@ -69,7 +70,7 @@ async fn restart(cluster: &mut Ensemble, number: usize, fault: Fault, load: &Loa
     load.advanced().await
 }
 
-/// A stream of writes through all masters in turn. Each creates an app, so that none can hide the loss of another.
+/// Continuous writes through all masters in turn. Each write creates a separate app, so every lost write is noticed.
 #[derive(Default)]
 struct Load {
     per_phase: usize,
@@ -97,7 +98,7 @@ impl Load {
         }
     }
 
-    /// Waits until the writes of one more phase are acknowledged.
+    /// Waits until the minimum number of writes for one upgrade phase has been acknowledged.
     async fn advanced(&self) -> Result<()> {
         let goal = self.acknowledged.borrow().len() + self.per_phase;
         until(&format!("{goal} writes are acknowledged"), PATIENCE, async || {
@@ -109,7 +110,8 @@ impl Load {
     }
 }
 
-/// A backup, split at the end of its first frame. `server/coordination/src/snapshot/format.rs` describes the layout.
+/// A backup, split into its first frame and the rest. `server/coordination/src/snapshot/format.rs` describes the
+/// layout.
 struct Backup {
     position: Vec<u8>,
     state: Vec<u8>,
@@ -157,7 +159,7 @@ async fn compare_states() -> Result<()> {
 }
 
 async fn check_outcome(acknowledged: &BTreeSet<String>, tasks: &BTreeSet<String>) -> Result<()> {
-    // Once the upgraded agent runs new tasks, it has also reported what became of the old ones.
+    // Launch an app as a barrier: once its tasks run, the upgraded agent has also reported the state of its old tasks.
     launch("after").await?;
     let now = running("before").await?;
     ensure!(now == *tasks, "the tasks were {tasks:?} and are now {now:?}");

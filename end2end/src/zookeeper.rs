@@ -26,14 +26,14 @@ pub const PATIENCE: Duration = Duration::from_secs(60);
 pub const QUICK_JVM: [&str; 3] = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx512m"];
 
 const CONFIG: &str = "etc/zookeeper/conf/zoo.cfg";
-/// The second archive gives the server a log; Debian's package has no logging backend.
+/// The second JAR enables logging, because Debian's package has no logging backend.
 const CLASS_PATH: &str = "/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar";
 const APACHE_SETTINGS: [&str; 5] = [
     "initLimit=10",
     "syncLimit=5",
     "4lw.commands.whitelist=*",
     "extendedTypesEnabled=true",
-    // It would take Marathon's port on every address.
+    // Disable Apache's admin server, which would bind Marathon's port, 8080, on every address.
     "admin.enableServer=false",
 ];
 
@@ -44,7 +44,7 @@ pub enum Kind {
     Ekiden,
 }
 
-/// The servers of one ensemble, counted from 0. They are killed when this is dropped.
+/// The servers of one ensemble, indexed from 0. They are killed on drop.
 #[derive(Debug)]
 pub struct Servers {
     kind: Kind,
@@ -57,10 +57,10 @@ pub struct Servers {
     _network: Network,
 }
 
-/// What [`Servers::start_with`] starts.
+/// Options for [`Servers::start_with`].
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Options<'a> {
-    /// How many of the servers are observers. They come last.
+    /// Number of servers that are observers. Observers get the highest indexes.
     pub observers: usize,
     /// More lines for `zoo.cfg`.
     pub settings: &'a [&'a str],
@@ -69,7 +69,7 @@ pub struct Options<'a> {
 }
 
 impl Servers {
-    /// Starts `count` servers with more lines in `zoo.cfg`, and waits until all of them serve.
+    /// Starts `count` servers with `settings` appended to `zoo.cfg`, and waits until all of them serve requests.
     pub async fn start(kind: Kind, count: usize, settings: &[&str]) -> Result<Self> {
         let arguments: &[&str] = if kind == Kind::Apache { &QUICK_JVM } else { &[] };
         Self::start_with(kind, count, Options { observers: 0, settings, arguments }).await
@@ -86,7 +86,7 @@ impl Servers {
         let program = match kind {
             Kind::Ekiden => cluster::program()?,
             Kind::Apache => {
-                // Apache reads these from system properties only.
+                // Apache reads `jute.*` and `znode.*` settings only from system properties.
                 let properties = options
                     .settings
                     .iter()
@@ -147,7 +147,7 @@ impl Servers {
         (0..self.addresses.len()).map(tail).collect()
     }
 
-    /// The mode that a server reports, such as `leader`. Fails unless it serves.
+    /// The mode that a server reports, such as `leader`. Fails if the server is not serving requests.
     pub async fn mode(&self, index: usize) -> Result<String> {
         // Apache may never answer on a connection that it accepted while starting.
         let answer =
@@ -156,7 +156,7 @@ impl Servers {
         Ok(mode.with_context(|| format!("server {index} answers `{answer}`"))?.to_owned())
     }
 
-    /// Sends SIGKILL to a server, if it is running, and waits for its end.
+    /// Sends SIGKILL to a server, if it is running, and waits for it to exit.
     pub async fn kill(&mut self, index: usize) -> Result<()> {
         if let Some(mut process) = self.processes[index].take() {
             process.kill()?;
@@ -165,7 +165,7 @@ impl Servers {
         Ok(())
     }
 
-    /// Kills a server and starts it with its data. If a quorum is then running, waits until it serves.
+    /// Kills a server and restarts it with its existing data. If a quorum is running, waits until the server is ready.
     pub async fn restart(&mut self, index: usize) -> Result<()> {
         self.kill(index).await?;
         self.launch(index)?;
@@ -209,7 +209,7 @@ impl Servers {
                 lines.extend(APACHE_SETTINGS.map(str::to_owned));
             }
             Kind::Ekiden => {
-                // Ekiden looks for it below its configuration root.
+                // Ekiden resolves `dataDir` relative to its configuration root.
                 lines.push("dataDir=/data".to_owned());
                 File::options()
                     .write(true)
@@ -264,7 +264,7 @@ impl Drop for Servers {
     }
 }
 
-/// Sends a four-letter word and returns the answer.
+/// Sends a ZooKeeper four-letter command, such as `ruok`, and returns the response.
 pub async fn four_letters(address: SocketAddr, word: &str) -> Result<String> {
     let exchange = async {
         let mut stream = TcpStream::connect(address).await?;

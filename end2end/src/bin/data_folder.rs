@@ -1,5 +1,5 @@
-//! `cargo xtask data-folder NAME`: saves the data folder of a cluster of this build, so that a test can start later
-//! builds on it.
+//! `cargo xtask data-folder NAME`: runs a cluster with the current build and saves its data folder as a fixture, to
+//! test that future builds can still read it.
 
 use anyhow::{Context, Result};
 use end2end::data_folders;

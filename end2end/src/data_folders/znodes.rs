@@ -1,4 +1,4 @@
-//! The nodes of ZooKeeper clients in a data folder.
+//! Creates and reads back the client-created znodes in a data folder fixture.
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
-//! Agents that crash, failing engines and lost machines: no task may be lost or run twice, and other containers must
-//! not be touched.
+//! Agent crashes, Docker Engine failures and lost machines: no task may be lost or run twice, and unrelated containers
+//! must not be touched.
 //!
 //! Task starts are counted through the Docker Engine and through a marker file in the sandbox. Each container appends a
 //! line to that file when it starts.
@@ -73,7 +73,7 @@ fn sandboxes(cluster: &Cluster, agent: &str, id: &str) -> Vec<PathBuf> {
     found.into_iter().filter(of_app).collect()
 }
 
-/// How often containers of the app were started on that agent, according to their marker files.
+/// How many times the app's containers were started on `agent`, according to their marker files.
 fn starts(cluster: &Cluster, agent: &str, id: &str) -> usize {
     let marks = |sandbox: &PathBuf| fs::read_to_string(sandbox.join("marker")).unwrap_or_default();
     sandboxes(cluster, agent, id).iter().map(|sandbox| marks(sandbox).lines().count()).sum()

@@ -36,7 +36,7 @@ async fn the_guides_nginx_runs_is_read_scaled_and_destroyed_in_the_browser() -> 
     .await
 }
 
-/// Creates an app by pasting the guide's file in JSON mode.
+/// Creates an app by pasting a definition from the guide into the editor's JSON mode.
 async fn create(cluster: &Cluster, browser: &Browser, name: &str) -> Result<()> {
     browser.go(&cluster.marathon("/ui/apps")).await?;
     browser.find(&hook("btn-create-app")).await?;

@@ -118,7 +118,7 @@ async fn times_are_turned(cluster: &Cluster, browser: &Browser) -> Result<()> {
     is_live(browser).await?;
     browser.click(&time).await?;
     browser.text(&time, |text| text.len() == 24 && text.contains('T')).await?;
-    // The choice is kept on the next page.
+    // The chosen time format persists after navigating to another page.
     browser.go(&cluster.master("/ui/agents")).await?;
     browser.text(&format!("{} time", hook("table-agents")), |text| text.len() == 24).await?;
     Ok(())
@@ -174,7 +174,7 @@ async fn without_scripts_an_application_is_created_scaled_and_destroyed() -> Res
         // Afterwards the app's own page is shown.
         browser.find(&hook("tab-instances")).await?;
         cluster.settled("tomcat", 2).await?;
-        // Typing another name must not destroy the app.
+        // Typing the wrong name in the confirmation dialog must not destroy the app.
         browser.go(&cluster.marathon("/ui/apps/tomcat?modal=destroy")).await?;
         browser.type_into(&hook("dialog-input"), "nginx").await?;
         browser.click(&hook("dialog-confirm")).await?;

@@ -73,7 +73,7 @@ async fn refusals_have_the_originals_status_and_body() -> Result<()> {
     ])
     .await?;
     shape::compare(r#"{"message":"Invalid JSON","details":"<text>"}"#, &broken.expect(400)?)?;
-    // The guide prints this file with a comment after the image.
+    // In the deployment guide, this definition has a comment after the image name, which makes it invalid JSON.
     let printed = fs::read_to_string(fixture("guide/nginx.json"))?
         .replace("\"docker.io/nginx\",", "\"docker.io/nginx\",    #见docker images");
     let refused =

@@ -1,5 +1,5 @@
-//! A master and an agent configured as in the deployment guide: only by files below `/etc`, without flags for the
-//! cluster.
+//! A master and an agent configured as in the deployment guide: the cluster settings come only from files under `/etc`,
+//! not from command-line flags.
 
 use std::{fs, os::unix::fs::symlink, path::Path};
 
@@ -20,7 +20,7 @@ const MACHINES: [(&str, &str); 4] = [
     ("182.48.115.237", "192.0.2.11"),
 ];
 
-/// Copies the files of one of the guide's machines to `root`, with each line changed by `change`.
+/// Copies the configuration files of one of the guide's machines to `root`, passing each line through `change`.
 fn files(machine: &str, root: &Path, change: &dyn Fn(&str) -> Option<String>) -> Result<()> {
     let printed = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/guide").join(machine);
     copy(&printed, root, change)
@@ -46,7 +46,7 @@ fn with_our_addresses(line: &str) -> String {
     MACHINES.iter().fold(line.to_owned(), |line, (guides, ours)| line.replace(guides, ours))
 }
 
-/// Like [`with_our_addresses`], for a cluster whose only master is the first one.
+/// Like [`with_our_addresses`], but for a cluster that has only the guide's first master.
 fn with_one_master(line: &str) -> Option<String> {
     if line.starts_with("server.2") || line.starts_with("server.3") {
         return None;
@@ -65,7 +65,7 @@ async fn the_guides_files_start_a_master_and_an_agent() -> Result<()> {
     let logs = machine.path("logs");
     fs::write(on_master.join("etc/mesos-master/log_dir"), logs.display().to_string())?;
 
-    // Start the program under the names that the packages' services use.
+    // Run the binary as `mesos-master` and `mesos-slave`, the names that the packaged services use.
     let (mesos_master, mesos_slave) = (machine.path("mesos-master"), machine.path("mesos-slave"));
     symlink(machine.program(), &mesos_master)?;
     symlink(machine.program(), &mesos_slave)?;
@@ -95,7 +95,7 @@ async fn the_guides_files_start_a_master_and_an_agent() -> Result<()> {
     // agents.
     let secret = machine.path("master").join("cluster_secret").display().to_string();
     fs::write(on_slave.join("etc/mesos-slave/cluster_secret_file"), secret)?;
-    // An agent can register without a Docker Engine.
+    // Point the agent at a Docker socket that does not exist: it can register without a Docker Engine.
     let socket = machine.path("docker.sock").display().to_string();
     fs::write(on_slave.join("etc/mesos-slave/docker_socket"), socket)?;
     let _agent = machine.node("agent", &mesos_slave, &[&root(&on_slave)])?;

@@ -1,9 +1,9 @@
-//! The whole deployment guide, from the first container to the last, on three agents: in Chromium in both languages,
-//! and with `curl`.
+//! Follows the whole deployment guide on a cluster of three agents: in Chromium, once per console language, and again
+//! with `curl`.
 //!
 //! In the browser, the consoles are opened over plain HTTP with the host name that the guide gives to the master. The
-//! first app is pasted as printed, the others are typed into the form key by key. What the consoles show is compared
-//! with the APIs and the Docker Engine.
+//! first app definition is pasted exactly as the guide prints it; the others are typed into the form key by key. What
+//! the consoles show is compared with the APIs and the Docker Engine.
 
 mod form;
 mod log;
@@ -24,7 +24,7 @@ use serde_json::{Value, json};
 
 use self::log::Log;
 
-/// Generous, because containers may have to be created while other builds run on the machine.
+/// Timeout for waits. It is long because containers may have to be created while the machine is busy compiling.
 const PATIENCE: Duration = Duration::from_secs(60);
 /// The folder that the guide mounts into nginx.
 const PAGES: &str = "/opt/web/www";
@@ -70,7 +70,7 @@ async fn the_guides_whole_story_with_curl() -> Result<()> {
     Story { cluster: &cluster, browser: None }.tell().await
 }
 
-/// The cluster and, for the tests in the browser, the browser.
+/// The test's cluster, plus a browser if the test uses the consoles.
 struct Story<'a> {
     cluster: &'a Cluster,
     browser: Option<&'a Browser>,
@@ -84,7 +84,7 @@ impl Story<'_> {
         self.tomcat_is_scaled_as_far_as_the_agents_go().await.context("tomcat")?;
         self.the_volume_shows_the_hosts_folder().await.context("nginx-volume")?;
         self.destroy("nginx").await?;
-        // One of tomcat's random ports could be the fixed port of the next app.
+        // Destroy tomcat first: one of its random ports could collide with the next app's fixed port.
         self.destroy("tomcat").await?;
         self.the_fixed_port_is_on_every_agent().await.context("nginx-fixed-port")?;
         self.destroy("nginx").await?;
@@ -136,7 +136,7 @@ impl Story<'_> {
         self.logs_are_seen_and_downloaded("tomcat", "stderr", "Server startup").await
     }
 
-    /// The volume is a folder of the host, so a page is missing until the test writes it there.
+    /// Checks that nginx serves the mounted host folder: a page is missing until the test writes it on the host.
     async fn the_volume_shows_the_hosts_folder(&self) -> Result<()> {
         self.create("nginx-volume", "nginx").await?;
         self.cluster.settled("nginx", 1).await?;
@@ -209,7 +209,7 @@ impl Story<'_> {
         self.submit(browser, app).await
     }
 
-    /// Pastes the guide's first file as printed, comment included, and checks that the form shows the same values.
+    /// Pastes the guide's first app definition verbatim, with its comment, and checks that the form shows its values.
     async fn create_from_the_printed_text(&self) -> Result<()> {
         let Some(browser) = self.browser else { return self.create("nginx", "nginx").await };
         self.open_new_application(browser).await?;
@@ -299,7 +299,8 @@ impl Story<'_> {
         Ok(())
     }
 
-    /// Three agents can run three instances. The queue and the page must say why the fourth is waiting.
+    /// Checks that the launch queue and the console explain why the fourth instance is waiting: a constraint allows
+    /// only three instances on the three agents.
     async fn is_told_why_the_fourth_waits(&self) -> Result<()> {
         until("the queue has the reason", PATIENCE, async || {
             let running = self.cluster.app("tomcat").await?["tasksRunning"].clone();
@@ -407,12 +408,12 @@ impl Story<'_> {
     }
 }
 
-/// A page in the guide's folder, which is removed when this value is dropped.
+/// An HTML file in the folder that nginx serves. The file is deleted on drop.
 struct Page(String);
 
 impl Page {
     fn write(name: &str, text: &str) -> Result<Self> {
-        // Docker has created the folder.
+        // The folder already exists, because Docker created it when mounting the volume.
         let path = format!("{PAGES}/{name}");
         fs::write(&path, text).with_context(|| format!("could not write {path}"))?;
         Ok(Self(path))

@@ -160,8 +160,8 @@ async fn an_upgrade_waits_until_the_new_instance_says_that_it_is_ready() -> Resu
     Ok(())
 }
 
-/// An app that serves its sandbox, with a health check and a plain check for the same file. It is never killed for
-/// failing health checks.
+/// An app that serves its sandbox over HTTP. Both its health check and its informational `check` test the same file.
+/// The task is never killed for failing the health check.
 fn kept() -> Value {
     let health = json!({"path": "/good", "maxConsecutiveFailures": 0, "gracePeriodSeconds": 0});
     json!({"id": "/kept", "cpus": 0.1, "mem": 32, "portDefinitions": [{"port": 0}],
@@ -183,7 +183,7 @@ async fn the_console_shows_health_going_and_coming_back() -> Result<()> {
     Browser::read("health", Reader::ENGLISH, async |browser| {
         browser.go(&cluster.marathon("/ui/apps")).await?;
         let bar = format!("{} {}", row("/kept"), hook("health-bar"));
-        // The label for screen readers, and the coloured segment of the bar.
+        // Checks both the health bar's screen reader label and its coloured segment.
         let shows = async |word: &str, part: &str| {
             browser.attribute(&bar, "aria-label", &format!("1 {word}"), LIMIT).await?;
             browser.find(&format!("{bar} i.{part}:only-child")).await

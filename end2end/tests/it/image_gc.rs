@@ -59,7 +59,7 @@ async fn under_pressure_only_images_go_that_the_agent_pulled_and_nobody_needs() 
     let mut registry = Registry::start().await?;
     let mut cluster = Cluster::prepare(2, &[])?;
     let excluded = registry.push("excluded").await?;
-    // No disk has this much free space, so image collection is always triggered.
+    // A headroom of 1.0 demands a completely empty disk, so image collection is always triggered.
     let config = json!({"image_disk_headroom": 1.0, "image_disk_watch_interval": {"nanoseconds": 500_000_000},
         "excluded_images": [{"type": "DOCKER", "docker": {"name": excluded}}]});
     cluster.set("MESOS_IMAGE_GC_CONFIG", &config.to_string());
@@ -82,7 +82,7 @@ async fn under_pressure_only_images_go_that_the_agent_pulled_and_nobody_needs() 
     ] {
         run(&cluster, id, image, 1).await?;
     }
-    // `named` gets a second tag from outside, and the other agent runs `shared`, which it has not pulled itself.
+    // Give `named` a second tag by hand, and run `shared` on the agent that did not pull it.
     let own_name = format!("ekiden-test/named-{}", std::process::id());
     docker(&["tag", &named, &own_name]).await?;
     run(&cluster, "also", &shared, 2).await?;
@@ -93,7 +93,8 @@ async fn under_pressure_only_images_go_that_the_agent_pulled_and_nobody_needs() 
         no_container_of(image).await?;
     }
     end(&cluster, "unneeded").await?;
-    // `unneeded` was used last, so the agent has already considered the others when it removes this one.
+    // The agent removes the least recently used images first, and `unneeded` was used last. Once it is gone, the agent
+    // has therefore considered all the other images.
     goes(&unneeded).await?;
     for image in [&excluded, &by_hand, &named, &shared] {
         ensure!(is_there(image).await, "{image} was removed");

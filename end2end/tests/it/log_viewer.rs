@@ -22,7 +22,7 @@ mod folders;
 mod huge;
 
 const PATIENCE: Duration = Duration::from_secs(30);
-/// Number of bytes at the end of a file that a page loads first.
+/// Number of bytes that the log viewer initially loads from the end of a file.
 const WINDOW: usize = 32_768;
 
 /// A sandbox with files that the test writes.
@@ -177,7 +177,7 @@ async fn a_chinese_log_is_followed_searched_and_coloured_in_both_consoles() -> R
     Ok(())
 }
 
-/// Lines appear as soon as they are written, even if a write ends in the middle of a character.
+/// Checks that lines appear as soon as they are written, even if a write ends in the middle of a character.
 async fn it_is_followed(sandbox: &Sandbox, browser: &Browser, name: &str) -> Result<()> {
     follows(browser, true).await?;
     let line = "新行结束\n".as_bytes();
@@ -224,7 +224,8 @@ async fn it_is_coloured(sandbox: &Sandbox, browser: &Browser, name: &str) -> Res
         ground[0] == row[0] && ground[1] != row[1],
         "the highlighted text has {ground}, the row {row}"
     );
-    // Colours of the dark theme: `--danger-tint`, and `--well` on `--ok`.
+    // The expected values are the dark theme's CSS variables: `--danger-tint` for the highlighted background, and
+    // `--well` on `--ok` for the inverse text.
     ensure!(ground[1] == "rgb(61, 26, 32)", "the highlighted text has {ground}");
     ensure!(
         inverse == json!(["rgb(22, 26, 34)", "rgb(61, 214, 140)"]),
@@ -237,7 +238,7 @@ async fn it_is_searched(sandbox: &Sandbox, browser: &Browser, name: &str) -> Res
     sandbox.append(name, "needle 针 one\nNEEDLE 针 two\n".as_bytes())?;
     shows(browser, "针 two").await?;
     browser.paste(&hook("log-search"), "needle 针").await?;
-    // The `+` means that the unloaded part may contain more matches.
+    // The `+` means that there may be more matches in the part of the file that is not loaded yet.
     browser.text(".log .hits", |text| text == "2 / 2+").await.context("the last match")?;
     follows(browser, false).await?;
     is_at(browser, "NEEDLE 针").await?;
@@ -256,7 +257,7 @@ async fn it_is_searched(sandbox: &Sandbox, browser: &Browser, name: &str) -> Res
     hunt_says(browser, "整个文件中没有匹配。").await?;
     browser.paste(&hook("log-search"), "").await?;
     browser.gone(&hook("log-hunt"), PATIENCE).await?;
-    // From where the search ended, scrolling down loads the rest of the file, and following resumes at the end.
+    // Scrolling down from the match loads the rest of the file. At the end, the viewer follows new output again.
     until("the end is reached and followed", PATIENCE, async || {
         scroll(browser, "lines.scrollHeight").await?;
         follows_now(browser, true).await
@@ -312,7 +313,7 @@ async fn it_is_read_backwards(browser: &Browser) -> Result<()> {
     let lines =
         number(browser, "return document.querySelectorAll('.log .lines p').length;").await?;
     ensure!(lines > 1_500.0, "{lines} lines");
-    // Back at the end, following resumes.
+    // After scrolling back to the end of the file, the viewer follows new output again.
     until("the end is reached and followed", PATIENCE, async || {
         scroll(browser, "lines.scrollHeight").await?;
         follows(browser, true).await
@@ -350,7 +351,8 @@ async fn a_binary_file_is_downloaded_as_it_is_and_looked_at_without_harm() -> Re
         huge::fetched(&saved, &[&url], &sandbox).await?;
         ensure!(fs::read(&saved)? == bytes, "{base} returns different bytes");
     }
-    // Positions in the returned text must match byte offsets in the file, whatever the file contains.
+    // Even for binary content, each chunk's text must be as long as the bytes that it covers, because clients add its
+    // length to the offset of their next request.
     for base in &sandbox.bases()[1..] {
         let mut at = 0;
         while at < bytes.len() as u64 {

@@ -47,7 +47,7 @@ async fn instances_are_killed_and_the_deployment_is_found_again() -> Result<()> 
     post(&cluster, "/shop/web", "echo ready; sleep 1000", 3).await?;
     let before = ids(&cluster.settled("shop/web", 3).await?);
     Browser::read("operations", Reader::ENGLISH, async |browser| {
-        // From the list to the app: open its group, then click its status, as in the guide.
+        // Navigate from the app list to the app as the guide does: open the app's group, then click the app's status.
         browser.go(&cluster.marathon("/ui/apps")).await?;
         is_live(browser).await?;
         browser.mark().await?;
@@ -70,7 +70,7 @@ async fn instances_are_killed_and_the_deployment_is_found_again() -> Result<()> 
         let listed = format!("{} {}", hook("table-ended"), hook("cell-changes"));
         browser.text(&listed, |text| text.contains("instances 3 → 2")).await?;
 
-        // The page of a task that was killed, and the page and the sandbox of one that is running.
+        // Check the page of a killed task, then the page and the sandbox of a running task.
         let page = cluster.marathon(&format!("/ui/apps/shop/web/-/tasks/{}", before[0]));
         browser.still_marked().await?;
         browser.go(&page).await?;
@@ -110,7 +110,7 @@ async fn an_application_that_fails_says_why_where_one_looks_first() -> Result<()
         browser.text(&cause("/sick"), |text| text.contains("health check")).await?;
         browser.go(&cluster.marathon("/ui/apps/broken")).await?;
         browser.text(&hook("trouble"), |text| of_broken(text) && text.contains("Attempt ")).await?;
-        // The task is killed again and again. The page says so even while the next task is starting.
+        // The app's tasks keep getting killed. The debug page must report that even while the next task is starting.
         browser.go(&cluster.marathon("/ui/apps/sick/-/debug")).await?;
         browser.text(&hook("last-failure"), |text| text.contains("health check failed")).await?;
         browser.text(&hook("trouble"), |text| text.contains("Attempt ")).await?;
@@ -119,8 +119,9 @@ async fn an_application_that_fails_says_why_where_one_looks_first() -> Result<()
     .await
 }
 
-/// Under a host name and plain HTTP, as from another machine, browsers have no Web Locks API. Every tab then needs its
-/// own connection to the server, and a browser allows only six connections per server.
+/// Tabs normally share one event stream, coordinated through the Web Locks API. Browsers disable that API on pages
+/// loaded over plain HTTP from a host other than localhost, so each tab needs its own connection. All tabs must still
+/// load, although a browser allows only six connections per server.
 #[tokio::test]
 async fn many_tabs_by_plain_http_all_load() -> Result<()> {
     let mut cluster = Cluster::prepare(1, &["--containerizers=mesos"])?;
@@ -151,7 +152,7 @@ async fn many_tabs_by_plain_http_all_load() -> Result<()> {
     .await
 }
 
-/// A long command must not push the number of instances below the buttons at the end of the row.
+/// A long command must not push the instance count under the buttons at the end of the row, where it would be hidden.
 #[tokio::test]
 async fn the_list_shows_on_a_tablet_how_many_instances_run() -> Result<()> {
     let cluster = Cluster::start_with(1, &["--containerizers=mesos"]).await?;
@@ -201,7 +202,7 @@ async fn a_page_of_many_instances_is_a_page() -> Result<()> {
         browser.mark().await?;
         browser.click(&format!("{} a:last-child", hook("pager"))).await?;
         are(10).await?;
-        // Something changes elsewhere. The page asks for its data, and the server answers 304.
+        // Creating an unrelated app makes the page request its data again, and the server must answer 304.
         post(&cluster, "/elsewhere", "sleep 1000", 1).await?;
         let unsent = "return performance.getEntriesByType('resource').filter(one => one.responseStatus === 304).length;";
         until("a response has status 304", LIMIT, async || {

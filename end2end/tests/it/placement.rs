@@ -32,7 +32,7 @@ async fn an_app_that_no_agent_can_hold_waits_and_the_queue_says_why() -> Result<
     ensure!(item["app"]["id"] == "/huge" && item["count"] == 1, "{item}");
     ensure!(cluster.containers().await?.is_empty(), "something was started");
 
-    // With fewer CPUs it fits. The update has to override the waiting deployment.
+    // With fewer CPUs the app fits. The update has to override the waiting deployment.
     let url = cluster.marathon("/v2/apps/huge?force=true");
     send("PUT", &url, &json!({"cpus": 0.1})).await?.expect(200)?;
     cluster.settled("huge", 1).await?;

@@ -18,7 +18,7 @@ const LIMIT: Duration = Duration::from_secs(90);
 /// A small web server that serves the files of its sandbox on the task's port.
 const SERVER: &str = "echo fine > good; exec busybox httpd -f -p $HOST:$PORT0 -h .";
 
-/// Like [`SERVER`], but listens on loopback, which the agent's HTTP and TCP checks use for tasks on the host network.
+/// Like [`SERVER`], but listens on loopback, where the agent sends HTTP and TCP checks for tasks on the host network.
 fn local_server() -> String {
     SERVER.replace("$HOST:", "127.0.0.1:")
 }
@@ -41,7 +41,7 @@ fn app(id: &str, line: &str, check: Value) -> Value {
         "env": {"KEEP": "this"}, "portDefinitions": [{"port": 0}], "backoffSeconds": 1})
 }
 
-/// Adds members to the app, or replaces them.
+/// Merges the fields of `more` into the app definition, overwriting existing fields.
 fn with(mut app: Value, more: Value) -> Value {
     if let (Value::Object(app), Value::Object(more)) = (&mut app, more) {
         app.extend(more);
@@ -92,7 +92,7 @@ async fn a_command_that_turns_bad_is_replaced_whoever_asks_it() -> Result<()> {
         let name = task["id"].as_str().context("no task id")?;
         std::fs::remove_file(sandbox(&cluster, name)?.join("good"))?;
         let after = healthy(&cluster, id, &task["id"]).await?;
-        // The app reports the failed task, no matter who ran the check.
+        // The app's `lastTaskFailure` is set whether the agent or Marathon ran the health check.
         let failure = &after["lastTaskFailure"];
         ensure!(failure["taskId"] == task["id"], "{id}: {failure}");
     }
@@ -130,7 +130,7 @@ async fn a_check_that_hangs_counts_as_failed_and_leaves_nothing_behind() -> Resu
     cluster.idle().await?;
     commands::nothing_is_left(cluster.data()).await?;
     for pid in std::fs::read_to_string(&hung)?.lines() {
-        // The process id may have been reused.
+        // Check the command line, because another process may have reused the PID.
         let words = std::fs::read_to_string(Path::new("/proc").join(pid).join("cmdline"));
         let is_it = words.is_ok_and(|words| words.contains("98765"));
         ensure!(!is_it, "process {pid} of a check is still running");

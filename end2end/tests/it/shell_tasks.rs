@@ -18,14 +18,14 @@ use end2end::{
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-/// Number of tasks in the test with many of them.
+/// Number of tasks to launch in the test that runs many tasks at once.
 const MANY: u64 = 200;
 
 fn lines(file: &Path) -> usize {
     fs::read_to_string(file).map_or(0, |text| text.lines().count())
 }
 
-/// The guide's app, writing to another file and with a shorter sleep.
+/// The deployment guide's shell app, modified to write to `file` and to sleep for less time.
 fn guide_app(file: &Path) -> Result<Value> {
     let mut app: Value = serde_json::from_str(&fs::read_to_string(fixture("guide/basic-0.json"))?)?;
     let command = app["cmd"].as_str().context("no cmd")?;

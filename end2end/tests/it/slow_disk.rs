@@ -1,5 +1,5 @@
-//! The master's disk stalls for longer than agents tolerate a silent master. Changes must wait, everything else must
-//! keep working, and nothing may fail.
+//! The master's disk stalls for longer than the agents' timeout for a silent master. Writes must block until the disk
+//! recovers, everything else must keep working, and nothing may fail.
 
 use std::{
     fs,
@@ -23,7 +23,7 @@ const PATIENCE: Duration = Duration::from_secs(60);
 /// After 15 s of silence, agents look for another master, and the master declares agents lost.
 const LONGER_THAN_ANYBODY_WAITS: Duration = Duration::from_secs(17);
 
-/// Requests that must work without the disk.
+/// Sends read requests, which must succeed even while the master's disk is stalled.
 async fn reads(nodes: &Nodes) -> Result<()> {
     get(&nodes.mesos("/state")).await?.expect(200)?;
     let slaves = get(&nodes.mesos("/slaves")).await?.expect(200)?;
@@ -86,7 +86,7 @@ async fn on_a_disk_that_stands_still_changes_wait_and_nothing_breaks() -> Result
         ensure!(master.try_wait()?.is_none() && master.id() == process, "the master has exited");
         let state = get(&nodes.mesos("/state")).await?.expect(200)?;
         ensure!(state["id"] == leader["id"], "the master was elected again");
-        // Three running tasks, and one whose container was removed by hand.
+        // Expect four starts: the three running tasks, plus the task whose container the test removed.
         starts::check(&nodes, 4).await
     };
     let told: Result<()> = told.await;

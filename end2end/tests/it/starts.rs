@@ -16,7 +16,7 @@ const PATIENCE: Duration = Duration::from_secs(60);
 
 /// An app `/story` whose tasks record their start.
 pub(crate) fn app(instances: u32, version: &str) -> Value {
-    // The start is recorded before the task handles SIGTERM.
+    // The script records its start before it installs the SIGTERM handler.
     let story = "echo $MESOS_TASK_ID >> $MESOS_SANDBOX/started; trap 'exit 0' TERM; while :; do sleep 0.05; done";
     json!({
         "id": "/story", "cmd": story, "cpus": 0.01, "mem": 16, "instances": instances,

@@ -1,5 +1,5 @@
-//! What `cargo xtask up` guarantees: it prints both addresses, Ctrl-C stops everything, the next start finds the data
-//! again, and every missing requirement is reported in one sentence.
+//! Tests `cargo xtask up`: it prints both addresses, Ctrl-C stops everything, data survives a restart, and each missing
+//! prerequisite is reported in one sentence.
 
 use std::{fs, net::TcpListener, path::PathBuf, process::Stdio, time::Duration};
 

@@ -1,4 +1,4 @@
-//! `ekiden zk` as people and scripts use it, and an import from Apache ZooKeeper.
+//! Tests the `ekiden zk` command as users and scripts run it, including an import from Apache ZooKeeper.
 
 use std::{process::Stdio, time::Duration};
 
@@ -18,7 +18,7 @@ use zookeeper_client::{Acl, Acls, AuthId, Client, CreateMode, Permission};
 
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// The command with this value of `--server`.
+/// Runs `ekiden zk` with the wrapped string as its `--server` argument.
 struct Zk(String);
 
 impl Zk {
@@ -142,7 +142,7 @@ async fn each_server_that_does_not_answer_is_named_with_the_reason() -> Result<(
     contains(&text, &format!("{closed}: Connection refused"))
 }
 
-/// The parts share their servers, because Java is slow to start.
+/// Several scenarios run in one test and share their servers, because Apache ZooKeeper's JVM is slow to start.
 #[tokio::test]
 async fn a_tree_is_imported_from_apache_zookeeper() -> Result<()> {
     let apache = Servers::start(Kind::Apache, 1, &[]).await?;
@@ -194,7 +194,7 @@ async fn protected_nodes_keep_their_acls(old: &Zk, new: &Zk) -> Result<()> {
     from.set_acl("/safe", &shared, None).await?;
     new.fails(&anonymous, "masked as `digest:me:x").await?;
 
-    // This is what an interrupted import leaves behind.
+    // Simulate an interrupted import by creating a znode with the marker ACL that it would leave behind.
     new.run("create /safe --acl world:anyone:cdrwa,digest:ekiden-import:unfinished:r").await?;
     let import = format!("import zk://me:secret@{}/safe", old.0);
     new.says(&import, "3 created").await?;

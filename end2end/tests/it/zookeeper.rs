@@ -1,4 +1,5 @@
-//! Port 2181: clients cannot tell Ekiden from Apache ZooKeeper, and cannot harm Mesos or Marathon.
+//! Tests the ZooKeeper service on port 2181: clients cannot tell Ekiden from Apache ZooKeeper, and cannot harm Mesos or
+//! Marathon.
 
 mod bad_packets;
 mod ensembles;

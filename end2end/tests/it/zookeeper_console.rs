@@ -1,4 +1,4 @@
-//! The cluster console's ZooKeeper page, on a tree that a real client has filled.
+//! Tests the cluster console's ZooKeeper page with znodes created by a real client.
 
 use std::time::Duration;
 
@@ -127,7 +127,7 @@ async fn submit(browser: &Browser, field: &str, text: &str) -> Result<()> {
     .await
 }
 
-/// Takes a picture in each language, and checks that nothing sticks out sideways.
+/// Takes a screenshot in each language, and checks for horizontal overflow.
 async fn keep_pictures(browser: &Browser, page: &str, size: &str) -> Result<()> {
     let overflowing = "
         return [...document.querySelectorAll('.shell, .panel, .scroll, .bottom')]

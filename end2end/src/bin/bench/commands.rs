@@ -21,7 +21,7 @@ const COMMANDS: usize = 1_000;
 const FLOOR_CONTAINERS: usize = 100;
 const PARALLEL: usize = 8;
 
-/// Starts a thousand tasks with one app, measures the memory of their executors, and stops them.
+/// Launches an app with a thousand tasks, measures the memory use of their executors, and stops the tasks.
 pub(crate) async fn launches() -> Result<Vec<Row>> {
     let floor = runc(FLOOR_CONTAINERS).await?;
     let cluster = Cluster::start_with(1, &["--containerizers=mesos"]).await?;
@@ -88,7 +88,7 @@ struct Floor {
     ended: f64,
 }
 
-/// Starts and deletes containers of static busybox with `runc` alone.
+/// Starts and deletes static busybox containers directly with `runc`, as a baseline.
 async fn runc(count: usize) -> Result<Floor> {
     let folder = tempfile::TempDir::new()?;
     let bundle = folder.path().join("bundle");
@@ -135,7 +135,8 @@ async fn run(folder: &Path, words: &[&str]) -> Result<()> {
         .arg(folder.join("state"))
         .args(words)
         .stdin(Stdio::null())
-        // The container inherits these handles and would keep a pipe open.
+        // Discard the output instead of capturing it: the container inherits stdout and stderr, so pipes would stay
+        // open after `runc` exits.
         .stdout(Stdio::null())
         .stderr(Stdio::null())
         .status()

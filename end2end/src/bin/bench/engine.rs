@@ -39,7 +39,7 @@ impl Engine {
             .await
             .context("could not connect to the Docker Engine")?;
         let body = if body.is_null() { String::new() } else { body.to_string() };
-        // With HTTP/1.0 the engine does not send the response in chunks.
+        // Use HTTP/1.0, so that the engine does not use chunked encoding.
         let line = format!("{method} {VERSION}{path} HTTP/1.0");
         let (status, answer) = plain_http::send(stream, "docker", &line, &body).await?;
         let answer = String::from_utf8_lossy(&answer).into_owned();
@@ -47,7 +47,7 @@ impl Engine {
         Ok(answer)
     }
 
-    /// Subscribes to the events of containers that exit, from now on.
+    /// Subscribes to container exit events. Earlier exits are not reported.
     pub(crate) async fn ends(&self) -> Result<Ends> {
         let mut stream = UnixStream::connect(&self.socket).await?;
         let filters = "%7B%22type%22%3A%5B%22container%22%5D%2C%22event%22%3A%5B%22die%22%5D%7D";

@@ -1,4 +1,4 @@
-//! How long three masters are out of service when a leader is killed, cut off or stopped.
+//! Measures how long a three-master cluster is unavailable when a leader is killed, partitioned or stopped.
 
 use std::cell::Cell;
 use std::time::Duration;
@@ -13,10 +13,10 @@ use crate::{Row, median};
 
 const ROUNDS: usize = 10;
 const POLL: Duration = Duration::from_millis(5);
-/// Lets a master that has just started become ready to vote, and the agent find it.
+/// Time for a newly started master to become ready to vote, and for the agent to find it.
 const SETTLING: Duration = Duration::from_millis(600);
 
-/// The victims, by whether they lead raft, Mesos and Marathon.
+/// The kinds of master to take down: a label, and three flags for whether it is the raft, Mesos and Marathon leader.
 const VICTIMS: [(&str, [bool; 3]); 4] = [
     ("the raft leader", [true, false, false]),
     ("the Mesos leader", [false, true, false]),
@@ -72,7 +72,7 @@ pub(crate) async fn rows() -> Result<Vec<Row>> {
 }
 
 impl Bench {
-    /// Moves leaderships around until one master has exactly these roles, and returns it.
+    /// Forces leader changes until one master holds exactly the leader roles in `roles`. Returns that master's number.
     async fn arrange(&mut self, roles: [bool; 3]) -> Result<usize> {
         loop {
             let Leaders { raft, mesos, marathon } = self.cluster.heal().await?;
@@ -81,7 +81,7 @@ impl Bench {
                 .find(|master| [raft == *master, mesos == *master] == roles[..2])
             {
                 Some(victim) if (marathon == victim) == roles[2] => {
-                    // The random part keeps the fault from always coming at the same point between two heartbeats.
+                    // Add jitter, so that the fault does not always hit at the same point in the heartbeat interval.
                     sleep(SETTLING + Duration::from_millis(self.random.next_u64() % 100)).await;
                     if self.cluster.leaders().await? == (Leaders { raft, mesos, marathon }) {
                         return Ok(victim);
@@ -130,7 +130,8 @@ impl Bench {
     }
 }
 
-/// Writes through `master` during `event`, and returns the longest time between two successes in milliseconds.
+/// Keeps writing through `master` while `event` runs. Returns the longest gap between successful writes in
+/// milliseconds.
 async fn longest_gap(master: usize, event: impl Future<Output = Result<()>>) -> Result<f64> {
     let is_over = Cell::new(false);
     let writing = async {

@@ -1,4 +1,4 @@
-//! Latency of the disk alone, as a lower bound for whatever has to be durable.
+//! Measures raw disk latency, which is the lower bound for any durable write.
 
 use std::fs::OpenOptions;
 use std::io::Write as _;

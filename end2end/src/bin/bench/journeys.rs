@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use crate::client::{self, Events};
 use crate::{Row, floor, machine, median};
 
-/// Number of instances, and how often an app with that many is launched.
+/// Pairs of an instance count and the number of launches to measure at that count.
 const NO_OP: [(usize, usize); 4] = [(1, 15), (10, 9), (100, 7), (1_000, 5)];
 const HELD_CONTAINERS: usize = 100;
 const RESTARTS: usize = 5;
@@ -36,7 +36,8 @@ pub(crate) async fn launch_and_leave(cluster: &Cluster, instances: usize) -> Res
     let authority = authority(cluster)?;
     let mut events = Events::subscribe(&authority).await?;
     let app = json!({
-        // Small enough that 1,000 instances fit the machine's memory and the agent's 1,001 ports.
+        // The resources are small enough for 1,000 instances to fit in the machine's memory and the agent's 1,001
+        // ports.
         "id": "bench", "cmd": COMMAND, "cpus": 0.001, "mem": 16, "instances": instances,
         "container": {"type": "DOCKER", "docker": {"image": IMAGE, "network": "BRIDGE",
             "portMappings": [{"containerPort": 80, "hostPort": 0}]}},
@@ -69,8 +70,8 @@ pub(crate) async fn no_op_launches() -> Result<Vec<Row>> {
     Ok(rows)
 }
 
-/// Kills the process of an agent with many running containers, starts it again, and measures the time until it is
-/// registered.
+/// Kills an agent process that has many running containers, restarts it, and measures the time until it has
+/// re-registered.
 pub(crate) async fn agent_restart() -> Result<Vec<Row>> {
     let cluster = Cluster::start(1).await?;
     launch_and_leave(&cluster, HELD_CONTAINERS).await?;

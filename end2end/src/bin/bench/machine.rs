@@ -1,4 +1,4 @@
-//! The machine and its load, the memory of our processes, and the size of the browser bundle.
+//! Reports the machine's hardware and load, the memory use of our processes, and the size of the browser bundle.
 
 use std::env;
 use std::fmt::Display;
@@ -30,7 +30,7 @@ pub(crate) fn description() -> Result<String> {
     Ok(format!("{cores} cores of {name}, {} GiB", kib >> 20))
 }
 
-/// Proportional set size (PSS) of each process of an idle cluster, with our goal for it.
+/// Reports the proportional set size (PSS) of each process in an idle cluster, next to its target value.
 pub(crate) fn memory(cluster: &Cluster) -> Result<Vec<Row>> {
     let mut rows = Vec::new();
     for pid in cluster.nodes()? {

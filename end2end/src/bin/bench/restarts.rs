@@ -16,7 +16,7 @@ const ROUNDS: usize = 5;
 const POLL: Duration = Duration::from_millis(5);
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// Restarts a master with many apps and instances stored, and one with nothing stored.
+/// Measures a master's restart time, both with many stored apps and instances and with an empty store.
 pub(crate) async fn master() -> Result<Vec<Row>> {
     let empty = rounds(&Nodes::prepare()?, 0).await?;
     let nodes = Nodes::prepare()?;
@@ -37,7 +37,7 @@ pub(crate) async fn master() -> Result<Vec<Row>> {
 
 /// Milliseconds from each start of the process until it answers; the process is killed after each round.
 async fn rounds(nodes: &Nodes, apps: u32) -> Result<Vec<f64>> {
-    // The first start creates the folder and is not measured.
+    // The first start creates the data folder and is not measured.
     start(nodes, apps).await?;
     let mut samples = Vec::new();
     for _ in 0..ROUNDS {
@@ -60,7 +60,7 @@ async fn start(nodes: &Nodes, apps: u32) -> Result<f64> {
     Ok(took)
 }
 
-/// Fails unless both leaders answer and Marathon reports all instances of the last app as running.
+/// Fails unless both Mesos and Marathon respond and Marathon reports all instances of the last app as running.
 async fn answers(nodes: &Nodes, apps: u32) -> Result<()> {
     get(&nodes.mesos("/slaves")).await?;
     get(&nodes.marathon("/v2/deployments")).await?;

@@ -1,8 +1,9 @@
-//! Time to start the containers of an app, on the host network and on the bridge, compared with plain Docker Engine API
-//! calls.
+//! Time to start an app's containers, on the host network and on the bridge network, compared with direct Docker Engine
+//! API calls.
 //!
-//! The two sides take turns on one engine; each waits until the other's containers are gone. Ekiden's run ends when
-//! Marathon has reported every task as running; the plain run ends when the engine has answered the last call.
+//! Ekiden and the direct calls take turns on one engine; each waits until the other's containers are gone. Ekiden's run
+//! ends when Marathon has reported every task as running; the direct run ends when the engine has answered the last
+//! call.
 
 use std::time::Duration;
 
@@ -17,13 +18,14 @@ use crate::engine::Engine;
 use crate::journeys::{IMAGE, authority};
 use crate::{Row, median, middle};
 
-/// Number of containers, and how often that many are started.
+/// Pairs of a container count and the number of rounds to measure at that count.
 const COUNTS: [(usize, usize); 3] = [(1, 9), (10, 7), (30, 5)];
-/// Number of concurrent calls to the engine, the same as our agents make.
+/// Number of concurrent calls to the engine. Our agents use the same number.
 const AT_ONCE: usize = 16;
 const COMMAND: &str = "exec sleep 1000";
 const MEMORY_MIB: usize = 32;
-/// Label on the containers of both sides. Apps may not set labels that begin with `ekiden.`.
+/// Label on all containers in this benchmark. It has no `ekiden.` prefix, because apps may not set labels with that
+/// prefix.
 const LABEL: &str = "bench=starts";
 const PATIENCE: Duration = Duration::from_secs(300);
 
@@ -146,7 +148,7 @@ async fn start_plain(engine: &Engine, network: Network, count: usize) -> Result<
     Ok(took)
 }
 
-/// Waits until the containers of both sides are gone.
+/// Waits until all benchmark containers are gone, whether Ekiden or direct API calls started them.
 async fn none_is_left(engine: &Engine) -> Result<()> {
     let path = format!(
         "/containers/json?all=1&filters=%7B%22label%22%3A%5B%22{}%22%5D%7D",

@@ -1,13 +1,13 @@
-//! Compares starting, scaling down, updating and destroying containers with Docker Swarm on the same engine in the same
-//! run.
+//! Compares Ekiden with Docker Swarm at starting, scaling down, updating and destroying containers, on the same engine
+//! and in the same run.
 //!
-//! The engine is started for this benchmark, with a single-node swarm. The sides take turns; plain Docker Engine API
-//! calls are a third side, which shows the lower bound. All use the same image, command, memory limit, bind mount and
+//! The benchmark starts its own engine with a single-node swarm. Three sides take turns: Ekiden, Swarm, and direct
+//! Docker Engine API calls, which give the lower bound. All use the same image, command, memory limit, bind mount and
 //! published port, and each starts on an engine without containers.
 //!
-//! A start is complete when the side itself reports all containers as running (Ekiden's `status_update_event`s, or
-//! Swarm's count of running tasks). A stop is complete when the engine reports that the last container has exited and
-//! the side confirms it (Ekiden's deployment has succeeded, or Swarm lists no other running task).
+//! A start is complete when the orchestrator reports all containers as running (Ekiden's `status_update_event`s, or
+//! Swarm's count of running tasks). A stop is complete when the engine reports the last container's exit and the
+//! orchestrator confirms it (Ekiden's deployment has succeeded, or Swarm lists no other running task).
 
 use std::io::Write as _;
 use std::time::Duration;
@@ -25,7 +25,7 @@ use crate::engine::{Ends, Engine};
 use crate::journeys::authority;
 use crate::{Row, median, middle};
 
-/// Number of containers, and the number of rounds.
+/// Pairs of a container count and the number of rounds to measure at that count.
 const COUNTS: [(usize, usize); 4] = [(1, 7), (10, 5), (50, 3), (100, 3)];
 const UPDATED: usize = 20;
 const UPDATES: usize = 3;
@@ -35,7 +35,7 @@ const COMMAND: &str = "trap 'exit 0' TERM; echo up; sleep 100000 & wait";
 const MEMORY_MIB: usize = 32;
 /// Variable that an update adds to the environment of a service.
 const CHANGED: &str = "VERSION=2";
-/// Number of concurrent start calls to the plain API, the same as our agents make.
+/// Number of concurrent start calls when using the Docker Engine API directly. Our agents use the same number.
 const STARTS_AT_ONCE: usize = 16;
 const POLL: Duration = Duration::from_millis(10);
 const PATIENCE: Duration = Duration::from_secs(600);
@@ -46,12 +46,12 @@ struct Samples {
     start: Vec<f64>,
     scale: Vec<f64>,
     destroy: Vec<f64>,
-    /// The same steps, measured only until the engine reported the last container as exited.
+    /// Step durations up to the last container's exit event, excluding the wait for the orchestrator's confirmation.
     scale_seen: Vec<f64>,
     destroy_seen: Vec<f64>,
 }
 
-/// What runs the containers.
+/// The system being measured: Ekiden, Swarm or direct Docker Engine API calls.
 enum Side<'a> {
     Ours(&'a Cluster),
     Swarm(&'a Engine),
@@ -138,7 +138,7 @@ fn row(what: String, ours: Vec<f64>, swarm: Vec<f64>, more: &str) -> Result<Row>
     Ok(Row { what, ours, floor })
 }
 
-/// Compares the times until the engine reports the last container's exit, excluding the side's own confirmation.
+/// Compares the times until the engine reports the last container's exit, without the orchestrator's confirmation.
 fn seen(ours: Vec<f64>, swarm: Vec<f64>) -> String {
     let ratio = middle(&ours) / middle(&swarm);
     format!(
@@ -148,7 +148,7 @@ fn seen(ours: Vec<f64>, swarm: Vec<f64>) -> String {
     )
 }
 
-/// Compares our times with the plain API calls.
+/// Compares Ekiden's times with those of direct Docker Engine API calls.
 fn floor(ours: &[f64], plain: Vec<f64>) -> String {
     let ratio = middle(ours) / middle(&plain);
     format!("; the engine's own API: {}, {ratio:.2} x", median(plain))
@@ -163,7 +163,7 @@ fn since(start: Instant) -> f64 {
     start.elapsed().as_secs_f64() * 1e3
 }
 
-/// Removes exited containers: ours are kept for hours by default, the swarm removes its own at once.
+/// Removes exited containers. Ekiden keeps them for hours by default, whereas Swarm removes them immediately.
 async fn clear(engine: &Engine) -> Result<()> {
     engine.call("POST", "/containers/prune", &Value::Null).await.map(drop)
 }
@@ -182,7 +182,8 @@ async fn holds(engine: &Engine, count: usize) -> Result<()> {
     }
 }
 
-/// Waits until every running container has printed `up`: a shell that has just started would miss SIGTERM.
+/// Waits until every running container has printed `up`. Before that, its shell may not have installed the SIGTERM
+/// handler yet and would ignore the signal.
 async fn are_up(engine: &Engine) -> Result<()> {
     let all = engine.call("GET", "/containers/json", &Value::Null).await?;
     for container in all.as_array().into_iter().flatten() {
@@ -259,7 +260,7 @@ impl Side<'_> {
     }
 }
 
-/// What one side has started.
+/// The containers started by Ekiden, by Swarm or by plain API calls.
 enum Deployed<'a> {
     Ours {
         authority: String,
@@ -343,8 +344,7 @@ impl<'a> Running<'a> {
         }
     }
 
-    /// Waits until the side reports that it is done: our deployment has ended, or the swarm runs the wanted number of
-    /// tasks.
+    /// Waits until Ekiden's deployment has ended, or until Swarm runs the wanted number of tasks.
     async fn is_done(&mut self) -> Result<()> {
         match &mut self.deployed {
             Deployed::Ours { events, .. } => events.deployed().await,
@@ -450,7 +450,7 @@ async fn update_service(engine: &Engine, spec: &Value) -> Result<()> {
     engine.call("POST", &path, spec).await.map(drop)
 }
 
-/// Waits until the swarm counts `count` running tasks.
+/// Waits until Swarm reports `count` running tasks.
 async fn runs(engine: &Engine, count: usize) -> Result<()> {
     let start = Instant::now();
     loop {

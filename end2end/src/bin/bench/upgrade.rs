@@ -9,7 +9,7 @@ use crate::Row;
 /// Number of writes before each node stops, while it is down, and after it is back.
 const WRITES: usize = 100;
 
-/// Upgrades a cluster from the program in `EKIDEN_EARLIER_PROGRAM`; fails if anything is lost.
+/// Upgrades a cluster from the older binary named by `EKIDEN_EARLIER_PROGRAM`; fails if anything is lost.
 pub(crate) async fn rows() -> Result<Vec<Row>> {
     let earlier = std::env::var_os("EKIDEN_EARLIER_PROGRAM")
         .context("EKIDEN_EARLIER_PROGRAM is not set; run `cargo xtask upgrade-test REV|PROGRAM`")?;

@@ -1,4 +1,4 @@
-//! Compares the client port with Debian's ZooKeeper, under the same load generator.
+//! Benchmarks Ekiden's ZooKeeper service against Debian's Apache ZooKeeper, using the same load generator.
 //!
 //! Only one product runs at a time. `EKIDEN_BENCH_PARTS=one,three,memory,idle` selects parts, for profiling.
 //! `EKIDEN_BENCH_WARM_UP=SECONDS` sets how long the JVM warms up before its throughput is measured.
@@ -18,7 +18,7 @@ use crate::{machine, say};
 
 const ALL_PARTS: &str = "one,three,memory,idle";
 
-/// A table that can be measured on its own.
+/// A part of the benchmark that can be run separately and prints one table.
 #[derive(Debug, Clone, Copy)]
 enum Part {
     Throughput { servers: usize },
@@ -67,7 +67,7 @@ async fn with_servers<T>(
         .with_context(|| format!("the run against {kind:?} failed{}", servers.logs()))
 }
 
-/// What the ratio of Ekiden's figure to ZooKeeper's should be.
+/// The target ratio of Ekiden's result to Apache ZooKeeper's.
 #[derive(Debug, Clone, Copy)]
 enum Goal {
     AtLeast(f64),

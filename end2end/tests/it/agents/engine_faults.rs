@@ -114,7 +114,7 @@ async fn a_container_ended_by_hand_is_told_at_once_and_replaced() -> Result<()> 
         let ended = tokio::time::Instant::now();
         until("the end of the task is reported", Duration::from_secs(30), async || {
             let state = master_state_of(&cluster, &task).await?;
-            // After `docker stop`, the command may exit on its own before it is killed.
+            // `docker stop` sends SIGTERM first, so the command may exit cleanly and be reported as finished.
             let is_end = state == "TASK_FAILED" || (words[0] == "stop" && state == "TASK_FINISHED");
             ensure!(is_end, "{state}");
             Ok(())
@@ -185,7 +185,8 @@ async fn a_start_that_the_engine_carries_out_after_it_was_given_up_leaves_nothin
     })
     .await?;
     start.release();
-    // The container of `early` started late and ran until it was removed, so its marker file usually has a line.
+    // `early` may count two starts: besides the replacement, its first container ran until it was removed and usually
+    // had time to write its marker file.
     for (id, most) in [("early", 2), ("late", 1)] {
         running_task(&cluster, id).await?;
         until("the new container has been started", Duration::from_secs(60), async || {

@@ -15,11 +15,11 @@ use super::*;
 /// What happens to the call that was in flight when the agent was killed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Fate {
-    /// The engine never receives it.
+    /// The Docker Engine never receives the call.
     Lost,
-    /// The engine carries it out while the agent is down.
+    /// The Docker Engine executes the call while the agent is down.
     Done,
-    /// The engine carries it out after the restarted agent has registered.
+    /// The Docker Engine executes the call after the restarted agent has registered.
     Late,
 }
 
@@ -27,7 +27,7 @@ async fn cluster_behind(proxy: &EngineProxy, agents: u8) -> Result<Cluster> {
     Cluster::start_with(agents, &[&format!("--docker_socket={}", proxy.socket().display())]).await
 }
 
-/// Kills the agent while a call is held back, and starts it again.
+/// Kills the agent while the proxy is holding one of its Docker API calls, then restarts the agent.
 async fn kill_and_start(cluster: &Cluster, mut held: Held, fate: Fate) -> Result<()> {
     held.reached().await?;
     cluster.kill_process("agent-1").await?;
@@ -184,7 +184,7 @@ async fn an_agent_stopped_again_and_again_while_tasks_start_loses_and_doubles_no
     });
     send("POST", &cluster.marathon("/v2/apps"), &app).await?.expect(201)?;
     let mut running = 0;
-    // SIGTERM arrives each time while some tasks are running and others are being started.
+    // Each time, the agent receives SIGTERM while some tasks are running and others are still starting.
     for wanted in [1, 3, 6, 9] {
         until("more containers exist", Duration::from_secs(60), async || {
             running = states(&cluster, "many").await?.len();

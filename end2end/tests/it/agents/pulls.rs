@@ -64,7 +64,8 @@ async fn a_task_killed_while_its_image_is_pulled_ends_at_once_and_never_starts()
     let state = master_state_of(&cluster, &task).await?;
     ensure!(state == "TASK_KILLED", "{task} is {state}");
     registry.open();
-    // A later task with the same image waits for the pull, which shows that nothing else was started in the meantime.
+    // Post a second app with the same image. Once it runs, the pull has finished, so if the agent were going to start
+    // the killed task's container, it would have done so by then.
     post_image(&cluster, "wanted", &image, 1).await?;
     running_task(&cluster, "wanted").await?;
     let unwanted = containers(&cluster, "unwanted").await?;
@@ -78,8 +79,8 @@ async fn a_pull_that_hangs_or_fails_holds_up_no_other_app() -> Result<()> {
     let mut registry = Registry::start().await?;
     let cluster = Cluster::start(1).await?;
     registry.close();
-    // More tasks than an agent starts at a time. They share one layer, because the engine downloads only three at a
-    // time, for all tests together.
+    // Launch more tasks than an agent starts concurrently. They all use one image, so that only one layer download
+    // stalls: the engine, which all tests share, downloads at most three layers at a time.
     let image = registry.push("slow").await?;
     post_image(&cluster, "slow", &image, 20).await?;
     registry.has_stopped(1).await?;

@@ -1,10 +1,10 @@
-//! Fills in and checks the app form by the names of its fields.
+//! Fills in and checks the app form, addressing its fields by name.
 
 use anyhow::{Context, Result, ensure};
 use end2end::browser::{Browser, hook};
 use serde_json::Value;
 
-/// Single fields of the form, each with its JSON pointer in the app definition.
+/// The form's single-value fields, each with its JSON pointer in the app definition.
 const FIELDS: [(&str, &str); 7] = [
     ("appId", "/id"),
     ("cpus", "/cpus"),
@@ -15,7 +15,7 @@ const FIELDS: [(&str, &str); 7] = [
     ("dockerImage", "/container/docker/image"),
 ];
 
-/// Lists of the form, each with its JSON pointer in the app definition and its columns.
+/// The form's list fields, each with its JSON pointer in the app definition and the names of its columns.
 const LISTS: [(&str, &str, &[&str]); 2] = [
     (
         "dockerPortMappings",
@@ -56,7 +56,7 @@ fn is_bridged(definition: &Value) -> bool {
     definition.pointer("/container/docker/network").is_some_and(|network| network == "BRIDGE")
 }
 
-/// Each field with the text that a user would type there.
+/// Converts an app definition to pairs of a form field and the text to type into it.
 fn typed(definition: &Value) -> Result<Vec<(String, String)>> {
     let mut all = Vec::new();
     let mut add = |field: String, value: Option<&Value>| {

@@ -12,7 +12,7 @@ async fn a_folder_of_twenty_thousand_files_is_read_in_pages() -> Result<()> {
     for number in 0..FILES {
         File::create(sandbox.path(&format!("part-{number:05}")))?;
     }
-    // As extracted from an old Windows archive: `日.txt` in GBK.
+    // `日.txt` encoded in GBK, as it might be when extracted from an old Windows archive.
     let odd = sandbox.folder.join(OsStr::from_bytes(b"\xc8\xd5.txt"));
     fs::write(&odd, "found by its bytes\n")?;
     let folder = format!("{}/folder?path={}", sandbox.bases()[2], sandbox.folder.display());

@@ -1,4 +1,4 @@
-//! The consoles on a follower, while the leader is lost.
+//! Uses the consoles on a follower master while the leader fails.
 
 use std::net::SocketAddr;
 
@@ -12,7 +12,7 @@ use super::*;
 async fn a_person_on_a_follower_sees_a_deployment_finish_and_keeps_a_half_typed_form() -> Result<()>
 {
     let mut cluster = Ensemble::prepare().await?;
-    // Each master knows only its own name.
+    // Each master allows only its own host name in requests.
     let name = |master: usize| format!("m{master}.ekiden.test");
     for master in MASTERS {
         cluster.configure(master, "etc/mesos-master/allowed_hosts", &name(master))?;

@@ -1,4 +1,5 @@
-//! Clients on all masters read and write one label while masters fail. What they see must be linearizable.
+//! Clients read and write one label through all masters while masters fail. The history of these operations must be
+//! linearizable.
 
 use std::cell::{Cell, RefCell};
 use std::time::Duration;
@@ -17,7 +18,8 @@ struct Recorder {
     last_value: Cell<u64>,
     acknowledged: Cell<usize>,
     history: RefCell<Vec<Operation>>,
-    /// The same run with a planted bug: when a master cannot answer, its client falls back on the last value it read.
+    /// The same history as a buggy client would record it: when a master cannot answer, that client reports the last
+    /// value it read. Used to show that the linearizability check detects stale reads.
     with_cache: RefCell<Vec<Operation>>,
 }
 
@@ -62,7 +64,7 @@ impl Recorder {
         }
     }
 
-    /// Goes through all faults at least once, and for at least `time`.
+    /// Injects every fault at least once, and keeps injecting faults until `time` has passed.
     async fn inflict_faults(&self, cluster: &mut Ensemble, time: Duration) -> Result<()> {
         for (round, fault) in Fault::ALL.into_iter().cycle().enumerate() {
             let (leaders, cycle) = (cluster.heal().await?, round / Fault::ALL.len());
@@ -82,7 +84,7 @@ impl Recorder {
     }
 }
 
-/// `EKIDEN_HISTORY_SECONDS` makes the run longer.
+/// Set `EKIDEN_HISTORY_SECONDS` to run this test for longer.
 #[tokio::test]
 async fn histories_are_linearizable_and_a_stale_cache_is_found() -> Result<()> {
     let seconds = std::env::var("EKIDEN_HISTORY_SECONDS").map_or(Ok(0), |text| text.parse())?;

@@ -1,5 +1,5 @@
-//! ZooKeeper clients work and move between masters while those fail. Their writes and synced reads must be linearizable,
-//! their replies and watch events must come in order, and only live sessions may keep their ephemeral nodes.
+//! ZooKeeper clients keep working and reconnecting while masters fail. Writes and synced reads must be linearizable,
+//! replies and watch events must arrive in order, and only live sessions may keep their ephemeral nodes.
 
 use std::cell::{Cell, RefCell};
 use std::time::Duration;
@@ -23,15 +23,15 @@ struct Recorder {
     began: Instant,
     history: RefCell<Vec<Operation>>,
     rounds: [Cell<usize>; CLIENTS],
-    /// Number of rounds that a lost connection has cut short.
+    /// Number of client rounds that were interrupted by a lost connection.
     interruptions: Cell<usize>,
 }
 
-/// What one session has seen of one node.
+/// The state of one znode as last observed by one session.
 #[derive(Default)]
 struct View {
     mzxid: i64,
-    /// A watch that was set at that mzxid.
+    /// The pending watch on the znode, registered when the znode was at the `mzxid` above.
     watch: Option<LocalBoxFuture<'static, WatchedEvent>>,
 }
 
@@ -40,7 +40,8 @@ impl View {
         let (old, new) = (std::mem::replace(&mut self.mzxid, stat.mzxid), stat.mzxid);
         ensure!(new >= old, "session order: the mzxid went back from {old:#x} to {new:#x}");
         if let Some(watch) = self.watch.take_if(|_| new > old) {
-            // The library hands out events and replies in the order in which they arrive.
+            // The server must send a watch event before any reply that shows the change, and the client library
+            // preserves that order, so the event must already be available.
             let event = watch.now_or_never().map(|event| event.event_type);
             ensure!(
                 event == Some(EventType::NodeDataChanged),
@@ -50,7 +51,7 @@ impl View {
         Ok(())
     }
 
-    /// Sends a read, a write and a watching read at once, and calls `on_stored` when the write is acknowledged.
+    /// Pipelines a read, a write and a read that sets a watch. Calls `on_stored` when the write is acknowledged.
     async fn write(
         &mut self,
         client: &Client,
@@ -75,7 +76,8 @@ impl View {
 }
 
 impl Recorder {
-    /// The watch on the client's own ephemeral node fires only in its next round, so it has to survive the moves.
+    /// Runs one round of reads and writes. The round ends by setting a watch on the client's ephemeral node, which only
+    /// the next round's write triggers. This tests that watches survive any reconnect in between.
     async fn round(&self, client: &Client, [register, own]: &mut [View; 2]) -> Result<()> {
         let start = self.began.elapsed();
         let (sync, read) = (client.sync(REGISTER), client.get_data(REGISTER));
@@ -98,7 +100,7 @@ impl Recorder {
         own.write(client, &member(client), value, || ()).await
     }
 
-    /// Returns only if a guarantee is broken.
+    /// Runs rounds of requests forever. Returns only if a consistency guarantee is violated.
     async fn work(&self, client: &Client, rounds: &Cell<usize>) -> Result<()> {
         let (mut pace, mut views) = (interval(Duration::from_millis(50)), <[View; 2]>::default());
         pace.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -119,7 +121,8 @@ impl Recorder {
         }
     }
 
-    /// Goes through all faults at least once, and for at least `time`. The masters take turns, so every client must move.
+    /// Injects every fault at least once, and continues for at least `time`. The faults rotate through the masters, so
+    /// every client has to reconnect.
     async fn inflict_faults(&self, cluster: &mut Ensemble, time: Duration) -> Result<()> {
         for (turn, fault) in Fault::ALL.into_iter().cycle().enumerate() {
             cluster.heal().await?;
@@ -127,7 +130,7 @@ impl Recorder {
             if cycle > 0 && self.began.elapsed() >= time {
                 break;
             }
-            // This client vanishes, and leaves its session and its node behind.
+            // Drop a client without closing its session, so that the session and its ephemeral node have to expire.
             drop(join(Duration::from_secs(4)).await?);
             cluster.inflict(fault, MASTERS[(turn + cycle) % 3]).await?;
             self.rounds.iter().for_each(|rounds| rounds.set(0));
@@ -184,7 +187,7 @@ async fn only_these_are_members(clients: &[Client]) -> Result<()> {
     .await
 }
 
-/// `EKIDEN_HISTORY_SECONDS` makes the run longer.
+/// Set `EKIDEN_HISTORY_SECONDS` to run this test for longer.
 #[tokio::test]
 async fn histories_are_linearizable_and_sessions_keep_their_order_watches_and_ephemerals()
 -> Result<()> {

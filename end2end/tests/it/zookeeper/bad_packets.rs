@@ -1,4 +1,4 @@
-//! A client that breaks the protocol or a limit loses its connection, and nobody else notices.
+//! A client that violates the protocol or exceeds a limit is disconnected, without affecting other clients.
 
 use anyhow::{Context, Result, ensure};
 use end2end::zookeeper::{Kind, PATIENCE, Servers};
@@ -137,7 +137,7 @@ async fn jute_maxbuffer_is_the_size_of_the_largest_request() -> Result<()> {
         let servers = Servers::start(Kind::Ekiden, 1, settings).await?;
         let mut client = RawClient::connect(servers.address(0)).await?;
         client.expect("create /a - - 1", "Ok").await?;
-        // The header has eight bytes.
+        // Make the packet exactly as large as the limit, which includes the eight-byte request header.
         let data = "x".repeat(limit - 8 - encode("setData /a")?.1.len());
         client.expect(&format!("setData /a {data}"), "Ok").await?;
         client.expect(&format!("setData /a {data}y"), CLOSED).await?;

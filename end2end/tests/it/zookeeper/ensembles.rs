@@ -1,4 +1,4 @@
-//! Sessions and data across several servers, and across their deaths.
+//! Sessions and data in a multi-server ensemble, including server crashes.
 
 use std::time::Duration;
 
@@ -10,7 +10,8 @@ use tokio::time::Instant;
 
 use super::raw_client::{CLOSED, RawClient, Session};
 
-/// An election that a busy machine provokes may close connections, which the raw client does not reopen.
+/// Options that avoid spurious elections on a busy machine. An election may close connections, and the raw client does
+/// not reconnect.
 const STEADY: Options<'static> = Options {
     observers: 0,
     settings: &["tickTime=500", "maxSessionTimeout=120000"],
@@ -39,7 +40,7 @@ async fn a_session_moves_with_its_ephemeral_and_watch_when_its_server_dies() -> 
     let (before, after) = (client.session.last_zxid, moved.session.last_zxid);
     ensure!(after >> 32 > before >> 32, "the epoch did not rise from {before:#x} to {after:#x}");
 
-    // A connection that the session has left can no longer write.
+    // After a session moves to a new connection, the old connection can no longer write.
     let mut moved_again = RawClient::connect_as(third, moved.session).await?;
     let answer = moved.ask("delete /e").await?;
     ensure!(answer == CLOSED || answer == "SessionMoved", "{answer}");
@@ -58,7 +59,8 @@ async fn only_the_silent_session_expires_and_its_ephemeral_goes_everywhere() -> 
         watcher.expect("addWatch /group/silent 0", "Ok").await?;
         watchers.push(watcher);
     }
-    // This session would expire first if the follower did not report its reads to the leader.
+    // The `busy` session is kept alive only by reads on a follower. It has the shorter timeout, so it would expire
+    // before the `silent` session if the follower did not report those reads to the leader.
     let mut busy =
         RawClient::connect_as(follower, Session { timeout_ms: 8000, ..Session::NEW }).await?;
     busy.expect("multi create /group ; create /group/busy x - 1", "Ok [1 Ok").await?;
@@ -106,7 +108,7 @@ async fn an_observer_is_listed_and_serves_but_does_not_vote() -> Result<()> {
     at_leader.expect("setData /a two 0", "Ok").await?;
     assert_eq!(client.receive().await?, "(DataChanged '/a')");
 
-    // Two servers of four are a quorum if both are voters...
+    // With three voters and one observer, two surviving servers form a quorum if both are voters.
     servers.kill(3).await?;
     servers.kill((leader + 1) % 3).await?;
     at_leader.expect("setData /a three", "Ok").await?;
@@ -114,7 +116,7 @@ async fn an_observer_is_listed_and_serves_but_does_not_vote() -> Result<()> {
     let mut client = RawClient::connect(servers.address(3)).await?;
     client.expect("getData /a", "Ok 'three'").await?;
 
-    // ...but not if one is the observer.
+    // One voter and the observer do not form a quorum.
     servers.kill((leader + 2) % 3).await?;
     client.expect("setData /a four", CLOSED).await?;
     until("the observer stops serving", PATIENCE, async || {
@@ -161,7 +163,8 @@ async fn data_acls_and_sessions_survive_a_restart() -> Result<()> {
     .await
 }
 
-/// The index of a server in this mode, once three servers vote: one that starts late joins as a learner.
+/// Returns the index of a server in `mode`. First waits until there are three voters, because a server that starts late
+/// initially joins as a non-voting learner.
 async fn find(servers: &Servers, mode: &str) -> Result<usize> {
     let url = format!("http://{}:5050/ekiden/v1/members", servers.address(0).ip());
     until("three servers vote", PATIENCE, async || {

@@ -1,4 +1,4 @@
-//! The answers to four-letter words have the form that monitoring tools parse.
+//! Responses to ZooKeeper's four-letter commands must have the format that monitoring tools parse.
 
 use anyhow::{Result, ensure};
 use end2end::zookeeper::{Kind, PATIENCE, Servers, four_letters};
@@ -8,14 +8,14 @@ use tokio::time::timeout;
 use super::raw_client::RawClient;
 use super::transcript::compare;
 
-/// The keys of `mntr` that tools read. Apache has hundreds more.
+/// The `mntr` keys that monitoring tools read. Apache ZooKeeper reports hundreds more.
 const METRICS: &str = "server_state avg_latency min_latency max_latency packets_received packets_sent \
     num_alive_connections outstanding_requests znode_count watch_count ephemerals_count \
     approximate_data_size open_file_descriptor_count max_file_descriptor_count uptime \
     global_sessions local_sessions last_client_response_size min_client_response_size \
     max_client_response_size connection_drop_probability";
 
-/// Words whose answers depend on the machine, with the beginnings of the lines that they must have.
+/// Four-letter words with machine-dependent output, and the line prefixes that the output must contain.
 const BEGINNINGS: [(&str, &str); 4] = [
     ("mntr", "zk_version\t3.8.0-|zk_watch_count\t1\n"),
     (
@@ -42,7 +42,8 @@ async fn four_letter_words_have_the_same_shape() -> Result<()> {
         let mut client = RawClient::connect(address).await?;
         client.expect("create /e x - 1", "Ok").await?;
         client.expect("getData /e watch", "Ok").await?;
-        // Apache may count a request after answering it, and `cons` names the last one.
+        // `cons` reports each connection's last request, but Apache may record a request only after replying to it.
+        // Send a second `getData`, so that `cons` reports the same operation either way.
         client.expect("getData /e", "Ok").await?;
         for word in ["srvr", "stat", "cons", "dirs"] {
             transcript.note(&format!("{word} => {:?}", shape(&four_letters(address, word).await?)));
@@ -86,7 +87,7 @@ async fn the_whitelist_is_honoured_and_netcat_gets_its_answer() -> Result<()> {
     Ok(())
 }
 
-/// The lines without their numbers. Connections are sorted, and those that look alike are listed once.
+/// The answer's lines with numbers masked. Connection lines are sorted and deduplicated.
 fn shape(answer: &str) -> Vec<String> {
     let mut lines: Vec<_> = answer.split('\n').map(without_numbers).collect();
     lines.chunk_by_mut(|a, b| a.starts_with(" /") && b.starts_with(" /")).for_each(<[_]>::sort);

@@ -1,8 +1,10 @@
-//! Translates requests from text to the wire format, and replies back. It shares no code with the server.
+//! A text notation for ZooKeeper packets: encodes requests from text and decodes replies to text. It shares no code
+//! with the server.
 //!
-//! A request is the name of an operation and its fields in wire order: `create /a hello world:anyone:31 0`. A field
-//! that is `-` or left out is empty, zero, any version or the open ACL. `null` is the null string or vector. Commas
-//! separate the items of a vector, and ` ; ` the operations of a multi. A number in place of the name is an opcode.
+//! A request is an operation name followed by its fields in wire order: `create /a hello world:anyone:31 0`. A field
+//! that is `-` or omitted takes its default: empty, zero, any version or the open ACL, depending on its type. `null` is
+//! the null string or vector. Commas separate the items of a vector, and ` ; ` separates the operations of a multi. A
+//! numeric opcode may be given instead of the name.
 
 use anyhow::{Context, Result, ensure};
 
@@ -63,7 +65,7 @@ const OPERATIONS: &[(&str, i32, &[Input], &[Output])] = &[
     ("error", -1, &[], &[Number]),
 ];
 
-/// Prefixes bytes with their length, which makes a packet, a buffer or a string.
+/// Prefixes `bytes` with their length. The wire format encodes packets, buffers and strings this way.
 pub(super) fn framed(bytes: &[u8]) -> Result<Vec<u8>> {
     Ok([&i32::try_from(bytes.len())?.to_be_bytes(), bytes].concat())
 }
@@ -173,7 +175,7 @@ impl Reader<'_> {
         Ok(format!("({kind} {})", self.text()?))
     }
 
-    /// Reads the body of a successful reply. Each field is preceded by a space.
+    /// Decodes the body of a successful reply to text, with a space before each field.
     pub(super) fn reply(&mut self, opcode: i32) -> Result<String> {
         let outputs = OPERATIONS.iter().find(|it| it.1 == opcode).map_or(&[][..], |it| it.3);
         outputs.iter().map(|output| Ok(format!(" {}", self.field(output)?))).collect()
@@ -191,7 +193,7 @@ impl Reader<'_> {
                 self.vector(|it| Ok(format!("{}:{}:{}", it.int()?, it.text()?, it.text()?)))?
             }
         };
-        // The protocol leaves their order open.
+        // The protocol does not specify the order of these items.
         if matches!(output, Names | Users) {
             items.sort();
         }

@@ -1,4 +1,5 @@
-//! Clients can read who leads Mesos and Marathon, but nothing they do unseats or stalls the leaders.
+//! Tests that ZooKeeper clients can look up the Mesos and Marathon leaders, but cannot stall them or make them lose
+//! leadership.
 
 use anyhow::{Context, Result, ensure};
 use end2end::curl;
@@ -20,7 +21,7 @@ async fn deleting_everything_and_reconfig_leave_the_leaders_in_place() -> Result
     let (printed, errors) = zk_cli(address, &commands).await?;
     ensure!(printed.contains("Sync is OK"), "the script ended early:\n{printed}\n{errors}");
 
-    // `deleteall` gives up at the first error; this client does not.
+    // Use the raw client, which continues after an error. `deleteall` would stop at the first one.
     let mut client = RawClient::connect(address).await?;
     let parents = ["/mesos", "/marathon/leader-curator"];
     for credentials in ["ann:secret", "super:admin"] {
@@ -47,7 +48,7 @@ async fn a_full_tree_refuses_only_growth_by_clients() -> Result<()> {
     let address = platform.servers.address(0);
     let mut client = RawClient::connect(address).await?;
     let (mut nodes, mut bytes) = (0, 0);
-    // Ever smaller nodes use up the last bytes.
+    // Fill the remaining space with progressively smaller nodes.
     for size in [100_000, 5000, 1] {
         loop {
             let answer = client.ask(&format!("create /n{nodes} {}", "x".repeat(size))).await?;
@@ -72,7 +73,7 @@ async fn a_full_tree_refuses_only_growth_by_clients() -> Result<()> {
 
 #[tokio::test]
 async fn ten_thousand_connections_leave_the_leaders_in_place() -> Result<()> {
-    // The master inherits too few descriptors, so it must raise its limit or turn clients away.
+    // The master inherits a low file descriptor limit, so it must either raise the limit or reject clients.
     let limit = getrlimit(Resource::Nofile);
     setrlimit(Resource::Nofile, Rlimit { current: Some(4096), ..limit })?;
     let mut platform = Platform::start(&[]).await?;
@@ -112,14 +113,14 @@ async fn kazoo_finds_both_leaders_among_three_masters() -> Result<()> {
 struct Platform {
     servers: Servers,
     witness: RawClient,
-    /// Its election nodes. After a lost leadership they would have other names.
+    /// Names of the master's election znodes. The names change if the master loses the Mesos or Marathon leadership.
     candidates: Vec<String>,
     apps: usize,
 }
 
 impl Platform {
     async fn start(arguments: &[&str]) -> Result<Self> {
-        // Other tests on this machine must not make the master miss its lease.
+        // Use a long election timeout, so that load from other tests does not make the master lose its lease.
         let arguments = &[arguments, &["--election_timeout=2secs"]].concat();
         let settings = &[super::SUPERUSER, "maxClientCnxns=0", "maxSessionTimeout=120000"];
         let servers =

@@ -1,4 +1,4 @@
-//! Conversations held by Debian's kazoo and `zkCli.sh`.
+//! Compatibility tests with Debian's kazoo and `zkCli.sh`.
 
 use std::io::{Seek as _, Write as _};
 use std::net::SocketAddr;
@@ -27,7 +27,7 @@ async fn kazoo_and_its_recipes_see_no_difference() -> Result<()> {
 async fn zk_cli_sees_no_difference() -> Result<()> {
     let script = include_str!("scripts/zk_cli.txt");
     compare("zk_cli", async |address, transcript| {
-        // There is no prompt, so the client's own version separates the answers.
+        // `zkCli.sh` prints no prompt, so run `version` between commands and split the output on its response.
         let input = format!("version\n{}", script.replace('\n', "\nversion\n"));
         let (printed, errors) = zk_cli(address, &input).await?;
         let (printed, events) = separate_events(&printed);
@@ -50,7 +50,7 @@ async fn zk_cli_sees_no_difference() -> Result<()> {
 /// Runs a script of `end2end/clients` and returns its output.
 pub(super) async fn kazoo(script: &str, address: SocketAddr) -> Result<String> {
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("clients").join(script);
-    // Another Python on the path would not find Debian's package.
+    // Use the system Python, because another one on `PATH` would not find Debian's kazoo package.
     let mut python = Command::new("/usr/bin/python3");
     python.arg(script).arg(address.to_string()).kill_on_drop(true);
     let output = timeout(PATIENCE, python.output()).await.context("kazoo did not finish")??;
@@ -66,14 +66,14 @@ pub(super) async fn zk_cli(address: SocketAddr, commands: &str) -> Result<(Strin
     input.rewind()?;
     let mut cli = Command::new("/usr/share/zookeeper/bin/zkCli.sh");
     cli.args(["-server", &address.to_string()]).stdin(input).kill_on_drop(true);
-    // Preparing for SASL would look up the server's name.
+    // Disable SASL, whose initialization would do a DNS lookup of the server's name.
     cli.env("CLIENT_JVMFLAGS", QUICK_JVM.join(" ") + " -Dzookeeper.sasl.client=false");
     let output = timeout(PATIENCE, cli.output()).await.context("zkCli.sh did not finish")?;
     let output = output.context("could not start zkCli.sh; install Debian's `zookeeper`")?;
     Ok((String::from_utf8(output.stdout)?, String::from_utf8(output.stderr)?))
 }
 
-/// Splits off the events of nodes, which another thread prints at any point of the output.
+/// Separates watch events from other output. A background thread prints them, so they can appear anywhere.
 fn separate_events(printed: &str) -> (String, Vec<String>) {
     let printed = printed.replace("\nWATCHER::\n", "");
     let mut parts = printed.split("\nWatchedEvent ");

@@ -1,4 +1,4 @@
-//! The protocol packet by packet, including what no library sends.
+//! Packet-level protocol tests, including requests that no client library sends.
 //!
 //! Each line of a script names a connection and gives it a request in the [notation](super::notation), or one of these:
 //!
@@ -51,7 +51,7 @@ async fn the_flaws_of_zookeeper_3_8_are_not_copied() -> Result<()> {
     client.expect("setData /a 1", "(DataChanged '/a') Ok").await?;
     client.expect("setData /a 2", "(DataChanged '/a') Ok").await?;
     client.expect("create /a/b", "(Created '/a/b') (ChildrenChanged '/a') Ok").await?;
-    // Apache also finds the watches of other connections.
+    // `checkWatches` sees only this connection's watches. Apache also sees those of other connections.
     RawClient::connect(servers.address(0)).await?.expect("checkWatches /a 3", "NoWatcher").await?;
 
     let mut stranger = RawClient::open(servers.address(0)).await?;

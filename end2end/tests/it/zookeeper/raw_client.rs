@@ -12,7 +12,7 @@ use tokio::time::timeout;
 
 use super::notation::{Reader, encode, framed, outcome};
 
-/// Stands in for a reply when the server has closed the connection.
+/// Placeholder returned instead of a reply when the server has closed the connection.
 pub(super) const CLOSED: &str = "closed";
 
 /// The fields of a handshake.
@@ -22,7 +22,7 @@ pub(super) struct Session {
     pub(super) timeout_ms: i32,
     pub(super) id: i64,
     pub(super) password: u128,
-    /// Old clients do not send this byte.
+    /// The handshake's read-only flag. `None` omits the byte, as old clients do.
     pub(super) read_only: Option<u8>,
 }
 
@@ -94,7 +94,7 @@ impl RawClient {
         ))
     }
 
-    /// Sends bytes. If the connection is closed, the next read shows it.
+    /// Sends raw bytes. Write errors are ignored, because the next read detects a closed connection.
     pub(super) async fn write(&mut self, bytes: &[u8]) {
         let _ = timeout(PATIENCE, self.stream.write_all(bytes)).await;
     }
@@ -145,7 +145,7 @@ impl RawClient {
         let mut text = outcome(code);
         if code == 0 {
             text += &reader.reply(opcode).with_context(|| format!("bad reply {packet:?}"))?;
-            // The zxid of any other reply depends on what else the server has done.
+            // Show the zxid only for writes. In other replies it depends on unrelated server activity.
             if matches!(opcode, 1 | 2 | 5 | 7 | 15 | 19 | 21) {
                 text += &format!(" zxid={zxid}");
             }

@@ -1,4 +1,4 @@
-//! Conversations held by the crates `zookeeper-client` and `tokio-zookeeper`.
+//! Compatibility tests with the crates `zookeeper-client` and `tokio-zookeeper`.
 
 use std::iter::once;
 use std::net::SocketAddr;
@@ -16,7 +16,7 @@ use super::transcript::{Transcript, compare};
 
 const OPEN: CreateOptions<'static> = CreateMode::Persistent.with_acls(Acls::anyone_all());
 
-/// Notes an expression with its value.
+/// Adds an expression and its value to the transcript.
 macro_rules! note {
     ($transcript:ident, $step:expr) => {{
         let value = $step;
@@ -203,7 +203,7 @@ fn sorted(mut names: Vec<String>) -> Vec<String> {
     names
 }
 
-/// Leaves out the zxid, which Apache sends only since 3.9.
+/// Formats a watch event without its zxid, which Apache ZooKeeper sends only since 3.9.
 fn event(event: WatchedEvent) -> String {
     format!("{:?} {:?} {}", event.event_type, event.session_state, event.path)
 }

@@ -1,7 +1,7 @@
-//! Holds one conversation with both servers and compares what the client saw.
+//! Runs the same client session against Apache ZooKeeper and Ekiden, and compares the transcripts.
 //!
-//! A zxid or session id is replaced by the place where it first appeared, so values that are equal on one server must
-//! be equal on the other. If `EKIDEN_TRANSCRIPTS` names a folder, the transcripts are saved there.
+//! Each zxid and session id is replaced by a label naming the line where it first appeared, so values that are equal on
+//! one server must be equal on the other. If `EKIDEN_TRANSCRIPTS` names a folder, the transcripts are saved there.
 
 use std::collections::HashMap;
 use std::net::SocketAddr;
@@ -23,7 +23,7 @@ const SETTINGS: [&str; 4] = [
 #[derive(Default)]
 pub(super) struct Transcript {
     lines: Vec<String>,
-    /// The replacement for each kind and value.
+    /// The label that replaces each server-specific value, keyed by the kind (zxid, session or password) and the value.
     labels: HashMap<(&'static str, String), String>,
 }
 
@@ -46,7 +46,7 @@ impl Transcript {
     fn normalise(&mut self, field: &str, value: &str) -> String {
         let kind = match field.to_lowercase().as_str() {
             _ if matches!(value, "0" | "0x0" | "-1") => return value.to_owned(),
-            // Any other length is not a date in milliseconds.
+            // Mask only plausible times: a timestamp in milliseconds has 13 digits.
             "ctime" | "mtime" if value.len() == 13 => return "<time>".to_owned(),
             "zxid" | "czxid" | "mzxid" | "pzxid" => "zxid",
             "ephemeralowner" | "ephemeral_owner" | "sessionid" => "session",
@@ -58,7 +58,7 @@ impl Transcript {
     }
 }
 
-/// Fails with every line on which the two servers differ.
+/// Runs a session against Apache ZooKeeper and Ekiden. If the transcripts differ, the error lists the differing lines.
 pub(super) async fn compare(
     name: &str,
     talk: impl AsyncFn(SocketAddr, &mut Transcript) -> Result<()>,

@@ -1,4 +1,4 @@
-//! A session on a blocking socket, and the layout of the replies that arrive on it.
+//! A ZooKeeper session on a blocking socket, and the byte layout of its replies.
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -13,14 +13,14 @@ pub(super) const PATIENCE: Duration = Duration::from_secs(30);
 /// The longest session time-out that a server grants by default.
 pub(super) const LONGEST_TIMEOUT_MS: i32 = 40_000;
 
-/// Size of the length that starts every packet. The offsets below include it.
+/// Size of the length prefix of every packet. The offsets below include the prefix.
 pub(super) const PREFIX: usize = 4;
 pub(super) const XID: usize = 4;
-/// The high half of the zxid.
+/// Offset of the epoch (the upper 32 bits of the zxid) in a reply.
 pub(super) const EPOCH: usize = 8;
 pub(super) const ERROR: usize = 16;
 pub(super) const BODY: usize = 20;
-/// Only in the reply to a handshake.
+/// Offset of the session time-out in a handshake reply.
 const GRANTED_TIMEOUT: usize = 8;
 
 /// A socket whose handshake is complete.
@@ -61,7 +61,7 @@ impl Connection {
     }
 }
 
-/// The big-endian integer at an offset. Slicing and converting would cost several calls in an unoptimised build.
+/// Reads the big-endian integer at `at`. Avoids slice conversions, which are slow in an unoptimised build.
 pub(super) fn int(bytes: &[u8], at: usize) -> i32 {
     ((bytes[at] as i32) << 24)
         | ((bytes[at + 1] as i32) << 16)

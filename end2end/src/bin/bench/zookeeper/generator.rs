@@ -1,8 +1,8 @@
 //! The load generator: one thread that keeps a number of operations in flight on several sessions.
 //!
-//! It is built without optimisation and shares the machine with the servers. So requests are encoded before the clock
-//! starts, only their xids are filled in later, and the loops over packets use plain indexes. The xid and the error code
-//! of every reply are checked.
+//! It is built without optimisation and shares the machine with the servers. To keep its overhead low, it encodes
+//! requests before the clock starts, fills in only their xids later, and loops over packets by plain indexing. The xid
+//! and the error code of every reply are checked.
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -17,15 +17,15 @@ use super::connection::{BODY, Connection, ERROR, LONGEST_TIMEOUT_MS, PATIENCE, P
 use super::packets::{self, Mode};
 use super::usage;
 
-/// Divides evenly among one and three servers.
+/// Number of sessions, chosen to divide evenly among three servers.
 const SESSIONS: usize = 6;
-/// Each session works on its own nodes in turn, and has more of them than operations in flight.
+/// Number of znodes that each session cycles through. It is larger than a session's number of in-flight operations.
 const NODES_PER_SESSION: usize = 200;
 /// Number of nodes that [`Generator::connect`] creates.
 pub(super) const INITIAL_NODES: usize = SESSIONS * (1 + NODES_PER_SESSION);
 const EVENT_XID: i32 = -1;
 
-/// What counts as one operation.
+/// The kinds of operation to measure. Each counts once, even if it takes several requests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Operation {
     /// Creates one of the initial nodes.
@@ -34,9 +34,9 @@ pub(super) enum Operation {
     Create,
     Set,
     Get,
-    /// One check and two sets.
+    /// A multi request with one `check` and two `setData` operations.
     Multi,
-    /// A get that leaves a watch, the set that triggers it, and the event.
+    /// A read that sets a watch, the write that triggers the watch, and the resulting notification.
     Watch,
 }
 
@@ -59,7 +59,7 @@ fn root(session: usize) -> String {
     format!("/bench-{session}")
 }
 
-/// A run, which stops sending at the first of its two limits and then waits for the remaining replies.
+/// Parameters of one run. Sending stops when either limit is reached; the run then waits for outstanding replies.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Load {
     pub(super) operation: Operation,
@@ -69,13 +69,13 @@ pub(super) struct Load {
 }
 
 impl Load {
-    /// Exactly `count` operations, as quickly as possible.
+    /// A workload that runs exactly `count` operations as fast as possible.
     pub(super) fn exactly(count: usize, operation: Operation) -> Self {
         Self { operation, in_flight: 1_000, max_operations: count, max_time: Duration::MAX }
     }
 }
 
-/// What a run achieved, and what it cost the generator.
+/// The results of a run, and the generator's own CPU use.
 #[derive(Debug)]
 pub(super) struct Outcome {
     pub(super) operations: usize,
@@ -103,7 +103,8 @@ impl Generator {
     pub(super) fn run(&self, load: Load) -> Result<Outcome> {
         let mut pipelines: Vec<_> =
             (0..SESSIONS).map(|session| Pipeline::new(&self.0[session].0, session, load)).collect();
-        // With one operation in flight the sessions take turns, so that it does not matter which server leads.
+        // With only one operation in flight, run the sessions one after another for equal times. Every server is then
+        // measured equally, so the result does not depend on which one is the leader.
         let turns = if load.in_flight == 1 { SESSIONS } else { 1 };
         let (began, cpu_before) = (Instant::now(), usage::thread_cpu()?);
         for active in pipelines.chunks_mut(SESSIONS / turns) {
@@ -126,7 +127,7 @@ fn drive(pipelines: &mut [Pipeline<'_>], max_time: Duration) -> Result<()> {
     let is_alone = pipelines.len() == 1;
     pipelines.iter_mut().try_for_each(Pipeline::send)?;
     while pipelines.iter().any(|pipeline| pipeline.completed < pipeline.sent) {
-        // A single socket can wait in `read`, which saves a system call.
+        // With only one socket, skip `poll` and block in `read`, which saves a system call.
         if !is_alone && retry_on_intr(|| poll(&mut sockets, Some(&patience)))? == 0 {
             bail!("no server replied for {PATIENCE:?}");
         }
@@ -143,11 +144,11 @@ fn drive(pipelines: &mut [Pipeline<'_>], max_time: Duration) -> Result<()> {
     Ok(())
 }
 
-/// One session's share of a run.
+/// The state of one session during a benchmark run.
 struct Pipeline<'a> {
     stream: &'a TcpStream,
     load: Load,
-    /// The requests of one operation for each node. All operations have the same length.
+    /// Pre-encoded requests, one operation per node. All operations have the same length.
     ring: Box<[u8]>,
     requests_per_operation: usize,
     input: Box<[u8]>,
@@ -185,7 +186,8 @@ impl<'a> Pipeline<'a> {
         }
     }
 
-    /// Replaces the completed operations with one write, or two at the end of the ring.
+    /// Sends new operations until the in-flight limit is reached. Needs one socket write, or two if `ring` wraps
+    /// around.
     fn send(&mut self) -> Result<()> {
         let target = (self.completed + self.load.in_flight).min(self.load.max_operations);
         let length = self.ring.len() / NODES_PER_SESSION;

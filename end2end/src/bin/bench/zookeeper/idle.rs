@@ -15,7 +15,8 @@ const TIMEOUT_MS: i32 = 10_000;
 /// The Java and C clients ping after a third of the time-out.
 const PING_PERIOD: Duration = Duration::from_millis(TIMEOUT_MS as u64 / 3);
 const WARM_UP_ROUNDS: usize = 10;
-/// Over ten seconds, one tick of the kernel's CPU accounting equals 0.1 % of a core.
+/// Three rounds of pings last ten seconds. The kernel counts CPU time in 10 ms ticks, so the measurement has a
+/// resolution of 0.1 % of a core.
 const MEASURED_ROUNDS: usize = 3;
 
 pub(super) async fn table() -> Result<String> {
@@ -42,7 +43,7 @@ async fn percent_of_a_core(servers: &Servers) -> Result<f64> {
     for _ in 0..WARM_UP_ROUNDS {
         ping_all(&sessions)?;
     }
-    // Independent clients do not ping in step, so each ping wakes the server.
+    // Spread the pings out: real clients are not synchronised, so each ping wakes the server separately.
     let mut pace = interval(PING_PERIOD / u32::try_from(SESSIONS)?);
     let (began, before) = (Instant::now(), usage::cpu(&pids)?);
     for session in sessions.iter().cycle().take(MEASURED_ROUNDS * SESSIONS) {
@@ -57,7 +58,7 @@ fn open_sessions(servers: &Servers) -> Result<Vec<Connection>> {
     let (mut sessions, mut pinged) = (Vec::new(), Instant::now());
     for address in servers.addresses().into_iter().cycle().take(SESSIONS) {
         sessions.push(Connection::open(address, TIMEOUT_MS)?);
-        // On a slow disk, the first sessions would expire before the last ones are open.
+        // Ping the sessions opened so far. On a slow disk, they would otherwise expire before the rest are open.
         if pinged.elapsed() > PING_PERIOD {
             ping_all(&sessions)?;
             pinged = Instant::now();

@@ -1,4 +1,4 @@
-//! The memory of fresh servers with a small and a large tree, and how the platform fares while the tree grows.
+//! Memory use of fresh servers with a small and a large tree, and the effect of tree growth on Mesos and Marathon.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -18,7 +18,8 @@ use crate::machine;
 
 const SMALL: usize = 10_000;
 const LARGE: usize = 1_000_000;
-/// The tree grows in steps, so that a session that is done early does not expire while it waits for the others.
+/// Znodes to create per batch. A session that has finished its share sends nothing until the other sessions finish, so
+/// batches must be short enough that it does not expire.
 const STEP: usize = 90_000;
 const PAUSE_BETWEEN_WRITES: Duration = Duration::from_millis(20);
 
@@ -45,11 +46,11 @@ pub(super) async fn tables() -> Result<String> {
     Ok(format!("{memory}\n{platform}"))
 }
 
-/// The memory with each tree.
+/// Apache's memory use in MiB for each tree size.
 async fn measure_apache(servers: &Servers) -> Result<Vec<f64>> {
     let generator = create_small_tree(servers.addresses()).await??;
     let mut sizes = vec![mean_mib(servers)?];
-    // Filling three JVMs on a small machine would take minutes.
+    // Measure the large tree only with a single server: filling three JVMs on a small machine would take minutes.
     if servers.addresses().len() == 1 {
         grow_tree(generator).await??;
         sizes.push(mean_mib(servers)?);
@@ -57,7 +58,7 @@ async fn measure_apache(servers: &Servers) -> Result<Vec<f64>> {
     Ok(sizes)
 }
 
-/// Memory use for each tree size, and the table cells that show the effect on the platform.
+/// Returns Ekiden's memory use for each tree size, plus table cells showing the effect on Mesos and Marathon.
 async fn measure_ekiden(servers: &Servers) -> Result<([f64; 2], String)> {
     let generator = create_small_tree(servers.addresses()).await??;
     let small = mean_mib(servers)?;
@@ -106,7 +107,7 @@ fn mean_mib(servers: &Servers) -> Result<f64> {
     Ok(pids.iter().map(machine::pss_mib).sum::<Result<f64>>()? / pids.len() as f64)
 }
 
-/// Stores a new version of an app through the Marathon next to this client port.
+/// Stores a new version of an app through the Marathon on the same host as `server`.
 async fn write_app(server: SocketAddr, version: usize) -> Result<()> {
     let marathon = SocketAddr::new(server.ip(), 8080).to_string();
     let app = json!({"cmd": format!("echo {version}"), "instances": 0}).to_string();
@@ -115,7 +116,8 @@ async fn write_app(server: SocketAddr, version: usize) -> Result<()> {
         .map(drop)
 }
 
-/// Raft's epoch and the nodes of both elections. Unlike addresses, they also change if a leader is elected again.
+/// Returns the raft epoch and the names of the Mesos and Marathon election znodes. Comparing two results reveals any
+/// election in between, even if the same master won again.
 fn leaders(server: SocketAddr) -> Result<[(i32, Vec<u8>); 2]> {
     let connection = Connection::open(server, LONGEST_TIMEOUT_MS)?;
     let list = |path: &str| {

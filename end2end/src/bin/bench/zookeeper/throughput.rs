@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use super::generator::{Generator, Load, Operation};
 use super::{Goal, usage, with_servers};
 
-/// Creates come last, so that the faster product does not run the other rows on a larger tree.
+/// The operations to measure. `Create` comes last because it grows the tree, and grows it more on the faster server.
 const OPERATIONS: [(&str, Operation); 5] = [
     ("gets", Operation::Get),
     ("sets", Operation::Set),
@@ -23,11 +23,11 @@ const TIME_PER_ROW: Duration = Duration::from_millis(1_250);
 
 struct Figures {
     per_second: f64,
-    /// CPU time of all servers together for one operation, without the JVM's compiler.
+    /// CPU time per operation, summed over all servers and excluding the JVM's JIT compiler threads.
     server_micros: f64,
-    /// A value near 100 means that the generator is the bottleneck, not the servers.
+    /// CPU usage of the load generator. Near 100%, the generator is the bottleneck rather than the servers.
     generator_percent: f64,
-    /// Unless this is small, the JVM needs a longer warm-up.
+    /// CPU usage of the JVM's JIT compiler. A high value means that the warm-up was too short.
     compiler_percent: f64,
 }
 
@@ -77,7 +77,7 @@ fn rows() -> impl Iterator<Item = (&'static str, Load)> {
 }
 
 async fn measure(kind: Kind, count: usize) -> Result<Vec<Figures>> {
-    // Several JVMs on one machine take longer to compile their code than one. Ekiden has nothing to compile.
+    // JIT warm-up takes longer when several JVMs share a machine. Ekiden has no JIT compiler to warm up.
     let warm_up_time = Duration::from_secs(match (kind, std::env::var("EKIDEN_BENCH_WARM_UP")) {
         (Kind::Ekiden, _) => 2,
         (Kind::Apache, Ok(seconds)) => seconds.parse().with_context(|| {
@@ -98,14 +98,14 @@ async fn measure(kind: Kind, count: usize) -> Result<Vec<Figures>> {
     .await
 }
 
-/// Runs all rows in short turns, because the JVM discards compiled code when it meets a new kind of request.
+/// Alternates between all workloads, because the JVM discards compiled code when it sees a new kind of request.
 fn warm_up(generator: &Generator, time: Duration) -> Result<()> {
     let began = Instant::now();
     while began.elapsed() < time {
         for (_, mut load) in rows() {
             load.max_time = Duration::from_millis(150);
             if load.operation == Operation::Create {
-                // A large tree would make the snapshots during the measurement expensive.
+                // Create few znodes during warm-up: a large tree would slow down snapshots during the measurement.
                 load.max_operations = 1_000;
             }
             generator.run(load)?;

@@ -19,7 +19,8 @@ pub(super) fn compiler_cpu(pids: &[u32]) -> Result<Duration> {
     let mut sum = Duration::ZERO;
     for pid in pids {
         for thread in fs::read_dir(format!("/proc/{pid}/task"))? {
-            // The thread may have ended by now. The kernel truncates its name, such as `C2 CompilerThread0`.
+            // Ignore read errors, because the thread may have exited. Match only part of the thread name, because the
+            // kernel truncates names such as `C2 CompilerThread0`.
             if let Ok(stat) = fs::read_to_string(thread?.path().join("stat"))
                 && stat.contains(" CompilerThre")
             {
@@ -30,7 +31,7 @@ pub(super) fn compiler_cpu(pids: &[u32]) -> Result<Duration> {
     Ok(sum)
 }
 
-/// What each process has used since [`cpu`] returned `before`.
+/// CPU time that each process has used since the [`cpu`] reading in `before`.
 pub(super) fn cpu_since(pids: &[u32], before: &[Duration]) -> Result<Vec<Duration>> {
     Ok(cpu(pids)?.into_iter().zip(before).map(|(now, before)| now - *before).collect())
 }
