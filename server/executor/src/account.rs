@@ -1,7 +1,7 @@
 //! Looks up the ids of a user in `/etc/passwd` and `/etc/group`.
 //!
-//! Users of directory services are not listed in them. Looking those up takes plug-ins of the C library, which a small
-//! static program cannot load, so the agent does that and passes the ids along.
+//! Users from directory services such as LDAP are not listed in these files. Looking them up requires NSS modules,
+//! which a statically linked program cannot load, so the agent looks them up and passes the ids to the executor.
 
 use std::fs;
 

@@ -5,11 +5,11 @@ use crate::pairs::{Malformed, Pairs};
 /// How a task ended.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Ending {
-    /// How its first process ended.
+    /// How the task's first process ended.
     pub how: TaskExit,
-    /// Set if it needed more memory than its limit.
+    /// Set if the task exceeded its memory limit.
     pub out_of_memory: Option<OutOfMemory>,
-    /// Set if it hit its process limit.
+    /// Set if the task hit its process limit.
     pub out_of_processes: Option<OutOfProcesses>,
 }
 
@@ -24,7 +24,7 @@ pub enum TaskExit {
     Failed(String),
 }
 
-/// The state of the memory when the limit was exceeded.
+/// The task's memory usage when it exceeded its limit.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct OutOfMemory {
     /// The limit in bytes.
@@ -45,14 +45,14 @@ pub struct OutOfProcesses {
 }
 
 impl From<TaskExit> for Ending {
-    /// An ending in which no resource limit was hit.
+    /// Describes a task that ended without hitting a resource limit.
     fn from(how: TaskExit) -> Self {
         Self { how, out_of_memory: None, out_of_processes: None }
     }
 }
 
 impl Ending {
-    /// Encodes the ending for its file.
+    /// Serializes this value for the `exit` file.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
         let mut pairs = Pairs::default();

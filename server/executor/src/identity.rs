@@ -12,14 +12,14 @@ pub struct Identity {
     pub pid: u32,
     /// The start time, in clock ticks since boot.
     pub start: u64,
-    /// Id of the boot during which it was started.
+    /// The kernel's boot id at the time the process started.
     pub boot: String,
 }
 
 /// What the kernel reports about a process.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Status {
-    /// One letter; `Z` for a process that has ended but has not been waited for.
+    /// The one-letter process state; `Z` for a zombie.
     pub state: char,
     /// The pid of its parent.
     pub parent: u32,
@@ -68,7 +68,7 @@ impl Status {
         })
     }
 
-    /// Whether it has ended, even if it has not been waited for.
+    /// Whether the process has exited. Zombies count as exited.
     #[must_use]
     pub fn has_ended(&self) -> bool {
         matches!(self.state, 'Z' | 'X')
@@ -99,7 +99,7 @@ impl Identity {
         }
     }
 
-    /// Encodes the identity for its file.
+    /// Serializes the identity for the `claim` or `task` file.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
         let mut pairs = Pairs::default();

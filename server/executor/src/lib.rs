@@ -1,12 +1,13 @@
 //! The interface between an agent and the executor of one shell task: files in a folder that belongs to the task.
 //!
-//! The agent writes `spec` and starts `ekiden-executor run FOLDER`. The first process that links its identity to
-//! `claim` is the executor, so a task is started at most once, however often that is requested. `task` identifies the
-//! task's first process before its program runs, and `exit` says how it ended. A line written to the fifo `control`
-//! asks the executor to end the task.
+//! The agent writes `spec` and starts `ekiden-executor run FOLDER`. The first process to create `claim`, as a hard link
+//! to a file with its identity, becomes the executor, so a task is started at most once, however often that is
+//! requested. `task` identifies the task's first process before its program runs, and `exit` says how it ended. A line
+//! written to the fifo `control` asks the executor to end the task.
 //!
-//! `ekiden-executor ask FOLDER` runs a command beside the task. The [`Question`] arrives on standard input, which then
-//! stays open for as long as somebody wants the answer. The answer, an [`Ending`], goes to standard output.
+//! `ekiden-executor ask FOLDER` runs a check command alongside the task. The command (a [`Question`]) arrives on
+//! standard input, which the agent keeps open for as long as it waits for the result. The result (an [`Ending`]) is
+//! written to standard output.
 //!
 //! [`sandbox`] opens the files that the agent and the executor write in folders that the task can also modify.
 //!
@@ -54,7 +55,7 @@ pub fn stop_order(grace_ms: u64) -> String {
     format!("{grace_ms}\n")
 }
 
-/// The shortest grace period among the lines of the fifo; `None` if no line is a number.
+/// The shortest grace period among the stop requests read from the control fifo; `None` if no line is a number.
 #[must_use]
 pub fn shortest_grace(lines: &str) -> Option<u64> {
     lines.lines().filter_map(|line| line.trim().parse().ok()).min()
@@ -71,14 +72,14 @@ mod tests {
         assert_eq!(shortest_grace("nonsense\n"), None);
     }
 
-    /// Running executors and later versions of the agent rely on these names and words.
+    /// Running executors and later versions of the agent rely on these file names and messages.
     #[test]
     fn the_words_stay_what_they_are() {
         let names = [file::SPEC, file::CLAIM, file::TASK, file::EXIT, file::CONTROL];
         assert_eq!(names, ["spec", "claim", "task", "exit", "control"]);
         assert_eq!((STARTED, CLAIMED), ("started", "claimed"));
         assert_eq!(stop_order(5_000), "5000\n");
-        // Orders that only newer executors understand are ignored.
+        // Requests that only newer executors understand are ignored.
         assert_eq!(shortest_grace("5000\npause 3\n"), Some(5_000));
     }
 }

@@ -1,9 +1,9 @@
-//! `ekiden-executor`: looks after one shell task for as long as the task lives, whatever happens to the agent.
+//! `ekiden-executor`: supervises one shell task until the task ends, even if the agent exits or restarts.
 //!
-//! For each task, the agent starts `ekiden-executor run FOLDER`. The executor then starts the same program again as
-//! `enter FOLDER`, which prepares the process that becomes the task's program. Starting a second program instead of
-//! forking keeps every step in safe code and gives the task a clean process. `ask FOLDER` and `enter-beside FOLDER`
-//! divide the work in the same way for a command that runs beside the task as a check.
+//! For each task, the agent starts `ekiden-executor run FOLDER`. The executor then starts itself again as `enter
+//! FOLDER`, which sets up its own process and execs the task's program. Starting a second program instead of forking
+//! avoids unsafe code and gives the task a clean process. `ask FOLDER` and `enter-beside FOLDER` divide the work in the
+//! same way for a check command that runs alongside the task.
 #![forbid(unsafe_code)]
 
 mod account;
@@ -29,8 +29,8 @@ fn main() -> ExitCode {
         [order, folder] if order == "ask" => ask::run(Path::new(folder)),
         [order, _folder] if order == "enter-beside" => enter::run_beside(),
         _ => {
-            // Somebody has started the executor by hand. If the message cannot be written, the exit status is still the
-            // same.
+            // Unknown arguments mean that somebody started the executor by hand. Print the usage and ignore write
+            // errors, because the exit status reports the failure anyway.
             let text =
                 "usage: ekiden-executor run FOLDER (started by the agent, once per shell task)\n";
             let _ = std::io::stderr().write_all(text.as_bytes());

@@ -1,4 +1,5 @@
-//! The format of all files: NUL-terminated names and values, which cannot themselves contain NUL.
+//! The format of all files shared by the agent and the executor: alternating names and values, each terminated by NUL
+//! and therefore unable to contain NUL.
 
 /// A file whose content is invalid.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -25,8 +26,7 @@ impl Pairs {
         let mut bytes = Vec::new();
         for (name, value) in &self.0 {
             for part in [name, value] {
-                // A NUL inside would end the part early. The code that creates the files rejects such values
-                // beforehand.
+                // An embedded NUL would truncate the name or value. Callers reject such values beforehand.
                 bytes.extend(part.bytes().filter(|byte| *byte != 0));
                 bytes.push(0);
             }

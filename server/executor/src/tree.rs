@@ -25,7 +25,7 @@ fn send(pid: u32, start: u64, signal: Signal) {
         Ok(process) if is_still() => {
             let _ = pidfd_send_signal(&process, signal);
         }
-        // On a system without pidfds, the time between this check and the signal is short.
+        // Without pidfds, the pid could be reused between this check and the signal, but the window is small.
         Err(Errno::NOSYS | Errno::PERM) if is_still() => {
             let _ = kill_process(target, signal);
         }
@@ -66,7 +66,7 @@ fn numbers(list: &str) -> Vec<u32> {
     list.split_ascii_whitespace().filter_map(|number| number.parse().ok()).collect()
 }
 
-/// All processes with their parents, for systems that do not list children.
+/// The pid and parent pid of every process, for kernels that do not list a process's children in `/proc`.
 fn parents() -> Vec<(u32, u32)> {
     let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
     let pids = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
