@@ -1,4 +1,4 @@
-//! The WebAssembly program of the consoles. It only takes over the page that the server has rendered.
+//! The WebAssembly entry point of the web consoles. It only hydrates the server-rendered page.
 
 use leptos::mount::hydrate_from;
 use leptos::prelude::*;
