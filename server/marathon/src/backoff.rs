@@ -13,10 +13,10 @@ pub(crate) struct Backoffs(BTreeMap<AppId, Delay>);
 
 #[derive(Debug, Clone)]
 struct Delay {
-    /// The configuration that failed; a different one starts over with the initial delay.
+    /// Version of the app configuration that failed. A new configuration starts again with the initial delay.
     configuration: Timestamp,
     delay: Duration,
-    /// Time of the last failure, or of any later launch or status update from a live task.
+    /// Time of the most recent failure, launch, or status update of a live task.
     reference: Instant,
     not_before: Instant,
 }

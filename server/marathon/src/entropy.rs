@@ -1,6 +1,6 @@
-//! Random numbers and uuids from one seeded generator, so that equal seeds give equal runs.
+//! Random numbers and uuids from one seeded generator, so that the same seed reproduces the same run.
 //!
-//! The driver supplies a truly random seed; nothing here reads the system's entropy.
+//! The caller supplies a truly random seed; nothing here reads the system's entropy.
 
 use std::fmt;
 

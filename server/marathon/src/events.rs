@@ -1,4 +1,4 @@
-//! Builds the events of the event stream from the core's values.
+//! Converts the core's internal types into events for Marathon's event stream.
 
 use model::{AppId, InstanceId, Timestamp};
 use wire::marathon::{

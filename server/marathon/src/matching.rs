@@ -13,18 +13,18 @@ use crate::offer::Offer;
 use crate::queue::RejectReason;
 use crate::run_spec::VersionedRunSpec;
 
-/// What one instance takes from an offer.
+/// The ports and resources that one instance uses from an offer.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Placement {
-    /// Host ports in the order of declaration; 0 for a declared port that has none.
+    /// The host port of each declared port, in order; 0 if the port has no host port.
     pub(crate) ports: Vec<u16>,
-    /// The resources that it takes, with the reservations of the offer.
+    /// The resources that the instance uses, with the same reservations as in the offer.
     pub(crate) used: Resources,
     /// What is left of the offer.
     pub(crate) left: Resources,
 }
 
-/// Places one instance on what is `left` of `offer`, or returns all reasons why it does not fit.
+/// Fits one instance into `left`, the offer's remaining resources, or returns all the reasons why it does not fit.
 ///
 /// `placed` holds the app's instances that constraints are evaluated against.
 pub(crate) fn place<'a>(

@@ -1,4 +1,4 @@
-//! The launch queue: apps with instances to launch, and how the offers seen so far fitted them.
+//! The launch queue: the apps that have instances to launch, and their offer matching statistics.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -8,14 +8,14 @@ use model::{AgentId, AppId, Instant, Timestamp};
 
 use crate::offer::Offer;
 
-/// Why an offer does not fit an app, in the order of the reject summary.
+/// Why an offer does not fit an app. The variants are ordered as in the reject summary of `/v2/queue`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum RejectReason {
     /// No resources of a role that the app accepts.
     UnfulfilledRole,
     /// A placement constraint is not met.
     UnfulfilledConstraint,
-    /// Reserved for an instance of a resident app that does not exist.
+    /// The resources are reserved for a resident app's instance that does not exist.
     NoCorrespondingReservationFound,
     /// The agent is being drained.
     AgentMaintenance,
@@ -27,9 +27,9 @@ pub enum RejectReason {
     InsufficientDisk,
     /// Too few GPUs.
     InsufficientGpus,
-    /// A fixed port is not offered, or too few ports are.
+    /// The offer lacks a required fixed port, or has too few ports.
     InsufficientPorts,
-    /// A scarce resource the app does not need.
+    /// The offer contains a scarce resource that the app does not need.
     DeclinedScarceResources,
 }
 
@@ -70,9 +70,9 @@ impl RejectReason {
 pub struct UnusedOffer {
     /// The offer.
     pub offer: Arc<Offer>,
-    /// All reasons why it did not fit; it is counted under the first one.
+    /// All the reasons why the offer did not fit. The statistics count only the first reason.
     pub reasons: Vec<RejectReason>,
-    /// When it was matched.
+    /// When the offer was evaluated.
     pub timestamp: Timestamp,
 }
 
@@ -83,17 +83,17 @@ pub struct OfferStatistics {
     pub processed: u64,
     /// Offers that did not match.
     pub unused: u64,
-    /// When an offer last did not match.
+    /// When an offer was last rejected.
     pub last_unused_at: Option<Timestamp>,
     /// When an offer last matched.
     pub last_used_at: Option<Timestamp>,
-    /// Offers that did not match, by their first reason.
+    /// The number of rejected offers, grouped by each offer's first reject reason.
     pub declined: BTreeMap<RejectReason, u64>,
     /// The latest unmatched offer from each agent.
     pub last_unused: OrdMap<AgentId, Arc<UnusedOffer>>,
 }
 
-/// One stage of a reject summary.
+/// One row of the reject summary in `/v2/queue`, which treats the reject reasons as successive filter stages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RejectStep {
     /// The reason.
@@ -156,16 +156,16 @@ fn funnel(mut processed: u64, declined: &BTreeMap<RejectReason, u64>) -> Vec<Rej
         .collect()
 }
 
-/// An app with instances that wait to be launched or have not reported a status yet.
+/// An app with instances that are waiting to be launched or have not reported a status yet.
 #[derive(Debug, Clone, PartialEq)]
 pub struct QueueEntry {
     /// The app.
     pub app: AppId,
-    /// How many instances wait or are provisioned.
+    /// How many instances are waiting for an offer or for their first status update.
     pub count: u32,
     /// When the app entered the queue.
     pub since: Timestamp,
-    /// When the back-off ends or ended; `None` without one.
+    /// When the back-off ends or ended; `None` if the app has no back-off.
     pub delayed_until: Option<Instant>,
     /// The app's offer matching statistics.
     pub offers: Arc<OfferStatistics>,

@@ -2,7 +2,7 @@
 
 use model::{Instant, Timestamp};
 
-/// The same point in time on both clocks.
+/// A monotonic time paired with the wall-clock time at the same moment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct WallClock {
     at: Instant,

@@ -8,8 +8,8 @@ use crate::instance::{Condition, Instance};
 use crate::offer::Offer;
 use crate::run_spec::{Constraint, Operator, VersionedRunSpec};
 
-/// Whether `instance` counts towards the constraints when placing instances whose last configuration change was at
-/// `configuration`.
+/// Whether `instance` counts when constraints are evaluated: it must be placed on an agent, and its version must not be
+/// older than `configuration`, the time of the app's last configuration change.
 pub(super) fn is_counted(instance: &Instance, configuration: Timestamp) -> bool {
     let is_somewhere = match instance.condition {
         Condition::Scheduled

@@ -12,19 +12,19 @@ const OWN_PORTS: (u16, u32) = (1_025, 64_511);
 /// The host port that a declared port needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Wanted {
-    /// None: the port is reached through the container's own address.
+    /// No host port: clients connect to the container's own address.
     Nothing,
     /// Any port of the offer.
     Any,
-    /// This port.
+    /// This specific host port.
     Exactly(u16),
 }
 
-/// Chooses a host port for each declared port: fixed numbers are kept, the others come from
-/// `offered`; 0 for a port that needs none.
+/// Chooses a host port for each declared port. A fixed port keeps its number, a dynamic port is taken from `offered`,
+/// and a port that needs no host port gets 0.
 ///
-/// Ports are taken in sequence from a random starting point, so that a port just released is not reused
-/// immediately. Returns `None` if a fixed port is not offered, or too few are.
+/// Ports are taken in sequence from a random starting point, so that a port just released is not reused immediately.
+/// Returns `None` if the offer lacks a fixed port or has too few ports.
 pub(super) fn choose(
     networking: &Networking,
     offered: &Ranges,
@@ -69,9 +69,9 @@ fn wanted(networking: &Networking) -> Vec<Wanted> {
     }
 }
 
-/// The port at which a task is reachable, for each declared port: `$PORT0` and so on.
+/// Returns the port at which the task is reachable for each declared port (the values of `$PORT0` and so on).
 ///
-/// The host port if there is one, else the container port, else a number derived from the task's id.
+/// This is the host port if there is one, else the container port, else a number derived from the task's id.
 pub(crate) fn effective(networking: &Networking, task: &Task) -> Vec<u16> {
     let mappings = networking.port_mappings().unwrap_or_default();
     let declared = |index: usize| mappings.get(index).map_or(0, |port| port.container_port);
@@ -89,9 +89,9 @@ pub(crate) fn effective(networking: &Networking, task: &Task) -> Vec<u16> {
     all
 }
 
-/// Derives a number for a port that declares none, avoiding those in `taken`.
+/// Derives a port number from the task id, for a port declared without a number. Avoids the numbers in `taken`.
 fn own_port(task: &model::TaskId, taken: &[u16]) -> u16 {
-    // FNV-1a: any hash will do, as long as it is always the same.
+    // FNV-1a. Any hash would do, as long as it is deterministic.
     let hash = task
         .as_str()
         .bytes()
@@ -103,7 +103,7 @@ fn own_port(task: &model::TaskId, taken: &[u16]) -> u16 {
     (0..OWN_PORTS.1).map(number).find(|port| !taken.contains(port)).unwrap_or(OWN_PORTS.0)
 }
 
-/// The host ports among a task's ports.
+/// Returns a task's host ports. Entries of 0, which mark ports that need no host port, are skipped.
 pub(crate) fn of_host(ports: &[u16]) -> Vec<u16> {
     ports.iter().copied().filter(|port| *port != 0).collect()
 }

@@ -1,4 +1,4 @@
-//! The records of a deployment: a head, and parts that list the apps it changes.
+//! A deployment is stored as a head record, plus part records that list the apps it changes.
 //!
 //! Each part holds a limited number of apps, so record sizes are bounded. The parts are written once, before the head.
 //! The head holds the part count and the current step; a part without a head has no effect. The old format had
@@ -22,12 +22,12 @@ pub(crate) struct StoredDeployment {
     pub(crate) version: Timestamp,
     /// For each step, the name and the app of each action.
     pub(crate) steps: Vec<Vec<(String, AppId)>>,
-    /// For each app, the version before and the version afterwards.
+    /// Each app with its versions before and after the deployment.
     pub(crate) intents: Vec<(AppId, Option<Timestamp>, Option<Timestamp>)>,
     pub(crate) current_step: usize,
 }
 
-/// The record at a deployment's own path.
+/// A deployment's main record, as opposed to the part records that list its apps.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Head {
     /// The old format, with everything in one record.
@@ -45,14 +45,14 @@ pub(crate) struct HeadOfParts {
     pub(crate) parts: u32,
 }
 
-/// Some of the apps of a deployment.
+/// One part record, holding a subset of a deployment's apps.
 pub(crate) type Part = Vec<PartOfApp>;
 
 /// What a deployment does to one app.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct PartOfApp {
     app: AppId,
-    /// The version before and the version afterwards.
+    /// The app's version before the deployment.
     original: Option<Timestamp>,
     target: Option<Timestamp>,
     /// The 1-based number and the action name of each step that involves the app.
@@ -84,7 +84,7 @@ pub(crate) fn put_parts(plan: &DeploymentPlan, apps: usize) -> Vec<RecordWrite> 
     (0..).zip(parts).map(put_part).collect()
 }
 
-/// The record with the head of a deployment.
+/// Returns the write that stores a deployment's head record.
 pub(crate) fn put_head(deployment: &Deployment, parts: u32) -> RecordWrite {
     let (version, current_step) = (deployment.plan.version, deployment.current_step);
     let head = Head::V2(HeadOfParts { version, current_step, parts });

@@ -17,7 +17,7 @@ pub(crate) enum Stored<T> {
     V1(T),
 }
 
-/// A definition: its canonical JSON and its times.
+/// A stored app definition: its canonical JSON and its version timestamps.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Definition {
     json: Vec<u8>,

@@ -1,4 +1,4 @@
-//! The general check of a definition, and its result for a task.
+//! Renders an app's `check` field and a task's result for that check.
 
 use wire::marathon;
 
@@ -43,7 +43,7 @@ pub(super) fn check(check: &Check) -> marathon::Check {
 
 /// The last result of the check.
 ///
-/// Compat: empty if there was no response, as in the original.
+/// Compat: as in Marathon, the result is empty if the probe got no response.
 pub(super) fn check_result(found: health::CheckResult) -> marathon::CheckResult {
     use health::CheckResult::{Command, Http, Tcp};
     let nothing = marathon::CheckResult::default();

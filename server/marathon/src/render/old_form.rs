@@ -39,7 +39,7 @@ pub fn with_old_form(app: &App) -> Value {
     json
 }
 
-/// Adds the old fields to an app that already is JSON.
+/// Adds the Marathon 1.4 fields to an app that has already been converted to JSON.
 pub fn add_old_form(app: &mut Map<String, Value>) {
     for (name, absent) in ALWAYS {
         app.entry(name).or_insert_with(|| match absent {

@@ -10,7 +10,7 @@ use crate::offer::Offer;
 use crate::queue::{self, QueueEntry};
 use crate::snapshot::{App, Snapshot};
 
-/// `GET /v2/queue` at `now`; with the unused offers themselves if `with_offers`.
+/// Renders `GET /v2/queue` as of `now`. If `with_offers` is set, the last unused offers are included.
 pub fn launch_queue(snapshot: &Snapshot, now: Instant, with_offers: bool) -> LaunchQueue {
     let entries = snapshot.queue.iter().filter_map(|(id, entry)| {
         let app = snapshot.apps.get(id)?;

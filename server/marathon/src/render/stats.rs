@@ -27,7 +27,7 @@ pub fn task_stats(snapshot: &Snapshot, app: &App, now: Timestamp) -> TaskStatsBy
     }
 }
 
-/// `None` if there are no instances.
+/// Computes task statistics for `instances`; `None` if there are no instances.
 fn stats<'a>(instances: impl Iterator<Item = &'a Instance>, now: Timestamp) -> Option<TaskStats> {
     let mut instances = instances.peekable();
     instances.peek()?;

@@ -19,12 +19,12 @@ pub struct Embed {
     pub readiness: bool,
     /// `lastTaskFailure`, if there was one.
     pub last_task_failure: bool,
-    /// `taskStats`, which the caller adds because they depend on the time.
+    /// `taskStats`. The caller adds this field, because it depends on the current time.
     pub task_stats: bool,
 }
 
 impl Embed {
-    /// What a list of apps always includes.
+    /// The runtime fields that are always included when listing apps.
     pub const LIST: Self = Self {
         tasks: false,
         counts: true,
@@ -33,7 +33,7 @@ impl Embed {
         last_task_failure: false,
         task_stats: false,
     };
-    /// What a single app always includes.
+    /// The runtime fields that are always included when returning a single app.
     pub const SINGLE: Self = Self {
         tasks: true,
         counts: true,
@@ -43,7 +43,7 @@ impl Embed {
         task_stats: false,
     };
 
-    /// Adds what a value of the `embed` parameter asks for; unknown ones are ignored.
+    /// Enables the fields requested by one `embed` value. Unknown values are ignored.
     #[must_use]
     pub fn with(mut self, name: &str) -> Self {
         let name = name.to_ascii_lowercase();
@@ -58,7 +58,7 @@ impl Embed {
             "failures" => {
                 (self.tasks, self.deployments, self.last_task_failure) = (true, true, true);
             }
-            // The original's last schema uses the second spelling.
+            // The latest API schema of the original Marathon spells it `tasksStats`.
             "taskstats" | "tasksstats" => self.task_stats = true,
             _ => {}
         }

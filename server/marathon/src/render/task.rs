@@ -50,7 +50,7 @@ fn health_check_results(instance: &Instance) -> Vec<HealthCheckResult> {
         last_success: time(health.last_success),
         last_failure: time(health.last_failure),
         last_failure_cause: health.last_failure_cause.clone(),
-        // Compat: this is the plain id; the original formats it as in its logs.
+        // Compat: this is the plain instance id, whereas Marathon sends the form that it prints in its logs.
         instance_id: instance.id.to_string(),
     };
     known.map(result).collect()
@@ -99,7 +99,7 @@ pub fn all_tasks(snapshot: &Snapshot, conditions: &[Condition]) -> Vec<Task> {
 
 /// One line per app and service port, in the format that old scripts read: a tab after every field, including the last.
 ///
-/// Only running instances are listed; an app without any still has its lines.
+/// Only running instances are listed. An app with no running instances still gets its lines, without addresses.
 pub fn tasks_text<'a>(
     snapshot: &Snapshot,
     apps: impl IntoIterator<Item = (&'a model::AppId, &'a std::sync::Arc<App>)>,

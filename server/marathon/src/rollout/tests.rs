@@ -20,7 +20,7 @@ fn target(instances: u32, min: f64, over: f64) -> VersionedRunSpec {
     VersionedRunSpec { spec, version: NEW, info }
 }
 
-/// Instances of a version and a condition, the youngest last.
+/// Builds instances from `(count, version, condition)` groups, oldest first.
 fn instances(groups: &[(usize, Timestamp, Condition)]) -> Instances {
     let mut all = Instances::new();
     for (count, version, condition) in groups {
@@ -68,7 +68,8 @@ fn numbers(ids: &[InstanceId]) -> Vec<usize> {
 
 #[test]
 fn the_arithmetic_of_a_restart_is_that_of_the_reference() {
-    // N, min, over, old running -> killed immediately, started immediately.
+    // Columns: instance count, `minimumHealthCapacity`, `maximumOverCapacity`, running old instances; then the expected
+    // numbers of instances killed and started immediately.
     let table = [
         (10, 1.0, 1.0, 10, 0, 10),
         (10, 0.1, 1.0, 10, 9, 10),
@@ -122,7 +123,8 @@ fn checked(groups: &[(usize, Timestamp, bool)]) -> Instances {
 
 #[test]
 fn sick_old_instances_are_no_capacity_and_go_before_healthy_ones() {
-    // N, min, over, (old healthy, old sick, new healthy) -> (killed, how many of them sick), started.
+    // Columns: instance count, `minimumHealthCapacity`, `maximumOverCapacity`, (old healthy, old unhealthy, new
+    // healthy); then the expected (killed, unhealthy among the killed) and started.
     let table = [
         (3, 0.5, 0.0, (2, 1, 0), (1, 1), 0),
         (3, 0.3, 1.0, (2, 1, 0), (1, 1), 3),
@@ -130,7 +132,7 @@ fn sick_old_instances_are_no_capacity_and_go_before_healthy_ones() {
         (2, 1.0, 1.0, (0, 2, 1), (1, 1), 1),
         (2, 1.0, 1.0, (0, 2, 2), (2, 2), 0),
         (2, 1.0, 1.0, (1, 1, 1), (1, 1), 1),
-        // A new instance can only take the place of a sick one.
+        // An unhealthy instance has to be killed to make room for a new instance.
         (2, 1.0, 0.0, (0, 2, 0), (1, 1), 0),
         (2, 0.5, 0.0, (0, 2, 0), (1, 1), 0),
     ];
@@ -182,7 +184,7 @@ fn scaling_down_keeps_groups_even() {
         "container": {"docker": {"image": "x", "network": "BRIDGE"}}});
     target.spec = RunSpec::parse(serde_json::from_value(posted).unwrap()).unwrap();
     let mut observed = instances(&[(6, NEW, Condition::Running)]);
-    // Three on one host, two on another, the youngest alone on a third.
+    // Three instances run on one host and two on another; the youngest is alone on a third host.
     for (number, host) in ["a", "a", "a", "b", "b", "c"].into_iter().enumerate() {
         let id = InstanceId::new(format!("a.instance-{number:04}"));
         let instance = Arc::make_mut(observed.get_mut(&id).unwrap());

@@ -1,4 +1,4 @@
-//! The general check: a probe that the agent runs, reporting the result without judging it.
+//! An app's `check` field, or "general check": the agent runs a probe and reports the raw result without acting on it.
 
 use std::time::Duration;
 
@@ -35,7 +35,7 @@ pub enum Question {
         /// The port to connect to.
         port: CheckPort,
     },
-    /// Runs a command next to the task and reports its exit code.
+    /// Runs a command in the task's environment and reports its exit code.
     Exec(ExecCommand),
 }
 

@@ -13,27 +13,28 @@ pub struct Constraint {
     pub operator: Operator,
 }
 
-/// What the field's value must be.
+/// The rule that a constraint applies to the value of an agent's field.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Operator {
-    /// No counted instance has the same value.
+    /// No two instances may share a value of the field.
     Unique,
-    /// Equals the given value or, if none is given, the value of the first counted instance.
+    /// The field must equal the given value. Without a value, it must be the same as on the agent of the first placed
+    /// instance.
     Cluster(Option<String>),
-    /// Spread evenly over this many values or, without a number, over all of them.
+    /// Spreads instances evenly across the field's values. The optional number says how many values to expect.
     GroupBy(Option<u32>),
-    /// The whole value matches.
+    /// The pattern must match the field's entire value.
     Like(Pattern),
-    /// The whole value does not match, or the field is absent.
+    /// The pattern must not match the field's entire value. Also satisfied if the agent lacks the field.
     Unlike(Pattern),
-    /// Fewer than this many counted instances share the value.
+    /// At most this many instances may share a value of the field.
     MaxPer(u32),
-    /// Equal; numbers are compared to three decimal places.
+    /// The field must equal this value. Numbers are compared to three decimal places.
     Is(String),
 }
 
 impl Operator {
-    /// The name in definitions.
+    /// The operator's name as written in app definitions.
     pub fn name(&self) -> &'static str {
         match self {
             Self::Unique => "UNIQUE",
@@ -46,7 +47,7 @@ impl Operator {
         }
     }
 
-    /// Its value as text, if it has one.
+    /// The operator's argument as text, if any.
     pub fn value(&self) -> Option<String> {
         match self {
             Self::Unique => None,
@@ -59,7 +60,7 @@ impl Operator {
     }
 }
 
-/// A regular expression that must match a whole value. Two patterns are equal if their texts are.
+/// A regular expression that must match a whole value. Two patterns are equal if their source strings are equal.
 #[derive(Clone)]
 pub struct Pattern {
     text: String,
@@ -71,7 +72,7 @@ impl Pattern {
     ///
     /// Compat: Java's look-around and back-references are not supported and count as invalid.
     pub fn new(text: &str) -> Option<Self> {
-        // Check the text on its own first, because `a)|(b` would be valid inside the group.
+        // Validate the pattern before anchoring it, because `a)|(b` becomes valid once wrapped in parentheses.
         Regex::new(text).ok()?;
         let anchored = Regex::new(&format!(r"\A(?:{text})\z")).ok()?;
         Some(Self { text: text.to_owned(), anchored })

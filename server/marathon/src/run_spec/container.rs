@@ -1,19 +1,19 @@
-//! Image, engine options, volumes, network mode and ports.
+//! Container settings: image, Docker options, volumes, network mode and ports.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-/// The container of a command: a Docker image or, for the agent's own containerizer, only volumes.
+/// An app's container settings. With the agent's built-in containerizer there is no image, only volumes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Container {
-    /// Image and engine options; `None` for type MESOS, where the agent itself runs the command.
+    /// The Docker image and options; `None` for type MESOS, where the agent runs the command without Docker.
     pub docker: Option<Docker>,
-    /// Files and folders of the agent that are mounted.
+    /// Files and folders to mount from the agent's machine.
     pub volumes: Vec<Volume>,
 }
 
-/// The image that Docker Engine runs, and how.
+/// The Docker image and the options for running it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Docker {
     /// Image reference, never empty.
@@ -46,33 +46,33 @@ pub struct Volume {
     pub is_writable: bool,
 }
 
-/// A network of Docker Engine other than the host network and the bridge.
+/// A Docker network other than the host network and the default bridge.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ContainerNetwork {
-    /// Its name in the engine.
+    /// The network's name in Docker Engine.
     pub name: String,
     /// Labels for the network provider.
     pub labels: BTreeMap<String, String>,
 }
 
-/// How a task's ports reach the network.
+/// The app's network mode, with its declared ports.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Networking {
     /// The agent's own network (host networking).
     Host {
         /// Declared ports; each task gets one host port per element.
         port_definitions: Vec<PortDefinition>,
-        /// Whether tasks need the declared numbers as host ports.
+        /// Whether the host ports must be exactly the declared port numbers.
         require_ports: bool,
     },
-    /// The engine's bridge, with ports published on the agent.
+    /// Docker's bridge network, with ports published on the agent.
     Bridge {
         /// Declared mappings; each task gets one host port per element.
         port_mappings: Vec<PortMapping>,
-        /// Labels of the network, which are only passed on.
+        /// Network labels, passed to Mesos without being interpreted.
         labels: BTreeMap<String, String>,
     },
-    /// A named network of the engine.
+    /// A named Docker network.
     Container {
         /// The network.
         network: ContainerNetwork,
@@ -96,9 +96,9 @@ impl Networking {
 /// One port of an app with host networking.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PortDefinition {
-    /// Service port, and also the host port if ports are required; 0 = to be allocated.
+    /// The service port, which is also the host port if `requirePorts` is set. 0 means it has yet to be allocated.
     pub port: u16,
-    /// Transport.
+    /// The transport protocol.
     pub protocol: Protocol,
     /// Name, unique within the app.
     pub name: Option<String>,
@@ -115,7 +115,7 @@ pub struct PortMapping {
     pub host_port: Option<u16>,
     /// Cluster-wide number for load balancers; 0 = to be allocated.
     pub service_port: u16,
-    /// Transport.
+    /// The transport protocol.
     pub protocol: Protocol,
     /// Name, unique within the app.
     pub name: Option<String>,
@@ -125,19 +125,19 @@ pub struct PortMapping {
     pub network_names: Vec<String>,
 }
 
-/// Transport of a port.
+/// The transport protocol of a port.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Protocol {
     /// `tcp`.
     Tcp,
     /// `udp`.
     Udp,
-    /// `udp,tcp`: both on one number.
+    /// `udp,tcp`: both protocols on the same port number.
     UdpAndTcp,
 }
 
 impl Protocol {
-    /// The name in definitions.
+    /// The protocol's name as written in app definitions.
     pub fn name(self) -> &'static str {
         match self {
             Self::Tcp => "tcp",
@@ -156,7 +156,7 @@ impl Protocol {
         }
     }
 
-    /// The individual transports, as Docker Engine publishes them.
+    /// The individual protocols for which Docker publishes the port.
     pub fn transports(self) -> &'static [&'static str] {
         match self {
             Self::Tcp => &["tcp"],

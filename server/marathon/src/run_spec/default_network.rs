@@ -4,7 +4,7 @@ use wire::marathon::{PostedApp, PostedIpAddress};
 
 use super::migrate::mode_of;
 
-/// Names the unnamed container networks of a definition or an update, in the old and the new format.
+/// Sets `default` as the name of every unnamed container network in `posted`. Handles both the 1.4 and 1.5 formats.
 pub fn name_networks(posted: &mut PostedApp, default: &str) {
     let networks = posted.networks.iter_mut().flatten();
     for network in networks.filter(|network| mode_of(network) == "container") {

@@ -5,7 +5,7 @@ use std::time::Duration;
 /// One element of `healthChecks`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HealthCheck {
-    /// What to probe, and who does it.
+    /// What to probe, and whether Marathon or the agent runs the probe.
     pub probe: Probe,
     /// How long failures are ignored at the start; the first success ends this period early.
     pub grace_period: Duration,
@@ -15,7 +15,7 @@ pub struct HealthCheck {
     pub timeout: Duration,
     /// Time before the first probe of a Mesos check.
     pub delay: Duration,
-    /// Consecutive failures that are tolerated; for checks that Marathon runs, 0 = any number.
+    /// How many consecutive failures are tolerated. For checks that Marathon runs, 0 means unlimited.
     pub max_consecutive_failures: u32,
     /// The IP version that a Mesos check uses.
     pub ip_protocol: IpProtocol,
@@ -53,7 +53,7 @@ pub enum Probe {
 pub enum Prober {
     /// Marathon, over the network.
     Marathon,
-    /// The agent, next to the task.
+    /// The agent that runs the task.
     Mesos,
 }
 
@@ -70,7 +70,7 @@ impl Scheme {
     /// The values of `protocol` and `scheme` in a definition.
     pub const PROTOCOLS: [&'static str; 2] = ["HTTP", "HTTPS"];
 
-    /// Parses such a value, ignoring case; anything else is plain HTTP.
+    /// Parses a `protocol` or `scheme` value, ignoring case. Anything other than `HTTPS` means plain HTTP.
     pub fn from_protocol(name: Option<&str>) -> Self {
         let is_https = name.is_some_and(|name| name.eq_ignore_ascii_case("HTTPS"));
         if is_https { Self::Https } else { Self::Http }
@@ -105,7 +105,7 @@ pub enum IpProtocol {
 }
 
 impl IpProtocol {
-    /// The name in definitions.
+    /// The IP version's name as written in app definitions.
     pub const fn name(self) -> &'static str {
         match self {
             Self::V4 => "IPv4",
@@ -120,11 +120,11 @@ impl IpProtocol {
 }
 
 impl HealthCheck {
-    /// The values of `protocol`.
+    /// The allowed values of a health check's `protocol` field.
     pub const PROTOCOLS: [&'static str; 7] =
         ["HTTP", "HTTPS", "TCP", "COMMAND", "MESOS_HTTP", "MESOS_HTTPS", "MESOS_TCP"];
 
-    /// The value of `protocol`.
+    /// The value of the health check's `protocol` field for this probe.
     pub fn protocol(&self) -> &'static str {
         match &self.probe {
             Probe::Http { by: Prober::Marathon, scheme: Scheme::Http, .. } => "HTTP",

@@ -1,13 +1,14 @@
 //! Limits of file systems and of the Linux kernel that no task can exceed.
 //!
-//! A definition that exceeds them would fail at every launch, so it is refused when it is submitted. Stored
-//! definitions are still read, because an older version may have accepted them.
+//! A definition that exceeds them would fail at every launch, so it is refused when it is submitted. Stored definitions
+//! are exempt, because an older Ekiden release may have accepted them.
 
 use super::{Command, HealthCheck, Probe, RunSpec, Violations};
 
 /// Longest file name in bytes (`NAME_MAX`). A task's sandbox is a folder named after the task.
 const MAX_FILE_NAME: usize = 255;
-/// Length of what follows the app id in a task name: `.instance-<uuid>._app.<run>`, with ten digits for the run.
+/// Length of what follows the app id in a task id: `.instance-<uuid>._app.<run>`, allowing ten digits for the run
+/// number.
 const TASK_NAME: usize = ".instance-".len() + 36 + "._app.".len() + 10;
 /// Longest app id in bytes, without the leading slash.
 pub(super) const MAX_ID: usize = MAX_FILE_NAME - TASK_NAME;

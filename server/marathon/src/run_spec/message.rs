@@ -1,4 +1,4 @@
-//! Validation messages: the original's machine-readable text, plus a human-readable explanation.
+//! Validation messages: the original Marathon's machine-readable error, plus a human-readable explanation.
 
 use std::fmt::Display;
 
@@ -8,14 +8,14 @@ const QUOTED: usize = 80;
 /// A validation error, without its path.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Message {
-    /// The original's text or key, such as `error.min`.
+    /// Marathon's error message or key, such as `error.min`.
     pub(super) error: String,
     /// A human-readable explanation; `None` if the error is self-explanatory.
     pub(super) explanation: Option<String>,
 }
 
 impl Message {
-    /// One of the original's error texts, with a human-readable explanation.
+    /// Pairs one of Marathon's error messages with a human-readable explanation.
     pub fn explained(error: impl Into<String>, explanation: impl Into<String>) -> Self {
         Self { error: error.into(), explanation: Some(explanation.into()) }
     }
@@ -32,7 +32,7 @@ impl Message {
         Self::explained("error.minLength", "must not be empty")
     }
 
-    /// `rule` describes the allowed text.
+    /// The error for a value that does not match its pattern. `rule` describes the pattern in words.
     pub(super) fn no_match(rule: &str, found: &str) -> Self {
         Self::explained("error.pattern", format!("must be {rule}, got {}", quoted(found)))
     }

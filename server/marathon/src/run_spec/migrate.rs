@@ -1,8 +1,9 @@
-//! Converts the format of Marathon 1.4 to that of 1.5 and later.
+//! Converts app definitions from the format of Marathon 1.4 to that of 1.5 and later.
 //!
 //! `container.docker.network` and `ipAddress` become `networks`, `container.docker.portMappings` moves to the
-//! container, `ports` becomes `portDefinitions`. Old and new fields together are refused unless they agree:
-//! clients of both generations send back what they received, and Marathon 1.4 repeats itself in its responses.
+//! container, `ports` becomes `portDefinitions`. A definition may contain both old and new fields only if they agree.
+//! Such a mix is not refused outright, because Marathon 1.4 responses contain redundant fields and clients send back
+//! what they received.
 
 use std::collections::BTreeSet;
 
@@ -61,7 +62,8 @@ fn take_ip_address(
     found.forbid(mode.is_some_and(|mode| mode != "container"), "/", error);
     let definitions = posted.port_definitions.iter().flatten().count();
     let has_ports = posted.ports.iter().flatten().count() + definitions > 0;
-    // If `docker.network` is set, these ports merely repeat the service ports of the mappings.
+    // Allow `ports` and `portDefinitions` if `docker.network` is set, because they then merely repeat the service ports
+    // of the port mappings.
     let error = "cannot specify both an IP address and port";
     found.forbid(has_ports && network.is_none(), "/", error);
     let from_address = PostedNetwork {
@@ -113,7 +115,7 @@ fn move_ports(posted: &mut PostedApp, is_old_form: bool, found: &mut Violations)
     let mode = posted.networks.as_ref().and_then(|networks| networks.first()).map(mode_of);
     let has_mappings = mode.is_some_and(|mode| mode != "host");
     if has_mappings && is_old_form {
-        // Compat: Marathon 1.4 lists the service ports of the mappings in both fields. Only the count matters.
+        // Compat: Marathon 1.4 repeats the service ports in `ports` and `portDefinitions`. Only their count matters.
         let definitions = posted.port_definitions.take().unwrap_or_default();
         let count = definitions.len().max(ports.unwrap_or_default().len());
         return widen_port_mappings(posted, count);

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use super::Scheme;
 
-/// The element of `readinessChecks`.
+/// The single entry in an app's `readinessChecks` list.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReadinessCheck {
-    /// Its name in results.
+    /// The check's name, as shown in its results.
     pub name: String,
     /// HTTP or HTTPS.
     pub scheme: Scheme,

@@ -1,4 +1,4 @@
-//! How far the tasks of an app may exceed its resources.
+//! Upper limits on how far an app's tasks may exceed their requested resources.
 
 use model::Scalar;
 use serde_json::Value;
@@ -15,13 +15,13 @@ pub struct ResourceLimits {
 /// The limit of one resource.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Limit {
-    /// This amount, which is at least the requested one.
+    /// A fixed limit, which is at least the requested amount.
     At(Scalar),
     /// No limit.
     Unlimited,
 }
 
-/// The word for no limit.
+/// The JSON value that means "no limit".
 const UNLIMITED: &str = "unlimited";
 
 impl ResourceLimits {
@@ -33,7 +33,7 @@ impl ResourceLimits {
 }
 
 impl Limit {
-    /// Parses a number of at least `request`, or the word for no limit.
+    /// Parses a limit: either `"unlimited"` or a number no smaller than `request`.
     ///
     /// # Errors
     /// The original's message, if the value is not valid.
@@ -57,7 +57,7 @@ impl Limit {
         Ok(Self::At(limit))
     }
 
-    /// The value in a definition.
+    /// The limit as written in an app definition.
     pub(crate) fn to_json(self) -> Value {
         match self {
             Self::At(amount) => amount.to_f64().into(),

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 pub struct Backoff {
     /// Delay after the first failure.
     pub initial: Duration,
-    /// Growth per further failure, at least 1.
+    /// Multiplier applied to the delay after each further failure; at least 1.
     pub factor: f64,
     /// Longest delay.
     pub max: Duration,
@@ -41,7 +41,7 @@ impl Default for UpgradeStrategy {
 pub enum UnreachableStrategy {
     /// Wait forever.
     Disabled,
-    /// Replace the instance after one period and remove it after another; `inactive_after` is never the longer one.
+    /// Replace the instance after `inactive_after`, and remove it after `expunge_after`, which is at least as long.
     Window {
         /// Time until a replacement starts.
         inactive_after: Duration,
@@ -59,18 +59,18 @@ impl Default for UnreachableStrategy {
 /// The tie-breaker that decides which instance to kill first when scaling down.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub enum KillSelection {
-    /// The one that has been running for the shortest time.
+    /// Kill the most recently started instance first.
     #[default]
     YoungestFirst,
-    /// The one that has been running for the longest time.
+    /// Kill the longest-running instance first.
     OldestFirst,
 }
 
 impl KillSelection {
-    /// All names in definitions.
+    /// The allowed values of `killSelection`.
     pub const NAMES: [&'static str; 2] = ["YOUNGEST_FIRST", "OLDEST_FIRST"];
 
-    /// The name in definitions.
+    /// The value of `killSelection` in an app definition.
     pub fn name(self) -> &'static str {
         match self {
             Self::YoungestFirst => "YOUNGEST_FIRST",

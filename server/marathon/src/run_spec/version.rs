@@ -12,11 +12,11 @@ pub struct VersionedRunSpec {
     pub spec: RunSpec,
     /// Time of the change to the root group that created this version.
     pub version: Timestamp,
-    /// Times of the last changes of each kind.
+    /// When the app was last scaled and last reconfigured.
     pub info: VersionInfo,
 }
 
-/// Times of the last changes of each kind.
+/// When an app was last scaled and last reconfigured.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VersionInfo {
     /// Last change to the definition, including `instances`; restarts do not count.

@@ -1,4 +1,4 @@
-//! The general check that Mesos runs for us.
+//! Converts an app's `check` field to the Mesos `CheckInfo`.
 
 use wire::mesos::v1;
 use wire::mesos::v1::check_info::{Command, Http, Tcp, Type};
@@ -7,7 +7,7 @@ use crate::endpoint;
 use crate::instance::Task;
 use crate::run_spec::{ExecCommand, Question, RunSpec};
 
-/// The check of the task; `None` without one.
+/// Builds the task's `CheckInfo`; `None` if the app has no `check`.
 pub(super) fn of_task(spec: &RunSpec, task: &Task) -> Option<v1::CheckInfo> {
     let check = spec.check()?;
     let port = check.question.port();

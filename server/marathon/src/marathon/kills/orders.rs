@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use model::{AgentId, Instant, TaskId};
 
-/// Tasks to be killed that have not ended.
+/// The pending kills. Each stays here until its task has ended.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Orders {
     kills: BTreeMap<TaskId, Kill>,
-    /// Not sent yet, in the order of the requests.
+    /// Kills that have not been sent yet, in the order they were requested.
     waiting: BTreeMap<u64, TaskId>,
-    /// Sent and unanswered, oldest first.
+    /// Kills that have been sent but not confirmed, oldest first.
     under_way: BTreeSet<(Instant, TaskId)>,
     ordered: u64,
 }
@@ -38,7 +38,7 @@ impl Orders {
         self.kills.insert(task, Kill { agent, stage });
     }
 
-    /// Removes a kill at any stage; returns whether that makes room for another one.
+    /// Removes a kill, whether queued or sent. Returns whether this frees an in-flight slot for another kill.
     pub(crate) fn remove(&mut self, task: &TaskId) -> bool {
         match self.kills.remove(task).map(|kill| kill.stage) {
             Some(Stage::UnderWay(since)) => self.under_way.remove(&(since, task.clone())),
@@ -58,8 +58,8 @@ impl Orders {
         self.kills.contains_key(task)
     }
 
-    /// Takes the kills to send at `now`: retries of kills unanswered for `retry`, plus new kills up to a limit of
-    /// `most` in flight.
+    /// Returns the kills to send at `now`: those that have gone unanswered for the duration `retry`, plus new ones as
+    /// long as no more than `most` are in flight.
     pub(crate) fn take_due(
         &mut self,
         now: Instant,

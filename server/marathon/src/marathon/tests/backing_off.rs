@@ -10,7 +10,7 @@ use crate::command::{AfterKill, AppChange, TaskSelection};
 use crate::instance::Condition;
 use crate::{Command, render};
 
-/// 10 s, doubling, at most 35 s.
+/// Back-off settings: the delay starts at 10 s and doubles up to 35 s.
 fn doubling() -> Value {
     json!({"backoffSeconds": 10, "backoffFactor": 2, "maxLaunchDelaySeconds": 35})
 }

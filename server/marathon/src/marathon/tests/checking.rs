@@ -1,4 +1,4 @@
-//! Health checks and readiness checks, from the probe to the replaced instance.
+//! Tests of health and readiness checks, from sending probes to replacing unhealthy instances.
 
 use std::time::Duration;
 
@@ -30,7 +30,7 @@ fn seconds(count: u64) -> Duration {
     Duration::from_secs(count)
 }
 
-/// A world that holds probes back until a test answers them.
+/// A test world in which probes stay pending until the test answers them.
 fn holding() -> World {
     let mut world = world(3);
     world.finds = None;
@@ -418,7 +418,7 @@ fn what_a_plain_check_finds_is_shown_and_decides_nothing() {
     assert_eq!(shown(&world), Some(json!({"http": {"statusCode": 503}})));
     assert_eq!(world.events.len(), events + 1, "a status update is published");
     assert_eq!(healths(&world), [None]);
-    // A reply to a reconciliation repeats the last result, which may have been missed.
+    // A reconciliation reply repeats the last check result, in case the original update was missed.
     const RECONCILED: Option<&str> = Some("REASON_RECONCILIATION");
     tell(&mut world, TaskState::Running, Some(CheckResult::Http { status: None }), RECONCILED);
     assert_eq!(shown(&world), Some(json!({})), "the check got no response");

@@ -1,4 +1,4 @@
-//! The state machine of an instance as a table: how every Mesos state changes every condition.
+//! Table-driven tests of the instance state machine: the effect of each Mesos task state on each instance condition.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use crate::effect::{Call, Effect};
 use crate::instance::{Condition, Goal};
 use crate::{Command, records};
 
-/// Every state with the name of its column; LOST has one column for each kind of reason.
+/// The table's columns: a heading for each Mesos task state. TASK_LOST has one column per kind of reason.
 const TOLD: [(&str, TaskState, Option<&str>); 16] = [
     ("STAG", TaskState::Staging, None),
     ("STAR", TaskState::Starting, None),
@@ -49,8 +49,8 @@ const KNOWN: [(Condition, &str); 14] = [
     (Condition::Unknown, "Unkn"),
 ];
 
-/// Instances that should run. A dot means no change. An inactive instance that ends is
-/// removed, because it has been replaced.
+/// Expected transitions for instances that should run. A dot means no change. An inactive instance is removed when it
+/// ends, because it has already been replaced.
 const WANTED: &str = "
 known STAG STAR RUNN KILL UNRE FINI KILD FAIL ERRO LOST LOSA LOSU DROP GONE GOPE UNKN
 Prov  Stag Star Runn Kill Unre Fini Kild Fail Erro Gone Unre Unkn Drop Gone Gone Unkn
@@ -69,7 +69,7 @@ Drop  Stag Star Runn Kill .    .    .    .    .    .    .    .    .    .    .   
 Unkn  Stag Star Runn Kill .    .    .    .    .    .    .    .    .    .    .    .
 ";
 
-/// Decommissioned instances: live ones are killed, others removed.
+/// Expected transitions for decommissioned instances: live instances are killed, and the rest are removed.
 const UNWANTED: &str = "
 known STAG STAR RUNN KILL UNRE FINI KILD FAIL ERRO LOST LOSA LOSU DROP GONE GOPE UNKN
 Prov  Stag Star Runn Kill gone gone gone gone gone gone gone gone gone gone gone gone
@@ -81,7 +81,7 @@ Kill  .    .    .    .    gone gone gone gone gone gone gone gone gone gone gone
 
 const PATIENT: &str = "disabled";
 
-/// A world whose only instance of `/nginx` is in this condition, as the last leader stored it.
+/// A test world recovered from records in which the only instance of `/nginx` has the given condition and goal.
 fn with(condition: Condition, goal: Goal) -> (World, TaskId) {
     let mut world = world(1);
     world.holds_tasks = true;
@@ -101,7 +101,7 @@ fn told(task: &TaskId, state: TaskState, reason: Option<&str>) -> StatusUpdate {
     StatusUpdate { reason: reason.map(str::to_owned), uuid: Some(Arc::from([7; 8])), ..told }
 }
 
-/// The table cell for the instance of this task.
+/// Formats the condition of the task's instance as a table cell: `.` if unchanged, `gone` if removed.
 fn cell(world: &World, task: &TaskId, known: Condition) -> &'static str {
     let snapshot = world.core.snapshot();
     let Some(instance) = snapshot.instance_of_task(task) else { return "gone" };
@@ -144,7 +144,7 @@ fn a_living_unwanted_task_is_killed_whatever_it_tells() {
     for (_, state, reason) in &TOLD[..4] {
         let (mut world, task) = with(Condition::Provisioned, Goal::Decommissioned);
         world.send(Command::StatusUpdate(told(&task, *state, *reason)));
-        // The first kill was sent with the subscription; this is the retry of the unanswered kill.
+        // The first kill was sent on subscribing. Advance the clock so that the unanswered kill is retried.
         world.now = world.now + std::time::Duration::from_secs(30);
         world.send(Command::Tick);
         let kills = world.calls.iter().filter(|call| matches!(call, Call::Kill { .. })).count();

@@ -1,4 +1,4 @@
-//! From a posted app to running tasks.
+//! Tests of app creation, from the request to running tasks.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Tasks that fail, agents that vanish, updates that repeat.
+//! Tests of task failures, lost agents and duplicate status updates.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -185,7 +185,7 @@ fn an_instance_that_returns_after_it_was_expunged_is_killed() {
     assert_eq!(world.conditions("/nginx"), [Condition::Running]);
 }
 
-/// A wall clock reading that is `ahead` seconds ahead.
+/// A command that reports the wall clock as shifted forward by `ahead` seconds.
 fn reading(world: &World, ahead: i64) -> Command {
     let passed = i64::try_from(world.now.as_millis()).unwrap();
     Command::WallClockRead(Timestamp::from_millis(BEGINNING + passed + ahead * 1_000))
@@ -337,7 +337,7 @@ fn a_removed_framework_launches_everything_anew() {
     world.create(app("/other", 2, json!({}))).unwrap();
     world.pass(Duration::from_secs(1));
     world.change(vec![AppChange::Scale { app: id("/other"), instances: 1 }], false).unwrap();
-    // The master kills all tasks of a removed framework, so the kill in flight is void.
+    // The master kills all tasks of a removed framework, so the pending kill is no longer needed.
     world.send(Command::FrameworkRemoved);
     world.tasks.clear();
     assert_eq!(world.core.snapshot().framework, None);

@@ -1,4 +1,4 @@
-//! Restarts and upgrades: old instances make room for new ones.
+//! Tests of restarts and upgrades, in which new instances replace old ones.
 
 use std::time::Duration;
 

@@ -67,7 +67,7 @@ proptest! {
     ) {
         let least = (after * min).div_ceil(4).min(before) as usize;
         let cap = (after + after * over / 4) as usize;
-        // If both limits are equal, one temporary extra instance is allowed.
+        // If the strategy's minimum and maximum instance counts are equal, one temporary extra instance is allowed.
         let extra = usize::from(cap == (after * min).div_ceil(4) as usize);
         let most = (cap + extra).max(before as usize);
         let world = upgrade(before, after, (min, over), &picks, |world| {

@@ -1,4 +1,4 @@
-//! Rules of the general check: exactly one kind of probe, and a declared port.
+//! Validates an app's `check` field, which needs exactly one kind of probe and must refer to a declared port.
 
 use std::time::Duration;
 
@@ -32,7 +32,8 @@ pub(super) fn parse(
 fn question(given: &PostedCheck, ports: &Ports<'_>, found: &mut Violations) -> Option<Question> {
     match (&given.http, &given.tcp, &given.exec) {
         (Some(http), None, None) => {
-            // Compat: general checks have no scheme in Mesos, and the original fails on HTTPS.
+            // Compat: HTTPS is refused, because a Mesos `CheckInfo` has no field for the scheme. The original also
+            // fails on HTTPS.
             let is_https = Scheme::from_protocol(http.scheme.as_deref()) == Scheme::Https;
             found.forbid(is_https, format!("{PATH}/http/scheme"), unbuilt::text("HTTPS"));
             let port = port(http.port, http.port_index, ports, found);

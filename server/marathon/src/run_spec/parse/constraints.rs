@@ -1,6 +1,6 @@
-//! Rules of placement constraints.
+//! Validates placement constraints.
 //!
-//! Compat: an empty third value of UNIQUE, CLUSTER and GROUP_BY counts as absent, because guides from the time of
+//! Compat: an empty third value of UNIQUE, CLUSTER and GROUP_BY counts as absent, because tutorials written for
 //! Marathon 1.4 use `["hostname", "UNIQUE", ""]`.
 
 use crate::run_spec::{Constraint, Operator, Pattern, Violations};

@@ -1,4 +1,4 @@
-//! Rules of the options of a Docker container.
+//! Validates the options of a Docker container.
 
 use wire::marathon::PostedDocker;
 
@@ -6,8 +6,8 @@ use crate::run_spec::{Docker, Parameter, Violations};
 
 /// Parses the options; adds any errors to `found`.
 ///
-/// The parameters are not checked here: only the agent knows which ones are supported, and
-/// it names those that it refuses.
+/// Docker `parameters` are not checked here, because only the agent knows which are supported. The agent names any
+/// parameter that it refuses.
 pub(super) fn parse(docker: &PostedDocker, found: &mut Violations) -> Docker {
     let image = docker.image.clone().unwrap_or_default();
     found.forbid(image.trim().is_empty(), "/container/docker/image", "must not be empty");

@@ -1,4 +1,4 @@
-//! `fetch`, and `uris`, its older form.
+//! Parses the `fetch` field and its older form, `uris`.
 
 use wire::marathon::PostedApp;
 
@@ -7,7 +7,7 @@ use crate::run_spec::{Fetch, Violations};
 /// Longest URI in characters.
 const MAX_URI: usize = 1_024;
 
-/// Extensions of the files that `uris` unpacks.
+/// File extensions that are unpacked automatically when listed in `uris`.
 const ARCHIVES: [&str; 9] =
     [".tar", ".tar.gz", ".tar.bz2", ".tar.xz", ".gz", ".tgz", ".tbz2", ".txz", ".zip"];
 

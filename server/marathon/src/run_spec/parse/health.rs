@@ -13,7 +13,7 @@ use crate::run_spec::{
 pub(super) struct Ports<'a> {
     /// How many ports are declared.
     pub(super) count: usize,
-    /// Their names.
+    /// The names of the declared ports.
     pub(super) names: Vec<&'a str>,
 }
 
@@ -63,7 +63,7 @@ fn health_check(
     }
 }
 
-/// Compat: as in the original, fields of another protocol, such as the path of a TCP check, are dropped.
+/// Compat: as in Marathon, fields that do not apply to the protocol, such as `path` in a TCP check, are dropped.
 fn probe(
     given: &PostedHealthCheck,
     protocol: &str,
@@ -96,7 +96,7 @@ fn probe(
             scheme: Scheme::from_protocol(Some(scheme)),
             path: given.path.clone(),
             port,
-            // Compat: the last version of the original ignores this field; earlier versions honour it.
+            // Compat: the last Marathon release ignores this field; earlier releases honour it.
             ignore_1xx: by == Prober::Marathon && given.ignore_http1xx.unwrap_or(false),
         },
     }

@@ -1,4 +1,4 @@
-//! Rules of networks and ports, in their canonical form.
+//! Validates networks and ports after they have been converted to the canonical form.
 
 use std::collections::BTreeSet;
 
@@ -145,7 +145,7 @@ fn check_names(names: Vec<&str>, path: &str, found: &mut Violations) {
     found.forbid(is_twice, path, "Port names must be unique.");
 }
 
-/// The mapping of a container that declares none.
+/// The default port mapping for a container that declares no mappings.
 pub(in crate::run_spec) fn default_port_mapping() -> PostedPortMapping {
     PostedPortMapping { name: Some(DEFAULT_PORT.to_owned()), ..PostedPortMapping::default() }
 }

@@ -1,4 +1,4 @@
-//! Schema rules for the general check.
+//! Schema rules for an app's `check` field.
 
 use wire::marathon::PostedCheck;
 

@@ -1,4 +1,4 @@
-//! The general check: accepted and refused input, and responses.
+//! Tests of an app's `check` field: accepted and refused input, and responses.
 
 use serde_json::{Value, json};
 

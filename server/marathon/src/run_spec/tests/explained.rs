@@ -51,7 +51,7 @@ fn syntax_error(body: impl AsRef<[u8]>) -> String {
     }
 }
 
-/// The deployment guide prints its first file with a comment after the image.
+/// The first example file in the deployment guide has a comment after the image, which is not valid JSON.
 #[test]
 fn the_guides_file_with_its_comment_is_refused_with_the_cure() {
     let file = include_str!("../../../tests/fixtures/nginx.json");

@@ -1,4 +1,4 @@
-//! Apps as Marathon 1.4 exports them: `GET /v2/apps/x` of the old cluster, posted to the new one.
+//! Tests that apps exported from Marathon 1.4 with `GET /v2/apps/x` can be posted unchanged.
 
 use serde_json::{Value, json};
 
@@ -71,7 +71,7 @@ fn what_is_fetched_stands_in_both_forms() {
     assert_eq!(rendered(&app)["fetch"], fetch);
 }
 
-/// Old clients only send `ports`, which a bridge turns into port mappings.
+/// Old clients send only `ports`. With bridge networking, these are converted to port mappings.
 #[test]
 fn a_bridge_has_as_many_ports_as_were_asked_for() {
     let bridge = |more: Value| {

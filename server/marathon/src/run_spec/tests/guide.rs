@@ -1,4 +1,4 @@
-//! The five files of the deployment guide, and their canonical forms.
+//! Tests that the five example apps from a Marathon deployment guide are accepted and converted to canonical form.
 
 use serde_json::{Value, json};
 

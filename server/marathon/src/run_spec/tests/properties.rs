@@ -43,7 +43,7 @@ fn check() -> impl Strategy<Value = Value> {
     })
 }
 
-/// A command that the agent itself runs, with two ports.
+/// Generates an app with two ports whose command runs without Docker.
 fn own_command() -> impl Strategy<Value = Value> {
     let volume = (word(), word(), "RO|RW").prop_map(|(source, target, mode)| {
         json!({"containerPath": target, "hostPath": format!("/{source}"), "mode": mode})
@@ -137,7 +137,7 @@ prop_compose! {
     }
 }
 
-/// Any JSON under the field names of an app.
+/// Generates objects that have an app's field names but arbitrary JSON values.
 fn nonsense() -> impl Strategy<Value = Value> {
     let names = "id|cmd|args|cpus|instances|constraints|container|networks|ports|portDefinitions|env|labels|unreachableStrategy|docker|portMappings|image|network|type";
     let leaf = prop_oneof![
@@ -160,7 +160,7 @@ proptest! {
     #[test]
     fn what_is_rendered_reads_back(app in app()) {
         let parsed = read(app.to_string().as_bytes()).and_then(RunSpec::parse);
-        // The id may end with a reserved name.
+        // Skip generated ids that happen to end with a reserved name.
         prop_assume!(!matches!(&parsed, Err(refusal) if refusal.to_string().contains("reserved")));
         let spec = parsed.unwrap_or_else(|refusal| panic!("{refusal}: {app}"));
         let text = serde_json::to_vec(&render::definition(&spec)).unwrap();

@@ -51,11 +51,11 @@ fn swapped(word: &str) -> String {
     word.chars().map(swap).collect()
 }
 
-/// Swaps the case of all these values.
+/// Swaps upper and lower case in the values of the fields listed in `WORDS`.
 fn swap_words(value: &mut Value, name: &str) {
     match value {
         Value::String(text) => {
-            // The first element of a constraint is a name.
+            // A constraint's first element is a field name, which is case-sensitive.
             let is_name = matches!(text.as_str(), "hostname" | "rack");
             if WORDS.contains(&name) && !is_name {
                 *text = swapped(text);
