@@ -1,18 +1,18 @@
-//! Writes resources in a form that their reader understands: with or without roles and lists of reservations.
+//! Converts resources to the format that the recipient supports: with or without roles and reservation lists.
 
 use model::{Resources, Role};
 use wire::mesos::v1::{self as pb, resource};
 
-/// What the reader of the resources understands.
+/// The resource format that the recipient supports.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Form<'a> {
-    /// Role that the resources are allocated to, for readers that support several roles.
+    /// The role that the resources are allocated to; set only for multi-role recipients.
     pub(crate) allocated_to: Option<&'a Role>,
-    /// Where the reader looks for reservations.
+    /// The fields in which the recipient expects reservations.
     pub(crate) reservations: ReservedBy,
 }
 
-/// Fields that say for which role a resource is reserved.
+/// Which fields identify the role that a resource is reserved for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) enum ReservedBy {
     /// The older field `role`, which is `*` for unreserved resources.
@@ -20,7 +20,7 @@ pub(crate) enum ReservedBy {
     Role,
     /// The newer list `reservations`; `role` is absent.
     List,
-    /// Both, as in the classic endpoints.
+    /// Both `role` and `reservations`, as in the classic HTTP endpoints.
     Both,
 }
 

@@ -9,7 +9,8 @@ use wire::mesos::v1::{DurationInfo, KillPolicy};
 
 use crate::master::Master;
 
-/// Grace period of a task whose executor is shut down: 3 s of the 5 s in `--executor_shutdown_grace_period`.
+/// The kill grace period for a task whose executor is shut down: 3 s, which fits within the 5 s that
+/// `--executor_shutdown_grace_period` allows.
 const SHUTDOWN_GRACE_NANOS: i64 = 3_000_000_000;
 
 impl Master {

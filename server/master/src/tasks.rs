@@ -122,7 +122,7 @@ impl Task {
 
     /// Adds a status to the history, replacing the last one if its state is the same.
     pub(crate) fn remember(&mut self, mut status: TaskStatus) {
-        // Compat: Mesos' master keeps no `data` either; for Docker it is a whole inspect document.
+        // Compat: the Mesos master also drops `data`, which for Docker tasks is the full `docker inspect` output.
         status.data = None;
         if self.statuses.last().is_some_and(|last| last.state == status.state) {
             self.statuses.pop();

@@ -35,7 +35,7 @@ fn an_agent_that_missed_the_answer_keeps_its_id() {
     let register = link::Register { agent: description(5051, TOTAL), nonce: "nonce-0".into() };
     let link = cluster.open_link();
     let effects = cluster.first_frame(link, agent_frame::Body::Register(register));
-    // It has no id to re-register with, so it is answered like a new agent.
+    // The agent never received its id, so it gets the same reply as a new agent.
     let master_frame::Body::Registered(back) = frames(&effects)[0] else {
         panic!("expected Registered")
     };
@@ -294,7 +294,7 @@ fn only_so_many_unreachable_agents_are_remembered() {
     assert!(!cluster.records.contains_key("/master/agents/m-S0"));
 }
 
-/// Loses two agents one after the other, and keeps only one unreachable task: `old` is forgotten for `new`.
+/// Loses two agents in turn while only one unreachable task is kept, so that the task `new` evicts the task `old`.
 fn with_a_forgotten_task() -> Cluster {
     let cluster = cluster().agent(TOTAL).agent(TOTAL).framework("F");
     let mut cluster = cluster.running("old", "cpus:1").running("new@m-S1", "cpus:1");

@@ -7,10 +7,10 @@ use model::TaskId;
 
 use crate::tasks::Task;
 
-/// Tasks on unreachable agents, of which only the latest are kept.
+/// Tasks on unreachable agents. The oldest are evicted when there are too many.
 #[derive(Debug, Clone, Default)]
 pub struct UnreachableTasks {
-    /// Tasks, each with its number in `by_age`.
+    /// The tasks by id, each with its key in `by_age`.
     by_id: OrdMap<TaskId, (u64, Arc<Task>)>,
     /// Ids of the same tasks, oldest first.
     by_age: OrdMap<u64, TaskId>,

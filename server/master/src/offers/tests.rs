@@ -45,7 +45,7 @@ fn accepting(offer: &model::OfferId, tasks: &[pb::TaskInfo]) -> Call {
     Call { accept: Some(accept), ..of(call::Type::Accept) }
 }
 
-/// Accepts an offer without a filter for the rest.
+/// Accepts an offer without filtering the unused resources.
 fn accept(cluster: &mut Cluster, offer: &model::OfferId, tasks: &[pb::TaskInfo]) -> Vec<Effect> {
     cluster.call(accepting(offer, tasks))
 }

@@ -11,7 +11,8 @@ use crate::master::Master;
 impl Master {
     /// Forwards an acknowledgement to the agent, which then sends the task's next update.
     ///
-    /// Compat: an acknowledgement is dropped only if no update of the task can have been forwarded.
+    /// Compat: if the agent is connected, the acknowledgement is forwarded even for an unknown task. It is dropped only
+    /// if the task is known and none of its updates has been forwarded to the framework.
     pub(crate) fn acknowledge(&mut self, framework: &FrameworkId, acknowledge: call::Acknowledge) {
         self.counters.messages_status_update_acknowledgement += 1;
         let agent_id = AgentId::from(acknowledge.agent_id.value.as_str());

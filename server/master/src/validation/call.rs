@@ -1,11 +1,11 @@
-//! Checks the structure of a scheduler call: its type is known and the member for it is present.
+//! Checks the structure of a scheduler call: its type must be known and the matching payload field must be set.
 
 use wire::mesos::v1::scheduler::{Call, call};
 
 /// Why a call is invalid.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidCall {
-    /// A member is missing.
+    /// A required field is missing.
     #[error("Expecting '{0}' to be present")]
     Missing(&'static str),
     /// The call contains two different framework ids.
@@ -19,7 +19,7 @@ pub enum InvalidCall {
 /// Checks a call before it reaches the state machine.
 ///
 /// # Errors
-/// When the type or its member is missing, the framework ids differ, or a uuid is invalid.
+/// When the type or its payload field is missing, the framework ids differ, or a uuid is invalid.
 pub fn call(call: &Call) -> Result<(), InvalidCall> {
     if call.r#type.is_none() {
         return Err(InvalidCall::Missing("type"));
@@ -78,7 +78,7 @@ fn check_member(call: &Call) -> Result<(), InvalidCall> {
         call::Type::Message => (call.message.is_some(), "message"),
         call::Type::Request => (call.request.is_some(), "request"),
         call::Type::UpdateFramework => (call.update_framework.is_some(), "update_framework"),
-        // The members of REVIVE and SUPPRESS are optional, TEARDOWN has none.
+        // The payload is optional for REVIVE and SUPPRESS, and TEARDOWN has no payload.
         call::Type::Unknown
         | call::Type::Subscribe
         | call::Type::Teardown

@@ -6,7 +6,7 @@ use wire::mesos::v1::{self as pb, TaskInfo, health_check};
 
 use crate::frameworks::Framework;
 
-/// Why a task is answered with TASK_ERROR. The texts are those of Mesos where it has them.
+/// Why a task is rejected with TASK_ERROR. The messages match those of Mesos wherever Mesos has an equivalent.
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
 pub enum InvalidTask {
     /// The id is not valid as the name of a folder.
@@ -76,7 +76,7 @@ pub enum InvalidTask {
     Environment(String, &'static str),
 }
 
-/// Checks a task against its framework, the agent of the offers and what is left of the offers.
+/// Validates a task against its framework, the offered agent and the resources remaining in the offers.
 ///
 /// Returns the resources that the task will hold.
 ///
