@@ -1,26 +1,26 @@
 //! Identifiers. Each kind has its own type, so a task id cannot be passed where an agent id is expected.
 //!
-//! Ids are cheap to clone (`Arc<str>`) and sort like their text. Deserialization, like `new`, skips validation: it only
-//! reads our own records, and earlier versions stored task ids that exceed the current length limit.
+//! Ids are cheap to clone (`Arc<str>`) and sort as strings. Like `new`, deserialization skips validation: only our
+//! own records are deserialized, and validation would reject the overlong task ids that earlier releases stored.
 
 use std::fmt;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-/// Why a text cannot be used as an id that becomes part of a path.
+/// Why a string is not valid as an id. Ids become components of file paths.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidId {
-    /// The text is empty.
+    /// The id is empty.
     #[error("the id must not be empty")]
     Empty,
-    /// The text is longer than 255 bytes.
+    /// The id is longer than 255 bytes.
     #[error("the id must not be longer than 255 bytes")]
     TooLong,
-    /// The text is `.` or `..`, which would point outside its folder.
+    /// The id is `.` or `..`, which would allow path traversal.
     #[error("'{0}' is disallowed")]
     Dots(String),
-    /// The text contains a slash, a backslash or a control character.
+    /// The id contains a slash, a backslash or a control character.
     #[error("'{0}' contains invalid characters")]
     Characters(String),
 }
@@ -52,7 +52,7 @@ macro_rules! id_type {
         pub struct $name(Arc<str>);
 
         impl $name {
-            /// Wraps a text that is known to be a valid id: minted here, or read from our own records.
+            /// Wraps a string that is known to be a valid id, because we generated it or read it from our own records.
             pub fn new(text: impl Into<Arc<str>>) -> Self {
                 Self(text.into())
             }

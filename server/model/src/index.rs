@@ -1,6 +1,7 @@
-//! A hash map without iteration, for hot look-ups in pure code.
+//! A hash map that cannot be iterated, for frequent look-ups in the deterministic state machines.
 //!
-//! The iteration order of a hash map is unspecified, so iterating would make the effects of a core unpredictable.
+//! The iteration order of a hash map is unspecified, so iterating would make a state machine's output
+//! non-deterministic.
 
 use std::borrow::Borrow;
 use std::fmt;

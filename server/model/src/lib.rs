@@ -1,7 +1,7 @@
-//! The vocabulary that every component shares: ids, quantities, task states, paths and times.
+//! The basic types that all components share: ids, quantities, task states, paths and times.
 //!
 //! Pure values without I/O, clock or randomness. Values are valid by construction: constructors reject input that the
-//! wire formats allow but the platform cannot use. JSON shapes live in `wire`, not here.
+//! wire formats allow but the platform cannot use. JSON types live in `wire`, not here.
 #![forbid(unsafe_code)]
 #![deny(missing_docs)]
 #![warn(clippy::wildcard_enum_match_arm)]

@@ -17,7 +17,7 @@ pub struct PathId(Arc<str>);
 /// The id of an app.
 pub type AppId = PathId;
 
-/// A text that is not a path id.
+/// The error for a string that is not a valid path id.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
     "`{0}` is not a path id: segments may have lower-case letters, digits, dots and inner hyphens"

@@ -10,7 +10,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Default, Serialize)]
 pub struct Ranges(Vec<(u64, u64)>);
 
-/// A text that is not a list of ranges.
+/// The error for a string that is not a valid list of ranges.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("`{0}` is not a list of ranges such as [31000-32000, 33000-33999]")]
 pub struct InvalidRanges(String);
@@ -36,7 +36,7 @@ impl Ranges {
         Self(merged)
     }
 
-    /// The set of one number.
+    /// A set that contains only `number`.
     pub fn single(number: u64) -> Self {
         Self(vec![(number, number)])
     }
@@ -61,13 +61,13 @@ impl Ranges {
         self.0.iter().flat_map(|&(from, to)| from..=to)
     }
 
-    /// Whether the set has `number`.
+    /// Whether the set contains `number`.
     pub fn contains(&self, number: u64) -> bool {
         let after = self.0.partition_point(|&(from, _)| from <= number);
         after > 0 && self.0[after - 1].1 >= number
     }
 
-    /// Whether the set has all numbers of `other`.
+    /// Whether the set contains every number in `other`.
     pub fn contains_all(&self, other: &Self) -> bool {
         other.0.iter().all(|&(from, to)| {
             let after = self.0.partition_point(|&(start, _)| start <= from);
@@ -153,9 +153,9 @@ impl FromIterator<u64> for Ranges {
 }
 
 impl fmt::Display for Ranges {
-    /// `[31000-31099, 31101-32000]`; a single number is `[31030-31030]`.
+    /// Formats the set as `[31000-31099, 31101-32000]`.
     ///
-    /// Compat: clients split every element at the dash.
+    /// Compat: a single number is written as `[31030-31030]`, because clients split every element at the dash.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("[")?;
         for (n, (from, to)) in self.0.iter().enumerate() {

@@ -1,4 +1,4 @@
-//! Durable writes that the pure cores request, and the numbers that identify leaders and requests.
+//! Durable writes that the state machines request, and the numbers that identify leaders and requests.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -26,7 +26,7 @@ impl RecordWrite {
     }
 }
 
-/// Fencing token of a leader: the czxid of its election node. Every later leader has a higher one.
+/// Fencing token of a leader: the czxid of its election znode. Every later leader has a higher token.
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize,
 )]

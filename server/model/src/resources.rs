@@ -1,7 +1,7 @@
 //! Arithmetic on the resources of machines, offers and tasks.
 //!
-//! An amount is either unreserved or reserved for a role. The two are kept apart, so taking one never takes from
-//! the other. Reservations are static: an agent declares them when it starts.
+//! An amount is either unreserved or reserved for a role. The two are tracked separately, so subtracting one kind never
+//! reduces the other. Reservations are static: an agent declares them when it starts.
 //!
 //! **Invariant:** no entry is empty, so equal amounts compare equal. No port or set item appears twice, not even under
 //! different reservations.
@@ -74,7 +74,7 @@ impl Quantity {
         }
     }
 
-    /// The part of `other` that is available here, and the part that is missing; `None` when the kinds differ.
+    /// Splits `other` into the part that `self` covers and the remainder; `None` when the kinds differ.
     fn part_of(&self, other: &Self) -> Option<(Self, Self)> {
         match (self, other) {
             (Self::Scalar(a), Self::Scalar(b)) => {
@@ -111,7 +111,8 @@ impl Quantity {
         }
     }
 
-    /// Whether both amounts can exist under one name: they are of the same kind and have no port or item in common.
+    /// Whether the two amounts can be combined under one resource name: they have the same type and no port or item in
+    /// common.
     fn is_apart_from(&self, other: &Self) -> bool {
         match (self, other) {
             (Self::Scalar(_), Self::Scalar(_)) => true,
@@ -263,13 +264,14 @@ impl Resources {
         Self(Arc::new(sum))
     }
 
-    /// What frameworks in `role` may use: everything unreserved, or reserved for the role or one of its parents.
+    /// The resources available to `role`: those that are unreserved, or reserved for the role or an ancestor.
     #[must_use]
     pub fn allocatable_to(&self, role: &Role) -> Self {
         self.only(|reserved_for| reserved_for.is_none_or(|reserved| role.is_within(reserved)))
     }
 
-    /// The amounts whose reservation satisfies `is_wanted`, which gets `None` for unreserved amounts.
+    /// The amounts for which `is_wanted` returns true. It is called with the role that an amount is reserved for, or
+    /// with `None` if the amount is unreserved.
     #[must_use]
     pub fn only(&self, is_wanted: impl Fn(Option<&Role>) -> bool) -> Self {
         if self.0.keys().all(|kind| is_wanted(kind.reserved_for.as_ref())) {
@@ -279,13 +281,13 @@ impl Resources {
         Self(Arc::new(entries.map(|(kind, amount)| (kind.clone(), amount.clone())).collect()))
     }
 
-    /// Selects `wanted`, which names no reservations, from these resources; `None` when there is not enough.
-    /// Reserved amounts are used first.
+    /// Selects the amounts in `wanted`, using reserved resources first; `None` when there is not enough. `wanted`
+    /// itself must contain no reservations.
     pub fn pick(&self, wanted: &Self) -> Option<Self> {
         let mut picked = BTreeMap::new();
         for (name, _, amount) in wanted.iter() {
             let mut missing = amount.clone();
-            // Unreserved amounts sort first. Going backwards leaves them for other roles.
+            // Iterate in reverse to use reserved amounts first, leaving unreserved ones for other roles.
             for (kind, held) in self.0.iter().rev().filter(|(kind, _)| kind.name == name) {
                 let (part, rest) = held.part_of(&missing)?;
                 if !part.is_empty() {
@@ -331,8 +333,8 @@ impl Resources {
         Some(Self(Arc::new(sum)))
     }
 
-    /// An infallible sum for reports: shared ports and items count once, and other amounts that cannot be added are
-    /// skipped.
+    /// Adds resources for reporting, and never fails: ports and items present in both count once, and any other amounts
+    /// that cannot be added are skipped.
     #[must_use]
     pub fn reported_with(&self, other: &Self) -> Self {
         self.checked_add(other).unwrap_or_else(|| {

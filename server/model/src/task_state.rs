@@ -17,13 +17,13 @@ pub enum TaskState {
     Killing,
     /// Exited with code 0.
     Finished,
-    /// Exited with another code, or failed to start.
+    /// Exited with a non-zero code, or failed to start.
     Failed,
     /// Killed on request.
     Killed,
     /// The task description was invalid.
     Error,
-    /// Replaces the next five states for frameworks that are not partition-aware.
+    /// Reported instead of the five states below to frameworks that are not partition-aware.
     Lost,
     /// Never launched, because of a temporary problem.
     Dropped,

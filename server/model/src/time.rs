@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 pub struct Instant(u64);
 
 impl Instant {
-    /// The start.
+    /// The clock's arbitrary starting point.
     pub const ZERO: Self = Self(0);
 
     /// The instant `nanos` nanoseconds after the start; the range covers 584 years.
@@ -62,7 +62,7 @@ impl Add<Duration> for Instant {
 #[serde(transparent)]
 pub struct Timestamp(i64);
 
-/// A text that is not an RFC 3339 time.
+/// Error for a string that is not an RFC 3339 timestamp.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("`{0}` is not a time of the form 2015-08-26T20:23:39.463Z")]
 pub struct InvalidTimestamp(String);
@@ -84,7 +84,7 @@ impl Timestamp {
         self.0 as f64 / 1_000.0
     }
 
-    /// The time with exactly three fraction digits and `Z`, as in Marathon's versions.
+    /// Formats the time with exactly three fractional digits and `Z`, like Marathon's version strings.
     pub fn to_rfc3339_millis(self) -> String {
         match jiff::Timestamp::from_millisecond(self.0) {
             Ok(time) => format!("{time:.3}"),

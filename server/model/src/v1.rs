@@ -12,7 +12,7 @@ use crate::{
     TaskState,
 };
 
-/// Adds up a list of resources, which may name reservations in the older or the newer format.
+/// Sums a list of resources. Reservations may use the pre- or post-reservation-refinement format.
 ///
 /// # Errors
 /// When an entry is malformed, dynamically reserved, shared, revocable, part of a volume, or overlaps another.
@@ -33,7 +33,7 @@ fn stated(resource: &v1::Resource) -> Result<Stated<'_>, InvalidResource> {
             return Err(InvalidResource::Type(resource.name.clone()));
         }
     };
-    // In the older format, a dynamic reservation has a field of its own next to the role.
+    // In the older format, a dynamic reservation is given in the `reservation` field, alongside `role`.
     let by_role = resource.reservation.iter().map(|_| Reservation::Dynamic);
     let by_list = resource.reservations.iter().map(|one| match one.r#type() {
         v1::resource::reservation_info::Type::Static => Reservation::Static(one.role()),

@@ -96,7 +96,7 @@ fn stated(listed: &Listed) -> Stated<'_> {
         }),
         Type::Set => listed.set.as_ref().map(|set| Amount::Set(set.item.clone())),
     };
-    // In the older format, a dynamic reservation has a field of its own next to the role.
+    // In the older format, a dynamic reservation is given in the `reservation` field, alongside `role`.
     let by_role = listed.reservation.iter().map(|_| Reservation::Dynamic);
     let by_list = listed.reservations.iter().map(|one| match one.r#type {
         Some(ReservationType::Static) => {
