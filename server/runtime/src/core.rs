@@ -13,15 +13,15 @@ pub struct Now {
 
 /// A deterministic state machine: the same state, time and command always produce the same effects.
 pub trait Core {
-    /// Its input.
+    /// An input to the state machine.
     type Command;
-    /// Its output.
+    /// An output of the state machine.
     type Effect;
-    /// A change of its durable state.
+    /// A change to the state machine's durable state.
     type Write;
     /// Identifies a timer. Timers are never cancelled, so the core must ignore stale ones.
     type Timer: PartialEq;
-    /// Its state for readers.
+    /// A read-only view of the state.
     type Snapshot;
 
     /// Applies one command.
@@ -32,7 +32,7 @@ pub trait Core {
         Vec::new()
     }
 
-    /// Returns the state for readers; cheap, because its maps are shared.
+    /// Returns a read-only view of the state. This is cheap, because the maps are shared rather than copied.
     fn snapshot(&self) -> Self::Snapshot;
 
     /// Classifies an effect as a write, a timer or something else.
@@ -45,11 +45,12 @@ pub trait Core {
 /// An effect, classified by how the pipeline handles it.
 #[derive(Debug)]
 pub enum Output<W, T, E> {
-    /// Must be durable before the batch's other effects run. The number counts towards the batch's size limit.
+    /// A write, and its size, which counts towards the batch's size limit. The write must be durable before the batch's
+    /// other effects run.
     Write(W, usize),
-    /// Comes back as a command at this time.
+    /// A timer, which is delivered to the core as a command at the given time.
     Timer(Instant, T),
-    /// Is carried out by the driver.
+    /// Any other effect, which the driver carries out.
     Other(E),
 }
 

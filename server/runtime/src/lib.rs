@@ -1,7 +1,7 @@
 //! The interface shared by the master, Marathon and agent cores, and the pipeline that runs a core.
 //!
-//! Nothing here does I/O or reads a clock. The server wraps a [`Pipeline`] in a tokio loop, and the simulation wraps the
-//! same one in its event queue.
+//! Nothing here does I/O or reads a clock. The server drives a [`Pipeline`] from a tokio loop, and the simulation
+//! drives the same code from its event queue.
 
 #![forbid(unsafe_code)]
 #![deny(missing_docs)]

@@ -55,7 +55,7 @@ struct Outputs<C: Core> {
 }
 
 impl<C: Core> Pipeline<C> {
-    /// Starts with a core whose state is durable.
+    /// Creates a pipeline. The current state of `core` must already be durable.
     pub const fn new(core: C) -> Self {
         Self { core, waiting: VecDeque::new(), timers: Timers::new(), in_flight: VecDeque::new() }
     }
@@ -90,13 +90,13 @@ impl<C: Core> Pipeline<C> {
         !self.waiting.is_empty()
     }
 
-    /// Whether a batch must be released before the next one is applied.
+    /// Whether the limit on unreleased batches has been reached, so that no further batch can be applied yet.
     pub fn is_full(&self) -> bool {
         self.in_flight.len() >= IN_FLIGHT
     }
 
-    /// Applies queued commands as one batch. If that returns any writes, the driver stores them atomically and then
-    /// calls [`Self::committed`].
+    /// Applies queued commands as one batch and returns its writes. If there are any, the driver stores them atomically
+    /// and then calls [`Self::committed`].
     #[must_use]
     pub fn apply_batch(&mut self, clock: impl Fn() -> Now) -> Vec<C::Write> {
         let mut outputs = Outputs::of(Vec::new());

@@ -1,4 +1,4 @@
-//! Random bits from a seed, from which the cores make their ids.
+//! A seeded random number generator, which the cores use to generate ids.
 
 /// A deterministic random number generator. Not suitable for secrets.
 ///

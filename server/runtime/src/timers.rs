@@ -11,7 +11,8 @@ impl<T: PartialEq> Timers<T> {
         Self(BTreeMap::new())
     }
 
-    /// Ignores a timer equal to the last one armed for `at`, so a core may request its next wake-up repeatedly.
+    /// Arms a timer, unless it equals the last timer armed for `at`. A core can therefore request the same wake-up
+    /// repeatedly.
     pub(crate) fn arm(&mut self, at: Instant, timer: T) {
         let timers = self.0.entry(at).or_insert_with(|| Vec::with_capacity(1));
         if timers.last() != Some(&timer) {

@@ -1,4 +1,4 @@
-//! The pipeline with a core whose effects are its commands.
+//! Tests the pipeline with a core that echoes its commands back as effects.
 
 use self::Step::{Say, Store, Wake};
 use super::*;
@@ -10,7 +10,7 @@ enum Step {
     Say(u64),
 }
 
-/// Counts its batches.
+/// A core that echoes commands as effects and counts the batches.
 struct Echo(u32);
 
 impl Core for Echo {
