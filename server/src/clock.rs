@@ -20,7 +20,7 @@ impl Clock {
         Instant::from_nanos(secs.saturating_mul(1_000_000_000).saturating_add(nanos))
     }
 
-    /// Both clocks, for a core.
+    /// Reads the boot-time clock and the wall clock, in the form that state machines expect.
     pub(crate) fn read(self) -> runtime::Now {
         runtime::Now { instant: self.now(), wall: self.wall() }
     }

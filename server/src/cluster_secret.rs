@@ -1,6 +1,6 @@
 //! The cluster's shared secret, and the mutual authentication based on it.
 //!
-//! Each side sends a nonce and answers the other's with an HMAC over both. So the secret itself is never sent, and a
+//! Each side sends a nonce, and then an HMAC over both nonces as its proof. The secret itself is never sent, and a
 //! proof is valid only for one side of one connection. This authenticates the peer; it does not encrypt the traffic.
 
 use std::fmt;
@@ -34,7 +34,7 @@ pub(crate) enum SecretError {
         /// The cause.
         source: io::Error,
     },
-    /// Other accounts may read the file.
+    /// The file is readable by other OS users.
     #[error(
         "the cluster secret `{path}` is readable by other users (mode {mode:03o}); run `chmod 600 {path}`"
     )]
@@ -172,7 +172,7 @@ impl ClusterSecret {
         Self::read(path)
     }
 
-    /// What `side` sends to prove that it knows the secret.
+    /// The proof that `side` sends to show that it knows the secret.
     pub(crate) fn prove(&self, side: Side, nonces: Nonces) -> Proof {
         let side: &[u8] = match side {
             Side::Agent => b"ekiden-agent-link/1 agent",
@@ -187,7 +187,8 @@ impl ClusterSecret {
         Proof(parts.iter().fold(mac, Hmac::chain_update).finalize().into_bytes().into())
     }
 
-    /// A key shared by all masters and unknown to web pages. It exists even if the cluster has no secret.
+    /// Derives a key that all masters share and that web pages do not know. If the cluster has no secret, the key is
+    /// derived from the cluster id alone.
     pub(crate) fn of_masters(secret: Option<&Self>, cluster: u64) -> Self {
         Self(
             secret
@@ -197,7 +198,7 @@ impl ClusterSecret {
         )
     }
 
-    /// The secret itself, for the peer port.
+    /// The raw secret, used to authenticate masters to each other on the peer port.
     pub(crate) fn bytes(&self) -> [u8; SECRET_BYTES] {
         self.0
     }

@@ -30,7 +30,7 @@ pub(crate) fn replace(path: &Path, content: &[u8], mode: u32) -> io::Result<File
         .and_then(|()| file.sync_all())
         .and_then(|()| fs::rename(&new, path));
     if let Err(error) = written {
-        // The partial file is useless, and takes up space that is needed.
+        // Remove the partial file to free its disk space.
         let _ = fs::remove_file(&new);
         return Err(error);
     }

@@ -1,8 +1,9 @@
 //! The program's memory allocator.
 //!
 //! After a peak, such as creating 10,000 apps, glibc's allocator keeps most of the memory, because a few small
-//! long-lived blocks pin the surrounding heap. This allocator returns free pages to the system. Transparent huge pages
-//! are disabled (feature `no_thp`), because they more than double the memory of an idle master.
+//! long-lived blocks pin the surrounding heap. The allocator used here returns free pages to the system instead.
+//! Transparent huge pages are disabled (feature `no_thp`), because they more than double the memory use of an idle
+//! master.
 
 use mimalloc::MiMalloc;
 

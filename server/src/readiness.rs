@@ -1,6 +1,6 @@
 //! Tells systemd that this process is ready, so that `systemctl start` fails if the process does not start.
 //!
-//! Source: systemd: sd_notify(3). Units use it with `Type=notify`; anywhere else `NOTIFY_SOCKET` is not set.
+//! Source: systemd: sd_notify(3). `NOTIFY_SOCKET` is set only for units with `Type=notify`.
 
 use std::ffi::OsStr;
 use std::io;
@@ -10,7 +10,7 @@ use std::os::unix::net::{SocketAddr, UnixDatagram};
 
 use tracing::warn;
 
-/// Reports that this process answers on its ports.
+/// Reports to systemd that this process is accepting requests on its ports.
 pub(crate) fn report() {
     let Some(socket) = std::env::var_os("NOTIFY_SOCKET").filter(|socket| !socket.is_empty()) else {
         return;

@@ -1,7 +1,7 @@
 //! `ekiden zk`: a ZooKeeper client for the command line.
 //!
 //! It uses only the client protocol, so it works with Apache ZooKeeper too. Results go to standard output, and
-//! everything else to standard error. Sessions are closed after failures and signals as well.
+//! everything else to standard error. Sessions are closed even if the command fails or is interrupted by a signal.
 
 mod acl;
 mod failure;
@@ -78,7 +78,8 @@ async fn perform(flags: &ZkFlags, sessions: &mut Sessions) -> Result<()> {
         ZkCommand::Import { source, overwrite } => {
             let (source, path) = flags.source(source)?;
             let from = sessions.open(&source).await.context("the source")?;
-            // The copies have the same ACLs, so a second run needs the same credentials to read them.
+            // Use the source's credentials at the destination too. Imported nodes keep their ACLs, so a repeated import
+            // could not read them otherwise.
             ensemble.digests.extend(source.digests);
             let client = sessions.open(&ensemble).await.context("the destination")?;
             let to = import::Destination::new(client, !ensemble.digests.is_empty());

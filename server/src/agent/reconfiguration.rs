@@ -1,7 +1,7 @@
-//! Compares the resources and attributes that an agent offers with those of its last start.
+//! Compares the resources and attributes that an agent offers with those from its previous start.
 //!
-//! Mesos refuses to start an agent whose resources or attributes have changed, and people then empty the work directory
-//! and lose their tasks. Here the agent keeps its id and its tasks, and the master accepts the new values, unless the
+//! Mesos refuses to start an agent whose resources or attributes have changed, so operators wipe the work directory and
+//! lose their tasks. Here the agent keeps its id and its tasks, and the master accepts the new values, unless the
 //! operator selects one of the Mesos policies.
 
 use std::fs;
@@ -52,7 +52,7 @@ impl Policy {
         }
     }
 
-    /// Compat: `equal` and `additive` are the rules of Mesos.
+    /// Compat: `equal` and `additive` behave as in Mesos.
     fn allows(self, before: &Offered, now: &Offered) -> bool {
         match self {
             Self::Any => true,

@@ -23,14 +23,15 @@ const SPACING: Duration = Duration::from_millis(100);
 /// Interval between heartbeats on an idle stream.
 const BEAT: Duration = Duration::from_secs(15);
 
-/// Reconnect delay for browsers. Their default delay is longer than a failover.
+/// Reconnect delay for browsers. Their default delay is longer than a failover takes.
 const RECONNECT: Duration = Duration::from_secs(1);
 
-/// How many times each topic was marked.
+/// Change counters, one for each topic.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Marks {
     /// Increases with every change. It starts at the current time in milliseconds, so it also increases across
-    /// restarts. Otherwise a browser reconnecting with a number from before a restart could appear up to date.
+    /// restarts. Otherwise a reconnecting browser's revision from before the restart could equal the current one, and
+    /// the browser would not be told to reload.
     revision: u64,
     topics: [u64; Topic::ALL.len()],
 }
@@ -94,7 +95,7 @@ fn events(
     stop: CancellationToken,
 ) -> impl Stream<Item = Result<Event, Infallible>> {
     let seen = *changes.borrow_and_update();
-    // A reader that reconnects cannot know what it missed, so it is told to load everything again.
+    // A reconnecting client cannot know what it missed, so tell it to reload everything.
     let missed = last.filter(|last| *last != seen.revision).map(|_| event(RESYNC, seen.revision));
     let reader = Reader { changes, seen, pending: missed.into_iter().collect(), stop };
     stream::unfold(reader, |mut reader| async move {

@@ -1,4 +1,4 @@
-//! Response headers that restrict what browsers do with the consoles' answers.
+//! Security headers for the consoles' responses.
 
 use axum::http::HeaderValue;
 use axum::http::header::{
@@ -10,7 +10,7 @@ use axum::response::Response;
 /// Content security policy of everything that is not a page.
 const NOTHING: &str = "default-src 'none'; frame-ancestors 'none'";
 
-/// Adds the security headers to every answer of a console; headers set by a handler are kept.
+/// Adds the security headers to every console response; headers set by a handler are kept.
 pub(super) async fn harden(mut response: Response) -> Response {
     let defaults: [(HeaderName, &str); 5] = [
         (X_CONTENT_TYPE_OPTIONS, "nosniff"),
@@ -27,7 +27,7 @@ pub(super) async fn harden(mut response: Response) -> Response {
 
 /// Content security policy of a page: scripts need this page's nonce, and nothing is loaded from other origins.
 ///
-/// `style` attributes are allowed because they draw the bars; `<style>` elements are not.
+/// `style` attributes are allowed because bar charts need them; `<style>` elements are not.
 pub(super) fn page_policy(nonce: &str) -> String {
     format!(
         "default-src 'none'; script-src 'nonce-{nonce}' 'self' 'wasm-unsafe-eval'; style-src 'self'; \

@@ -1,8 +1,8 @@
-//! Avoids sending answers that have not changed.
+//! Avoids resending responses that have not changed.
 //!
-//! Every answer carries an `ETag` that is computed from its content. A client that already has the answer sends the tag
-//! with its request and gets "304 Not Modified", as the consoles and `curl --etag-compare` do. Answers stay `no-store`:
-//! definitions can contain passwords, which browsers must not write to disk.
+//! Every response carries an `ETag` that is computed from its content. A client that already has the response, such as
+//! a console or `curl --etag-compare`, sends the tag with its request and gets "304 Not Modified". Responses are still
+//! marked `no-store`, because app definitions can contain passwords, which browsers must not write to disk.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
@@ -43,7 +43,7 @@ pub(super) async fn tag(request: Request, next: Next) -> Response {
     Response::from_parts(parts, Body::from(body))
 }
 
-/// A tag without the weak marker, which a cache or a compressing proxy may have added.
+/// Strips the weak prefix `W/` from an ETag. A cache or a compressing proxy may have added it.
 fn weak(tag: &str) -> &str {
     let tag = tag.trim();
     tag.strip_prefix("W/").unwrap_or(tag)

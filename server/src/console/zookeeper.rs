@@ -1,6 +1,6 @@
 //! Data of the cluster console's ZooKeeper page, read from one snapshot of this master's replica.
 //!
-//! The console has no accounts. It therefore shows data and children only if `world:anyone` may read them, and it never
+//! The console has no ZooKeeper login, so it shows data and children only if `world:anyone` may read them, and it never
 //! shows password hashes.
 
 mod data;
@@ -21,10 +21,10 @@ use zookeeper_core::{Lifetime, SessionId, StateMachine, Tree, Znode, parent, val
 use super::ChangeFeed;
 use super::lists::page_start;
 
-/// How often the tree is checked for changes. Polling keeps the console out of the path of a write.
+/// How often the znode tree is checked for changes. Polling keeps the console off the write path.
 const REFRESH: Duration = Duration::from_secs(1);
 
-/// Marks the ZooKeeper topic when nodes or client sessions have changed.
+/// Tells the console's change feed whenever znodes or client sessions have changed.
 pub(crate) async fn mark_changes(cluster: Cluster, feed: ChangeFeed) {
     let mut last = cluster.state();
     loop {
@@ -51,7 +51,7 @@ pub(super) async fn answer(
     })
 }
 
-/// Describes the requested node, or its absence.
+/// Describes the requested znode, or reports that it does not exist.
 pub(super) fn look_up(state: &StateMachine, query: &ZnodeQuery) -> ZnodeLookup {
     let (tree, path) = (state.client(), query.path.as_str());
     let mut ancestors = std::iter::successors(Some(path), |&path| parent(path));

@@ -1,4 +1,4 @@
-//! Announces a leader, and follows the masters that are announced.
+//! Announces a leader in ZooKeeper, and watches the masters that are announced there.
 
 use bytes::Bytes;
 use tracing::info;
@@ -7,10 +7,11 @@ use super::ZooKeeper;
 use super::connection::{Role, found, in_order};
 
 impl ZooKeeper {
-    /// Keeps an election node with `content` until the future is dropped.
+    /// Maintains an election node containing `content` until the future is dropped.
     ///
-    /// Returns if the leader's node belongs to `node_session`: the URL then names this cluster's own election. Host
-    /// names cannot tell that, because Apache's servers may run on the masters' machines.
+    /// Returns early if the URL points to this cluster's built-in ZooKeeper, where the leader already has a znode. That
+    /// case is detected by checking whether the session `node_session` owns the leader's znode. Comparing host names
+    /// would not work, because an external Apache ZooKeeper may run on the masters' machines.
     pub(crate) async fn announce(&self, role: Role, content: &[u8], node_session: u64) {
         self.retry("announce the leader", |connection| async move {
             connection.client.sync("/").await?;
@@ -31,7 +32,7 @@ impl ZooKeeper {
 
     /// Reports the `MasterInfo` of all announced masters, oldest first, whenever they change; never returns.
     ///
-    /// An empty list is not reported, because a master that has lost its session may still lead.
+    /// An empty list is not reported, because a master that has lost its ZooKeeper session may still be the leader.
     pub(crate) async fn follow_masters(&self, report: &(impl Fn(Vec<Bytes>) + Sync)) {
         self.retry("look for masters", |connection| async move {
             let (client, folder) = (&connection.client, connection.folder(Role::Master));

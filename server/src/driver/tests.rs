@@ -18,7 +18,7 @@ mod full;
 mod thread;
 use crate::clock::Clock;
 
-/// Adds up numbers, stores the sum on request, and answers with it.
+/// A core that adds up numbers, persists the sum on request, and replies with the sum.
 #[derive(Debug, Default)]
 struct Adder {
     sum: u64,
@@ -27,7 +27,7 @@ struct Adder {
 #[derive(Debug)]
 enum Add {
     Durably(u64, oneshot::Sender<u64>),
-    /// Stores a megabyte under a path of its own.
+    /// Also writes one megabyte under a unique path.
     Bulky(u64, oneshot::Sender<u64>),
     Lightly(u64, oneshot::Sender<u64>),
 }
@@ -147,7 +147,7 @@ fn run_adder(journal: impl Journal) -> Running {
     Running { handle, answers, ended: tokio::spawn(driver), stop }
 }
 
-/// Lets proposals through one by one, and fails all of them from `fails_from` on.
+/// A journal that accepts proposals one at a time, and fails every proposal from number `fails_from` onwards.
 struct Gate {
     inner: Fenced,
     open: Arc<Semaphore>,
@@ -427,7 +427,7 @@ async fn without_its_lease_a_driver_answers_nothing_that_needs_no_write_either()
     let running = run_adder(cluster.journal());
     assert_eq!(add(&running.handle, Add::Lightly).await.await.unwrap(), 1);
     clock.races.store(true, Ordering::SeqCst);
-    // Another process may lead by now, so this one's state may be out of date.
+    // Another process may have become leader by now, so this driver's state may be stale.
     let mut answer = add(&running.handle, Add::Lightly).await;
     for _ in 0..1_000 {
         tokio::task::yield_now().await;

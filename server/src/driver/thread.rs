@@ -1,7 +1,7 @@
 //! Runs a driver on its own thread.
 //!
-//! One command may take seconds, such as a change to 20,000 apps. On a thread of the runtime it would delay
-//! requests, pings and timers, and two such commands would stall a machine with two processors.
+//! A single command, such as a change to 20,000 apps, may take seconds. On a tokio worker thread it would delay
+//! requests, pings and timers, and two such commands would stall a machine with two CPUs.
 
 use std::panic::resume_unwind;
 

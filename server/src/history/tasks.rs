@@ -23,8 +23,8 @@ const OPENING: Duration = Duration::from_secs(5);
 /// Tasks that ended before the current master was elected, newest first.
 pub(crate) type Earlier = watch::Receiver<Arc<Vec<TaskRow>>>;
 
-/// Records the tasks in `published` as they end, until the master stops publishing. `earlier` receives what earlier
-/// leaderships have recorded.
+/// Records the tasks in `published` as they end, until the master stops publishing. Sends the tasks that were recorded
+/// in earlier leadership terms to `earlier`.
 pub(crate) async fn follow(
     mut published: Published,
     history: History,
@@ -70,12 +70,12 @@ async fn read_earlier(history: &History, epoch: Epoch) -> Vec<TaskRow> {
     }
 }
 
-/// An epoch as the database stores it; epochs never come near the limit.
+/// Converts an epoch to the database's integer type. Epochs never come near `i64::MAX`.
 fn number(epoch: Epoch) -> i64 {
     i64::try_from(epoch.0).unwrap_or(i64::MAX)
 }
 
-/// What has been recorded in one leadership.
+/// The tasks that have been recorded during one leadership term.
 #[derive(Debug, Default)]
 struct Seen {
     epoch: Option<Epoch>,
@@ -83,7 +83,7 @@ struct Seen {
     last: Option<Arc<Snapshot>>,
     /// The newest recorded task of each framework.
     newest: BTreeMap<FrameworkId, Arc<Task>>,
-    /// How many times a framework's tasks were evicted before being recorded. Each time loses at least one task.
+    /// How many times the master evicted completed tasks before they were recorded. Each time loses at least one task.
     missed: u64,
 }
 
@@ -186,8 +186,8 @@ impl Seen {
     }
 }
 
-/// A recorded task as the console shows it, without its host: only the current state knows whether the agent still
-/// exists.
+/// Converts a recorded task to a console row. The host is left empty, because only the master's current state shows
+/// whether the task's agent still exists.
 fn row(task: TaskRecord) -> TaskRow {
     TaskRow {
         framework_id: task.framework_id,

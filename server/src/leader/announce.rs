@@ -1,4 +1,4 @@
-//! Shows the winner of one of our elections in the ZooKeeper that `--zk` names, for as long as it leads.
+//! While this process leads a service, announces it in the ZooKeeper named by `--zk`.
 
 use std::time::Duration;
 
@@ -7,12 +7,12 @@ use tokio::time::sleep;
 
 use crate::discovery::{Role, ZooKeeper};
 
-/// How often a leader that is loading or suspended is asked whether it is ready.
+/// Interval between readiness checks of a leader that is loading or suspended.
 const READY_POLL: Duration = Duration::from_millis(50);
-/// How often an announced leader is asked.
+/// Interval between lease checks once the leader has been announced.
 const LEASE_POLL: Duration = Duration::from_secs(1);
 
-/// Announces every leadership of this process. `is_ready` tells whether the service runs here and holds its lease.
+/// Announces this process whenever it is elected. `is_ready` tells whether the service runs here and holds its lease.
 pub(crate) async fn announce(
     zookeeper: ZooKeeper,
     election: Election,
@@ -53,8 +53,8 @@ pub(crate) async fn announce(
     }
 }
 
-/// Resolves when the lease is missing twice in a row. A leader that is cut off from the other masters never learns that
-/// it was replaced, and its node would hide its successor's.
+/// Resolves when two consecutive checks find that the lease is not held. A partitioned leader never learns that it was
+/// replaced, so it must remove its own znode, or clients would not find the new leader.
 async fn suspended(is_ready: &(impl Fn() -> bool + Sync)) {
     let mut misses = 0;
     while misses < 2 {

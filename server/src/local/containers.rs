@@ -43,7 +43,7 @@ pub(super) async fn remove_all(socket: &Path, cluster: &str) -> anyhow::Result<u
     Ok(found.len())
 }
 
-/// Kills all commands of the cluster, before their folders are removed.
+/// Kills all of the cluster's command tasks. Call this before removing their folders.
 pub(super) async fn end_commands(data: &DataFolder) -> anyhow::Result<()> {
     for work_dir in data.agent_work_dirs() {
         kill_commands(&work_dir).await?;
@@ -51,9 +51,9 @@ pub(super) async fn end_commands(data: &DataFolder) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Kills the commands of the agent in `work_dir`, and returns how many ran. The agent's process must have ended.
+/// Kills the command tasks of the agent in `work_dir`, and returns their number. The agent must already have exited.
 pub(super) async fn kill_commands(work_dir: &Path) -> anyhow::Result<usize> {
-    // An agent that was never started, or that does not run commands, has none.
+    // There is nothing to kill if the agent was never started or does not run command tasks.
     let Ok(identity) = std::fs::read_to_string(work_dir.join("meta/identity")) else {
         return Ok(0);
     };

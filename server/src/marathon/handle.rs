@@ -74,8 +74,8 @@ impl Handle {
         &self.0.config
     }
 
-    /// `host:port` of the leading Marathon, if it is known and can answer. `None` if this process is elected but is
-    /// suspended, still recovering, or unable to withdraw.
+    /// `host:port` of the leading Marathon, if it is known and able to respond. `None` if this process holds the
+    /// election node but is suspended (has no lease), is still recovering, or has failed to resign.
     pub(crate) fn leader(&self) -> Option<String> {
         let leads = self.0.core.borrow().as_ref().map(|core| core.lease().is_held());
         let leader = self.0.leader.borrow();
@@ -98,10 +98,10 @@ impl Handle {
         self.0.core.clone()
     }
 
-    /// Sends a command and waits until its outcome is stored. The next snapshot contains it.
+    /// Sends a command and waits until its outcome is committed. Any snapshot taken afterwards includes that outcome.
     ///
     /// # Errors
-    /// If this process does not lead, or loses leadership in the meantime.
+    /// If this process is not the leader, or loses leadership in the meantime.
     pub(crate) async fn ask(
         &self,
         command: impl FnOnce(RequestId) -> Command + Send,
@@ -114,7 +114,8 @@ impl Handle {
         if core.send(command(expected.request)).await.is_err() {
             return Err(AskError::NotLeading);
         }
-        // A leader that is cut off from the other masters never learns that it was replaced.
+        // Give up if the lease stays expired for `LEASE_WAIT`. A leader that is cut off from the other masters never
+        // learns that it was replaced, so the request would otherwise hang.
         let cut_off = async {
             while tokio::time::timeout(LEASE_WAIT, core.lease().held()).await.is_ok() {
                 core.lease().lapsed().await;

@@ -14,7 +14,7 @@ use wire::marathon::{DeploymentPlan, Event, InstanceChanged, StatusUpdate};
 /// Maximum number of apps that a line names; the others are only counted.
 const NAMED: usize = 5;
 
-/// Logs the line of an event, if it has one.
+/// Logs an event, unless it is of a kind that is not logged.
 pub(super) fn log(event: &Event) {
     let Some(Line { app, deployment, is_trouble, text }) = line(event) else { return };
     if is_trouble {
@@ -85,7 +85,8 @@ fn of_instance(changed: &InstanceChanged) -> Option<Line<'_>> {
     Some(Line { app: Some(&changed.run_spec_id), is_trouble, text, ..Line::default() })
 }
 
-/// Covers details found only in status updates: why a task failed, and its run number within the instance.
+/// The log line for details found only in status updates: why a task failed, or which earlier run of the same instance
+/// it replaces.
 fn of_task(update: &StatusUpdate) -> Option<Line<'_>> {
     let (task, state, host) = (&update.task_id, &update.task_status, &update.host);
     let is_trouble = is_failure(state);
@@ -117,7 +118,7 @@ fn is_failure(state: &str) -> bool {
     )
 }
 
-/// `creates /a, /b and 3 more; restarts /c`.
+/// Summarizes a deployment plan, such as `creates /a, /b and 3 more; restarts /c`.
 fn changes_of(plan: &DeploymentPlan) -> String {
     const VERBS: [(ActionKind, &str); 4] = [
         (ActionKind::Start, "creates"),
@@ -125,7 +126,7 @@ fn changes_of(plan: &DeploymentPlan) -> String {
         (ActionKind::Restart, "restarts"),
         (ActionKind::Scale, "scales"),
     ];
-    // Several steps can name the same app: one that is created is also scaled.
+    // Several steps can name the same app; for example, a new app is first created and then scaled.
     let mut verb_of: BTreeMap<&str, usize> = BTreeMap::new();
     for action in plan.steps.iter().flat_map(|step| &step.actions) {
         let verb = VERBS.iter().position(|(kind, _)| kind.name() == action.action);
@@ -141,7 +142,7 @@ fn changes_of(plan: &DeploymentPlan) -> String {
     VERBS.iter().enumerate().filter_map(of_verb).collect::<Vec<_>>().join("; ")
 }
 
-/// `/a, /b and 3 more`.
+/// Formats an abbreviated list of apps, such as `/a, /b and 3 more`.
 fn named(apps: &BTreeSet<&str>) -> String {
     let named = apps.iter().take(NAMED).copied().collect::<Vec<_>>().join(", ");
     match apps.len().saturating_sub(NAMED) {

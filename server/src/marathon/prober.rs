@@ -1,9 +1,8 @@
 //! Runs the health and readiness checks that Marathon performs itself: sends the core's probes to tasks and reports the
 //! results.
 //!
-//! The number of concurrent probes is limited. The others wait, and the time-out of each starts when it is sent. No
-//! probe is dropped: the core sends one probe per check at a time and waits for its result, so the queue needs no
-//! limit.
+//! The number of concurrent probes is limited. Further probes are queued, and a probe's time-out starts only when it is
+//! sent. No probe is dropped: the core has at most one outstanding probe per check, so the queue needs no limit.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Matches replies with the calls that wait for them.
+//! Routes the core's replies to the callers that are waiting for them.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
@@ -7,7 +7,7 @@ use master_core::Reply;
 use model::RequestId;
 use tokio::sync::oneshot;
 
-/// Calls that wait for their replies.
+/// The calls that are waiting for a reply.
 #[derive(Debug, Default)]
 pub(crate) struct Replies {
     waiting: Mutex<Waiting>,
@@ -30,17 +30,17 @@ impl Replies {
         Expected { replies: self, id, reply }
     }
 
-    /// Delivers a reply if the caller still waits for it.
+    /// Delivers a reply if the caller is still waiting for it.
     pub(crate) fn deliver(&self, id: RequestId, reply: Reply) {
         let mut waiting = self.waiting.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(sender) = waiting.senders.remove(&id) {
-            // The client may have disconnected, and then nobody needs the reply.
+            // Sending fails if the client has disconnected, in which case the reply is not needed.
             let _ = sender.send(reply);
         }
     }
 }
 
-/// A reply that a caller waits for. Dropping it forgets the call.
+/// A pending reply. Dropping it unregisters the request id.
 #[derive(Debug)]
 pub(crate) struct Expected<'a> {
     replies: &'a Replies,

@@ -29,7 +29,7 @@ pub(super) struct AddressFlags<'a> {
 /// The addresses and the name of a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Address {
-    /// The address it listens on.
+    /// The address that the node listens on.
     pub(super) listen: IpAddr,
     /// The address of this machine that others can reach.
     pub(super) own: IpAddr,
@@ -39,7 +39,7 @@ pub(super) struct Address {
     pub(super) hostname: String,
 }
 
-/// What the system knows about names and addresses.
+/// Host name and address lookups provided by the operating system.
 pub(super) trait System {
     /// The addresses that a name resolves to; empty if it is unknown.
     fn addresses(&self, name: &str) -> Vec<IpAddr>;
@@ -57,12 +57,12 @@ pub(super) trait System {
 }
 
 impl Address {
-    /// Chooses the addresses by the operator's settings.
+    /// Chooses the addresses to bind and advertise, based on the flags.
     pub(super) fn choose(flags_of_address: &AddressFlags<'_>, system: &impl System) -> Self {
         let is_public =
             |ip: &IpAddr| !ip.is_loopback() && !ip.is_unspecified() && system.is_own(*ip);
         let of_name = |name: &str| system.addresses(name).into_iter().find(is_public);
-        // Resolve names only where the result matters, because a name service may be slow.
+        // Resolve host names only when the result is needed, because DNS may be slow.
         let named = || {
             flags_of_address
                 .hostname
@@ -89,9 +89,11 @@ impl Address {
 }
 
 impl Address {
-    /// Falls back to the agent's `admitted` address if this machine still has it but no name resolves to it.
+    /// Detects that the agent has fallen back to loopback because its host name no longer resolves to this machine.
+    /// Returns `admitted`, the address with which the agent last registered, provided that the machine still has it.
     ///
-    /// Without this, a DNS outage at startup would make the agent register as a new one and stop its containers.
+    /// If an address is returned, the agent refuses to start. Without this check, a DNS outage at startup would change
+    /// the agent's address, so it would register as a new agent and stop its containers.
     pub(super) fn forgotten(
         &self,
         admitted: Option<IpAddr>,
@@ -162,7 +164,7 @@ impl System for ThisMachine {
 mod tests {
     use super::*;
 
-    /// A machine called `master-1` that has 192.0.2.1 and knows of `far`.
+    /// A fake machine named `master-1` with the address 192.0.2.1. It can also resolve the host `far`.
     struct Example;
 
     const OWN: IpAddr = IpAddr::V4(Ipv4Addr::new(192, 0, 2, 1));

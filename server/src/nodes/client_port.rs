@@ -13,7 +13,7 @@ use crate::zookeeper::Process;
 
 const DEFAULT_PORT: u16 = 2181;
 
-/// Returns `None` if the port is turned off.
+/// Chooses the settings of the ZooKeeper client port; `None` if the port is disabled.
 pub(super) fn choose(
     MasterNode { mesos: flags, zookeeper, .. }: &MasterNode,
     address: &Address,

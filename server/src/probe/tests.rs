@@ -9,7 +9,7 @@ use tokio::net::{TcpListener, TcpSocket};
 
 use super::*;
 
-/// A server on loopback that answers every request with the status that is set.
+/// A loopback server that answers every request with a configurable status.
 #[derive(Debug)]
 pub(crate) struct Served {
     pub(crate) port: u16,
@@ -42,7 +42,7 @@ impl Served {
         Self { port, status }
     }
 
-    /// Sets the status of the next answers.
+    /// Sets the status code of subsequent responses.
     pub(crate) fn set(&self, status: u16) {
         self.status.store(status, Ordering::SeqCst);
     }
@@ -61,7 +61,7 @@ impl Closed {
         Self::at((Ipv4Addr::LOCALHOST, 0).into()).unwrap()
     }
 
-    /// Takes that address; fails if it is in use.
+    /// Binds `address`; fails if it is in use.
     pub(crate) fn at(address: SocketAddr) -> std::io::Result<Self> {
         let socket = if address.is_ipv6() { TcpSocket::new_v6()? } else { TcpSocket::new_v4()? };
         socket.bind(address)?;
@@ -115,7 +115,7 @@ async fn informational_answers_are_passed_over_and_are_no_answer_alone() {
     let port = piecemeal(&INFORMED).await;
     let answer = ask(port, "/", 10).await.unwrap();
     assert_eq!((answer.status, answer.body.as_str()), (200, "well"));
-    // Without a final answer, the connection ends.
+    // The server closes the connection after sending only 1xx responses.
     for pieces in [&INFORMED[..1], &INFORMED[..2]] {
         let pieces: &'static [&'static str] = pieces.to_vec().leak();
         let port = piecemeal(pieces).await;

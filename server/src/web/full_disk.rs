@@ -1,7 +1,7 @@
-//! The layer that refuses changes with 503 while the replicated log cannot grow.
+//! Middleware that rejects write requests with 503 while there is no disk space for the replicated log.
 //!
-//! Handlers and cores do not check for room. A change that passes just before the disk fills up is treated like any
-//! internal write: it uses what is left of the log, or waits.
+//! Neither the handlers nor the Mesos and Marathon cores check for disk space. A change accepted just before the disk
+//! fills up is treated like any internal write: it uses the log's remaining space, or waits.
 //!
 //! Invariant: a refused request never reaches its handler, so it has changed nothing.
 
@@ -23,15 +23,15 @@ pub(crate) trait StoringApi {
     /// The largest body that it accepts.
     const MAX_BODY: usize;
 
-    /// Why it cannot store changes; `None` if it can, or if it leaves them to another master.
+    /// Why changes cannot be stored; `None` if they can, or if another master handles them.
     fn no_space(&self) -> Option<NoSpace>;
-    /// Whether a request that is not a read has to be stored before it is answered.
+    /// Whether this write request must be persisted before the response is sent.
     fn is_stored(head: &Parts, body: &Bytes) -> bool;
-    /// An error in the format that its clients expect.
+    /// Builds an error response in the format that this API's clients expect.
     fn error(status: StatusCode, message: String) -> Response;
 }
 
-/// The middleware. While there is room, it does not touch the request.
+/// Middleware that rejects changes while the disk is full. Otherwise requests pass through unchanged.
 pub(crate) async fn refuse<A: StoringApi>(
     State(api): State<A>,
     request: Request,
@@ -52,8 +52,8 @@ pub(crate) async fn refuse<A: StoringApi>(
     next.run(Request::from_parts(head, Body::from(bytes))).await
 }
 
-/// Reads the body of a request that [`refuse`] may have read already. Only a few large bodies are held at a time, and
-/// this one must not wait for a second turn.
+/// Reads a request's body, or reuses it if [`refuse`] has already read it. Each read of a large body takes a permit
+/// from a semaphore, so reading it again would mean waiting for a second permit.
 pub(crate) async fn read_once(
     head: &Parts,
     body: Body,

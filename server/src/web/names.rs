@@ -82,10 +82,10 @@ impl fmt::Display for AllowedHost {
     }
 }
 
-/// All names of one server.
+/// All host names that a server accepts.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Names {
-    /// The names of this machine and those in its hosts file, in lower case.
+    /// This machine's host names and the names in its `/etc/hosts`, in lower case.
     own: BTreeSet<String>,
     /// `--allowed_hosts`.
     allowed: Vec<AllowedHost>,
@@ -129,7 +129,7 @@ impl Names {
     }
 }
 
-/// The sources for a machine's own names.
+/// The system settings from which a machine's own host names are determined.
 #[derive(Debug, Default)]
 pub(super) struct Machine {
     pub(super) hostname: String,
@@ -140,7 +140,7 @@ pub(super) struct Machine {
 }
 
 impl Machine {
-    /// Reads this machine's files; one that cannot be read adds no names.
+    /// Reads this machine's name configuration, skipping unreadable files.
     pub(super) fn this() -> Self {
         let read = |path| std::fs::read_to_string(path).unwrap_or_default();
         Self {
@@ -167,8 +167,9 @@ impl Machine {
         for line in lines(&self.hosts) {
             let Some((address, aliases)) = line.split_first() else { continue };
             let Ok(address) = address.parse::<IpAddr>() else { continue };
-            // Ad-blocking lists map third-party names to loopback. Accept a loopback line only if it has our listen
-            // address or names this machine, like Debian's `127.0.1.1 name.domain name`.
+            // Ad-blocking lists map third-party names to loopback, and those names must not count as ours. A loopback
+            // line is therefore accepted only if it has our listen address or this machine's host name, as in Debian's
+            // `127.0.1.1 name.domain name`.
             let is_blocked = address.is_loopback() || address.is_unspecified();
             let is_ours = hostname != "localhost" && aliases.contains(&hostname);
             if !is_blocked || is_ours || (address == ip && !address.is_unspecified()) {

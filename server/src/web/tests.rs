@@ -184,7 +184,7 @@ async fn long_requests_leave_the_others_answered() {
         client.send("GET /long HTTP/1.1\r\nHost: localhost\r\n\r\n");
         begins.recv_timeout(WAIT).unwrap();
     }
-    // Without the workers, both threads of this runtime would be busy now.
+    // Without the worker threads, the two long requests would now be blocking both threads of this runtime.
     let mut other = Client::connect(address);
     let answers = ["/v2/info", "/hello"].map(|path| other.get(path).body);
     gate.wait();

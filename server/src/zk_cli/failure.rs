@@ -1,8 +1,8 @@
-//! Turns ZooKeeper's error codes into messages that name the node and the cure.
+//! Turns ZooKeeper's error codes into messages that name the node and suggest a fix.
 
 use zookeeper_client::Error;
 
-/// The error for a request that was to `action` the node at `path`.
+/// The error for a failed `action` on the node at `path`.
 pub(super) fn failure(action: &str, path: &str, error: &Error) -> anyhow::Error {
     let reason = match error {
         Error::NoNode => "it does not exist",

@@ -15,7 +15,7 @@ use super::{IN_FLIGHT, acl, stdio};
 pub(super) struct Descendants {
     /// Their paths, grouped by depth: first the children, then the grandchildren.
     pub(super) levels: Vec<Vec<String>>,
-    /// The nodes that have children but may not be listed.
+    /// The nodes whose children we lack permission to list.
     pub(super) denied: Vec<String>,
 }
 
@@ -45,7 +45,7 @@ impl Descendants {
         }
     }
 
-    /// Fails if a part of the tree is missing.
+    /// Fails if part of the tree could not be listed.
     pub(super) fn ensure_complete(&self) -> Result<()> {
         let paths = match self.denied.as_slice() {
             [] => return Ok(()),
@@ -56,7 +56,7 @@ impl Descendants {
     }
 }
 
-/// A leaf needs no read permission, because its stat says that it has no children.
+/// Lists a node's children. This works for an unreadable leaf too, because its stat shows that it has no children.
 async fn children(client: &Client, path: &str) -> Result<Vec<String>, Error> {
     let names = client.list_children(path).await;
     let is_leaf = names == Err(Error::NoAuth)

@@ -1,4 +1,4 @@
-//! Opens sessions, says why each server failed if none can be opened, and waits for them to close.
+//! Opens ZooKeeper sessions and waits for them to close. If no server grants a session, reports each server's error.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use zookeeper_client::{Client, Error, SessionState, StateWatcher};
 
 use crate::flags::{FlagDuration, Server, ZkEnsemble};
 
-/// The client gives up on a silent connection after two fifths of this.
+/// The client library drops an unresponsive connection after two fifths of the session time-out.
 const SESSION_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The sessions of one command.
@@ -26,7 +26,8 @@ impl Sessions {
 
     /// Opens a session on the first server that grants one.
     pub(super) async fn open(&mut self, ensemble: &ZkEnsemble) -> Result<Client> {
-        // The client would wait for one dead machine after the other, and does not say why a connection failed.
+        // Probe all servers in parallel. The client library would try them one by one, and does not report why a
+        // connection failed.
         let mut probes = JoinSet::new();
         for server in &ensemble.servers {
             let connect = timeout(self.patience, TcpStream::connect(server.to_string()));
@@ -68,7 +69,7 @@ impl Sessions {
         let client = connector.connect(&server.to_string()).await?;
         self.states.retain(|state| !state.peek_state().is_terminated());
         self.states.push(client.state_watcher());
-        // The previous command of a script may have written through another server.
+        // Sync first, because the previous command in a script may have written through another server.
         client.sync("/").await?;
         Ok(client)
     }
@@ -82,7 +83,7 @@ impl Sessions {
                 }
             }
         };
-        // A session that cannot be closed expires.
+        // Ignore a time-out: an unclosed session eventually expires on the server.
         let _ = timeout(self.patience, all).await;
     }
 }

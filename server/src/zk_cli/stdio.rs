@@ -1,4 +1,5 @@
-//! Standard input and output. Both are asynchronous, so that a slow pipe holds up neither pings nor signals.
+//! Standard input and output. Both are asynchronous, so that a slow pipe delays neither session pings nor signal
+//! handling.
 
 use std::ffi::OsStr;
 use std::io::{ErrorKind, Write as _};
@@ -6,10 +7,10 @@ use std::io::{ErrorKind, Write as _};
 use anyhow::{Context as _, Result, ensure};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
-/// Far more than servers accept; it only keeps endless input from filling the memory.
+/// Input size limit, far above what servers accept. It only prevents endless input from exhausting memory.
 const MAX_INPUT_MIB: u64 = 256;
 
-/// The reader has seen enough, as `head` does. This ends the command, but is not a failure.
+/// The reader closed the pipe, as `head` does. This ends the command, but is not a failure.
 #[derive(Debug, thiserror::Error)]
 #[error("standard output is closed")]
 pub(super) struct PipeClosed;

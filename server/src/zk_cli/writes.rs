@@ -56,7 +56,7 @@ pub(super) async fn create_parents(client: &Client, path: &str) -> Result<()> {
     for parent in path.match_indices('/').skip(1).map(|(at, _)| &path[..at]) {
         match client.create(parent, &[], &options).await {
             Ok(_) | Err(Error::NodeExists) => {}
-            // Servers check the permission before they notice that the node exists.
+            // Servers check the permission first, so `NoAuth` can hide the fact that the parent already exists.
             Err(Error::NoAuth) if client.check_stat(parent).await != Ok(None) => {}
             Err(error) => return Err(failure("create", parent, &error)),
         }
@@ -72,7 +72,7 @@ pub(super) async fn delete(client: &Client, path: &str, version: Option<i32>) ->
 }
 
 pub(super) async fn delete_tree(client: &Client, root: &str) -> Result<()> {
-    // Otherwise everything below would be gone by the time the server refuses.
+    // Reject these paths up front. The server would refuse only after all their descendants had been deleted.
     ensure!(!matches!(root, "/" | "/zookeeper"), "{root} cannot be deleted; name a node below it");
     let found = Descendants::of(client, root).await?;
     found.ensure_complete()?;

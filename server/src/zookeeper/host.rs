@@ -12,9 +12,9 @@ use zookeeper_core::sessions::Host;
 use crate::build_info::Build;
 use crate::clock::Clock;
 
-/// Clients choose their features by this version.
+/// The ZooKeeper version that we report. Clients use it to decide which features are available.
 const ZOOKEEPER_VERSION: &str = "3.8.0";
-/// How long measurements are reused. Counting thousands of descriptors for every health check would be slow.
+/// How long measurements are cached. Counting thousands of file descriptors for every health check would be slow.
 const REUSED_FOR: Duration = Duration::from_secs(1);
 
 /// Where this master listens and keeps its data.

@@ -97,7 +97,7 @@ async fn served_in_one_family(is_v6: bool) -> Closed {
         let port = tls::serve(&loopback(is_v6).to_string()).await;
         match Closed::at((loopback(!is_v6), port).into()) {
             Ok(closed) => return closed,
-            // The port is in use in the other IP version; try another one.
+            // The port is in use in the other address family; try another port.
             Err(error) => assert_eq!(error.kind(), io::ErrorKind::AddrInUse, "{error}"),
         }
     }
@@ -113,14 +113,14 @@ async fn tls_and_ipv6_are_asked_on_loopback_and_certificates_not_looked_at() {
         assert_eq!(outcome, Outcome::Answered(204), "{ip}");
         let outcome = answer(&NoOp::new(), &probe(Question::Tcp { port, is_v6 }, None)).await;
         assert_eq!(outcome, Outcome::Connected, "{ip}");
-        // The same port in the other IP version.
+        // The same port in the other address family.
         let tcp = Question::Tcp { port, is_v6: !is_v6 };
         let outcome = answer(&NoOp::new(), &probe(tcp, None)).await;
         assert!(matches!(outcome, Outcome::Failed(_)), "{ip}: {outcome:?}");
     }
 }
 
-/// `true` succeeds, `fault` panics, and all other commands never end.
+/// A fake backend in which the command `true` succeeds, `fault` panics, and all other commands hang.
 #[derive(Debug)]
 struct Hanging;
 
@@ -177,7 +177,7 @@ async fn silent_servers_do_not_keep_a_healthy_one_waiting_and_are_counted() {
         prober.ask(Probe { number, ..probe(http(port), Some(Duration::from_secs(3))) });
     }
     prober.ask(Probe { number: 100, ..probe(http(server.port), Some(Duration::from_secs(3))) });
-    // The silent servers fail only after three seconds.
+    // Probes of the silent servers take three seconds to fail, so this result must come first.
     assert_eq!(next(&mut commands).await, (100, Outcome::Answered(200)));
     let failed = Outcome::Failed("no answer within 3 s".to_owned());
     for _ in &silent {

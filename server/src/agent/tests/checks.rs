@@ -1,4 +1,4 @@
-//! Checks on command tasks run alongside the command, are reported as in Mesos, and kill the task if they fail.
+//! Tests checks on command tasks: they run alongside the command, are reported as in Mesos, and can kill the task.
 
 use wire::mesos::v1;
 use wire::mesos::v1::TaskState;

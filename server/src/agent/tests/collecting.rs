@@ -15,7 +15,7 @@ use super::{AgentConfig, Engine, Retention, Running, config};
 const PATIENCE: Duration = Duration::from_secs(30);
 const HOUR: Duration = Duration::from_secs(3_600);
 
-/// Sets this retention delay and a short collection interval.
+/// Sets the given retention delay and a short garbage collection interval.
 fn swept(config: AgentConfig, delay: Duration) -> AgentConfig {
     let watch_interval = Duration::from_millis(50);
     AgentConfig { retention: Retention { delay, disk_headroom: 0.1, watch_interval }, ..config }
@@ -69,7 +69,7 @@ async fn a_sandbox_is_kept_for_its_time_after_the_end_of_a_task_that_was_long_si
         make_old(sandbox, HOUR);
     }
     end(&mut connection, "silent.1").await;
-    // Once this sandbox is gone, the collector has examined the others too.
+    // Create an expired sandbox as a marker: once it is gone, the collector has examined the others too.
     let old = silent.with_file_name("ended-an-hour-ago");
     super::super::work_dir::make_sandbox(&old).unwrap();
     make_old(&old, HOUR);
@@ -83,13 +83,14 @@ async fn a_sandbox_is_kept_for_its_time_after_the_end_of_a_task_that_was_long_si
     goes(&old).await;
     assert!(silent.exists(), "it ended just now");
     agent.stop().await;
-    // A future timestamp does not protect a sandbox either, and the task's end time survives a restart.
+    // A modification time in the future does not prevent removal, because the recorded end time is used, even after a
+    // restart.
     let far = SystemTime::UNIX_EPOCH + Duration::from_secs(4_070_908_800);
     File::open(&silent).unwrap().set_times(FileTimes::new().set_modified(far)).unwrap();
     let impatient = swept(config(&folder, &master, Engine::NoOp), Duration::from_secs(1));
     let agent = Running::start(impatient).await;
     goes(&silent).await;
-    // The empty folders above it are removed too.
+    // The sandbox's empty parent folders are removed too.
     goes(silent.parent().unwrap().parent().unwrap()).await;
     agent.stop().await;
 }
@@ -104,7 +105,7 @@ async fn a_disk_that_fills_up_takes_the_sandboxes_of_ended_tasks_before_their_ti
     let agent = Running::start(swept(on_disk, HOUR * 24 * 7)).await;
     let (mut connection, _) = master.admit().await;
     let lives = run(&agent, &mut connection, "lives.1").await;
-    // The sandbox of a task that the agent has forgotten. With a delay of a week, two hours are not old enough while
+    // The sandbox of a task that the agent has forgotten. The delay is a week, so a two-hour-old sandbox is kept while
     // most of the disk is free.
     let ended = lives.with_file_name("ended-two-hours-ago");
     super::super::work_dir::make_sandbox(&ended).unwrap();
@@ -115,7 +116,7 @@ async fn a_disk_that_fills_up_takes_the_sandboxes_of_ended_tasks_before_their_ti
     make_old(&marker, HOUR * 24 * 8);
     goes(&marker).await;
     assert!(ended.exists(), "there is space");
-    // With the journal's reserve, more than nine tenths of the disk are now in use, and the headroom is one tenth.
+    // Together with the journal's reserve, this fills more than 90 % of the disk; the headroom is 10 %.
     fs::write(disk.path().join("filling"), vec![1; 55 << 20]).unwrap();
     goes(&ended).await;
     assert!(lives.exists(), "its task runs");

@@ -70,7 +70,7 @@ impl World {
         .await;
     }
 
-    /// What commands have left behind: folders, cgroups, and processes with the sandbox in their environment.
+    /// Lists the leftovers of command tasks: folders, cgroups, and processes whose environment mentions the sandbox.
     fn left(&self) -> Vec<String> {
         let mut left = Vec::new();
         let tasks = self.work_dir().join("meta/commands/tasks");

@@ -114,7 +114,7 @@ async fn a_start_on_a_full_disk_where_nothing_can_go_continues_the_journal() {
         let held: Vec<_> = told.tasks.iter().map(|held| &held.task.task_id.value).collect();
         if link == 2 {
             assert_eq!(held, ["web.1"]);
-            // The `noop` containerizer has forgotten the task.
+            // The `noop` containerizer loses its containers when the agent restarts, so the task fails.
             connection.update_to(TaskState::TaskFailed).await;
         } else {
             assert!(held.is_empty(), "its end was reported already: {held:?}");
@@ -143,7 +143,7 @@ async fn an_agent_that_cannot_even_write_about_its_tasks_stands_still_until_it_c
     connection.update_to(TaskState::TaskRunning).await;
     connection.settle().await;
     disk.fill();
-    // Each of these writes a record of one mebibyte.
+    // Each iteration makes the agent write a 1 MiB journal record.
     for name in ["a", "b", "c", "d", "e", "f"] {
         let framework = v1::FrameworkInfo {
             id: Some(framework_id()),

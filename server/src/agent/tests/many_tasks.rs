@@ -9,10 +9,10 @@ use wire::mesos::v1::{self, TaskState};
 use super::master::{Connection, Master, docker_task};
 use super::{Engine, Running, config};
 
-/// With their long definitions, these do not fit into one frame.
+/// Enough tasks that their long definitions do not fit into one frame.
 const TASKS: usize = 9_000;
 
-/// Reads updates without acknowledging them, until `tasks` tasks have sent one.
+/// Reads status updates without acknowledging them, until `tasks` different tasks have reported.
 async fn hear(connection: &mut Connection, heard: &mut BTreeSet<String>, tasks: usize) {
     while heard.len() < tasks {
         if let agent_frame::Body::UpdateStatus(update) = connection.next().await {

@@ -65,7 +65,7 @@ impl Master {
         (connection, register)
     }
 
-    /// Accepts a later link of `S0` and its re-registration.
+    /// Accepts a reconnection from agent `S0`, and re-registers the agent.
     pub(super) async fn take_back(&self, number: u64) -> (Connection, Reregister) {
         let mut connection = self.accept(number).await;
         let agent_frame::Body::Reregister(told) = connection.next().await else {
@@ -161,7 +161,7 @@ impl Connection {
     }
 }
 
-/// The order to run a task.
+/// Builds the message that tells the agent to run `task`.
 pub(super) fn run_task(task: v1::TaskInfo) -> master_frame::Body {
     let framework = v1::FrameworkInfo {
         user: "root".to_owned(),

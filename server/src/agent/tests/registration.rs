@@ -66,7 +66,7 @@ async fn an_agent_with_other_resources_keeps_its_id_unless_the_policy_forbids_it
         assert!(refusal.contains("does not allow"), "{refusal}");
     }
 
-    // Each start is compared with the last one that was accepted.
+    // Each start's resources are compared with those of the last successful start.
     for (number, resources, policy) in [
         (2, first, Policy::Equal),
         (3, more, Policy::Additive),
@@ -162,7 +162,7 @@ async fn a_master_that_reads_nothing_is_left() {
     let (folder, master) = (TempDir::new().unwrap(), Master::listen().await);
     let agent = Running::start(config(&folder, &master, Engine::NoOp)).await;
     let (mut connection, _) = master.admit().await;
-    // The agent refuses each of these tasks, because its id is too long, and repeats the id in the answer.
+    // The agent rejects each of these tasks because the id is too long, and echoes the huge id in its reply.
     let mut task = docker_task("web.1", "image", "true", 31_000);
     task.task_id.value = "/".repeat(1 << 20);
     for _ in 0..24 {

@@ -1,4 +1,4 @@
-//! The last lines that a task wrote before it failed, which often explain why.
+//! The last lines that a failed task wrote, which often explain the failure.
 //!
 //! They are read from the sandbox once and then cached. A page does not wait for a slow agent: late output appears when
 //! the page is next loaded.

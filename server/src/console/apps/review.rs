@@ -53,7 +53,7 @@ fn updated(
     } else {
         before.merged(update)?
     };
-    // A free service port is picked only when the change is applied.
+    // Show 0 for new service ports, because a free port is picked only when the change is applied.
     let unknown = iter::repeat(0);
     let numbered =
         after.clone().with_service_ports(Some(before), unknown, settings.service_ports.clone());

@@ -28,8 +28,9 @@ pub(super) fn tally(app: &App) -> Tally {
 
 /// The first status that applies, in this order: Delayed, Waiting, Deploying, Suspended, Running.
 ///
-/// The launch queue takes precedence over the deployment: an app in back-off during its first deployment is delayed.
-/// Instances that were matched with an offer moments ago wait for a status update, not for an offer.
+/// The launch queue takes precedence over the deployment: an app in back-off during its first deployment is Delayed.
+/// Instances that have just been matched with an offer do not make the app Waiting: they are waiting only for a status
+/// update.
 pub(super) fn status(snapshot: &Snapshot, now: Instant, app: &App) -> AppStatus {
     let id = app.definition.spec.id();
     if let Some(entry) = snapshot.queue.get(id) {

@@ -1,4 +1,4 @@
-//! Pages of a folder, so that a sandbox with twenty thousand files stays readable.
+//! Paginates folder listings, so that a sandbox with twenty thousand files stays readable.
 
 use std::cmp::Ordering;
 

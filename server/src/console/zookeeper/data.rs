@@ -2,12 +2,12 @@
 
 use wire::console::{DataFormat, ZnodeData};
 
-/// Maximum number of bytes shown. An open page may load them once a second.
+/// Maximum number of bytes shown. Kept small, because an open page may reload the data every second.
 const MAX_SHOWN: usize = 32 * 1024;
 /// Bytes per line of a hex dump.
 const LINE: usize = 16;
 
-/// The beginning of `data`. Without a `format`, printable UTF-8 is shown as text and anything else as hex.
+/// Formats the beginning of `data`. Without a `format`, printable UTF-8 is shown as text and anything else as hex.
 pub(super) fn excerpt(data: &[u8], format: Option<DataFormat>) -> ZnodeData {
     let head = head(data);
     let is_text = str::from_utf8(head).is_ok_and(|text| !text.contains(is_unprintable));
@@ -20,7 +20,7 @@ pub(super) fn excerpt(data: &[u8], format: Option<DataFormat>) -> ZnodeData {
     ZnodeData { format, text, shown: head.len() as u64, length: data.len() as u64, is_lossy }
 }
 
-/// Applies the limit without splitting a character, which would make text look binary.
+/// Truncates `data` to `MAX_SHOWN` bytes without splitting a UTF-8 character, which would make text look binary.
 fn head(data: &[u8]) -> &[u8] {
     if data.len() <= MAX_SHOWN {
         return data;

@@ -4,7 +4,7 @@ use coordination::{NoSpace, Storage};
 
 use super::*;
 
-/// The real journal on a disk that the test declares full.
+/// Wraps the real journal, and lets the test simulate a full disk.
 struct OnFullDisk {
     inner: Fenced,
     storage: Storage,
@@ -64,7 +64,7 @@ async fn a_driver_that_waits_for_room_can_be_stopped() {
 #[tokio::test(flavor = "multi_thread")]
 async fn on_a_full_disk_what_must_be_written_goes_into_what_is_left_of_the_log() {
     let cluster = Cluster::start().await;
-    // The next segment cannot be created, because its temporary name is taken.
+    // Block the creation of the next log segment by occupying its temporary file name.
     let taken = cluster.folder.path().join("log/0000000002.new");
     std::fs::create_dir(&taken).unwrap();
     let running = run_adder(cluster.journal());
@@ -83,7 +83,7 @@ async fn on_a_full_disk_what_must_be_written_goes_into_what_is_left_of_the_log()
         sum += 1;
         assert_eq!(add(&running.handle, Add::Durably).await.await.unwrap(), sum);
     }
-    // A write that would leave too little room waits, and nothing fails.
+    // A write that would leave too little free space waits instead of failing.
     let mut large = add(&running.handle, Add::Bulky).await;
     for _ in 0..1_000 {
         tokio::task::yield_now().await;
@@ -107,7 +107,7 @@ async fn a_disk_that_becomes_full_before_a_large_batch_costs_no_leadership() {
         sum += 1;
         assert_eq!(add(&running.handle, Add::Bulky).await.await.unwrap(), sum);
     }
-    // Less than half of the segment is used, so nobody has noticed yet that the disk is full.
+    // Less than half of the log segment is used, so the node has not yet detected that the disk is full.
     let storage = cluster.node.session().storage().clone();
     assert!(!storage.is_full());
     let mut waiting = Vec::new();

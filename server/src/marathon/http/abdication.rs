@@ -20,13 +20,13 @@ pub(super) struct Abdication {
 }
 
 impl Api {
-    /// Lets clients end the leadership through `order`.
+    /// Enables `DELETE /v2/leader`, which notifies `order` to make the leader step down.
     pub(crate) fn with_abdication(self, order: Arc<Notify>, backups: Backups) -> Self {
         Self { abdication: Some(Abdication { order, backups }), ..self }
     }
 
-    // Compat: the original exits, and the next leader writes the backup. Here the process keeps running, and the answer
-    // says whether the backup was written.
+    // Compat: the original Marathon exits, and the next leader writes the backup. Here the process keeps running, and
+    // the response says whether the backup was written.
     pub(super) async fn abdicate(&self, uri: &Uri) -> Result<Response, ApiError> {
         let query = Query::of(uri);
         if query.get("restore").is_some() {

@@ -1,4 +1,4 @@
-//! Request and response bodies: parses JSON by the original's rules, and indents answers on request.
+//! Request and response bodies: parses JSON by the same rules as Marathon, and pretty-prints responses on request.
 
 use axum::body::{Body, to_bytes};
 use axum::extract::Request;
@@ -18,8 +18,8 @@ pub(super) const MAX_BODY: usize = 40 << 20;
 
 /// Reads a JSON body.
 ///
-/// The content type must be JSON. A missing content type is accepted too, unless a browser sent the request: a page can
-/// send a body without a content type to any server, without a preflight request.
+/// The content type must be JSON. A missing content type is accepted too, unless a browser sent the request: any web
+/// page can send such a body to any server without a CORS preflight.
 pub(super) async fn json<T: DeserializeOwned>(request: Request) -> Result<T, ApiError> {
     check_type(request.headers(), false)?;
     let bytes = web::read(request.into_body(), MAX_BODY).await?;
@@ -46,7 +46,7 @@ fn check_type(headers: &HeaderMap, may_be_absent: bool) -> Result<(), ApiError> 
     if essence.eq_ignore_ascii_case("application/json") { Ok(()) } else { Err(not_json(essence)) }
 }
 
-/// Mostly for users who forget the header: `curl --data` then declares the body as a form.
+/// The 415 error for a non-JSON content type. The usual cause is `curl --data`, which defaults to a form content type.
 fn not_json(said: &str) -> ApiError {
     let message = format!(
         "the body must be JSON with the header 'Content-Type: application/json', not {said}"

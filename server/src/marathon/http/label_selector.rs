@@ -118,7 +118,7 @@ impl Reader<'_> {
         }
     }
 
-    /// Takes a word that ends at a blank or a parenthesis.
+    /// Consumes `word` if it comes next and is followed by whitespace or a parenthesis.
     fn take_word(&mut self, word: &str) -> bool {
         self.skip_blanks();
         match self.rest.strip_prefix(word) {

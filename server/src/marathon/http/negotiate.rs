@@ -1,4 +1,4 @@
-//! Content negotiation: which form of an answer a client wants.
+//! Content negotiation: chooses the response format from the `Accept` header.
 
 use axum::http::header::{self, HeaderMap};
 

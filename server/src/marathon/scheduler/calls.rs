@@ -1,7 +1,7 @@
 //! Queue of the core's calls to the master.
 //!
-//! No call is dropped. The core makes only as many calls as its instances need, which limits the queue. The event
-//! reader pauses while many calls are waiting, because most calls are triggered by events.
+//! No call is dropped. The queue cannot grow indefinitely, because the core makes only as many calls as its instances
+//! need. The event reader pauses while many calls are waiting, because most calls are triggered by events.
 
 use marathon_core::effect::Call;
 use tokio::sync::{mpsc, watch};

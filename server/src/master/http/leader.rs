@@ -1,6 +1,7 @@
-//! `GET /ekiden/v1/leader?after=EPOCH`: answers as soon as this master knows of a leader with a higher epoch.
+//! `GET /ekiden/v1/leader?after=EPOCH`: answers as soon as this master knows of a leader with an epoch above `EPOCH`.
 //!
-//! Agents long-poll this endpoint, because their links are not closed when the leader's machine dies.
+//! Agents long-poll this endpoint to learn of a failover. They cannot rely on their link to the old leader, because
+//! that connection stays open if the leader's machine dies.
 
 use axum::extract::Query;
 use axum::http::StatusCode;

@@ -53,7 +53,7 @@ pub(crate) async fn serve(ip: &str) -> u16 {
     let port = listener.local_addr().unwrap().port();
     tokio::spawn(async move {
         while let Ok((stream, _)) = listener.accept().await {
-            // A check that only connects ends here.
+            // A TCP-only check disconnects without a handshake, so ignore handshake errors.
             let Ok(mut stream) = acceptor.accept(stream).await else { continue };
             let mut request = [0; 1_024];
             let read = stream.read(&mut request).await.unwrap();

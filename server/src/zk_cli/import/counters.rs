@@ -1,7 +1,7 @@
 //! Makes new sequential nodes sort after the imported ones.
 //!
-//! A sequence number is the number of children that the parent has ever had. No request sets it, so it is raised by
-//! creating and deleting a child. Both happen in one transaction, which can leave nothing behind.
+//! A sequence number is the number of children that the parent has ever had. This counter cannot be set directly, so it
+//! is raised by creating and deleting a child. Both happen in one transaction, so no temporary child is left behind.
 
 use anyhow::Result;
 use zookeeper_client::{Acls, Client, CreateMode, Error, Stat};
@@ -10,14 +10,14 @@ use crate::zk_cli::failure::failure;
 use crate::zk_cli::reads::child;
 use crate::zk_cli::stdio;
 
-/// How many counters are raised at once.
+/// How many counters are raised concurrently.
 pub(super) const IN_FLIGHT: usize = 8;
 const DIGITS: usize = 10;
 /// Size of one transaction, well below the usual `jute.maxbuffer`.
 const BATCH_BYTES: usize = 128 << 10;
-/// What a create and a delete take in addition to their paths.
+/// Encoded size of one create and one delete, excluding their paths.
 const PAIR_BYTES: usize = 65;
-/// A gap that takes long enough to be worth a message.
+/// Raising a counter by this much is slow enough to warrant a message to the user.
 const LARGE_GAP: u32 = 100_000;
 
 /// The number that the node's next sequential child gets. `cversion` counts both creates and deletes.
@@ -25,7 +25,8 @@ pub(super) fn of(stat: &Stat) -> u32 {
     stat.cversion.wrapping_add(stat.num_children).cast_unsigned() / 2
 }
 
-/// The sequence number in a path. Digits that the parent's counter has not reached are something else, such as a time.
+/// The sequence number at the end of a path. Returns `None` unless the number is below the parent's counter, because a
+/// higher number cannot be a sequence number (it may be a timestamp, for example).
 pub(super) fn number(path: &str, parents_counter: u32) -> Option<u32> {
     let digits = path.get(path.len().checked_sub(DIGITS)?..)?;
     digits.parse().ok().filter(|number| *number < parents_counter)

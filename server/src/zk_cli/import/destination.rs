@@ -1,7 +1,8 @@
-//! Compares and writes single nodes at the destination of an import.
+//! Compares and writes individual nodes at the destination of an import.
 //!
-//! A node whose ACL could keep the importer from creating its children gets two more entries until the end: one that
-//! admits the importer, and a mark by which a later run knows that they are still to be removed.
+//! If a node's ACL could prevent the importer from creating children, two temporary entries are added to the ACL. One
+//! grants the importer access. The other is a marker, which tells a later run that both entries still have to be
+//! removed.
 
 use anyhow::{Result, bail, ensure};
 use zookeeper_client::{Acl, Acls, AuthId, Client, CreateMode, Error, Permission};
@@ -16,21 +17,21 @@ pub(in crate::zk_cli) struct Destination {
     importer: AuthId,
 }
 
-/// What the destination has at the path of a node.
+/// The state of a node at the destination, compared with the source.
 #[derive(Clone, Copy)]
 pub(super) enum State {
     Missing,
     Equal,
-    /// The same data, with the provisional ACL of an earlier run.
+    /// The data matches, but the node still has the temporary ACL from an earlier import.
     Unfinished,
-    /// The flags say which parts differ; the versions are those that were compared.
+    /// The node differs in its data, its ACL or both. The versions are the destination's at the time of the comparison.
     Different {
         data: bool,
         acl: bool,
         version: i32,
         acl_version: i32,
     },
-    /// A node that the importer may not read in full.
+    /// The importer lacks permission to read the node's data or ACL.
     Hidden,
 }
 
@@ -62,7 +63,7 @@ impl Destination {
         })
     }
 
-    /// Gives the node its data, and leaves it ready for its children.
+    /// Writes the node's data, with an ACL that lets the importer create its children.
     pub(super) async fn write(&self, node: &Node, state: State) -> Result<()> {
         let path = &node.path;
         match state {
@@ -82,7 +83,7 @@ impl Destination {
         Ok(())
     }
 
-    /// Replaces a provisional ACL with the real one.
+    /// Replaces the temporary ACL with the final one.
     pub(super) async fn finish(&self, node: &Node, state: State) -> Result<()> {
         let is_provisional = match state {
             State::Missing => may_lock_out(node),
@@ -117,7 +118,7 @@ impl Destination {
     }
 }
 
-/// An entry that matches nobody, because no password has this hash.
+/// The ACL entry that marks an unfinished import. It grants no access, because no password has this hash.
 fn mark() -> Acl {
     Acl::new(Permission::READ, AuthId::new("digest", "ekiden-import:unfinished"))
 }

@@ -52,7 +52,7 @@ mod tests {
 
     #[test]
     fn every_name_can_be_asked_for_as_it_is_shown() {
-        // "日志" in GBK, whose last two bytes are a letter in UTF-8 too.
+        // "日志" encoded in GBK. Its last two bytes also happen to be a valid UTF-8 character.
         let name = b"a/\xc8\xd5\xd6\xbe.txt";
         let text = shown(name);
         assert_eq!(text, "a/\u{fffd}C8\u{fffd}D5\u{5be}.txt");

@@ -11,7 +11,7 @@ use super::download::{Range, disposition, range};
 use super::listing::{Wanted, entries, page};
 use super::*;
 
-/// A work directory with one sandbox of agent `S0`, and the sandbox's path.
+/// Creates a work directory with one sandbox of agent `S0`. Also returns the sandbox's path.
 fn work_dir() -> (TempDir, PathBuf, PathBuf) {
     let folder = TempDir::new().unwrap();
     let root = fs::canonicalize(folder.path()).unwrap();

@@ -1,11 +1,12 @@
-//! Truncates or corrupts files at every offset. Each must be recovered or rejected, never silently lose a record.
+//! Truncates or corrupts files at every offset. Each file must be recovered or rejected; no record may be lost
+//! silently.
 
 use agent_core::Entry;
 use proptest::prelude::*;
 
 use super::*;
 
-/// A journal written in the first form: an agent, a framework, a running task and a task that was killed.
+/// A journal in the legacy format, with an agent, a framework, a running task and a killed task.
 const FIRST_FORM: &[u8] = include_bytes!("first-form.journal");
 
 fn acknowledged(task: &str, uuid: u8) -> Record {

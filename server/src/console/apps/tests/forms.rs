@@ -1,4 +1,4 @@
-//! Forms of the dialogs, submitted by the browser without scripts.
+//! Tests dialog forms as a browser submits them without JavaScript.
 
 use std::sync::{Arc, Mutex};
 
@@ -16,7 +16,7 @@ use crate::console::{ChangeFeed, ConsoleConfig, apps_router};
 /// Requests that Marathon's API received: method, address and body.
 type Asked = Arc<Mutex<Vec<String>>>;
 
-/// A console over a Marathon that rejects every request without `force`.
+/// A console backed by a fake Marathon API that rejects every request without `force`.
 fn console(asked: &Asked) -> Router {
     let asked = Arc::clone(asked);
     let answer = move |request: Request<Body>| async move {

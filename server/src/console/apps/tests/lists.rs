@@ -119,7 +119,7 @@ async fn selected_instances_are_killed_by_a_dialog_with_their_names() {
     let tasks = core.run_on("S0");
     let page = get(core.router(), "/ui/apps/web", &[]).await;
     assert_has(&page, &["name=\"task\"", "form=\"instances\"", "value=\"kill-scale\""]);
-    // What the browser submits when no script runs.
+    // The URL that the browser requests when JavaScript is disabled.
     let address = format!("/ui/apps/web?task={}&task={}&modal=kill-scale", tasks[0], tasks[1]);
     let dialog = get(core.router(), &address, &[]).await;
     assert_has(
