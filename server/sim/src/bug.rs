@@ -3,7 +3,7 @@
 //! Each of them breaks a guarantee of the production drivers; the cores are unchanged. Without a bug the
 //! simulator behaves like production.
 
-/// A broken guarantee.
+/// An injectable bug that breaks one guarantee.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Bug {
     /// A leader's driver releases the effects of a batch before its writes have committed.
@@ -17,8 +17,8 @@ pub enum Bug {
     EpochNotChecked,
     /// A re-registering agent leaves one task out of its report.
     IncompleteReregistration,
-    /// A leader's writes carry no fence and are applied whoever leads. Leases are not checked either, since
-    /// that would hide the bug.
+    /// A leader's writes are not fenced, so they are applied even after it is deposed. Leases are not checked either,
+    /// since that would hide the bug.
     FenceNotChecked,
     /// A process acts without checking whether its lease has expired.
     LeaseNotChecked,
@@ -26,15 +26,16 @@ pub enum Bug {
     ResourcesNotReported,
     /// The engine restarts a container that has exited, as with a restart policy.
     EngineRestarts,
-    /// A container's name depends on the process that creates it.
+    /// A container's name depends on which incarnation of the agent process creates it.
     ContainerRenamed,
-    /// A new leader loads the state before its campaign instead of after it.
+    /// A new leader loads the state before it campaigns, instead of after it wins the election.
     LoadsTooEarly,
     /// Marathon's kill calls are never sent.
     KillDropped,
     /// Frames on one link overtake one another.
     LinkReorders,
-    /// A restarted voter votes to replace the raft leader whose lease it has just extended.
+    /// A voter extends the raft leader's lease, restarts, and then votes for another candidate before that lease has
+    /// expired.
     VoterForgetsLease,
     /// A ZooKeeper client's unanswered write is submitted again when its session resumes.
     WriteRepeated,
@@ -42,7 +43,7 @@ pub enum Bug {
     SyncSkipped,
     /// Replies overtake watch events.
     EventAfterReply,
-    /// A restored watch does not fire for a change that happened during the move.
+    /// A restored watch does not fire for a change made while the client was switching servers.
     MissedEventDropped,
     /// Ephemeral nodes stay when their session ends.
     EphemeralKept,

@@ -1,4 +1,5 @@
-//! A [`Pipeline`] in the event queue: when its next turn is due, and which writes still wait for the disk.
+//! Drives a [`Pipeline`] from the event queue. Tracks the pipeline's next run (a "turn"), and the writes that are still
+//! waiting for the disk.
 
 use std::time::Duration;
 
@@ -8,9 +9,9 @@ use runtime::{Core, Now, Pipeline};
 #[derive(Debug)]
 pub(crate) struct Driver<C: Core> {
     pub(crate) pipeline: Pipeline<C>,
-    /// The writes of the last batch, until they are admitted.
+    /// The writes of the last batch, held here until the disk accepts them.
     pub(crate) writes: Vec<C::Write>,
-    /// The earliest turn that is scheduled.
+    /// When the earliest scheduled turn is due.
     next_turn: Option<Instant>,
 }
 
@@ -24,7 +25,7 @@ impl<C: Core> Driver<C> {
         self.writes.is_empty() && !self.pipeline.is_full()
     }
 
-    /// Returns after how long to schedule a turn, unless none is needed or an earlier one is scheduled.
+    /// Returns the delay until the next turn, unless no turn is needed or an earlier one is already scheduled.
     pub(crate) fn plan_turn(&mut self, now: Instant, reaction: Duration) -> Option<Duration> {
         let at = if self.pipeline.has_commands() {
             now + reaction
@@ -36,7 +37,7 @@ impl<C: Core> Driver<C> {
         is_needed.then(|| self.next_turn.insert(at).duration_since(now))
     }
 
-    /// Applies a batch if there is one; returns whether there was.
+    /// Applies the queued commands as one batch; returns whether a batch was applied.
     pub(crate) fn turn(&mut self, now: Now) -> bool {
         self.pipeline.fire_timers(now.instant);
         let has_batch = self.may_apply() && self.pipeline.has_commands();

@@ -1,7 +1,7 @@
 //! Events of the simulated world.
 //!
-//! Events for a process carry its incarnation, and events for a leadership carry its number. An event that
-//! arrives after that process or leadership has ended is dropped.
+//! Each event carries the incarnation of its target process, or the id of its target leadership (one period as leader).
+//! An event that arrives after that process or leadership has ended is dropped.
 
 use std::sync::Arc;
 
@@ -31,7 +31,7 @@ pub(crate) enum Side {
     Remote,
 }
 
-/// What travels on a connection.
+/// A message sent over a simulated connection.
 #[derive(Debug, Clone)]
 pub(crate) enum Message {
     Agent(Box<AgentFrame>),
@@ -47,7 +47,7 @@ pub(crate) struct Caller {
     pub(crate) node: usize,
     pub(crate) incarnation: u64,
     pub(crate) lead: u64,
-    /// Number of the call within the leadership.
+    /// Sequence number of the call within one Marathon leadership.
     pub(crate) number: u64,
 }
 
@@ -70,14 +70,14 @@ pub(crate) enum Event {
         boot: u64,
         what: EngineEvent,
     },
-    /// The masters' coordination advances.
+    /// Advances the masters' coordination nodes by one tick.
     Tick,
     Deliver {
         connection: u64,
         to: Side,
         message: Message,
     },
-    /// One side of a broken connection notices.
+    /// One side notices that its connection is broken.
     Notice {
         connection: u64,
         side: Side,
@@ -88,9 +88,9 @@ pub(crate) enum Event {
         stream: StreamId,
         call: Box<Call>,
     },
-    /// The second framework takes its turn.
+    /// The batch framework runs its periodic check of its tasks.
     Batch,
-    /// A call of the second framework arrives.
+    /// A call from the batch framework reaches the master.
     BatchCall {
         node: usize,
         lead: u64,
@@ -100,7 +100,7 @@ pub(crate) enum Event {
     /// The clients may make their next request.
     Client,
     Fault(Fault),
-    /// Forces a planned crash if the process has not yet reached its crash step.
+    /// Forces a planned crash if the process has not yet reached the step at which it was due to crash.
     Overdue {
         place: Place,
         incarnation: u64,
@@ -121,7 +121,7 @@ pub(crate) enum Event {
 pub(crate) enum NodeEvent {
     /// The disk has become full, or has free space again.
     Storage,
-    /// The driver of a leadership applies the waiting commands.
+    /// A leader's driver applies its queued commands.
     Drive {
         role: Election,
     },
@@ -144,15 +144,15 @@ pub(crate) enum AgentEvent {
     Drive,
     Connect,
     Engine(JobId, EngineAnswer),
-    /// A job repeats its call to the engine.
+    /// A job retries its call to the container engine.
     Retry(JobId),
 }
 
 #[derive(Debug)]
 pub(crate) enum EngineEvent {
-    /// A call arrives; the answer goes to this incarnation of the agent.
+    /// A call reaches the container engine; the response goes to the given incarnation of the agent.
     Call { incarnation: u64, job: JobId, call: EngineCall },
-    /// The caller no longer waits for the answer to a call that is held back.
+    /// The caller times out on a call that a hanging engine has not answered.
     GivenUp { number: u64 },
     /// A container's main process exits, because it was stopped or by itself.
     Exit { name: String, run: u64, status: i64, by_itself: bool },

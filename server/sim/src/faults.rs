@@ -1,4 +1,4 @@
-//! Faults and their timing: planned from the seed, and ended by healing.
+//! Fault injection. The seed determines which faults occur and when; all of them are healed at the end.
 
 use std::time::Duration;
 
@@ -21,7 +21,7 @@ pub(crate) enum Fault {
     Pause(Place),
     /// A machine loses power.
     PowerOff(usize),
-    /// A leadership ends, but its process continues.
+    /// A node loses its leadership, but its process keeps running.
     Depose(usize, Election),
     /// The link of an agent breaks.
     CutLink(usize),
@@ -35,9 +35,9 @@ pub(crate) enum Fault {
     EndContainer(usize),
     /// Somebody removes a container by hand.
     RemoveContainer(usize),
-    /// An engine is stopped for a while.
+    /// A container engine is stopped for a while.
     StopEngine(usize),
-    /// An engine takes calls but does not answer for a while, or until all faults are healed.
+    /// A container engine accepts calls but does not answer for a while, or until all faults are healed.
     HangEngine(usize),
     /// A container keeps running but no longer answers health checks.
     Sicken(usize),
@@ -59,7 +59,7 @@ pub(crate) struct Faults {
     pub(crate) ends_at: Instant,
     /// Whether scheduler API calls are sometimes lost.
     pub(crate) loses_calls: bool,
-    /// Percentage of containers that soon exit by themselves.
+    /// Percentage of containers that exit by themselves shortly after starting.
     pub(crate) short_lives: u64,
 }
 
@@ -76,7 +76,7 @@ impl World {
         }
         for machine in 0..usize::try_from(machines).unwrap_or(2) {
             self.machines.push(Machine { is_reachable: true, ..Machine::default() });
-            // The third one joins later.
+            // The third agent joins later.
             let latest = if machine < 2 { 500 } else { 40_000 };
             let at = self.now + self.random.millis(0, latest);
             self.schedule(at, Event::StartAgent(machine));
@@ -197,7 +197,7 @@ impl World {
                 self.fill_disk(node, free);
             }
             Fault::Deafen(node) => {
-                // The leading node is the most interesting one.
+                // Prefer the leader, because faults there are the most likely to expose bugs.
                 let leading = (0..self.nodes.len())
                     .find(|node| self.lead_of(*node, Election::Mesos).is_some());
                 self.deafen(leading.unwrap_or(node));
@@ -239,7 +239,7 @@ impl World {
         self.schedule(at, Event::Overdue { place, incarnation });
     }
 
-    /// Crashes a process that has reached its last step.
+    /// Crashes a process that has reached its planned crash point.
     pub(crate) fn die(&mut self, place: Place) {
         let away = if self.faults.is_over { Duration::from_millis(200) } else { self.absence() };
         match place {
@@ -265,7 +265,7 @@ impl World {
         match place {
             Place::Node(node) if self.nodes[node].is_up => {
                 let paused_until = &mut self.nodes[node].paused_until;
-                // Never shorten a pause, or the events already queued would be reordered.
+                // Never shorten a pause: events already postponed to its end would be overtaken by newer ones.
                 *paused_until = (*paused_until).max(Some(until));
                 self.masters.hosts[node].paused_until = paused_until.unwrap_or(until);
             }
@@ -277,8 +277,8 @@ impl World {
         }
     }
 
-    /// Cuts a node off from the others. Its network is bad for everybody else too: links break, and agents
-    /// try one master after the other.
+    /// Cuts a node off from the other nodes. Also resets the agents' links repeatedly, so that agents try each master
+    /// in turn.
     fn deafen(&mut self, node: usize) {
         if self.nodes.len() == 1 || !self.nodes[node].is_up {
             return; // A single node is its own quorum.
@@ -318,7 +318,8 @@ impl World {
         self.trace.note(self.now, || "all faults healed".to_owned());
         self.faults.is_over = true;
         self.faults.loses_calls = false;
-        // Paused processes resume by themselves, so that their waiting events keep their order.
+        // Let pauses run out instead of ending them here, so that new events do not overtake those that a pause has
+        // postponed.
         for node in 0..self.nodes.len() {
             self.nodes[node].fuse = None;
             self.free_disk(node);
@@ -331,7 +332,7 @@ impl World {
             self.engine_is_well(machine);
             self.start_agent(machine);
         }
-        // Both sides of broken connections notice soon.
+        // Make both sides of each broken connection notice the break soon.
         let broken = self.connections.iter().filter(|(_, connection)| connection.is_broken);
         for connection in broken.map(|(number, _)| *number).collect::<Vec<_>>() {
             let at = self.now + self.random.millis(1, 500);

@@ -194,7 +194,7 @@ impl World {
         self.wake_agent(machine);
     }
 
-    /// Writes the journal of the last batch, then performs its other effects one by one.
+    /// Journals the records of the last batch, then performs the batch's other effects one by one.
     fn perform_agent(&mut self, machine: usize) {
         let Some(AgentProcess { driver, .. }) = &mut self.machines[machine].agent else { return };
         let records = std::mem::take(&mut driver.writes);
@@ -247,7 +247,7 @@ impl World {
             }
             Effect::Launch(launch) => self.begin_job(machine, Job::launch(launch)),
             Effect::LaunchProcess(launch) => {
-                // The agent was told that this machine runs containers only.
+                // The simulated agent is configured to run only containers, so this effect is a bug.
                 self.fail(
                     "agents",
                     format!("agent {machine} tried to launch a process: {}", launch.task),
@@ -270,7 +270,7 @@ impl World {
                 self.begin_job(machine, Job::Discard { task, container, name });
             }
             Effect::FindContainers => self.begin_job(machine, Job::Find),
-            // The engine cannot tell when the container ended, so the delay before its removal starts again.
+            // The simulated engine does not know when the container ended, so the removal delay restarts from now.
             Effect::FindEnd(name) => self.tell_agent(machine, Command::EndFound(name, None)),
             Effect::FindProcesses => {
                 self.tell_agent(machine, Command::ProcessesFound(Vec::new()));

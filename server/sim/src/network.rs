@@ -1,8 +1,9 @@
-//! Connections: ordered in each direction and delayed. A broken connection loses everything in transit.
+//! Simulated connections, which deliver messages in order and with a delay. A broken connection loses everything in
+//! transit.
 //!
-//! Messages on different connections are not ordered. A connection ends in one of three ways: one side
-//! closes it, and the other reads to the end first; a process crashes, which the other side sees as a close
-//! or as a cut; or the connection breaks, and each side notices after its own delay.
+//! Messages on different connections are not ordered. A connection ends in one of three ways: one side closes it, and
+//! the other side first reads the remaining data; a process crashes, which the other side sees as a close or as a
+//! break; or the connection breaks, and each side notices after its own delay.
 
 use std::time::Duration;
 
@@ -28,10 +29,10 @@ pub(crate) enum Kind {
 #[derive(Debug)]
 pub(crate) struct Connection {
     pub(crate) kind: Kind,
-    /// Node of the master; `lead` is the number of its leadership.
+    /// The master's node; `lead` identifies that master's period as leader.
     pub(crate) node: usize,
     pub(crate) lead: u64,
-    /// Incarnation of the other process.
+    /// Incarnation of the process that connected to the master.
     pub(crate) incarnation: u64,
     pub(crate) is_broken: bool,
     last: [Instant; 2],

@@ -1,4 +1,5 @@
-//! A master node: one process that runs a coordination node, plus the Mesos master and Marathon while it leads them.
+//! A master node: one process that runs a coordination node. It also runs the Mesos master and Marathon while it is
+//! their elected leader.
 
 pub(crate) mod disk;
 pub(crate) mod marathon;
@@ -39,7 +40,7 @@ impl Node {
         &self.seats[role as usize]
     }
 
-    /// The writes that a leadership has yet to propose.
+    /// The writes that this node, as leader of `role`, has not proposed yet.
     fn writes(&mut self, role: Election) -> Option<&mut Vec<RecordWrite>> {
         match role {
             Election::Mesos => Some(&mut self.master.as_mut()?.driver.writes),
@@ -98,7 +99,7 @@ impl World {
         }
     }
 
-    /// Advances the coordination nodes, and lets each process react to its own node's changes.
+    /// Advances the coordination nodes, and lets each process react to the changes in its own coordination node.
     pub(crate) fn tick(&mut self) {
         self.schedule(self.now + self.masters.tick, Event::Tick);
         let found = self.masters.step().err();
@@ -149,7 +150,7 @@ impl World {
         }
     }
 
-    /// Proposes and releases whatever has become possible, and schedules the driver's next turn.
+    /// Proposes the writes and releases the effects that are ready, then schedules the driver's next turn.
     pub(crate) fn go_on(&mut self, node: usize, role: Election) {
         let Some(lead) = self.lead_of(node, role) else { return };
         self.propose_batch(node, role);
@@ -176,7 +177,7 @@ impl World {
         }
     }
 
-    /// Proposes the batch that a leadership holds back, if there is one and the disk has room for it.
+    /// Proposes the leader's pending batch of writes, if there is one and the disk has room for it.
     fn propose_batch(&mut self, node: usize, role: Election) {
         let Some(writes) = self.nodes[node].writes(role).filter(|writes| !writes.is_empty()) else {
             return;
@@ -210,12 +211,12 @@ impl World {
         ) || self.nodes[node].seat(role).holds_lease()
     }
 
-    /// The node that really leads Mesos.
+    /// The node that really is the leading Mesos master, ignoring deposed leaders.
     pub(crate) fn leading_master(&self) -> Option<usize> {
         host_of(&self.masters.winner(Election::Mesos)?)
     }
 
-    /// Returns the number of a process's leadership.
+    /// Returns the id of the node's current leadership of `role`; `None` if it is not leading.
     pub(crate) fn lead_of(&self, node: usize, role: Election) -> Option<u64> {
         match role {
             Election::Mesos => self.nodes[node].master.as_ref().map(|master| master.lead),

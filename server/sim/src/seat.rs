@@ -8,17 +8,17 @@ use model::RecordWrite;
 
 use crate::masters::{Masters, Task};
 
-/// Dropping a seat resigns from the election.
+/// A process's candidacy or leadership in one election. Dropping it withdraws from the election.
 #[derive(Debug, Default)]
 pub(crate) enum Seat {
     #[default]
     Out,
-    /// Includes the state loaded at the start of the campaign.
+    /// Waiting to be elected. Also holds the state that was loaded when the campaign started.
     Campaigning(Task<Result<Leadership, SessionError>>, Loaded),
     Leading(Leadership, VecDeque<PendingWrite>),
 }
 
-/// What has happened to a seat.
+/// An election result or write outcome, returned by polling a `Seat`.
 #[derive(Debug)]
 pub(crate) enum Change {
     Elected {
@@ -31,7 +31,7 @@ pub(crate) enum Change {
     Deposed,
 }
 
-/// The host that an election node belongs to.
+/// The host that created the leader's election znode.
 pub(crate) fn host_of(leader: &Leader) -> Option<usize> {
     std::str::from_utf8(&leader.content).ok()?.parse().ok()
 }
@@ -80,7 +80,7 @@ impl Seat {
         matches!(self, Self::Leading(leadership, _) if leadership.lease().is_held())
     }
 
-    /// Proposes writes under this leadership's fence. If `unfenced` names an election (a planted bug), the writes use
+    /// Proposes writes under this leadership's fence. If `unfenced` names an election (an injected bug), the writes use
     /// the fence of that election's current leader instead.
     pub(crate) fn propose(
         &mut self,
@@ -103,7 +103,8 @@ impl Seat {
         {
             let write = session.propose(&fence, writes).now_or_never();
             if fence != leadership.fence {
-                // This leadership's earlier writes are stuck and would hide the outcome of this one.
+                // Outcomes are polled in order. Drop this leadership's earlier writes, which are stuck and would hide
+                // the outcome of the new write.
                 pending.clear();
             }
             pending.push_back(write.expect("a leader has only a few writes outstanding"));

@@ -1,4 +1,4 @@
-//! The latest events, for reading when a seed is replayed.
+//! A log of the most recent events, for debugging a replayed seed.
 
 use std::collections::VecDeque;
 

@@ -1,4 +1,4 @@
-//! ZooKeeper clients that speak the real protocol to the real servers, and what the invariants know about all of them.
+//! ZooKeeper clients that speak the real protocol to the real servers, and the shared state that the invariants check.
 
 mod client;
 mod connection;
@@ -23,23 +23,23 @@ use crate::{Bug, Violation};
 
 const CLIENTS: usize = 4;
 
-/// The default has no clients.
+/// The simulated ZooKeeper clients; empty by default.
 #[derive(Default)]
 pub(super) struct Clients {
     /// The hosts that clients connect to.
     pub(super) hosts: Range<usize>,
-    /// Whether clients move, go silent and close their sessions of their own accord. The first one never does.
+    /// Whether clients randomly switch servers, go silent and close their sessions. The first client never does.
     pub(super) are_restless: bool,
     clients: Vec<Client>,
     shared: Shared,
-    /// The newest state that any master has had.
+    /// The most recent state that any master has applied.
     state: Arc<StateMachine>,
 }
 
-/// What all clients together have learned.
+/// The combined observations of all clients.
 #[derive(Default)]
 struct Shared {
-    /// The highest count that anybody has seen, by the owner of the counter.
+    /// The highest count that any client has seen, keyed by the counter's owner.
     counts: [i32; CLIENTS],
     changes: Changes,
     ephemerals: Ephemerals,
@@ -47,14 +47,14 @@ struct Shared {
     tally: Tally,
 }
 
-/// How much the clients have been through.
+/// Counts the disruptions that the clients have experienced.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Tally {
     pub(super) replies: u64,
     /// Sessions that were resumed on another server.
     pub(super) moves: u64,
     pub(super) events: u64,
-    /// Events for changes that happened while their client was between servers.
+    /// Watch events for changes made while the client was switching servers.
     pub(super) missed_events: u64,
     /// Connections that ended with writes that were applied but not answered.
     pub(super) lost_answers: u64,
@@ -72,7 +72,7 @@ impl Clients {
         Tally { expiries: self.shared.expiry.expired, ..self.shared.tally }
     }
 
-    /// How far each client has counted.
+    /// The current value of each client's counter.
     pub(super) fn counts(&self) -> [i32; CLIENTS] {
         self.shared.counts
     }
@@ -136,7 +136,8 @@ impl Clients {
             }
         }
         for path in (0..CLIENTS).map(counter_path).chain([MEMBERS.to_owned()]) {
-            // Counters have no children, and the data of the other node never changes.
+            // There is no need to track data and child changes separately: counter znodes have no children, and the
+            // data of `MEMBERS` never changes.
             if let Some(node) = state.client().get(&path) {
                 shared.changes.note(&path, node.mzxid.max(node.pzxid).as_u64());
             }

@@ -72,7 +72,7 @@ impl Counter {
             if seat.holds_lease() || self.bug == Some(Bug::LeaseNotChecked) {
                 reads::check(leading.proposed, self.acknowledged)?;
             }
-            // Write even without the lease, because fencing alone must make this safe.
+            // Write even if the lease has expired, to test that fencing alone stops a deposed leader's writes.
             let unfenced = (self.bug == Some(Bug::FenceNotChecked)).then_some(self.election);
             if (leading.proposed < leading.committed + IN_FLIGHT || unfenced.is_some())
                 && random.percent(5)

@@ -1,4 +1,4 @@
-//! An operator who gives a master a new machine, and repeats each command until it has worked.
+//! A simulated operator who replaces a master's machine, retrying each command until it succeeds.
 
 use coordination::{ClusterError, MemberChange};
 
@@ -13,7 +13,7 @@ pub(super) enum Operator {
         change: MemberChange,
         attempt: Option<Task<Result<(), ClusterError>>>,
     },
-    /// The master is removed, and has to notice that.
+    /// The master has been removed, and must notice this and stop.
     AwaitingStop(usize),
     AwaitingJoin(usize),
 }
@@ -68,7 +68,8 @@ impl Operator {
                     };
                 }
             }
-            // A master without a leader may not know of the replacement yet. Systemd would start the newcomer again.
+            // The new master may have been rejected by a leaderless peer that has not heard of the replacement yet.
+            // Restart it, as systemd would.
             Self::AwaitingJoin(host)
                 if masters
                     .failure(*host)

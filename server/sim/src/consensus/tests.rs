@@ -46,7 +46,8 @@ impl Scene {
     }
 }
 
-/// The leader's lease rests on one follower alone, and that one restarts.
+/// Cuts the leader off from one follower, so that only the other follower extends its lease, and then restarts that
+/// other follower.
 fn restart_beside_an_isolated_follower(seed: u64, bug: Option<Bug>) -> Outcome {
     let mut scene = Scene::new(seed, 3, Options { bug, traces: false });
     let [leader, isolated, restarted] = scene.roles()?;
@@ -82,7 +83,7 @@ fn a_master_behind_the_purge_survives_a_crash_at_each_step_of_the_install() -> O
         let [_, lagging, _] = scene.roles()?;
         scene.crash(lagging, FOR_EVER);
         scene.count_on(10)?;
-        // The snapshot takes two parts.
+        // Pad the values so that the snapshot is sent in two chunks.
         scene.counters[0].width = 60_000;
         scene.count_on(18)?;
         scene.counters[0].width = 0;
@@ -143,7 +144,7 @@ fn two_of_three_disks_stalled_for_400_ms_under_load_cost_no_leadership() -> Outc
 fn one_voter_wiped_and_another_cut_off_is_refused_and_loses_nothing() -> Outcome {
     let mut scene = three(3);
     let [leader, wiped, behind] = scene.roles()?;
-    // Only the leader and the voter that is wiped have these writes.
+    // The writes below reach only the leader and the voter that will be wiped.
     scene.masters.isolate(behind, FOR_EVER);
     scene.count_on(10)?;
     scene.masters.isolate(leader, ms(8_000));
@@ -165,7 +166,7 @@ fn three_empty_masters_found_one_cluster_in_every_order_with_a_crash_at_each_ste
             if scene.masters.is_whole() {
                 break;
             }
-            // All crash. The one that comes back last changes from step to step.
+            // Crash all masters. In each iteration, a different master is the last to restart.
             (0..3).for_each(|host| {
                 scene.crash(host, ms(if host == ticks as usize % 3 { 500 } else { 0 }))
             });

@@ -16,8 +16,8 @@ fn shown(snapshot: &Snapshot, app: &AppId) -> Known {
 }
 
 impl World {
-    /// Checks what a client reads. The process that answers leads or has just led, so the result must match
-    /// the earlier answers.
+    /// Checks a client's read. The responding process is the leader or was until just now, so the result must be
+    /// consistent with earlier responses.
     pub(crate) fn check_read(&mut self, node: usize, app: &AppId) {
         let Some(marathon) = &self.nodes[node].marathon else { return };
         let found = shown(&marathon.published, app);

@@ -8,14 +8,14 @@ use zookeeper_core::{SessionId, StateMachine};
 use crate::Violation;
 
 const NAME: &str = "ephemerals";
-/// Each session creates one ephemeral child of this node, named after itself.
+/// Each session creates one ephemeral child of this znode, named after the session.
 pub(crate) const MEMBERS: &str = "/members";
 
 #[derive(Debug, Default)]
 pub(crate) struct Ephemerals {
-    /// A zxid by which each session's node was created.
+    /// For each session, a zxid by which its ephemeral znode had been created.
     created: BTreeMap<SessionId, u64>,
-    /// A zxid by which each session had ended, by the name of its node.
+    /// For each ended session, a zxid by which it had ended. Keyed by the name of the session's znode.
     ended: BTreeMap<String, u64>,
 }
 

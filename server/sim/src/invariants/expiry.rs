@@ -1,8 +1,9 @@
 //! A ZooKeeper session lasts for at least its time-out, and for as long as its client is served. Once the faults have
 //! healed, the sessions of silent clients expire.
 //!
-//! A single reply proves nothing, because the raft leader may already have decided to expire the session. A client
-//! therefore counts as served when its writes have succeeded without a break for a whole time-out.
+//! A single successful reply does not guarantee that the session survives, because the raft leader may already have
+//! decided to expire it. A client therefore counts as served only when its writes have succeeded without a break for a
+//! whole time-out.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -15,13 +16,13 @@ use crate::Violation;
 const NAME: &str = "expiry";
 /// The time-out of all sessions, which is the shortest that the default settings allow.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(4);
-/// This much time between two acknowledged writes is a break.
+/// A gap this long between two acknowledged writes counts as a break in service.
 const BREAK: Duration = Duration::from_millis(500);
 
-/// The sessions that their clients want to keep.
+/// Tracks the sessions that clients are trying to keep alive.
 #[derive(Debug, Default)]
 pub(crate) struct Expiry {
-    /// How many of them have expired.
+    /// How many sessions have expired although their clients wanted to keep them.
     pub(crate) expired: u64,
     lives: BTreeMap<SessionId, Life>,
 }
@@ -61,7 +62,8 @@ impl Expiry {
     }
 }
 
-/// The limit leaves room for the last fault to end, and for a new raft leader to restart the time-outs.
+/// Checks that silent sessions expire within three time-outs. That allows time for the last fault to end, and for a new
+/// raft leader to restart the session timers.
 pub(crate) fn check_silence(open: usize, silence: Duration) -> Result<(), Violation> {
     Violation::unless(open == 0 || silence < TIMEOUT * 3, NAME, || {
         format!("{open} sessions are still open after {silence:?} of silence")

@@ -1,4 +1,5 @@
-//! At most one process holds an election's lease. The lease ends before any master sees the election node deleted.
+//! At most one process holds an election's lease. The lease ends before any master applies the deletion of the holder's
+//! election znode.
 
 use coordination::{Election, Leadership, Lease, Session};
 use model::Epoch;
@@ -13,7 +14,7 @@ impl Leases {
         self.0.push((election, leadership.epoch, leadership.lease()));
     }
 
-    /// `newest` belongs to the node that has applied the most entries.
+    /// Checks the lease against `newest`, the session of the master that has applied the most log entries.
     pub(crate) fn check(&self, newest: &Session) -> Result<(), Violation> {
         for (election, epoch, _) in self.0.iter().filter(|(.., lease)| lease.is_held()) {
             let leader = newest.election(*election).borrow().as_ref().map(|leader| leader.epoch);

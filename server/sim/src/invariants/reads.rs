@@ -1,4 +1,4 @@
-//! A leader that answers from its own state knows every write that any leader has acknowledged.
+//! A read served from a leader's local state reflects every write that any leader has acknowledged.
 
 use crate::Violation;
 

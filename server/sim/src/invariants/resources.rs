@@ -1,4 +1,4 @@
-//! The containers of a machine never use more than the machine has, and never the same port.
+//! The containers on a machine never use more resources than the machine has, and no two use the same port.
 
 use std::collections::BTreeSet;
 
@@ -27,7 +27,8 @@ impl World {
         if let Some(port) = twice {
             return self.fail("resources", format!("machine {machine} uses port {port} twice"));
         }
-        // Shares are rounded to whole numbers, so a container may get slightly more than its task uses.
+        // Allow an excess of 0.001 CPUs: CPU shares are rounded to whole numbers, so a container may get slightly more
+        // than its task's `cpus`.
         let millis = shares * 1_000 / 1_024;
         let mem = model::Scalar::from_units(u32::try_from(memory >> 20).unwrap_or(u32::MAX));
         if millis > total.cpus().thousandths() + 1 || mem > total.mem() {

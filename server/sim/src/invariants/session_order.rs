@@ -1,8 +1,9 @@
-//! A ZooKeeper client's requests take effect in order and at most once, and its reads never go back in time, on whichever
-//! server. A read after a sync is at least as new as anything that any client had seen before the sync was sent.
+//! A ZooKeeper client's requests take effect in order and at most once, and its reads never go back in time, even if it
+//! switches servers. A read after a sync is at least as new as anything that any client had seen before the sync was
+//! sent.
 //!
-//! Each client counts in a node of its own, with writes that check no version. The count equals the node's version only
-//! as long as no write is repeated, skipped or overtaken.
+//! Each client writes 1, 2, 3 and so on to its own znode, without a version check. Every write also increments the
+//! znode's version, so a repeated, skipped or reordered write makes the value differ from the version.
 
 use std::collections::BTreeMap;
 
@@ -15,13 +16,13 @@ pub(crate) const NAME: &str = "session order";
 pub(crate) struct SessionOrder {
     /// The zxid of the latest reply.
     pub(crate) zxid: u64,
-    /// The last count that the client has sent.
+    /// The last counter value that the client has sent.
     pub(crate) sent: i32,
-    /// The last of its counts that is known to be stored.
+    /// The client's last counter value that is known to be stored.
     pub(crate) stored: i32,
-    /// False from a handshake until the client has read how many of its unanswered writes were applied.
+    /// Whether the client knows which of its writes were applied. False after a handshake, until it reads its counter.
     pub(crate) is_certain: bool,
-    /// The lowest count that a read may return, by the owner of the counter.
+    /// The lowest count that a read may return, keyed by the counter's owner.
     floors: BTreeMap<usize, i32>,
 }
 
@@ -55,7 +56,7 @@ impl SessionOrder {
         })
     }
 
-    /// A client sees all of its earlier writes and none of its later ones.
+    /// Checks a client's read of its own counter, which must reflect all of its earlier writes and no later ones.
     pub(crate) fn read_own(&mut self, count: i32) -> Result<(), Violation> {
         let possible = self.stored..=(if self.is_certain { self.stored } else { self.sent });
         if !std::mem::replace(&mut self.is_certain, true) {

@@ -1,7 +1,7 @@
 //! A task reported as ended is not running and never starts again.
 //!
-//! Terminal states are final, and a re-registering agent reports all of its tasks, so a task that is
-//! missing is gone.
+//! Terminal states are final. A re-registering agent reports all of its tasks, so any task missing from its report no
+//! longer exists.
 
 use std::collections::BTreeMap;
 
@@ -36,11 +36,11 @@ impl Terminal {
 }
 
 impl World {
-    /// Runs when a framework learns that a task has ended.
+    /// Runs when a framework learns that a task has ended, and checks that the task's container is not running.
     ///
-    /// A launch fails at once if its engine does not answer, although the engine may have started the
-    /// container. The agent removes it when the engine answers again, and the convergence check waits for
-    /// that.
+    /// Failed launches are exempt while the engine is unresponsive: the agent reports the failure at once, although the
+    /// engine may have started the container. The agent removes such a container once the engine responds again, and
+    /// the convergence check waits for the removal.
     pub(crate) fn check_ended(&mut self, update: &StatusUpdate) {
         self.check.terminal.ended.entry(update.task.clone()).or_insert(update.state);
         let of_launches = ["REASON_CONTAINER_LAUNCH_FAILED", "REASON_TASK_KILLED_DURING_LAUNCH"];

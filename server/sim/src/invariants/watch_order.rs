@@ -1,4 +1,5 @@
-//! A watch fires once, and before any reply from a state that includes the change, even if its client has moved.
+//! A watch fires only once, and its event arrives before any reply that reflects the change. This holds even if the
+//! client has switched servers.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -2,7 +2,7 @@
 
 use crate::Violation;
 
-/// `stored` holds the counter's newest values as loaded by a new leader, sorted.
+/// Checks for lost writes. `stored` holds the latest counter values that a new leader loaded, in ascending order.
 pub(crate) fn check(stored: &[u64], acknowledged: u64) -> Result<(), Violation> {
     let is_whole = stored.windows(2).all(|pair| pair[0] + 1 == pair[1])
         && *stored.last().unwrap_or(&0) >= acknowledged;

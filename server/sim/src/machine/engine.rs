@@ -21,7 +21,7 @@ pub(crate) struct Container {
     pub(crate) spec: ContainerSpec,
     pub(crate) state: FoundState,
     status: i64,
-    /// Whether it no longer answers health checks.
+    /// Whether the container has stopped answering health checks.
     pub(crate) is_sick: bool,
     /// Number of the current run. Exits scheduled for an earlier run are ignored.
     run: u64,
@@ -36,7 +36,7 @@ impl Container {
         self.state == FoundState::Running
     }
 
-    /// Whether it answers health checks.
+    /// Whether the container answers health checks.
     pub(crate) fn answers(&self) -> bool {
         self.is_running() && !self.is_sick
     }
@@ -180,14 +180,14 @@ impl World {
         self.fail_if(found);
     }
 
-    /// Starts a container. If the caller has given up waiting, the task may already have been reported as
-    /// failed; the removal of its container then waits behind this start.
+    /// Starts a container. If the caller has timed out (`is_given_up`), the task may already have been reported as
+    /// failed. That is not a violation, because a call to remove the container is then queued behind this one.
     fn start(&mut self, machine: usize, name: &str, is_given_up: bool) -> EngineAnswer {
         let Some(container) = self.machines[machine].engine.containers.get_mut(name) else {
             return EngineAnswer::Unknown;
         };
-        // A container that has exited is not started again, since the agent inspects a container before it
-        // starts it. Nothing happens here between the two calls.
+        // The real agent inspects a container first, and does not start it if it has already exited. The simulation
+        // performs the inspection and the start as one atomic step.
         let is_ordered_once = self.options.bug != Some(Bug::EngineRestarts);
         if container.is_running() || (is_ordered_once && container.state == FoundState::Exited) {
             return EngineAnswer::Done;
@@ -268,7 +268,7 @@ impl World {
         }
     }
 
-    /// Stops a container as somebody would by hand.
+    /// Simulates an operator stopping a container manually.
     pub(crate) fn end_container(&mut self, machine: usize, name: &str, status: i64) {
         let run = self.machines[machine].engine.containers.get(name).map_or(0, |c| c.run);
         self.container_exits(machine, name, run, status);

@@ -14,8 +14,8 @@ use super::jobs::{EngineAnswer, EngineCall, JobId};
 
 /// How long a caller waits for an answer.
 ///
-/// The time-out in production is longer (`call_timeout` in `server/containerizer/src/docker.rs`), so late
-/// answers are not rare here.
+/// Shorter than the production time-out (`call_timeout` in `server/containerizer/src/docker.rs`), so that the
+/// simulation often exercises late answers.
 const PATIENCE: Duration = Duration::from_secs(10);
 
 /// Job id for calls whose caller has given up; their answers are dropped.

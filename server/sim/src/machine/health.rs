@@ -1,4 +1,4 @@
-//! Health of tasks: a sick container no longer answers checks, and stays sick until it is replaced.
+//! Task health. A "sick" container no longer answers health checks, and stays sick until it is replaced.
 
 use agent_core::check::{Outcome, Probe};
 use marathon_core::health::{self, ProbeOrder};
@@ -7,7 +7,7 @@ use super::engine::Container;
 use crate::world::World;
 
 impl World {
-    /// Makes a running container sick.
+    /// Makes a running container stop answering health checks.
     pub(crate) fn sicken(&mut self, machine: usize) {
         let containers = &self.machines[machine].engine.containers;
         let running = containers.iter().filter(|(_, container)| container.is_running());

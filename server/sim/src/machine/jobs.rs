@@ -32,7 +32,7 @@ pub(crate) enum EngineCall {
 }
 
 impl EngineCall {
-    /// Renames the container, so that its name depends on the process.
+    /// Injected bug: makes the container's name depend on the incarnation of the agent process.
     fn rename(&mut self, incarnation: u64) {
         let name = match self {
             Self::Create(spec) => &mut spec.name,
@@ -178,7 +178,8 @@ impl World {
                 }
                 _ => self.try_again(machine, id, Job::Watch(watched)),
             },
-            // If the container belongs to no task, nobody else would retry the stop.
+            // The core retries a failed stop only for a container that belongs to a task. For any other container, the
+            // job retries by itself.
             Job::Stop { task, name, grace } => match (answer, task) {
                 (EngineAnswer::Failed(why), Some((task, container))) => {
                     self.tell_agent(machine, Command::StopFailed(task, container, why));
@@ -235,8 +236,8 @@ impl World {
         let (task, container) = (launch.task.clone(), launch.container.clone());
         let failed = |why| Command::LaunchFailed(task.clone(), container.clone(), why);
         let next = match (stage, answer) {
-            // The container already runs, so an engine that does not answer now is no reason to fail the
-            // launch.
+            // The container is already running, so the launch must not fail just because the engine does not answer
+            // now.
             (Stage::Inspect, EngineAnswer::Failed(_) | EngineAnswer::Silent(_)) => {
                 return self.try_again(machine, id, Job::Launch { launch, stage, is_cancelled });
             }

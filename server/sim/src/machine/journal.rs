@@ -1,7 +1,7 @@
 //! The agent's journal, on a disk that may lose unsynced data.
 //!
-//! A process that crashes may leave a part of its last write behind. After a power loss, the synced data
-//! and a random part of what followed remain; a rename that was not synced may be undone.
+//! A process crash may leave the last write incomplete. A power loss keeps the synced data and a random part of the
+//! unsynced data, and may undo a rename that was not synced.
 
 use agent_core::Record;
 

@@ -62,7 +62,7 @@ impl Network {
         self.cuts.insert((from, to), until);
     }
 
-    /// Decides the fate of new packets, and returns those that arrive now.
+    /// Randomly drops, delays or duplicates new packets, and returns the packets that are due for delivery.
     pub(super) fn due(
         &mut self,
         now: Instant,

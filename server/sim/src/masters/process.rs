@@ -23,7 +23,7 @@ const SOCKET_BYTES: usize = 4 << 10;
 #[derive(Debug)]
 pub(super) struct Process {
     phase: Phase,
-    /// The ZooKeeper server. It starts with its first connection, so that runs without clients do not pay for it.
+    /// The ZooKeeper server. It starts on the first connection, so that it does not slow down runs without clients.
     clients: Option<Arc<Clients>>,
     runtime: Runtime,
     port: Arc<Port>,
@@ -44,12 +44,12 @@ enum Phase {
     Exited,
 }
 
-/// Work in a process, whose result the simulation picks up between ticks.
+/// An async task in a simulated process. The simulation collects its result between ticks.
 #[derive(Debug)]
 pub(crate) struct Task<T>(JoinHandle<T>);
 
 impl<T> Task<T> {
-    /// Whether the work has ended, or its process has.
+    /// Whether the task has finished or its process has died.
     pub(crate) fn is_over(&self) -> bool {
         self.0.is_finished()
     }
@@ -75,7 +75,8 @@ impl Process {
             (Arc::clone(&boot_clock), Arc::clone(&disk), AtomicBool::new(host.forgets_lease));
         let config = Config {
             network: Some(Arc::clone(&port) as _),
-            // A node takes its first clock reading as its start time. Backdating it makes the node forget its lease.
+            // A node takes its first clock reading as its start time. The injected bug backdates that reading, so the
+            // node assumes that any lease it granted before the restart has expired.
             boot_clock: Arc::new(move || match forgets.swap(false, Ordering::Relaxed) {
                 true => Instant::ZERO,
                 false => Instant::from_nanos(clock.load(Ordering::Relaxed)),
@@ -99,7 +100,7 @@ impl Process {
         }
     }
 
-    /// Sets the boot-time clock, and lets the process catch up with it if it `may_run`.
+    /// Sets the boot-time clock. If `may_run` is true, also runs the process up to that time.
     pub(super) fn advance(
         &mut self,
         now: Instant,
@@ -121,7 +122,8 @@ impl Process {
             self.disk.notify_waiters();
         }
         self.runtime.block_on(async {
-            // A paused clock advances only when all tasks are idle, so this sleep runs every task until it blocks.
+            // Tokio auto-advances a paused clock only when all tasks are idle, so this sleep returns only after every
+            // task has run until it blocks.
             let last = Duration::from_millis(1);
             tokio::time::advance(due - last).await;
             tokio::time::sleep(last).await;
@@ -137,7 +139,8 @@ impl Process {
         };
     }
 
-    /// Suspends the machine. Unlike in a pause, the runtime's clock stands still.
+    /// Suspends the machine, which stops the runtime's clock. This differs from pausing the process, which lets that
+    /// clock keep running.
     pub(super) fn sleep(&mut self, until: Instant) {
         self.asleep_until = until;
     }

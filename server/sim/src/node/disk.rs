@@ -1,5 +1,5 @@
-//! A full disk as the cores see it: external changes are rejected before they reach a core, while the writes that a core
-//! triggers itself use the remaining space and then wait.
+//! Simulates a full disk. Client changes are rejected before they reach a core. Writes that a core initiates itself use
+//! up the remaining space, and then wait.
 
 use model::Instant;
 
@@ -39,7 +39,7 @@ impl World {
         }
     }
 
-    /// Notifies the node's process of a change of its disk after a short delay.
+    /// After a short delay, notifies the node's process that its disk has become full or has free space again.
     pub(crate) fn disk_changed(&mut self, node: usize) {
         let delay = self.random.micros(1, 2_000);
         self.later_node(node, delay, NodeEvent::Storage);

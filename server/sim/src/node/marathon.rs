@@ -1,4 +1,4 @@
-//! The leading Marathon with its surroundings: replies to clients and calls to the master.
+//! The leading Marathon and its simulated I/O: replies to clients and calls to the master.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use crate::driver::Driver;
 use crate::event::{NodeEvent, Place};
 use crate::world::World;
 
-/// One leadership of Marathon.
+/// The state of Marathon during one term as leader.
 #[derive(Debug)]
 pub(crate) struct MarathonLead {
     pub(crate) lead: u64,

@@ -17,7 +17,7 @@ fn found(bug: Bug) -> &'static str {
         .invariant
 }
 
-/// Whether the bug violates this invariant within the seeds, even if another one fails first in some of them.
+/// Whether the bug violates `invariant` for at least one seed. Other seeds may fail on a different invariant.
 fn shows(bug: Bug, invariant: &str) -> bool {
     let options = Options { bug: Some(bug), ..Options::default() };
     let mut failures = (0..SEEDS).filter_map(|seed| run(seed, options).err());
@@ -82,8 +82,7 @@ fn kills_that_never_leave_are_found() {
 
 #[test]
 fn a_process_that_does_not_ask_for_its_lease_is_found() {
-    // The bug may first show up as a convergence failure, but within the seeds a client must also read
-    // outdated state.
+    // The bug may first show up as a convergence failure, but at least one seed must also produce a stale read.
     assert!(shows(Bug::LeaseNotChecked, "definitions"));
 }
 

@@ -1,4 +1,4 @@
-//! The seeds of the masters' own simulation, and the bugs that it must find with them.
+//! Tests of the masters-only simulation: seeds that must pass, and injected bugs that it must detect.
 
 use std::ops::Range;
 

@@ -59,7 +59,7 @@ impl Connection {
     pub(super) fn transmit(&mut self, limit: usize) {
         let length = self.output.len().min(limit);
         if length > 0 {
-            // The next read notices a broken stream.
+            // Ignore write errors: the next read detects a broken stream.
             let sent = self.stream.write(&self.output[..length]).now_or_never();
             self.output.drain(..sent.and_then(Result::ok).unwrap_or(0));
         }

@@ -1,4 +1,4 @@
-//! Decodes what a ZooKeeper client receives, and shows it to the invariants.
+//! Decodes what a ZooKeeper client receives, and checks it against the invariants.
 
 use model::Instant;
 use zookeeper_core::jute::Reader;
@@ -156,7 +156,7 @@ impl Client {
     }
 }
 
-/// The id is 0 if the session has expired.
+/// Decodes a handshake response. The session id is 0 if the session has expired.
 fn handshake(mut body: Reader<'_>, host: usize) -> Option<Session> {
     let (_version, _timeout, id) = (body.int()?, body.int()?, body.long()?);
     Some(Session { id: SessionId(id), password: body.buffer()?.try_into().ok()?, host })

@@ -24,7 +24,7 @@ pub(super) enum Request {
     },
     /// Lists the ephemeral nodes, and watches the list.
     List,
-    /// `known` is the highest count of `owner` that anybody has seen so far.
+    /// A sync request. `known` is the highest value of `owner`'s counter that any client has seen so far.
     Sync {
         owner: usize,
         known: i32,
@@ -42,7 +42,8 @@ pub(super) fn counter_path(owner: usize) -> String {
 }
 
 impl Request {
-    /// Writes the opcode and the body. A planted bug changes them so that a correct server acts like a faulty one.
+    /// Encodes the opcode and the body. Server bugs are injected here, by altering the request so that the unmodified
+    /// server appears to have the bug.
     pub(super) fn encode(&self, writer: &mut Writer<'_>, bug: Option<Bug>) {
         match self {
             Self::Create(path) => create(writer, path, false),

@@ -1,4 +1,4 @@
-//! The masters with ZooKeeper clients: seeds, planted bugs, exact time-outs and an observer.
+//! Tests of the masters with ZooKeeper clients: random seeds, injected bugs, exact time-outs and an observer.
 
 use coordination::Role;
 
@@ -32,7 +32,8 @@ fn the_seeds_hold_and_exercise_moves_events_and_expiries() {
     assert!(sum(|it| it.events) >= 20 * SEEDS, "{tallies:?}");
     assert!(sum(|it| it.missed_events) >= SEEDS, "{tallies:?}");
     assert!(sum(|it| it.lost_answers) >= SEEDS, "{tallies:?}");
-    // Up to four sessions expire at the end of each run. Any others have expired during the faults.
+    // Each run ends by silencing the clients, which expires up to four sessions. Any further expiries happened during
+    // the faults.
     assert!(sum(|it| it.expiries.saturating_sub(4)) >= 2, "{tallies:?}");
     assert_eq!(tally_of(0), tallies[0], "a seed decides everything");
 }
@@ -91,7 +92,8 @@ fn an_observer_joins_and_serves_but_never_votes_or_leads_and_rejoins_after_a_wip
     scene.clients.hosts.start = OBSERVER;
     scene.converge()?;
     scene.serve_clients()?;
-    // Once all voters have restarted, the observer would be the oldest candidate of both elections.
+    // Restart every voter. If the observer wrongly campaigned, it would then be the oldest candidate in both elections,
+    // and would win them.
     for voter in 0..OBSERVER {
         scene.crash(voter, ms(1_000));
         scene.converge()?;
@@ -107,7 +109,7 @@ fn an_observer_joins_and_serves_but_never_votes_or_leads_and_rejoins_after_a_wip
     scene.run_for(ms(1_500))?;
     assert_eq!(scene.masters.cluster(OBSERVER).unwrap().applied(), applied);
 
-    // Nor does it raise the quorum: two of the four are enough.
+    // The observer does not increase the quorum size: two of the four masters are enough.
     scene.crash(OBSERVER, FOR_EVER);
     scene.crash(one, ms(0));
     scene.count_on(10)?;
