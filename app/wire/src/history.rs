@@ -1,11 +1,11 @@
-//! `GET /ekiden/v1/history/…`: the history. `tasks` is on the master's port, `versions` and `deployments` are on
-//! Marathon's.
+//! The history API, `GET /ekiden/v1/history/…`. `tasks` is served on the master's port; `versions` and `deployments`
+//! are served on Marathon's port.
 //!
 //! Every response is a [`HistoryPage`], newest first. Every list accepts `limit` (100 by default, at most 1,000),
-//! `cursor` (the `next` of the previous page), `since_ms` and `until_ms`; further parameters are described at the row
-//! types. As in our other APIs, names are in snake_case and times in milliseconds since the Unix epoch. Unknown
-//! parameters and invalid values are answered with 400, and a history that cannot be read with 503; both responses have
-//! a `message`.
+//! `cursor` (the `next` of the previous page), `since_ms` and `until_ms`; each row type documents its further
+//! parameters. As in our other APIs, names are in snake_case and times in milliseconds since the Unix epoch. The status
+//! is 400 for unknown parameters or invalid values, and 503 if the history cannot be read; both responses have a
+//! `message`.
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -52,7 +52,7 @@ pub struct EndedTask {
     pub reason: Option<String>,
     /// Message of the last status update.
     pub message: Option<String>,
-    /// Time of the first status that was not terminal.
+    /// Time of the first non-terminal status update.
     pub started_ms: Option<u64>,
     /// Time of the terminal status.
     pub ended_ms: u64,
@@ -65,15 +65,16 @@ pub struct EndedTask {
 pub struct AppVersion {
     /// Id of the app.
     pub app_id: String,
-    /// The version as Marathon writes it, which is a timestamp.
+    /// The version in Marathon's format, which is a timestamp.
     pub version: String,
     /// The version in milliseconds since the Unix epoch.
     pub version_ms: u64,
     /// The definition as Marathon returns it.
     pub definition: Value,
-    /// Address of the client that requested the change; null if unknown or if no client did, as in a rollback.
+    /// Address of the client that requested the change; null if unknown or if no client was involved (as in a
+    /// rollback).
     pub client_ip: Option<String>,
-    /// Path of the request.
+    /// Path of the API request that made the change.
     pub uri: Option<String>,
 }
 
@@ -81,21 +82,21 @@ pub struct AppVersion {
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct PastDeployment {
     pub id: String,
-    /// Version of the root group that results from the deployment, as Marathon writes it.
+    /// The root group version that the deployment produces, in Marathon's format.
     pub version: String,
     /// Ids of the apps that it changes.
     pub affected_apps: Vec<String>,
     pub steps: Vec<DeploymentStep>,
-    /// `running`, `succeeded`, `failed`, or `unseen` if no leader recorded its end.
+    /// `running`, `succeeded`, `failed`, or `unseen` if no leading Marathon recorded how the deployment ended.
     pub outcome: String,
-    /// Why it failed.
+    /// Why the deployment failed.
     pub reason: Option<String>,
     /// When it was requested.
     pub started_ms: u64,
     /// When it ended.
     pub ended_ms: Option<u64>,
-    /// Address of the client that requested it; null if unknown.
+    /// Address of the client that requested the deployment; null if unknown.
     pub client_ip: Option<String>,
-    /// Path of the request.
+    /// Path of the API request that made the change.
     pub uri: Option<String>,
 }

@@ -1,8 +1,9 @@
 //! The messages of the agent link, which connects each agent with the leading master.
 //!
-//! The agent sends `GET /ekiden/v1/agent-link` with `Upgrade: ekiden-agent-link/1`. After that, both sides send
-//! protobuf messages in RecordIO frames: the agent [`AgentFrame`], the master [`MasterFrame`]. Messages arrive in
-//! order, and nothing outlives the connection. The protocol is described in `app/wire/proto/ekiden/link/v1/link.proto`.
+//! The agent sends `GET /ekiden/v1/agent-link` with `Upgrade: ekiden-agent-link/1`. After that, both sides exchange
+//! protobuf messages in RecordIO frames: the agent sends [`AgentFrame`] and the master sends [`MasterFrame`]. Messages
+//! arrive in order, and none is carried over to a later connection. The protocol is described in
+//! `app/wire/proto/ekiden/link/v1/link.proto`.
 
 mod messages;
 mod parts;
@@ -10,7 +11,7 @@ mod parts;
 pub use messages::*;
 pub use parts::{Disjointed, Joiner, split};
 
-/// Path on the master that is upgraded to an agent link.
+/// The master's HTTP endpoint at which a connection is upgraded to an agent link.
 pub const PATH: &str = "/ekiden/v1/agent-link";
 
 /// Name of the protocol in the `Upgrade` header.
@@ -22,7 +23,7 @@ pub const PROTOCOL: &str = "ekiden-agent-link/1";
 /// the [`PROOF`] header of the 101 response; the agent then sends its own proof, 32 bytes, before its first message.
 pub const NONCE: &str = "ekiden-nonce";
 
-/// Header with the master's proof in hexadecimal digits.
+/// Header carrying the master's hex-encoded proof that it knows the cluster's secret.
 pub const PROOF: &str = "ekiden-proof";
 
 /// Response header carrying the master's leadership epoch.

@@ -7,9 +7,9 @@ use serde::{Deserialize, Serialize};
 /// `GET` returns [`Members`], and `POST` takes a [`NewMember`]. The subpaths are `DELETE /ID` and `POST /ID/replace`;
 /// the latter takes a [`Replacement`].
 pub const PATH: &str = "/ekiden/v1/members";
-/// `GET` returns a backup.
+/// `GET` returns a backup of the cluster's state.
 pub const BACKUP_PATH: &str = "/ekiden/v1/backup";
-/// `GET` with `?after=EPOCH` waits for a [`Leader`] with a higher epoch.
+/// `GET` with `?after=EPOCH` waits for a [`Leader`] whose leadership epoch is higher than `EPOCH`.
 pub const LEADER_PATH: &str = "/ekiden/v1/leader";
 /// How long a request to [`LEADER_PATH`] waits before returning 204.
 pub const LEADER_WAIT: Duration = Duration::from_secs(50);
@@ -26,7 +26,7 @@ pub struct Members {
 pub struct Member {
     /// The master's id, equivalent to ZooKeeper's `myid`.
     pub id: u64,
-    /// `HOST:PORT` of its peer port.
+    /// `HOST:PORT` at which the other masters reach this master.
     pub address: String,
     /// Its role in the replicated log.
     pub role: Role,
@@ -42,15 +42,15 @@ pub struct Member {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Role {
-    /// Orders all writes.
+    /// The raft leader, which orders all writes.
     Leader,
     /// Stores all writes and takes part in voting.
     Follower,
     /// Copies the data and serves clients, but never votes or leads.
     Observer,
-    /// Is copying the data, and does not vote yet.
+    /// A master that is still catching up on the data and does not vote yet.
     Learner,
-    /// Has not been started yet.
+    /// A master that has been added to the cluster but not started yet.
     Invited,
 }
 
@@ -79,11 +79,11 @@ pub struct Status {
 pub struct NewMember {
     /// The new master's id.
     pub id: u64,
-    /// `HOST`, or `HOST:PORT` of its peer port.
+    /// The new master's peer address, as `HOST` or `HOST:PORT`.
     pub address: String,
 }
 
-/// The replacement for a master that has lost its data.
+/// Request to replace a master that has lost its data.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Replacement {
@@ -94,7 +94,7 @@ pub struct Replacement {
 /// The leading Mesos master.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Leader {
-    /// Higher than the epoch of every earlier leader.
+    /// The leadership epoch, which increases with every new leader.
     pub epoch: u64,
     /// `HOST:PORT` of its API.
     pub address: String,

@@ -111,7 +111,7 @@ impl Decoder {
         self.broken.is_none() && self.expected.is_none() && self.buffer.is_empty()
     }
 
-    /// Reads a length with its newline, if both have arrived.
+    /// Parses a record's length header. Returns `None` until the terminating newline has arrived.
     ///
     /// Invalid headers are rejected even before the newline arrives.
     fn head(&mut self) -> Result<Option<usize>, Malformed> {

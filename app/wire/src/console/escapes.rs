@@ -31,11 +31,11 @@ enum State {
     Intermediate,
     /// In a control sequence, `ESC [`.
     Control,
-    /// In a string that is not displayed, such as a window title.
+    /// In a control string, which is not displayed, such as one that sets the window title.
     String,
 }
 
-/// The current position inside or outside a sequence.
+/// Parser state that tracks whether the input is currently inside an escape sequence.
 ///
 /// Source: ECMA-48, 5.3 (escape sequences), 5.4 (control sequences), 5.6 (control strings). As in xterm, BEL also ends
 /// a string.
@@ -81,7 +81,8 @@ impl Escapes {
             (State::Control, 0x20..=0x3f) => (State::Control, Role::Escape),
             (State::Control, 0x40..=0x7e) => (State::Text, Role::Final),
             (State::String, BELL) => (State::Text, Role::Escape),
-            // U+001A represents an invalid byte, see `SUBSTITUTE`.
+            // U+001A is a control character, but it does not end the string, because it stands for an invalid byte (see
+            // `SUBSTITUTE`).
             (State::String, 0x1a | 0x20..=0x7e | 0x80..) => (State::String, Role::Escape),
             _ => (State::Text, Role::Text),
         }

@@ -1,7 +1,7 @@
 //! The event stream `/ui/api/v1/events` (server-sent events).
 //!
-//! An event only says *that* something in a topic has changed, not what. The page then loads its data again with its
-//! own filter and order. So a lost event only delays an update, and all pages can share one stream.
+//! An event only says *that* something in a topic has changed, not what. The page then reloads its data with its own
+//! filter and sort order. As a result, a lost event only delays an update, and all pages can share one stream.
 
 use serde::{Deserialize, Serialize};
 
@@ -59,12 +59,12 @@ impl Topic {
     }
 }
 
-/// Name of the event that asks the page to load everything again, because events were lost.
+/// Name of the event that is sent after events have been lost. It tells the page to reload all its data.
 pub const RESYNC: &str = "resync";
 /// Name of the event that only keeps the connection alive.
 pub const HEARTBEAT: &str = "heartbeat";
 
-/// The data of every event.
+/// The payload that every event carries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Change {
     /// Increases with every change; also sent as the event's id.

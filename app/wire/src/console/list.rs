@@ -1,12 +1,12 @@
-//! Requests for lists (filter, order, page) and their responses.
+//! Requests for lists (filter, sort order, page) and their responses.
 //!
-//! The same query parameters are used in a page's URL, in links without JavaScript, and in requests to `/ui/api/v1`.
-//! Therefore they are parsed and formatted here.
+//! Page URLs, links that work without JavaScript, and requests to `/ui/api/v1` all use the same query parameters, so
+//! parsing and formatting are implemented once, here.
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use serde::{Deserialize, Serialize};
 
-/// Everything except the unreserved characters of RFC 3986.
+/// The characters to percent-encode: all except the unreserved characters of RFC 3986.
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 /// Number of rows on a page by default.
@@ -46,7 +46,7 @@ pub enum Direction {
 /// A request for a list.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ListQuery {
-    /// Text to search for in all displayed values, ignoring case; empty for every row.
+    /// Text to search for in all displayed values, ignoring case. An empty string matches every row.
     pub q: String,
     /// Shows only rows in this state; empty for all.
     pub state: String,
@@ -118,8 +118,8 @@ impl ListQuery {
         Self { page, ..self.clone() }
     }
 
-    /// The same request sorted by `column`, on page 1. The first click sorts in descending order, the next one reverses
-    /// it.
+    /// The same request sorted by `column`, on page 1. A newly selected column is sorted in descending order, and
+    /// selecting it again reverses the order.
     #[must_use]
     pub fn sorted_by(&self, column: &str, current: &str) -> Self {
         let dir = if current == column && self.dir == Direction::Desc {
@@ -136,7 +136,7 @@ impl ListQuery {
 pub struct Page<T> {
     /// The rows of this page, in order.
     pub rows: Vec<T>,
-    /// Number of rows without a filter.
+    /// Number of rows before any filter is applied.
     pub total: u64,
     /// Number of rows that match the filter, on all pages.
     pub matching: u64,
@@ -176,7 +176,8 @@ impl<T> Page<T> {
         self.numbers_of(self.rows.len())
     }
 
-    /// Pagination details for a page that displays `shown` rows, including some that are not in `rows`.
+    /// Pagination details for a page that displays `shown` rows. This may be more than `rows` holds: the app list also
+    /// displays groups as rows.
     pub(super) fn numbers_of(&self, shown: usize) -> PageNumbers {
         let pages = self.matching.div_ceil(u64::from(self.size.max(1))).max(1);
         let before = u64::from(self.page.saturating_sub(1)) * u64::from(self.size);

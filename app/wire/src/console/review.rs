@@ -4,7 +4,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::marathon::App;
 
-/// `POST /ui/api/v1/app/review?id=`: an app before and after the update in the request body. Nothing is changed.
+/// `POST /ui/api/v1/app/review?id=`: a dry run that returns an app's definition before and after the update in the
+/// request body.
 ///
 /// `whole=true` corresponds to `partialUpdate=false` in `PUT /v2/apps/{id}`. An invalid update gets the same error
 /// response as it would from that endpoint.
@@ -27,7 +28,7 @@ pub struct RunningTask {
     pub host: String,
 }
 
-/// The effect of a new definition on the instances.
+/// How many instances a new app definition restarts, starts and stops.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Effect {
     /// Running instances that are replaced.

@@ -11,14 +11,14 @@ use super::{ListQuery, Page, escape, query_pairs};
 pub struct ZnodeQuery {
     /// Absolute path of the node.
     pub path: String,
-    /// How to show the data; `None` chooses by its content.
+    /// Display format of the znode's data; `None` detects the format from the content.
     pub format: Option<DataFormat>,
-    /// Filter, order and page of the children.
+    /// How to filter, sort and paginate the znode's children.
     pub list: ListQuery,
 }
 
 impl ZnodeQuery {
-    /// Parses a query string. People type the path, so missing or extra slashes at either end are corrected.
+    /// Parses a query string. Users type the path by hand, so missing or extra slashes at either end are corrected.
     pub fn from_query(query: &str) -> Self {
         let value =
             |name: &str| query_pairs(query).find(|(key, _)| key == name).map(|(_, value)| value);
@@ -59,7 +59,7 @@ pub enum DataFormat {
 pub struct ZnodeLookup {
     /// The requested path.
     pub path: String,
-    /// Whether ZooKeeper allows such a path.
+    /// Whether `path` is a valid ZooKeeper path.
     pub is_valid: bool,
     /// The path itself if the node exists, otherwise that of its closest existing ancestor.
     pub closest: String,
@@ -71,14 +71,14 @@ pub struct ZnodeLookup {
     pub tree_bytes: u64,
 }
 
-/// A node that exists.
+/// Details of an existing znode.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct ZnodeDetail {
-    /// When the node is deleted automatically.
+    /// The znode's type, which determines whether and when it is deleted automatically.
     pub kind: ZnodeKind,
-    /// Its counters and times.
+    /// The znode's version counters and timestamps.
     pub stat: ZnodeStat,
-    /// Who may do what.
+    /// The node's access control list.
     pub acl: Vec<AclRow>,
     /// The session that holds the node if it is ephemeral.
     pub owner: Option<ZnodeOwner>,
@@ -86,17 +86,17 @@ pub struct ZnodeDetail {
     pub content: Option<ZnodeContent>,
 }
 
-/// When a node is deleted automatically.
+/// The znode's type, which determines whether and when it is deleted automatically.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ZnodeKind {
-    /// Never.
+    /// Never deleted automatically.
     Persistent,
-    /// When its session ends.
+    /// Deleted when the session that owns it ends.
     Ephemeral,
-    /// After its last child was deleted.
+    /// Deleted once its last child has been deleted.
     Container,
-    /// When it has no children and has not been set for this many milliseconds.
+    /// Deleted when it has no children and its data has not been written for this many milliseconds.
     Ttl(u64),
 }
 
@@ -130,7 +130,7 @@ pub struct ZnodeStat {
 pub struct AclRow {
     /// `scheme:id`, with `x` in place of a password hash.
     pub id: String,
-    /// A subset of `cdrwa`.
+    /// The granted permissions, as letters from `cdrwa` (create, delete, read, write, admin).
     pub permissions: String,
 }
 
@@ -163,7 +163,7 @@ pub struct ZnodeData {
     pub format: DataFormat,
     /// The formatted data.
     pub text: String,
-    /// How many bytes `text` covers.
+    /// Number of data bytes that are shown in `text`.
     pub shown: u64,
     /// Length of the whole data in bytes.
     pub length: u64,
@@ -176,9 +176,9 @@ pub struct ZnodeData {
 pub struct ZnodeRow {
     /// Absolute path of the child.
     pub path: String,
-    /// When it is deleted automatically.
+    /// The znode's type, which determines whether and when it is deleted automatically.
     pub kind: ZnodeKind,
-    /// Its counters and times.
+    /// The znode's version counters and timestamps.
     pub stat: ZnodeStat,
 }
 

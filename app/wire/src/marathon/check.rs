@@ -1,5 +1,5 @@
-//! The plain `check` of an app in requests and responses, and its results. Mesos runs it, and its result is only
-//! informative.
+//! Request, response and result types for an app's `check` field. Mesos runs the check. Unlike a health check, its
+//! result is informational only.
 
 use serde::{Deserialize, Serialize};
 
@@ -18,13 +18,13 @@ pub struct PostedCheck {
     /// A command; the result is its exit code.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub exec: Option<PostedExecCheck>,
-    /// Time between two checks, 60 by default.
+    /// Seconds between checks, 60 by default.
     #[serde(deserialize_with = "whole", skip_serializing_if = "Option::is_none")]
     pub interval_seconds: Option<i64>,
-    /// Time limit of a check, 20 by default.
+    /// Timeout of each check in seconds, 20 by default.
     #[serde(deserialize_with = "whole", skip_serializing_if = "Option::is_none")]
     pub timeout_seconds: Option<i64>,
-    /// Time before the first check, 15 by default.
+    /// Seconds to wait before the first check, 15 by default.
     #[serde(deserialize_with = "whole", skip_serializing_if = "Option::is_none")]
     pub delay_seconds: Option<i64>,
 }
@@ -36,7 +36,7 @@ pub struct PostedHttpCheck {
     /// Port; takes precedence over `portIndex`.
     #[serde(deserialize_with = "whole", skip_serializing_if = "Option::is_none")]
     pub port: Option<i64>,
-    /// Index of one of the declared ports.
+    /// The port to check, as an index into the app's declared ports.
     #[serde(deserialize_with = "whole", skip_serializing_if = "Option::is_none")]
     pub port_index: Option<i64>,
     /// Requested path, `/` by default.
@@ -54,7 +54,7 @@ pub struct PostedTcpCheck {
     /// Port; takes precedence over `portIndex`.
     #[serde(deserialize_with = "whole", skip_serializing_if = "Option::is_none")]
     pub port: Option<i64>,
-    /// Index of one of the declared ports.
+    /// The port to check, as an index into the app's declared ports.
     #[serde(deserialize_with = "whole", skip_serializing_if = "Option::is_none")]
     pub port_index: Option<i64>,
 }
@@ -68,7 +68,7 @@ pub struct PostedExecCheck {
     pub command: Option<ExecCommand>,
 }
 
-/// `check.exec.command`; exactly one of the two is set.
+/// The value of `check.exec.command`. Exactly one of its two fields is set.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ExecCommand {
@@ -93,11 +93,11 @@ pub struct Check {
     /// A command; the result is its exit code.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub exec: Option<ExecCheck>,
-    /// Time between two checks.
+    /// Seconds between checks.
     pub interval_seconds: u64,
-    /// Time limit of a check.
+    /// Timeout of each check in seconds.
     pub timeout_seconds: u64,
-    /// Time before the first check.
+    /// Seconds to wait before the first check.
     pub delay_seconds: u64,
 }
 
@@ -108,7 +108,7 @@ pub struct HttpCheck {
     /// Port, if it was specified.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub port: Option<u16>,
-    /// Index of one of the declared ports.
+    /// The port to check, as an index into the app's declared ports.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub port_index: Option<u32>,
     /// Requested path.
@@ -125,7 +125,7 @@ pub struct TcpCheck {
     /// Port, if it was specified.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub port: Option<u16>,
-    /// Index of one of the declared ports.
+    /// The port to check, as an index into the app's declared ports.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub port_index: Option<u32>,
 }

@@ -9,7 +9,7 @@ use super::app::DeploymentRef;
 pub struct ErrorBody {
     /// What is wrong.
     pub message: String,
-    /// The parser's message, or violations by path. An empty list if a resource does not exist.
+    /// The JSON parser's message, or validation errors grouped by field path. An empty list for "not found" errors.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub details: Option<ErrorDetails>,
     /// The conflicting deployments, for status 409.
@@ -23,18 +23,18 @@ pub struct ErrorBody {
 pub enum ErrorDetails {
     /// Message of the JSON parser.
     Text(String),
-    /// Violations, one per path.
+    /// Validation errors, with one entry per field path.
     Violations(Vec<Violation>),
 }
 
-/// All violations at one path.
+/// All validation errors for one field of the request.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Violation {
     /// The path, such as `/`, `/container/docker/image` or `/constraints(0)`.
     pub path: String,
     /// Messages, or keys of messages such as `error.min`.
     pub errors: Vec<String>,
-    /// An explanation for each error; missing if the errors are sentences already.
+    /// A readable explanation of each entry in `errors`; omitted if those entries are already full sentences.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub explanations: Vec<String>,
 }

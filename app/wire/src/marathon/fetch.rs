@@ -18,7 +18,7 @@ pub struct PostedFetch {
     /// Whether to use the agent's cache, `false` by default.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cache: Option<bool>,
-    /// Name in the sandbox; called `outputFile` in Marathon 1.4.
+    /// Destination path in the sandbox; called `outputFile` in Marathon 1.4.
     #[serde(alias = "outputFile", skip_serializing_if = "Option::is_none")]
     pub dest_path: Option<String>,
 }
@@ -35,7 +35,7 @@ pub struct Fetch {
     pub executable: bool,
     /// Whether the agent's cache is used.
     pub cache: bool,
-    /// Name in the sandbox.
+    /// Destination path in the sandbox.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub dest_path: Option<String>,
 }

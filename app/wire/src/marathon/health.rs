@@ -1,4 +1,5 @@
-//! Health and readiness checks in requests and responses, and their results. Plain checks are in `check.rs`.
+//! Health and readiness checks in requests and responses, and their results. For an app's `check` field, see
+//! `check.rs`.
 
 use serde::{Deserialize, Serialize};
 
@@ -17,25 +18,25 @@ pub struct PostedHealthCheck {
     /// Port; takes precedence over `portIndex`.
     #[serde(deserialize_with = "whole", skip_serializing_if = "Option::is_none")]
     pub port: Option<i64>,
-    /// Index of one of the declared ports.
+    /// The port to check, as an index into the app's declared ports.
     #[serde(deserialize_with = "whole", skip_serializing_if = "Option::is_none")]
     pub port_index: Option<i64>,
     /// Command, for `COMMAND` checks.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub command: Option<CheckCommand>,
-    /// How long failures are ignored before the first success, 300 by default.
+    /// Grace period in seconds, 300 by default. Failures in this period are ignored until the check first succeeds.
     #[serde(deserialize_with = "whole", skip_serializing_if = "Option::is_none")]
     pub grace_period_seconds: Option<i64>,
-    /// Time between two checks, 60 by default.
+    /// Seconds between checks, 60 by default.
     #[serde(deserialize_with = "whole", skip_serializing_if = "Option::is_none")]
     pub interval_seconds: Option<i64>,
-    /// Time limit of a check, 20 by default.
+    /// Timeout of each check in seconds, 20 by default.
     #[serde(deserialize_with = "whole", skip_serializing_if = "Option::is_none")]
     pub timeout_seconds: Option<i64>,
     /// Number of consecutive failures after which a task is killed, 3 by default; 0 means never.
     #[serde(deserialize_with = "whole", skip_serializing_if = "Option::is_none")]
     pub max_consecutive_failures: Option<i64>,
-    /// Time before the first check by Mesos, 15 by default.
+    /// Seconds that Mesos waits before the first check, 15 by default.
     #[serde(deserialize_with = "whole", skip_serializing_if = "Option::is_none")]
     pub delay_seconds: Option<i64>,
     /// Whether responses with status 100 to 199 are ignored.
@@ -66,7 +67,7 @@ pub struct HealthCheck {
     /// Whether responses with status 100 to 199 are ignored; only for `HTTP` and `HTTPS`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ignore_http1xx: Option<bool>,
-    /// Time between two checks.
+    /// Seconds between checks.
     pub interval_seconds: u64,
     /// Number of consecutive failures after which a task is killed; 0 means never.
     pub max_consecutive_failures: u32,
@@ -76,16 +77,16 @@ pub struct HealthCheck {
     /// Port, if it was specified.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub port: Option<u16>,
-    /// Index of one of the declared ports.
+    /// The port to check, as an index into the app's declared ports.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub port_index: Option<u32>,
     /// `HTTP`, `TCP`, `COMMAND` and so on.
     pub protocol: String,
     /// `IPv4` or `IPv6`.
     pub ip_protocol: String,
-    /// Time limit of a check.
+    /// Timeout of each check in seconds.
     pub timeout_seconds: u64,
-    /// Time before the first check by Mesos.
+    /// Seconds that Mesos waits before the first check.
     pub delay_seconds: u64,
 }
 
@@ -93,7 +94,7 @@ pub struct HealthCheck {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct HealthCheckResult {
-    /// Whether the latest result that counted was a success.
+    /// Whether the most recent check succeeded, not counting ignored results.
     pub alive: bool,
     /// Number of failures since the last success.
     pub consecutive_failures: u32,
@@ -129,10 +130,10 @@ pub struct PostedReadinessCheck {
     /// Name of a declared port, `http-api` by default.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub port_name: Option<String>,
-    /// Time between two checks, 30 by default.
+    /// Seconds between checks, 30 by default.
     #[serde(deserialize_with = "whole", skip_serializing_if = "Option::is_none")]
     pub interval_seconds: Option<i64>,
-    /// Time limit of a check, 10 by default.
+    /// Timeout of each check in seconds, 10 by default.
     #[serde(deserialize_with = "whole", skip_serializing_if = "Option::is_none")]
     pub timeout_seconds: Option<i64>,
     /// Status codes that mean "ready", only 200 by default.
@@ -155,9 +156,9 @@ pub struct ReadinessCheck {
     pub path: String,
     /// Name of a declared port.
     pub port_name: String,
-    /// Time between two checks.
+    /// Seconds between checks.
     pub interval_seconds: u64,
-    /// Time limit of a check.
+    /// Timeout of each check in seconds.
     pub timeout_seconds: u64,
     /// Status codes that mean "ready".
     pub http_status_codes_for_ready: Vec<u16>,
@@ -175,7 +176,7 @@ pub struct ReadinessCheckResult {
     pub task_id: String,
     /// Whether the task is ready.
     pub ready: bool,
-    /// The last response, if the check keeps it.
+    /// The last HTTP response, if the check sets `preserveLastResponse`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub last_response: Option<ReadinessResponse>,
 }

@@ -28,7 +28,7 @@ impl Visitor<'_> for WholeNumber {
 
     #[expect(clippy::cast_possible_truncation, reason = "the range is checked first")]
     fn visit_f64<E: de::Error>(self, value: f64) -> Result<Self::Value, E> {
-        // 2^53: larger doubles are not exact integers.
+        // The bound is 2^53, above which a double cannot represent every integer.
         if value.fract() == 0.0 && value.abs() <= 9_007_199_254_740_992.0 {
             Ok(Some(value as i64))
         } else {
@@ -39,7 +39,7 @@ impl Visitor<'_> for WholeNumber {
 
 /// Reads an integer, a float without a fraction, or `null`.
 ///
-/// Compat: Marathon only rejects fractions.
+/// Compat: Marathon accepts a float for an integer field unless it has a fractional part.
 pub(super) fn whole<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<i64>, D::Error> {
     deserializer.deserialize_any(WholeNumber)
 }

@@ -1,7 +1,7 @@
 //! An app definition or update as sent by clients, in the current and in older formats.
 //!
-//! As in the original, every member is optional, `null` means missing, and unknown members are ignored. Members that
-//! are not implemented yet are kept as raw JSON, so that validation can report them instead of silently dropping them.
+//! As in Marathon, every member is optional, `null` counts as absent, and unknown members are ignored. Members that are
+//! not implemented yet are kept as raw JSON, so that validation can report them instead of silently dropping them.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,7 @@ use super::number::whole;
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct PostedApp {
-    /// App id. A relative one is resolved against `/`.
+    /// App id. A relative id is resolved against `/`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub id: Option<String>,
     /// Shell command; cannot be combined with `args`.
@@ -56,7 +56,7 @@ pub struct PostedApp {
     /// Networks in the format of Marathon 1.5 and later.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub networks: Option<Vec<PostedNetwork>>,
-    /// Ports of an app in the host network.
+    /// Ports of an app that uses host networking.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub port_definitions: Option<Vec<PostedPortDefinition>>,
     /// Deprecated form of `portDefinitions`.
@@ -91,7 +91,7 @@ pub struct PostedApp {
     /// Health checks.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub health_checks: Option<Vec<PostedHealthCheck>>,
-    /// A plain check that the agent runs. Its result is informational only.
+    /// A check that the agent runs. Unlike a health check, its result is informational only.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub check: Option<PostedCheck>,
     /// Readiness checks.
@@ -103,13 +103,13 @@ pub struct PostedApp {
     /// How many instances keep running during an update.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub upgrade_strategy: Option<PostedUpgradeStrategy>,
-    /// Back-off delay after the first failure, 1 by default.
+    /// Back-off delay in seconds after the first failure, 1 by default.
     #[serde(deserialize_with = "whole", skip_serializing_if = "Option::is_none")]
     pub backoff_seconds: Option<i64>,
     /// Factor by which the delay grows after each failure, 1.15 by default.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub backoff_factor: Option<f64>,
-    /// Maximum delay, 300 by default.
+    /// Maximum back-off delay in seconds, 300 by default.
     #[serde(deserialize_with = "whole", skip_serializing_if = "Option::is_none")]
     pub max_launch_delay_seconds: Option<i64>,
     /// Time between SIGTERM and SIGKILL.
@@ -130,7 +130,7 @@ pub struct PostedApp {
     /// Deprecated. Only has an effect for persistent volumes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub residency: Option<Value>,
-    /// Limits for CPUs and memory above the requested amounts.
+    /// CPU and memory limits up to which a task may exceed its requested amounts.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub resource_limits: Option<Value>,
     /// Whether to attach a terminal.
@@ -195,7 +195,7 @@ pub struct PostedDocker {
     pub credential: Option<Value>,
 }
 
-/// An element of `container.volumes` in requests: a folder of the host, or another kind that is not implemented yet.
+/// An element of `container.volumes` in requests. Persistent and external volumes are not implemented yet.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct PostedVolume {
@@ -214,7 +214,7 @@ pub struct PostedVolume {
     /// A volume of a storage provider; not implemented yet.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub external: Option<Value>,
-    /// A secret as a file; not implemented yet.
+    /// For a secret volume, the name of the secret to mount as a file.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub secret: Option<Value>,
 }
@@ -223,7 +223,7 @@ pub struct PostedVolume {
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct PostedParameter {
-    /// Long name of an option of `docker run`, without dashes.
+    /// The long name of a `docker run` option, without the leading dashes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
     /// Value of the option.
@@ -278,7 +278,7 @@ pub struct PostedPortMapping {
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct PostedPortDefinition {
-    /// Service port; with `requirePorts`, also the host port. 0 means that one is assigned.
+    /// Service port; with `requirePorts`, also the host port. 0 lets Marathon assign the port.
     #[serde(deserialize_with = "whole", skip_serializing_if = "Option::is_none")]
     pub port: Option<i64>,
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -18,8 +18,8 @@ pub struct LaunchQueue {
 pub struct QueueItem {
     /// Number of instances that are waiting or provisioned.
     pub count: u32,
-    /// Mesos role. Left out for the default role, because clients written before roles existed, such as
-    /// marathon-python, reject entries that contain it.
+    /// Mesos role. Omitted for the default role, because clients written before roles existed, such as marathon-python,
+    /// reject queue entries that have a `role` member.
     #[serde(default = "any_role", skip_serializing_if = "is_any_role")]
     pub role: String,
     /// State of the back-off.
@@ -49,7 +49,7 @@ fn is_any_role(role: &str) -> bool {
 pub struct QueueDelay {
     /// Seconds until the next launch; 0 if the delay has expired.
     pub time_left_seconds: u64,
-    /// Whether there is no delay, or it ended at least a second ago.
+    /// True if the app has no back-off delay, or if the delay expired at least a second ago.
     pub overdue: bool,
 }
 
@@ -67,13 +67,14 @@ pub struct OffersSummary {
     /// Time of the last offer that matched.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub last_used_offer_at: Option<String>,
-    /// Result of each requirement for the latest unmatched offer of every agent: all ten reasons in order.
+    /// Rejection counts, considering only each agent's latest unmatched offer. Always lists all ten reasons, in a fixed
+    /// order.
     pub reject_summary_last_offers: Vec<RejectStep>,
-    /// Result of each requirement for all offers considered: all ten reasons in order.
+    /// Rejection counts over all offers considered. Always lists all ten reasons, in a fixed order.
     pub reject_summary_launch_attempt: Vec<RejectStep>,
 }
 
-/// Result of one requirement.
+/// How many offers were checked against one launch requirement, and how many failed it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RejectStep {
     /// The requirement, such as `UnfulfilledRole` or `UnfulfilledConstraint`.
@@ -89,9 +90,9 @@ pub struct RejectStep {
 #[serde(default)]
 pub struct UnusedOffer {
     pub offer: UnusedOfferDetails,
-    /// The requirements that it failed.
+    /// The requirements that the offer did not meet.
     pub reason: Vec<String>,
-    /// When it was considered.
+    /// When the offer was evaluated.
     pub timestamp: String,
 }
 

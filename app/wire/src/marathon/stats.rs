@@ -1,8 +1,8 @@
-//! `taskStats` of an app: statistics about its tasks, grouped by the age of their configuration.
+//! An app's `taskStats`: statistics about its tasks, grouped by how recent their app version is.
 
 use serde::{Deserialize, Serialize};
 
-/// The value of `taskStats`. Groups without tasks are missing.
+/// The value of `taskStats`. Categories that contain no tasks are omitted.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct TaskStatsByVersion {
@@ -20,13 +20,13 @@ pub struct TaskStatsByVersion {
     pub total_summary: Option<TaskStats>,
 }
 
-/// Statistics about a group of tasks.
+/// The object that wraps the statistics of one category of tasks.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct TaskStats {
     pub stats: Stats,
 }
 
-/// Statistics about a group of tasks.
+/// Statistics about one category of tasks.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Stats {

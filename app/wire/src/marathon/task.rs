@@ -12,7 +12,7 @@ use super::health::HealthCheckResult;
 pub struct Task {
     /// App id.
     pub app_id: String,
-    /// Latest result of the app's `check`; missing before the first one.
+    /// Latest result of the app's `check`; omitted until the first result arrives.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub check_result: Option<CheckResult>,
     /// Results of the health checks; empty without health checks.
@@ -35,7 +35,7 @@ pub struct Task {
     /// When the scheduler created the task; only set for active tasks.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub staged_at: Option<String>,
-    /// When it first ran; only set for active tasks.
+    /// When the task started running; only set for active tasks.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub started_at: Option<String>,
     /// Version of the app that it is running; only set for active tasks.

@@ -1,4 +1,4 @@
-//! Compares with JSON from Marathon's API reference, byte for byte where the order of members matters.
+//! Compares our JSON with examples from Marathon's API reference, byte for byte where member order matters.
 
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};

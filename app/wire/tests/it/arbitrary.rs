@@ -1,4 +1,4 @@
-//! Strategies for arbitrary messages.
+//! Proptest strategies that generate arbitrary messages.
 //!
 //! Fields with a default in the schema are always set, so that messages round-trip exactly.
 
@@ -17,7 +17,8 @@ fn blob() -> impl Strategy<Value = Bytes> {
     vec(any::<u8>(), 0..20).prop_map(Bytes::from)
 }
 
-/// A double with few digits, like real times and resources. With 17 digits, the JSON parser may change the last one.
+/// Generates doubles with few digits, like real timestamps and resource amounts. A 17-digit value might not round-trip
+/// through the JSON parser.
 fn number() -> impl Strategy<Value = f64> {
     prop_oneof![
         any::<i32>().prop_map(|milli| f64::from(milli) / 1000.0),

@@ -38,8 +38,8 @@ fn events_read_and_write_in_their_frames() {
 
 #[test]
 fn what_is_written_is_the_stream_to_the_byte() {
-    // Members are written in the order of the schema, so even the record lengths in the Mesos documentation are
-    // reproduced.
+    // Fields are serialised in schema order, so the output must match the golden stream byte for byte, including the
+    // record lengths.
     let mut stream = bytes::BytesMut::new();
     for record in records(STREAM) {
         let event: Event = serde_json::from_str(&record).unwrap();

@@ -1,4 +1,4 @@
-//! The documents of the original endpoints.
+//! Tests the JSON documents of the Mesos v0 endpoints.
 
 use serde_json::{Value, json};
 use wire::mesos::v0::{

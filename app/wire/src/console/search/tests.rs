@@ -72,7 +72,7 @@ fn ascii_matches_in_either_case_and_chinese_as_it_is() {
     assert_eq!(first(log, "出错", 0, false), Some(13));
     assert_eq!(first(log, "日志", 8, false), Some(30));
     assert_eq!(first(log, "日志", 30, true), Some(7));
-    // Only ASCII letters match in either case.
+    // Only ASCII letters are compared case-insensitively.
     assert_eq!(first(log, "ärger", 0, false), None);
     assert_eq!(first(log, "Ärger", 0, false), Some(23));
 }
@@ -141,8 +141,8 @@ fn a_file_that_is_cut_off_meanwhile_ends_where_it_ends() {
     assert_eq!((found.found, found.next), (None, None));
 }
 
-/// Uses few different letters, so that there are many partial matches. Also contains line breaks, complete and broken
-/// sequences, Chinese text and invalid bytes.
+/// Generates file contents from a small alphabet, so that there are many partial matches. Also includes line breaks,
+/// complete and malformed escape sequences, Chinese text and invalid bytes.
 fn file() -> impl Strategy<Value = Vec<u8>> {
     let part = prop_oneof![
         8 => prop::sample::select(vec!["a", "b", "A", "B", "日", "志", "a日"]).prop_map(|text| text.as_bytes().to_vec()),
@@ -178,7 +178,7 @@ proptest! {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(24))]
 
-    /// The read windows start and end inside lines, sequences and matches.
+    /// Covers reads whose boundaries fall in the middle of lines, escape sequences and matches.
     #[test]
     fn a_file_larger_than_a_window_has_the_same_matches(
         part in file(), text in text(), from in 0_usize..150_000, piece in 5_000_u64..20_000,

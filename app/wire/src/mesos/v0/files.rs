@@ -21,10 +21,10 @@ pub struct FileEntry {
     pub gid: String,
 }
 
-/// A part of a file.
+/// A chunk of a file, as returned by `/files/read`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FileChunk {
-    /// Offset of the part. For a request with offset -1, this is the size of the file.
+    /// Offset of the chunk in the file. For a request with offset -1, this is the size of the file.
     pub offset: u64,
     /// The content. Invalid UTF-8 is replaced.
     pub data: String,

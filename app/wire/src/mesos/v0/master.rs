@@ -10,7 +10,7 @@ use super::{AllocationInfo, Executor, Label, ResourceSummary, Task, Version};
 /// Response of the master's `/state`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct MasterState {
-    /// The build of the master.
+    /// The master's version and build information.
     #[serde(flatten)]
     pub version: Version,
     /// When the process started, in seconds since the Unix epoch.
@@ -27,9 +27,9 @@ pub struct MasterState {
     /// Optional protocol features that the master supports.
     #[serde(default)]
     pub capabilities: Vec<String>,
-    /// Number of agents that receive offers.
+    /// Number of agents whose resources are offered to frameworks.
     pub activated_slaves: u64,
-    /// Number of registered agents that do not receive offers.
+    /// Number of registered agents whose resources are not offered to frameworks.
     pub deactivated_slaves: u64,
     /// Number of unreachable agents.
     pub unreachable_slaves: u64,
@@ -111,7 +111,7 @@ pub struct Named {
     pub name: String,
 }
 
-/// The part of an agent's data that is known before the agent re-registers.
+/// What the master knows about an agent even before the agent re-registers.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct SlaveInfo {
     /// Agent id.
@@ -131,12 +131,12 @@ pub struct SlaveInfo {
 /// A registered agent.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Slave {
-    /// The agent's own description.
+    /// The information that the agent reports about itself.
     #[serde(flatten)]
     pub info: SlaveInfo,
     /// `slave(1)@<ip>:<port>`. Clients remove the part before `@`.
     pub pid: String,
-    /// When it was first admitted, in seconds since the Unix epoch.
+    /// When the agent was first admitted, in seconds since the Unix epoch.
     pub registered_time: f64,
     /// When it last re-registered.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -152,7 +152,7 @@ pub struct Slave {
     pub reserved_resources: BTreeMap<String, ResourceSummary>,
     /// Unreserved resources.
     pub unreserved_resources: ResourceSummary,
-    /// Whether the agent receives offers.
+    /// Whether the agent's resources are offered to frameworks.
     pub active: bool,
     /// Whether an operator has deactivated the agent.
     #[serde(default)]
@@ -213,7 +213,8 @@ pub struct SlaveResourcesFull {
 pub struct Framework {
     pub id: String,
     pub name: String,
-    /// Only set for frameworks with the legacy driver. An empty string would break DNS bridges.
+    /// Only set for frameworks that use the legacy driver. Omitted otherwise, because an empty string breaks tools that
+    /// build DNS records from this response.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pid: Option<String>,
     /// Resources used by its tasks and executors.
@@ -229,18 +230,18 @@ pub struct Framework {
     /// URL of the framework's own console.
     #[serde(default)]
     pub webui_url: String,
-    /// Whether it receives offers.
+    /// Whether the framework receives offers.
     pub active: bool,
     /// Whether its scheduler is connected.
     #[serde(default)]
     pub connected: bool,
-    /// Whether it is only known from agents and has not subscribed to this master yet.
+    /// True if the framework is known only from agents' reports and has not subscribed to this master yet.
     #[serde(default)]
     pub recovered: bool,
     /// User that runs its tasks.
     #[serde(default)]
     pub user: String,
-    /// How many seconds its tasks are kept after its scheduler has disconnected.
+    /// Seconds for which the framework's tasks keep running after its scheduler disconnects.
     #[serde(default)]
     pub failover_timeout: f64,
     /// Whether its tasks survive a restart of their agent.
@@ -249,10 +250,10 @@ pub struct Framework {
     /// When it first subscribed, in seconds since the Unix epoch.
     #[serde(default)]
     pub registered_time: f64,
-    /// When it was removed, or 0.
+    /// When the framework was removed; 0 if it has not been removed.
     #[serde(default)]
     pub unregistered_time: f64,
-    /// Principal with which it authenticated.
+    /// The principal that the framework authenticated as.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub principal: Option<String>,
     /// Resources that are used by or offered to the framework.
@@ -347,7 +348,7 @@ pub struct SummarySlave {
     /// Number of its tasks in each state.
     #[serde(flatten)]
     pub counts: TaskCounts,
-    /// Ids of the frameworks that have or had tasks on it.
+    /// Ids of the frameworks that have or had tasks on this agent.
     #[serde(default)]
     pub framework_ids: Vec<String>,
 }
@@ -373,12 +374,12 @@ pub struct SummaryFramework {
     /// URL of the framework's own console.
     #[serde(default)]
     pub webui_url: String,
-    /// Whether it receives offers.
+    /// Whether the framework receives offers.
     pub active: bool,
     /// Whether its scheduler is connected.
     #[serde(default)]
     pub connected: bool,
-    /// Whether it has not subscribed to this master yet.
+    /// True if the framework is known only from agents' reports and has not subscribed to this master yet.
     #[serde(default)]
     pub recovered: bool,
     /// Number of its tasks in each state.

@@ -28,7 +28,7 @@ pub struct ResourceSummary {
     pub others: BTreeMap<String, OtherQuantity>,
 }
 
-/// An amount of a resource whose name was chosen by the operator.
+/// The amount of a custom, operator-defined resource.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(untagged)]
 pub enum OtherQuantity {

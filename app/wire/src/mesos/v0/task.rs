@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::ResourceSummary;
 
-/// A task, with the same members on master and agent.
+/// A task. The master and the agent report tasks in the same format.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Task {
     pub id: String,
@@ -29,7 +29,7 @@ pub struct Task {
     /// Role to which the resources are allocated.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub role: Option<String>,
-    /// The history, oldest first. Consecutive updates with the same state are one entry.
+    /// The task's status history, oldest first. Consecutive updates with the same state are merged into one entry.
     #[serde(default)]
     pub statuses: Vec<TaskStatus>,
     /// User that runs the task, if the command specifies one.
