@@ -9,7 +9,7 @@ use std::{
 
 use crate::{Failure, Result, command::succeeds, machine, packages, waiting::wait_until};
 
-/// An engine that the tests can use. If it was started here, it is stopped on drop.
+/// A Docker engine for the tests. If xtask started the engine, it is stopped on drop.
 pub(crate) struct Engine {
     own: Option<Own>,
 }
@@ -19,7 +19,7 @@ struct Own {
     socket: String,
 }
 
-/// Where to put an engine that is started here.
+/// Folders and launch command for a Docker engine that xtask starts.
 struct Place<'a> {
     /// Folder for its data and its log.
     state: &'a Path,
@@ -42,7 +42,7 @@ impl Engine {
             ));
         }
         packages::ensure(&["docker.io"], "running containers in the tests")?;
-        // Installing it may have started it.
+        // Installing the package may have started the engine.
         if machine::docker_answers() {
             return Ok(Self { own: None });
         }
@@ -135,7 +135,7 @@ fn last_lines(file: &Path, count: usize) -> String {
 mod tests {
     use super::*;
 
-    /// Uses a network namespace, because two engines on one network remove each other's bridge.
+    /// Uses a network namespace, because two Docker engines in the same namespace remove each other's bridge.
     #[test]
     fn an_engine_of_our_own_answers_until_it_is_dropped() {
         if !machine::is_root() {

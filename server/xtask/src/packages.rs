@@ -1,4 +1,4 @@
-//! Installs the Debian packages that a command needs, and says so.
+//! Installs the Debian packages that a command needs, and tells the user about it.
 
 use std::process::Command;
 
@@ -8,7 +8,7 @@ use crate::{
     machine,
 };
 
-/// Installs the missing packages. `why` is the subject of the message "… needs".
+/// Installs the missing packages. `why` names the step that needs them, for the message shown to the user.
 pub(crate) fn ensure(packages: &[&str], why: &str) -> Result<()> {
     let missing: Vec<&str> =
         packages.iter().copied().filter(|package| !is_installed(package)).collect();

@@ -1,4 +1,4 @@
-//! `cargo xtask upgrade-test`: upgrades a running cluster from an earlier program to the one of this checkout.
+//! `cargo xtask upgrade-test`: upgrades a running cluster from an earlier build to the build of this checkout.
 
 use std::{
     fs,
@@ -8,7 +8,7 @@ use std::{
 
 use crate::{Failure, Result, Workspace, command, up, workspace::Profile};
 
-/// Runs the journey `upgrade` from the revision or the program that `arguments` names.
+/// Runs the `upgrade` benchmark, starting from the git revision or binary given in `arguments`.
 pub(crate) fn run(workspace: &Workspace, arguments: &[String]) -> Result<()> {
     let [earlier] = arguments else {
         return Err(Failure::new(
@@ -62,7 +62,7 @@ fn export(workspace: &Workspace, commit: &str, folder: &Path) -> Result<()> {
     fs::create_dir_all(folder).map_err(|error| Failure::file("create", folder, &error))?;
     let archive = folder.with_extension("tar");
     command::run(git(workspace).args(["archive", "--output"]).arg(&archive).arg(commit))?;
-    // If the files kept the commit's date, cargo would take the build of another commit to be up to date.
+    // Use the current time as mtime. With the commit's date, cargo could treat another commit's build as up to date.
     let mut tar = Command::new("tar");
     command::run(tar.current_dir(folder).args(["--extract", "--touch", "--file"]).arg(&archive))
 }

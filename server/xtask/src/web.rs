@@ -25,7 +25,7 @@ enum Compiler {
     Debian,
 }
 
-/// Runs one command of a build; test runs add a deadline and variables.
+/// Runs one build command. Test runs use this hook to add a deadline and environment variables.
 pub(crate) type Runner<'a> = &'a dyn Fn(&mut Command) -> Result<()>;
 
 /// Folder of a profile's bundle.
@@ -131,7 +131,7 @@ fn debian_cargo(workspace: &Workspace) -> Command {
     cargo
 }
 
-/// A separate folder, because two compilers in one would discard each other's results.
+/// The target folder for Debian's toolchain. Two compilers sharing a folder would invalidate each other's builds.
 fn debian_target(workspace: &Workspace) -> PathBuf {
     workspace.target().join("debian-rust")
 }

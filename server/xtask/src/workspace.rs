@@ -56,12 +56,13 @@ impl Workspace {
 
     /// Path of a program of this workspace, built for this machine with `profile`.
     ///
-    /// Builds set the host as their target (`.cargo/config.toml`), hence the extra folder.
+    /// `.cargo/config.toml` sets the build target explicitly, so cargo puts its output in a subfolder named after the
+    /// host's target triple.
     pub fn program(&self, profile: Profile, name: &str) -> PathBuf {
         self.target.join(&self.host).join(profile.name()).join(name)
     }
 
-    /// `cargo`, which runs in the checkout.
+    /// Returns a `cargo` command whose working directory is the checkout.
     pub(crate) fn cargo(&self) -> Command {
         let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
         cargo.current_dir(&self.root);
@@ -77,10 +78,10 @@ impl Workspace {
     }
 }
 
-/// The sets of build settings.
+/// The build profiles.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Profile {
-    /// For a first cluster: lightly optimised, to compile quickly.
+    /// For trying out a cluster: lightly optimised, to compile quickly.
     Quick,
     /// For benchmarks and `cargo install`.
     Release,
@@ -91,7 +92,8 @@ pub enum Profile {
 }
 
 impl Profile {
-    /// The host profile in the root manifest; cargo names the output folder after it.
+    /// The name of the cargo profile for host builds, as defined in the root manifest. Cargo names the output folder
+    /// after it.
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Quick => "quick",

@@ -48,7 +48,7 @@ impl Assets {
         self.files.insert(name.to_owned(), File { hashed: name.to_owned(), content });
     }
 
-    /// Plain and hashed names.
+    /// Pairs of original and content-hashed file names.
     pub(crate) fn names(&self) -> impl Iterator<Item = (&str, &str)> {
         self.files.iter().map(|(name, file)| (name.as_str(), file.hashed.as_str()))
     }

@@ -10,7 +10,7 @@ use sha2::{Digest, Sha256};
 
 use crate::{Options, style};
 
-/// Increase this when the tool creates different files from the same inputs.
+/// Increment this whenever a change to this tool alters its output for the same inputs.
 const EDITION: &str = "2";
 
 /// Contents of all inputs.

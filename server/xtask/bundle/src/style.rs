@@ -1,4 +1,4 @@
-//! Combines several style sheets into one: inlines imports and replaces the addresses of assets with hashed ones.
+//! Combines several style sheets into one: inlines imports and rewrites asset URLs to their content-hashed names.
 
 use std::{fs, path::Path};
 

@@ -1,4 +1,4 @@
-//! Converts the compiler's output into what browsers load.
+//! Converts the compiled wasm module into the wasm and JavaScript files that browsers load.
 
 use std::{fs, path::Path};
 
@@ -10,7 +10,7 @@ use wasm_bindgen_cli_support::Bindgen;
 pub(crate) struct Bound {
     pub(crate) javascript: String,
     pub(crate) wasm: Vec<u8>,
-    /// JavaScript that crates include, by path.
+    /// The wasm-bindgen snippets (JavaScript files shipped by crates), with their paths.
     pub(crate) snippets: Vec<(String, Vec<u8>)>,
 }
 

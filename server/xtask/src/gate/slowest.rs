@@ -16,7 +16,8 @@ pub(crate) struct Test {
     pub(crate) seconds: f64,
 }
 
-/// The slowest tests in the JUnit report at `path`; none if the report is older than this run, which started `age` ago.
+/// The slowest tests in the JUnit report at `path`. Empty if the report predates the current run, which started `age`
+/// ago.
 pub(crate) fn read(path: &Path, age: Duration) -> Vec<Test> {
     let is_ours = fs::metadata(path)
         .and_then(|about| about.modified())
@@ -42,7 +43,7 @@ fn test(text: &str) -> Option<Test> {
 
 fn attribute<'a>(tag: &'a str, name: &str) -> Option<&'a str> {
     let start = format!("{name}=\"");
-    // At the start of the tag or after a blank, because `classname` ends with `name` too.
+    // Match only at the start of the tag or after a space, so that `name` does not match `classname`.
     let at = if tag.starts_with(&start) { 0 } else { tag.find(&format!(" {start}"))? + 1 };
     tag[at + start.len()..].split('"').next()
 }

@@ -18,7 +18,7 @@ pub(crate) struct Recipe {
     pub(crate) contents: Contents,
 }
 
-/// What the packages are used for.
+/// How the image's file system is built from the Debian packages.
 pub(crate) enum Contents {
     /// The function copies individual files from the packages.
     Files(fn(&Root<'_>) -> Result<()>),
@@ -39,7 +39,8 @@ pub(crate) const DEBIAN: Recipe = Recipe {
     contents: Contents::System,
 };
 
-/// Starts systemd, which must be able to create cgroups. Docker mounts them read-only.
+/// Starts systemd. Docker mounts the cgroup file systems read-only, so they are first remounted read-write to let
+/// systemd create cgroups.
 const DEBIAN_COMMAND: &str = "CMD \
     for mount in $(grep cgroup /proc/mounts | cut -d ' ' -f 2); do mount -o remount,bind,rw $mount; done; \
     exec /lib/systemd/systemd";

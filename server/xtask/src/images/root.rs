@@ -171,7 +171,8 @@ impl<'a> Root<'a> {
         let (loader, triple) = self.loader()?;
         let folders = ["usr/lib", "lib"].map(|base| packages.join(base).join(&triple));
         let program = packages.join(program);
-        // A program's own libraries, such as Java's, are next to it. They must be found, but not copied.
+        // Some programs, such as Java, ship libraries next to the binary. The loader must find them, but they are not
+        // copied here.
         let beside = program
             .parent()
             .into_iter()

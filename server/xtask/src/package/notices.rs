@@ -1,4 +1,5 @@
-//! The licences of the program's libraries. Most of them must be distributed with the program.
+//! The licences of the program's libraries. Most of these licences require their text to be distributed with the
+//! program.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -8,7 +9,7 @@ use std::{
 
 use crate::{Failure, Result, Workspace, command::capture};
 
-/// Dependency roots of the program and its browser code: a package, and arguments for `cargo tree`.
+/// The root packages of the server and the browser code, each followed by its arguments for `cargo tree`.
 const PARTS: [&[&str]; 2] =
     [&["--package", "ekiden"], &["--package", "frontend", "--target", "wasm32-unknown-unknown"]];
 
@@ -56,7 +57,7 @@ pub(super) fn text(workspace: &Workspace) -> Result<String> {
     Ok(page(&own, &texts, &without))
 }
 
-/// `None` for the packages of this workspace, which are printed with their folder.
+/// Parses a line of `cargo tree` output. Returns `None` for workspace packages, whose lines include a folder.
 fn library(line: &str) -> Option<Library> {
     let (package, licence) = line.split_once('|')?;
     let (name, version) = package.split_once(" v")?;

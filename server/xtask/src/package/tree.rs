@@ -98,9 +98,10 @@ impl Tree {
         Ok(())
     }
 
-    /// Packs everything for `tar -C / -xzf`.
+    /// Creates an archive to be unpacked with `tar -C / -xzf`.
     ///
-    /// Only empty folders get their own entries, because unpacking would change the mode and time of existing folders.
+    /// Only empty folders get their own entries, because unpacking a folder entry would change the mode and mtime of an
+    /// existing folder.
     pub(super) fn archive(&self, archive: &Path, compression: Compression) -> Result<()> {
         let mut found = Vec::new();
         self.walk(&self.0, &mut found)?;
@@ -122,7 +123,7 @@ impl Drop for Tree {
     }
 }
 
-/// Space that the files need on a disk, as Debian counts it.
+/// The installed size of the files in KiB, calculated as Debian does.
 pub(super) fn kibibytes(files: &[(String, u64)]) -> u64 {
     files.iter().map(|(_, size)| size.div_ceil(1024)).sum()
 }

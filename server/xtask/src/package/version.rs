@@ -16,7 +16,7 @@ pub(super) fn current(workspace: &Workspace) -> String {
 }
 
 fn text(release: &str, history: Option<History>) -> String {
-    // For Debian, `~` sorts before the release, and `-` would start the revision of a package.
+    // In Debian versions, `~` sorts before the final release, whereas `-` would start the Debian revision.
     let release = release.replace('-', "~");
     match history {
         Some(History { count, hash }) => format!("{release}+{count}.g{hash}"),

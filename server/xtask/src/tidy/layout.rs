@@ -53,7 +53,7 @@ pub(super) fn size(file: &File) -> Option<Finding> {
     }
 }
 
-/// Number of lines without test code: the module `tests` at the end, and single items marked `#[cfg(test)]`.
+/// Number of lines, excluding test code (the trailing `tests` module and individual items marked `#[cfg(test)]`).
 fn lines_of_program(text: &str) -> usize {
     let mut lines = text.lines().take_while(|line| *line != "mod tests {");
     let mut count = 0;
@@ -62,7 +62,7 @@ fn lines_of_program(text: &str) -> usize {
             count += 1;
             continue;
         }
-        // The item ends at the first unindented line that ends in `}` or `;`, which rules out attributes.
+        // The item ends at the first unindented line that ends in `}` or `;`. Attribute lines never match.
         let closes = |line: &&str| {
             line.starts_with(|c: char| !c.is_whitespace()) && line.ends_with(['}', ';'])
         };
@@ -71,7 +71,8 @@ fn lines_of_program(text: &str) -> usize {
     count
 }
 
-/// Every module must say what it is for, and a generated one where it comes from. `tests.rs` files are exempt.
+/// Every module must start with a comment that states its purpose or, if it is generated, its source. `tests.rs` files
+/// are exempt.
 pub(super) fn header(file: &File) -> Option<Finding> {
     if file.path.ends_with("/tests.rs") {
         return None;
@@ -91,7 +92,7 @@ pub(super) fn header(file: &File) -> Option<Finding> {
     )))
 }
 
-/// Every name must stand for a concept.
+/// Rejects file and folder names that say nothing about their content.
 pub(super) fn banned_name(file: &File) -> Option<Finding> {
     let found = file.path.split('/').find(|part| {
         let stem = part.strip_suffix(".rs").unwrap_or(part);
@@ -103,7 +104,7 @@ pub(super) fn banned_name(file: &File) -> Option<Finding> {
     )))
 }
 
-/// Rejects `foo/mod.rs`, which should be `foo.rs` next to `foo/`, and large files.
+/// Rejects oversized files and `mod.rs` files (use `foo.rs` next to `foo/`).
 pub(super) fn large_file(file: &File) -> Option<Finding> {
     if file.path.ends_with("/mod.rs") {
         return Some(Finding::Breach(format!(

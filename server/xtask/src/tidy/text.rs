@@ -1,11 +1,11 @@
-//! Rules for the text itself: trailing blanks, and words that must not appear.
+//! Rules for file contents: no trailing whitespace and no forbidden words.
 
 use super::{File, Finding};
 
-/// Files whose text is kept as it is.
+/// Suffixes of files that are exempt from the whitespace rules.
 const VERBATIM: [&str; 4] = [".md", "Cargo.lock", "LICENSE", ".png"];
 
-/// Rejects lines that end with a blank, and text files that do not end with a line break.
+/// Rejects lines with trailing whitespace, and text files that do not end with a newline.
 pub(super) fn trailing_blanks(file: &File) -> Vec<Finding> {
     let Some(text) = file.text() else { return Vec::new() };
     if is_fixture(file) || VERBATIM.iter().any(|end| file.path.ends_with(end)) {
@@ -23,10 +23,10 @@ pub(super) fn trailing_blanks(file: &File) -> Vec<Finding> {
     findings
 }
 
-/// Rejects paths of a particular machine and host names of registries, because a clone must build anywhere.
+/// Rejects machine-specific paths and registry host names, because a clone must build anywhere.
 pub(super) fn forbidden_words(file: &File) -> Vec<Finding> {
     let Some(text) = file.text() else { return Vec::new() };
-    // A lock file names the registry that every build uses.
+    // Lock files are exempt: they name the registry that every build uses.
     if file.path.ends_with("Cargo.lock") {
         return Vec::new();
     }
@@ -39,7 +39,7 @@ pub(super) fn forbidden_words(file: &File) -> Vec<Finding> {
         .collect()
 }
 
-/// The words are assembled here, so that this file passes its own rule.
+/// The forbidden words. They are built from pieces, so that this file does not violate its own rule.
 fn forbidden() -> Vec<String> {
     let folders = ["work", "farm", "home"].map(|folder| format!("/{folder}/"));
     let hosts = [
