@@ -11,13 +11,14 @@ use sha1::{Digest as _, Sha1};
 
 use crate::ErrorCode;
 
-/// Maximum number of entries in a list. Lists are checked while the log is applied, so they must stay short.
+/// Maximum number of entries in an ACL. ACLs are checked while log entries are applied, so they must stay short.
 const MAX_ENTRIES: usize = 128;
 /// Maximum number of users that one connection may authenticate as.
 const MAX_USERS: usize = 16;
 /// Maximum length of an id in bytes.
 const MAX_ID_BYTES: usize = 512;
-/// Length of the longest IPv6 network in bytes. A network is parsed for each check, so padding would slow down the log.
+/// Maximum length of an `ip` id in bytes, enough for any IPv6 network. The id is parsed on every ACL check, so padded
+/// ids would slow down applying the log.
 const MAX_NETWORK_BYTES: usize = 49;
 
 /// A set of permissions, with ZooKeeper's bits.
@@ -85,7 +86,7 @@ impl AclEntry {
     }
 }
 
-/// A valid list. The default allows everything to everybody, and needs no allocation.
+/// A validated ACL. The default allows everything to everybody, and needs no allocation.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Acl(Option<Arc<[AclEntry]>>);
 
@@ -132,7 +133,7 @@ impl Acl {
         identity.is_super || self.grants(needed, |entry| entry.matches(identity))
     }
 
-    /// How many entries [`Self::allows`] looks at in the worst case.
+    /// How many entries [`Self::allows`] checks in the worst case.
     pub(crate) fn cost(&self) -> usize {
         self.0.as_deref().map_or(0, <[_]>::len)
     }
@@ -167,7 +168,7 @@ impl Acl {
     }
 }
 
-/// Who is at the other end of a connection.
+/// The identity of a connected client.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Identity {
     address: IpAddr,

@@ -1,4 +1,4 @@
-//! How the requests of ZooKeeper clients are stored in the log, and what applying them reports.
+//! The log format of ZooKeeper client requests, and the reports produced by applying them.
 
 use std::fmt;
 use std::net::SocketAddr;
@@ -10,7 +10,8 @@ use crate::acl::Identity;
 use crate::mutation::Mutation;
 use crate::{Change, ErrorCode, NodeId, OperationResult, SessionId, Tree, Zxid};
 
-/// Estimated size in bytes of the map nodes that a write copies while a snapshot of the tree exists.
+/// Estimated memory cost in bytes of keeping a snapshot of the tree across one write. The write then has to copy some
+/// internal nodes of the persistent map.
 const SNAPSHOT_BYTES: usize = 4 << 10;
 
 /// A random number that identifies one client connection in the whole cluster.
@@ -39,12 +40,13 @@ impl fmt::Debug for Password {
 pub struct ClientSession {
     /// The master that the client last connected to.
     pub node: NodeId,
-    /// Where it connected from.
+    /// The address that the client connected from.
     pub address: SocketAddr,
-    /// How long it may stay silent.
+    /// How long the client may stay silent before the session expires.
     pub timeout: Duration,
     pub(crate) password: Password,
-    /// When the session was last opened or resumed. In a request: the newest zxid that its server knew.
+    /// The zxid at which the session was last opened or resumed. In an open or resume request, this field instead holds
+    /// the newest zxid known to the server that received the request.
     pub(crate) attached: Zxid,
     /// The only connection whose writes are accepted.
     pub(crate) connection: Option<ConnectionId>,
@@ -54,9 +56,10 @@ pub struct ClientSession {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Batch {
     pub(crate) node: NodeId,
-    /// Increases with each batch of the node. A batch that is resent after a leader change is recognised by it.
+    /// Increases with each batch from this master. Used to detect a batch that is resent after a leader change.
     pub(crate) number: u64,
-    /// The size limit of the tree. It is part of the entry, because the masters' flags may differ.
+    /// The size limit of the tree. It is stored in the log entry so that all replicas apply the same limit, even if
+    /// their flags differ.
     pub(crate) max_bytes: u64,
     pub(crate) groups: Vec<Group>,
 }
@@ -89,7 +92,7 @@ pub(crate) enum Action {
 }
 
 impl Action {
-    /// An upper bound of its size in a log entry, in bytes.
+    /// An upper bound on the request's size in a log entry, in bytes.
     pub(crate) fn weight(&self) -> usize {
         match self {
             Self::Open(_) | Self::Resume(_) | Self::Close => 128,
@@ -99,13 +102,13 @@ impl Action {
 }
 
 impl Batch {
-    /// Whether it closes a session, which may own many nodes, or has very many small steps.
+    /// Whether the batch is large, or closes a session (which may own many ephemeral nodes).
     pub(crate) fn may_be_slow(&self) -> bool {
         let mut actions = self.groups.iter().flat_map(|group| &group.requests).map(|it| &it.action);
         self.weight() > 128 << 10 || actions.any(|action| *action == Action::Close)
     }
 
-    /// An upper bound of its size in the log, in bytes.
+    /// An upper bound on the batch's size in the log, in bytes.
     pub fn weight(&self) -> usize {
         let requests =
             |group: &Group| group.requests.iter().map(|it| it.action.weight()).sum::<usize>();
@@ -113,7 +116,7 @@ impl Batch {
     }
 }
 
-/// Routine work of the raft leader. Append new variants at the end.
+/// Maintenance commands that the raft leader proposes. Append new variants at the end.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Maintenance {
     /// Closes sessions whose clients were silent for too long.
@@ -124,12 +127,13 @@ pub enum Maintenance {
     ListServers(String),
 }
 
-/// What one entry did.
+/// The effects of applying one log entry.
 #[derive(Debug, Clone, Default)]
 pub struct Report {
     pub(crate) changes: Vec<Change>,
     pub(crate) receipts: Vec<Receipt>,
-    /// The weight of the entry's batch. Reports keep its paths and data alive even after they have left the tree.
+    /// Size of the entry's batch in bytes. It counts towards the report's memory use, because a report keeps the
+    /// batch's paths and data alive even after they are removed from the tree.
     pub(crate) batch_bytes: usize,
 }
 
@@ -153,9 +157,9 @@ impl Report {
 pub(crate) struct Receipt {
     pub(crate) zxid: Zxid,
     pub(crate) session: SessionId,
-    /// `None` for an expiry.
+    /// The connection that sent the request; `None` for a session expiry.
     pub(crate) connection: Option<ConnectionId>,
-    /// The state just before the request, if it follows a read.
+    /// The state just before this request, kept only if a preceding read must be answered from it.
     pub(crate) before: Option<Box<(Tree, Zxid)>>,
     /// How many of the report's changes this request made.
     pub(crate) changes: usize,

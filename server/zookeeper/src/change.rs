@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use crate::Acl;
 
-/// One of the two trees of paths.
+/// One of the two separate path hierarchies in the state machine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Namespace {
     /// The tree that ZooKeeper clients see.
     Client,
-    /// The platform's records.
+    /// The internal records of the platform (the Mesos master and Marathon).
     Platform,
 }
 
@@ -33,7 +33,7 @@ pub struct Change {
     pub path: Arc<str>,
     /// What happened to it.
     pub kind: ChangeKind,
-    /// The ACL that the node had at the time. Records have the default.
+    /// The node's ACL at the time of the change. Platform records always have the default ACL.
     pub acl: Acl,
 }
 

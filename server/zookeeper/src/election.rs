@@ -1,7 +1,6 @@
 //! Leader elections in the client tree, in the layout that tools written for Mesos and Marathon expect.
 //!
-//! Every candidate owns an ephemeral sequential node, and the owner of the lowest number leads. Nothing else
-//! decides.
+//! Every candidate owns an ephemeral sequential node, and the owner of the lowest number always leads.
 //! Sources: apache/mesos: src/master/contender/zookeeper.cpp; apache/curator: curator-recipes, LeaderLatch.
 
 use std::sync::Arc;
@@ -12,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{SessionId, StateMachine, name};
 
-/// The elections held by the platform.
+/// The leader elections of the Mesos master and Marathon.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Election {
     /// The Mesos master: `/mesos/json.info_%010d` with the `MasterInfo` as JSON.
@@ -28,9 +27,9 @@ pub struct Leader {
     pub node: Arc<str>,
     /// The session that owns it.
     pub session: Option<SessionId>,
-    /// Its czxid, which is higher than that of every earlier leader.
+    /// The election node's czxid, which is higher than that of every earlier leader.
     pub epoch: Epoch,
-    /// Its data, which tells where the leader is.
+    /// The election node's data, which contains the leader's address.
     pub content: Bytes,
 }
 
@@ -38,7 +37,7 @@ impl Election {
     /// Both elections.
     pub const ALL: [Self; 2] = [Self::Mesos, Self::Marathon];
 
-    /// The folders that the election needs, parents first. The last one holds the candidates' nodes.
+    /// The parent znodes that the election needs, outermost first. The last one holds the candidates' nodes.
     pub const fn folders(self) -> &'static [&'static str] {
         match self {
             Self::Mesos => &["/mesos"],
@@ -46,7 +45,8 @@ impl Election {
         }
     }
 
-    /// The path of a candidate's node without its number. `unique` distinguishes the latches of one process.
+    /// The path of a candidate's node without its sequence number. `unique` becomes the UUID in Marathon's latch name,
+    /// which distinguishes the latches of one process.
     pub fn candidate(self, unique: u128) -> String {
         match self {
             Self::Mesos => "/mesos/json.info_".to_owned(),
@@ -59,7 +59,7 @@ impl Election {
         }
     }
 
-    /// The number of a candidate's node; `None` for any other node.
+    /// The sequence number of a candidate's node; `None` for any other node.
     fn number(self, name: &str) -> Option<u32> {
         let number = match self {
             Self::Mesos => name.strip_prefix("json.info_")?,

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-/// The ZooKeeper error codes that this server uses. They are stored, so append new ones at the end.
+/// The ZooKeeper error codes that this server uses. The variants are persisted, so append new ones at the end.
 ///
 /// Source: apache/zookeeper: zookeeper-server/src/main/java/org/apache/zookeeper/KeeperException.java
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
@@ -52,10 +52,11 @@ pub enum ErrorCode {
     /// The opcode is unknown.
     #[error("the operation is not implemented")]
     Unimplemented,
-    /// Clients cannot change the members.
+    /// Clients cannot change the ensemble's membership.
     #[error("reconfiguration is disabled")]
     ReconfigDisabled,
-    /// A limit of the server was reached. Old clients abort on this code, so their connection is closed instead.
+    /// A server limit was reached. The server closes the connection instead of sending this code, because old clients
+    /// abort when they receive it.
     #[error("a limit was reached")]
     QuotaExceeded,
 }

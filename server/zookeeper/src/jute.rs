@@ -61,12 +61,12 @@ impl<'a> Reader<'a> {
         self.array().map(i32::from_be_bytes)
     }
 
-    /// Reads a 64-bit number, without its sign.
+    /// Reads a 64-bit number as unsigned.
     pub fn long(&mut self) -> Option<u64> {
         self.array().map(u64::from_be_bytes)
     }
 
-    /// Reads a buffer, with null as empty.
+    /// Reads a buffer, treating null as empty.
     pub fn buffer(&mut self) -> Option<&'a [u8]> {
         let length = self.length()?;
         self.0.split_off(..length)
@@ -83,7 +83,7 @@ impl<'a> Reader<'a> {
         self.buffer().map(|bytes| String::from_utf8_lossy(bytes).into())
     }
 
-    /// Reads a list, with null as empty. Memory is allocated for the items that are there, not for the claimed length.
+    /// Reads a list, treating null as empty. Allocates only for the items actually present, not the declared length.
     pub fn list<T>(&mut self, mut item: impl FnMut(&mut Self) -> Option<T>) -> Option<Vec<T>> {
         (0..self.length()?).map(|_| item(self)).collect()
     }

@@ -1,10 +1,10 @@
 //! Lease timing: how long a process may act, and when its session is closed.
 //!
-//! There is one pure state machine for each side. [`Holder`] runs in the process that holds the lease and
-//! says how long it may act. [`Deadlines`] runs on the raft leader and says which sessions must be closed.
+//! There is one pure state machine for each side. [`Holder`] runs in the process that holds the lease and tracks how
+//! long that process may act. [`Deadlines`] runs on the raft leader and determines which sessions must be closed.
 //! Neither reads a clock: callers pass times read from the boot-time clock of their own machine.
 //!
-//! Invariant: a holder's lease expires before the raft leader closes its session for silence, however long a
+//! Invariant: a holder's lease expires before the raft leader closes its session for missed renewals, however long a
 //! message is delayed or a process is paused, as long as no clock drifts by more than 10 %.
 
 use std::collections::BTreeMap;
@@ -42,12 +42,12 @@ impl Timing {
         self.election_timeout / 4
     }
 
-    /// Length of the raft leader's own lease, counted from when it asked a quorum to confirm it.
+    /// Length of the raft leader's own lease, counted from when it asked a quorum to confirm its leadership.
     pub fn quorum_lease(self) -> Duration {
         self.election_timeout * 4 / 5
     }
 
-    /// Length of any other node's lease, counted from when it sent the last renewal that was granted.
+    /// Length of the lease on nodes other than the raft leader, counted from when the last granted renewal was sent.
     pub fn renewal_lease(self) -> Duration {
         self.election_timeout * 6 / 5
     }
@@ -102,7 +102,7 @@ pub struct Deadlines {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Deadline {
     at: Instant,
-    /// Closing the session was proposed and may commit at any moment.
+    /// Whether a proposal to close the session is pending. It may commit at any moment.
     is_closing: bool,
 }
 
@@ -134,15 +134,16 @@ impl Deadlines {
         }
     }
 
-    /// Backdates the former raft leader's session time-out to start when this node last heard from that leader. After
-    /// an election, the time-out has usually expired already.
+    /// Counts the time-out of the former raft leader's session from `last_heard`, the time at which this node last
+    /// heard from that leader. After an election, the resulting deadline has usually passed already.
     pub fn outvoted(&mut self, session: SessionId, last_heard: Instant) {
         if let Some(deadline) = self.by_session.get_mut(&session) {
             deadline.at = deadline.at.min(last_heard + self.timing.session_timeout());
         }
     }
 
-    /// Records a proposal to close the session. If it is not applied by `until`, the session is due for closing again.
+    /// Records that closing the session has been proposed. If the proposal is not applied by `until`, the session
+    /// becomes due for closing again.
     pub fn closing(&mut self, session: SessionId, until: Instant) {
         if let Some(deadline) = self.by_session.get_mut(&session) {
             *deadline = Deadline { at: until, is_closing: true };

@@ -1,14 +1,15 @@
-//! The replicated state machine with ZooKeeper's data model: znodes, sessions and platform records.
+//! The replicated state machine. It holds ZooKeeper's znodes and sessions, plus the records of the Mesos master and
+//! Marathon. This crate calls those two services "the platform", as opposed to ZooKeeper clients.
 //!
-//! Every master node applies the same entries in the same order, so all of them hold the same state. Time,
-//! ids and session numbers come from the entry, never from the replica. The state lives in persistent maps,
-//! so a clone is an O(1) snapshot and a failed multi is undone by dropping its copy.
+//! Every master node applies the same entries in the same order, so all of them hold the same state. Time, ids and
+//! session numbers come from the entry, never from the replica. The state lives in persistent maps, so a clone is an
+//! O(1) snapshot and a failed multi is undone by dropping its copy.
 //!
-//! There are two namespaces. `client` is the tree that ZooKeeper clients see; elections take place there, in
-//! nodes that clients can read but not change ([`belongs_to_platform`]). `platform` holds the records of the
-//! Mesos master and of Marathon, which only code in this process can reach.
+//! There are two namespaces. `client` is the tree that ZooKeeper clients see; elections take place there, in nodes that
+//! clients can read but not change ([`belongs_to_platform`]). `platform` holds the records of the Mesos master and of
+//! Marathon, which only code in this process can reach.
 //!
-//! [`sessions::Server`] speaks ZooKeeper's client protocol on top of that state.
+//! [`sessions::Server`] implements ZooKeeper's client protocol on top of that state.
 //!
 //! This crate knows nothing about raft, disks, sockets or clocks.
 #![forbid(unsafe_code)]

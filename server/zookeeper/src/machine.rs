@@ -1,6 +1,6 @@
 //! The state machine, which applies log entries in order.
 //!
-//! Every entry gets a zxid, even a refused one. A refused write changes nothing else.
+//! Every entry consumes a zxid, even if it is refused. Apart from that, a refused write changes nothing.
 
 use std::sync::Arc;
 
@@ -23,7 +23,7 @@ pub use stored::{Piece, RestoreError, Restoring, Stored, StoredNode};
 
 /// The replicated state. A clone is an O(1) snapshot.
 ///
-/// Everything but the report is stored in snapshots.
+/// Snapshots store every field except `report`.
 #[derive(Debug, Clone, Default)]
 pub struct StateMachine {
     client: Tree,

@@ -1,4 +1,4 @@
-//! Everything that can be done to the tree. The platform's [`Operation`]s are a subset with an older stored form.
+//! All mutations of the tree. The platform's [`Operation`]s are a subset of them, serialised in an older format.
 
 use std::sync::Arc;
 
@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Acl, ErrorCode, Lifetime, Operation, SessionId};
 
-/// One step of a write. A version of `None` matches every version. This is stored, so append new variants at the end.
+/// One step of a write. A version of `None` matches every version. This enum is persisted, so append new variants at
+/// the end.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Mutation {
     Create(NewNode),
@@ -29,7 +30,8 @@ pub(crate) enum Mutation {
         path: Arc<str>,
         version: Option<i32>,
     },
-    /// A step with invalid arguments. It keeps its place in a multi, because an earlier step may fail first.
+    /// A step with invalid arguments. The error is reported only when the multi reaches this step, because an earlier
+    /// step may fail first.
     Invalid(ErrorCode),
 }
 
@@ -66,7 +68,7 @@ impl Mutation {
         }
     }
 
-    /// An upper bound of its size in a log entry, in bytes.
+    /// An upper bound on the mutation's size in a log entry, in bytes.
     pub(crate) fn weight(&self) -> usize {
         let length = |data: &Option<Bytes>| data.as_ref().map_or(0, Bytes::len);
         32 + match self {

@@ -1,7 +1,8 @@
-//! The nodes of the client tree that belong to the platform.
+//! The nodes of the client tree that belong to the platform (the Mesos master and Marathon).
 //!
-//! Tools written for Mesos and Marathon read these nodes to find the leaders. A client that could write them
-//! could depose a leader or block an election, so clients are refused even while a node does not exist yet.
+//! Tools written for Mesos and Marathon read these nodes to find the leaders. A client that could write them could
+//! depose a leader or block an election, so client writes to these paths are refused even if the node does not exist
+//! yet.
 
 use crate::{Acl, Permissions};
 

@@ -20,7 +20,7 @@ pub struct Record {
     pub value: Bytes,
     /// Zxid of the entry that created the record.
     pub czxid: Zxid,
-    /// Zxid of the entry that last put it.
+    /// Zxid of the entry that last wrote it.
     pub mzxid: Zxid,
 }
 

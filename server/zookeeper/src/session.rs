@@ -48,13 +48,13 @@ pub struct Fence {
 /// Snapshots store the whole session in its serialised form.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Session {
-    /// The node whose process holds the session.
+    /// The cluster member whose server process holds the session.
     pub node: NodeId,
-    /// Always 0. It only keeps the stored form unchanged.
+    /// Always 0. Kept so that the serialised format stays compatible.
     reserved: u8,
     /// Outcomes of writes whose answer the writer may not have received yet, by sequence number.
     pub(crate) outcomes: OrdMap<u64, Outcome>,
-    /// Every write below this number has been answered.
+    /// The writer has received the outcome of every write with a lower sequence number.
     pub(crate) answered: u64,
     /// Staged chunks of writes that are not complete yet, by sequence number of the write.
     pub(crate) staged: OrdMap<u64, Staged>,

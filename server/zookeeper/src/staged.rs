@@ -1,8 +1,7 @@
-//! Chunks of a change that is too large for one entry, held until the write that completes it arrives.
+//! Chunks of a change that is too large for one entry, held until the write that completes the change arrives.
 //!
-//! Staged records are replicated, but no reader sees them: they appear in no record, listing or load. They
-//! are dropped when their write is applied or refused, when the session reports the write as answered, and
-//! when the session is closed.
+//! Staged records are replicated, but are invisible to all readers. They are dropped when their write is applied or
+//! refused, when the session confirms that it has received the write's outcome, and when the session is closed.
 
 use std::sync::Arc;
 

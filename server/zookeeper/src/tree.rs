@@ -31,7 +31,7 @@ pub struct Tree {
 
 impl Default for Tree {
     fn default() -> Self {
-        // The data is not null, because older versions could not read that from a snapshot.
+        // Give the root empty rather than null data, because older versions cannot read null data from a snapshot.
         let root = Znode { data: Some(Bytes::new()), ..Znode::default() };
         Self {
             bytes: root.weight("/"),
@@ -130,7 +130,7 @@ impl Tree {
         has_parent
     }
 
-    /// Adds a node that its parent already lists.
+    /// Inserts a node whose name is already in its parent's list of children.
     fn insert(&mut self, path: Arc<str>, node: Znode) {
         if let Some(session) = node.ephemeral_owner() {
             self.ephemerals.entry(session).or_default().insert(Arc::clone(&path));

@@ -71,7 +71,7 @@ impl Kinds {
 #[derive(Debug, Default)]
 pub(crate) struct Watches {
     by_path: BTreeMap<Arc<str>, BTreeMap<ConnectionId, Kinds>>,
-    /// The recursive watches again, so that a change need not look at the other watches of its ancestors.
+    /// A separate index of the recursive watches, so that a change need not scan all watches on the node's ancestors.
     recursive: BTreeMap<Arc<str>, BTreeSet<ConnectionId>>,
     by_connection: BTreeMap<ConnectionId, Watched>,
 }
@@ -131,8 +131,8 @@ impl Watches {
         }
     }
 
-    /// Removes the one-shot watches that an event triggers. Returns the connections to notify, and for each of them
-    /// whether it had such a watch.
+    /// Removes the one-shot watches that an event triggers. Returns the connections to notify, each with a flag that is
+    /// true if the connection had a one-shot watch.
     pub(crate) fn trigger(&mut self, event: Event, path: &str) -> BTreeMap<ConnectionId, bool> {
         let triggered = Kinds::triggered_by(event);
         let spent = Kinds(triggered.0 & Kinds::ONE_SHOT.0);

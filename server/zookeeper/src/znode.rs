@@ -22,7 +22,7 @@ pub enum Lifetime {
     Ephemeral(SessionId),
     /// After its last child was deleted.
     Container,
-    /// When it has no children and has not been set for a while.
+    /// When it has no children and its data has not been modified within the TTL.
     Ttl {
         /// The time to live in milliseconds.
         millis: u64,
@@ -34,7 +34,7 @@ pub enum Lifetime {
 pub struct Znode {
     /// The node's data. ZooKeeper distinguishes null from empty data.
     pub data: Option<Bytes>,
-    /// Who may do what.
+    /// The node's access control list.
     pub acl: Acl,
     /// How many times the ACL was set after the node was created.
     pub aversion: i32,
@@ -76,7 +76,7 @@ pub struct Stat {
     /// How many times a child was created or deleted.
     pub cversion: i32,
     /// How many times the ACL was set.
-    // Only stats of the platform's nodes are ever serialised, and their ACLs never change.
+    // Safe to skip: only stats of the platform's nodes are ever serialised, and their ACLs never change, so this is 0.
     #[serde(skip)]
     pub aversion: i32,
     /// The session that owns the node if it is ephemeral.
@@ -88,7 +88,7 @@ pub struct Stat {
 }
 
 impl Znode {
-    /// The data, with null as empty.
+    /// The node's data, treating null as empty.
     pub fn bytes(&self) -> &[u8] {
         self.data.as_deref().unwrap_or_default()
     }
@@ -108,7 +108,8 @@ impl Znode {
         self.children.is_empty().then_some(Timestamp::from_millis(at))
     }
 
-    /// Estimated memory use in bytes. This decides whether a write fits, so changing it needs a new entry format.
+    /// Estimated memory use in bytes. All replicas must agree on it to enforce the tree's size limit, so changing the
+    /// formula requires a new log entry format.
     pub(crate) fn weight(&self, path: &str) -> u64 {
         (OVERHEAD + 2 * path.len() + self.bytes().len() + self.acl.weight()) as u64
     }

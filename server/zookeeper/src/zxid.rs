@@ -1,7 +1,7 @@
-//! Transaction ids: the raft term in the high half, a counter within the term in the low half.
+//! Transaction ids: the raft term in the high 32 bits, and a counter within the term in the low 32 bits.
 //!
-//! Zxids increase strictly along the log and are the same on every node, because each one is derived from the
-//! terms of the entries applied so far.
+//! Zxids increase strictly along the log and are the same on every node, because each one is derived from the terms of
+//! the entries applied so far.
 
 use std::fmt;
 
@@ -32,8 +32,9 @@ impl Zxid {
 
     /// The zxid of the next entry, which was proposed in `term`.
     ///
-    /// A higher term restarts the counter at 1. A counter that overflows carries into the high half, and ids
-    /// keep counting up from there until the actual term is higher.
+    /// If `term` is higher than the term in this zxid, the counter restarts at 1. Otherwise the zxid is incremented. A
+    /// counter that overflows carries into the term bits, and counting continues from there until the raft term exceeds
+    /// the value in those bits.
     #[must_use]
     pub const fn next(self, term: u64) -> Self {
         if term > self.term() { Self(term << 32 | 1) } else { Self(self.0 + 1) }

@@ -12,7 +12,7 @@ use crate::{AclEntry, ErrorCode, OperationResult, Password, SessionId, Stat, Zxi
 const EVENT_XID: i32 = -1;
 const SYNC_CONNECTED: i32 = 3;
 
-/// Answers a handshake. Without a session, the answer means "expired".
+/// Writes the reply to a handshake. A reply without a session tells the client that its session has expired.
 pub(crate) fn handshake(
     output: &mut Vec<u8>,
     session: Option<(SessionId, Password, Duration)>,
@@ -72,7 +72,7 @@ impl Writer<'_> {
         })
     }
 
-    /// Starts the result of a successful step of a multi.
+    /// Writes the result header for a successful operation in a multi.
     pub(crate) fn step(&mut self, code: i32) -> &mut Self {
         self.int(code).bool(false).int(0)
     }
@@ -85,7 +85,7 @@ impl Writer<'_> {
         self.int(-1).bool(true).int(-1)
     }
 
-    /// Writes the body of the reply to a logged request.
+    /// Writes the reply body for a request that went through the replicated log.
     pub(crate) fn verdict(
         &mut self,
         code: i32,

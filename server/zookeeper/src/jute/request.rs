@@ -10,7 +10,7 @@ use crate::mutation::{Mutation, NewNode};
 use crate::watches::Kinds;
 use crate::{Acl, AclEntry, ErrorCode, Lifetime, Password, Permissions, SessionId, validate};
 
-/// ZooKeeper keeps a time to live in 40 bits.
+/// ZooKeeper stores a TTL in 40 bits.
 const MAX_TTL_MILLIS: u64 = (1 << 40) - 1;
 
 /// The first packet of a connection.
@@ -37,7 +37,7 @@ impl Handshake {
     }
 }
 
-/// Any later packet.
+/// A packet that a client sends after the handshake.
 #[derive(Debug)]
 pub(crate) enum Request<'a> {
     Read(Read),
@@ -61,7 +61,7 @@ pub(crate) enum Read {
     Sasl,
     /// Gets an empty reply.
     Ping,
-    /// Gets this error.
+    /// A request that is rejected with this error.
     Refused(ErrorCode),
 }
 
@@ -84,14 +84,14 @@ pub(crate) struct SetWatches {
     pub(crate) recursive: Vec<Arc<str>>,
 }
 
-/// What the reply to a logged request looks like.
+/// The reply format for a request that goes through the replicated log.
 #[derive(Debug)]
 pub(crate) enum ReplyForm {
     Handshake {
         has_read_only_flag: bool,
     },
     Single,
-    /// The opcode of each step.
+    /// The opcode of each operation in the multi.
     Multi(Vec<i32>),
     Sync(Arc<str>),
 }
@@ -107,7 +107,7 @@ impl ReplyForm {
     }
 }
 
-/// Reads the last zxid that a client has seen. It is signed, so a negative one precedes all others.
+/// Reads the last zxid that a client has seen. The wire value is signed; negative values count as older than any zxid.
 fn last_zxid(body: &mut Reader<'_>) -> Option<u64> {
     body.long().map(|zxid| zxid.cast_signed().max(0).cast_unsigned())
 }
@@ -204,7 +204,7 @@ impl<'a> Decoder<'a, '_> {
         Some(SetWatches { last_zxid, data, missing, children, persistent, recursive })
     }
 
-    /// Reads the steps of a multi.
+    /// Reads the operations of a multi.
     fn steps<T>(&mut self, step: impl Fn(&mut Self, i32) -> Option<T>) -> Option<Vec<T>> {
         let mut steps = Vec::new();
         loop {
@@ -235,7 +235,7 @@ impl<'a> Decoder<'a, '_> {
         let (data, acl, flags) = (self.body.data()?, self.acl()?, self.body.int()?);
         let ttl = if code == opcode::CREATE_TTL { Some(self.body.long()?) } else { None };
         let lifetime = match (flags, ttl) {
-            // Compat: the opcode makes a container, whatever the flags say.
+            // Compat: this opcode creates a container node regardless of the flags.
             (0..=4, None) if code == opcode::CREATE_CONTAINER => Lifetime::Container,
             (0 | 2 | 4, None) => Lifetime::Persistent,
             (1 | 3, None) => Lifetime::Ephemeral(self.session),

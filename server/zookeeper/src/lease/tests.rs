@@ -95,7 +95,7 @@ fn renewal() -> impl Strategy<Value = Renewal> {
     })
 }
 
-/// The reading of a clock at a real time in microseconds. The clock runs at `rate` per mille.
+/// The time that a drifting clock shows at real time `true_us`. A `rate` of 1,000 means no drift.
 fn shown(true_us: u64, rate: u64, offset: u64) -> Instant {
     Instant::from_nanos(true_us * rate + offset)
 }
@@ -139,8 +139,8 @@ proptest! {
         acknowledged in 0..10_000_u64, travel in 0..1_000_u64,
         holder_rate in 900..=1_100_u64, other_rate in 900..=1_100_u64,
     ) {
-        // A follower that acknowledges at `acknowledged + travel` votes for nobody else before its leader
-        // lease of 400 ms has passed on its own clock.
+        // A follower that acknowledges at `acknowledged + travel` does not vote for another candidate until 400 ms (the
+        // leader lease) have passed on the follower's own clock.
         let received = (acknowledged + travel) * 1_000;
         let stands = received + 400 * 1_000 * 1_000 / other_rate;
         let mut lease = Holder::default();

@@ -10,8 +10,8 @@ use crate::mutation::Mutation;
 use crate::tree::{Author, Stamp};
 use crate::{Batch, ClientSession, ErrorCode, Maintenance, NodeId, Outcome, SessionId};
 
-/// Maximum number of client sessions. They do not count towards the size of the tree, because a client must be able to
-/// connect to a full tree and delete nodes.
+/// Maximum number of client sessions. Sessions have their own limit and do not count towards the tree's size limit,
+/// because a client must still be able to connect and delete nodes when the tree is full.
 pub(crate) const MAX_SESSIONS: usize = 100_000;
 
 impl StateMachine {
@@ -44,7 +44,8 @@ impl StateMachine {
         self.applied()
     }
 
-    /// `now` is the leader's clock. The machine's own time may be far ahead of it after a clock was corrected.
+    /// Applies a maintenance command. `now` is the raft leader's wall-clock time; the state machine's time may be far
+    /// ahead of it if a clock was set back.
     pub(super) fn maintain(&mut self, work: &Maintenance, now: Timestamp) -> Outcome {
         self.client.add_built_in_nodes();
         match work {
@@ -85,7 +86,8 @@ impl StateMachine {
             (Action::Resume(new), Some(open)) if new.password == open.password => {
                 match new.attached >= open.attached {
                     true => self.attach(id, new),
-                    // The request was stuck on a server that was cut off, and the client has found another one since.
+                    // This resume request was delayed on a partitioned server, and the client has since moved to
+                    // another server.
                     false => Verdict::Rejected(ErrorCode::SessionMoved),
                 }
             }
@@ -126,7 +128,8 @@ impl StateMachine {
         match self.client.perform_all(stamp, mutations, &mut self.report.changes) {
             Ok(results) => Verdict::Written(results),
             Err((_, ErrorCode::QuotaExceeded)) => {
-                // The client sees a lost connection, so it may assume that no later write has overtaken this one.
+                // Reject this connection's later writes too. The client only sees a disconnect, and is entitled to
+                // assume that if this write was not applied, no later write was either.
                 if let Some(session) = self.client_sessions.get_mut(&group.session) {
                     session.connection = None;
                 }

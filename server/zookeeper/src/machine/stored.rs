@@ -1,12 +1,11 @@
 //! The serialised form of the state: a sequence of pieces, restored in the order in which they were written.
 //!
-//! Each piece is small compared with the whole state, so neither the writer nor the reader ever holds the
-//! state twice. Data that can be derived from other pieces (the children of a node, the ephemeral nodes of a
+//! Each piece is small compared with the whole state, so neither the writer nor the reader ever holds two copies of the
+//! state in memory. Data that can be derived from other pieces (the children of a node, the ephemeral nodes of a
 //! session) is not stored.
 //!
-//! Invariants: every piece ever written stays readable, so a new layout gets a new variant at the end; a
-//! restored state responds to every entry exactly as the original would. Checksums, files and log positions
-//! are handled elsewhere.
+//! Invariants: every piece ever written stays readable, so a new layout gets a new variant at the end; a restored state
+//! responds to every entry exactly as the original would. Checksums, files and log positions are handled elsewhere.
 
 use std::sync::Arc;
 
@@ -41,7 +40,7 @@ pub enum Piece {
         /// The complete session.
         session: Session,
     },
-    /// A node of the client tree. Its parent comes first.
+    /// A node of the client tree, always stored after its parent.
     Node {
         /// Its path.
         path: Arc<str>,
@@ -56,7 +55,7 @@ pub enum Piece {
         value: Bytes,
         /// Zxid of the entry that created it.
         czxid: Zxid,
-        /// Zxid of the entry that last put it.
+        /// Zxid of the entry that last wrote it.
         mzxid: Zxid,
     },
     /// A node with properties that only ZooKeeper clients can set.
@@ -95,9 +94,10 @@ pub struct StoredNode {
 }
 
 impl Piece {
-    /// Uses the older form where it is enough, so that older versions can read the snapshot until clients are served.
+    /// Encodes a node as `Node` rather than `ExtendedNode` if possible. Only ZooKeeper clients can set the extended
+    /// properties, so snapshots stay readable by older versions until such clients have been served.
     fn of_node(path: &str, node: &Znode) -> Self {
-        // Names every field, so that adding one does not compile until it is handled here.
+        // Destructure exhaustively, so that a new field causes a compile error until it is handled here.
         let Znode {
             ref data,
             ref acl,
@@ -166,7 +166,7 @@ impl From<StoredNode> for Znode {
 impl StateMachine {
     /// The pieces of this state, in the order that [`Restoring`] expects.
     pub fn pieces(&self) -> impl Iterator<Item = Stored> {
-        // Names every field, so that adding one does not compile until it is handled here.
+        // Destructure exhaustively, so that a new field causes a compile error until it is handled here.
         let Self { client, platform, sessions, client_sessions, batches, zxid, time, report: _ } =
             self;
         let clock = Piece::Clock { zxid: *zxid, time: *time };
@@ -194,7 +194,7 @@ impl StateMachine {
 /// Why a state cannot be restored from its pieces.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum RestoreError {
-    /// The clock is missing, is not the first piece, or comes twice.
+    /// The `Clock` piece is missing, is not the first piece, or occurs twice.
     #[error("the stored state must contain exactly one clock entry, and it must come first")]
     Clock,
     /// A node does not come after its parent.

@@ -1,4 +1,4 @@
-//! ZooKeeper's rules one by one, and the state machine's invariants under random steps.
+//! Tests each of ZooKeeper's rules, and checks the state machine's invariants under random operations.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -210,7 +210,7 @@ fn a_repeated_write_is_answered_from_memory_and_not_applied_again() {
     let first = fixture.write(sequential.clone());
     assert_eq!(fixture.write(sequential.clone()), first);
     assert_eq!(fixture.paths(), ["/", "/s-0000000000"]);
-    // Once a later write marks it as answered, a retry is refused rather than applied again.
+    // Once a later write confirms that the outcome was received, a retry is refused rather than applied again.
     fixture.write(Write { answered: 6, ..write(ONE, 6) });
     let refused = Outcome::Refused(Refusal::Forgotten { sequence: 5 });
     assert_eq!(fixture.write(sequential), refused);

@@ -13,10 +13,11 @@ use crate::batch::Logged;
 use crate::jute::request::{Read, ReplyForm};
 use crate::{ConnectionId, Password, SessionId, Zxid};
 
-/// An empty buffer keeps its memory only up to this many bytes.
+/// Maximum capacity in bytes that an empty buffer retains.
 const KEPT_BYTES: usize = 4 << 10;
 
-/// A new connection. The driver draws the id, the session and the password at random.
+/// A new connection. The driver (the code that does the I/O) generates the id, the session id and the password
+/// randomly.
 #[derive(Debug, Clone, Copy)]
 pub struct Arrival {
     /// Identifies the connection.
@@ -31,18 +32,18 @@ pub struct Arrival {
     pub password: Password,
 }
 
-/// What a connection needs, besides having its output sent.
+/// What the driver must do next for a connection, besides sending its output.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Next {
-    /// More bytes from the client.
+    /// Read more bytes from the client.
     Receive,
-    /// Another step, after other connections have had their turn.
+    /// Run another step, after other connections have had their turn.
     Step,
-    /// Nothing, until it is woken or some output was sent.
+    /// Wait until the connection is woken or some output has been sent.
     Wait,
-    /// A call of [`super::Server::answer_word`].
+    /// Answer this four-letter word by calling [`super::Server::answer_word`].
     Word(&'static str),
-    /// To be closed.
+    /// Close the connection.
     Close,
 }
 
@@ -50,7 +51,7 @@ pub enum Next {
 pub(super) enum Phase {
     /// Waits for a handshake or a four-letter word.
     New,
-    /// The handshake is on its way through the log.
+    /// Waits for the handshake to be committed to the replicated log.
     Attaching,
     Open,
     /// Takes no more requests, and closes once the earlier ones are answered.
@@ -73,9 +74,10 @@ pub(super) struct Connection {
     pub(super) queue: Queue,
     /// The queued writes that are not in a batch yet.
     pub(super) unsent: VecDeque<Logged>,
-    /// This connection's share of the server's memory count.
+    /// The bytes charged to this connection in the server's memory total.
     pub(super) charged: usize,
-    /// How many nodes the reads between writes have visited since the last step. Other connections get no turn meanwhile.
+    /// Number of nodes visited, since the last step, by reads that were queued between two writes. Such reads are
+    /// answered while log entries are delivered, without yielding to other connections, so their cost is added up here.
     pub(super) cost_since_step: usize,
     pub(super) statistics: Statistics,
     pub(super) last_reply: LastReply,
@@ -122,13 +124,13 @@ impl Connection {
         shared.deadlines.extend(deadline.map(|at| (at, self.client.id)));
     }
 
-    /// Whether the last contact with the raft leader is too long ago for this session.
+    /// Whether the server has been out of contact with the raft leader for too long to keep serving this session.
     pub(super) fn is_isolated(&self, contact: Instant, now: Instant) -> bool {
         let allowed = self.timeout.map(|timeout| (timeout / 2).clamp(MIN_ISOLATION, PATIENCE));
         allowed.is_some_and(|allowed| now >= contact.max(self.since) + allowed)
     }
 
-    /// Takes no more requests.
+    /// Stops accepting requests. The connection closes once the pending requests have been answered.
     pub(super) fn finish(&mut self, shared: &mut Shared, now: Instant) {
         self.phase = Phase::Closing;
         self.set_deadline(shared, Some(now + PATIENCE));
@@ -140,7 +142,7 @@ impl Connection {
         self.finish(shared, now);
     }
 
-    /// Counts the reply that starts at `start` of the output.
+    /// Updates the statistics for the reply that starts at offset `start` in the output buffer.
     pub(super) fn replied(
         &mut self,
         shared: &mut Shared,
@@ -172,7 +174,7 @@ impl Connection {
     }
 }
 
-/// Bytes that are appended at the end and consumed from the front.
+/// A FIFO byte buffer.
 #[derive(Debug, Default)]
 pub(super) struct Buffer {
     pub(super) bytes: Vec<u8>,
@@ -195,7 +197,7 @@ impl Buffer {
     }
 }
 
-/// What every request has.
+/// Fields common to all requests.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Header {
     pub(super) xid: i32,
@@ -220,8 +222,8 @@ pub(super) struct Queue {
 }
 
 impl Queue {
-    /// Whether to stop taking requests. Reads have a low limit, because those between two writes cannot wait for the
-    /// client to make room for their replies.
+    /// Whether to stop taking requests. The limit for reads is low, because a read queued between two writes is
+    /// answered even if the output buffer is full, so each one can make that buffer grow further.
     pub(super) fn is_full(&self) -> bool {
         self.requests.len() >= 1_024 || self.reads >= 64 || self.bytes >= 4 << 20
     }

@@ -12,7 +12,7 @@ use crate::{ClientSession, SessionId, StateMachine};
 
 /// How often each server tells the raft leader which sessions it has heard from.
 pub const REPORT_INTERVAL: Duration = Duration::from_millis(250);
-/// How many sessions and ephemeral nodes one entry should delete.
+/// Target number of sessions and ephemeral nodes to delete per log entry.
 const ENTRY_BUDGET: usize = 2_000;
 
 /// The deadlines of all client sessions.
@@ -41,14 +41,14 @@ impl Expiry {
             self.queue.remove(&(old, id));
         }
         if let Some(session) = self.sessions.get(&id) {
-            // A packet that arrives just in time still has to be reported.
+            // Add a grace period, because a server needs time to report a last-moment packet to the raft leader.
             let deadline = now + session.timeout + REPORT_INTERVAL * 2;
             self.deadlines.insert(id, deadline);
             self.queue.insert((deadline, id));
         }
     }
 
-    /// As many expired sessions as one entry should close.
+    /// Returns expired sessions, limited to the number that one log entry should close.
     pub fn due(&self, state: &StateMachine, now: Instant) -> Vec<SessionId> {
         let mut cost = 0;
         let due = self.queue.iter().take_while(|(deadline, id)| {

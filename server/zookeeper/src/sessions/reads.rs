@@ -12,13 +12,13 @@ use crate::jute::{Writer, opcode, reply};
 use crate::watches::{Event, Kinds, Watches};
 use crate::{ConnectionId, ErrorCode, Permissions, SessionId, Tree, Znode, Zxid};
 
-/// A connection is closed instead of getting another reply on top of this many bytes.
+/// Limit on unsent output in bytes. Beyond it, the connection is closed instead of getting another reply.
 const MAX_OUTPUT_BYTES: usize = 128 << 20;
 /// Maximum number of nodes and ACL entries that a connection may visit before the others get a turn.
 const MAX_COST: usize = 4_000_000;
 
 impl Connection {
-    /// Answers the oldest request if it is a read. Returns the number of nodes that this visited.
+    /// Answers the oldest request if it is a read. Returns the number of nodes that the read visited.
     pub(super) fn answer_next_read(
         &mut self,
         shared: &mut Shared,
@@ -170,7 +170,8 @@ impl Reading<'_> {
         Ok(())
     }
 
-    /// Sets the watches of the previous connection again. Those that have missed their change fire at once.
+    /// Restores the watches from the client's previous connection. A watch fires immediately if its node has changed in
+    /// the meantime.
     fn restore(&mut self, watches: &SetWatches, output: &mut Vec<u8>) {
         let is_new = |zxid: Zxid| zxid.as_u64() > watches.last_zxid;
         let mut restore =

@@ -5,7 +5,7 @@
 pub(super) struct Statistics {
     pub(super) received: u64,
     pub(super) sent: u64,
-    /// In microseconds.
+    /// Request latency in microseconds.
     pub(super) latency: Series,
     pub(super) reply_bytes: Series,
     pub(super) proposal_bytes: Series,

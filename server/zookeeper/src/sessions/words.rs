@@ -26,9 +26,9 @@ pub enum Mode {
     Standalone,
     /// It is the raft leader.
     Leader,
-    /// It votes.
+    /// A voting server that is not the leader.
     Follower,
-    /// It does not vote.
+    /// A non-voting server.
     Observer,
 }
 
@@ -43,21 +43,21 @@ impl Mode {
     }
 }
 
-/// What the words report about the cluster and the process.
+/// What the four-letter words report about the cluster and the process.
 #[derive(Debug, Clone, Default)]
 pub struct Facts {
-    /// `None` while the server does not serve.
+    /// The server's role; `None` while it is not serving clients.
     pub mode: Option<Mode>,
-    /// Further lines of `mntr`, which describe the ensemble.
+    /// Additional `mntr` metrics that describe the ensemble.
     pub metrics: Vec<(&'static str, u64)>,
     /// The process.
     pub host: Host,
 }
 
-/// What the words report about the process.
+/// What the four-letter words report about the process.
 #[derive(Debug, Clone, Default)]
 pub struct Host {
-    /// ZooKeeper's version, followed by ours and the time of the build.
+    /// The ZooKeeper version that we report, followed by Ekiden's version and build time.
     pub version: String,
     /// The lines of `envi`.
     pub environment: Vec<(&'static str, String)>,
@@ -71,7 +71,7 @@ pub struct Host {
     pub log: (String, u64),
     /// The number of open file descriptors.
     pub open_files: u64,
-    /// The limit of that number.
+    /// The maximum number of open file descriptors.
     pub max_files: u64,
 }
 

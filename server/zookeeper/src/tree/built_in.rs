@@ -1,6 +1,6 @@
 //! The nodes under `/zookeeper`: the list of servers, and soft quotas.
 //!
-//! The usage of a quota is counted when somebody reads it, so that quotas add no work to a write.
+//! Quota usage is computed when it is read, so that quotas add no work to writes.
 
 use std::borrow::Cow;
 
@@ -75,7 +75,7 @@ impl Tree {
         if path.starts_with(QUOTAS) { self.len() } else { 1 }
     }
 
-    /// Checks the quotas one by one, and describes those that are exceeded.
+    /// Yields one item per quota: a message if the quota is exceeded, and `None` otherwise.
     pub fn check_quotas(&self) -> impl Iterator<Item = Option<String>> {
         let quotas = self
             .under(QUOTAS)

@@ -16,9 +16,9 @@ use crate::{
     belongs_to_platform,
 };
 
-/// Maximum number of ephemeral nodes per session. They are deleted in one step, which the platform's writes wait for.
+/// Maximum number of ephemeral nodes per session. Closing a session deletes them all at once, delaying platform writes.
 pub(crate) const MAX_EPHEMERALS: usize = 20_000;
-/// Maximum number of ACL entries that one multi is checked against. The platform's writes wait for that too.
+/// Maximum number of ACL entries checked for one multi, because these checks delay the platform's writes.
 pub(crate) const MAX_ACL_CHECKS: usize = 250_000;
 
 /// The author, transaction and time of a change.
@@ -32,7 +32,7 @@ pub(crate) struct Stamp<'a> {
 /// Who makes a change.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Author<'a> {
-    /// Neither ACLs nor the size limit apply.
+    /// The Mesos master or Marathon, to which neither ACLs nor the size limit apply.
     Platform,
     Client {
         identity: &'a Identity,
@@ -43,7 +43,7 @@ pub(crate) enum Author<'a> {
 }
 
 impl Author<'_> {
-    /// Checks the permission for an operation on `path`. For create and delete, `guard` is the parent.
+    /// Checks an operation on `path` against the ACL of `guard`, which is the parent node for create and delete.
     fn may(self, needed: Permissions, path: &str, guard: &Znode) -> Result<(), ErrorCode> {
         let Self::Client { identity, acl_checks, .. } = self else { return Ok(()) };
         acl_checks.set(acl_checks.get() + guard.acl.cost());
@@ -64,7 +64,7 @@ impl Tree {
         mutations: &[Mutation],
         changes: &mut Vec<Change>,
     ) -> Result<Vec<OperationResult>, (u32, ErrorCode)> {
-        // A single mutation fails before it changes anything, so only a multi needs a way back.
+        // A single mutation fails before it changes anything, so only a multi needs a rollback.
         let undo = (mutations.len() > 1).then(|| (self.clone(), changes.len()));
         let mut results = Vec::with_capacity(mutations.len());
         for (index, mutation) in (0..).zip(mutations) {
@@ -114,7 +114,8 @@ impl Tree {
             false => Arc::clone(&new.path),
         };
         let exists = self.nodes.contains_key(&path);
-        // Detectors create the election's folder before they read it, and expect `NodeExists`.
+        // For the platform's nodes, report `NodeExists` before checking permissions. Clients that look for the leader
+        // first try to create the election's parent node, and expect that error.
         require(!(exists && belongs_to_platform(&path)), ErrorCode::NodeExists)?;
         stamp.author.may(Permissions::CREATE, &path, parent)?;
         validate(&path)?;
@@ -210,7 +211,8 @@ impl Tree {
     }
 }
 
-/// Everything before the last `/`. Unlike `parent`, this accepts the prefix of a sequential name, which may be empty.
+/// The parent path of a node to create: everything before the last `/`. Unlike `parent`, this accepts `/` itself,
+/// because the name of a sequential node may be empty until its number is appended.
 fn directory(path: &str) -> Result<&str, ErrorCode> {
     let slash = path.rfind('/').filter(|_| !path.contains('\0')).ok_or(ErrorCode::BadArguments)?;
     Ok(&path[..slash.max(1)])

@@ -1,4 +1,4 @@
-//! Changes larger than one entry apply completely or not at all, wherever the log ends.
+//! Changes that span several entries are applied completely or not at all, no matter where the log is cut off.
 
 use super::*;
 
@@ -149,7 +149,7 @@ proptest! {
             }
             let complete = log[..cut].iter().filter(|(_, is_last)| *is_last).count();
             prop_assert_eq!(&records(&replayed.machine), &states[complete]);
-            // The node's next process finds the same records and no staged chunks.
+            // After a restart, the master sees the same records and no staged chunks.
             replayed.command(Command::OpenSession { session: SessionId(9), node: NodeId(1) });
             prop_assert_eq!(&records(&replayed.machine), &states[complete]);
             let staged = replayed.machine.sessions().map(|(_, session)| session.staged_bytes());

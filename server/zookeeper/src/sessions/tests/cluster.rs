@@ -1,4 +1,4 @@
-//! Plays the driver, the log and the sockets of two servers.
+//! Simulates the driver, the log and the sockets of two servers.
 //!
 //! A connection takes a step only if it was woken or its socket is ready, so a lost wake-up shows as a missing reply.
 
@@ -12,7 +12,7 @@ pub(super) struct Cluster {
     pub(super) machine: StateMachine,
     pub(super) servers: [Server; 2],
     pub(super) now: Instant,
-    /// The server that receives no entries for now.
+    /// A server to which log entries are currently not delivered.
     pub(super) lagging: Option<usize>,
     backlogs: [Vec<Report>; 2],
     sockets: BTreeMap<ConnectionId, Socket>,
@@ -21,7 +21,7 @@ pub(super) struct Cluster {
 #[derive(Default)]
 struct Socket {
     server: usize,
-    /// An empty segment ends the input.
+    /// Input that the server has yet to read. An empty segment marks the end of the input.
     segments: VecDeque<Vec<u8>>,
     received: Vec<u8>,
     awaits_input: bool,
@@ -56,7 +56,7 @@ impl Cluster {
         self.servers[server] = serving(*node, settings, &self.machine, self.now);
     }
 
-    /// Connects without a handshake. A new session gets the number of its connection.
+    /// Connects without a handshake. If a session is opened later, its id equals the connection id.
     pub(super) fn connect(&mut self, server: usize) -> ConnectionId {
         let id = ConnectionId(0x100 + self.sockets.len() as u64);
         let arrival = Arrival {
@@ -101,7 +101,7 @@ impl Cluster {
         }
     }
 
-    /// Lets everything happen that can, and takes what the client has received.
+    /// Runs until idle, and takes what the client has received.
     pub(super) fn receive(&mut self, id: ConnectionId) -> Vec<u8> {
         self.settle();
         std::mem::take(&mut self.socket(id).received)
@@ -120,7 +120,7 @@ impl Cluster {
         Reply::decode_all(&self.exchange(id, &encode(requests)))
     }
 
-    /// Requires that the requests succeed without any event, and returns the last reply.
+    /// Asserts that the requests succeed without triggering a watch event, and returns the last reply.
     #[track_caller]
     pub(super) fn ok(&mut self, id: ConnectionId, requests: &[Request]) -> Reply {
         let mut replies = self.pipeline(id, requests);
@@ -141,7 +141,7 @@ impl Cluster {
         String::from_utf8(text).unwrap()
     }
 
-    /// A blocked client reads nothing.
+    /// Sets whether the client stops reading from its socket.
     pub(super) fn set_blocked(&mut self, id: ConnectionId, is_blocked: bool) {
         self.socket(id).is_blocked = is_blocked;
         if !self.servers[self.sockets[&id].server].output(id).is_empty() {
@@ -177,7 +177,7 @@ impl Cluster {
         Entry { time: Timestamp::from_millis(self.now.as_millis().cast_signed()), command }
     }
 
-    /// Applies an entry. The servers learn of it in [`Self::settle`].
+    /// Applies an entry. The servers see it only once [`Self::settle`] is called.
     pub(super) fn commit(&mut self, command: Command) -> Outcome {
         let outcome = self.machine.apply(1, &self.entry(command));
         let report = self.machine.take_report();
@@ -187,7 +187,7 @@ impl Cluster {
         outcome
     }
 
-    /// Sends writes, and takes their batch instead of committing it.
+    /// Sends write requests, and returns the resulting batch without committing it.
     pub(super) fn batch(&mut self, id: ConnectionId, requests: &[Request]) -> Command {
         self.send(id, &encode(requests));
         Command::Clients(self.servers[self.sockets[&id].server].next_batch().unwrap())
@@ -197,7 +197,7 @@ impl Cluster {
         while self.take_turn(0) | self.take_turn(1) {}
     }
 
-    /// Returns whether the server has committed a batch.
+    /// Lets one server do its pending work. Returns whether it committed a batch.
     pub(super) fn take_turn(&mut self, server: usize) -> bool {
         if self.lagging != Some(server) {
             let reports = std::mem::take(&mut self.backlogs[server]);

@@ -3,7 +3,7 @@
 use super::*;
 use crate::{CONFIG_NODE, CreateMode, Election, Operation, Outcome, Write};
 
-/// Opens a master's session, and enters it in both elections.
+/// Opens a session for a master, and makes that master a candidate in both elections.
 pub(super) fn campaign(cluster: &mut Cluster, master: u64) {
     let session = SessionId(master);
     cluster.commit(Command::OpenSession { session, node: NodeId(master) });

@@ -35,7 +35,8 @@ impl Server {
         writeln!(out)
     }
 
-    /// Sessions do not expire in buckets, so every server lists them as a follower of ZooKeeper does.
+    /// Answers `dump`, always in the format of a ZooKeeper follower. A ZooKeeper leader also lists its session expiry
+    /// buckets, which this server does not have.
     pub(super) fn dump(&self, out: &mut String) -> Result {
         let (sessions, tree) = (self.shared.state.client_sessions(), self.shared.state.client());
         writeln!(out, "SessionTracker dump:\nGlobal Sessions({}):", sessions.len())?;
@@ -67,7 +68,7 @@ impl Server {
         writeln!(out, "{:x}: {}", state.zxid().as_u64(), sum >> 1)
     }
 
-    // Compat: the words about watches leave out child watches.
+    // Compat: the four-letter words that list watches leave out child watches.
     pub(super) fn summarise_watches(&self, out: &mut String) -> Result {
         let watches = || self.shared.watches.waiting_for(Event::DataChanged);
         let (paths, connections): (BTreeSet<_>, BTreeSet<_>) = watches().unzip();
@@ -79,7 +80,7 @@ impl Server {
         let mut groups = BTreeMap::<String, String>::new();
         for (path, id) in self.shared.watches.waiting_for(Event::DataChanged) {
             let Some(connection) = self.connections.get(&id) else { continue };
-            // Any string can be watched, also one that would forge a line.
+            // A watched path can be any string, so replace control characters, which could inject fake output lines.
             let (path, session) =
                 (path.replace(char::is_control, "?"), connection.client.session.to_string());
             let (heading, item) = if by_path { (path, session) } else { (session, path) };

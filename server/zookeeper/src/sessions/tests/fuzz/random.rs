@@ -1,4 +1,4 @@
-//! Makes valid requests, and damages them.
+//! Generates valid requests and corrupts them.
 
 use crate::jute::opcode;
 use crate::sessions::tests::cluster::SUPER;
@@ -96,7 +96,7 @@ impl Random {
         }
     }
 
-    /// Damages a request, but not its framing.
+    /// Corrupts a request's content, leaving its framing intact.
     pub(super) fn damage_request(&mut self, request: &mut Request) {
         if self.one_in(8) {
             request.code = self.request().code;
