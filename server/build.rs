@@ -1,14 +1,15 @@
-//! Embeds the files that browsers load, and records when, by whom and from which commit the program was built.
+//! Embeds the web consoles' browser assets, and records when, by whom and from which commit the program was built.
 //!
-//! `EKIDEN_BUNDLE_DIR` names the folder with these files, which `cargo xtask` has built. Without it, as in `cargo install`,
-//! an optimised build creates them itself. Other builds go without, and their consoles work without JavaScript.
+//! `EKIDEN_BUNDLE_DIR` names the folder in which `cargo xtask` has built the assets. If it is unset, as in `cargo
+//! install`, an optimised build generates the assets itself. Other builds omit them, and the consoles then work without
+//! JavaScript.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{SystemTime, UNIX_EPOCH};
 use std::{env, fs, io};
 
-/// Variables that the outer cargo sets for its own build; the inner one must not see them.
+/// Environment variables that cargo sets for this build, and that the nested cargo run must not inherit.
 const FOREIGN: [&str; 6] = [
     "CARGO_ENCODED_RUSTFLAGS",
     "CARGO_BUILD_TARGET",
@@ -20,24 +21,13 @@ const FOREIGN: [&str; 6] = [
 
 fn main() -> io::Result<()> {
     println!("cargo::rerun-if-changed=build.rs");
-    check_flags()?;
-    tell_origin();
+    emit_build_info();
     embed_bundle()
 }
 
-/// `cargo install --git` ignores the compiler flags of the repository. The browser's code is always built with them, and
-/// the server must render the same pages.
-fn check_flags() -> io::Result<()> {
-    if env::var_os("CARGO_CFG_ERASE_COMPONENTS").is_some() {
-        return Ok(());
-    }
-    Err(io::Error::other(
-        "compiler flags are missing; run `RUSTFLAGS=\"--cfg erase_components\" cargo install --locked --git URL ekiden`",
-    ))
-}
-
-/// Only `cargo xtask up` sets `EKIDEN_GIT_SHA`. In other builds a new commit alone must not recompile anything.
-fn tell_origin() {
+/// Records the build time, user and commit. The commit is taken from `EKIDEN_GIT_SHA`, and any change to that variable
+/// triggers recompilation. Only `cargo xtask up` sets it, so other builds do not recompile after every commit.
+fn emit_build_info() {
     println!("cargo::rerun-if-env-changed=EKIDEN_GIT_SHA");
     let of_environment = |name| env::var(name).unwrap_or_default();
     #[expect(clippy::disallowed_methods, reason = "the build time has to come from the real clock")]
@@ -49,7 +39,7 @@ fn tell_origin() {
 
 fn embed_bundle() -> io::Result<()> {
     println!("cargo::rerun-if-env-changed=EKIDEN_BUNDLE_DIR");
-    let out = env::var_os("OUT_DIR").ok_or_else(|| io::Error::other("cargo sets OUT_DIR"))?;
+    let out = env::var_os("OUT_DIR").ok_or_else(|| io::Error::other("OUT_DIR is not set"))?;
     let out = Path::new(&out);
     let copies = out.join("bundle");
     if copies.exists() {
@@ -64,7 +54,7 @@ fn embed_bundle() -> io::Result<()> {
     } else if env::var("PROFILE").as_deref() == Ok("release") {
         let scratch = out.join("browser");
         names = copy(&build_bundle(&scratch)?, &copies)?;
-        // The compiled crates take more than a gigabyte, and only the result is needed.
+        // Delete the nested build's target folder: it takes over a gigabyte, and only the finished bundle is needed.
         fs::remove_dir_all(&scratch)?;
     }
     names.sort();
@@ -96,8 +86,8 @@ fn copy(from: &Path, to: &Path) -> io::Result<Vec<String>> {
     Ok(names)
 }
 
-/// Builds the browser's files with `cargo xtask bundle`, in a target folder of its own because the outer cargo has
-/// locked the usual one. Returns their folder.
+/// Builds the browser assets with `cargo xtask bundle` and returns their folder. Uses a separate target folder, because
+/// the outer cargo has locked the usual one.
 fn build_bundle(scratch: &Path) -> io::Result<PathBuf> {
     let package = env::var_os("CARGO_MANIFEST_DIR").unwrap_or_default();
     let root = Path::new(&package).join("..");
@@ -109,6 +99,12 @@ fn build_bundle(scratch: &Path) -> io::Result<PathBuf> {
     build.env("CARGO_TARGET_DIR", scratch).stderr(Stdio::inherit());
     for name in FOREIGN {
         build.env_remove(name);
+    }
+    // Hydration needs the same `erase_components` setting on the server and in the browser. The repository's compiler
+    // flags enable it, but `cargo install --git` ignores them. If the server is being built without the setting, build
+    // the browser's code without those flags too.
+    if env::var_os("CARGO_CFG_ERASE_COMPONENTS").is_none() {
+        build.env("RUSTFLAGS", "");
     }
     let output = build.output()?;
     let printed = String::from_utf8_lossy(&output.stdout);
