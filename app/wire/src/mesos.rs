@@ -1,10 +1,15 @@
 //! The data formats of both generations of the Mesos API.
 
+#[cfg(feature = "v1")]
+mod task_secrets;
 pub mod v0;
 #[cfg(feature = "v1")]
 pub mod v1;
 
 /// Frameworks that set this label to `true` are informed about the progress of launches: the master sends them
-/// TASK_STAGING updates with a message and without a uuid. The original does not send such updates, so other clients
-/// may not expect them.
+/// TASK_STAGING updates with a message and without a uuid. This is opt-in because Apache Mesos does not send such
+/// updates, so other frameworks may not expect them.
 pub const PROGRESS_LABEL: &str = "ekiden.launch-progress";
+
+/// A framework sets this label to `true` if it moves its own tasks off a draining agent when it gets an inverse offer.
+pub const MOVES_TASKS_LABEL: &str = "ekiden.moves-tasks";

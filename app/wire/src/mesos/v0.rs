@@ -1,8 +1,8 @@
-//! The JSON of the original endpoints: `/state`, `/slaves`, `/frameworks`, `/tasks`, `/files/*`.
+//! The JSON of the Mesos v0 endpoints: `/state`, `/slaves`, `/frameworks`, `/tasks`, `/files/*`.
 //!
-//! This API says `slave` where v1 says `agent`, summarises resources in an object of numbers, and leaves out unset
-//! members. All types can be read as well as written, because the consoles and the tests are clients, too. Unknown
-//! members are ignored when reading.
+//! This API says `slave` where v1 says `agent`, summarises resources as an object that maps names to amounts, and omits
+//! unset members. All types can be deserialised as well as serialised, because the consoles and the tests use this API
+//! too. Unknown members are ignored when reading.
 //!
 //! Some members contain JSON in the v1 format: a task's `container`, `discovery` and `health_check`, and an executor's
 //! `command`. They are kept as raw JSON values, because the browser bundle does not include the v1 messages.
@@ -15,7 +15,7 @@ mod master;
 mod resources;
 mod task;
 
-pub use agent::{AgentExecutor, AgentFramework, AgentState, QueuedTask};
+pub use agent::{AgentExecutor, AgentFramework, AgentState, ExecutorUsage, QueuedTask};
 pub use files::{FileChunk, FileEntry};
 pub use master::{
     Domain, FaultDomain, Framework, Frameworks, LeaderInfo, MasterState, Named, Offer, Slave,
@@ -30,7 +30,7 @@ pub use task::{
 
 use serde::{Deserialize, Serialize};
 
-/// Response of `/version`, and the first members of every `/state`.
+/// Response of `/version`. Every `/state` response starts with the same members.
 ///
 /// `version` consists only of numbers and dots, because clients parse each part as a number.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

@@ -1,4 +1,4 @@
-//! Response of the agent's `/state`.
+//! Responses of the agent's `/state`, `/monitor/statistics` and `/containers`.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use super::{Domain, Label, ResourceSummary, Task, Version};
 /// Response of the agent's `/state`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct AgentState {
-    /// The build of the agent.
+    /// The agent's version and build information.
     #[serde(flatten)]
     pub version: Version,
     /// When the process started, in seconds since the Unix epoch.
@@ -87,7 +87,7 @@ pub struct AgentFramework {
     /// User that runs its tasks.
     #[serde(default)]
     pub user: String,
-    /// How many seconds its tasks are kept after its scheduler has disconnected.
+    /// Seconds for which the framework's tasks keep running after its scheduler disconnects.
     #[serde(default)]
     pub failover_timeout: f64,
     /// Whether its tasks survive a restart of the agent.
@@ -96,7 +96,7 @@ pub struct AgentFramework {
     /// Host name of the scheduler.
     #[serde(default)]
     pub hostname: String,
-    /// Principal with which it authenticated.
+    /// The principal that the framework authenticated as.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub principal: Option<String>,
     /// The role, for frameworks without MULTI_ROLE.
@@ -132,7 +132,7 @@ pub struct AgentExecutor {
     /// Role to which the resources are allocated.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub role: Option<String>,
-    /// Labels of the executor. For a command task, those of the task.
+    /// Labels of the executor. For a command task, these are the task's labels.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub labels: Vec<Label>,
     /// `DiscoveryInfo` as v1 JSON. For a command task, this is copied from the task.
@@ -173,4 +173,24 @@ pub struct QueuedTask {
     /// `DiscoveryInfo` as v1 JSON.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub discovery: Option<Value>,
+}
+
+/// An entry of `/monitor/statistics` or `/containers`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct ExecutorUsage {
+    pub framework_id: String,
+    /// For a command task, the id of the task.
+    pub executor_id: String,
+    pub executor_name: String,
+    /// For a command task, the id of the task.
+    pub source: String,
+    /// Only in `/containers`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub container_id: Option<String>,
+    /// `ContainerStatus` as v1 JSON; only in `/containers`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub status: Option<Value>,
+    /// `ResourceStatistics` as v1 JSON, if the container's usage could be measured.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub statistics: Option<Value>,
 }

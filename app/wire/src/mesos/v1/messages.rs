@@ -3466,6 +3466,7 @@ pub mod secret {
     #[derive(
         serde::Serialize, serde::Deserialize, Clone, PartialEq, Eq, Hash, ::prost::Message,
     )]
+    #[prost(skip_debug)]
     pub struct Value {
         #[prost(bytes = "bytes", required, tag = "1")]
         #[serde(with = "crate::json::Required::<crate::json::Base64>")]

@@ -1,0 +1,86 @@
+//! The fields of a `TaskInfo` that hold secrets. Marathon fills them in; master and agent redact their stored copies.
+
+use bytes::Bytes;
+
+use super::v1::environment::{Variable, variable};
+use super::v1::{Secret, TaskInfo, secret};
+
+impl Secret {
+    /// A secret of type VALUE.
+    pub fn of_value(data: Bytes) -> Self {
+        let value = Some(secret::Value { data });
+        Self { r#type: Some(secret::Type::Value.into()), reference: None, value }
+    }
+
+    /// A secret of type REFERENCE.
+    pub fn of_reference(name: String) -> Self {
+        let reference = Some(secret::Reference { name, key: None });
+        Self { r#type: Some(secret::Type::Reference.into()), reference, value: None }
+    }
+}
+
+impl Variable {
+    /// A variable of type SECRET.
+    pub fn of_secret(name: String, secret: Secret) -> Self {
+        Self {
+            name,
+            r#type: Some(variable::Type::Secret.into()),
+            value: None,
+            secret: Some(secret),
+        }
+    }
+}
+
+impl TaskInfo {
+    /// Every secret of the task's command, checks and container.
+    pub fn secrets_mut(&mut self) -> Vec<&mut Secret> {
+        let of_health = self.health_check.as_mut().and_then(|check| check.command.as_mut());
+        let of_check = self.check.as_mut().and_then(|check| check.command.as_mut());
+        let commands = [self.command.as_mut(), of_health, of_check.map(|check| &mut check.command)];
+        let environments = commands.into_iter().filter_map(|command| command?.environment.as_mut());
+        let variables = environments.flat_map(|environment| &mut environment.variables);
+        let mut all: Vec<_> = variables.filter_map(|variable| variable.secret.as_mut()).collect();
+        let Some(container) = &mut self.container else { return all };
+        let mut images = vec![container.mesos.as_mut().and_then(|mesos| mesos.image.as_mut())];
+        for volume in &mut container.volumes {
+            all.extend(volume.source.as_mut().and_then(|source| source.secret.as_mut()));
+            images.push(volume.image.as_mut());
+        }
+        all.extend(images.into_iter().filter_map(|image| image?.docker.as_mut()?.config.as_mut()));
+        all
+    }
+
+    /// A copy with secret values removed, which is safe to store and display.
+    pub fn without_secret_values(&self) -> Self {
+        let mut copy = self.clone();
+        for secret in copy.secrets_mut() {
+            secret.value = None;
+        }
+        copy
+    }
+
+    /// Names of the command's secret variables.
+    pub fn secret_variables(&self) -> impl Iterator<Item = &str> {
+        let environment = self.command.as_ref().and_then(|command| command.environment.as_ref());
+        let variables = environment.into_iter().flat_map(|environment| &environment.variables);
+        variables.filter(|it| it.secret.is_some()).map(|it| it.name.as_str())
+    }
+
+    /// Whether the task has a secret variable or a secret volume.
+    pub fn has_secrets(&self) -> bool {
+        let volumes = self.container.iter().flat_map(|container| &container.volumes);
+        let mut sources = volumes.filter_map(|volume| volume.source.as_ref());
+        self.secret_variables().next().is_some() || sources.any(|source| source.secret.is_some())
+    }
+
+    /// Ensures that agents without secret support reject a task that has secrets. Such agents ignore a Docker task's
+    /// secret volumes but reject secret variables, so this adds a dummy secret variable if the task has none.
+    pub fn require_secret_support(&mut self) {
+        if self.has_secrets() && self.secret_variables().next().is_none() {
+            let marker =
+                Variable::of_secret("EKIDEN_SECRET_FILES".to_owned(), Secret::of_value("1".into()));
+            let command = self.command.get_or_insert_default();
+            command.environment.get_or_insert_default().variables.push(marker);
+        }
+    }
+}
