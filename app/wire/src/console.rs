@@ -4,6 +4,7 @@
 //! versioned. Times are in milliseconds since the Unix epoch, memory and disk are in MiB, and lists are returned one
 //! page at a time.
 
+pub mod addresses;
 pub mod app;
 pub mod apps;
 pub mod cluster;
@@ -15,9 +16,11 @@ pub mod find;
 pub mod list;
 pub mod review;
 pub mod search;
+pub mod timeline;
 pub mod zookeeper;
 
 pub use crate::mesos::v0::FileEntry;
+pub use addresses::*;
 pub use app::*;
 pub use apps::*;
 pub use cluster::*;
@@ -27,4 +30,5 @@ pub use files::*;
 pub use find::*;
 pub use list::*;
 pub use review::*;
+pub use timeline::*;
 pub use zookeeper::*;

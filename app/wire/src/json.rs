@@ -1,14 +1,14 @@
 //! JSON encoding of the fields of Mesos v1 messages.
 //!
 //! In the generated messages, every field has a *shape* ([`Required`], [`Optional`], [`Repeated`], [`Mapped`]) and a
-//! *codec* ([`Text`], [`Number`], [`Flag`], [`Base64`], [`Name`], [`Object`]). Together they follow the rules of the
-//! original: 64-bit integers are numbers, bytes are base64, and enums are written as their proto names. When reading,
+//! *codec* ([`Text`], [`Number`], [`Flag`], [`Base64`], [`Name`], [`Object`]). Together they follow the rules of Apache
+//! Mesos: 64-bit integers are numbers, bytes are base64, and enums are written as their proto names. When reading,
 //! numbers and booleans may be quoted, `null` means unset, a single value is accepted as a list of one, and an unknown
 //! enum name in an optional field or in a list is ignored. A list in place of a single value, or a number in place of
-//! an enum name, is an error. A `oneof` is a single key of its message; an unreadable one counts as unset, which the
-//! validation of the message then rejects.
+//! an enum name, is an error. A `oneof` appears as a single key in its message. If it cannot be parsed, it counts as
+//! unset, and the message then fails validation.
 //!
-//! This only works with self-describing formats such as JSON. Durable records contain the protobuf encoding.
+//! This encoding only works with self-describing formats such as JSON. Persisted records use protobuf instead.
 //!
 //! Source: apache/mesos: 3rdparty/stout/include/stout/protobuf.hpp (`internal::Parser`, `object`).
 
@@ -30,7 +30,7 @@ pub(crate) trait Codec {
     /// The Rust type of the value.
     type Value;
 
-    /// The expected value, for error messages: "a number".
+    /// Describes the expected type in error messages, for example "a number".
     const WANTED: &'static str;
 
     /// Writes the value.
@@ -123,12 +123,12 @@ impl<'de> Decode<'de> for Flag {
 /// A number. When reading, it may be quoted.
 pub(crate) struct Number<N>(PhantomData<N>);
 
-/// The numeric types of protobuf that the schema uses.
+/// The protobuf numeric types that the schema uses.
 pub(crate) trait Numeric: Copy + Serialize + std::str::FromStr {
     /// Converts the number to this type; `None` if it is out of range or not a whole number for an integer type.
     fn convert(number: AnyNumber) -> Option<Self>;
 
-    /// The text for a value that JSON numbers cannot represent, such as infinity.
+    /// The string form of a value that a JSON number cannot represent, such as infinity.
     fn as_text(self) -> Option<&'static str> {
         None
     }
@@ -141,7 +141,7 @@ macro_rules! whole_numbers {
                 match number {
                     AnyNumber::Unsigned(number) => number.try_into().ok(),
                     AnyNumber::Signed(number) => number.try_into().ok(),
-                    // Compat: the original accepts `5.0` for an integer field.
+                    // Compat: Mesos accepts `5.0` for an integer field.
                     AnyNumber::Float(number) if number.fract() == 0.0 => {
                         format!("{number:.0}").parse().ok()
                     }
@@ -221,12 +221,12 @@ impl Codec for Base64 {
 impl<'de> Decode<'de> for Base64 {
     fn text<E: de::Error>(text: &str) -> Result<Option<Bytes>, E> {
         let bytes =
-            BASE64.decode(text).map_err(|error| E::custom(format!("bad base64: {error}")))?;
+            BASE64.decode(text).map_err(|error| E::custom(format!("invalid base64: {error}")))?;
         Ok(Some(bytes.into()))
     }
 }
 
-/// An enum of the schema, with its proto names.
+/// A protobuf enum whose values can be converted to and from their proto names.
 pub(crate) trait Named {
     /// Name of the enum, for error messages.
     const ENUM: &'static str;
@@ -309,7 +309,7 @@ trait Shape<'de, C: Codec> {
     /// Called for `null`.
     fn unset<E: de::Error>() -> Result<Self::Output, E>;
 
-    /// Called for a single value, which is `None` if it counts as unset.
+    /// Called when the field holds a single value. `value` is `None` if the codec treats that value as unset.
     fn single<E: de::Error>(value: Option<C::Value>) -> Result<Self::Output, E>;
 
     /// Called for a list.

@@ -35,9 +35,9 @@ pub enum MistakeKind {
     Gbk,
     /// The file was saved in an encoding other than UTF-8.
     OtherEncoding,
-    /// A comment; its text, shortened if necessary.
+    /// The text contains a comment. Holds the comment, truncated if it is long.
     Comment(String),
-    /// A comma before this closing bracket.
+    /// A trailing comma. Holds the closing bracket that follows it.
     TrailingComma(char),
     /// Markdown code fences.
     MarkdownFence,
@@ -106,7 +106,7 @@ pub fn read(body: &[u8]) -> Result<Value, Mistake> {
 pub fn mend(text: &str) -> Option<String> {
     let text = text.strip_prefix(BYTE_ORDER_MARK).unwrap_or(text);
     let is_json = |text: &str| serde_json::from_str::<IgnoredAny>(text).is_ok();
-    // Replacing a full-width comma may leave a trailing comma, which takes a second pass.
+    // Replacing a full-width comma may produce a trailing comma, so a second pass is needed.
     let once = without_mistakes(text);
     if is_json(&once) {
         return Some(once);
@@ -130,7 +130,7 @@ fn without_mistakes(text: &str) -> String {
 
 /// Finds the cause of the parser's error.
 fn explain(body: &[u8], error: &serde_json::Error) -> Mistake {
-    // JSON starts with an ASCII character, which takes two bytes in UTF-16.
+    // JSON starts with an ASCII character, so UTF-16 without a byte order mark has a zero in its first two bytes.
     if matches!(body, [0xFF, 0xFE, ..] | [0xFE, 0xFF, ..] | [0, 1..=0xFF, ..] | [1..=0xFF, 0, ..]) {
         return Mistake { kind: MistakeKind::Utf16, line: 1, column: 1 };
     }
@@ -162,7 +162,7 @@ fn at(text: &str, offset: usize, kind: MistakeKind) -> Mistake {
     }
 }
 
-/// Whether the bytes are valid GBK, that is, ASCII and pairs of higher bytes such as `Ê×`.
+/// Whether the bytes are valid GBK: ASCII mixed with two-byte characters, which look like `Ê×` when read as Latin-1.
 fn is_gbk(bytes: &[u8]) -> bool {
     let mut rest = bytes;
     loop {
@@ -235,7 +235,7 @@ fn mistakes(text: &str, enough: usize) -> Vec<Found> {
         }
         position += length;
     }
-    // A trailing comma is only recognised at the closing bracket, after any comments in between.
+    // Restore text order: a trailing comma is detected only at the closing bracket, after any comments that follow it.
     found.sort_by_key(|found| found.span.start);
     found
 }
@@ -274,8 +274,8 @@ fn closing_marks(opening: char) -> Option<&'static [char]> {
     }
 }
 
-/// Length of the string at the start of `text`, including its quotation marks. An unterminated string ends with its
-/// line.
+/// Length of the string at the start of `text`, including its quotation marks. An unterminated string stops at the end
+/// of the line.
 fn string_length(text: &str, closing: &[char]) -> usize {
     let mut is_escaped = false;
     for (offset, character) in text.char_indices().skip(1) {
@@ -298,7 +298,7 @@ mod tests {
     use super::*;
 
     #[track_caller]
-    fn told(body: impl AsRef<[u8]>) -> String {
+    fn error_message(body: impl AsRef<[u8]>) -> String {
         read(body.as_ref()).unwrap_err().to_string()
     }
 
@@ -323,7 +323,7 @@ mod tests {
                 "replace the special space U+00A0 with an ordinary one (line 1, column 2)",
             ),
         ] {
-            assert_eq!(told(text), cure, "{text}");
+            assert_eq!(error_message(text), cure, "{text}");
         }
     }
 
@@ -334,16 +334,16 @@ mod tests {
         let little: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
         let big: Vec<u8> = text.encode_utf16().flat_map(u16::to_be_bytes).collect();
         for body in [little.clone(), big, [vec![0xFF, 0xFE], little].concat()] {
-            assert_eq!(told(body), utf16);
+            assert_eq!(error_message(body), utf16);
         }
         let gbk = b"{\"labels\": {\"name\": \"\xCA\xD7\xD2\xB3\"}}";
         assert_eq!(
-            told(gbk),
+            error_message(gbk),
             "the text looks like GBK, but JSON must be UTF-8: save the file as UTF-8 (line 1, column 22)"
         );
         let latin = b"{\"name\": \"caf\xE9\"}";
         assert_eq!(
-            told(latin),
+            error_message(latin),
             "the text is not UTF-8: save the file as UTF-8 (line 1, column 14)"
         );
     }
@@ -354,8 +354,11 @@ mod tests {
             let mistake = read(text.as_bytes()).unwrap_err();
             assert!(matches!(mistake.kind, MistakeKind::Syntax(_)), "{text}: {mistake}");
         }
-        // A quotation mark is missing here. The apparent comment is part of a string.
-        assert!(told("{\"id\": \"/a, \"cmd\": \"#x\"}").starts_with("expected `,` or `}`"));
+        // The closing quotation mark after `/a` is missing, so `#x` appears to be outside any string. It must not be
+        // reported as a comment.
+        assert!(
+            error_message("{\"id\": \"/a, \"cmd\": \"#x\"}").starts_with("expected `,` or `}`")
+        );
     }
 
     #[test]

@@ -4,9 +4,15 @@
 //! * `mesos::v1` (feature `v1`): the protobuf messages of the v1 APIs and their JSON encoding.
 //! * `link` (feature `v1`): the messages between master and agent.
 //! * [`marathon`]: the JSON of Marathon's API.
+//! * [`changes`], [`progress`], [`strategy`]: the JSON of our additions to that API.
 //! * [`console`]: the JSON of the consoles' own API.
+//! * [`directory`]: the JSON that the master streams to name servers.
 //! * [`history`]: the JSON of the history API on both ports.
+//! * [`accounts`]: the roles of users.
 //! * [`members`]: the JSON about the masters of a cluster.
+//! * [`routes`]: the JSON that load balancers exchange with Marathon.
+//! * [`certificates`]: the JSON about the certificates of virtual hosts.
+//! * [`secrets`]: the JSON about stored secrets.
 //! * [`json_text`]: explanations for invalid JSON.
 //! * [`recordio`]: the framing of the v1 event streams and of the agent link.
 //!
@@ -14,7 +20,12 @@
 //! for a public API.
 #![forbid(unsafe_code)]
 
+pub mod accounts;
+pub mod audit;
+pub mod certificates;
+pub mod changes;
 pub mod console;
+pub mod directory;
 pub mod history;
 #[cfg(feature = "v1")]
 mod json;
@@ -24,4 +35,8 @@ pub mod link;
 pub mod marathon;
 pub mod members;
 pub mod mesos;
+pub mod progress;
 pub mod recordio;
+pub mod routes;
+pub mod secrets;
+pub mod strategy;

@@ -1,8 +1,8 @@
 //! JSON types of Marathon's REST API (`/v2`, port 8080) and of its event stream.
 //!
-//! Requests ([`PostedApp`]) accept every format that Marathon 1.4 to 1.10 accepted. Responses ([`App`] and others) have
-//! the same members in the same order as in Marathon 1.10, and leave out the same ones. Nothing is validated here:
-//! `marathon-core` converts a [`PostedApp`] to a run spec or to a list of violations.
+//! Requests ([`PostedApp`]) accept every format that Marathon 1.4 to 1.10 accepted. Responses ([`App`] and others)
+//! include and omit the same members as Marathon 1.10, in the same order. Nothing is validated here: `marathon-core`
+//! converts a [`PostedApp`] to a run spec or to a list of validation errors.
 //!
 //! Source: d2iq-archive/marathon: docs/docs/rest-api/public/api/v2/types/*.raml.
 
@@ -32,18 +32,18 @@ pub use check::{
 };
 pub use container::{Container, Docker, Network, Parameter, PortMapping, Volume};
 pub use deployment::{
-    Action, CurrentAction, Deployment, DeploymentPlan, DeploymentResult, DeploymentStep,
-    OmittedGroup, Rollback,
+    Action, CurrentAction, Deployment, DeploymentPlan, DeploymentResult, DeploymentStep, Rollback,
 };
 pub use error::{ErrorBody, ErrorDetails, Violation};
 pub use event::{
     AddHealthCheck, ApiPost, AppTerminated, DeploymentFailed, DeploymentInfo, DeploymentSuccess,
-    Event, EventStreamAttached, FailedHealthCheck, GroupChangeFailed, GroupChangeSuccess,
-    HealthStatusChanged, InstanceChanged, InstanceHealthChanged, RemoveHealthCheck,
-    SchedulerConnected, StatusUpdate, UnhealthyInstanceKill, UnknownInstanceTerminated,
+    Event, EventStreamAttached, FailedHealthCheck, FrameworkMessage, GroupChangeFailed,
+    GroupChangeSuccess, HealthStatusChanged, InstanceChanged, InstanceHealthChanged,
+    RemoveHealthCheck, SchedulerConnected, StatusUpdate, Subscription, UnhealthyInstanceKill,
+    UnknownInstanceTerminated,
 };
 pub use fetch::{Fetch, PostedFetch};
-pub use group::Group;
+pub use group::{DryRun, Group, PostedGroup};
 pub use health::{
     CheckCommand, HealthCheck, HealthCheckResult, PostedHealthCheck, PostedReadinessCheck,
     ReadinessCheck, ReadinessCheckResult, ReadinessResponse,

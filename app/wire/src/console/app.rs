@@ -2,20 +2,27 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::addresses::Addresses;
 use super::apps::{AppRow, Trouble};
 use super::deployments::DeploymentRow;
 use super::list::{ListQuery, PageNumbers, escape, query_pairs};
+use super::timeline::Timeline;
 use crate::marathon::{App, HealthCheckResult, QueueItem, TaskFailure};
+use crate::strategy::Strategy;
 
 /// A part of an app's page.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum AppPart {
-    /// Everything except details of individual tasks.
+    /// Everything except the timeline and details of individual tasks.
     #[default]
     All,
     /// One page of the instances.
     Instances,
+    /// The app's upgrade, rebalancing and drain settings.
+    Strategy,
+    /// The history of changes to the app and of its failed or lost instances.
+    Timeline,
     /// The definition and its versions.
     Configuration,
     /// Why the app is waiting, what changed, and what failed.
@@ -42,6 +49,8 @@ impl AppQuery {
         let value = |name: &str| value(name).map(|(_, value)| value).unwrap_or_default();
         let part = match value("show").as_str() {
             "instances" => AppPart::Instances,
+            "strategy" => AppPart::Strategy,
+            "timeline" => AppPart::Timeline,
             "configuration" => AppPart::Configuration,
             "debug" => AppPart::Debug,
             "task" => AppPart::Task(value("task")),
@@ -56,6 +65,8 @@ impl AppQuery {
         match &self.part {
             AppPart::All => {}
             AppPart::Instances => query.push_str("&show=instances"),
+            AppPart::Strategy => query.push_str("&show=strategy"),
+            AppPart::Timeline => query.push_str("&show=timeline"),
             AppPart::Configuration => query.push_str("&show=configuration"),
             AppPart::Debug => query.push_str("&show=debug"),
             AppPart::Task(task) => query.push_str(&format!("&show=task&task={}", escape(task))),
@@ -84,28 +95,33 @@ pub struct InstanceRow {
     pub state: String,
     /// Marathon's condition: `Running`, `Killing`, `Unreachable` …
     pub condition: String,
+    /// Whether the instance is about to be killed and is waiting for load balancers to finish its in-flight requests.
+    #[serde(default)]
+    pub draining: bool,
     /// Result of the health checks; `None` if there is none.
     pub healthy: Option<bool>,
-    /// Latest result of the app's plain `check`; `None` if there is none.
+    /// Latest result of the app's `check` (Marathon's general-purpose check, not a health check); `None` if there is
+    /// none.
     #[serde(default)]
     pub check: Option<CheckRow>,
-    /// Version of the definition that the instance runs.
+    /// Version of the app definition that the instance is running.
     pub version: String,
     /// The version in milliseconds since the Unix epoch.
     pub version_ms: u64,
-    /// When its offer was accepted.
+    /// When the offer for this instance was accepted.
     pub staged_ms: u64,
-    /// When it first ran.
+    /// When the task started running.
     pub started_ms: Option<u64>,
-    /// Progress of the launch as reported by the agent, until the task is running.
+    /// The agent's latest progress message about the launch. Present only until the task is running.
     #[serde(default)]
     pub news: Option<String>,
-    /// Why its health check fails, if it does.
+    /// The reason why the instance's health check is failing, if it is.
     #[serde(default)]
     pub sick: Option<String>,
 }
 
-/// Result of a plain `check`, which is informational only. The value is `None` if the check did not complete.
+/// Result of an app's `check`, which, unlike a health check, is informational only. The value is `None` if the check
+/// did not complete.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum CheckRow {
@@ -120,7 +136,7 @@ pub enum CheckRow {
 /// A version of a definition.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct VersionRow {
-    /// The version as Marathon writes it, which is a timestamp.
+    /// The version in Marathon's format, which is a timestamp string.
     pub version: String,
     /// The version in milliseconds since the Unix epoch.
     pub version_ms: u64,
@@ -159,17 +175,26 @@ pub struct AppDetail {
     /// The requested part.
     #[serde(default)]
     pub part: AppPart,
-    /// The requested page of the instances that have a task.
+    /// The requested page of instances. Instances without a task are not listed.
     pub instances: Vec<InstanceRow>,
     /// Position of the requested page in the full instance list.
     #[serde(default)]
     pub instance_numbers: PageNumbers,
-    /// Number of instances that have a task, without a filter.
+    /// Number of instances that have a task, before any filter is applied.
     #[serde(default)]
     pub instance_count: u64,
-    /// Versions of the definition, newest first, at most [`AppDetail::VERSIONS`]. The first is the current one and
-    /// always present.
+    /// The app's addresses; included when the instances are requested.
+    #[serde(default)]
+    pub addresses: Option<Addresses>,
+    /// The app's upgrade, rebalancing and drain settings; always included.
+    #[serde(default)]
+    pub strategy: Strategy,
+    /// Versions of the definition, newest first, at most [`AppDetail::VERSIONS`]. The first entry is the current
+    /// version and is always present.
     pub versions: Vec<VersionRow>,
+    /// The history of changes to the app and of its failed or lost instances.
+    #[serde(default)]
+    pub timeline: Timeline,
     /// When the app was last scaled, in milliseconds since the Unix epoch.
     pub last_scaling_ms: u64,
     /// Time of the last change that replaced instances.

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::list::{ListQuery, Page, PageNumbers, StateCount, escape, query_pairs};
+use super::list::{ListQuery, Page, PageNumbers, StateCount, escape, query_pairs, unescape};
 
 /// Status of an app in a single word.
 ///
@@ -16,17 +16,17 @@ pub enum AppStatus {
     Deploying,
     /// Scaled to 0 instances.
     Suspended,
-    /// Instances failed, and the next launch waits for the back-off.
+    /// Instances have failed, and the next launch is delayed by the back-off.
     Delayed,
-    /// No offer matches.
+    /// Instances are waiting for a matching offer.
     Waiting,
-    /// Nothing is running and nothing is planned.
+    /// No instances are running or scheduled.
     #[default]
     Unscheduled,
 }
 
 impl AppStatus {
-    /// Every status, in the order of the filter.
+    /// Every status, in the order shown in the status filter.
     pub const ALL: [Self; 6] = [
         Self::Running,
         Self::Deploying,
@@ -48,14 +48,14 @@ impl AppStatus {
         }
     }
 
-    /// Parses [`Self::name`] or a number from the original's `filterStatus[]`.
+    /// Parses a status from its [`Self::name`], or from its number in the original Marathon UI's `filterStatus[]`.
     pub fn from_name(name: &str) -> Option<Self> {
         let numbered = name.parse::<usize>().ok().and_then(|number| Self::ALL.get(number).copied());
         Self::ALL.into_iter().find(|status| status.name() == name).or(numbered)
     }
 }
 
-/// Health of an app, as used by the filter. An app can match all three values at once.
+/// Health of an app, as used by the health filter. An app with several instances can match all three values at once.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum AppHealth {
@@ -68,7 +68,7 @@ pub enum AppHealth {
 }
 
 impl AppHealth {
-    /// All values, in the order of the filter.
+    /// All values, in the order shown in the health filter.
     pub const ALL: [Self; 3] = [Self::Healthy, Self::Unhealthy, Self::Unknown];
 
     /// Name of the value in URLs.
@@ -86,7 +86,7 @@ impl AppHealth {
     }
 }
 
-/// A request for a list of apps. Several values of one filter are combined with OR, different filters with AND.
+/// A request for a list of apps. Multiple values of the same filter are ORed, and different filters are ANDed.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct AppsQuery {
     /// Search text, order (`name`, `-cpu`) and page.
@@ -95,13 +95,15 @@ pub struct AppsQuery {
     pub status: Vec<AppStatus>,
     /// Shows only apps with one of these health values; empty for all.
     pub health: Vec<AppHealth>,
+    /// Shows only apps with one of these labels, written as in [`AppRow::labels`]; empty for all.
+    pub labels: Vec<String>,
     /// Absolute id of a group. Lists the group's direct children or, if other filters are set, matching apps at any
     /// depth. `None` lists all apps regardless of group.
     pub group: Option<String>,
 }
 
 impl AppsQuery {
-    /// Parses a query string in either our format or the original Marathon's.
+    /// Parses a query string in this console's format or in that of the original Marathon UI.
     pub fn from_query(query: &str) -> Self {
         let mut asked = Self { list: ListQuery::from_query(query, ""), ..Self::default() };
         for (key, value) in query_pairs(query) {
@@ -112,6 +114,12 @@ impl AppsQuery {
                 "health" | "filterHealth[]" | "filterHealth" => {
                     asked.health.extend(value.split(',').filter_map(AppHealth::from_name));
                 }
+                "label" if !value.is_empty() => asked.labels.push(value),
+                // Compat: the original Marathon UI percent-encodes `key:value` twice, and keeps the colon if the value
+                // is empty.
+                "filterLabels[]" | "filterLabels" if !value.is_empty() => {
+                    asked.labels.push(unescape(&value).trim_end_matches(':').to_owned());
+                }
                 "filterText" => asked.list.q = value,
                 "group" if value.starts_with('/') => asked.group = Some(value),
                 _ => {}
@@ -121,6 +129,8 @@ impl AppsQuery {
         asked.status.dedup();
         asked.health.sort_unstable();
         asked.health.dedup();
+        asked.labels.sort_unstable();
+        asked.labels.dedup();
         asked
     }
 
@@ -139,6 +149,9 @@ impl AppsQuery {
             let names = self.health.iter().map(|health| health.name()).collect();
             parts.push(format!("health={}", join(names)));
         }
+        for label in &self.labels {
+            parts.push(format!("label={}", escape(label).replace("%3A", ":")));
+        }
         let list = self.list.to_query("");
         if !list.is_empty() {
             parts.push(list);
@@ -148,7 +161,10 @@ impl AppsQuery {
 
     /// Whether a search text or filter is set.
     pub fn is_filtered(&self) -> bool {
-        !self.list.q.is_empty() || !self.status.is_empty() || !self.health.is_empty()
+        !self.list.q.is_empty()
+            || !self.status.is_empty()
+            || !self.health.is_empty()
+            || !self.labels.is_empty()
     }
 
     /// The column to sort by, and whether the order is descending: `-cpu` is descending, and the default is `name`.
@@ -166,7 +182,7 @@ impl AppsQuery {
         Self { status: toggled(&self.status, status), list: self.list.at_page(0), ..self.clone() }
     }
 
-    /// The same request for a single status, or for all of them, on page 1.
+    /// Returns this query filtered to a single status, or with no status filter, and reset to page 1.
     #[must_use]
     pub fn only_status(&self, status: Option<AppStatus>) -> Self {
         Self { status: status.into_iter().collect(), list: self.list.at_page(0), ..self.clone() }
@@ -176,6 +192,12 @@ impl AppsQuery {
     #[must_use]
     pub fn toggled_health(&self, health: AppHealth) -> Self {
         Self { health: toggled(&self.health, health), list: self.list.at_page(0), ..self.clone() }
+    }
+
+    /// The same request with one label added or removed, on page 1.
+    #[must_use]
+    pub fn toggled_label(&self, label: String) -> Self {
+        Self { labels: toggled(&self.labels, label), list: self.list.at_page(0), ..self.clone() }
     }
 
     /// The same request sorted by `column`, on page 1. Sorting by the same column again reverses the order.
@@ -189,8 +211,8 @@ impl AppsQuery {
     }
 }
 
-fn toggled<T: Copy + Ord>(set: &[T], value: T) -> Vec<T> {
-    let mut next: Vec<T> = set.iter().copied().filter(|known| *known != value).collect();
+fn toggled<T: Clone + Ord>(set: &[T], value: T) -> Vec<T> {
+    let mut next: Vec<T> = set.iter().filter(|known| **known != value).cloned().collect();
     if next.len() == set.len() {
         next.push(value);
         next.sort_unstable();
@@ -279,7 +301,8 @@ pub enum TroubleKind {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Trouble {
     pub kind: TroubleKind,
-    /// The platform's message: "Command exited with status 3", "503 Service Unavailable".
+    /// The error message from the task status or health check: "Command exited with status 3", "503 Service
+    /// Unavailable".
     pub message: String,
     /// The last lines of the task's output, if there are any.
     pub output: Option<String>,
@@ -289,7 +312,8 @@ pub struct Trouble {
     pub attempt: u64,
     /// When it happened, in milliseconds since the Unix epoch.
     pub at_ms: u64,
-    /// When the problem will count as resolved, barring further failures. `None` while instances are missing.
+    /// The time at which the problem will be considered resolved if nothing else fails. `None` until the affected
+    /// instance is healthy again.
     pub over_ms: Option<u64>,
 }
 
@@ -315,7 +339,7 @@ pub struct AppRow {
     pub step: Option<(u32, u32)>,
     /// Instance counts.
     pub tally: Tally,
-    /// First endpoints of the running instances, at most [`AppRow::ENDPOINTS`].
+    /// Endpoints of the running instances, truncated to the first [`AppRow::ENDPOINTS`] entries.
     pub endpoints: Vec<Endpoint>,
     /// Total number of endpoints.
     pub endpoint_count: u32,
@@ -343,15 +367,27 @@ pub struct GroupRow {
     pub id: String,
     /// Number of apps in the group and its subgroups.
     pub apps: u64,
+    /// Number of groups below the group, at any depth.
+    #[serde(default)]
+    pub groups: u64,
     /// Total CPUs for the desired instances of all apps in the group.
     pub cpus: f64,
     /// Total memory for the desired instances of all apps in the group, in MiB.
     pub mem: f64,
     /// Instance counts across all apps in the group.
     pub tally: Tally,
-    /// The status that most needs attention, and the number of apps that have it. `None` if all apps are running or
-    /// suspended.
+    /// The most urgent status among the group's apps, and the number of apps that have it. `None` if all apps are
+    /// running or suspended.
     pub alarm: Option<(AppStatus, u64)>,
+}
+
+/// An option of the label filter.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LabelCount {
+    /// `key:value`, or `key` if the value is empty.
+    pub label: String,
+    /// Number of apps with this label.
+    pub count: u64,
 }
 
 /// Totals over several apps.
@@ -380,6 +416,13 @@ pub struct AppList {
     pub page: Page<AppRow>,
     /// Number of apps by health, among those that match the search text.
     pub health: Vec<StateCount>,
+    /// Options for the label filter, sorted by name. Contains the most common labels of the apps that match the search
+    /// text, plus any labels that are already selected.
+    #[serde(default)]
+    pub labels: Vec<LabelCount>,
+    /// Totals for the requested group and all its contents, ignoring filters. `None` if there is no such group.
+    #[serde(default)]
+    pub folder: Option<GroupRow>,
     /// Subgroups of the requested group. They are listed before the apps and count as rows.
     #[serde(default)]
     pub groups: Vec<GroupRow>,
@@ -390,13 +433,13 @@ pub struct AppList {
     pub found: AppTotals,
     /// Whether Marathon is registered with a Mesos master.
     pub is_connected: bool,
-    /// Whether the log's disk is full. Changes are then rejected, while reads still work.
+    /// Whether the disk that holds the replicated log is full. If so, changes are rejected but reads still work.
     #[serde(default)]
     pub disk_full: bool,
-    /// The masters, if there are several.
+    /// The cluster's masters; empty if there is only one.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub masters: Vec<crate::members::Member>,
-    /// Why the log cannot be written, if not because of a full disk. Changes are rejected in this case too.
+    /// An error other than a full disk that prevents writes to the replicated log. Changes are rejected while it lasts.
     #[serde(default)]
     pub log_problem: Option<String>,
 }
@@ -444,6 +487,16 @@ mod tests {
         assert_eq!(narrowed.toggled_status(AppStatus::Waiting).to_query(), "");
         assert_eq!(narrowed.only_status(Some(AppStatus::Running)).to_query(), "status=running");
         assert_eq!(narrowed.only_status(None).to_query(), "");
+    }
+
+    #[test]
+    fn labels_are_read_from_old_and_new_addresses() {
+        let old =
+            AppsQuery::from_query("filterLabels%5B%5D=team%253Aweb&filterLabels%5B%5D=beta%253A");
+        assert_eq!(old.to_query(), "label=beta&label=team:web");
+        assert_eq!(old.toggled_label("beta".to_owned()).to_query(), "label=team:web");
+        let odd = old.toggled_label("hosts:a,b & 100%3A+".to_owned());
+        assert_eq!(AppsQuery::from_query(&odd.to_query()), odd);
     }
 
     #[test]

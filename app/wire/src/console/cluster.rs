@@ -1,10 +1,13 @@
 //! Data of the cluster console (port 5050): `/ui/api/v1/{cluster,tasks,agents,frameworks}`.
 
+mod switches;
+
 use serde::{Deserialize, Serialize};
 
+pub use self::switches::*;
 use super::list::Page;
 
-/// Amounts of the four resources that the console adds up.
+/// Amounts of the four resources for which the console shows totals.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
 pub struct Amount {
     /// CPUs.
@@ -57,15 +60,16 @@ pub struct ClusterResources {
 /// Number of agents in each state.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AgentCounts {
-    /// Registered and receiving offers.
+    /// Registered agents whose resources are offered to frameworks.
     pub activated: u64,
-    /// Registered, but no resources are offered.
+    /// Registered agents whose resources are not being offered.
     pub deactivated: u64,
     /// Not reachable.
     pub unreachable: u64,
 }
 
-/// Number of tasks in each state. Terminal states are counted since the leader was elected.
+/// Number of tasks in each state. The counts for terminal states cover only the time since the current leader was
+/// elected.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TaskCounts {
     /// Currently in `TASK_STAGING`.
@@ -119,36 +123,35 @@ pub struct Overview {
     pub agents: AgentCounts,
     /// Number of tasks in each state.
     pub tasks: TaskCounts,
-    /// Resources by use.
+    /// The cluster's total, allocated, offered and idle resources.
     pub resources: ClusterResources,
-    /// Whether the master accepts connections from other machines without credentials. The console then shows a
-    /// warning.
+    /// Whether the master or its Marathon accepts connections from other machines without credentials.
     #[serde(default)]
     pub open_without_credentials: bool,
-    /// Why no history is being recorded at the moment. The console then shows a warning.
+    /// The error that currently prevents history from being recorded, if any. The console shows it as a warning.
     #[serde(default)]
     pub history_problem: Option<String>,
-    /// Whether the log's disk is full. Changes are then rejected, while reads still work.
+    /// Whether the disk that holds the replicated log is full. If so, changes are rejected but reads still work.
     #[serde(default)]
     pub disk_full: bool,
-    /// The masters, if there are several.
+    /// The cluster's masters; empty if there is only one.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub masters: Vec<crate::members::Member>,
-    /// Why the log cannot be written, if not because of a full disk. Changes are rejected in this case too.
+    /// An error other than a full disk that prevents writes to the replicated log. Changes are rejected while it lasts.
     #[serde(default)]
     pub log_problem: Option<String>,
 }
 
-/// The tasks that `GET /ui/api/v1/tasks` lists.
+/// Selects which tasks `GET /ui/api/v1/tasks` lists.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum TaskScope {
-    /// Not terminal, on a reachable agent.
+    /// Non-terminal tasks on reachable agents.
     #[default]
     Active,
-    /// On an unreachable agent.
+    /// Tasks on unreachable agents.
     Unreachable,
-    /// In a terminal state.
+    /// Tasks in a terminal state.
     Completed,
 }
 
@@ -185,9 +188,9 @@ pub struct TaskRow {
     pub state: String,
     /// The latest health status, if there is one.
     pub healthy: Option<bool>,
-    /// Time of the first status that was not terminal.
+    /// Time of the task's first non-terminal status update.
     pub started_ms: Option<u64>,
-    /// Time of the terminal status.
+    /// Time of the task's terminal status update.
     pub stopped_ms: Option<u64>,
     /// Id of the agent.
     pub agent_id: String,
@@ -200,11 +203,11 @@ pub struct TaskRow {
     /// Name of its container in the Docker Engine, if known.
     #[serde(default)]
     pub container: Option<String>,
-    /// Progress of the launch as reported by the agent, until the task is running.
+    /// The agent's latest progress message about the launch. Present only until the task is running.
     #[serde(default)]
     pub news: Option<String>,
-    /// Whether the task ended before the current master was elected. Such tasks come from the history and do not appear
-    /// in the standard Mesos endpoints.
+    /// Whether the task ended before the current leader was elected. Such tasks come from the history database and do
+    /// not appear in the standard Mesos endpoints.
     #[serde(default)]
     pub is_earlier: bool,
 }
@@ -220,17 +223,21 @@ impl TaskRow {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum AgentState {
-    /// Receiving offers.
+    /// The agent's resources are offered to frameworks.
     #[default]
     Active,
-    /// Registered, but no resources are offered.
+    /// The agent has disconnected, but has not been marked unreachable yet.
+    Disconnected,
+    /// An operator has stopped the agent's resources from being offered.
     Deactivated,
     /// The agent's tasks are being stopped for maintenance.
     Draining,
-    /// Its tasks have ended.
+    /// Draining is complete: all of the agent's tasks have ended.
     Drained,
     /// Not reachable.
     Unreachable,
+    /// Marked gone. The agent still has a detail page, but does not appear in the agent list.
+    Gone,
 }
 
 impl AgentState {
@@ -241,6 +248,8 @@ impl AgentState {
             Self::Deactivated => "deactivated",
             Self::Draining => "draining",
             Self::Drained => "drained",
+            Self::Disconnected => "disconnected",
+            Self::Gone => "gone",
             Self::Unreachable => "unreachable",
         }
     }
@@ -272,6 +281,9 @@ pub struct AgentRow {
     pub reregistered_ms: Option<u64>,
     /// When the agent became unreachable.
     pub unreachable_ms: Option<u64>,
+    /// The agent's deactivation, drain and maintenance settings.
+    #[serde(default)]
+    pub switches: AgentSwitches,
 }
 
 /// `GET /ui/api/v1/agents/{id}`: the page of an agent.
@@ -295,6 +307,12 @@ pub struct AgentDetail {
     pub counts: TaskCounts,
     /// Frameworks with tasks on this agent.
     pub frameworks: Vec<FrameworkRow>,
+    /// Ids of the frameworks that relocate their tasks themselves when the agent is drained.
+    #[serde(default)]
+    pub moving_frameworks: Vec<String>,
+    /// How long the frameworks in `moving_frameworks` are given to vacate the agent during a drain.
+    #[serde(default)]
+    pub drain_timeout_ms: u64,
 }
 
 /// A framework.

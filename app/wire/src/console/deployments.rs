@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::apps::Tally;
 use super::list::{escape, query_pairs};
+use super::timeline::{ChangeState, RollbackPreview};
 
 /// A request for deployments.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -12,8 +13,10 @@ pub struct DeploymentsQuery {
     pub id: String,
     /// Whether to include ended deployments.
     pub with_ended: bool,
-    /// Lists ended deployments before this position, which is [`DeploymentList::next`] of the previous page.
+    /// Pagination cursor for ended deployments: the [`DeploymentList::next`] value of the previous page.
     pub before: String,
+    /// Id of a running deployment whose rollback is to be previewed.
+    pub rollback: String,
 }
 
 impl DeploymentsQuery {
@@ -25,6 +28,7 @@ impl DeploymentsQuery {
                 "id" => asked.id = value,
                 "ended" => asked.with_ended = value == "true",
                 "before" => asked.before = value,
+                "rollback" => asked.rollback = value,
                 _ => {}
             }
         }
@@ -33,7 +37,7 @@ impl DeploymentsQuery {
 
     /// Formats the request as a query string without `?`.
     pub fn to_query(&self) -> String {
-        let named = [("id", &self.id), ("before", &self.before)];
+        let named = [("id", &self.id), ("before", &self.before), ("rollback", &self.rollback)];
         let named = named.into_iter().filter(|(_, value)| !value.is_empty());
         let named = named.map(|(key, value)| format!("{key}={}", escape(value)));
         let ended = self.with_ended.then(|| "ended=true".to_owned());
@@ -70,7 +74,7 @@ pub struct DeploymentRow {
     pub steps: Vec<Vec<ActionRow>>,
     /// Number of the current step, starting at 1; 0 before the first one has started.
     pub current_step: u32,
-    /// The deployment's apps that are waiting for an offer or for the back-off.
+    /// The deployment's apps that are waiting for a matching offer or for their launch back-off to expire.
     pub stuck: Vec<String>,
     /// The apps that this deployment created, and that a rollback would remove.
     #[serde(default)]
@@ -78,6 +82,65 @@ pub struct DeploymentRow {
     /// What changed in the first few affected apps. Only set in the list of deployments.
     #[serde(default)]
     pub changes: Vec<AppChange>,
+    #[serde(default)]
+    pub is_paused: bool,
+    /// Why apps in the current step are waiting. Waits for an offer or a back-off are reported in `stuck` instead.
+    #[serde(default)]
+    pub waits: Vec<Wait>,
+    /// The reason for the rollback, if this deployment is an automatic rollback.
+    #[serde(default)]
+    pub reason: Option<String>,
+}
+
+/// The reason why one app in a deployment is waiting.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Wait {
+    pub app: String,
+    pub cause: WaitCause,
+}
+
+impl Wait {
+    /// Whether promoting the deployment would end this wait.
+    pub fn is_promotable(&self) -> bool {
+        let WaitCause::Stage { phase, .. } = &self.cause else { return false };
+        matches!(phase, StagePhase::Holding { .. } | StagePhase::AwaitingPromotion)
+    }
+}
+
+/// The cause of a wait.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum WaitCause {
+    /// The upgrade (canary or blue/green) is in stage `number` of `of`, counted from 1.
+    Stage { number: u32, of: u32, split: StageSplit, phase: StagePhase },
+    /// The load balancers are draining in-flight requests from instances that are about to be killed.
+    Draining { instances: u32 },
+}
+
+/// Which instances get the traffic during a stage.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum StageSplit {
+    /// The new instances get this share of the traffic, such as `25%`.
+    Canary(String),
+    /// The old instances get all traffic.
+    Blue,
+    /// The new instances get all traffic.
+    Green,
+}
+
+/// The progress of a stage.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum StagePhase {
+    /// The stage is paused or has not started.
+    Pending,
+    /// The new instances are starting, and have `left_ms` left to become ready.
+    Starting { left_ms: u64 },
+    /// The new instances are ready, and must stay healthy for another `left_ms`.
+    Holding { left_ms: u64 },
+    /// The new instances are ready, and the stage lasts until the deployment is promoted manually.
+    AwaitingPromotion,
 }
 
 /// How an app was changed.
@@ -131,7 +194,13 @@ pub struct EndedDeployment {
     pub actions: Vec<String>,
     /// `succeeded`, `failed`, or `unseen` if its end was not recorded.
     pub outcome: String,
-    /// Why it failed.
+    /// The version and exact outcome from the deployment's change record, if that record still exists.
+    #[serde(default)]
+    pub change: Option<(String, ChangeState)>,
+    /// The (action type, app) pairs of each step. Only set when a single deployment is requested.
+    #[serde(default)]
+    pub steps: Vec<Vec<(String, String)>>,
+    /// Why the deployment failed or, if it was an automatic rollback, what triggered it.
     pub reason: Option<String>,
     /// When it was requested, in milliseconds since the Unix epoch.
     pub started_ms: u64,
@@ -143,7 +212,7 @@ pub struct EndedDeployment {
     pub changes: Vec<AppChange>,
 }
 
-/// `GET /ui/api/v1/deployments?id=&ended=&before=`.
+/// `GET /ui/api/v1/deployments?id=&ended=&before=&rollback=`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeploymentList {
     /// Deployments in progress, oldest first.
@@ -154,9 +223,12 @@ pub struct DeploymentList {
     /// Cursor for requesting older deployments; `None` on the last page.
     #[serde(default)]
     pub next: Option<String>,
-    /// Why the ended deployments cannot be read, if there is a problem.
+    /// The error that prevents ended deployments from being loaded, if any.
     #[serde(default)]
     pub problem: Option<String>,
+    /// The rollback preview, if the query asked for one.
+    #[serde(default)]
+    pub preview: Option<RollbackPreview>,
 }
 
 #[cfg(test)]
@@ -169,6 +241,7 @@ mod tests {
             id: "97c136bf".to_owned(),
             with_ended: true,
             before: "17-a b".to_owned(),
+            rollback: "5ed4c0c5".to_owned(),
         };
         assert_eq!(DeploymentsQuery::from_query(&asked.to_query()), asked);
         assert_eq!(DeploymentsQuery::default().to_query(), "");

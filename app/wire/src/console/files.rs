@@ -1,4 +1,5 @@
-//! Folders and files for the consoles. Positions in the returned text correspond to byte offsets in the file.
+//! Sandbox folders and files, as shown in the consoles. Byte positions in the returned text map one-to-one to byte
+//! offsets in the file.
 
 use serde::{Deserialize, Serialize};
 
@@ -12,7 +13,7 @@ pub const STREAMS: [&str; 2] = ["stdout", "stderr"];
 pub struct Folder {
     /// The entries; by default folders first, then sorted by name.
     pub page: Page<FileEntry>,
-    /// The members of [`STREAMS`] that exist in the folder, regardless of the page.
+    /// The files from [`STREAMS`] that exist in the folder, even if they are not on this page of entries.
     pub streams: Vec<String>,
 }
 
@@ -31,7 +32,7 @@ pub struct PartQuery {
     pub offset: i64,
     /// Maximum length in bytes.
     pub length: u64,
-    /// How many seconds to wait for data after `offset` before an empty part is returned.
+    /// Long-poll timeout in seconds: if no data appears after `offset` within this time, an empty part is returned.
     pub wait: u64,
 }
 
@@ -50,7 +51,8 @@ pub struct SearchQuery {
     pub is_back: bool,
 }
 
-/// Result of a search request. If both offsets are missing, there are no more matches in the search direction.
+/// Result of a search request. If `found` and `next` are both `None`, there are no more matches in the search
+/// direction.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Found {
     /// Offset of the closest match.
@@ -81,7 +83,7 @@ impl FilePart {
         let mut chunks = bytes.utf8_chunks().peekable();
         while let Some(chunk) = chunks.next() {
             data.push_str(chunk.valid());
-            let is_cut = chunks.peek().is_none() && is_begun_character(chunk.invalid());
+            let is_cut = chunks.peek().is_none() && is_partial_character(chunk.invalid());
             if !is_cut {
                 data.extend(chunk.invalid().iter().map(|_| SUBSTITUTE));
             }
@@ -96,7 +98,7 @@ impl FilePart {
 }
 
 /// Whether the bytes are the start of an incomplete character.
-fn is_begun_character(bytes: &[u8]) -> bool {
+fn is_partial_character(bytes: &[u8]) -> bool {
     std::str::from_utf8(bytes).is_err_and(|error| error.error_len().is_none())
 }
 

@@ -1,8 +1,8 @@
-//! Searches for a text in a file of any size with bounded memory.
+//! Searches a file of any size for a string, using bounded memory.
 //!
-//! The search looks at what is displayed: escape sequences and control characters are skipped, ASCII letters match in
-//! either case, and everything else is compared byte by byte. A match never extends beyond the end of a line. Text that
-//! was overwritten after a carriage return is found, too, although it is not displayed.
+//! The search matches the text as it is displayed: escape sequences and control characters are skipped, ASCII letters
+//! are compared case-insensitively, and everything else is compared byte by byte. A match never extends beyond the end
+//! of a line. One exception: text that was overwritten after a carriage return is not displayed, but is still found.
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -14,13 +14,13 @@ use super::files::{Found, SUBSTITUTE};
 pub const MAX_TEXT: usize = 512;
 /// Number of bytes to search at a time.
 pub const PIECE: u64 = 1 << 20;
-/// Number of bytes to read before each piece, so that a sequence that started there is recognised.
+/// Extra bytes to read before each chunk, to recognise an escape sequence that starts in the previous chunk.
 const LEAD: u64 = MAX_ESCAPE as u64;
-/// Number of bytes to read after each piece, so that a match that starts in the piece can be completed, including
-/// escape sequences in it.
+/// Extra bytes to read after each chunk, to find a match that runs past the end of the chunk. This is far more than the
+/// longest search text, because a match may have escape sequences inside it.
 const TAIL: u64 = 32 << 10;
 
-/// Why a search text is rejected.
+/// The reason why a search string is rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum BadText {
     /// The text is empty.
@@ -29,12 +29,12 @@ pub enum BadText {
     /// The text is too long.
     #[error("the search text has more than {MAX_TEXT} bytes")]
     Long,
-    /// The text has control characters, which are never displayed.
+    /// The text contains control characters. The search skips these in the file, so the text could never match.
     #[error("the search text has control characters, which never match")]
     Control,
 }
 
-/// A valid search text.
+/// A validated search string.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Needle {
     /// The bytes of the text, with ASCII letters in lower case.
@@ -73,7 +73,7 @@ impl Needle {
                     break;
                 }
                 if !escapes.is_within() {
-                    at += until_worth(&window[at..], first);
+                    at += bytes_to_skip(&window[at..], first);
                 }
             } else if begun[0] >= starts.end {
                 break;
@@ -134,8 +134,8 @@ fn borders(bytes: &[u8]) -> Vec<usize> {
     borders
 }
 
-/// Number of bytes until a match or an escape sequence may start.
-fn until_worth(window: &[u8], first: u8) -> usize {
+/// Number of bytes to skip to reach the first byte that could start a match or an escape sequence.
+fn bytes_to_skip(window: &[u8], first: u8) -> usize {
     let upper = first.to_ascii_uppercase();
     let is_worth = |byte: &u8| *byte == first || *byte == upper || *byte == 0x1b;
     window.iter().position(is_worth).unwrap_or(window.len())
@@ -143,7 +143,7 @@ fn until_worth(window: &[u8], first: u8) -> usize {
 
 /// How a byte is displayed.
 enum Shown {
-    /// As this byte, with ASCII letters in lower case.
+    /// Displayed as text. Holds the byte, lowercased if it is an ASCII letter.
     Text(u8),
     /// This byte is not displayed. The bytes before and after it are displayed next to each other.
     Nothing,
@@ -158,7 +158,7 @@ fn shown(escapes: &mut Escapes, byte: u8, next: Option<&u8>) -> Shown {
         return Shown::Nothing;
     }
     match byte {
-        // Text after a carriage return overwrites the line.
+        // A carriage return also counts as a line end, because the text after it overwrites the line.
         b'\n' | b'\r' => Shown::Break,
         b'\t' | 0x20..=0x7e => Shown::Text(byte.to_ascii_lowercase()),
         byte if byte == SUBSTITUTE as u8 => Shown::Break,
@@ -236,7 +236,7 @@ impl Search {
     }
 }
 
-/// Position of `at` in a buffer that starts at the offset `begin`. Buffers are small enough for a `usize`.
+/// Converts the file offset `at` to an index into a buffer read from offset `begin`. The index always fits a `usize`.
 fn index(begin: u64, at: u64) -> usize {
     usize::try_from(at.saturating_sub(begin)).unwrap_or(usize::MAX)
 }

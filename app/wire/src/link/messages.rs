@@ -45,7 +45,7 @@ pub struct MasterFrame {
     #[prost(uint64, required, tag = "2")]
     pub link: u64,
     /// The content of the frame.
-    #[prost(oneof = "master_frame::Body", tags = "3, 4, 5, 6, 7, 8, 9, 10, 11, 12")]
+    #[prost(oneof = "master_frame::Body", tags = "3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13")]
     pub body: ::core::option::Option<master_frame::Body>,
 }
 /// Nested message and enum types in `MasterFrame`.
@@ -73,6 +73,8 @@ pub mod master_frame {
         ShutdownFramework(super::ShutdownFramework),
         #[prost(message, tag = "12")]
         Shutdown(super::Shutdown),
+        #[prost(message, tag = "13")]
+        UpdateDrain(super::UpdateDrain),
     }
 }
 /// Description of an agent, sent each time it connects.
@@ -345,4 +347,15 @@ pub struct Shutdown {
     /// The reason as text.
     #[prost(string, optional, tag = "1")]
     pub message: ::core::option::Option<::prost::alloc::string::String>,
+}
+/// Starts, changes or ends the drain of the agent. It is repeated after every registration, and sent
+/// only to agents with the capability AGENT_DRAINING.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct UpdateDrain {
+    /// The settings of the drain; absent once the agent has been reactivated.
+    #[prost(message, optional, tag = "1")]
+    pub config: ::core::option::Option<crate::mesos::v1::DrainConfig>,
+    /// When the drain started.
+    #[prost(message, optional, tag = "2")]
+    pub started_at: ::core::option::Option<crate::mesos::v1::TimeInfo>,
 }

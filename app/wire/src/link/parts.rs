@@ -10,21 +10,24 @@ use thiserror::Error;
 
 use super::{AgentFrame, HeldTask, MAX_FRAME, Reregister, ReregisterPart, agent_frame};
 
-/// Messages up to this size are sent in one piece, so that masters without support for parts understand them.
-const WHOLE: usize = MAX_FRAME / 2;
+/// Re-registrations up to this size are sent whole, so that a master without support for split messages can still read
+/// them.
+const MAX_UNSPLIT_BYTES: usize = MAX_FRAME / 2;
 
 /// Target size of a part. A part with a single large task may exceed it.
 const PART: usize = 1 << 20;
 
 /// Maximum total size of the parts of one re-registration.
-const LONGEST: usize = 1 << 30;
+const MAX_TOTAL_BYTES: usize = 1 << 30;
 
 /// Splits a re-registration that is too large for one frame. Any other message is returned unchanged.
 pub fn split(frame: AgentFrame) -> Vec<AgentFrame> {
     let (epoch, link) = (frame.epoch, frame.link);
     match frame.body {
-        Some(agent_frame::Body::Reregister(told)) if told.encoded_len() > WHOLE => {
-            let mut parts = cut(told);
+        Some(agent_frame::Body::Reregister(reregister))
+            if reregister.encoded_len() > MAX_UNSPLIT_BYTES =>
+        {
+            let mut parts = cut(reregister);
             if let Some(last) = parts.last_mut() {
                 last.is_last = true;
             }
@@ -35,8 +38,12 @@ pub fn split(frame: AgentFrame) -> Vec<AgentFrame> {
     }
 }
 
-fn cut(told: Reregister) -> Vec<ReregisterPart> {
-    let empty = Reregister { agent_id: told.agent_id, agent: told.agent, ..Reregister::default() };
+fn cut(reregister: Reregister) -> Vec<ReregisterPart> {
+    let empty = Reregister {
+        agent_id: reregister.agent_id,
+        agent: reregister.agent,
+        ..Reregister::default()
+    };
     let fresh = || ReregisterPart { part: empty.clone(), is_last: false };
     let mut parts = vec![fresh()];
     let mut bytes = 0;
@@ -50,28 +57,28 @@ fn cut(told: Reregister) -> Vec<ReregisterPart> {
             put(&mut last.part);
         }
     };
-    for mut task in told.tasks {
+    for mut task in reregister.tasks {
         let length = task.encoded_len();
         add(length, &mut |part| part.tasks.push(mem::take::<HeldTask>(&mut task)));
     }
-    for mut framework in told.frameworks {
+    for mut framework in reregister.frameworks {
         let length = framework.encoded_len();
         add(length, &mut |part| part.frameworks.push(mem::take(&mut framework)));
     }
     parts
 }
 
-/// The parts do not form a valid re-registration. The connection is unusable after that.
+/// The parts do not form a valid re-registration. The connection is unusable after this error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum Disjointed {
     /// Another message arrived between two parts.
     #[error("another message arrived between the parts of a re-registration")]
     Interrupted,
     /// The parts are from different agents or links.
-    #[error("the parts of a re-registration do not belong together")]
+    #[error("the parts of a re-registration come from different agents or connections")]
     Mixed,
     /// The parts exceed the maximum total size.
-    #[error("a re-registration has more than {LONGEST} bytes")]
+    #[error("a re-registration exceeds the limit of {MAX_TOTAL_BYTES} bytes")]
     TooLong,
 }
 
@@ -85,12 +92,13 @@ pub struct Joiner {
 struct Begun {
     epoch: u64,
     link: u64,
-    told: Reregister,
+    reregister: Reregister,
     bytes: usize,
 }
 
 impl Joiner {
-    /// Processes a message. Returns it, or the complete re-registration after its last part.
+    /// Processes an incoming frame. Ordinary frames are returned unchanged. Parts of a re-registration are buffered
+    /// until the last part arrives, and the reassembled message is then returned.
     ///
     /// # Errors
     ///
@@ -102,17 +110,17 @@ impl Joiner {
                 let bytes = next.encoded_len();
                 let (part, is_last) = (next.part, next.is_last);
                 let begun = match begun {
-                    None => Begun { epoch, link, told: part, bytes },
+                    None => Begun { epoch, link, reregister: part, bytes },
                     Some(begun) => begun.with(epoch, link, part, bytes)?,
                 };
-                if begun.bytes > LONGEST {
+                if begun.bytes > MAX_TOTAL_BYTES {
                     return Err(Disjointed::TooLong);
                 }
                 if !is_last {
                     self.begun = Some(begun);
                     return Ok(None);
                 }
-                let body = Some(agent_frame::Body::Reregister(begun.told));
+                let body = Some(agent_frame::Body::Reregister(begun.reregister));
                 Ok(Some(AgentFrame { epoch, link, body }))
             }
             (body, None) => Ok(Some(AgentFrame { epoch, link, body })),
@@ -129,11 +137,11 @@ impl Begun {
         part: Reregister,
         bytes: usize,
     ) -> Result<Self, Disjointed> {
-        if (self.epoch, self.link, &self.told.agent_id) != (epoch, link, &part.agent_id) {
+        if (self.epoch, self.link, &self.reregister.agent_id) != (epoch, link, &part.agent_id) {
             return Err(Disjointed::Mixed);
         }
-        self.told.tasks.extend(part.tasks);
-        self.told.frameworks.extend(part.frameworks);
+        self.reregister.tasks.extend(part.tasks);
+        self.reregister.frameworks.extend(part.frameworks);
         self.bytes += bytes;
         Ok(self)
     }

@@ -1,4 +1,4 @@
-//! An app in responses of the server.
+//! App types as they appear in API responses.
 
 use std::collections::BTreeMap;
 
@@ -14,13 +14,13 @@ use super::task::Task;
 
 /// An app with its runtime fields, as in `GET /v2/apps`. Member order matches Marathon's.
 ///
-/// Runtime fields that were not requested with `embed` are missing.
+/// Runtime fields that were not requested with `embed` are omitted.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct App {
     /// Absolute id, such as `/nginx`.
     pub id: String,
-    /// Roles whose resources may be used; missing if all may be used.
+    /// Roles whose resources the app may use; omitted if there is no restriction.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub accepted_resource_roles: Option<Vec<String>>,
     /// Arguments for the image's entrypoint.
@@ -30,7 +30,7 @@ pub struct App {
     pub backoff_factor: f64,
     /// Back-off delay after the first failure.
     pub backoff_seconds: u64,
-    /// A plain check that the agent runs. Its result is informational only.
+    /// A check that the agent runs. Unlike a health check, its result is informational only.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub check: Option<Check>,
     /// Shell command.
@@ -71,7 +71,7 @@ pub struct App {
     pub gpus: u32,
     /// Networks.
     pub networks: Vec<Network>,
-    /// Ports of an app in the host network; missing for any other network.
+    /// Ports of an app that uses host networking; omitted for any other network mode.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub port_definitions: Option<Vec<PortDefinition>>,
     /// Readiness checks.
@@ -79,7 +79,7 @@ pub struct App {
     pub readiness_checks: Vec<ReadinessCheck>,
     /// Whether the ports in the port definitions must be used as the host ports.
     pub require_ports: bool,
-    /// For each resource, the limit above the requested amount: a number or `unlimited`.
+    /// Per-resource limit up to which a task may exceed its requested amount: a number or `unlimited`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub resource_limits: Option<BTreeMap<String, Value>>,
     /// Time between SIGTERM and SIGKILL.
@@ -93,7 +93,7 @@ pub struct App {
     /// Time of the change that created this version.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
-    /// Times of the last scaling and of the last configuration change; missing in the response to a POST.
+    /// Times of the last scaling and of the last configuration change; omitted in the response to a POST.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub version_info: Option<VersionInfo>,
     /// `YOUNGEST_FIRST` or `OLDEST_FIRST`.
@@ -102,6 +102,9 @@ pub struct App {
     pub unreachable_strategy: UnreachableStrategy,
     /// Mesos role.
     pub role: String,
+    /// Secrets by name, each as `{"source": path}`.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub secrets: BTreeMap<String, Value>,
     /// Number of instances whose task has been launched but is not running yet.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tasks_staged: Option<u32>,
@@ -175,13 +178,13 @@ pub struct UpgradeStrategy {
     pub minimum_health_capacity: f64,
 }
 
-/// Times of the last changes.
+/// When the app was last scaled and last reconfigured.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct VersionInfo {
     /// Time of the last change of any kind, including scaling.
     pub last_scaling_at: String,
-    /// Last change that replaced the instances.
+    /// Time of the last configuration change, that is, the last change that replaced the instances.
     pub last_config_change_at: String,
 }
 

@@ -16,7 +16,7 @@ pub struct Container {
     pub docker: Option<Docker>,
     /// Volumes; present even if empty.
     pub volumes: Vec<Volume>,
-    /// Port mappings; missing for host networking.
+    /// Port mappings; omitted for host networking.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub port_mappings: Option<Vec<PortMapping>>,
 }
@@ -39,7 +39,7 @@ pub struct Docker {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Parameter {
-    /// Long name of an option of `docker run`, without dashes.
+    /// The long name of a `docker run` option, without the leading dashes.
     pub key: String,
     /// Value of the option.
     pub value: String,
@@ -52,9 +52,14 @@ pub struct Volume {
     /// Mount point in the container.
     pub container_path: String,
     /// File or folder on the host.
+    #[serde(skip_serializing_if = "String::is_empty")]
     pub host_path: String,
     /// `RO` or `RW`.
+    #[serde(skip_serializing_if = "String::is_empty")]
     pub mode: String,
+    /// For a secret volume, the name of the secret to mount as a file. Secret volumes have no host path or mode.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub secret: Option<String>,
 }
 
 /// An element of `container.portMappings`.
@@ -63,14 +68,14 @@ pub struct Volume {
 pub struct PortMapping {
     /// Port inside the container; 0 means the same as the host port.
     pub container_port: u16,
-    /// Port on the agent; 0 means any port from the offer, missing means none.
+    /// Port on the agent; 0 means any port from the offer. If omitted, the container port is not published.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub host_port: Option<u16>,
     /// Labels; present even if empty.
     pub labels: BTreeMap<String, String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
-    /// Container networks to which the mapping applies; missing means all.
+    /// Container networks to which the mapping applies; omitted if it applies to all of them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub network_names: Vec<String>,
     /// `tcp`, `udp` or `udp,tcp`.

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::health::ReadinessCheckResult;
 
-/// Response to every request that starts a deployment, except the POST of an app.
+/// Response to every request that starts a deployment, except `POST /v2/apps`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct DeploymentResult {
@@ -24,13 +24,13 @@ pub struct Deployment {
     pub steps: Vec<DeploymentStep>,
     /// Version of the root group that results from the deployment.
     pub version: String,
-    /// Ids of the apps that it changes, sorted.
+    /// Ids of the apps that the deployment changes, in sorted order.
     pub affected_apps: Vec<String>,
-    /// Ids of the pods that it changes.
+    /// Ids of the pods that the deployment changes.
     pub affected_pods: Vec<String>,
-    /// Actions of the current step; empty before the first one has started.
+    /// Actions of the current step; empty until the first step has started.
     pub current_actions: Vec<CurrentAction>,
-    /// Number of the current step, starting at 1; 0 before the first one has started.
+    /// Number of the current step, starting at 1; 0 until the first step has started.
     pub current_step: u32,
     /// Number of steps.
     pub total_steps: u32,
@@ -47,7 +47,7 @@ pub struct DeploymentStep {
 pub struct Action {
     /// `StartApplication`, `ScaleApplication`, `RestartApplication` or `StopApplication`.
     pub action: String,
-    /// Id of the app that it changes.
+    /// Id of the app that the action applies to.
     pub app: String,
 }
 
@@ -55,9 +55,9 @@ pub struct Action {
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct CurrentAction {
-    /// The same as in [`Action`].
+    /// The action's name, with the same values as in [`Action`].
     pub action: String,
-    /// Id of the app that it changes.
+    /// Id of the app that the action applies to.
     pub app: String,
     /// Results of the readiness checks.
     pub readiness_check_results: Vec<ReadinessCheckResult>,
@@ -72,15 +72,10 @@ pub struct Rollback {
     pub deleted: Vec<String>,
 }
 
-/// The plan of a deployment in events.
+/// A deployment plan as sent in events. This is the "light" format, which omits the `original` and `target` group
+/// trees.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeploymentPlan {
-    /// The previous group tree; missing in lightweight events.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub original: Option<OmittedGroup>,
-    /// The new group tree; missing in lightweight events.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub target: Option<OmittedGroup>,
     /// Deployment id, a UUID.
     pub id: String,
     /// All steps.
@@ -88,9 +83,3 @@ pub struct DeploymentPlan {
     /// Version of the root group that results from the deployment.
     pub version: String,
 }
-
-/// `{}` instead of a group tree.
-///
-/// Compat: Marathon has not sent group trees since 1.8, but older clients require the members to be present.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct OmittedGroup {}

@@ -1,15 +1,15 @@
 //! Events of `GET /v2/events`.
 //!
-//! The JSON of every event contains `eventType` and `timestamp` in addition to the members of its variant.
+//! In JSON, every event has `eventType` and `timestamp` in addition to the fields specific to its type.
 
 use serde::{Deserialize, Serialize};
 
 use super::app::App;
-use super::deployment::{DeploymentPlan, DeploymentStep, OmittedGroup};
+use super::deployment::{DeploymentPlan, DeploymentStep};
 use super::health::HealthCheck;
 use super::task::IpAddress;
 
-/// An event. It serialises to its complete JSON.
+/// A Marathon event. Serialising it yields the whole JSON payload, including `eventType`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "eventType", rename_all = "snake_case")]
 pub enum Event {
@@ -76,33 +76,28 @@ pub enum Event {
     EventStreamAttached(EventStreamAttached),
     /// A client disconnected from the event stream.
     EventStreamDetached(EventStreamAttached),
+    /// A callback URL was registered.
+    #[serde(rename = "subscribe_event")]
+    Subscribe(Subscription),
+    /// A callback URL was removed.
+    #[serde(rename = "unsubscribe_event")]
+    Unsubscribe(Subscription),
+    /// An executor sent a message to Marathon.
+    #[serde(rename = "framework_message_event")]
+    FrameworkMessage(FrameworkMessage),
 }
 
 impl Event {
-    /// Whether the event contains a deployment plan.
-    pub fn has_plan(&self) -> bool {
-        matches!(
-            self,
-            Self::DeploymentInfo(_)
-                | Self::DeploymentStepSuccess(_)
-                | Self::DeploymentStepFailure(_)
-                | Self::DeploymentSuccess(_)
-                | Self::DeploymentFailed(_)
-        )
-    }
-
-    /// Converts the plan, if there is one, to its full form with group trees.
-    pub fn add_trees(&mut self) {
-        let plan = match self {
+    /// The deployment plan, if the event contains one.
+    pub fn plan(&self) -> Option<&DeploymentPlan> {
+        match self {
             Self::DeploymentInfo(event)
             | Self::DeploymentStepSuccess(event)
-            | Self::DeploymentStepFailure(event) => &mut event.plan,
-            Self::DeploymentSuccess(event) => &mut event.plan,
-            Self::DeploymentFailed(event) => &mut event.plan,
-            _ => return,
-        };
-        plan.original = Some(OmittedGroup {});
-        plan.target = Some(OmittedGroup {});
+            | Self::DeploymentStepFailure(event) => Some(&event.plan),
+            Self::DeploymentSuccess(event) => Some(&event.plan),
+            Self::DeploymentFailed(event) => Some(&event.plan),
+            _ => None,
+        }
     }
 
     /// Value of `eventType`, which is also sent as the name of the event.
@@ -131,6 +126,9 @@ impl Event {
             Self::SchedulerDisconnected { .. } => "scheduler_disconnected_event",
             Self::EventStreamAttached(_) => "event_stream_attached",
             Self::EventStreamDetached(_) => "event_stream_detached",
+            Self::Subscribe(_) => "subscribe_event",
+            Self::Unsubscribe(_) => "unsubscribe_event",
+            Self::FrameworkMessage(_) => "framework_message_event",
         }
     }
 }
@@ -227,7 +225,7 @@ pub struct InstanceHealthChanged {
     pub instance_id: String,
     /// App id.
     pub run_spec_id: String,
-    /// The new health; `null` as long as a health check has no result.
+    /// Whether the instance is now healthy; `null` while any health check has yet to return a result.
     pub healthy: Option<bool>,
     /// Version of the app.
     pub run_spec_version: String,
@@ -267,7 +265,7 @@ pub struct FailedHealthCheck {
     pub app_id: String,
     /// The health check.
     pub health_check: HealthCheck,
-    /// Compat: this is the id of the instance, as in the original.
+    /// Compat: despite its name, this field holds the instance id, as in the original Marathon.
     pub task_id: String,
     /// Time of the event.
     pub timestamp: String,
@@ -330,7 +328,7 @@ pub struct GroupChangeSuccess {
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct GroupChangeFailed {
-    /// Id of the group, or of the group that contains the app.
+    /// Id of the group that could not be changed, or of the parent group if the change was to an app.
     pub group_id: String,
     /// The version that the change would have created.
     pub version: String,
@@ -397,6 +395,32 @@ pub struct SchedulerConnected {
 pub struct EventStreamAttached {
     /// Address of the client.
     pub remote_address: String,
+    /// Time of the event.
+    pub timestamp: String,
+}
+
+/// `subscribe_event` and `unsubscribe_event`.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Subscription {
+    /// Address of the client.
+    pub client_ip: String,
+    /// The URL to which events are posted.
+    pub callback_url: String,
+    /// Time of the event.
+    pub timestamp: String,
+}
+
+/// `framework_message_event`.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct FrameworkMessage {
+    /// Agent id.
+    pub slave_id: String,
+    /// Executor id.
+    pub executor_id: String,
+    /// Compat: Marathon sends the message as a list of signed bytes.
+    pub message: Vec<i8>,
     /// Time of the event.
     pub timestamp: String,
 }

@@ -1,12 +1,14 @@
-//! Response of `GET /v2/groups`.
+//! Requests and responses of `/v2/groups`.
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// A group with its content. Members that were not requested are missing.
+use super::{DeploymentStep, PostedApp};
+
+/// A group with its contents. Members that were not requested are omitted.
 ///
-/// `enforceRole` is left out, which means `false`, because clients written before roles existed reject groups that
-/// contain it.
+/// `enforceRole` is never sent, because clients written before roles existed reject groups that contain it. Its absence
+/// means `false`.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Group<A> {
@@ -25,4 +27,33 @@ pub struct Group<A> {
     /// Subgroups directly in the group.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub groups: Option<Vec<Self>>,
+}
+
+/// Body of `POST`, `PUT` and `PATCH /v2/groups/{id}`. Each list in the request replaces the group's existing list.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct PostedGroup {
+    /// Group id, relative to the enclosing group or to the request path. Required in nested groups.
+    pub id: Option<String>,
+    /// Complete definitions of the apps directly in the group.
+    pub apps: Option<Vec<PostedApp>>,
+    /// Subgroups directly in the group.
+    pub groups: Option<Vec<Self>>,
+    /// Apps and groups that must be deployed before this group. Relative ids are resolved against this group's id.
+    pub dependencies: Option<Vec<String>>,
+    /// Scale factor for all apps, at least 0. Cannot be combined with any member except `id`.
+    pub scale_by: Option<f64>,
+    /// If sent alone, the version to restore. If sent with other members, it must match the current version.
+    pub version: Option<String>,
+    /// Must be empty.
+    pub pods: Option<Vec<Value>>,
+    /// Must be false.
+    pub enforce_role: Option<bool>,
+}
+
+/// Response to a group update with `dryRun=true`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DryRun {
+    /// The steps that the deployment would have.
+    pub steps: Vec<DeploymentStep>,
 }

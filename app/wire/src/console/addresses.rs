@@ -1,0 +1,36 @@
+//! The addresses at which an app can be reached.
+
+use serde::{Deserialize, Serialize};
+
+/// The addresses of one app.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Addresses {
+    /// One entry for each port, in the order of the definition.
+    pub ports: Vec<PortAddresses>,
+    /// The name that `ekiden dns` gives the app in its default domain.
+    pub dns_name: String,
+    /// Number of registered load balancers, whichever groups they serve.
+    pub balancers: usize,
+    /// Problems that a load balancer would report in the app's labels.
+    pub warnings: Vec<String>,
+}
+
+/// The addresses of one port.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PortAddresses {
+    /// `host:port` of the instances that receive traffic, limited to [`Self::ENDPOINTS`] entries.
+    pub endpoints: Vec<String>,
+    /// Total number of instances that receive traffic.
+    pub endpoint_count: usize,
+    /// The port on which load balancers listen for this app port; `None` if no load balancer would serve it.
+    pub service_port: Option<u16>,
+    /// The load balancer groups named in the app's labels, separated by commas.
+    pub groups: Option<String>,
+    /// URLs of the virtual hosts on a load balancer's default ports.
+    pub virtual_hosts: Vec<String>,
+}
+
+impl PortAddresses {
+    /// Maximum number of endpoints in a response.
+    pub const ENDPOINTS: usize = 6;
+}

@@ -1,0 +1,231 @@
+//! Change records, an app's timeline, and previews of rollbacks. Secrets are masked in all of them.
+
+use serde::{Deserialize, Serialize};
+
+use super::deployments::{AppChange, ChangeKind};
+use super::list::{escape, query_pairs};
+
+/// Whether a rollback restores the state before or after a change.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Side {
+    Before,
+    After,
+}
+
+impl Side {
+    /// The name of this variant in URLs.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Before => "before",
+            Self::After => "after",
+        }
+    }
+
+    /// The reverse of [`Self::name`].
+    pub fn from_name(name: &str) -> Option<Self> {
+        [Self::Before, Self::After].into_iter().find(|side| side.name() == name)
+    }
+}
+
+/// A request for change records.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct ChangesQuery {
+    /// Id of the app or group whose changes are listed; empty to list all changes.
+    pub scope: String,
+    /// Selects a single change by its version; empty to request the list of changes.
+    pub version: String,
+    /// Requests a preview of rolling an app or group back to before or after `version`: `before=ID` or `after=ID`.
+    pub restore: Option<(Side, String)>,
+}
+
+impl ChangesQuery {
+    /// Parses a query string.
+    pub fn from_query(query: &str) -> Self {
+        let mut asked = Self::default();
+        for (key, value) in query_pairs(query) {
+            match (key.as_str(), Side::from_name(&key)) {
+                ("scope", _) => asked.scope = value,
+                ("version", _) => asked.version = value,
+                (_, Some(side)) => asked.restore = Some((side, value)),
+                (_, None) => {}
+            }
+        }
+        asked
+    }
+
+    /// Formats the request as a query string without `?`.
+    pub fn to_query(&self) -> String {
+        let restore = self.restore.as_ref().map(|(side, id)| (side.name(), id));
+        let pairs = [("scope", &self.scope), ("version", &self.version)].into_iter().chain(restore);
+        pairs.map(|(key, value)| format!("{key}={}", escape(value))).collect::<Vec<_>>().join("&")
+    }
+}
+
+/// `GET /ui/api/v1/changes?scope=&version=`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ChangeList {
+    /// The absolute id of the requested app or group.
+    pub scope: String,
+    /// The changes, newest first. If the query names a version, only that change is listed, if it is still stored.
+    pub rows: Vec<ChangeRow>,
+    /// Old and new definitions of the first few apps in [`ChangeRow::apps`]. Only set if the query names a version.
+    pub definitions: Vec<DefinitionPair>,
+    /// The requested preview.
+    pub preview: Option<RollbackPreview>,
+}
+
+/// The overall kind of a change.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Operation {
+    Create,
+    Update,
+    Scale,
+    Restart,
+    Delete,
+    Rollback,
+    AutomaticRollback,
+}
+
+/// The state of a change's deployment.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ChangeState {
+    Running,
+    Paused,
+    Succeeded,
+    Stopped,
+    Superseded,
+    RolledBack,
+    /// The deployment failed and was rolled back automatically.
+    Failed,
+    /// The deployment has ended, but its outcome was not recorded.
+    Unknown,
+}
+
+/// A change record, showing only the parts that concern the requested app or group.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ChangeRow {
+    /// The root group version that the change created, which also identifies the change.
+    pub version: String,
+    /// Id of the change's deployment; `None` if only groups were changed.
+    pub deployment: Option<String>,
+    pub operation: Operation,
+    pub state: ChangeState,
+    /// Why the deployment failed or, for an automatic rollback, what triggered the rollback.
+    pub reason: Option<String>,
+    /// Address of the client that requested the change.
+    pub client: Option<String>,
+    pub started_ms: u64,
+    pub ended_ms: Option<u64>,
+    /// The first few changed apps.
+    pub apps: Vec<AppChange>,
+    /// The first few groups that were created or removed, or whose dependencies changed.
+    pub groups: Vec<ChangedGroup>,
+    /// Number of changed apps and groups that are not listed.
+    pub unlisted: u32,
+}
+
+/// A group that is created or removed, or whose dependencies change.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ChangedGroup {
+    pub id: String,
+    pub kind: ChangeKind,
+    /// The group's dependencies before and after the change.
+    pub dependencies: (Vec<String>, Vec<String>),
+}
+
+/// An app's definition before and after a change, as indented JSON; empty where the app does not exist.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DefinitionPair {
+    pub before: String,
+    pub after: String,
+}
+
+/// The timeline of an app's events.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Timeline {
+    /// Newest first.
+    pub entries: Vec<TimelineEntry>,
+    /// The error message, if past task failures could not be loaded.
+    pub problem: Option<String>,
+}
+
+/// One event in a timeline.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+pub enum TimelineEntry {
+    Change(ChangeRow),
+    Failure(FailureRow),
+    /// A task was moved off an agent that is being drained or is due for maintenance.
+    Move {
+        task: String,
+        host: String,
+        at_ms: u64,
+    },
+}
+
+/// A task that failed or was lost.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FailureRow {
+    pub task: String,
+    /// Mesos task state, such as `TASK_FAILED`.
+    pub state: String,
+    /// Host name of the agent, or the agent id if the host name is unknown.
+    pub host: String,
+    pub message: String,
+    pub at_ms: u64,
+}
+
+/// The effects that a rollback would have if it were started now.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RollbackPreview {
+    /// The query that this preview answers. A dialog compares it with its own query, so that it never shows the preview
+    /// of another rollback.
+    pub query: String,
+    /// Instance counts summed over all apps.
+    pub total: InstanceCounts,
+    /// The first few apps that would change.
+    pub apps: Vec<(AppChange, InstanceCounts)>,
+    /// The first few groups that would change.
+    pub groups: Vec<ChangedGroup>,
+    /// Number of changed apps and groups that are not listed.
+    pub unlisted: u32,
+    /// Running deployments that would have to be stopped.
+    pub locked_by: Vec<String>,
+    /// Why the rollback would be refused.
+    pub refusal: Option<String>,
+}
+
+impl RollbackPreview {
+    /// Whether the rollback would change nothing.
+    pub fn is_empty(&self) -> bool {
+        self.apps.is_empty() && self.groups.is_empty()
+    }
+}
+
+/// Instance counts, grouped by how a rollback affects the instances.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct InstanceCounts {
+    pub kept: u32,
+    pub restarted: u32,
+    pub started: u32,
+    pub stopped: u32,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_query_survives_its_text_form() {
+        let asked = ChangesQuery {
+            scope: "/a&b".to_owned(),
+            version: "2026-01-02T03:04:05.006Z".to_owned(),
+            restore: Some((Side::Before, "/".to_owned())),
+        };
+        for query in [asked, ChangesQuery::default()] {
+            assert_eq!(ChangesQuery::from_query(&query.to_query()), query);
+        }
+    }
+}

@@ -1,0 +1,67 @@
+//! The JSON that load balancers exchange with Marathon: the routing table, and reports of fully drained tasks.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+/// `GET` returns [`Routes`]. With `?after=REVISION` it waits until the revision changes, and returns 204 on timeout.
+pub const ROUTES_PATH: &str = "/ekiden/v1/routes";
+/// A balancer sends its [`Report`] with `PUT` to `/NAME` below this path, and deletes the report when it shuts down.
+pub const BALANCERS_PATH: &str = "/ekiden/v1/balancers";
+
+/// The routing table for all apps.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Routes {
+    /// Changes with every update. Revisions can only be compared for equality.
+    pub revision: u64,
+    /// The apps that have ports, sorted by id.
+    pub apps: Vec<App>,
+    /// Ids of the tasks that will be killed once the balancers have drained them.
+    pub draining: Vec<String>,
+}
+
+/// An app that has ports.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct App {
+    /// Its absolute id.
+    pub id: String,
+    /// Its labels that start with `HAPROXY_`.
+    pub labels: BTreeMap<String, String>,
+    /// Its ports, in the order of the definition.
+    pub ports: Vec<Port>,
+}
+
+/// A declared port of an app.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Port {
+    /// The port on which balancers expose this app port.
+    pub service_port: u16,
+    /// False for a UDP-only port.
+    pub is_tcp: bool,
+    /// Protocol of the first health check on this port, such as `MESOS_HTTP`.
+    pub health_check: Option<String>,
+    /// The tasks that traffic is currently routed to.
+    pub targets: Vec<Target>,
+}
+
+/// A backend: the host and port of a task that receives traffic.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Target {
+    /// The task's id.
+    pub task: String,
+    /// A host name or an IP address.
+    pub host: String,
+    /// The port on that host.
+    pub port: u16,
+    /// This target's share of the traffic relative to the other targets, from 1 to 256.
+    pub weight: u16,
+}
+
+/// A balancer's heartbeat.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Report {
+    /// Ids of the draining tasks that have no connection left through this balancer.
+    #[serde(default)]
+    pub drained: Vec<String>,
+}

@@ -1,0 +1,29 @@
+//! JSON types that describe stored secrets. They never contain secret values.
+
+use serde::{Deserialize, Serialize};
+
+/// URL path that lists the secrets. To set or delete a secret, append the secret's path.
+pub const PATH: &str = "/ekiden/v1/secrets";
+
+/// Maximum size of a value in bytes.
+pub const MAX_BYTES: usize = 64 * 1_024;
+
+/// All secrets, ordered by path.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct List {
+    /// The secrets.
+    pub secrets: Vec<Summary>,
+}
+
+/// A secret's metadata.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Summary {
+    /// The secret's path, such as `/team/db`.
+    pub path: String,
+    /// When the value was last set; `None` if the secret cannot be decrypted.
+    pub changed_at: Option<String>,
+    /// Ids of the apps that use it.
+    pub used_by: Vec<String>,
+    /// The error that prevents tasks from using this secret, if any.
+    pub error: Option<String>,
+}
