@@ -111,7 +111,7 @@ impl Cluster {
             self.answer(&grant, None);
             took += begin.elapsed() + self.allocate().0;
         }
-        row("return an offer while all else is offered", took, EVENTS);
+        row("return an offer in a fully offered cluster", took, EVENTS);
         took = Duration::ZERO;
         for n in 0..EVENTS {
             let agent = self.agents[n * 7_919 % self.agents.len()].clone();
@@ -142,6 +142,6 @@ impl Cluster {
             self.answer_all(None);
         }
         row("revive a framework, everything free", took, EVENTS);
-        row("  per offer made by these", took, granted);
+        row("  per resulting offer", took, granted);
     }
 }

@@ -1,14 +1,16 @@
 //! The state that the allocator keeps between cycles.
 //!
-//! Agents with resources worth offering wait in a queue. An agent that gains free resources moves to the back. For each
-//! share, the allocator remembers the queue position up to which it has tried that share. So no agent-share pair is
-//! tried twice, and the cost of an event does not depend on the number of agents and frameworks.
+//! Agents with enough free resources for an offer wait in a queue. An agent that gains free resources moves to the
+//! back. For each share (a framework and role pair), the allocator remembers the queue position of the last agent that
+//! it has considered for that share, and continues from there in the next cycle. A cycle therefore does not repeat the
+//! work of earlier cycles, and the cost of an event does not depend on the number of agents and frameworks.
 //!
-//! **Invariant:** between cycles, a share that wants offers and has not filled its batch competes in
-//! [`Race::Level`] if it has been tried for all agents up to `level`, and is in `lagging` otherwise. All other
-//! shares are in neither.
+//! **Invariant:** between cycles, a share that wants offers and has not filled its batch (see `Settings::batch`) is in
+//! exactly one of two groups: [`Race::Level`] if all agents up to queue position `level` have been considered for it,
+//! and `lagging` otherwise. All other shares are in neither group.
 
 mod cycle;
+mod minimums;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -26,9 +28,10 @@ use crate::weights::Weight;
 /// Settings that an operator can change.
 #[derive(Debug, Clone)]
 pub struct Settings {
-    /// The smallest amount worth an offer.
+    /// The minimum free resources that an agent must have to be offered.
     pub minimum: MinimumAllocatable,
-    /// Batch size: the most agents granted to a framework per role before it must answer offers or wait for `interval`.
+    /// Batch size: the maximum number of agents offered to a framework in one role. After that, the framework gets more
+    /// only when it answers an offer or `interval` has passed.
     ///
     /// This prevents a large cluster from being offered to one framework all at once.
     pub batch: usize,
@@ -42,7 +45,7 @@ impl Default for Settings {
     }
 }
 
-/// Everything free on one agent that one framework may use in one role.
+/// An allocation to one framework in one role: all free resources on one agent that the role may use.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Grant {
     /// The framework and role that get the resources.
@@ -64,7 +67,7 @@ struct Framework {
 #[derive(Debug)]
 struct Holder {
     share: Share,
-    /// `None` while the framework is unknown or does not have the role.
+    /// The framework's demand in this role; `None` while the framework is unknown or does not have the role.
     interest: Option<Interest>,
     /// The number of agents on which the share holds something.
     holdings: usize,
@@ -78,15 +81,15 @@ struct Interest {
     takes_gpus: bool,
     /// How many grants of the current batch have not been answered.
     open: usize,
-    /// When the next batch starts even without answers; set once the current batch is full.
+    /// When the next batch of offers starts, even if earlier offers are unanswered. Set once the current batch is full.
     next_batch: Option<Instant>,
-    /// The place in the queue up to which the share has been tried; not updated while it competes in
+    /// The queue position of the last agent considered for this share. Not updated while the share is in
     /// [`Race::Level`].
     seen: u64,
 }
 
 impl Interest {
-    /// Starts a new batch; earlier grants no longer count.
+    /// Starts a new batch. Earlier grants no longer count towards the batch size.
     const fn begin_batch(&mut self) {
         self.open = 0;
         self.next_batch = None;
@@ -104,16 +107,17 @@ pub struct Allocator {
     frameworks: BTreeMap<FrameworkId, Framework>,
     tree: Tree,
     filters: Filters,
-    /// Agents that have something worth offering, ordered by how long they have waited, longest first.
+    minimums: minimums::Minimums,
+    /// Agents with enough free resources for an offer, ordered by how long they have waited, longest first.
     queue: BTreeMap<u64, AgentSlot>,
     /// The most recently assigned queue position; positions start at 1.
     last_place: u64,
-    /// The place in the queue up to which all shares in [`Race::Level`] have been tried.
+    /// Every agent up to this queue position has been considered for all shares in [`Race::Level`].
     level: u64,
-    /// Shares that can take grants but have not been tried up to `level`, with their `seen`.
+    /// Shares that can take grants but have not reached queue position `level`, ordered by their own position (`seen`).
     lagging: BTreeSet<(u64, ShareSlot)>,
-    /// Shares whose batch was full, with the start of their next batch. An entry is valid only while it matches the
-    /// share's own `next_batch`.
+    /// Shares that have filled a batch, with the start time of their next batch. An entry is stale unless its time
+    /// equals the share's `next_batch`.
     next_batches: BTreeSet<(Instant, ShareSlot)>,
     is_due: bool,
 }
@@ -130,6 +134,7 @@ impl Allocator {
             frameworks: BTreeMap::new(),
             tree: Tree::default(),
             filters: Filters::default(),
+            minimums: minimums::Minimums::default(),
             queue: BTreeMap::new(),
             last_place: 0,
             level: 0,
@@ -144,7 +149,7 @@ impl Allocator {
         self.tree.set_weight(role, weight);
     }
 
-    /// Adds an agent on which nothing is held; its resources may be offered at once.
+    /// Adds an agent whose resources are all free. They may be offered immediately.
     pub fn add_agent(&mut self, id: AgentId, total: Resources) {
         self.remove_agent(&id);
         self.change_total(None, Some(&total));
@@ -153,7 +158,8 @@ impl Allocator {
         self.enqueue(agent);
     }
 
-    /// Changes the agent's total. Filters on the agent are dropped, since there may be more to offer now.
+    /// Changes the agent's total resources. Drops the offer filters for this agent, since it may have more to offer
+    /// now.
     pub fn update_agent(&mut self, id: &AgentId, total: Resources) {
         let Some(&agent) = self.by_agent.get(id) else { return };
         let Some(account) = self.agents.get_mut(agent.0) else { return };
@@ -241,6 +247,7 @@ impl Allocator {
 
     /// Removes a framework. The caller must release what it still holds.
     pub fn remove_framework(&mut self, id: &FrameworkId) {
+        self.set_minimums(id, BTreeMap::new());
         let Some(framework) = self.frameworks.remove(id) else { return };
         for share in framework.roles.into_values() {
             self.give_up(share);
@@ -265,7 +272,8 @@ impl Allocator {
         is_held
     }
 
-    /// Returns resources. If `refuse` is given, the framework is not offered them again for that long.
+    /// Frees resources that `share` holds. If `refuse` is given, they are not offered to the framework again for that
+    /// duration.
     ///
     /// Returns false, and changes nothing, when the share does not hold the resources.
     pub fn release(
@@ -319,7 +327,7 @@ impl Allocator {
         }
     }
 
-    /// Whether a cycle might grant something.
+    /// Whether running an allocation cycle now might grant any resources.
     pub const fn is_due(&self) -> bool {
         self.is_due
     }
@@ -373,7 +381,7 @@ impl Allocator {
         self.holders.get_mut(share.0)?.interest.as_mut()
     }
 
-    /// Returns a share's internal number, creating the share if necessary.
+    /// Returns a share's internal index, creating the share if necessary.
     fn slot(&mut self, share: Share) -> ShareSlot {
         if let Some(slot) = self.by_share.get(&share) {
             return *slot;
@@ -385,7 +393,7 @@ impl Allocator {
         slot
     }
 
-    /// Handles a framework leaving a role. What it still holds in the role stays on record.
+    /// Handles a framework leaving a role. Resources that it still holds in that role remain allocated.
     fn give_up(&mut self, share: ShareSlot) {
         self.filters.clear_share(share);
         self.step_out(share);
@@ -425,14 +433,14 @@ impl Allocator {
         self.tree.set_total(total);
     }
 
-    /// Moves an agent to the end of the queue if it has something worth offering, so that every share is tried for
-    /// it again.
+    /// Moves an agent to the back of the queue if it has enough free resources for an offer, so that it is considered
+    /// again for every share.
     fn enqueue(&mut self, agent: AgentSlot) {
         let Some(account) = self.agents.get_mut(agent.0) else { return };
         if let Some(place) = account.place.take() {
             self.queue.remove(&place);
         }
-        if account.is_active && self.settings.minimum.is_met_by(&account.free) {
+        if account.is_active && self.minimums.may_be_met(&self.settings.minimum, &account.free) {
             self.last_place += 1;
             account.place = Some(self.last_place);
             self.queue.insert(self.last_place, agent);
@@ -440,17 +448,17 @@ impl Allocator {
         }
     }
 
-    /// Removes an agent from the queue if what is left is not worth an offer; otherwise it keeps its place.
+    /// Removes an agent from the queue if its remaining free resources are too small to offer.
     fn dequeue_unless_worthwhile(&mut self, agent: AgentSlot) {
         let Some(account) = self.agents.get_mut(agent.0) else { return };
-        if !self.settings.minimum.is_met_by(&account.free)
+        if !self.minimums.may_be_met(&self.settings.minimum, &account.free)
             && let Some(place) = account.place.take()
         {
             self.queue.remove(&place);
         }
     }
 
-    /// Resets a share's progress, so that it is tried against every agent again.
+    /// Resets a share's queue position, so that every agent is considered for it again.
     fn start_over(&mut self, share: ShareSlot) {
         self.step_out(share);
         if let Some(interest) = self.interest_mut(share) {
@@ -459,7 +467,7 @@ impl Allocator {
         self.line_up(share);
     }
 
-    /// Removes the share from the competition, after saving in `seen` how far it has been tried.
+    /// Stops considering the share for grants, after saving its position in the agent queue in `seen`.
     fn step_out(&mut self, share: ShareSlot) {
         let was_level = self.tree.detach(Race::Level, share);
         let level = self.level;

@@ -1,20 +1,21 @@
-//! The smallest amount worth an offer.
+//! The minimum free resources that an agent must have to be offered.
 
 use model::{Quantity, Resources};
 
-/// Alternative minimums; resources are worth an offer when they meet any of them: `cpus:0.01|mem:32`.
+/// A list of alternative minimums, such as `cpus:0.01|mem:32`. Resources are offered if they meet at least one
+/// alternative.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MinimumAllocatable(Vec<Resources>);
 
-/// Why a text is not a list of minimum amounts.
+/// Why a string could not be parsed as a list of minimums.
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
 pub enum MalformedMinimum {
     /// An alternative is not a list of resources.
     #[error("minimum allocatable resources `{text}`: {source}")]
     Resources {
-        /// The alternative.
+        /// The `|`-separated part of the input that failed to parse.
         text: String,
-        /// What is wrong with it.
+        /// The underlying parse error.
         source: model::MalformedResources,
     },
     /// Only scalars can have a minimum.
@@ -26,7 +27,7 @@ pub enum MalformedMinimum {
 }
 
 impl MinimumAllocatable {
-    /// Parses the value of `--min_allocatable_resources`; an empty text makes any amount worth an offer.
+    /// Parses the value of `--min_allocatable_resources`. An empty string means that there is no minimum.
     ///
     /// # Errors
     /// When an alternative is malformed, names a role, or has a resource that is not a scalar.
@@ -48,7 +49,12 @@ impl MinimumAllocatable {
         Ok(Self(alternatives))
     }
 
-    /// Whether `free` is worth an offer. Reserved and unreserved amounts count alike.
+    /// Creates a minimum from alternative scalar amounts. An empty list means that there is no minimum.
+    pub const fn any_of(alternatives: Vec<Resources>) -> Self {
+        Self(alternatives)
+    }
+
+    /// Whether `free` is large enough to offer. Reserved and unreserved amounts are added together.
     pub fn is_met_by(&self, free: &Resources) -> bool {
         let has = |(name, _, least): (&str, _, &Quantity)| match least {
             Quantity::Scalar(least) => free.scalar(name) >= *least,

@@ -1,12 +1,13 @@
-//! The order in which shares are served: hierarchical dominant resource fairness.
+//! The order in which shares (framework and role pairs) are served: hierarchical dominant resource fairness.
 //!
-//! Roles form a tree, with `/` between parent and child. Siblings are sorted by dominant share divided by weight;
-//! among equals, the one with fewer grants comes first. A role's own frameworks are on a separate branch next to
-//! its sub-roles.
+//! Roles form a tree, with `/` between parent and child. Siblings are sorted by dominant share divided by weight; on a
+//! tie, the sibling with fewer grants comes first. The frameworks that are directly in a role form a separate branch,
+//! which is a sibling of that role's sub-roles.
 //!
-//! **Invariant:** the amounts of a branch are the sums over all shares below it, competing or not. A branch
-//! competes in a race exactly when a share below it does. An update costs O(depth × log n); only a change of the
-//! cluster's total requires sorting everything again, at most once per cycle.
+//! **Invariant:** a branch's amounts are the sums over all shares below it, whether or not they currently compete for
+//! offers. A branch belongs to a `Race` (a group of competing shares) if and only if a share below it does. An update
+//! costs O(depth × log n). Only a change to the cluster's total resources requires a full re-sort, which happens at
+//! most once per cycle.
 //!
 //! Source: apache/mesos: src/master/allocator/mesos/sorter/drf/sorter.cpp.
 
@@ -19,12 +20,12 @@ use crate::quantities::{DominantShare, Quantities};
 use crate::slots::Slots;
 use crate::weights::Weight;
 
-/// The group of shares that a share competes with.
+/// A group of shares that compete with each other for agents.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Race {
-    /// Shares that have been tried for all agents in the queue up to the common `level`.
+    /// Shares that are up to date: every agent up to the allocator's queue position `level` was considered for them.
     Level,
-    /// Shares that still have to be tried for agents before that level.
+    /// Shares that lag behind: some agents up to queue position `level` have yet to be considered for them.
     CatchUp,
 }
 
@@ -42,21 +43,21 @@ type Key = (DominantShare, u64, Entry);
 type PerRace<T> = [T; 2];
 
 #[derive(Debug, Default)]
-struct Standing {
+struct Account {
     parent: Option<usize>,
     weight: Weight,
     held: Quantities,
     grants: u64,
-    /// The key under which the entry competes in each race; `None` while it does not.
+    /// The entry's sort key in each [`Race`]; `None` for a race that the entry is not in.
     keys: PerRace<Option<Key>>,
 }
 
 #[derive(Debug, Default)]
 struct Branch {
-    standing: Standing,
-    /// The role, if this branch has the role's sub-roles and its `own` branch as children.
+    account: Account,
+    /// The role that this branch represents; `None` for the root and for a branch that holds a role's own frameworks.
     role: Option<String>,
-    /// The branch with the role's own frameworks.
+    /// The child branch for frameworks that are directly in this role, not in a sub-role.
     own: Option<usize>,
     children: PerRace<BTreeSet<Key>>,
     /// Number of direct children (shares and branches), competing or not.
@@ -69,10 +70,10 @@ const ROOT: usize = 0;
 #[derive(Debug)]
 pub(crate) struct Tree {
     total: Quantities,
-    /// Whether the total has changed since the siblings were sorted.
+    /// Whether the cluster's total resources have changed since the tree was last sorted.
     is_stale: bool,
     branches: Slots<Branch>,
-    shares: Vec<Option<Standing>>,
+    shares: Vec<Option<Account>>,
     by_role: BTreeMap<String, usize>,
     weights: BTreeMap<Role, Weight>,
 }
@@ -107,7 +108,7 @@ impl Tree {
     pub(crate) fn set_weight(&mut self, role: Role, weight: Weight) {
         if let Some(&branch) = self.by_role.get(role.as_str()) {
             if let Some(branch) = self.branches.get_mut(branch) {
-                branch.standing.weight = weight;
+                branch.account.weight = weight;
             }
             self.rekey(Entry::Branch(branch));
         }
@@ -131,60 +132,60 @@ impl Tree {
         if self.shares.len() <= share.0 {
             self.shares.resize_with(share.0 + 1, || None);
         }
-        self.shares[share.0] = Some(Standing { parent: Some(own), ..Standing::default() });
+        self.shares[share.0] = Some(Account { parent: Some(own), ..Account::default() });
     }
 
     /// Removes a share together with its held amounts and its count of grants.
     pub(crate) fn remove(&mut self, share: ShareSlot) {
         self.detach(Race::Level, share);
         self.detach(Race::CatchUp, share);
-        let Some(standing) = self.shares.get_mut(share.0).and_then(Option::take) else { return };
-        let mut next = standing.parent;
+        let Some(account) = self.shares.get_mut(share.0).and_then(Option::take) else { return };
+        let mut next = account.parent;
         while let Some(branch) = next {
             let Some(entry) = self.branches.get_mut(branch) else { return };
-            entry.standing.held.remove(&standing.held);
-            entry.standing.grants = entry.standing.grants.saturating_sub(standing.grants);
-            next = entry.standing.parent;
+            entry.account.held.remove(&account.held);
+            entry.account.grants = entry.account.grants.saturating_sub(account.grants);
+            next = entry.account.parent;
             self.rekey(Entry::Branch(branch));
         }
-        if let Some(parent) = standing.parent {
+        if let Some(parent) = account.parent {
             self.leave(parent);
         }
     }
 
     /// Adds `more` to what the share holds.
     pub(crate) fn hold(&mut self, share: ShareSlot, more: &Quantities) {
-        self.change(share, |standing| standing.held.add(more));
+        self.change(share, |account| account.held.add(more));
     }
 
     /// Subtracts `less` from what the share holds.
     pub(crate) fn release(&mut self, share: ShareSlot, less: &Quantities) {
-        self.change(share, |standing| standing.held.remove(less));
+        self.change(share, |account| account.held.remove(less));
     }
 
     /// Adds `more` to what the share holds and counts a grant.
     pub(crate) fn grant(&mut self, share: ShareSlot, more: &Quantities) {
-        self.change(share, |standing| {
-            standing.held.add(more);
-            standing.grants += 1;
+        self.change(share, |account| {
+            account.held.add(more);
+            account.grants += 1;
         });
     }
 
     /// Resets the share's count of grants, for a framework that has left a role.
     pub(crate) fn forget_grants(&mut self, share: ShareSlot) {
-        let grants = self.standing(Entry::Share(share)).map_or(0, |standing| standing.grants);
-        self.change(share, |standing| standing.grants = standing.grants.saturating_sub(grants));
+        let grants = self.account(Entry::Share(share)).map_or(0, |account| account.grants);
+        self.change(share, |account| account.grants = account.grants.saturating_sub(grants));
     }
 
     /// Adds a share to a race.
     pub(crate) fn attach(&mut self, race: Race, share: ShareSlot) {
         let mut entry = Entry::Share(share);
         while let Some((parent, key)) = self.key(entry) {
-            let Some(standing) = self.standing_mut(entry) else { return };
-            if standing.keys[race as usize].is_some() {
+            let Some(account) = self.account_mut(entry) else { return };
+            if account.keys[race as usize].is_some() {
                 return;
             }
-            standing.keys[race as usize] = Some(key);
+            account.keys[race as usize] = Some(key);
             if let Some(parent) = self.branches.get_mut(parent) {
                 parent.children[race as usize].insert(key);
             }
@@ -196,10 +197,10 @@ impl Tree {
     pub(crate) fn detach(&mut self, race: Race, share: ShareSlot) -> bool {
         let mut entry = Entry::Share(share);
         let mut was_there = false;
-        while let Some(standing) = self.standing_mut(entry) {
-            let Some(key) = standing.keys[race as usize].take() else { break };
+        while let Some(account) = self.account_mut(entry) {
+            let Some(key) = account.keys[race as usize].take() else { break };
             was_there = true;
-            let Some(parent) = standing.parent else { break };
+            let Some(parent) = account.parent else { break };
             let Some(branch) = self.branches.get_mut(parent) else { break };
             branch.children[race as usize].remove(&key);
             if !branch.children[race as usize].is_empty() {
@@ -215,7 +216,7 @@ impl Tree {
         self.branches.get(ROOT).is_none_or(|root| root.children[race as usize].is_empty())
     }
 
-    /// Sorts again if the total has changed; must be called before [`Self::first`].
+    /// Re-sorts the tree if the cluster's total resources have changed. Must be called before [`Self::first`].
     pub(crate) fn refresh(&mut self) {
         if !std::mem::take(&mut self.is_stale) {
             return;
@@ -229,8 +230,8 @@ impl Tree {
                 let sorted: BTreeSet<_> =
                     children.filter_map(|(_, _, entry)| Some(self.key(entry)?.1)).collect();
                 for key in &sorted {
-                    if let Some(standing) = self.standing_mut(key.2) {
-                        standing.keys[race] = Some(*key);
+                    if let Some(account) = self.account_mut(key.2) {
+                        account.keys[race] = Some(*key);
                     }
                 }
                 if let Some(branch) = self.branches.get_mut(branch) {
@@ -240,7 +241,7 @@ impl Tree {
         }
     }
 
-    /// Searches branch by branch for the competing, `wanted` share with the lowest dominant share.
+    /// Walks down the tree in order of dominant share, and returns the first share in the race that `wanted` accepts.
     pub(crate) fn first(
         &self,
         race: Race,
@@ -272,17 +273,17 @@ impl Tree {
         })
     }
 
-    fn standing(&self, entry: Entry) -> Option<&Standing> {
+    fn account(&self, entry: Entry) -> Option<&Account> {
         match entry {
-            Entry::Branch(branch) => self.branches.get(branch).map(|branch| &branch.standing),
+            Entry::Branch(branch) => self.branches.get(branch).map(|branch| &branch.account),
             Entry::Share(share) => self.shares.get(share.0)?.as_ref(),
         }
     }
 
-    fn standing_mut(&mut self, entry: Entry) -> Option<&mut Standing> {
+    fn account_mut(&mut self, entry: Entry) -> Option<&mut Account> {
         match entry {
             Entry::Branch(branch) => {
-                self.branches.get_mut(branch).map(|branch| &mut branch.standing)
+                self.branches.get_mut(branch).map(|branch| &mut branch.account)
             }
             Entry::Share(share) => self.shares.get_mut(share.0)?.as_mut(),
         }
@@ -290,19 +291,19 @@ impl Tree {
 
     /// The parent branch of an entry and its current sort key; `None` for the root.
     fn key(&self, entry: Entry) -> Option<(usize, Key)> {
-        let standing = self.standing(entry)?;
-        let weight = standing.weight.thousandths();
-        let share = DominantShare::new(&standing.held, &self.total, weight);
-        Some((standing.parent?, (share, standing.grants, entry)))
+        let account = self.account(entry)?;
+        let weight = account.weight.thousandths();
+        let share = DominantShare::new(&account.held, &self.total, weight);
+        Some((account.parent?, (share, account.grants, entry)))
     }
 
     /// Re-sorts an entry among its siblings in every race in which it competes.
     fn rekey(&mut self, entry: Entry) {
         let Some((parent, key)) = self.key(entry) else { return };
         for race in [Race::Level as usize, Race::CatchUp as usize] {
-            let Some(standing) = self.standing_mut(entry) else { return };
-            let Some(old) = standing.keys[race] else { continue };
-            standing.keys[race] = Some(key);
+            let Some(account) = self.account_mut(entry) else { return };
+            let Some(old) = account.keys[race] else { continue };
+            account.keys[race] = Some(key);
             if let Some(parent) = self.branches.get_mut(parent).filter(|_| old != key) {
                 parent.children[race].remove(&old);
                 parent.children[race].insert(key);
@@ -311,12 +312,12 @@ impl Tree {
     }
 
     /// Applies `change` to a share and to every branch above it.
-    fn change(&mut self, share: ShareSlot, change: impl Fn(&mut Standing)) {
+    fn change(&mut self, share: ShareSlot, change: impl Fn(&mut Account)) {
         let mut next = Some(Entry::Share(share));
         while let Some(entry) = next {
-            let Some(standing) = self.standing_mut(entry) else { return };
-            change(standing);
-            next = standing.parent.map(Entry::Branch);
+            let Some(account) = self.account_mut(entry) else { return };
+            change(account);
+            next = account.parent.map(Entry::Branch);
             self.rekey(entry);
         }
     }
@@ -334,11 +335,11 @@ impl Tree {
     }
 
     fn push(&mut self, parent: usize, weight: Weight, role: Option<String>) -> usize {
-        let standing = Standing { parent: Some(parent), weight, ..Standing::default() };
+        let account = Account { parent: Some(parent), weight, ..Account::default() };
         if let Some(parent) = self.branches.get_mut(parent) {
             parent.members += 1;
         }
-        self.branches.insert(Branch { standing, role, ..Branch::default() })
+        self.branches.insert(Branch { account, role, ..Branch::default() })
     }
 
     /// Decrements the member count of `branch`, and removes every branch that is left empty.
@@ -346,7 +347,7 @@ impl Tree {
         let mut branch = branch;
         while let Some(entry) = self.branches.get_mut(branch) {
             entry.members = entry.members.saturating_sub(1);
-            let Some(parent) = entry.standing.parent.filter(|_| entry.members == 0) else { return };
+            let Some(parent) = entry.account.parent.filter(|_| entry.members == 0) else { return };
             if let Some(role) = &entry.role {
                 self.by_role.remove(role);
             } else if let Some(role_branch) = self.branches.get_mut(parent) {

@@ -21,6 +21,16 @@ impl Weight {
         }
     }
 
+    /// Creates a weight from thousandths; 0 counts as 1.
+    pub fn from_thousandths(thousandths: u64) -> Self {
+        Self(thousandths.max(1))
+    }
+
+    /// The weight as a number.
+    pub fn to_f64(self) -> f64 {
+        self.0 as f64 / 1_000.0
+    }
+
     /// The weight in thousandths, at least 1.
     pub const fn thousandths(self) -> u64 {
         self.0

@@ -2,7 +2,7 @@
 
 use crate::Role;
 
-/// Why a text is not a valid role.
+/// Why a string is not a valid role.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("role `{role}` is invalid: {problem}")]
 pub struct InvalidRole {
@@ -50,8 +50,8 @@ fn problem(role: &str) -> Option<&'static str> {
     }
     role.split('/').find_map(|part| match part {
         "" => Some("it has an empty component"),
-        "." | ".." => Some("it has a component '.' or '..'"),
-        "*" => Some("it has a component '*'"),
+        "." | ".." => Some("it has '.' or '..' as a component"),
+        "*" => Some("it has '*' as a component"),
         part if part.starts_with('-') => Some("it has a component that starts with '-'"),
         _ => None,
     })

@@ -8,18 +8,19 @@ use crate::quantities::Quantities;
 use crate::tree::Race;
 
 impl Allocator {
-    /// Drops expired filters, then grants every agent for which there is an eligible share.
+    /// Drops expired filters, then allocates every agent for which there is an eligible share (framework and role
+    /// pair).
     ///
-    /// Each agent goes to the eligible share with the lowest dominant share, which gets everything free that is not
-    /// reserved for other roles. Resources reserved for other roles are then granted to those. The granted
-    /// resources are already recorded as held.
+    /// Each agent goes to the eligible pair with the lowest dominant share. That pair gets all of the agent's free
+    /// resources except those reserved for other roles, which then go to the roles they are reserved for. The returned
+    /// grants are already recorded as held.
     pub fn allocate(&mut self, now: Instant) -> Vec<Grant> {
         self.allocate_where(now, |_, _| true)
     }
 
-    /// Like [`Self::allocate`], but grants an agent only to shares for which it is `eligible`.
+    /// Like [`Self::allocate`], but grants an agent to a share only if `eligible` returns true for the two.
     ///
-    /// A share is not retried against an unchanged agent. If the result of `eligible` changes, call
+    /// An unchanged agent is not considered twice for the same share. If the result of `eligible` changes, call
     /// [`Self::set_framework`] for the affected share or [`Self::update_agent`] for the affected agent.
     pub fn allocate_where(
         &mut self,
@@ -51,8 +52,8 @@ impl Allocator {
         }
     }
 
-    /// Tries the lagging shares against the agents that all other shares have already seen, until each has caught up or
-    /// filled its batch.
+    /// Considers, for each lagging share, the queued agents that have already been considered for the other shares.
+    /// Continues until each lagging share has caught up or filled its batch.
     fn serve_lagging(&mut self, cycle: &mut Cycle<impl Fn(&Share, &AgentId) -> bool>) {
         let mut lagging = std::mem::take(&mut self.lagging).into_iter().peekable();
         let mut competing = Vec::new();
@@ -82,7 +83,7 @@ impl Allocator {
         }
     }
 
-    /// Tries the shares in [`Race::Level`] for the agents whose place in the queue is after `level`.
+    /// Allocates the agents queued after position `level` to the shares in [`Race::Level`].
     fn serve_level(&mut self, cycle: &mut Cycle<impl Fn(&Share, &AgentId) -> bool>) {
         while !self.tree.is_empty(Race::Level) {
             let next = self.queue.range(self.level + 1..).next();
@@ -92,9 +93,11 @@ impl Allocator {
         }
     }
 
-    /// Grants the agent's resources to the first eligible share in the race, and any remainder to the next.
+    /// Grants the agent's resources to the first eligible share in the given `Race`, and any remainder to the next
+    /// eligible share.
     ///
-    /// A grant takes everything that its role may use, so no share gets the same agent twice.
+    /// A grant takes all free resources that the share's role may use. The remainder is therefore of no use to that
+    /// share, and no share gets the same agent twice.
     fn try_agent(
         &mut self,
         cycle: &mut Cycle<impl Fn(&Share, &AgentId) -> bool>,
@@ -151,7 +154,7 @@ impl Allocator {
             return false;
         }
         let offered = account.free.allocatable_to(&holder.share.role);
-        self.settings.minimum.is_met_by(&offered)
+        self.minimums.of(&holder.share).unwrap_or(&self.settings.minimum).is_met_by(&offered)
             && !self.filters.withhold(cycle.now, share, agent, &offered)
             && (cycle.eligible)(&holder.share, &account.id)
     }

@@ -460,7 +460,7 @@ enum Step {
     RemoveFramework(u8),
     Suppress(u8),
     Revive(u8),
-    /// Answers the open grant number `n`, using `used` thousandths of a CPU, and refuses the rest for `wait`
+    /// Answers the outstanding grant with index `n`: uses `used` thousandths of a CPU and declines the rest for `wait`
     /// seconds.
     Answer(usize, u32, u64),
     Finish(usize),
@@ -696,16 +696,16 @@ proptest! {
             }
         }
         let total = *play.allocator.tree.total();
-        let mut room: BTreeMap<Share, usize> = BTreeMap::new();
+        let mut slots: BTreeMap<Share, usize> = BTreeMap::new();
         for (_, holder) in play.allocator.holders.iter() {
             if let Some(interest) = holder.interest.as_ref().filter(|i| i.is_active) {
-                room.insert(holder.share.clone(), 3 - interest.open.min(3));
+                slots.insert(holder.share.clone(), 3 - interest.open.min(3));
             }
         }
         let before = play.open.len();
         play.step(Step::Allocate(0));
         for grant in &play.open[before..] {
-            for (rival, _) in room.iter().filter(|(rival, room)| **room > 0 && **rival != grant.share) {
+            for (rival, _) in slots.iter().filter(|(rival, slots)| **slots > 0 && **rival != grant.share) {
                 let (mine, other) = (path(&grant.share), path(rival));
                 let fork = mine.iter().zip(&other).find(|(a, b)| a != b).unwrap();
                 let below = |branch: &String| {
@@ -716,7 +716,7 @@ proptest! {
                 };
                 prop_assert!(below(fork.0) <= below(fork.1), "{:?} before {rival:?}", grant.share);
             }
-            *room.get_mut(&grant.share).unwrap() -= 1;
+            *slots.get_mut(&grant.share).unwrap() -= 1;
             held.entry(grant.share.clone()).or_default().add(&Quantities::from(&grant.resources));
         }
     }
@@ -756,7 +756,7 @@ proptest! {
         }
     }
 
-    /// Indices, queue places and counters agree with a full recalculation.
+    /// The allocator's indices, queue positions and counters match a full recalculation.
     #[test]
     fn the_indices_agree_with_what_they_index(steps in steps()) {
         let mut play = Play::with_reservations();

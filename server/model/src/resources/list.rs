@@ -60,7 +60,7 @@ pub enum InvalidReservation {
     #[error("has an invalid reservation: {0}")]
     Role(#[from] InvalidRole),
     /// The role is `*`, which stands for all roles.
-    #[error("cannot be reserved for `*`, which means everybody; leave the reservation out")]
+    #[error("cannot be reserved for `*`, which means all roles; leave the reservation out")]
     Everybody,
     /// A dynamic reservation, which frameworks and operators make while an agent runs.
     #[error("has a dynamic reservation, which is not supported yet")]
@@ -71,7 +71,7 @@ pub enum InvalidReservation {
     /// The type is missing.
     #[error("has a reservation without a type; the only supported type is `STATIC`")]
     NoType,
-    /// The older and the newer field name different roles.
+    /// The legacy `role` field and the `reservations` field name different roles.
     #[error(
         "has the role `{role}` but is reserved for `{reserved_for}`; set either `role` or `reservations`"
     )]
@@ -150,7 +150,8 @@ fn checked(stated: &Stated<'_>) -> Result<Resources, InvalidResource> {
     })
 }
 
-/// Reads both ways of naming a reservation. An entry may use both if they agree, as in the response of `/slaves`.
+/// Determines the role that a resource is reserved for, from `role` or `reservations`. Both fields may be set if they
+/// agree, which is the case in the output of `/slaves`.
 fn reserved_for(
     role: Option<&str>,
     reservations: &[Reservation<'_>],

@@ -43,7 +43,7 @@ fn malformed_resources_are_refused_by_name() {
     for (text, problem) in [
         ("cpus", "resource `cpus` is not of the form name:value or name(role):value"),
         ("cpus(web:2", "resource `cpus(web:2` is not of the form name:value or name(role):value"),
-        ("cpus:-2", "resource `cpus` has no valid amount: `-2`"),
+        ("cpus:-2", "resource `cpus` has an invalid amount: `-2`"),
         (
             "cpus(a//b):2",
             "resource `cpus` has an invalid reservation: role `a//b` is invalid: it has an empty component",
@@ -105,7 +105,7 @@ fn json_that_cannot_be_kept_is_refused_with_the_reason() {
         ),
         (
             r#""reservations":[{"type":"STATIC","role":"*"}]"#,
-            "cannot be reserved for `*`, which means everybody; leave the reservation out",
+            "cannot be reserved for `*`, which means all roles; leave the reservation out",
         ),
         (
             r#""role":"b","reservations":[{"type":"STATIC","role":"a"}]"#,

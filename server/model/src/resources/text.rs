@@ -6,7 +6,7 @@ use super::list::reservable;
 use super::{InvalidReservation, InvalidResource, Quantity, Resources, json};
 use crate::{InvalidRanges, Scalar};
 
-/// Why a text is not a list of resources.
+/// Why a string is not a valid list of resources.
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
 pub enum MalformedResources {
     /// An entry that is not of the form `name:value`.
@@ -21,7 +21,7 @@ pub enum MalformedResources {
         source: InvalidReservation,
     },
     /// An amount that is not a valid quantity.
-    #[error("resource `{name}` has no valid amount: `{value}`")]
+    #[error("resource `{name}` has an invalid amount: `{value}`")]
     Amount {
         /// The name of the resource.
         name: String,

@@ -1,0 +1,44 @@
+//! Per-framework minimum offer sizes, which override the general minimum and may be smaller or larger.
+
+use std::collections::BTreeMap;
+
+use model::{FrameworkId, Resources, Role};
+
+use crate::accounts::Share;
+use crate::allocator::Allocator;
+use crate::minimum::MinimumAllocatable;
+
+#[derive(Debug, Default)]
+pub(super) struct Minimums(BTreeMap<FrameworkId, BTreeMap<Role, MinimumAllocatable>>);
+
+impl Minimums {
+    pub(super) fn of(&self, share: &Share) -> Option<&MinimumAllocatable> {
+        self.0.get(&share.framework)?.get(&share.role)
+    }
+
+    /// Whether `free` might be large enough to offer. If any framework has its own minimum, this returns true for every
+    /// non-empty amount instead of comparing it with each framework's minimum, so that the check takes constant time.
+    pub(super) fn may_be_met(&self, general: &MinimumAllocatable, free: &Resources) -> bool {
+        if self.0.is_empty() { general.is_met_by(free) } else { !free.is_empty() }
+    }
+}
+
+impl Allocator {
+    /// Sets the framework's minimum offer sizes. Call [`Self::set_framework`] afterwards, so that all agents are
+    /// reconsidered for the framework.
+    pub fn set_minimums(&mut self, id: &FrameworkId, minimums: BTreeMap<Role, MinimumAllocatable>) {
+        if minimums.is_empty() {
+            self.minimums.0.remove(id);
+            return;
+        }
+        let is_first = self.minimums.0.is_empty();
+        self.minimums.0.insert(id.clone(), minimums);
+        if is_first {
+            // This is the first per-framework minimum, and it may be lower than the general one. Requeue all agents,
+            // because those below the general minimum have been left out of the queue until now.
+            for agent in self.by_agent.values().copied().collect::<Vec<_>>() {
+                self.enqueue(agent);
+            }
+        }
+    }
+}
