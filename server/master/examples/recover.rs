@@ -1,8 +1,8 @@
-//! Measures the cost of a leader change, and of single events in a cluster of the same size.
+//! Measures how long a leader change takes in a cluster of a given size, and how long individual events take.
 //!
-//! Usage: `recover [AGENTS] [TASKS_PER_AGENT] [FRAMEWORKS]`. Prints one line per measurement. A snapshot is
-//! taken after each command, as the driver does after each batch, so the cost of copying state that readers
-//! hold is included.
+//! Usage: `recover [AGENTS] [TASKS_PER_AGENT] [FRAMEWORKS]`. Prints one line per measurement. A snapshot is taken after
+//! each command, as the driver does after each batch, so the results include the cost of copying state that is shared
+//! with snapshots.
 #![expect(
     clippy::disallowed_methods,
     clippy::print_stdout,
@@ -207,7 +207,7 @@ impl Cluster {
     fn call(framework: usize, call: Call) -> Command {
         let call = Box::new(Call { framework_id: Some(framework_id(framework)), ..call });
         let stream = Some(StreamId::new(format!("stream-{framework}")));
-        Command::Call { request: RequestId(0), stream, call }
+        Command::Call { request: RequestId(0), stream, call, allowed_users: None }
     }
 
     fn acknowledge(&self, n: usize) -> Command {

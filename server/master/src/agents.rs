@@ -1,11 +1,13 @@
-//! Agents: registration, links, loss and return.
+//! Agents: registration, connections (called links), loss and return.
 //!
-//! An agent is in exactly one of `registered`, `recovered`, `unreachable` and `gone`. A move from one to
-//! another is stored before agents or frameworks are notified.
+//! An agent is in exactly one of `registered`, `recovered`, `unreachable` and `gone`. Each transition is stored before
+//! agents or frameworks are notified.
 
+mod gone;
 mod link;
 mod lost;
 mod register;
+mod removals;
 #[cfg(test)]
 mod tests;
 
@@ -16,7 +18,7 @@ use bytes::Bytes;
 use imbl::{OrdMap, OrdSet};
 use model::{AgentId, FrameworkId, OfferId, Resources, TaskId, Timestamp};
 use wire::link::AgentDescription;
-use wire::mesos::v1::{Address, AgentInfo, KillPolicy};
+use wire::mesos::v1::{Address, AgentInfo, KillPolicy, Url};
 
 use crate::command::LinkId;
 use crate::record::{Admission, AgentRecord};
@@ -86,12 +88,26 @@ impl Agent {
         format!("slave(1)@{}:{}", self.ip(), self.port())
     }
 
+    /// Returns the URL of the agent's HTTP API, as included in offers.
+    pub fn url(&self) -> Url {
+        Url {
+            scheme: "http".to_owned(),
+            address: Address {
+                hostname: Some(self.hostname().to_owned()),
+                ip: Some(self.ip().to_owned()),
+                port: self.port(),
+            },
+            path: Some("/slave(1)".to_owned()),
+            ..Url::default()
+        }
+    }
+
     /// Whether its link is open.
     pub const fn is_connected(&self) -> bool {
         self.link.is_some()
     }
 
-    /// Returns the resources that neither tasks nor offers hold.
+    /// Returns the resources that are neither used by tasks nor currently offered.
     pub fn free(&self) -> Resources {
         let rest = self.total.checked_sub(&self.used);
         rest.and_then(|rest| rest.checked_sub(&self.offered)).unwrap_or_default()
@@ -127,7 +143,7 @@ pub(crate) struct Liveness {
 /// A kill deferred until the agent that may have the task reconnects.
 #[derive(Debug)]
 pub(crate) struct WaitingKill {
-    /// Agent named by the kill.
+    /// The agent specified in the KILL call, if any.
     pub(crate) agent: Option<AgentId>,
     pub(crate) policy: Option<KillPolicy>,
 }
@@ -138,8 +154,10 @@ pub(crate) struct Agents {
     pub(crate) registered: OrdMap<AgentId, Arc<Agent>>,
     pub(crate) recovered: OrdMap<AgentId, Arc<AgentRecord>>,
     pub(crate) unreachable: OrdMap<AgentId, Arc<UnreachableAgent>>,
-    pub(crate) gone: BTreeSet<AgentId>,
+    pub(crate) gone: OrdMap<AgentId, Timestamp>,
     pub(crate) waiting_kills: BTreeMap<(FrameworkId, TaskId), WaitingKill>,
+    /// Index of `waiting_kills` by agent. Entries may be stale: the kill may have been sent or replaced since.
+    pub(crate) kills_by_agent: BTreeMap<AgentId, BTreeSet<(FrameworkId, TaskId)>>,
     by_link: BTreeMap<LinkId, AgentId>,
     by_nonce: BTreeMap<Bytes, AgentId>,
     by_address: BTreeMap<(String, i32), AgentId>,
@@ -151,6 +169,7 @@ pub(crate) struct Agents {
     /// Tasks of unreachable agents, by agent.
     pub(crate) unreachable_tasks: BTreeMap<AgentId, BTreeSet<(FrameworkId, TaskId)>>,
     is_forgetting_armed: bool,
+    removals: removals::Removals,
 }
 
 impl Agents {
@@ -166,6 +185,14 @@ impl Agents {
 
     pub(crate) fn get(&self, id: &AgentId) -> Option<&Arc<Agent>> {
         self.registered.get(id)
+    }
+
+    /// Returns the description of a registered, recovered or unreachable agent.
+    pub(crate) fn description(&self, id: &AgentId) -> Option<&AgentDescription> {
+        let registered = self.registered.get(id).map(|agent| &*agent.description);
+        registered
+            .or_else(|| self.recovered.get(id).map(|record| &record.description))
+            .or_else(|| self.unreachable.get(id).map(|agent| &agent.record.description))
     }
 
     /// Returns the agent mutably, without affecting the snapshots that readers hold.
@@ -188,21 +215,25 @@ impl Agents {
         (ip.unwrap_or_else(|| description.info.hostname.clone()), description.address.port)
     }
 
-    /// Restores an agent of an earlier leadership from its record.
+    /// Restores an agent from the record that an earlier leader stored.
     pub(crate) fn recover(&mut self, record: AgentRecord) {
-        self.index_nonce(&record.nonce, &record.id);
+        // Do not index the nonce of a gone agent. The agent may since have registered from the same work directory,
+        // with the same nonce but under a new id.
+        if !matches!(record.admission, Admission::Gone(_)) {
+            self.index_nonce(&record.nonce, &record.id);
+        }
         match record.admission {
             Admission::Admitted => {
                 self.recovered.insert(record.id.clone(), Arc::new(record));
             }
             Admission::Unreachable(since) => self.put_unreachable(record, since),
-            Admission::Gone(_) => {
-                self.gone.insert(record.id);
+            Admission::Gone(since) => {
+                self.gone.insert(record.id, since);
             }
         }
     }
 
-    /// Agents restored after the loss of the registry have an empty nonce, which identifies nobody.
+    /// Indexes the agent by its nonce. Agents restored after the registry was lost have an empty nonce and are skipped.
     fn index_nonce(&mut self, nonce: &Bytes, id: &AgentId) {
         if !nonce.is_empty() {
             self.by_nonce.insert(nonce.clone(), id.clone());
@@ -214,7 +245,7 @@ impl Agents {
         self.registered.contains_key(id)
             || self.recovered.contains_key(id)
             || self.unreachable.contains_key(id)
-            || self.gone.contains(id)
+            || self.gone.contains_key(id)
     }
 
     fn put_unreachable(&mut self, record: AgentRecord, since: Timestamp) {

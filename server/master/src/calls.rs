@@ -1,5 +1,7 @@
 //! Scheduler calls other than SUBSCRIBE: checks the caller and dispatches the call.
 
+use std::collections::BTreeSet;
+
 use model::{FrameworkId, RequestId};
 use tracing::debug;
 use wire::mesos::v1::scheduler::{Call, call};
@@ -10,7 +12,13 @@ use crate::master::Master;
 
 impl Master {
     /// Checks that the call comes from the framework's current stream, carries it out and replies.
-    pub(crate) fn call(&mut self, request: RequestId, stream: Option<&StreamId>, call: Call) {
+    pub(crate) fn call(
+        &mut self,
+        request: RequestId,
+        stream: Option<&StreamId>,
+        call: Call,
+        allowed_users: Option<&BTreeSet<String>>,
+    ) {
         let id = call.framework_id.as_ref().map(|id| FrameworkId::from(id.value.as_str()));
         let checked = match &id {
             Some(id) => self.check_caller(id, stream).map(|()| id),
@@ -19,7 +27,8 @@ impl Master {
         match checked {
             Ok(id) => {
                 debug!(framework.id = %id, "framework `{id}` called {:?}", call.r#type());
-                self.carry_out(request, id, call);
+                self.count_call(id, &call);
+                self.carry_out(request, id, call, allowed_users);
             }
             Err(refusal) => self.refuse(request, refusal),
         }
@@ -36,23 +45,37 @@ impl Master {
         Ok(())
     }
 
-    fn carry_out(&mut self, request: RequestId, id: &FrameworkId, call: Call) {
+    fn carry_out(
+        &mut self,
+        request: RequestId,
+        id: &FrameworkId,
+        call: Call,
+        allowed_users: Option<&BTreeSet<String>>,
+    ) {
         let mut reply = Reply::Accepted;
         match call.r#type() {
             call::Type::Teardown => self.remove_framework(id),
-            call::Type::Accept => self.accept(id, call.accept.unwrap_or_default()),
+            call::Type::Accept => self.accept(id, call.accept.unwrap_or_default(), allowed_users),
             call::Type::Decline => self.decline(id, &call.decline.unwrap_or_default()),
             call::Type::Revive => self.revive(id, call.revive),
             call::Type::Suppress => self.suppress(id, call.suppress),
             call::Type::Kill => self.kill(id, call.kill.unwrap_or_default()),
             call::Type::Acknowledge => self.acknowledge(id, call.acknowledge.unwrap_or_default()),
             call::Type::Reconcile => self.reconcile(id, &call.reconcile.unwrap_or_default()),
-            // Compat: the default allocator of Mesos ignores requests too.
+            // Compat: REQUEST calls are ignored, as they are by the default Mesos allocator.
             call::Type::Request => self.counters.messages_resource_request += 1,
-            // These calls answer messages that this master does not send yet, so there is nothing to do.
-            call::Type::AcceptInverseOffers
-            | call::Type::DeclineInverseOffers
-            | call::Type::AcknowledgeOperationStatus => {}
+            call::Type::AcceptInverseOffers => {
+                let call::AcceptInverseOffers { inverse_offer_ids, filters } =
+                    call.accept_inverse_offers.unwrap_or_default();
+                self.answer_inverse_offers(id, &inverse_offer_ids, filters.as_ref(), true);
+            }
+            call::Type::DeclineInverseOffers => {
+                let call::DeclineInverseOffers { inverse_offer_ids, filters } =
+                    call.decline_inverse_offers.unwrap_or_default();
+                self.answer_inverse_offers(id, &inverse_offer_ids, filters.as_ref(), false);
+            }
+            // This master sends no operation status that needs an acknowledgement.
+            call::Type::AcknowledgeOperationStatus => {}
             call::Type::UpdateFramework => {
                 reply = self.update_framework(id, call.update_framework.unwrap_or_default());
             }

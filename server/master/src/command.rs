@@ -1,27 +1,30 @@
 //! Inputs of the master's state machine.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::Arc;
 
-use model::{AgentId, FrameworkId, Instant, RequestId};
+use model::{AgentId, FrameworkId, Instant, OfferId, RequestId};
 use wire::link::AgentFrame;
 use wire::mesos::v1::scheduler::{Call, call};
+
+use crate::switches::Switch;
 
 /// Identifies an agent connection; unique within the process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct LinkId(pub u64);
 
-/// Identifies an event stream of a framework; the value of `Mesos-Stream-Id`.
+/// Identifies an event stream; for a framework, it is the value of `Mesos-Stream-Id`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct StreamId(Arc<str>);
 
 impl StreamId {
-    /// Creates the id from the value of the header.
+    /// Creates the id from a `Mesos-Stream-Id` header value.
     pub fn new(text: impl Into<Arc<str>>) -> Self {
         Self(text.into())
     }
 
-    /// Returns the value of the header.
+    /// Returns the id as a `Mesos-Stream-Id` header value.
     pub fn as_str(&self) -> &str {
         &self.0
     }
@@ -52,10 +55,10 @@ pub enum Command {
     Subscribe {
         /// Id of the stream, created for this call.
         stream: StreamId,
-        /// The `subscribe` member of the call.
+        /// The call's `subscribe` field.
         subscribe: Box<call::Subscribe>,
     },
-    /// A framework made any other call. [`crate::validation::call`] has already checked it.
+    /// A framework made a call other than SUBSCRIBE. [`crate::validation::call`] has already checked it.
     Call {
         /// Id for the reply.
         request: RequestId,
@@ -63,8 +66,15 @@ pub enum Command {
         stream: Option<StreamId>,
         /// The call.
         call: Box<Call>,
+        /// The OS users that the call may run tasks as; `None` allows any user.
+        allowed_users: Option<BTreeSet<String>>,
     },
-    /// A framework's event stream was closed by the framework, or because the framework read too slowly.
+    /// An operator opened an event stream.
+    AddSubscriber {
+        /// Id of the stream, created for this call.
+        stream: StreamId,
+    },
+    /// An event stream was closed, either by the client or because the client read too slowly.
     StreamClosed {
         /// The stream.
         stream: StreamId,
@@ -76,12 +86,20 @@ pub enum Command {
         /// The framework.
         framework: FrameworkId,
     },
-    /// The log has become full, or has room again. While it is full, work that requires a write is postponed.
+    /// An operator changes weights, the state of an agent, or maintenance.
+    Operate {
+        /// Id for the reply.
+        request: RequestId,
+        /// The change.
+        switch: Switch,
+    },
+    /// The replicated log has run out of disk space, or has space again. While it is full, work that requires a write
+    /// is postponed.
     Storage {
-        /// Whether the log is out of room.
+        /// Whether the replicated log is out of disk space.
         is_full: bool,
     },
-    /// An armed timer has fired. One that no longer matters does nothing.
+    /// A timer has fired. Stale timers have no effect.
     Timer(Timer),
 }
 
@@ -95,6 +113,23 @@ pub enum Timer {
         /// The time for which the timer was armed.
         at: Instant,
     },
+    /// An offer or an inverse offer times out.
+    OfferDeadline {
+        /// Its id.
+        offer: OfferId,
+    },
+    /// A filter on inverse offers expires.
+    InverseFilterEnd {
+        /// The agent that the inverse offers refer to.
+        agent: AgentId,
+    },
+    /// The deadline for frameworks to move their tasks off a draining agent has passed.
+    DrainDeadline {
+        /// The agent's link.
+        link: LinkId,
+    },
+    /// The rate limit allows the next agent to be marked unreachable.
+    NextRemoval,
     /// Ping an agent, or mark it unreachable if it did not answer the last pings.
     Ping {
         /// The agent.
@@ -109,7 +144,7 @@ pub enum Timer {
         /// The link that was closed.
         link: LinkId,
     },
-    /// Forget agents that have been unreachable for too long.
+    /// Forget agents that have been unreachable or gone for too long.
     ForgetUnreachable,
     /// The re-registration time-out for agents admitted by an earlier leader has expired.
     RecoveryDeadline,

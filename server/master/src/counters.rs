@@ -1,9 +1,14 @@
 //! Counters of the master, named as in `/metrics/snapshot`.
 
-use model::TaskState;
+mod details;
 
-/// Counters that only grow and start at 0 with each leadership.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+use model::{FrameworkId, TaskState};
+
+pub(crate) use details::Counted;
+use details::Details;
+
+/// Monotonic counters, which restart at 0 whenever a leader is elected.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
 #[expect(missing_docs, reason = "each field is the metric master/<name> of Mesos")]
 pub struct Counters {
     pub tasks_finished: u64,
@@ -21,6 +26,7 @@ pub struct Counters {
     pub slave_removals_reason_registered: u64,
     pub slave_unreachable_scheduled: u64,
     pub slave_unreachable_completed: u64,
+    pub slave_unreachable_canceled: u64,
     pub recovery_slave_removals: u64,
     pub dropped_messages: u64,
     pub valid_status_updates: u64,
@@ -44,12 +50,15 @@ pub struct Counters {
     pub messages_register_slave: u64,
     pub messages_reregister_slave: u64,
     pub messages_status_update: u64,
+    pub messages_reconcile_operations: u64,
+    pub messages_operation_status_update_acknowledgement: u64,
     pub allocation_runs: u64,
+    pub(crate) details: Details,
 }
 
 impl Counters {
     /// Counts a task that has ended.
-    pub(crate) fn task_ended(&mut self, state: TaskState) {
+    pub(crate) fn task_ended(&mut self, framework: &FrameworkId, state: TaskState) {
         let counter = match state {
             TaskState::Finished => &mut self.tasks_finished,
             TaskState::Failed => &mut self.tasks_failed,
@@ -67,5 +76,6 @@ impl Counters {
             | TaskState::Unknown => return,
         };
         *counter += 1;
+        self.details.add(framework, Counted::Ended(state), 1);
     }
 }

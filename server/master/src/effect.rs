@@ -8,6 +8,8 @@ use wire::mesos::v1::OperationStatus;
 use wire::mesos::v1::scheduler::Event;
 
 use crate::command::{LinkId, StreamId, Timer};
+use crate::subscribers::Change;
+use crate::switches::InvalidSwitch;
 
 /// One action for the driver. The effects of one list are performed in order; whatever follows an
 /// [`Effect::Persist`] waits until that write is durable.
@@ -29,7 +31,14 @@ pub enum Effect {
         /// The event.
         event: Arc<Event>,
     },
-    /// Close a framework's stream after everything already sent to it.
+    /// Send a change to subscribers of the operator API.
+    Publish {
+        /// The subscribers' streams.
+        streams: Arc<Vec<StreamId>>,
+        /// The change.
+        change: Arc<Change>,
+    },
+    /// Close an event stream once its queued events have been delivered.
     CloseStream {
         /// The stream.
         stream: StreamId,
@@ -41,7 +50,7 @@ pub enum Effect {
         /// The frame.
         frame: Box<MasterFrame>,
     },
-    /// Close an agent's connection after everything already sent on it.
+    /// Close an agent's connection once its queued frames have been sent.
     CloseLink {
         /// The link.
         link: LinkId,
@@ -68,7 +77,7 @@ pub enum Reply {
     Refused(Refusal),
 }
 
-/// Why a call is refused. The texts are those of Mesos.
+/// Why a call is refused. The messages match those of Mesos.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
     /// The framework is unknown.
@@ -80,7 +89,7 @@ pub enum Refusal {
     /// The `Mesos-Stream-Id` header is missing.
     #[error("All non-subscribe calls should include the 'Mesos-Stream-Id' header")]
     NoStream,
-    /// The header names another stream.
+    /// The `Mesos-Stream-Id` header does not match the framework's current stream.
     #[error(
         "The stream ID '{stream}' included in this request didn't match the stream ID currently \
          associated with framework ID {framework}"
@@ -91,12 +100,15 @@ pub enum Refusal {
         /// Framework that made the call.
         framework: FrameworkId,
     },
-    /// The framework cannot be changed in this way.
+    /// The requested framework update is not allowed.
     #[error("{0}")]
     Invalid(String),
     /// The operator named an unknown framework.
     #[error("No framework found with specified ID")]
     NoSuchFramework,
+    /// The change that an operator requested is invalid.
+    #[error("{0}")]
+    Switch(InvalidSwitch),
     /// Mesos has this call, but it is not implemented here.
     #[error("{0} is not implemented")]
     NotImplemented(&'static str),

@@ -27,6 +27,8 @@ pub(crate) struct Cluster {
     requests: u64,
     /// Records stored so far.
     pub(crate) records: BTreeMap<String, Bytes>,
+    /// Changes sent to subscribers so far.
+    pub(crate) published: Vec<Arc<crate::Change>>,
 }
 
 pub(crate) fn config(id: &str) -> Config {
@@ -103,6 +105,7 @@ impl Cluster {
             streams: 0,
             requests: 0,
             records: BTreeMap::new(),
+            published: Vec::new(),
         }
     }
 
@@ -127,7 +130,7 @@ impl Cluster {
         *self = Self::over(Master::new(config, now, wall(now)), now);
     }
 
-    /// Registers an agent at 10.0.0.21. Ports count from 5051, links from 0.
+    /// Registers an agent at 10.0.0.21. Successive agents get ports starting at 5051 and link ids starting at 0.
     pub(crate) fn agent(mut self, total: &str) -> Self {
         self.register(total);
         self
@@ -222,7 +225,7 @@ impl Cluster {
         offers.next().unwrap_or_else(|| panic!("no offer of {agent}")).id.clone()
     }
 
-    /// Makes a call of `m-0000` on its current stream.
+    /// Sends a call as framework `m-0000`, using its current stream.
     pub(crate) fn call(&mut self, call: Call) -> Vec<Effect> {
         let id = FrameworkId::from("m-0000");
         let stream = self.master.frameworks.get(&id).and_then(|f| f.stream().cloned());
@@ -238,7 +241,7 @@ impl Cluster {
         call.framework_id = Some(pb::FrameworkId { value: framework.into() });
         let request = RequestId(self.requests);
         self.requests += 1;
-        self.apply(Command::Call { request, stream, call: Box::new(call) })
+        self.apply(Command::Call { request, stream, call: Box::new(call), allowed_users: None })
     }
 
     pub(crate) fn accept(&mut self, offers: &[OfferId], tasks: &[TaskInfo]) -> Vec<Effect> {
@@ -267,7 +270,7 @@ impl Cluster {
         self
     }
 
-    /// Has the agent report a state, with uuid number `n`.
+    /// Sends a status update from the agent, with a uuid derived from `n`.
     pub(crate) fn update(&mut self, agent: &str, id: &str, state: TaskState, n: u8) -> Vec<Effect> {
         let link = self.master.agents.get(&agent.into()).unwrap().link.unwrap();
         let status = TaskStatus {
@@ -312,6 +315,9 @@ impl Cluster {
                         Some(value) => self.records.insert(path.clone(), value.clone()),
                         None => self.records.remove(path),
                     };
+                }
+                if let Effect::Publish { change, .. } = &effect {
+                    self.published.push(Arc::clone(change));
                 }
                 all.push(effect);
             }
@@ -379,6 +385,7 @@ pub(crate) fn events(effects: &[Effect]) -> Vec<&Event> {
             Effect::SendEvent { event, .. } => Some(event.as_ref()),
             Effect::Persist(_)
             | Effect::Reply { .. }
+            | Effect::Publish { .. }
             | Effect::CloseStream { .. }
             | Effect::SendFrame { .. }
             | Effect::CloseLink { .. }
@@ -421,6 +428,7 @@ pub(crate) fn frames(effects: &[Effect]) -> Vec<&master_frame::Body> {
             Effect::SendFrame { frame, .. } => frame.body.as_ref(),
             Effect::Persist(_)
             | Effect::Reply { .. }
+            | Effect::Publish { .. }
             | Effect::CloseStream { .. }
             | Effect::SendEvent { .. }
             | Effect::CloseLink { .. }
@@ -429,7 +437,7 @@ pub(crate) fn frames(effects: &[Effect]) -> Vec<&master_frame::Body> {
         .collect()
 }
 
-/// The only reply.
+/// Returns the single reply among `effects`.
 pub(crate) fn reply(effects: &[Effect]) -> Reply {
     effects
         .iter()
@@ -437,6 +445,7 @@ pub(crate) fn reply(effects: &[Effect]) -> Reply {
             Effect::Reply { reply, .. } => Some(reply.clone()),
             Effect::Persist(_)
             | Effect::SendFrame { .. }
+            | Effect::Publish { .. }
             | Effect::CloseStream { .. }
             | Effect::SendEvent { .. }
             | Effect::CloseLink { .. }

@@ -1,6 +1,7 @@
 //! Frameworks: subscription, failover and removal.
 
 mod constraints;
+mod offer_filters;
 mod subscribe;
 mod teardown;
 #[cfg(test)]
@@ -13,8 +14,8 @@ use std::time::Duration;
 
 use imbl::{OrdMap, OrdSet, Vector};
 use model::{FrameworkId, Instant, OfferId, Role, TaskId, Timestamp};
-use wire::mesos::PROGRESS_LABEL;
 use wire::mesos::v1::{FrameworkInfo, framework_info::capability};
+use wire::mesos::{MOVES_TASKS_LABEL, PROGRESS_LABEL};
 
 use crate::command::StreamId;
 use crate::convert::{Form, ReservedBy};
@@ -22,6 +23,7 @@ use crate::record::FrameworkRecord;
 use crate::tasks::Task;
 
 pub use constraints::{InvalidConstraints, OfferConstraints};
+pub(crate) use offer_filters::minimums_of;
 pub use unreachable::UnreachableTasks;
 
 /// Whether and how a framework is connected.
@@ -31,7 +33,7 @@ pub enum Connection {
     Subscribed(StreamId),
     /// Disconnected since this time.
     Disconnected(Instant),
-    /// Recovered from records or from an agent at this time, and not subscribed since.
+    /// Recovered at this time from a stored record or an agent's report, and not resubscribed since.
     Recovered(Instant),
 }
 
@@ -39,15 +41,15 @@ pub enum Connection {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a capability in Mesos")]
 pub struct Capabilities {
-    /// It understands the states that replace TASK_LOST.
+    /// The framework understands the task states that replace TASK_LOST.
     pub partition_aware: bool,
-    /// It uses a list of roles.
+    /// The framework uses the `roles` list instead of a single role.
     pub multi_role: bool,
     /// It wants to receive TASK_KILLING.
     pub task_killing_state: bool,
     /// It accepts offers of agents with GPUs.
     pub gpu_resources: bool,
-    /// It understands stacked reservations.
+    /// It supports hierarchical reservation refinement.
     pub reservation_refinement: bool,
 }
 
@@ -82,7 +84,7 @@ pub struct Framework {
     pub connection: Connection,
     /// When it first subscribed.
     pub registered_at: Timestamp,
-    /// When it last subscribed again.
+    /// When the framework last resubscribed.
     pub reregistered_at: Option<Timestamp>,
     /// When it was removed or last disconnected.
     pub unregistered_at: Option<Timestamp>,
@@ -124,10 +126,19 @@ impl Framework {
         roles_of(&self.info)
     }
 
-    /// Whether a label asks for updates on the progress of task launches.
+    /// Whether the framework has the label that opts in to launch progress updates.
     pub(crate) fn wants_progress(&self) -> bool {
+        self.has_label(PROGRESS_LABEL)
+    }
+
+    /// Whether the framework has the label declaring that it moves its own tasks off draining agents.
+    pub fn moves_tasks(&self) -> bool {
+        self.has_label(MOVES_TASKS_LABEL)
+    }
+
+    fn has_label(&self, key: &str) -> bool {
         let mut labels = self.info.labels.iter().flat_map(|labels| &labels.labels);
-        labels.any(|label| label.key == PROGRESS_LABEL && label.value() == "true")
+        labels.any(|label| label.key == key && label.value() == "true")
     }
 
     /// Returns its stream while it is connected.
@@ -143,7 +154,7 @@ impl Framework {
         self.stream().is_some()
     }
 
-    /// Whether it is known only from records or agents.
+    /// Whether the framework was recovered from a record or an agent's report, and has not resubscribed yet.
     pub const fn is_recovered(&self) -> bool {
         matches!(self.connection, Connection::Recovered(_))
     }
@@ -166,7 +177,7 @@ impl Framework {
         }
     }
 
-    /// Adds a task that has ended to the history, which keeps the latest `limit`.
+    /// Adds a finished task to the history, keeping only the latest `limit` tasks.
     pub(crate) fn complete(&mut self, mut task: Arc<Task>, limit: usize) {
         if task.pending.is_some() {
             Arc::make_mut(&mut task).pending = None; // Its `data` may be large.
@@ -188,7 +199,7 @@ impl Framework {
 }
 
 /// Returns the roles named in a `FrameworkInfo`.
-pub(crate) fn roles_of(info: &FrameworkInfo) -> Vec<Role> {
+pub fn roles_of(info: &FrameworkInfo) -> Vec<Role> {
     if Capabilities::of(info).multi_role {
         return info.roles.iter().map(|role| Role::from(role.as_str())).collect();
     }
@@ -200,7 +211,7 @@ pub(crate) fn roles_of(info: &FrameworkInfo) -> Vec<Role> {
 pub(crate) struct Frameworks {
     pub(crate) known: OrdMap<FrameworkId, Arc<Framework>>,
     pub(crate) completed: Vector<Arc<Framework>>,
-    by_stream: BTreeMap<StreamId, FrameworkId>,
+    pub(crate) by_stream: BTreeMap<StreamId, FrameworkId>,
 }
 
 impl Frameworks {
@@ -219,6 +230,10 @@ impl Frameworks {
 
     pub(crate) fn task_mut(&mut self, framework: &FrameworkId, task: &TaskId) -> Option<&mut Task> {
         self.get_mut(framework)?.tasks.get_mut(task).map(Arc::make_mut)
+    }
+
+    pub(crate) fn moves_tasks(&self, id: &FrameworkId) -> bool {
+        self.get(id).is_some_and(|framework| framework.moves_tasks())
     }
 
     pub(crate) fn is_completed(&self, id: &FrameworkId) -> bool {

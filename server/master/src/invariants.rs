@@ -1,5 +1,7 @@
 //! Checks the invariants listed in `lib.rs` after each of many random commands.
 
+mod subscriber;
+
 use std::collections::BTreeMap;
 
 use model::{Resources, TaskState};
@@ -8,16 +10,18 @@ use wire::mesos::v1 as pb;
 use wire::mesos::v1::scheduler::{Call, call};
 
 use crate::fixture::{Cluster, cluster, framework_info, resources, task, uuid};
-use crate::{Command, Effect, Reply, StreamId};
+use crate::switches::tests::{answer, drain, moves_tasks, no_schedule, node, schedule, weights};
+use crate::{Command, Effect, Machine, Reply, StreamId, Switch};
 
-/// Resources of every agent. Every second framework has a role that may use the reserved ones.
+/// Each agent's total resources. Half of the frameworks have the role that may use the reserved resources.
 const TOTAL: &str = "cpus:4;cpus(web):2;mem:100;ports:[1-40];ports(web):[41-50]";
 
 /// Returns the info of framework `m-000n`.
 fn framework(id: &str) -> pb::FrameworkInfo {
     let role = if id.ends_with(['0', '2', '4', '6', '8']) { "web/front" } else { "*" };
+    let labels = id.ends_with(['0', '3']).then(moves_tasks);
     let id = Some(pb::FrameworkId { value: id.to_owned() });
-    pb::FrameworkInfo { id, role: Some(role.to_owned()), ..framework_info("F") }
+    pb::FrameworkInfo { id, labels, role: Some(role.to_owned()), ..framework_info("F") }
 }
 
 #[derive(Debug, Clone)]
@@ -37,6 +41,9 @@ enum Step {
     Revive,
     Wait(u64),
     FailOver,
+    /// An operator action: its kind, and the agent or amount.
+    Operate(u8, u8),
+    Answer(usize),
 }
 
 fn steps() -> impl Strategy<Value = Vec<Step>> {
@@ -56,6 +63,8 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
         1 => Just(Step::Revive),
         2 => (0u64..25).prop_map(Step::Wait),
         1 => Just(Step::FailOver),
+        4 => (0u8..11, 0u8..20).prop_map(|(kind, n)| Step::Operate(kind, n)),
+        1 => any.prop_map(Step::Answer),
     ];
     prop::collection::vec(step, 1..60)
 }
@@ -131,6 +140,8 @@ impl Play {
             }
             Step::Update(n, state) => self.update(n, state),
             Step::Acknowledge(n) => self.acknowledge(n),
+            Step::Operate(kind, n) => self.operate(kind, n),
+            Step::Answer(n) => self.answer(n),
             Step::Teardown => {
                 let r#type = Some(call::Type::Teardown.into());
                 self.by_framework("m-0000", Call { r#type, ..Call::default() });
@@ -144,7 +155,9 @@ impl Play {
             }
             Step::FailOver => {
                 let old = std::mem::replace(&mut self.cluster, cluster());
+                let switches = old.master.switches.clone();
                 self.cluster = old.fail_over();
+                assert_eq!(self.cluster.master.switches, switches);
             }
         }
     }
@@ -174,6 +187,34 @@ impl Play {
             format!("{} {} {tasks:?}", framework.id, framework.info.name)
         });
         agents.chain(frameworks).collect()
+    }
+
+    fn operate(&mut self, kind: u8, n: u8) {
+        let recovered = self.cluster.master.agents.recovered.keys().map(ToString::to_string);
+        let known: Vec<_> = recovered.chain(self.agents()).chain(self.away()).collect();
+        let agent = pick(&known, n.into()).unwrap_or_else(|| "nobody".to_owned());
+        self.cluster.operate(match kind {
+            0 => weights(&[("web", f64::from(n))]),
+            1 => Switch::MarkGone(agent.into()),
+            2 => Switch::Deactivate(agent.into()),
+            3 if n.is_multiple_of(2) => Switch::CancelDrain(agent.into()),
+            3 => Switch::Reactivate(agent.into()),
+            4 | 5 => drain(&agent, Some(n.into()), kind == 5),
+            6 | 7 => schedule(vec![node()], n.into()),
+            8 => no_schedule(),
+            9 => Switch::MachinesDown(vec![node()]),
+            _ => Switch::MachinesUp(vec![node()]),
+        });
+        // An agent that is shut down gives up its tasks and its id.
+        let agents = &self.cluster.master.agents;
+        self.held.retain(|id, _| agents.description(&id.as_str().into()).is_some());
+    }
+
+    fn answer(&mut self, n: usize) {
+        let offers: Vec<_> = self.cluster.master.notices.offers.values().cloned().collect();
+        if let Some(offer) = pick(&offers, n) {
+            self.by_framework(offer.framework.as_str(), answer(&offer.message, n % 2 == 1));
+        }
     }
 
     fn come_back(&mut self, n: usize, lost: usize) {
@@ -255,7 +296,37 @@ impl Play {
         }
     }
 
+    fn check_switches(&self) {
+        let state = self.cluster.master.snapshot();
+        let (switches, maintenance) = (&state.switches, &state.switches.maintenance);
+        let is_draining = |id: &model::AgentId| switches.drain(id).is_some_and(|d| !d.is_drained);
+        for id in switches.deactivated.keys() {
+            assert!(self.cluster.master.agents.description(id).is_some(), "{id} is unknown");
+        }
+        for (id, agent) in &state.agents {
+            assert!(!state.gone_agents.contains_key(id));
+            assert!(!maintenance.down().contains(&Machine::of(&agent.description)));
+            assert!(agent.offers.is_empty() || !switches.is_deactivated(id));
+            let is_done = agent.is_connected() && agent.tasks.is_empty();
+            assert!(!(is_done && is_draining(id)), "the drain of {id} did not end");
+        }
+        let mut asked = BTreeMap::new();
+        for offer in state.inverse_offers.values() {
+            assert!(state.frameworks.get(&offer.framework).unwrap().is_connected());
+            let window =
+                state.agents.get(&offer.agent).and_then(|a| maintenance.window_of(&a.description));
+            assert!(is_draining(&offer.agent) || window == Some(offer.message.unavailability));
+            assert!(asked.insert((&offer.agent, &offer.framework), offer).is_none());
+        }
+        for mover in state.frameworks.values().filter(|f| f.is_connected() && f.moves_tasks()) {
+            for id in switches.deactivated.keys() {
+                assert!(!is_draining(id) || asked.contains_key(&(id, &mover.id)), "{id}");
+            }
+        }
+    }
+
     fn check(&self) {
+        self.check_switches();
         let master = &self.cluster.master;
         let sum = |all: &mut dyn Iterator<Item = &Resources>| {
             all.fold(Resources::new(), |sum, more| sum.checked_add(more).expect("ports overlap"))
@@ -328,6 +399,16 @@ proptest! {
         for step in &steps {
             play.step(step);
             play.check();
+        }
+    }
+
+    #[test]
+    fn the_cached_state_equals_the_plain_rendering(steps in steps(), stride in 1..5_usize) {
+        let mut play = Play { cluster: cluster(), held: BTreeMap::new(), launched: 0 };
+        let mut cache = crate::view::Cache::default();
+        for steps in steps.chunks(stride) {
+            steps.iter().for_each(|step| play.step(step));
+            crate::view::cache::tests::assert_same_as_plain(&mut cache, &play.cluster.master.snapshot());
         }
     }
 

@@ -1,12 +1,12 @@
 //! The master's state, and its entry point for commands.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use allocator::Allocator;
 use imbl::OrdMap;
-use model::{Instant, OfferId, RequestId, Timestamp};
+use model::{AgentId, FrameworkId, Instant, OfferId, RequestId, Timestamp};
 use runtime::{Core, Now, Output};
-use tracing::trace;
 use wire::link::{MasterFrame, master_frame};
 use wire::mesos::v1::scheduler::Event;
 
@@ -18,8 +18,9 @@ use crate::effect::{Effect, Refusal, Reply};
 use crate::frameworks::Frameworks;
 use crate::offers::Offer;
 use crate::snapshot::Snapshot;
+use crate::switches::{Notices, Switches};
 
-/// Number of ids of each kind minted by this leadership.
+/// How many ids of each kind this leader has generated.
 #[derive(Debug, Default)]
 pub(crate) struct Minted {
     pub(crate) agents: u64,
@@ -28,24 +29,30 @@ pub(crate) struct Minted {
     pub(crate) launches: u64,
 }
 
-/// The Mesos master during one leadership.
+/// The Mesos master's state for one term as leader.
 #[derive(Debug)]
 pub struct Master {
     pub(crate) config: Arc<Config>,
     /// Time of the command being applied.
     pub(crate) now: Instant,
-    /// The corresponding wall-clock time, for display.
+    /// The wall-clock time that corresponds to `now`, for display.
     pub(crate) wall: Timestamp,
     /// Effects that the current command has produced so far.
     pub(crate) effects: Vec<Effect>,
+    /// Event streams of the operator API, oldest first.
+    pub(crate) subscribers: Arc<Vec<StreamId>>,
     pub(crate) agents: Agents,
     pub(crate) frameworks: Frameworks,
     pub(crate) offers: OrdMap<OfferId, Arc<Offer>>,
+    pub(crate) switches: Switches,
+    pub(crate) notices: Notices,
+    /// Agents whose drain or inverse offers the current command may have affected.
+    pub(crate) to_review: BTreeSet<AgentId>,
     pub(crate) allocator: Allocator,
     pub(crate) counters: Counters,
     pub(crate) minted: Minted,
     pub(crate) elected_at: Timestamp,
-    /// Whether the log is out of room, so that nothing can be stored.
+    /// Whether the replicated log is out of disk space, so that nothing can be stored.
     pub(crate) is_storage_full: bool,
     is_allocation_armed: bool,
     filters_end_armed: Option<Instant>,
@@ -60,17 +67,27 @@ impl Core for Master {
 
     fn handle(&mut self, now: Now, command: Command) -> Vec<Effect> {
         (self.now, self.wall) = (now.instant, now.wall);
-        trace!(?command, "applying");
         match command {
             Command::AgentFrame { link, frame } => self.agent_frame(link, *frame),
             Command::LinkClosed { link } => self.link_closed(link),
             Command::Subscribe { stream, subscribe } => self.subscribe(stream, *subscribe),
-            Command::Call { request, stream, call } => self.call(request, stream.as_ref(), *call),
-            Command::StreamClosed { stream } => self.stream_closed(&stream),
+            Command::Call { request, stream, call, allowed_users } => {
+                self.call(request, stream.as_ref(), *call, allowed_users.as_ref());
+            }
+            Command::AddSubscriber { stream } => self.add_subscriber(stream),
+            Command::StreamClosed { stream } => {
+                self.remove_subscriber(&stream);
+                self.stream_closed(&stream);
+            }
             Command::Teardown { request, framework } => self.operator_teardown(request, &framework),
-            Command::Storage { is_full } => self.is_storage_full = is_full,
+            Command::Operate { request, switch } => self.switch(request, switch),
+            Command::Storage { is_full } => {
+                self.is_storage_full = is_full;
+                self.review_all_later();
+            }
             Command::Timer(timer) => self.timer(timer),
         }
+        self.review_agents();
         std::mem::take(&mut self.effects)
     }
 
@@ -79,6 +96,7 @@ impl Core for Master {
         if self.allocator.is_due() && !self.is_allocation_armed {
             self.allocate();
         }
+        self.sample_shares();
         self.arm_allocation();
         std::mem::take(&mut self.effects)
     }
@@ -104,25 +122,32 @@ impl Core for Master {
 impl Master {
     /// Creates a master without agents and frameworks, elected at `wall`.
     pub fn new(config: Config, now: Instant, wall: Timestamp) -> Self {
-        Self {
+        let weights = config.weights.clone().into_iter().collect();
+        let mut master = Self {
             allocator: Allocator::new(config.allocator.clone()),
             config: Arc::new(config),
             now,
             wall,
             effects: Vec::new(),
+            subscribers: Arc::default(),
             agents: Agents::default(),
             frameworks: Frameworks::default(),
             offers: OrdMap::new(),
+            switches: Switches::default(),
+            notices: Notices::default(),
+            to_review: BTreeSet::new(),
             counters: Counters::default(),
             minted: Minted::default(),
             elected_at: wall,
             is_storage_full: false,
             is_allocation_armed: false,
             filters_end_armed: None,
-        }
+        };
+        master.set_weights(weights);
+        master
     }
 
-    /// Applies one command outside a batch, and returns the effects to perform. Offers follow with a timer.
+    /// Applies one command outside a batch, and returns the effects to perform. Any offers are made later, by a timer.
     ///
     /// `now` is monotonic and used for time-outs; `wall` is the corresponding wall-clock time, for display.
     /// Deterministic: equal state, times and command give equal state and effects.
@@ -147,6 +172,10 @@ impl Master {
                     self.allocate();
                 }
             }
+            Timer::OfferDeadline { offer } => self.offer_deadline(&offer),
+            Timer::InverseFilterEnd { agent } => self.review_later(&agent),
+            Timer::DrainDeadline { link } => self.drain_deadline(link),
+            Timer::NextRemoval => self.removal_due(),
             Timer::Ping { agent, link } => self.ping_due(&agent, link),
             Timer::AgentDeadline { agent, link } => self.agent_deadline(&agent, link),
             Timer::ForgetUnreachable => self.forgetting_due(),
@@ -162,13 +191,20 @@ impl Master {
         Snapshot {
             config: Arc::clone(&self.config),
             elected_at: self.elected_at,
+            subscribers: self.subscribers.len(),
             agents: self.agents.registered.clone(),
             recovered_agents: self.agents.recovered.clone(),
             unreachable_agents: self.agents.unreachable.clone(),
+            gone_agents: self.agents.gone.clone(),
             frameworks: self.frameworks.known.clone(),
             completed_frameworks: self.frameworks.completed.clone(),
             offers: self.offers.clone(),
-            counters: self.counters,
+            inverse_offers: self.notices.offers.clone(),
+            inverse_offer_answers: self.notices.answers.clone(),
+            switches: self.switches.clone(),
+            counters: self.counters.clone(),
+            hidden_roles: Vec::new(),
+            hides_flags: false,
         }
     }
 
@@ -200,7 +236,15 @@ impl Master {
     }
 
     pub(crate) fn send_event(&mut self, stream: &StreamId, event: Event) {
+        self.count_event(stream, &event);
         self.effects.push(Effect::SendEvent { stream: stream.clone(), event: Arc::new(event) });
+    }
+
+    /// Sends an event to a framework, if it is connected.
+    pub(crate) fn send_event_to(&mut self, framework: &FrameworkId, event: Event) {
+        if let Some(stream) = self.frameworks.get(framework).and_then(|f| f.stream().cloned()) {
+            self.send_event(&stream, event);
+        }
     }
 
     pub(crate) fn send_frame(&mut self, link: LinkId, body: master_frame::Body) {

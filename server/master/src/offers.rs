@@ -1,6 +1,8 @@
-//! Offers: made by the allocator, and outstanding until answered, rescinded, or the agent or framework is lost.
+//! Resource offers. The allocator creates an offer, which stays outstanding until it is answered or rescinded, or its
+//! agent or framework is lost.
 //!
-//! An offer is in `Master::offers` and in the sets of its framework and its agent, or in none of them.
+//! Each offer is listed in three places: `Master::offers`, `Framework::offers` and `Agent::offers`. It is always in all
+//! three or in none.
 
 mod accept;
 mod allocate;
@@ -14,6 +16,9 @@ use allocator::Share;
 
 use crate::master::Master;
 use crate::update::events;
+
+pub(crate) use self::allocate::message as offer_message;
+pub(crate) use self::decline::refusal_of;
 
 /// All free resources of one agent, offered to one framework in one role.
 #[derive(Debug, Clone, PartialEq)]
@@ -64,10 +69,15 @@ impl Master {
     pub(crate) fn rescind(&mut self, id: &OfferId) {
         let Some(offer) = self.offers.get(id).cloned() else { return };
         self.drop_offer(id);
-        let stream = self.frameworks.get(&offer.framework).and_then(|f| f.stream().cloned());
-        if let Some(stream) = stream {
-            self.send_event(&stream, events::rescind(id));
-        }
+        self.send_event_to(&offer.framework, events::rescind(id));
+    }
+
+    /// Rescinds an offer that was not answered in time. Other frameworks get the first chance at its resources.
+    pub(crate) fn offer_deadline(&mut self, id: &OfferId) {
+        let Some(offer) = self.take_offer(id) else { return self.inverse_offer_deadline(id) };
+        let refuse = Some(self.config.allocator.interval);
+        self.allocator.release(self.now, &offer.share(), &offer.agent, &offer.resources, refuse);
+        self.send_event_to(&offer.framework, events::rescind(id));
     }
 
     /// Rescinds every offer of an agent.
@@ -80,6 +90,7 @@ impl Master {
 
     /// Drops every offer of a framework that has lost its stream, without sending RESCIND.
     pub(crate) fn drop_frameworks_offers(&mut self, id: &FrameworkId) {
+        self.drop_inverse_offers(id);
         let framework = self.frameworks.get(id);
         let offers = framework.map(|framework| framework.offers.clone()).unwrap_or_default();
         for offer in &offers {

@@ -7,7 +7,8 @@ use wire::mesos::v1::{OperationState, OperationStatus};
 use crate::master::Master;
 
 impl Master {
-    /// Returns the states of the given operations, which depend on the state of their agents alone.
+    /// Handles RECONCILE_OPERATIONS. No operation is ever known, so each reported state depends only on the agent's
+    /// state.
     pub(crate) fn reconcile_operations(
         &self,
         call: &call::ReconcileOperations,
@@ -29,7 +30,7 @@ impl Master {
             OperationState::OperationRecovering
         } else if self.agents.unreachable.contains_key(&agent) {
             OperationState::OperationUnreachable
-        } else if self.agents.gone.contains(&agent) {
+        } else if self.agents.gone.contains_key(&agent) {
             OperationState::OperationGoneByOperator
         } else {
             OperationState::OperationUnknown

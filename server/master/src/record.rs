@@ -1,7 +1,9 @@
-//! Durable records: one for each agent and each framework.
+//! Durable records: one per agent, one per framework, and the operator settings (switches).
 //!
 //! Values are a versioned enum, encoded with postcard. A new format is a new variant, and old ones stay
 //! readable.
+
+mod switches;
 
 use bytes::Bytes;
 use model::{AgentId, FrameworkId, RecordWrite, Timestamp};
@@ -10,19 +12,23 @@ use serde::{Deserialize, Serialize};
 use wire::link::AgentDescription;
 use wire::mesos::v1::FrameworkInfo;
 
-/// Prefix of all records of the master.
-pub const PREFIX: &str = "/master";
+use crate::switches::InvalidSwitch;
+
+pub use self::switches::SwitchRecord;
+
+/// The folders that hold the records of the master.
+pub const PREFIXES: [&str; 2] = ["/master", switches::PREFIX];
 const AGENTS: &str = "/master/agents/";
 const FRAMEWORKS: &str = "/master/frameworks/";
 
-/// Whether an admitted agent may be connected.
+/// An agent's state in the registry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Admission {
-    /// It may be connected.
+    /// The agent is a member of the cluster, though it may be disconnected.
     Admitted,
-    /// It was marked unreachable at this time and may come back.
+    /// The agent was marked unreachable at this time and may come back.
     Unreachable(Timestamp),
-    /// An operator declared at this time that it will not come back.
+    /// An operator marked the agent as permanently gone at this time.
     Gone(Timestamp),
 }
 
@@ -37,7 +43,7 @@ pub struct AgentRecord {
     pub nonce: Bytes,
     /// When it was admitted.
     pub admitted_at: Timestamp,
-    /// Whether it may be connected.
+    /// Whether the agent is admitted, unreachable or gone.
     pub admission: Admission,
 }
 
@@ -48,7 +54,7 @@ pub struct FrameworkRecord {
     pub id: FrameworkId,
     /// `FrameworkInfo` that it last sent.
     pub info: FrameworkInfo,
-    /// Epoch of the leadership under which it last subscribed.
+    /// The epoch of the leader that the framework last subscribed to.
     pub epoch: u64,
     /// When it first subscribed.
     pub registered_at: Timestamp,
@@ -76,8 +82,8 @@ pub enum UnreadableRecord {
         #[source]
         source: postcard::Error,
     },
-    /// The message inside the value is damaged.
-    #[error("record `{path}` contains a message that cannot be decoded")]
+    /// The protobuf message inside the record cannot be decoded.
+    #[error("record `{path}` contains a malformed protobuf message")]
     Message {
         /// Path of the record.
         path: String,
@@ -85,8 +91,11 @@ pub enum UnreadableRecord {
         #[source]
         source: prost::DecodeError,
     },
+    /// The maintenance schedule breaks a rule.
+    #[error("the stored maintenance schedule is invalid")]
+    Schedule(#[source] InvalidSwitch),
     /// The path does not belong to a record of the master.
-    #[error("`{0}` is not a record of the master")]
+    #[error("`{0}` is not the path of a master record")]
     Path(String),
 }
 
@@ -97,6 +106,8 @@ pub enum Record {
     Agent(Box<AgentRecord>),
     /// Record of a framework.
     Framework(Box<FrameworkRecord>),
+    /// Record of an operator setting.
+    Switch(SwitchRecord),
 }
 
 impl Record {
@@ -122,7 +133,7 @@ impl Record {
             let record = FrameworkRecord { id: FrameworkId::new(id), info, epoch, registered_at };
             return Ok(Self::Framework(Box::new(record)));
         }
-        Err(UnreadableRecord::Path(path.to_owned()))
+        SwitchRecord::read(path, value).map(Self::Switch)
     }
 }
 
@@ -209,7 +220,8 @@ mod tests {
 
     #[test]
     fn a_record_written_by_the_first_version_is_readable() {
-        // Variant 0; a message with version "1.11.0" (field 3); nonce; times in zigzag encoding; `Admitted`.
+        // The fields are: format variant 0, a protobuf description with version "1.11.0" (field 3), the nonce, the
+        // zigzag-encoded time, and `Admitted`.
         let mut bytes = vec![0];
         let description = agent().description.encode_to_vec();
         bytes.push(u8::try_from(description.len()).unwrap());

@@ -1,4 +1,4 @@
-//! Recovery of the master from the records of earlier leaderships.
+//! Recovers the master's state from the records that earlier leaders stored.
 
 use model::{Instant, Timestamp};
 use tracing::info;
@@ -6,7 +6,7 @@ use tracing::info;
 use crate::config::Config;
 use crate::effect::Effect;
 use crate::master::Master;
-use crate::record::{Record, UnreadableRecord};
+use crate::record::{Record, SwitchRecord, UnreadableRecord};
 
 /// A master recovered from its records.
 #[derive(Debug)]
@@ -18,13 +18,13 @@ pub struct Recovery {
 }
 
 impl Master {
-    /// Creates a master at `now` from the records below [`crate::record::PREFIX`].
+    /// Creates a master at `now` from the records below [`crate::record::PREFIXES`].
     ///
-    /// The time-outs for frameworks and agents to come back start now. Until an agent has re-registered,
-    /// its tasks are unknown and reconciliation does not answer for them.
+    /// The reconnect time-outs for frameworks and agents start now. Until an agent has re-registered, its tasks are
+    /// unknown and reconciliation requests for them get no reply.
     ///
     /// # Errors
-    /// When a record cannot be read, since leading without it could lose tasks.
+    /// When a record cannot be read, since becoming leader without it could lose tasks.
     pub fn recover<'a>(
         config: Config,
         now: Instant,
@@ -35,9 +35,23 @@ impl Master {
         for (path, value) in records {
             match Record::read(path, value)? {
                 Record::Agent(record) => master.agents.recover(*record),
+                Record::Switch(SwitchRecord::Weights(weights)) => master.set_weights(weights),
+                Record::Switch(SwitchRecord::Maintenance(maintenance)) => {
+                    master.switches.maintenance = maintenance;
+                }
+                Record::Switch(SwitchRecord::Deactivated(id, drain)) => {
+                    master.switches.deactivated.insert(id, drain);
+                }
                 Record::Framework(record) => {
                     master.recover_framework(record.id, record.info, record.registered_at);
                 }
+            }
+        }
+        // Clean up stale deactivation records, which an older release leaves behind when it removes an agent.
+        let deactivated = master.switches.deactivated.clone();
+        for id in deactivated.keys() {
+            if master.agents.description(id).is_none() {
+                master.forget_deactivation(id);
             }
         }
         info!(

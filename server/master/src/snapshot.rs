@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use imbl::{OrdMap, Vector};
-use model::{AgentId, FrameworkId, OfferId, TaskId, Timestamp};
+use model::{AgentId, FrameworkId, OfferId, Role, TaskId, Timestamp};
+use wire::mesos::v1::{self as pb, FrameworkInfo};
 
 use crate::agents::{Agent, UnreachableAgent};
 use crate::config::Config;
@@ -11,7 +12,9 @@ use crate::counters::Counters;
 use crate::frameworks::Framework;
 use crate::offers::Offer;
 use crate::record::AgentRecord;
+use crate::switches::{InverseOffer, InverseOfferAnswer, Switches};
 use crate::tasks::Task;
+use crate::view::role_names;
 
 /// The master's state after a command.
 #[derive(Debug, Clone)]
@@ -20,20 +23,34 @@ pub struct Snapshot {
     pub config: Arc<Config>,
     /// When it was elected.
     pub elected_at: Timestamp,
+    /// Number of open event streams of the operator API.
+    pub subscribers: usize,
     /// Registered agents, connected or not.
     pub agents: OrdMap<AgentId, Arc<Agent>>,
-    /// Agents of an earlier leadership that have not re-registered yet.
+    /// Agents admitted by an earlier leader that have not re-registered yet.
     pub recovered_agents: OrdMap<AgentId, Arc<AgentRecord>>,
     /// Unreachable agents, which may come back.
     pub unreachable_agents: OrdMap<AgentId, Arc<UnreachableAgent>>,
+    /// Agents that an operator has marked gone, and when.
+    pub gone_agents: OrdMap<AgentId, Timestamp>,
     /// Frameworks that have not been removed.
     pub frameworks: OrdMap<FrameworkId, Arc<Framework>>,
     /// Frameworks that have been removed, oldest first.
     pub completed_frameworks: Vector<Arc<Framework>>,
     /// Outstanding offers.
     pub offers: OrdMap<OfferId, Arc<Offer>>,
-    /// Counters of the current leadership.
+    /// Outstanding inverse offers.
+    pub inverse_offers: OrdMap<OfferId, Arc<InverseOffer>>,
+    /// How frameworks have answered inverse offers; [`Self::maintenance_status`] lists them by machine.
+    pub inverse_offer_answers: OrdMap<(AgentId, FrameworkId), InverseOfferAnswer>,
+    /// Weights, deactivated and draining agents, and maintenance.
+    pub switches: Switches,
+    /// Counters since this master was elected.
     pub counters: Counters,
+    /// Roles to omit from role listings for this reader.
+    pub hidden_roles: Vec<String>,
+    /// Whether `/state` leaves out the flags for this reader.
+    pub hides_flags: bool,
 }
 
 impl Snapshot {
@@ -47,4 +64,50 @@ impl Snapshot {
     pub fn tasks(&self) -> impl Iterator<Item = &Arc<Task>> {
         self.frameworks.values().flat_map(|framework| framework.tasks.values())
     }
+
+    /// Hides the frameworks that `is_shown` rejects, with their tasks and offers.
+    pub fn retain_frameworks(&mut self, is_shown: impl Fn(&FrameworkInfo) -> bool) {
+        self.frameworks = kept(&self.frameworks, |_, framework| is_shown(&framework.info));
+        self.completed_frameworks =
+            self.completed_frameworks.iter().filter(|it| is_shown(&it.info)).cloned().collect();
+        let shown = &self.frameworks;
+        self.offers = kept(&self.offers, |_, offer| shown.contains_key(&offer.framework));
+        self.inverse_offers =
+            kept(&self.inverse_offers, |_, offer| shown.contains_key(&offer.framework));
+        self.inverse_offer_answers =
+            kept(&self.inverse_offer_answers, |key, _| shown.contains_key(&key.1));
+    }
+
+    /// Hides the tasks that `is_shown` rejects. Hidden tasks still count towards each agent's resource totals.
+    pub fn retain_tasks(&mut self, is_shown: impl Fn(&FrameworkInfo, &pb::Task) -> bool) {
+        let reduce = |whole: &Arc<Framework>| {
+            let is_shown = |task: &Task| is_shown(&whole.info, &task.description);
+            let mut part = Framework::clone(whole);
+            part.tasks = kept(&whole.tasks, |_, task| is_shown(task));
+            part.completed_tasks =
+                whole.completed_tasks.iter().filter(|task| is_shown(task)).cloned().collect();
+            for task in whole.unreachable_tasks.values().filter(|task| !is_shown(task)) {
+                part.unreachable_tasks.remove(&task.id);
+            }
+            Arc::new(part)
+        };
+        self.frameworks = self.frameworks.iter().map(|(id, it)| (id.clone(), reduce(it))).collect();
+        self.completed_frameworks = self.completed_frameworks.iter().map(reduce).collect();
+    }
+
+    /// Hides the roles that `is_shown` rejects, with their weights.
+    pub fn retain_roles(&mut self, is_shown: impl Fn(&str) -> bool) {
+        for role in role_names(self).into_iter().filter(|role| !is_shown(role)) {
+            self.switches.weights.remove(&Role::from(role.as_str()));
+            self.hidden_roles.push(role);
+        }
+    }
+}
+
+fn kept<K: Ord + Clone, V: Clone>(
+    all: &OrdMap<K, V>,
+    is_kept: impl Fn(&K, &V) -> bool,
+) -> OrdMap<K, V> {
+    let entries = all.iter().filter(|&(key, value)| is_kept(key, value));
+    entries.map(|(key, value)| (key.clone(), value.clone())).collect()
 }

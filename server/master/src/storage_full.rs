@@ -1,13 +1,13 @@
-//! What the master postpones while nothing can be stored.
+//! Postpones work that needs a durable write while the replicated log is out of disk space.
 //!
-//! A command that must be stored would hold up everything behind it until the log has room again: updates,
-//! acknowledgements, pings. So an agent whose admission must be stored is asked to come back later, and
-//! agents and frameworks that stay away for too long are removed later. Everything else continues, and an
-//! agent whose stored record is unchanged can re-register. The HTTP layer rejects external changes before
-//! they reach the core.
+//! A command that needs a write would block all later commands, including status updates, acknowledgements and pings,
+//! until space is available. To avoid that, an agent whose admission must be stored is asked to retry later, and the
+//! removal of timed-out agents and frameworks is postponed, as is the completion of drains. Everything else continues,
+//! and an agent whose stored record is unchanged can re-register. The HTTP layer rejects changes requested by clients
+//! before they reach the core.
 //!
-//! Marathon's core postpones nothing: the end of a task must be stored before it is acknowledged, and
-//! everything after it depends on that.
+//! Marathon's core, by contrast, postpones nothing. It must store that a task has ended before it acknowledges the
+//! status update, and all later work depends on that write.
 
 use std::time::Duration;
 
@@ -25,23 +25,29 @@ use crate::record::Admission;
 const LATER: Duration = Duration::from_secs(5);
 
 impl Master {
-    /// Whether the timer's work must wait for room in the log. If so, the timer is armed again.
+    /// Re-arms the timer if its work needs a write and storage is full. Returns whether the work was postponed.
     pub(crate) fn postpone_if_storage_full(&mut self, timer: &Timer) -> bool {
         let is_stored = match timer {
-            Timer::Allocate | Timer::FiltersEnd { .. } | Timer::Ping { .. } => false,
+            Timer::Allocate
+            | Timer::FiltersEnd { .. }
+            | Timer::OfferDeadline { .. }
+            | Timer::InverseFilterEnd { .. }
+            | Timer::DrainDeadline { .. }
+            | Timer::Ping { .. } => false,
             Timer::AgentDeadline { .. }
+            | Timer::NextRemoval
             | Timer::ForgetUnreachable
             | Timer::RecoveryDeadline
             | Timer::FailoverDeadline { .. } => true,
         };
-        let postpone_if_storage_full = is_stored && self.is_storage_full;
-        if postpone_if_storage_full {
+        let is_postponed = is_stored && self.is_storage_full;
+        if is_postponed {
             self.arm(self.now + LATER, timer.clone());
         }
-        postpone_if_storage_full
+        is_postponed
     }
 
-    /// Tells an agent to come back later if its admission must be stored and there is no room.
+    /// Tells an agent to retry later if its admission must be stored and storage is full.
     pub(crate) fn refuse_if_storage_full(
         &mut self,
         link: LinkId,
@@ -57,7 +63,7 @@ impl Master {
             agent_frame::Body::Reregister(reregister) => {
                 (AgentId::parse(&reregister.agent_id.value).ok(), &reregister.agent)
             }
-            // Parts are joined before they reach the core.
+            // Multi-part re-registrations are reassembled before they reach the core.
             agent_frame::Body::ReregisterPart(_)
             | agent_frame::Body::UpdateStatus(_)
             | agent_frame::Body::Pong(_) => return false,
@@ -71,7 +77,7 @@ impl Master {
         );
         let refused = Refused {
             reason: Some(refused::Reason::Busy.into()),
-            message: "the master has no room to store anything".to_owned(),
+            message: "the master has no disk space to store the registration".to_owned(),
             retry_after_ms: Some(u64::try_from(LATER.as_millis()).unwrap_or(u64::MAX)),
         };
         self.send_frame(link, master_frame::Body::Refused(refused));
@@ -81,7 +87,7 @@ impl Master {
 
     /// Whether the agent is stored as admitted with the same description, so that nothing has to be written.
     fn matches_stored_record(&self, id: &AgentId, description: &AgentDescription) -> bool {
-        if self.agents.gone.contains(id) {
+        if self.agents.gone.contains_key(id) {
             return true; // It is refused for good, which needs no write.
         }
         let description = with_id(description.clone(), id);

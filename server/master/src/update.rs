@@ -1,4 +1,4 @@
-//! Scheduler events, and task updates that the master makes itself.
+//! Scheduler events, and task status updates that originate in the master.
 
 use model::{AgentId, TaskId, TaskState, Timestamp};
 use wire::mesos::v1::{self as pb, TaskStatus, task_status};
@@ -33,23 +33,29 @@ impl MasterStatus {
     ) -> TaskStatus {
         let state =
             if is_partition_aware { self.state } else { self.state.without_partition_awareness() };
+        // Compat: frameworks that are not partition-aware do not know REASON_AGENT_REMOVED_BY_OPERATOR either.
+        let is_too_new =
+            !is_partition_aware && self.reason == task_status::Reason::AgentRemovedByOperator;
+        let reason = if is_too_new { task_status::Reason::AgentRemoved } else { self.reason };
         TaskStatus {
             task_id: pb::TaskId { value: task.to_string() },
             state: state.number(),
             message: Some(self.message),
             source: Some(task_status::Source::Master.into()),
-            reason: Some(self.reason.into()),
+            reason: Some(reason.into()),
             agent_id: agent.map(|agent| pb::AgentId { value: agent.to_string() }),
             timestamp: Some(wall.as_secs_f64()),
-            unreachable_time: self.unreachable_since.map(|since| pb::TimeInfo {
-                nanoseconds: since.as_millis().saturating_mul(1_000_000),
-            }),
+            unreachable_time: self.unreachable_since.map(time_info),
             ..TaskStatus::default()
         }
     }
 }
 
-/// Scheduler events, each with the member that belongs to its type.
+pub(crate) fn time_info(time: Timestamp) -> pb::TimeInfo {
+    pb::TimeInfo { nanoseconds: time.as_millis().saturating_mul(1_000_000) }
+}
+
+/// Constructors for scheduler events. Each sets the event type and the matching payload field.
 pub(crate) mod events {
     use model::OfferId;
     use wire::mesos::v1::scheduler::{Event, event};
@@ -70,6 +76,17 @@ pub(crate) mod events {
     pub(crate) fn rescind(offer: &OfferId) -> Event {
         let offer_id = pb::OfferId { value: offer.to_string() };
         Event { rescind: Some(event::Rescind { offer_id }), ..of(event::Type::Rescind) }
+    }
+
+    pub(crate) fn inverse_offer(offer: pb::InverseOffer) -> Event {
+        let inverse_offers = Some(event::InverseOffers { inverse_offers: vec![offer] });
+        Event { inverse_offers, ..of(event::Type::InverseOffers) }
+    }
+
+    pub(crate) fn rescind_inverse_offer(offer: &OfferId) -> Event {
+        let inverse_offer_id = pb::OfferId { value: offer.to_string() };
+        let rescind_inverse_offer = Some(event::RescindInverseOffer { inverse_offer_id });
+        Event { rescind_inverse_offer, ..of(event::Type::RescindInverseOffer) }
     }
 
     pub(crate) fn update(status: pb::TaskStatus) -> Event {

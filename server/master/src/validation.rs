@@ -1,12 +1,14 @@
-//! Checks made before anything changes, with the error texts of Mesos.
+//! Validates requests before any state changes. The error messages match those of Mesos.
 //!
 //! Source: apache/mesos: src/master/validation.cpp, src/common/validation.cpp.
 
 mod call;
 mod framework;
 mod task;
+mod users;
 
 pub use call::{InvalidCall, call};
 pub(crate) use framework::MAX_BYTES;
 pub use framework::{InvalidFramework, framework};
 pub use task::{InvalidTask, task};
+pub use users::{launch_users, user_of};

@@ -1,26 +1,34 @@
-//! Renders the JSON of the classic endpoints from a [`Snapshot`].
+//! Renders the JSON of the classic (v0) HTTP endpoints from a [`Snapshot`].
 //!
 //! Sources: apache/mesos: src/master/readonly_handler.cpp, src/common/http.cpp.
 
 mod agents;
 mod amounts;
+pub(crate) mod cache;
+mod directory;
 mod frameworks;
 mod metrics;
+mod registry;
 mod roles;
 mod state;
 mod tasks;
+pub mod v1;
 
 #[cfg(test)]
 mod tests;
 
 pub use agents::{recovered_slaves, slaves};
+pub use cache::{Cache, Fragment};
+pub use directory::directory;
 pub use frameworks::frameworks;
 pub use metrics::metrics;
+pub use registry::registry;
+pub(crate) use roles::role_names;
 pub use roles::roles;
 pub use state::{Facts, state, state_summary};
 pub use tasks::{TaskQuery, tasks};
 
-use crate::Snapshot;
+use crate::{Agent, Snapshot};
 use model::Timestamp;
 
 /// Fractional seconds, the time format of Mesos.
@@ -29,7 +37,16 @@ fn seconds(time: Timestamp) -> f64 {
 }
 
 impl Snapshot {
-    /// Returns the numbers of connected and of disconnected agents among those registered.
+    /// Whether the agent's resources may be offered.
+    fn is_offered(&self, agent: &Agent) -> bool {
+        agent.is_connected() && !self.switches.is_deactivated(&agent.id)
+    }
+
+    fn active_agents(&self) -> usize {
+        self.agents.values().filter(|agent| self.is_offered(agent)).count()
+    }
+
+    /// Counts the registered agents, and returns `(connected, disconnected)`.
     pub fn agent_counts(&self) -> (usize, usize) {
         let connected = self.agents.values().filter(|agent| agent.is_connected()).count();
         (connected, self.agents.len() - connected)

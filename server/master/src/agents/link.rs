@@ -17,8 +17,8 @@ impl Master {
             Some(agent_frame::Body::Register(_) | agent_frame::Body::Reregister(_))
         );
         if is_first && frame.epoch > self.config.epoch.0 {
-            // The agent has followed a later leader, so this master has been replaced without knowing it yet.
-            let message = format!("agent already follows the leader of epoch {}", frame.epoch);
+            // The agent has seen a newer leader's epoch, so this master has been replaced without knowing it yet.
+            let message = format!("agent has seen a newer leader (epoch {})", frame.epoch);
             self.refuse_agent(link, refused::Reason::NotLeading, message);
             return;
         }
@@ -41,7 +41,7 @@ impl Master {
             Some(agent_frame::Body::Reregister(reregister)) => self.reregister(link, reregister),
             Some(agent_frame::Body::UpdateStatus(update)) => self.update_status(link, update),
             Some(agent_frame::Body::Pong(_)) => {}
-            // Parts are joined before they reach the core.
+            // Multi-part re-registrations are reassembled before they reach the core.
             Some(agent_frame::Body::ReregisterPart(_)) | None => {
                 self.counters.dropped_messages += 1
             }
@@ -50,6 +50,8 @@ impl Master {
 
     /// Makes `link` the agent's current connection and starts pinging.
     pub(crate) fn connect(&mut self, id: &AgentId, link: LinkId) {
+        self.cancel_unreachable(id);
+        self.track_window(id);
         self.agents.by_link.insert(link, id.clone());
         self.agents.last_links.insert(id.clone(), link);
         self.agents.liveness.insert(id.clone(), Liveness::default());
@@ -67,13 +69,12 @@ impl Master {
             let missed = liveness.unanswered;
             warn!(agent.id = %id, missed_pings = missed, "agent `{id}` missed {missed} pings");
             self.effects.push(Effect::CloseLink { link });
-            if self.is_storage_full {
-                // Marking the agent unreachable requires a write. Leave that to its reconnect timer, which is postponed
-                // until the log has room.
-                self.link_closed(link);
-            } else {
-                self.mark_unreachable(id);
+            // Marking the agent unreachable requires a write. If the replicated log is full, leave that to the agent's
+            // reconnect timer, which is postponed until space is available.
+            if !self.is_storage_full {
+                self.schedule_unreachable(id);
             }
+            self.link_closed(link);
             return;
         }
         liveness.unanswered += 1;

@@ -1,4 +1,4 @@
-//! Agents that do not come back: marked unreachable, forgotten or removed.
+//! Handles agents that do not reconnect: marks them unreachable, forgets them or removes them.
 
 use std::time::Duration;
 
@@ -20,30 +20,34 @@ impl Master {
     /// Marks a disconnected agent unreachable unless it has come back in time.
     pub(crate) fn agent_deadline(&mut self, id: &AgentId, link: LinkId) {
         let is_still_away = self.agents.get(id).is_some_and(|agent| {
-            // If a newer link was closed as well, that link has its own timer.
+            // Ignore this timer if the agent has reconnected since. If the newer link was closed as well, it has its
+            // own timer.
             agent.link.is_none() && self.agents.last_link(id) == Some(link)
         });
         if is_still_away {
-            warn!(agent.id = %id, "agent `{id}` did not reconnect in time, marking it unreachable");
-            self.mark_unreachable(id);
+            warn!(agent.id = %id, "agent `{id}` did not reconnect in time");
+            self.schedule_unreachable(id);
         }
     }
 
     /// Marks recovered agents (those admitted by an earlier leader) unreachable if they have not re-registered in time.
     pub(crate) fn recovery_deadline(&mut self) {
         for id in self.agents.recovered.keys().cloned().collect::<Vec<_>>() {
-            let Some(record) = self.agents.recovered.remove(&id) else { continue };
-            warn!(agent.id = %id, "agent `{id}` did not re-register in time, marking it unreachable");
-            self.counters.recovery_slave_removals += 1;
-            self.count_unreachable();
-            self.store_unreachable((*record).clone());
-            self.tell_agent_lost(&id);
+            warn!(agent.id = %id, "agent `{id}` did not re-register in time");
+            self.schedule_unreachable(&id);
         }
         self.answer_waiting_kills();
     }
 
     /// Marks an agent unreachable. It may still come back with its tasks.
     pub(crate) fn mark_unreachable(&mut self, id: &AgentId) {
+        if let Some(record) = self.agents.recovered.remove(id) {
+            self.counters.recovery_slave_removals += 1;
+            self.count_unreachable();
+            self.store_unreachable((*record).clone());
+            self.tell_agent_lost(id);
+            return;
+        }
         let Some(agent) = self.agents.get(id).cloned() else { return };
         self.count_unreachable();
         self.store_unreachable(agent.record(Admission::Unreachable(self.wall)));
@@ -56,13 +60,13 @@ impl Master {
     }
 
     fn count_unreachable(&mut self) {
-        self.counters.slave_unreachable_scheduled += 1;
         self.counters.slave_unreachable_completed += 1;
         self.counters.slave_removals += 1;
         self.counters.slave_removals_reason_unhealthy += 1;
     }
 
     fn store_unreachable(&mut self, record: AgentRecord) {
+        warn!(agent.id = %record.id, "marking agent `{}` unreachable", record.id);
         let since = self.wall;
         let record = AgentRecord { admission: Admission::Unreachable(since), ..record };
         self.effects.push(Effect::Persist(record.put()));
@@ -79,6 +83,7 @@ impl Master {
         self.agents.is_forgetting_armed = false;
         let longest = self.config.max_unreachable_age.as_millis();
         let longest = i64::try_from(longest).unwrap_or(i64::MAX);
+        self.forget_gone(longest);
         while let Some((since, oldest)) = self.agents.unreachable_since.first().cloned() {
             if self.wall.as_millis().saturating_sub(since.as_millis()) < longest {
                 break;
@@ -88,8 +93,9 @@ impl Master {
         self.arm_forgetting();
     }
 
-    fn arm_forgetting(&mut self) {
-        if !self.agents.unreachable.is_empty() && !self.agents.is_forgetting_armed {
+    pub(super) fn arm_forgetting(&mut self) {
+        let has_any = !self.agents.unreachable.is_empty() || !self.agents.gone.is_empty();
+        if has_any && !self.agents.is_forgetting_armed {
             self.agents.is_forgetting_armed = true;
             self.arm(self.now + FORGETTING_INTERVAL, Timer::ForgetUnreachable);
         }
@@ -100,6 +106,7 @@ impl Master {
         let Some(forgotten) = self.agents.take_unreachable(id) else { return };
         info!(agent.id = %id, "forgetting agent `{id}`, unreachable since {}", forgotten.since);
         self.effects.push(Effect::Persist(AgentRecord::delete(id)));
+        self.forget_deactivation(id);
         self.agents.by_nonce.remove(&forgotten.record.nonce);
         for (framework, task) in self.agents.unreachable_tasks.remove(id).unwrap_or_default() {
             self.end_unreachable_task(&framework, &task, "Agent was unreachable for too long");
@@ -110,30 +117,35 @@ impl Master {
     pub(crate) fn remove_agent(&mut self, id: &AgentId, cause: &str) {
         let Some(agent) = self.agents.get(id).cloned() else { return };
         info!(agent.id = %id, "agent `{id}` removed: {cause}");
-        self.counters.slave_removals += 1;
         self.effects.push(Effect::Persist(AgentRecord::delete(id)));
-        self.rescind_agents_offers(id);
+        self.forget_deactivation(id);
+        self.agents.by_nonce.remove(&agent.nonce);
         let message = format!("Agent {} removed: {cause}", agent.hostname());
+        self.expel(id, &MasterStatus::new(TaskState::Lost, Reason::AgentRemoved, message));
+        self.tell_agent_lost(id);
+    }
+
+    /// Cleans up an agent's offers, tasks and connection after its removal has been stored.
+    pub(super) fn expel(&mut self, id: &AgentId, status: &MasterStatus) {
+        self.cancel_unreachable(id);
+        let Some(agent) = self.agents.get(id).cloned() else { return };
+        self.counters.slave_removals += 1;
+        self.rescind_agents_offers(id);
         for (framework, task) in &agent.tasks {
-            let status = MasterStatus {
-                state: TaskState::Lost,
-                reason: Reason::AgentRemoved,
-                message: message.clone(),
-                unreachable_since: None,
-            };
-            self.end_task(framework, task, status);
+            self.end_task(framework, task, status.clone());
         }
         if let Some(link) = agent.link {
             self.effects.push(Effect::CloseLink { link });
         }
-        self.agents.by_nonce.remove(&agent.nonce);
         self.forget_registered(id);
-        self.tell_agent_lost(id);
     }
 
     fn forget_registered(&mut self, id: &AgentId) {
         self.allocator.remove_agent(id);
+        self.review_later(id);
+        self.notices.windows.remove(id);
         let Some(agent) = self.agents.registered.remove(id) else { return };
+        self.publish_agent_removed(id);
         self.agents.liveness.remove(id);
         self.agents.last_links.remove(id);
         if let Some(link) = agent.link {
@@ -146,7 +158,7 @@ impl Master {
     }
 
     /// Sends FAILURE to every connected framework; called after the updates for the agent's tasks.
-    fn tell_agent_lost(&mut self, id: &AgentId) {
+    pub(super) fn tell_agent_lost(&mut self, id: &AgentId) {
         for stream in self.frameworks.streams() {
             let failure = event::Failure {
                 agent_id: Some(pb::AgentId { value: id.to_string() }),

@@ -17,16 +17,15 @@ use crate::command::LinkId;
 use crate::effect::Effect;
 use crate::master::Master;
 use crate::record::{Admission, AgentRecord};
+use crate::switches::Machine;
 use model::v1::resources_from_v1;
 
 impl Master {
     /// Admits a new agent, or one that missed the answer to its first registration.
     pub(crate) fn register(&mut self, link: LinkId, register: Register) {
         self.counters.messages_register_slave += 1;
-        let Some(total) = self.parse_total(link, &register.agent) else { return };
-        if let Some(id) = self.agents.by_nonce.get(&register.nonce).cloned()
-            && !self.agents.gone.contains(&id)
-        {
+        let Some(total) = self.check_agent(link, &register.agent) else { return };
+        if let Some(id) = self.agents.by_nonce.get(&register.nonce).cloned() {
             self.admit(link, id, register.agent, total, None);
             return;
         }
@@ -62,7 +61,7 @@ impl Master {
         self.allocator.add_agent(id, total);
     }
 
-    /// Readmits an agent with the tasks it holds.
+    /// Re-registers an agent, along with the tasks that it reports.
     pub(crate) fn reregister(&mut self, link: LinkId, reregister: Reregister) {
         self.counters.messages_reregister_slave += 1;
         let Ok(id) = AgentId::parse(&reregister.agent_id.value) else {
@@ -70,25 +69,25 @@ impl Master {
             self.refuse_agent(link, refused::Reason::Invalid, message);
             return;
         };
-        if self.agents.gone.contains(&id) {
+        if self.agents.gone.contains_key(&id) {
             let message = format!("agent {id} has been marked gone by an operator");
             self.refuse_agent(link, refused::Reason::AgentGone, message);
             return;
         }
-        let Some(total) = self.parse_total(link, &reregister.agent) else { return };
+        let Some(total) = self.check_agent(link, &reregister.agent) else { return };
         if !self.agents.is_known(&id) {
-            // The registry that knew this agent is lost, including its framework records, so restore those from the
-            // agent. If the agent is known, however, an unknown framework must have been removed, and the agent must
-            // kill that framework's tasks.
+            // An unknown agent means that the registry was lost, so restore the framework records from the agent's
+            // report. If the agent is known, the registry is intact. Any framework missing from it was then removed on
+            // purpose, so the agent must kill that framework's tasks.
             self.remember_frameworks(&reregister.frameworks);
         }
         self.admit(link, id, reregister.agent, total, Some(&reregister.tasks));
     }
 
-    /// Makes the agent registered and connected, whatever its state was.
+    /// Marks the agent as registered and connected, regardless of its previous state.
     ///
-    /// `held` is `None` for an agent that missed the answer to its first registration. It knows no id and
-    /// reports no tasks, so it is answered like a new agent.
+    /// `held` lists the tasks that the agent reports. It is `None` for an agent that missed the reply to its first
+    /// registration. Such an agent has no id or tasks yet, so it gets the same reply as a new agent.
     fn admit(
         &mut self,
         link: LinkId,
@@ -117,7 +116,8 @@ impl Master {
         };
         self.send_frame(link, answer);
         self.reconcile_agent_tasks(&id, link, held.unwrap_or_default(), was_unreachable);
-        self.allocator.set_agent_active(&id, true);
+        self.allocator.set_agent_active(&id, !self.switches.is_deactivated(&id));
+        self.resume_drain(&id);
     }
 
     /// Replaces the link of an agent that is already registered; the newest connection wins.
@@ -151,11 +151,13 @@ impl Master {
             self.effects.push(Effect::Persist(record.put()));
             self.agents.by_address.remove(&old_address);
             self.agents.by_address.insert(address, id.clone());
+            self.publish_agent_added(id);
         }
         info!(agent.id = %id, "agent `{id}` reconnected");
     }
 
-    /// Readmits an agent that is recovered, unreachable, or known only to a registry that was lost.
+    /// Readmits an agent that was recovered from its record, was unreachable, or is unknown because the registry was
+    /// lost.
     fn readmit(
         &mut self,
         id: &AgentId,
@@ -197,10 +199,13 @@ impl Master {
 
     fn insert(&mut self, agent: Agent) {
         self.agents.by_address.insert(Agents::address(&agent.description), agent.id.clone());
-        self.agents.registered.insert(agent.id.clone(), Arc::new(agent));
+        let id = agent.id.clone();
+        self.agents.registered.insert(id.clone(), Arc::new(agent));
+        self.publish_agent_added(&id);
     }
 
-    /// Removes another agent registered at the same address, since a machine has one agent per port.
+    /// Removes any other agent registered at the same address, since two agents cannot listen on the same host and
+    /// port.
     fn remove_others_at(&mut self, description: &AgentDescription) {
         let address = Agents::address(description);
         if let Some(other) = self.agents.by_address.get(&address).cloned() {
@@ -209,7 +214,14 @@ impl Master {
         }
     }
 
-    fn parse_total(&mut self, link: LinkId, description: &AgentDescription) -> Option<Resources> {
+    /// Validates a registering agent and returns its total resources. On failure, refuses the agent and returns `None`.
+    fn check_agent(&mut self, link: LinkId, description: &AgentDescription) -> Option<Resources> {
+        let machine = Machine::of(description);
+        if self.switches.maintenance.down().contains(&machine) {
+            let message = format!("machine {machine} is down for maintenance");
+            self.refuse_agent(link, refused::Reason::AgentGone, message);
+            return None;
+        }
         let parsed = resources_from_v1(&description.info.resources);
         let problem = match parsed {
             Err(error) => error.to_string(),
@@ -232,10 +244,10 @@ impl Master {
         }
     }
 
-    /// Reconciles the tasks that the master knows on this agent with those that the agent holds.
+    /// Reconciles the master's list of tasks on this agent with the tasks that the agent reports.
     ///
-    /// The link is ordered and the agent's list is complete, so a task missing from it never reached the
-    /// agent or no longer exists.
+    /// Messages on the link arrive in order and the agent's list is complete, so a task missing from that list either
+    /// never reached the agent or no longer exists.
     fn reconcile_agent_tasks(
         &mut self,
         id: &AgentId,
@@ -267,16 +279,16 @@ impl Master {
                 "Reconciliation: Task is unknown to the agent",
             );
         }
-        // Must come last, since these tasks may use ports of the tasks that were just removed.
+        // Add the reported tasks last, since they may use ports freed by the tasks that were just removed.
         for task in held {
             self.take_held_task(id, link, &task.task, was_unreachable);
         }
-        self.settle_tasks_away(id, &reported);
+        self.end_missing_tasks(id, &reported);
         self.send_waiting_kills(id, link);
     }
 
     /// Ends the unreachable tasks that the returning agent no longer reports.
-    fn settle_tasks_away(&mut self, id: &AgentId, reported: &BTreeSet<(FrameworkId, TaskId)>) {
+    fn end_missing_tasks(&mut self, id: &AgentId, reported: &BTreeSet<(FrameworkId, TaskId)>) {
         let away = self.agents.unreachable_tasks.remove(id).unwrap_or_default();
         for (framework, task) in away.into_iter().filter(|key| !reported.contains(key)) {
             self.end_unreachable_task(

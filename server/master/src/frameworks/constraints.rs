@@ -1,7 +1,7 @@
 //! Offer constraints: which agents a framework wants offers from, for each role.
 //!
-//! An agent is offered if all constraints of any one group hold. Text predicates hold for attributes that
-//! are not text. A role without constraints accepts every agent.
+//! An agent is offered if it satisfies every constraint in at least one group. A non-text attribute satisfies any text
+//! predicate. A role without constraints accepts every agent.
 //!
 //! Source: apache/mesos: src/master/allocator/mesos/offer_constraints_filter.cpp.
 
@@ -15,7 +15,7 @@ use wire::mesos::v1::scheduler::{self as pb, offer_constraints::RoleConstraints}
 use wire::mesos::v1::{AgentInfo, Attribute};
 
 /// Maximum size of a compiled regular expression in bytes.
-const MOST_BYTES: usize = 1 << 18;
+const MAX_REGEX_BYTES: usize = 1 << 18;
 
 /// Parsed offer constraints of one framework.
 #[derive(Debug, Clone, Default)]
@@ -27,7 +27,7 @@ pub struct OfferConstraints {
 /// Why offer constraints were refused.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidConstraints {
-    /// They name a role that the framework does not have.
+    /// The constraints refer to a role that the framework does not have.
     #[error("Offer constraints name the role '{0}', which is not contained in the list of roles")]
     Role(String),
     /// A role has no groups, or a group has no constraints.
@@ -65,7 +65,7 @@ enum Test {
     Not(Box<Test>),
 }
 
-/// Value that an agent has for a property.
+/// An agent's value for the attribute or pseudo-attribute that a constraint selects.
 enum Value<'a> {
     Missing,
     Text(&'a str),
@@ -192,8 +192,8 @@ impl Test {
 
 /// Compiles an expression that must match the whole text.
 fn whole(pattern: &str) -> Result<Regex, String> {
-    let compile = |pattern: &str| RegexBuilder::new(pattern).size_limit(MOST_BYTES).build();
-    // Compile it alone first, since `a)(b` is invalid alone but valid in parentheses.
+    let compile = |pattern: &str| RegexBuilder::new(pattern).size_limit(MAX_REGEX_BYTES).build();
+    // Validate the pattern before anchoring it, because `a)(b` becomes valid once wrapped in parentheses.
     compile(pattern)
         .and_then(|_| compile(&format!(r"\A(?:{pattern})\z")))
         .map_err(|error| format!("the expression '{pattern}' cannot be used: {error}"))
@@ -225,7 +225,7 @@ mod tests {
         read(json!({"web": {"groups": groups}})).unwrap().allow(&"web".into(), &agent())
     }
 
-    /// Returns a constraint on an attribute, or on a built-in property if the name is in capitals.
+    /// Returns a constraint on the attribute `of`, or on a pseudo-attribute if the name is in upper case.
     fn one(of: &str, test: Json) -> Json {
         let is_built_in = of.chars().all(|c| c.is_ascii_uppercase());
         let selector = if is_built_in { "pseudoattribute_type" } else { "attribute_name" };

@@ -12,7 +12,9 @@ use wire::mesos::v1::{self as pb, FrameworkInfo};
 
 use crate::command::{StreamId, Timer};
 use crate::effect::{Effect, Refusal, Reply};
-use crate::frameworks::{Capabilities, Connection, Framework, OfferConstraints, roles_of};
+use crate::frameworks::{
+    Capabilities, Connection, Framework, OfferConstraints, minimums_of, roles_of,
+};
 use crate::master::Master;
 use crate::update::events;
 use crate::validation;
@@ -22,7 +24,7 @@ impl Master {
     pub(crate) fn subscribe(&mut self, stream: StreamId, subscribe: call::Subscribe) {
         let call::Subscribe { framework_info: mut info, suppressed_roles, offer_constraints } =
             subscribe;
-        let constraints = match self.check_wishes(&info, &suppressed_roles, offer_constraints) {
+        let constraints = match self.check_settings(&info, &suppressed_roles, offer_constraints) {
             Ok(constraints) => constraints,
             Err(problem) => return self.refuse_stream(&stream, problem),
         };
@@ -56,12 +58,13 @@ impl Master {
                 ..Framework::new(id.clone(), info, connection, self.wall)
             };
             self.frameworks.known.insert(id.clone(), Arc::new(framework));
+            self.publish_framework_added(&id);
         }
         self.welcome(&id, stream, &suppressed);
     }
 
     /// Checks the `FrameworkInfo`, the suppressed roles and the offer constraints of a framework.
-    fn check_wishes(
+    fn check_settings(
         &self,
         info: &FrameworkInfo,
         suppressed: &[String],
@@ -102,7 +105,8 @@ impl Master {
         framework.constraints = constraints;
         set_info(framework, info);
         info!(framework.id = %id, "framework `{}` subscribed again", framework.info.name);
-        self.tell_agents_of(id);
+        self.send_info_to_agents(id);
+        self.publish_framework_updated(id);
     }
 
     /// Stores the framework, then sends it SUBSCRIBED.
@@ -119,9 +123,13 @@ impl Master {
         self.repeat_updates(id);
         self.set_roles(&framework, suppressed);
         self.allocator.set_framework_active(id, true);
+        self.review_all_later();
     }
 
     fn set_roles(&mut self, framework: &Framework, suppressed: &BTreeSet<Role>) {
+        // The filters were validated with the rest of the `FrameworkInfo`.
+        self.allocator
+            .set_minimums(&framework.id, minimums_of(&framework.info).unwrap_or_default());
         let takes_gpus = framework.capabilities.gpu_resources;
         self.allocator.set_framework(
             framework.id.clone(),
@@ -145,8 +153,9 @@ impl Master {
         update: call::UpdateFramework,
     ) -> Reply {
         let info = update.framework_info;
-        let wishes = self.check_wishes(&info, &update.suppressed_roles, update.offer_constraints);
-        let constraints = match wishes {
+        let checked =
+            self.check_settings(&info, &update.suppressed_roles, update.offer_constraints);
+        let constraints = match checked {
             Ok(constraints) => constraints,
             Err(problem) => return Reply::Refused(Refusal::Invalid(problem)),
         };
@@ -176,12 +185,14 @@ impl Master {
         }
         let suppressed = update.suppressed_roles.into_iter().map(Role::from).collect();
         self.set_roles(&framework, &suppressed);
-        self.tell_agents_of(id);
+        self.send_info_to_agents(id);
+        self.publish_framework_updated(id);
+        self.review_all_later();
         Reply::Done
     }
 
     /// Sends the current `FrameworkInfo` to the agents that have tasks of the framework.
-    fn tell_agents_of(&mut self, id: &FrameworkId) {
+    fn send_info_to_agents(&mut self, id: &FrameworkId) {
         let Some(framework) = self.frameworks.get(id).cloned() else { return };
         let agents: BTreeSet<_> = framework.tasks.values().map(|task| &task.agent).collect();
         for agent in agents {
@@ -208,6 +219,7 @@ impl Master {
         self.allocator.set_framework_active(&id, false);
         self.drop_frameworks_offers(&id);
         self.await_failover(&id, timeout);
+        self.publish_framework_updated(&id);
     }
 
     /// Arms the timer that removes the framework if it does not come back in time.

@@ -65,9 +65,11 @@ impl Master {
             self.effects.push(Effect::CloseStream { stream: stream.clone() });
             self.frameworks.by_stream.remove(stream);
         }
+        self.counters.details.frameworks.remove(id);
         self.allocator.remove_framework(id);
         self.agents.waiting_kills.retain(|(framework, _), _| framework != id);
         self.complete(id);
+        self.publish_framework_removed(&framework.info);
     }
 
     fn complete(&mut self, id: &FrameworkId) {
@@ -87,7 +89,7 @@ impl Master {
         self.send_frame(link, body);
     }
 
-    /// Adds frameworks that have tasks on an agent but are unknown to this leadership.
+    /// Adds frameworks that have tasks on an agent but are unknown to this leader.
     ///
     /// Their records are missing only if the registry was lost. Like Mesos, the master then trusts the agents.
     pub(crate) fn remember_frameworks(&mut self, infos: &[FrameworkInfo]) {
@@ -99,7 +101,7 @@ impl Master {
                 continue;
             }
             self.recover_framework(id.clone(), info.clone(), self.wall);
-            // The agent is stored in the registry from now on, so its frameworks must be too.
+            // The agent is being added to the registry, so store its frameworks too.
             if let Some(framework) = self.frameworks.get(&id) {
                 let record = framework.record(self.config.epoch.0);
                 self.effects.push(Effect::Persist(record.put()));
@@ -107,7 +109,7 @@ impl Master {
         }
     }
 
-    /// Adds a framework that has not subscribed to this leadership yet.
+    /// Adds a framework that has not subscribed to this leader yet.
     pub(crate) fn recover_framework(
         &mut self,
         id: FrameworkId,
@@ -116,9 +118,10 @@ impl Master {
     ) {
         let connection = Connection::Recovered(self.now);
         let framework = Framework::new(id.clone(), info, connection, registered_at);
-        // The framework did not cause the change of leader, so it gets at least as much time as agents.
+        // The master failover is not the framework's fault, so give it at least as long to reconnect as agents get.
         let timeout = framework.failover_timeout().max(self.config.agent_reregister_timeout);
         self.frameworks.known.insert(id.clone(), Arc::new(framework));
         self.await_failover(&id, timeout);
+        self.publish_framework_added(&id);
     }
 }

@@ -38,7 +38,12 @@ impl Accepted {
 
 impl Master {
     /// Handles an ACCEPT call.
-    pub(crate) fn accept(&mut self, framework: &FrameworkId, accept: call::Accept) {
+    pub(crate) fn accept(
+        &mut self,
+        framework: &FrameworkId,
+        accept: call::Accept,
+        allowed_users: Option<&BTreeSet<String>>,
+    ) {
         self.counters.messages_launch_tasks += 1;
         let mut accepted = match self.take_accepted(framework, &accept.offer_ids) {
             Ok(accepted) => accepted,
@@ -50,7 +55,7 @@ impl Master {
         };
         let offered = accepted.rest.clone();
         for operation in accept.operations {
-            self.operate(&mut accepted, operation);
+            self.operate(&mut accepted, operation, allowed_users);
         }
         let mut refuse = refusal_of(accept.filters.as_ref());
         let (share, rest) = (accepted.share(), &accepted.rest);
@@ -62,9 +67,9 @@ impl Master {
         }
     }
 
-    /// Removes the offers if all of them are valid and belong together.
+    /// Consumes the accepted offers if all of them are valid and can be combined.
     ///
-    /// Otherwise the valid ones are dropped without a filter.
+    /// Otherwise the valid offers are dropped, and no offer filter is set.
     fn take_accepted(
         &mut self,
         framework: &FrameworkId,
@@ -86,7 +91,7 @@ impl Master {
         Ok(accepted)
     }
 
-    /// Adds up the offers, which must belong together.
+    /// Checks that the offers can be combined, and sums their resources.
     fn check_offers(&self, framework: &FrameworkId, ids: &[OfferId]) -> Result<Accepted, String> {
         let mut seen = BTreeSet::new();
         let mut accepted: Option<Accepted> = None;
@@ -119,7 +124,7 @@ impl Master {
         accepted.ok_or_else(|| "No offers specified".to_owned())
     }
 
-    /// Refuses the whole call: answers every task, and every operation that has an id.
+    /// Refuses the whole ACCEPT call, sending a status update for each task and for each operation that has an id.
     fn refuse_operations(&mut self, id: &FrameworkId, accept: &call::Accept, problem: &str) {
         for operation in &accept.operations {
             let tasks = launched(operation);
@@ -152,12 +157,17 @@ impl Master {
         }
     }
 
-    fn operate(&mut self, accepted: &mut Accepted, operation: pb::offer::Operation) {
+    fn operate(
+        &mut self,
+        accepted: &mut Accepted,
+        operation: pb::offer::Operation,
+        allowed_users: Option<&BTreeSet<String>>,
+    ) {
         let r#type = operation::Type::try_from(operation.r#type.unwrap_or_default());
         match r#type {
             Ok(operation::Type::Launch) => {
                 for task in operation.launch.unwrap_or_default().task_infos {
-                    self.launch(accepted, task);
+                    self.launch(accepted, task, allowed_users);
                 }
             }
             Ok(operation::Type::LaunchGroup) => {
@@ -177,14 +187,29 @@ impl Master {
     }
 
     /// Launches one task, or tells the framework why it was not launched.
-    fn launch(&mut self, accepted: &mut Accepted, mut info: TaskInfo) {
+    fn launch(
+        &mut self,
+        accepted: &mut Accepted,
+        mut info: TaskInfo,
+        allowed_users: Option<&BTreeSet<String>>,
+    ) {
         let Some(framework) = self.frameworks.get(&accepted.framework).cloned() else { return };
-        let resources = match validation::task(&info, &framework, &accepted.agent, &accepted.rest) {
+        let forbidden = allowed_users.and_then(|allowed| {
+            validation::launch_users(&info, &framework.info).find(|&user| !allowed.contains(user))
+        });
+        let checked = match forbidden {
+            Some(user) => Err((
+                Reason::TaskUnauthorized,
+                format!("Not authorized to launch as user '{user}'"),
+            )),
+            None => validation::task(&info, &framework, &accepted.agent, &accepted.rest)
+                .map_err(|problem| (Reason::TaskInvalid, problem.to_string())),
+        };
+        let resources = match checked {
             Ok(resources) => resources,
-            Err(problem) => {
-                let message = problem.to_string();
+            Err((reason, message)) => {
                 warn!(task.id = %info.task_id.value, "refused task `{}`: {message}", info.task_id.value);
-                let error = MasterStatus::new(TaskState::Error, Reason::TaskInvalid, message);
+                let error = MasterStatus::new(TaskState::Error, reason, message);
                 self.answer_launch(&accepted.framework, &info, error);
                 return;
             }
@@ -200,7 +225,9 @@ impl Master {
             return;
         };
         allocate_to(&mut info.resources, &accepted.role);
-        let task = Task::launched(&info, &framework.id, &accepted.agent, &accepted.role, resources);
+        info.require_secret_support();
+        let kept = info.without_secret_values();
+        let task = Task::launched(&kept, &framework.id, &accepted.agent, &accepted.role, resources);
         accepted.rest = accepted.rest.checked_sub(&task.resources).unwrap_or_default();
         info!(task.id = %task.id, agent.id = %task.agent, "launching task `{}`", task.id);
         let launch_id = format!("{}-L{}", self.config.master.id, self.minted.launches);
@@ -209,9 +236,11 @@ impl Master {
             agent.used = used;
             agent.tasks.insert((framework.id.clone(), task.id.clone()));
         }
+        let id = task.id.clone();
         if let Some(framework) = self.frameworks.get_mut(&framework.id) {
-            framework.tasks.insert(task.id.clone(), Arc::new(task));
+            framework.tasks.insert(id.clone(), Arc::new(task));
         }
+        self.publish_task_added(&framework.id, &id);
         let framework = (*framework.info).clone();
         self.send_frame(
             link,
@@ -228,7 +257,8 @@ impl Master {
             (info.task_id.value.as_str().into(), info.agent_id.value.as_str().into());
         let status = status.status(&task, Some(&agent), is_partition_aware, self.wall);
         if let Some(state) = TaskState::from_number(status.state) {
-            self.counters.task_ended(state);
+            self.counters.task_ended(id, state);
+            self.counters.details.count_reason(&status);
         }
         self.send_event(&stream, events::update(status));
     }

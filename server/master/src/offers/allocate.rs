@@ -8,6 +8,7 @@ use model::{AgentId, FrameworkId, OfferId};
 use wire::mesos::v1 as pb;
 
 use crate::agents::Agent;
+use crate::command::Timer;
 use crate::convert::write_resources;
 use crate::frameworks::Framework;
 use crate::master::Master;
@@ -37,21 +38,28 @@ impl Master {
             }
         }
         for (framework, offers) in events {
-            let stream = self.frameworks.get(&framework).and_then(|f| f.stream().cloned());
-            if let Some(stream) = stream {
-                self.send_event(&stream, events::offers(offers));
-            }
+            self.send_event_to(&framework, events::offers(offers));
         }
+        self.review_agents();
+    }
+
+    /// Returns the id for a new offer or inverse offer, and starts its time-out.
+    pub(crate) fn mint_offer(&mut self) -> OfferId {
+        let id = OfferId::new(format!("{}-O{}", self.config.master.id, self.minted.offers));
+        self.minted.offers += 1;
+        if let Some(timeout) = self.config.offer_timeout {
+            self.arm(self.now + timeout, Timer::OfferDeadline { offer: id.clone() });
+        }
+        id
     }
 
     fn make_offer(&mut self, grant: &Grant) -> Option<pb::Offer> {
+        let id = self.mint_offer();
         let framework = self.frameworks.get(&grant.share.framework)?;
         let agent = self.agents.get(&grant.agent)?;
         if !framework.is_connected() || !agent.is_connected() {
             return None;
         }
-        let id = OfferId::new(format!("{}-O{}", self.config.master.id, self.minted.offers));
-        self.minted.offers += 1;
         let offer = Offer {
             id: id.clone(),
             framework: framework.id.clone(),
@@ -60,34 +68,27 @@ impl Master {
             resources: grant.resources.clone(),
             made_at: self.wall,
         };
-        let message = message(&offer, framework, agent);
+        let unavailability = self.notices.windows.get(&agent.id).copied();
+        let message = pb::Offer { unavailability, ..message(&offer, framework, agent) };
         let offered = agent.offered.checked_add(&offer.resources)?;
         let agent = self.agents.get_mut(&offer.agent)?;
         agent.offered = offered;
         agent.offers.insert(id.clone());
         self.frameworks.get_mut(&offer.framework)?.offers.insert(id.clone());
+        self.review_later(&offer.agent);
         self.offers.insert(id, Arc::new(offer));
         Some(message)
     }
 }
 
-fn message(offer: &Offer, framework: &Framework, agent: &Agent) -> pb::Offer {
+pub(crate) fn message(offer: &Offer, framework: &Framework, agent: &Agent) -> pb::Offer {
     let form = framework.form(&offer.role);
     pb::Offer {
         id: pb::OfferId { value: offer.id.to_string() },
         framework_id: pb::FrameworkId { value: offer.framework.to_string() },
         agent_id: pb::AgentId { value: offer.agent.to_string() },
         hostname: agent.hostname().to_owned(),
-        url: Some(pb::Url {
-            scheme: "http".to_owned(),
-            address: pb::Address {
-                hostname: Some(agent.hostname().to_owned()),
-                ip: Some(agent.ip().to_owned()),
-                port: agent.port(),
-            },
-            path: Some("/slave(1)".to_owned()),
-            ..pb::Url::default()
-        }),
+        url: Some(agent.url()),
         resources: write_resources(&offer.resources, form),
         attributes: agent.info().attributes.clone(),
         domain: agent.info().domain.clone(),

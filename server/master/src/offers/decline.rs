@@ -12,8 +12,8 @@ use wire::mesos::v1::scheduler::call;
 use crate::master::Master;
 
 impl Master {
-    /// Handles DECLINE: the framework is not offered these resources again for a while, at least one
-    /// allocation cycle.
+    /// Handles DECLINE: the framework is not offered these resources again until its filter expires, and for at least
+    /// one allocation interval.
     pub(crate) fn decline(&mut self, framework: &FrameworkId, decline: &call::Decline) {
         self.counters.messages_decline_offers += 1;
         let refuse = self.filter_for_unused_offer(refusal_of(decline.filters.as_ref()));
@@ -30,10 +30,10 @@ impl Master {
         }
     }
 
-    /// Returns the filter duration for a completely unused offer.
+    /// Returns the filter duration for a completely unused offer: `refuse`, but at least one allocation interval.
     ///
-    /// Compat: in Mesos, declined resources wait for the next allocation cycle. Without that, a framework
-    /// that refuses them for 0 seconds would get the same offer again as fast as the network allows.
+    /// Compat: in Mesos, declined resources wait for the next allocation cycle. Without this minimum, a framework that
+    /// refuses them for 0 seconds would get the same offer again as fast as the network allows.
     pub(crate) fn filter_for_unused_offer(&self, refuse: Duration) -> Duration {
         refuse.max(self.config.allocator.interval)
     }
@@ -43,6 +43,7 @@ impl Master {
         self.counters.messages_revive_offers += 1;
         let roles = roles(revive.map(|revive| revive.roles));
         self.allocator.revive(framework, &roles);
+        self.revive_inverse_offers(framework);
     }
 
     /// Handles SUPPRESS: the framework wants no offers until it revives.

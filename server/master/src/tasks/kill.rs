@@ -58,6 +58,10 @@ impl Master {
             None => !self.agents.recovered.is_empty(),
         };
         if may_come_back {
+            if let Some(agent) = agent.clone() {
+                let keys = self.agents.kills_by_agent.entry(agent).or_default();
+                keys.insert((framework.clone(), task.clone()));
+            }
             let waiting = WaitingKill { agent, policy: kill.kill_policy };
             self.agents.waiting_kills.insert((framework.clone(), task), waiting);
         } else {
@@ -73,6 +77,8 @@ impl Master {
         task: &TaskId,
         kill_policy: Option<KillPolicy>,
     ) {
+        let known = self.frameworks.task(framework, task);
+        let kill_policy = known.map_or(kill_policy, |task| self.limit_grace(task, kill_policy));
         let body = master_frame::Body::KillTask(KillTask {
             framework_id: pb::FrameworkId { value: framework.to_string() },
             task_id: pb::TaskId { value: task.to_string() },
@@ -100,22 +106,37 @@ impl Master {
                 self.send_kill(link, framework, task, policy);
             }
         }
-        self.answer_waiting_kills();
+        // Thousands of agents may be re-registering, so scan all deferred kills only after the last agent is back.
+        if self.agents.recovered.is_empty() {
+            self.answer_waiting_kills();
+        }
+        for key in self.agents.kills_by_agent.remove(agent).unwrap_or_default() {
+            let kills = &mut self.agents.waiting_kills;
+            if kills.get(&key).is_some_and(|kill| kill.agent.as_ref() == Some(agent)) {
+                kills.remove(&key);
+                self.answer_kill(&key.0, &key.1, Some(agent));
+            }
+        }
     }
 
-    /// Answers deferred kills with a reconciliation update once no returning agent can have their task.
+    /// Answers deferred kills with a reconciliation update. A kill stays deferred as long as its task could be on an
+    /// agent that has yet to re-register.
     pub(crate) fn answer_waiting_kills(&mut self) {
         let recovered = &self.agents.recovered;
+        self.agents.kills_by_agent.retain(|agent, _| recovered.contains_key(agent));
         let answerable = self.agents.waiting_kills.extract_if(.., |_, kill| match &kill.agent {
             Some(agent) => !recovered.contains_key(agent),
             None => recovered.is_empty(),
         });
         for ((framework, task), kill) in answerable.collect::<Vec<_>>() {
-            let pb_agent = |agent: AgentId| pb::AgentId { value: agent.to_string() };
-            let task_id = pb::TaskId { value: task.to_string() };
-            let asked = reconcile::Task { task_id, agent_id: kill.agent.map(pb_agent) };
-            self.reconcile_task(&framework, &asked);
+            self.answer_kill(&framework, &task, kill.agent.as_ref());
         }
+    }
+
+    fn answer_kill(&mut self, framework: &FrameworkId, task: &TaskId, agent: Option<&AgentId>) {
+        let task_id = pb::TaskId { value: task.to_string() };
+        let agent_id = agent.map(|agent| pb::AgentId { value: agent.to_string() });
+        self.reconcile_task(framework, &reconcile::Task { task_id, agent_id });
     }
 }
 

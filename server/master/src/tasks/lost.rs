@@ -35,16 +35,20 @@ impl Master {
         let status = unreachable.clone().status(id, Some(&task.agent), is_partition_aware, wall);
         away.state = TaskState::Unreachable;
         away.pending = None; // The agent repeats it if it comes back.
+        self.counters.details.count_reason(&status);
         away.remember(status);
-        let forgotten = framework_mut.unreachable_tasks.insert(Arc::new(away), limit);
+        let away = Arc::new(away);
+        let forgotten = framework_mut.unreachable_tasks.insert(Arc::clone(&away), limit);
+        self.publish_task_updated(&away);
         let key = (framework.clone(), id.clone());
         self.agents.unreachable_tasks.entry(task.agent.clone()).or_default().insert(key);
         if let Some(forgotten) = forgotten {
-            // Compat: as in Mesos, nobody is told. Its framework learns its state by reconciliation.
+            // The oldest unreachable task was evicted. Compat: as in Mesos, no update is sent for it; the framework
+            // learns its state through reconciliation.
             self.agents.forget_unreachable_task(&forgotten);
         }
         if !is_partition_aware {
-            self.counters.task_ended(TaskState::Lost);
+            self.counters.task_ended(framework, TaskState::Lost);
         }
         if let Some(agent) = self.agents.get_mut(&task.agent) {
             agent.tasks.remove(&(framework.clone(), id.clone()));
@@ -59,24 +63,39 @@ impl Master {
         id: &TaskId,
         message: &str,
     ) {
+        let gone = MasterStatus::new(TaskState::Gone, Reason::Reconciliation, message);
+        self.end_unreachable_task_as(framework, id, gone);
+    }
+
+    /// Like [`Self::end_unreachable_task`], with the given status.
+    pub(crate) fn end_unreachable_task_as(
+        &mut self,
+        framework: &FrameworkId,
+        id: &TaskId,
+        gone: MasterStatus,
+    ) {
         let (wall, limit) = (self.wall, self.config.max_completed_tasks);
         let Some(framework_mut) = self.frameworks.get_mut(framework) else { return };
         let Some(task) = framework_mut.unreachable_tasks.remove(id) else { return };
-        let gone = MasterStatus::new(TaskState::Gone, Reason::Reconciliation, message);
         let is_partition_aware = framework_mut.capabilities.partition_aware;
         let agent = task.agent.clone();
         let status = gone.clone().status(id, Some(&agent), is_partition_aware, wall);
         let mut task = (*task).clone();
         task.state = TaskState::from_number(status.state).unwrap_or(TaskState::Gone);
-        task.remember(status);
-        framework_mut.complete(Arc::new(task), limit);
         if is_partition_aware {
-            self.counters.task_ended(TaskState::Gone); // Other frameworks have already been sent TASK_LOST.
+            self.counters.details.count_reason(&status);
+        }
+        task.remember(status);
+        let task = Arc::new(task);
+        framework_mut.complete(Arc::clone(&task), limit);
+        self.publish_task_updated(&task);
+        if is_partition_aware {
+            self.counters.task_ended(framework, gone.state); // Other frameworks have already been sent TASK_LOST.
             self.send_master_update(framework, id, Some(&agent), gone);
         }
     }
 
-    /// Ends a task that a re-registering agent does not hold.
+    /// Ends a task that its agent did not report when re-registering.
     pub(crate) fn lose_task(
         &mut self,
         framework: &FrameworkId,
@@ -114,6 +133,7 @@ impl Master {
         if !task.state.is_terminal() {
             let status = status.status(id, Some(&task.agent), is_partition_aware, self.wall);
             let state = TaskState::from_number(status.state).unwrap_or(TaskState::Lost);
+            self.counters.details.count_reason(&status);
             if let Some(task) = self.frameworks.task_mut(framework, id) {
                 task.remember(status);
             }
@@ -130,6 +150,7 @@ impl Master {
         info!(task.id = %id, "task `{id}` completed: {}", task.state);
         let agent = task.agent.clone();
         framework_mut.complete(task, limit);
+        self.review_later(&agent);
         if let Some(agent) = self.agents.get_mut(&agent) {
             agent.tasks.remove(&(framework.clone(), id.clone()));
         }

@@ -9,7 +9,7 @@ use crate::tasks::Task;
 use crate::update::{MasterStatus, events};
 
 impl Master {
-    /// Answers for the named tasks, or for all tasks of the framework if none is named.
+    /// Sends status updates for the listed tasks, or for all of the framework's tasks if the list is empty.
     pub(crate) fn reconcile(&mut self, framework: &FrameworkId, reconcile: &call::Reconcile) {
         self.counters.messages_reconcile_tasks += 1;
         for asked in &reconcile.tasks {
@@ -30,7 +30,7 @@ impl Master {
         }
     }
 
-    /// Answers for one task, following the first of Mesos' six reconciliation rules that applies.
+    /// Reconciles one task, following the first of Mesos' six reconciliation rules that applies.
     pub(crate) fn reconcile_task(&mut self, framework: &FrameworkId, asked: &reconcile::Task) {
         let id = TaskId::from(asked.task_id.value.as_str());
         let Some(known) = self.frameworks.get(framework).cloned() else { return };
@@ -53,7 +53,7 @@ impl Master {
             Some(agent) if self.agents.unreachable.contains_key(agent) => {
                 self.reconciled_unreachable(agent)
             }
-            Some(agent) if self.agents.gone.contains(agent) => {
+            Some(agent) if self.agents.gone.contains_key(agent) => {
                 answer(TaskState::GoneByOperator, "Reconciliation: Task is gone")
             }
             Some(_) | None => answer(TaskState::Unknown, "Reconciliation: Task is unknown"),
@@ -73,8 +73,8 @@ impl Master {
     }
 }
 
-/// Returns the state of the last forwarded update, or else the current one, with details from the latest
-/// status.
+/// Builds a reconciliation status. The state is that of the last forwarded update, or the task's current state if none
+/// was forwarded. The details come from the latest status.
 fn latest(task: &Task, wall: Timestamp) -> TaskStatus {
     let state = task.forwarded.as_ref().map_or(task.state, |(state, _)| *state);
     let last = task.statuses.last();

@@ -24,14 +24,15 @@ impl Master {
         let Some(agent) = self.agents.of_link(link).map(|agent| agent.id.clone()) else { return };
         let Some(framework) = self.frameworks.get(&framework_id).cloned() else {
             self.counters.invalid_status_updates += 1;
-            // The framework has ended, so its tasks must end too; the agent then drops their updates.
+            // The framework has been removed, so tell the agent to kill its tasks and drop their updates.
             self.shut_down_framework(link, &framework_id);
             return;
         };
         if TaskState::from_number(update.status.state) == Some(TaskState::Staging) {
-            self.take_progress(link, &framework, update);
+            self.record_progress(link, &framework, update);
             return;
         }
+        self.attribute_to_drain(&agent, &mut update);
         if !framework.capabilities.partition_aware {
             for number in [&mut update.status.state, &mut update.latest_state] {
                 if let Some(state) = TaskState::from_number(*number) {
@@ -56,16 +57,22 @@ impl Master {
                 task.forwarded = Some((state, uuid));
                 task.pending = Some(Arc::new(update.status.clone()));
             }
+            // Count the reason only once, because the agent repeats an update until it is acknowledged.
+            if task.statuses.last().is_none_or(|last| last.state != update.status.state) {
+                self.counters.details.count_reason(&update.status);
+            }
             task.remember(update.status);
         }
         self.set_state(&framework_id, &task_id, latest);
+        self.publish_task_status(framework.tasks.get(&task_id));
     }
 
     /// Records the progress of a task's launch, such as the pull of its image.
     ///
-    /// Compat: Mesos sends nothing between the launch and TASK_STARTING. So the master acknowledges these
-    /// updates itself, and forwards them, without a uuid, only to frameworks that ask for them.
-    fn take_progress(&mut self, link: LinkId, framework: &Framework, update: UpdateStatus) {
+    /// Compat: Mesos sends no update between the launch and TASK_STARTING, so frameworks do not expect progress
+    /// updates. The master therefore acknowledges them itself, and forwards them, without a uuid, only to frameworks
+    /// that have opted in.
+    fn record_progress(&mut self, link: LinkId, framework: &Framework, update: UpdateStatus) {
         let UpdateStatus { framework_id, mut status, .. } = update;
         let task_id = status.task_id.clone();
         if let Some(uuid) = status.uuid.take() {
@@ -98,10 +105,14 @@ impl Master {
         if task.state.is_terminal() {
             return; // An older update was still being delivered.
         }
+        let has_changed = task.state != state;
         task.state = state;
         let task = task.clone();
+        if has_changed {
+            self.publish_task_updated(&task);
+        }
         if state.is_terminal() {
-            self.counters.task_ended(state);
+            self.counters.task_ended(framework, state);
             self.free_task(&task);
         }
     }
@@ -117,7 +128,7 @@ impl Master {
         self.allocator.release(self.now, &share, &task.agent, &task.resources, None);
     }
 
-    /// Records a task that a re-registering agent holds, or tells the agent to end it.
+    /// Records a task reported by a re-registering agent, or tells the agent to kill it.
     pub(crate) fn take_held_task(
         &mut self,
         agent: &AgentId,
@@ -134,13 +145,15 @@ impl Master {
         let state = TaskState::from_number(message.state).unwrap_or(TaskState::Staging);
         if let Some(task) = self.frameworks.task(&framework_id, &task_id) {
             if task.agent != *agent {
-                // The id was reused on another agent while this one was away; the newer task stays.
-                warn!(task.id = %task_id, "killing task `{task_id}` on agent `{agent}`, because it runs elsewhere too");
+                // The task id was reused on another agent while this agent was away. Keep the newer task.
+                warn!(task.id = %task_id, "killing task `{task_id}` on agent `{agent}`, because it is also running on another agent");
                 self.send_kill(link, &framework_id, &task_id, None);
                 return;
             }
             self.set_state(&framework_id, &task_id, state);
-        } else if self.add_held_task(agent, message, state).is_none() {
+        } else if self.add_held_task(agent, message, state).is_some() {
+            self.publish_task_added(&framework_id, &task_id);
+        } else {
             return;
         }
         if let Some(framework) = self.frameworks.get_mut(&framework_id) {

@@ -8,24 +8,24 @@ use prost::Message as _;
 use wire::mesos::v1::FrameworkInfo;
 
 use crate::config::Config;
-use crate::frameworks::Capabilities;
+use crate::frameworks::{Capabilities, minimums_of};
 
-/// Maximum size of the description of a framework or an agent in bytes, so that its record fits into the log.
+/// Maximum size in bytes of a framework's or agent's description, so that its record fits into the replicated log.
 pub(crate) const MAX_BYTES: usize = 900_000;
 
 /// Why a `FrameworkInfo` is invalid.
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
 pub enum InvalidFramework {
-    /// It is too large to be stored.
+    /// The `FrameworkInfo` is too large to be stored.
     #[error("FrameworkInfo has {bytes} bytes, at most {MAX_BYTES} are allowed")]
     TooLarge {
         /// Its size in bytes.
         bytes: usize,
     },
-    /// It uses the single role and the list of roles together.
+    /// A MULTI_ROLE framework sets the single `role` field.
     #[error("'FrameworkInfo.role' must not be set when the framework is MULTI_ROLE capable")]
     RoleWithMultiRole,
-    /// It has a list of roles but lacks the capability for it.
+    /// The framework sets `roles` but lacks the MULTI_ROLE capability.
     #[error("'FrameworkInfo.roles' must not be set when the framework is not MULTI_ROLE capable")]
     RolesWithoutMultiRole,
     /// A role is listed twice.
@@ -34,6 +34,12 @@ pub enum InvalidFramework {
     /// A role is invalid.
     #[error("{0}")]
     Role(#[from] InvalidRole),
+    /// These roles are not listed in the master's `--roles` flag.
+    #[error("Roles {{ {0} }} are not present in the master's --roles")]
+    UnknownRoles(String),
+    /// An offer filter is invalid.
+    #[error("{0}")]
+    OfferFilters(String),
     /// A suppressed role is not one of the framework's roles.
     #[error("Suppressed role '{0}' is not contained in the list of roles")]
     Suppressed(String),
@@ -65,6 +71,11 @@ pub fn framework(
     for role in &roles {
         Role::checked(role)?;
     }
+    let unknown: Vec<_> = roles.iter().copied().filter(|role| !config.allows_role(role)).collect();
+    if !unknown.is_empty() {
+        return Err(InvalidFramework::UnknownRoles(unknown.join(", ")));
+    }
+    minimums_of(info).map_err(InvalidFramework::OfferFilters)?;
     if let Some(role) = suppressed.iter().find(|role| !roles.contains(role.as_str())) {
         return Err(InvalidFramework::Suppressed(role.clone()));
     }

@@ -2,18 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use model::{AttributeValue, Resources, Role};
-use serde_json::Value;
+use model::{AttributeValue, Resources};
+use serde_json::{Value, json};
 use wire::link::AgentDescription;
 use wire::mesos::v0;
 use wire::mesos::v1::agent_info::capability;
 
 use crate::agents::Agent;
-use crate::convert::{Form, ReservedBy, write_resources};
 use crate::record::AgentRecord;
 use crate::snapshot::Snapshot;
 use crate::view::amounts::summary;
-use crate::view::seconds;
+use crate::view::{seconds, v1};
 
 /// Response of `/slaves`; limited to one agent if an id is given.
 pub fn slaves(snapshot: &Snapshot, id: Option<&str>) -> v0::Slaves {
@@ -31,7 +30,7 @@ pub fn recovered_slaves(snapshot: &Snapshot) -> Vec<v0::SlaveInfo> {
     snapshot.recovered_agents.values().map(|record| recovered(record)).collect()
 }
 
-fn recovered(record: &AgentRecord) -> v0::SlaveInfo {
+pub(super) fn recovered(record: &AgentRecord) -> v0::SlaveInfo {
     info(record.id.as_str(), &record.description)
 }
 
@@ -66,7 +65,8 @@ fn domain(description: &AgentDescription) -> Option<v0::Domain> {
     })
 }
 
-pub(crate) fn slave(agent: &Agent) -> v0::Slave {
+pub(crate) fn slave(agent: &Agent, snapshot: &Snapshot) -> v0::Slave {
+    let drain = snapshot.switches.drain(&agent.id);
     let capabilities = agent.description.capabilities.iter().filter_map(|capability| {
         let name = capability::Type::try_from(capability.r#type?).ok()?.as_str_name();
         Some(name.to_owned())
@@ -81,28 +81,25 @@ pub(crate) fn slave(agent: &Agent) -> v0::Slave {
         offered_resources: summary(&agent.offered),
         reserved_resources: reserved(&agent.total, summary),
         unreserved_resources: summary(&agent.total.unreserved()),
-        active: agent.is_connected(),
-        deactivated: false,
+        active: snapshot.is_offered(agent),
+        deactivated: snapshot.switches.is_deactivated(&agent.id),
         version: agent.description.version.clone(),
         capabilities: capabilities.collect(),
-        drain_info: None,
-        estimated_drain_start_time_seconds: None,
+        drain_info: drain.map(|drain| json!(drain.info())),
+        estimated_drain_start_time_seconds: drain.map(|drain| seconds(drain.started_at)),
     }
 }
 
 fn slave_full(agent: &Agent, snapshot: &Snapshot) -> v0::SlaveFull {
     let tasks = agent.tasks.iter().filter_map(|(framework, task)| snapshot.task(framework, task));
-    let live = tasks.filter(|task| !task.state.is_terminal());
-    let used = live.map(|task| (&task.role, &task.resources));
     let offers = agent.offers.iter().filter_map(|id| snapshot.offers.get(id));
-    let offered = offers.map(|offer| (&offer.role, &offer.resources));
     v0::SlaveFull {
-        slave: slave(agent),
+        slave: slave(agent, snapshot),
         full: v0::SlaveResourcesFull {
-            reserved_resources_full: reserved(&agent.total, |resources| full(resources, None)),
-            unreserved_resources_full: full(&agent.total.unreserved(), None),
-            used_resources_full: by_role(used),
-            offered_resources_full: by_role(offered),
+            reserved_resources_full: reserved(&agent.total, full),
+            unreserved_resources_full: full(&agent.total.unreserved()),
+            used_resources_full: values(&v1::allocated(tasks)),
+            offered_resources_full: values(&v1::offered(offers)),
         },
     }
 }
@@ -113,17 +110,10 @@ fn reserved<T>(total: &Resources, write: impl Fn(&Resources) -> T) -> BTreeMap<S
     by_role.map(|(role, resources)| (role.to_string(), write(&resources))).collect()
 }
 
-/// Lists the resources held in each role.
-fn by_role<'a>(held: impl Iterator<Item = (&'a Role, &'a Resources)>) -> Vec<Value> {
-    let mut roles: BTreeMap<&Role, Resources> = BTreeMap::new();
-    for (role, resources) in held {
-        let sum = roles.entry(role).or_default();
-        *sum = sum.reported_with(resources);
-    }
-    roles.into_iter().flat_map(|(role, resources)| full(&resources, Some(role))).collect()
+fn full(resources: &Resources) -> Vec<Value> {
+    values(&v1::list(resources, None))
 }
 
-fn full(resources: &Resources, allocated_to: Option<&Role>) -> Vec<Value> {
-    let list = write_resources(resources, Form { allocated_to, reservations: ReservedBy::Both });
-    list.into_iter().filter_map(|resource| serde_json::to_value(resource).ok()).collect()
+fn values(list: &[wire::mesos::v1::Resource]) -> Vec<Value> {
+    list.iter().filter_map(|resource| serde_json::to_value(resource).ok()).collect()
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use model::{Quantity, Ranges, Resources, Scalar};
 use wire::mesos::v0::{OtherQuantity, ResourceSummary};
 
-/// Sum over several machines. Unlike in [`Resources`], the same port may occur more than once.
+/// Total resources of several machines. Unlike in [`Resources`], the same port may occur more than once.
 #[derive(Debug, Default)]
 pub(crate) struct Sum {
     scalars: BTreeMap<String, Scalar>,
@@ -22,22 +22,40 @@ impl Sum {
         sum
     }
 
+    pub(crate) fn total<'a>(parts: impl IntoIterator<Item = &'a Self>) -> Self {
+        let mut sum = Self::default();
+        for part in parts {
+            part.scalars.iter().for_each(|(name, more)| sum.add_scalar(name, *more));
+            part.ranges.iter().for_each(|(name, more)| sum.add_ranges(name, more));
+            part.sets.iter().for_each(|(name, more)| sum.add_items(name, more.iter().cloned()));
+        }
+        sum
+    }
+
     pub(crate) fn add(&mut self, resources: &Resources) {
         for (name, _, quantity) in resources.iter() {
             match quantity {
-                Quantity::Scalar(more) => {
-                    let sum = self.scalars.entry(name.to_owned()).or_default();
-                    *sum = sum.checked_add(*more).unwrap_or(*sum);
-                }
-                Quantity::Ranges(more) => {
-                    let sum = self.ranges.entry(name.to_owned()).or_default();
-                    *sum = sum.union(more);
-                }
-                Quantity::Set(more) => {
-                    self.sets.entry(name.to_owned()).or_default().extend(more.iter().cloned());
-                }
+                Quantity::Scalar(more) => self.add_scalar(name, *more),
+                Quantity::Ranges(more) => self.add_ranges(name, more),
+                Quantity::Set(more) => self.add_items(name, more.iter().cloned()),
             }
         }
+    }
+
+    fn add_scalar(&mut self, name: &str, more: Scalar) {
+        let sum = self.scalars.entry(name.to_owned()).or_default();
+        *sum = sum.checked_add(more).unwrap_or(*sum);
+    }
+
+    fn add_ranges(&mut self, name: &str, more: &Ranges) {
+        let sum = self.ranges.entry(name.to_owned()).or_default();
+        if !sum.contains_all(more) {
+            *sum = sum.union(more);
+        }
+    }
+
+    fn add_items(&mut self, name: &str, more: impl Iterator<Item = String>) {
+        self.sets.entry(name.to_owned()).or_default().extend(more);
     }
 
     pub(crate) fn scalar(&self, name: &str) -> f64 {

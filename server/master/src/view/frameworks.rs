@@ -38,17 +38,25 @@ pub(crate) fn capabilities(framework: &Framework) -> Vec<String> {
 }
 
 pub(crate) fn framework(framework: &Framework, snapshot: &Snapshot) -> v0::Framework {
-    let info = &framework.info;
     let (used, offered) = holdings(framework, snapshot);
-    let mut both = Sum::default();
-    for offer in framework.offers.iter().filter_map(|id| snapshot.offers.get(id)) {
-        both.add(&offer.resources);
-    }
-    for task in framework.tasks.values().filter(|task| !task.state.is_terminal()) {
-        both.add(&task.resources);
-    }
-    let is_multi_role = framework.capabilities.multi_role;
     let offers = framework.offers.iter().filter_map(|id| snapshot.offers.get(id));
+    v0::Framework {
+        tasks: framework.tasks.values().map(|task| tasks::task(task)).collect(),
+        unreachable_tasks: framework
+            .unreachable_tasks
+            .values()
+            .map(|task| tasks::task(task))
+            .collect(),
+        completed_tasks: framework.completed_tasks.iter().map(|task| tasks::task(task)).collect(),
+        offers: offers.map(|one| offer(one)).collect(),
+        ..outline(framework, &used, &offered)
+    }
+}
+
+/// A framework without its tasks and offers.
+pub(super) fn outline(framework: &Framework, used: &Sum, offered: &Sum) -> v0::Framework {
+    let info = &framework.info;
+    let is_multi_role = framework.capabilities.multi_role;
     v0::Framework {
         id: framework.id.to_string(),
         name: info.name.clone(),
@@ -67,18 +75,14 @@ pub(crate) fn framework(framework: &Framework, snapshot: &Snapshot) -> v0::Frame
         registered_time: seconds(framework.registered_at),
         unregistered_time: framework.unregistered_at.map(seconds).unwrap_or_default(),
         principal: info.principal.clone(),
-        resources: both.summary(),
+        resources: Sum::total([used, offered]).summary(),
         reregistered_time: framework.reregistered_at.map(seconds),
         role: (!is_multi_role).then(|| info.role.clone().unwrap_or_else(|| "*".to_owned())),
         roles: is_multi_role.then(|| info.roles.clone()),
-        tasks: framework.tasks.values().map(|task| tasks::task(task)).collect(),
-        unreachable_tasks: framework
-            .unreachable_tasks
-            .values()
-            .map(|task| tasks::task(task))
-            .collect(),
-        completed_tasks: framework.completed_tasks.iter().map(|task| tasks::task(task)).collect(),
-        offers: offers.map(|one| offer(one)).collect(),
+        tasks: Vec::new(),
+        unreachable_tasks: Vec::new(),
+        completed_tasks: Vec::new(),
+        offers: Vec::new(),
         executors: Vec::new(),
         labels: tasks::labels(info.labels.as_ref()),
         offer_constraints: offer_constraints(framework),
@@ -93,7 +97,7 @@ fn offer_constraints(framework: &Framework) -> serde_json::Map<String, serde_jso
     }
 }
 
-fn offer(offer: &Offer) -> v0::Offer {
+pub(super) fn offer(offer: &Offer) -> v0::Offer {
     v0::Offer {
         id: offer.id.to_string(),
         framework_id: offer.framework.to_string(),

@@ -1,5 +1,7 @@
 //! `/metrics/snapshot`, with the metric names of Mesos.
 
+mod details;
+
 use std::collections::BTreeMap;
 
 use model::TaskState;
@@ -8,12 +10,41 @@ use crate::counters::Counters;
 use crate::snapshot::Snapshot;
 use crate::view::amounts::Sum;
 
-/// Returns the master's metrics. Without a leadership every counter is 0, as in Mesos.
+/// Mesos metrics for events that never occur in this master. They are reported as 0 because exporters expect them.
+const ALWAYS_ZERO: &[&str] = &[
+    // The master and the allocator share one queue (`master/event_queue_messages`), and read requests bypass it.
+    "allocator/event_queue_dispatches",
+    "allocator/mesos/event_queue_dispatches",
+    "master/event_queue_dispatches",
+    "master/event_queue_http_requests",
+    // Silent agents are marked unreachable, not shut down.
+    "master/slave_shutdowns_scheduled",
+    "master/slave_shutdowns_completed",
+    "master/slave_shutdowns_canceled",
+    // Neither the scheduler API nor the link to agents has these messages.
+    "master/messages_authenticate",
+    "master/messages_deactivate_framework",
+    "master/messages_executor_to_framework",
+    "master/messages_exited_executor",
+    "master/messages_operation_status_update",
+    "master/messages_unregister_slave",
+    "master/slave_removals/reason_unregistered",
+    "master/messages_update_slave",
+    "master/valid_executor_to_framework_messages",
+    "master/invalid_executor_to_framework_messages",
+    "master/valid_operation_status_updates",
+    "master/invalid_operation_status_updates",
+    // Operation status updates never request an acknowledgement, so any acknowledgement is invalid.
+    "master/valid_operation_status_update_acknowledgements",
+];
+
+/// Returns the master's metrics. If this master is not the leader, every counter is 0, as in Mesos.
 ///
 /// The caller adds the metrics of the machine and the process.
 pub fn metrics(snapshot: Option<&Snapshot>) -> BTreeMap<String, f64> {
-    let mut metrics = BTreeMap::new();
-    let counters = snapshot.map(|snapshot| snapshot.counters).unwrap_or_default();
+    let mut metrics: BTreeMap<_, _> =
+        ALWAYS_ZERO.iter().map(|&name| (name.to_owned(), 0.0)).collect();
+    let counters = snapshot.map(|snapshot| snapshot.counters.clone()).unwrap_or_default();
     for (name, value) in counted(&counters) {
         metrics.insert(name.to_owned(), float(value));
     }
@@ -21,6 +52,9 @@ pub fn metrics(snapshot: Option<&Snapshot>) -> BTreeMap<String, f64> {
     agents(&mut metrics, snapshot);
     frameworks(&mut metrics, snapshot);
     resources(&mut metrics, snapshot);
+    if let Some(snapshot) = snapshot {
+        details::add(&mut metrics, snapshot);
+    }
     metrics
 }
 
@@ -31,11 +65,12 @@ fn float(value: impl TryInto<u64>) -> f64 {
 
 fn agents(metrics: &mut BTreeMap<String, f64>, snapshot: Option<&Snapshot>) {
     let (connected, disconnected) = snapshot.map(Snapshot::agent_counts).unwrap_or_default();
+    let active = snapshot.map_or(0, Snapshot::active_agents);
     let unreachable = snapshot.map_or(0, |snapshot| snapshot.unreachable_agents.len());
     for (name, value) in [
-        ("active", connected),
+        ("active", active),
         ("connected", connected),
-        ("inactive", disconnected),
+        ("inactive", connected + disconnected - active),
         ("disconnected", disconnected),
         ("unreachable", unreachable),
     ] {
@@ -88,7 +123,7 @@ fn resources(metrics: &mut BTreeMap<String, f64>, snapshot: Option<&Snapshot>) {
         metrics.insert(format!("master/{name}_total"), all);
         metrics.insert(format!("master/{name}_used"), held);
         metrics.insert(format!("master/{name}_percent"), percent);
-        // There are no revocable resources, so 0 is the true value.
+        // Revocable resources are not supported, so these metrics are always 0.
         for kind in ["total", "used", "percent"] {
             metrics.insert(format!("master/{name}_revocable_{kind}"), 0.0);
         }
@@ -98,8 +133,9 @@ fn resources(metrics: &mut BTreeMap<String, f64>, snapshot: Option<&Snapshot>) {
     }
 }
 
-fn counted(counters: &Counters) -> [(&'static str, u64); 39] {
+fn counted(counters: &Counters) -> [(&'static str, u64); 43] {
     let c = counters;
+    let acknowledgements = c.messages_operation_status_update_acknowledgement;
     [
         ("master/tasks_finished", c.tasks_finished),
         ("master/tasks_failed", c.tasks_failed),
@@ -114,6 +150,7 @@ fn counted(counters: &Counters) -> [(&'static str, u64); 39] {
         ("master/slave_removals", c.slave_removals),
         ("master/slave_removals/reason_unhealthy", c.slave_removals_reason_unhealthy),
         ("master/slave_removals/reason_registered", c.slave_removals_reason_registered),
+        ("master/slave_unreachable_canceled", c.slave_unreachable_canceled),
         ("master/slave_unreachable_scheduled", c.slave_unreachable_scheduled),
         ("master/slave_unreachable_completed", c.slave_unreachable_completed),
         ("master/recovery_slave_removals", c.recovery_slave_removals),
@@ -139,6 +176,9 @@ fn counted(counters: &Counters) -> [(&'static str, u64); 39] {
         ("master/messages_register_slave", c.messages_register_slave),
         ("master/messages_reregister_slave", c.messages_reregister_slave),
         ("master/messages_status_update", c.messages_status_update),
+        ("master/messages_reconcile_operations", c.messages_reconcile_operations),
+        ("master/messages_operation_status_update_acknowledgement", acknowledgements),
+        ("master/invalid_operation_status_update_acknowledgements", acknowledgements),
         ("allocator/mesos/allocation_runs", c.allocation_runs),
     ]
 }

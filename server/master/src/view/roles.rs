@@ -1,5 +1,7 @@
 //! The `/roles` endpoint.
 
+pub(super) mod v1;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use model::{FrameworkId, Role};
@@ -15,12 +17,41 @@ struct InRole<'a> {
     offered: Sum,
     both: Sum,
     reserved: Sum,
+    /// All reserved resources (in use or not), plus the unreserved resources that tasks use.
+    consumed: Sum,
 }
 
-/// Response of `/roles`: every role that a framework has or that resources are reserved for, and all parent
-/// roles.
+/// Response of `/roles`: every role that is listed in `--roles` or has a weight, a framework or resources, and all
+/// parent roles.
 pub fn roles(snapshot: &Snapshot) -> Value {
+    let list: Vec<_> =
+        known(snapshot).iter().map(|(name, role)| one(name, role, snapshot)).collect();
+    json!({ "roles": list })
+}
+
+/// For each role, the largest fraction that it holds of any resource, divided by its weight.
+pub(super) fn dominant_shares(snapshot: &Snapshot) -> BTreeMap<String, f64> {
+    let mut totals = Sum::of(snapshot.agents.values().map(|agent| &agent.total)).scalars();
+    totals.retain(|_, total| *total > 0.0);
+    let shares = known(snapshot).into_iter().map(|(name, role)| {
+        let fractions = totals.iter().map(|(resource, total)| role.both.scalar(resource) / total);
+        let weight = snapshot.switches.weight(&Role::from(name.as_str()));
+        (name, fractions.fold(0.0, f64::max) / weight)
+    });
+    shares.collect()
+}
+
+pub(crate) fn role_names(snapshot: &Snapshot) -> Vec<String> {
+    known(snapshot).into_keys().collect()
+}
+
+fn known(snapshot: &Snapshot) -> BTreeMap<String, InRole<'_>> {
     let mut roles: BTreeMap<String, InRole<'_>> = BTreeMap::new();
+    let any = Role::any();
+    let listed = snapshot.config.roles.iter().flat_map(|listed| listed.iter().chain([&any]));
+    for name in listed.chain(snapshot.switches.weights.keys()).flat_map(with_ancestors) {
+        roles.entry(name.to_owned()).or_default();
+    }
     for framework in snapshot.frameworks.values() {
         for role in framework.roles() {
             for name in with_ancestors(&role) {
@@ -33,6 +64,7 @@ pub fn roles(snapshot: &Snapshot) -> Value {
                 let role = roles.entry(name.to_owned()).or_default();
                 role.allocated.add(&task.resources);
                 role.both.add(&task.resources);
+                role.consumed.add(&task.resources.unreserved());
             }
         }
     }
@@ -46,12 +78,16 @@ pub fn roles(snapshot: &Snapshot) -> Value {
     for agent in snapshot.agents.values() {
         for (role, reserved) in agent.total.by_reservation() {
             for name in with_ancestors(role) {
-                roles.entry(name.to_owned()).or_default().reserved.add(&reserved);
+                let role = roles.entry(name.to_owned()).or_default();
+                role.reserved.add(&reserved);
+                role.consumed.add(&reserved);
             }
         }
     }
-    let list: Vec<_> = roles.iter().map(|(name, role)| one(name, role)).collect();
-    json!({ "roles": list })
+    for name in &snapshot.hidden_roles {
+        roles.remove(name);
+    }
+    roles
 }
 
 /// Returns the role and its parents, `a/b` before `a`.
@@ -61,15 +97,15 @@ fn with_ancestors(role: &Role) -> impl Iterator<Item = &str> {
     std::iter::once(name).chain(above)
 }
 
-fn one(name: &str, role: &InRole<'_>) -> Value {
+fn one(name: &str, role: &InRole<'_>, snapshot: &Snapshot) -> Value {
     json!({
         "name": name,
-        "weight": 1.0,
+        "weight": snapshot.switches.weight(&Role::from(name)),
         "quota": {
             "role": name,
             "guarantee": {},
             "limit": {},
-            "consumed": role.allocated.scalars(),
+            "consumed": role.consumed.scalars(),
         },
         "resources": role.both.summary(),
         "allocated": role.allocated.scalars(),

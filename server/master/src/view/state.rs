@@ -14,7 +14,7 @@ use crate::view::frameworks::{capabilities, framework, holdings};
 use crate::view::seconds;
 
 /// Facts about the process that `/state` reports in addition to the master's state.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, PartialEq)]
 pub struct Facts {
     /// Version and build information.
     pub version: v0::Version,
@@ -28,10 +28,25 @@ pub struct Facts {
 
 /// Response of `/state`.
 pub fn state(snapshot: &Snapshot, facts: &Facts) -> v0::MasterState {
+    v0::MasterState {
+        slaves: snapshot.agents.values().map(|agent| slave(agent, snapshot)).collect(),
+        recovered_slaves: recovered_slaves(snapshot),
+        frameworks: snapshot.frameworks.values().map(|one| framework(one, snapshot)).collect(),
+        completed_frameworks: snapshot
+            .completed_frameworks
+            .iter()
+            .map(|one| framework(one, snapshot))
+            .collect(),
+        ..outline(snapshot, facts)
+    }
+}
+
+/// The state without its agents and frameworks.
+pub(super) fn outline(snapshot: &Snapshot, facts: &Facts) -> v0::MasterState {
     let master = &snapshot.config.master;
     let pid = master.pid.clone().unwrap_or_default();
     let hostname = master.hostname.clone().unwrap_or_default();
-    let (connected, disconnected) = snapshot.agent_counts();
+    let active = snapshot.active_agents();
     let count = |count: usize| u64::try_from(count).unwrap_or(u64::MAX);
     v0::MasterState {
         version: facts.version.clone(),
@@ -41,8 +56,8 @@ pub fn state(snapshot: &Snapshot, facts: &Facts) -> v0::MasterState {
         pid: pid.clone(),
         hostname: hostname.clone(),
         capabilities: master_capabilities(master),
-        activated_slaves: count(connected),
-        deactivated_slaves: count(disconnected),
+        activated_slaves: count(active),
+        deactivated_slaves: count(snapshot.agents.len() - active),
         unreachable_slaves: count(snapshot.unreachable_agents.len()),
         domain: None,
         leader: Some(pid.clone()),
@@ -54,19 +69,10 @@ pub fn state(snapshot: &Snapshot, facts: &Facts) -> v0::MasterState {
             domain: None,
         }),
         cluster: facts.cluster.clone(),
-        log_dir: facts.flags.get("log_dir").cloned(),
+        log_dir: facts.flags.get("log_dir").filter(|_| !snapshot.hides_flags).cloned(),
         external_log_file: None,
-        flags: facts.flags.clone(),
-        slaves: snapshot.agents.values().map(|agent| slave(agent)).collect(),
-        recovered_slaves: recovered_slaves(snapshot),
-        frameworks: snapshot.frameworks.values().map(|one| framework(one, snapshot)).collect(),
-        completed_frameworks: snapshot
-            .completed_frameworks
-            .iter()
-            .map(|one| framework(one, snapshot))
-            .collect(),
-        orphan_tasks: Vec::new(),
-        unregistered_frameworks: Vec::new(),
+        flags: if snapshot.hides_flags { BTreeMap::new() } else { facts.flags.clone() },
+        ..v0::MasterState::default()
     }
 }
 
@@ -91,7 +97,7 @@ pub fn state_summary(snapshot: &Snapshot, facts: &Facts) -> v0::StateSummary {
     let slaves = snapshot.agents.values().map(|agent| {
         let (counts, frameworks) = by_agent.remove(agent.id.as_str()).unwrap_or_default();
         let framework_ids = frameworks.into_iter().map(str::to_owned).collect();
-        v0::SummarySlave { slave: slave(agent), counts, framework_ids }
+        v0::SummarySlave { slave: slave(agent, snapshot), counts, framework_ids }
     });
     v0::StateSummary {
         hostname: snapshot.config.master.hostname.clone().unwrap_or_default(),

@@ -12,7 +12,7 @@ use crate::snapshot::Snapshot;
 use crate::tasks::Task;
 use crate::view::amounts::summary;
 
-/// Filter and page of `/tasks`.
+/// Filtering and pagination parameters of `/tasks`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TaskQuery {
     /// Maximum number of tasks; `None` for no limit.
@@ -80,7 +80,12 @@ pub(crate) fn task(task: &Task) -> v0::Task {
         resources: summary(&task.resources),
         limits: limits(&description.limits),
         role: Some(task.role.to_string()),
-        statuses: task.statuses.iter().filter(|one| is_told(one)).map(|one| status(one)).collect(),
+        statuses: task
+            .statuses
+            .iter()
+            .filter(|one| is_listed(one))
+            .map(|one| status(one))
+            .collect(),
         user: description.user.clone(),
         labels: labels(description.labels.as_ref()),
         discovery: embedded(description.discovery.as_ref()),
@@ -109,8 +114,9 @@ fn embedded<T: Serialize>(message: Option<&T>) -> Option<Value> {
     message.and_then(|message| serde_json::to_value(message).ok())
 }
 
-/// Compat: in Mesos a staging task has no status, so the status that holds the launch progress is omitted.
-fn is_told(status: &pb::TaskStatus) -> bool {
+/// Whether API responses show this status. Compat: in Mesos a staging task has no status, so the status that holds the
+/// launch progress is omitted.
+pub(super) fn is_listed(status: &pb::TaskStatus) -> bool {
     status.state != model::TaskState::Staging.number()
 }
 

@@ -211,6 +211,20 @@ fn example() -> Snapshot {
     cluster.master.snapshot()
 }
 
+#[test]
+fn the_directory_lists_running_tasks_and_then_only_changes() {
+    let before = example();
+    let first = directory(None, &before);
+    let Some((key, Some(wire::directory::Entry::Task(web)))) = first.changes.last() else {
+        panic!("{first:?}")
+    };
+    assert_eq!(json!([web.agent_ip, web.container_ips]), json!(["10.0.0.21", ["172.17.0.2"]]));
+    assert!(directory(Some(&before), &before).changes.is_empty());
+    let mut after = before.clone();
+    after.frameworks.clear();
+    assert!(directory(Some(&before), &after).changes.contains(&(key.clone(), None)));
+}
+
 fn facts() -> Facts {
     let flags: Value =
         serde_json::from_str::<Value>(include_str!("golden/state.json")).unwrap()["flags"].clone();
@@ -381,5 +395,49 @@ fn metrics_have_true_values_and_exist_without_a_leadership() {
     ] {
         assert_eq!(metrics_of(Some(&snapshot), name), value, "{name}");
         assert_eq!(metrics_of(None, name), "0", "{name}");
+    }
+}
+
+#[test]
+fn ended_tasks_are_counted_by_framework_and_reason() {
+    let mut cluster = cluster().framework("a/b c").agent("cpus:4;mem:64");
+    cluster.accept(&["stale".into()], &[task("t", "cpus:1")]);
+    let all = metrics(Some(&cluster.master.snapshot()));
+    let ones =
+        |end: &str| all.iter().filter(|(name, value)| name.ends_with(end) && **value > 0.0).count();
+    assert_eq!(ones("/source_master/reason_invalid_offers"), 1);
+    assert_eq!(ones("master/frameworks/a%2Fb%20c/m-0000/operations/launch"), 1);
+    assert_eq!(ones("/terminal/task_lost") + ones("/terminal/task_dropped"), 1);
+    cluster.master.remove_framework(&"m-0000".into());
+    assert!(cluster.master.counters.details.frameworks.is_empty());
+}
+
+#[test]
+fn drains_and_weights_are_shown() {
+    let mut snapshot = cluster().agent("cpus:4;cpus(db):2;mem:64").master.snapshot();
+    let started_at = Timestamp::from_millis(1_500);
+    let drain = crate::switches::Drain {
+        started_at,
+        max_grace_period: None,
+        mark_gone: true,
+        is_drained: false,
+    };
+    snapshot.switches.deactivated.insert("m-S0".into(), Some(drain));
+    snapshot.switches.weights.insert("web/front".into(), allocator::Weight::from_f64(2.5).unwrap());
+    let all = json!({"state": state(&snapshot, &facts()), "roles": roles(&snapshot)["roles"],
+        "registry": registry(&snapshot)});
+    for (pointer, value) in [
+        ("/state/deactivated_slaves", json!(1)),
+        ("/state/slaves/0/active", json!(false)),
+        ("/state/slaves/0/deactivated", json!(true)),
+        ("/state/slaves/0/drain_info/state", json!("DRAINING")),
+        ("/state/slaves/0/estimated_drain_start_time_seconds", json!(1.5)),
+        ("/roles/0/quota/consumed/cpus", json!(2.0)),
+        ("/roles/1/weight", json!(1.0)),
+        ("/roles/2/weight", json!(2.5)),
+        ("/registry/slaves/slaves/0/drain_info/config/mark_gone", json!(true)),
+        ("/registry/weights/0/info/role", json!("web/front")),
+    ] {
+        assert_eq!(all.pointer(pointer), Some(&value), "{pointer}");
     }
 }

@@ -24,6 +24,7 @@ fn run_tasks(effects: &[Effect]) -> Vec<&wire::link::RunTask> {
             | master_frame::Body::AcknowledgeUpdate(_)
             | master_frame::Body::UpdateFramework(_)
             | master_frame::Body::ShutdownFramework(_)
+            | master_frame::Body::UpdateDrain(_)
             | master_frame::Body::Shutdown(_) => None,
         })
         .collect()
@@ -127,7 +128,7 @@ fn offers_that_cannot_be_added_up_are_refused_and_made_again() {
     let first = cluster.offer_on("m-S0");
     cluster.update("m-S0", "a", TaskState::Finished, 2);
     let second = cluster.master.offers.keys().find(|id| **id != first).unwrap().clone();
-    // An agent cannot have such resources, so this is a broken invariant.
+    // Break an invariant on purpose: no real agent can have these resources.
     let broken = cluster.master.offers.get_mut(&second).unwrap();
     std::sync::Arc::make_mut(broken).resources = resources("cpus:[1-2]");
     let rest = cluster.master.offers[&first].resources.clone();

@@ -55,7 +55,7 @@ fn each_of_the_rules_has_its_own_answer() {
     cluster.close_link("m-S1");
     let other = crate::LinkId(0);
     cluster.wait_with_pongs(other, 20);
-    cluster.master.agents.gone.insert("m-S8".into());
+    cluster.master.agents.gone.insert("m-S8".into(), model::Timestamp::from_millis(0));
     for (agent, answer) in [
         (Some("m-S0"), "TASK_GONE: Reconciliation: Task is unknown to the agent"),
         (Some("m-S1"), "TASK_UNREACHABLE: Reconciliation: Task is unreachable"),

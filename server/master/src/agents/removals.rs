@@ -1,0 +1,60 @@
+//! Limits how fast silent agents are marked unreachable, so that a network partition does not make frameworks
+//! replace all their tasks at once. An agent that comes back while it waits for its turn is not marked.
+
+use std::collections::BTreeMap;
+
+use model::AgentId;
+
+use crate::command::Timer;
+use crate::master::Master;
+
+/// The queue of agents to mark unreachable, in the order in which they timed out.
+#[derive(Debug, Default)]
+pub(super) struct Removals {
+    queue: BTreeMap<u64, AgentId>,
+    places: BTreeMap<AgentId, u64>,
+    /// Whether the rate limit is currently blocking removals. If so, a timer is armed for when the next one is allowed.
+    is_pausing: bool,
+}
+
+impl Master {
+    /// Marks a registered or recovered agent unreachable, now or when the rate limit allows it.
+    pub(super) fn schedule_unreachable(&mut self, id: &AgentId) {
+        let removals = &mut self.agents.removals;
+        if removals.places.contains_key(id) {
+            return;
+        }
+        let place = removals.queue.last_key_value().map_or(0, |(last, _)| last + 1);
+        removals.queue.insert(place, id.clone());
+        removals.places.insert(id.clone(), place);
+        self.counters.slave_unreachable_scheduled += 1;
+        if !removals.is_pausing {
+            self.remove_next();
+        }
+    }
+
+    /// Takes an agent out of the queue, because it has come back or has been removed for another reason.
+    pub(super) fn cancel_unreachable(&mut self, id: &AgentId) {
+        if let Some(place) = self.agents.removals.places.remove(id) {
+            self.agents.removals.queue.remove(&place);
+            self.counters.slave_unreachable_canceled += 1;
+        }
+    }
+
+    /// Handles the timer that allows the next queued agent to be marked unreachable.
+    pub(crate) fn removal_due(&mut self) {
+        self.agents.removals.is_pausing = false;
+        self.remove_next();
+        self.answer_waiting_kills();
+    }
+
+    fn remove_next(&mut self) {
+        let Some((_, id)) = self.agents.removals.queue.pop_first() else { return };
+        self.agents.removals.places.remove(&id);
+        self.mark_unreachable(&id);
+        if let Some(pause) = self.config.removal_interval {
+            self.agents.removals.is_pausing = true;
+            self.arm(self.now + pause, Timer::NextRemoval);
+        }
+    }
+}

@@ -1,0 +1,224 @@
+//! Deactivating, draining and reactivating agents.
+//!
+//! The master itself kills the tasks on a draining agent, and resends the kills whenever the agent reconnects.
+//! Frameworks that move their own tasks get an inverse offer instead, and their tasks are killed only when the drain
+//! time-out has passed.
+
+use std::time::Duration;
+
+use model::{AgentId, TaskState, Timestamp};
+use tracing::info;
+use wire::link::{UpdateDrain, UpdateStatus, master_frame};
+use wire::mesos::v1::{self as pb, DrainState, KillPolicy, agent_info, task_status::Reason};
+
+use crate::agents::Agent;
+use crate::command::{LinkId, Timer};
+use crate::effect::Effect;
+use crate::master::Master;
+use crate::record::SwitchRecord;
+use crate::switches::{InvalidSwitch, Machine};
+use crate::tasks::Task;
+use crate::update::time_info;
+
+/// The drain of an agent.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Drain {
+    /// When it started.
+    pub started_at: Timestamp,
+    /// Upper limit for the grace period of every kill on the agent.
+    pub max_grace_period: Option<pb::DurationInfo>,
+    /// Whether the agent is marked gone once it is drained.
+    pub mark_gone: bool,
+    /// Whether all tasks have ended and their final updates have been acknowledged.
+    pub is_drained: bool,
+}
+
+impl Drain {
+    /// Returns the drain's state and settings in the API format.
+    pub fn info(&self) -> pb::DrainInfo {
+        let state = if self.is_drained { DrainState::Drained } else { DrainState::Draining };
+        let (max_grace_period, mark_gone) = (self.max_grace_period, Some(self.mark_gone));
+        pb::DrainInfo {
+            state: state.into(),
+            config: pb::DrainConfig { max_grace_period, mark_gone },
+        }
+    }
+}
+
+impl Master {
+    pub(super) fn deactivate(&mut self, id: &AgentId) -> Result<(), InvalidSwitch> {
+        self.agents.description(id).ok_or(InvalidSwitch::UnknownAgent)?;
+        if !self.switches.is_deactivated(id) {
+            info!(agent.id = %id, "deactivating agent `{id}`");
+            self.store_deactivated(id, None);
+        }
+        Ok(())
+    }
+
+    pub(super) fn reactivate(&mut self, id: &AgentId) -> Result<(), InvalidSwitch> {
+        self.agents.description(id).ok_or(InvalidSwitch::UnknownAgent)?;
+        let drain = *self.switches.deactivated.get(id).ok_or(InvalidSwitch::NotDeactivated)?;
+        if drain.is_some_and(|drain| !drain.is_drained) {
+            return Err(InvalidSwitch::StillDraining);
+        }
+        self.activate(id);
+        Ok(())
+    }
+
+    pub(super) fn cancel_drain(&mut self, id: &AgentId) -> Result<(), InvalidSwitch> {
+        self.agents.description(id).ok_or(InvalidSwitch::UnknownAgent)?;
+        self.switches.drain(id).ok_or(InvalidSwitch::NotDraining)?;
+        self.activate(id);
+        Ok(())
+    }
+
+    fn activate(&mut self, id: &AgentId) {
+        info!(agent.id = %id, "reactivating agent `{id}`");
+        self.forget_deactivation(id);
+        self.send_drain(id);
+        let is_connected = self.agents.get(id).is_some_and(|agent| agent.is_connected());
+        self.allocator.set_agent_active(id, is_connected);
+    }
+
+    /// Starts a drain, or changes the settings of one that has started.
+    pub(super) fn drain(
+        &mut self,
+        id: &AgentId,
+        config: &pb::DrainConfig,
+    ) -> Result<(), InvalidSwitch> {
+        let description = self.agents.description(id).ok_or(InvalidSwitch::UnknownAgent)?;
+        if self.switches.maintenance.window_of(description).is_some() {
+            return Err(InvalidSwitch::DrainInSchedule(id.clone(), Machine::of(description)));
+        }
+        if config.max_grace_period.is_some_and(|period| period.nanoseconds < 0) {
+            return Err(InvalidSwitch::NegativeGracePeriod);
+        }
+        info!(agent.id = %id, "draining agent `{id}`");
+        let earlier = self.switches.drain(id);
+        let drain = Drain {
+            started_at: earlier.map_or(self.wall, |drain| drain.started_at),
+            max_grace_period: config.max_grace_period,
+            mark_gone: config.mark_gone.unwrap_or(false),
+            is_drained: false,
+        };
+        self.store_deactivated(id, Some(drain));
+        self.resume_drain(id);
+        Ok(())
+    }
+
+    fn store_deactivated(&mut self, id: &AgentId, drain: Option<Drain>) {
+        self.effects.push(Effect::Persist(SwitchRecord::Deactivated(id.clone(), drain).put()));
+        self.switches.deactivated.insert(id.clone(), drain);
+        self.allocator.set_agent_active(id, false);
+        self.rescind_agents_offers(id);
+    }
+
+    /// Clears an agent's deactivation and drain state, if any.
+    pub(crate) fn forget_deactivation(&mut self, id: &AgentId) {
+        self.review_later(id);
+        if self.switches.deactivated.remove(id).is_some() {
+            self.effects.push(Effect::Persist(SwitchRecord::delete_deactivated(id)));
+        }
+    }
+
+    /// Tells a connected agent to drain and kills its tasks, except those whose framework still has time to move them.
+    pub(crate) fn resume_drain(&mut self, id: &AgentId) {
+        self.review_later(id);
+        let Some(drain) = self.switches.drain(id) else { return };
+        let Some(agent) = self.agents.get(id).cloned() else { return };
+        let Some(link) = agent.link else { return };
+        self.send_drain(id);
+        // Measured by the wall clock, so that a failover does not restart the time-out.
+        let passed = self.wall.as_millis().saturating_sub(drain.started_at.as_millis());
+        let passed = Duration::from_millis(u64::try_from(passed).unwrap_or(0));
+        let left = self.config.drain_timeout.saturating_sub(passed);
+        let mut is_waiting = false;
+        for (framework, task) in &agent.tasks {
+            if self.frameworks.task(framework, task).is_none_or(|task| task.state.is_terminal()) {
+                continue;
+            }
+            if !left.is_zero() && self.frameworks.moves_tasks(framework) {
+                is_waiting = true;
+            } else {
+                self.send_kill(link, framework, task, None);
+            }
+        }
+        if is_waiting {
+            self.arm(self.now + left, Timer::DrainDeadline { link });
+        }
+    }
+
+    /// Kills the remaining tasks of a draining agent. Does nothing if the agent has reconnected since the timer was
+    /// armed, because the new link has its own timer.
+    pub(crate) fn drain_deadline(&mut self, link: LinkId) {
+        if let Some(id) = self.agents.of_link(link).map(|agent| agent.id.clone()) {
+            self.resume_drain(&id);
+        }
+    }
+
+    fn send_drain(&mut self, id: &AgentId) {
+        let agent = self.agents.get(id).filter(|agent| knows_drains(agent));
+        let Some(link) = agent.and_then(|agent| agent.link) else { return };
+        let drain = self.switches.drain(id);
+        let update = UpdateDrain {
+            config: drain.map(|drain| drain.info().config),
+            started_at: drain.map(|drain| time_info(drain.started_at)),
+        };
+        self.send_frame(link, master_frame::Body::UpdateDrain(update));
+    }
+
+    /// Completes the drain of an agent that has no tasks left.
+    pub(super) fn finish_drain(&mut self, id: &AgentId) {
+        let Some(drain) = self.switches.drain(id).filter(|drain| !drain.is_drained) else { return };
+        let is_empty = self.agents.get(id).is_some_and(|a| a.is_connected() && a.tasks.is_empty());
+        if !is_empty || self.is_storage_full {
+            return;
+        }
+        info!(agent.id = %id, "agent `{id}` is drained");
+        if drain.mark_gone {
+            self.store_gone(id);
+        } else {
+            self.store_deactivated(id, Some(Drain { is_drained: true, ..drain }));
+        }
+    }
+
+    /// Caps the grace period of a kill on a draining agent, if the agent runs a release that is too old to apply the
+    /// cap itself.
+    pub(crate) fn limit_grace(
+        &self,
+        task: &Task,
+        policy: Option<KillPolicy>,
+    ) -> Option<KillPolicy> {
+        let limit = self.switches.drain(&task.agent).and_then(|drain| drain.max_grace_period);
+        let Some(limit) = limit else { return policy };
+        if self.agents.get(&task.agent).is_some_and(|agent| knows_drains(agent)) {
+            return policy;
+        }
+        let periods = [policy, task.description.kill_policy];
+        let mut periods = periods.into_iter().filter_map(|policy| policy?.grace_period);
+        let wanted = periods.find(|period| period.nanoseconds >= 0).unwrap_or(limit);
+        let nanoseconds = wanted.nanoseconds.min(limit.nanoseconds);
+        Some(KillPolicy { grace_period: Some(pb::DurationInfo { nanoseconds }) })
+    }
+
+    /// Sets the update's reason to the drain if the task was killed on a draining agent.
+    ///
+    /// Compat: in Mesos, the agent does this rather than the master.
+    pub(crate) fn attribute_to_drain(&self, agent: &AgentId, update: &mut UpdateStatus) {
+        let Some(drain) = self.switches.drain(agent) else { return };
+        let killed = TaskState::Killed.number();
+        if [TaskState::Killing.number(), killed].contains(&update.status.state) {
+            update.status.reason = Some(Reason::AgentDraining.into());
+        }
+        for state in [&mut update.status.state, &mut update.latest_state] {
+            if drain.mark_gone && *state == killed {
+                *state = TaskState::GoneByOperator.number();
+            }
+        }
+    }
+}
+
+fn knows_drains(agent: &Agent) -> bool {
+    let wanted = Some(i32::from(agent_info::capability::Type::AgentDraining));
+    agent.description.capabilities.iter().any(|capability| capability.r#type == wanted)
+}

@@ -1,0 +1,43 @@
+//! Determines the users that a task runs as, for ACL checks.
+
+use wire::mesos::v1::{FrameworkInfo, TaskInfo};
+
+/// Returns the user set on the task, falling back to the framework's user.
+pub fn user_of<'a>(of_task: Option<&'a str>, framework: &'a FrameworkInfo) -> &'a str {
+    name(of_task.filter(|user| !user.is_empty()).unwrap_or(framework.user.as_str()))
+}
+
+/// Returns the users that a launch needs permission for: the task's own, and any in Docker's `user` parameter.
+pub fn launch_users<'a>(
+    task: &'a TaskInfo,
+    framework: &'a FrameworkInfo,
+) -> impl Iterator<Item = &'a str> {
+    let own = task.command.as_ref().and_then(|command| command.user.as_deref());
+    let docker = task.container.iter().flat_map(|container| &container.docker);
+    let parameters = docker.flat_map(|docker| &docker.parameters).filter(|it| it.key == "user");
+    std::iter::once(user_of(own, framework)).chain(parameters.map(|it| name(&it.value)))
+}
+
+/// Strips the group from `USER:GROUP`. A task without a user runs as the agent's user, which is treated as root.
+fn name(user: &str) -> &str {
+    let user = user.split_once(':').map_or(user, |(user, _)| user);
+    if user.is_empty() || user.parse::<i64>() == Ok(0) { "root" } else { user }
+}
+
+#[cfg(test)]
+mod tests {
+    use wire::mesos::v1::container_info::DockerInfo;
+    use wire::mesos::v1::{ContainerInfo, Parameter};
+
+    use super::*;
+
+    #[test]
+    fn the_user_parameter_of_docker_needs_permission_too() {
+        let parameters = vec![Parameter { key: "user".to_owned(), value: "0:staff".to_owned() }];
+        let docker = Some(DockerInfo { parameters, ..DockerInfo::default() });
+        let container = Some(ContainerInfo { docker, ..ContainerInfo::default() });
+        let task = TaskInfo { container, ..TaskInfo::default() };
+        let framework = FrameworkInfo { user: "www".to_owned(), ..FrameworkInfo::default() };
+        assert_eq!(launch_users(&task, &framework).collect::<Vec<_>>(), ["www", "root"]);
+    }
+}

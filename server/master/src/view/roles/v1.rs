@@ -1,0 +1,27 @@
+//! The roles in the format of the operator API.
+
+use model::Role;
+use wire::mesos::v1 as pb;
+use wire::mesos::v1::master::response::GetRoles;
+
+use crate::snapshot::Snapshot;
+
+/// Response of GET_ROLES: the roles of `/roles`, each with the scalar resources that it uses or is offered.
+pub fn roles(snapshot: &Snapshot) -> GetRoles {
+    let roles = super::known(snapshot).into_iter().map(|(name, role)| pb::Role {
+        weight: snapshot.switches.weight(&Role::from(name.as_str())),
+        name,
+        frameworks: role
+            .frameworks
+            .into_iter()
+            .map(|id| pb::FrameworkId { value: id.to_string() })
+            .collect(),
+        resources: role.both.scalars().into_iter().map(scalar).collect(),
+    });
+    GetRoles { roles: roles.collect() }
+}
+
+fn scalar((name, value): (String, f64)) -> pb::Resource {
+    let scalar = Some(pb::value::Scalar { value });
+    pb::Resource { name, r#type: pb::value::Type::Scalar.into(), scalar, ..pb::Resource::default() }
+}
