@@ -1,12 +1,14 @@
 //! The agent's state and [`Agent::apply`], the only way to change it.
 //!
-//! Invariants: a task is journalled before its container is created, and an update before it is sent. An update is kept
-//! until it is acknowledged. A container is started at most once. Apart from the registration itself, frames are sent
-//! only on the newest link, and only while the agent is registered on it.
+//! Invariants: a task is journalled before its container is created, and a status update is journalled before it is
+//! sent. An update is kept until it is acknowledged. A container is started at most once. Frames are sent only on the
+//! newest link (connection to a master) and, except for the registration request, only while the agent is registered on
+//! that link.
 
 mod checking;
 mod containers;
 mod deadline;
+mod drain;
 mod kill;
 mod launch;
 mod link;
@@ -39,13 +41,13 @@ pub struct Agent {
     settings: Arc<Settings>,
     uuids: Uuids,
     id: Option<AgentId>,
-    /// Boot ID of the machine; while the journal is being replayed, the one recorded last.
+    /// The machine's boot ID. During journal replay, this is the most recently recorded boot ID.
     boot: Option<String>,
     link: Link,
     recovery: Recovery,
-    /// The highest epoch of any master that the agent has followed; masters with a lower one are rejected.
+    /// The highest leadership epoch of any master that the agent has followed. Masters with a lower epoch are rejected.
     epoch: Epoch,
-    /// The master on the current link, or on the last one.
+    /// The master that the agent is connected to, or was most recently connected to.
     master: Option<Arc<v1::MasterInfo>>,
     frameworks: OrdMap<FrameworkId, Arc<v1::FrameworkInfo>>,
     tasks: OrdMap<TaskKey, Arc<Task>>,
@@ -58,12 +60,16 @@ pub struct Agent {
     removals: BTreeSet<String>,
     /// The shutdown reason, if the agent is shutting down. The agent exits once its last container has ended.
     leaving: Option<String>,
+    /// The latest drain settings received from the master.
+    drain: wire::link::UpdateDrain,
     /// Whether the disk has too little free space for another task.
     is_disk_full: bool,
     /// Number of tasks that ended in each state since the process started.
     ended: BTreeMap<TaskState, u64>,
     /// Number of containers that could not be launched since the process started.
     launch_failures: u64,
+    /// Number of status updates created since the process started.
+    status_updates: u64,
     /// Wall-clock time of the command being applied.
     wall: Timestamp,
 }
@@ -87,7 +93,8 @@ impl Core for Agent {
     #[expect(clippy::wildcard_enum_match_arm, reason = "every other effect is for the driver")]
     fn classify(effect: Effect) -> Output<Self::Write, Self::Timer, Effect> {
         match effect {
-            // The journal takes batches of any size.
+            // The second field is the size of the write. It can be 0, because the journal does not limit the size of a
+            // batch.
             Effect::Journal(record) => Output::Write(record, 0),
             Effect::ArmTimer { at, timer } => Output::Timer(at, timer),
             other => Output::Other(other),
@@ -150,7 +157,7 @@ impl Agent {
         }
     }
 
-    /// Returns what readers may see. This is cheap: it only clones a few reference-counted pointers.
+    /// Returns a read-only snapshot. This is cheap: it only clones a few reference-counted pointers.
     #[must_use]
     pub fn snapshot(&self) -> Snapshot {
         Snapshot {
@@ -158,10 +165,13 @@ impl Agent {
             id: self.id.clone(),
             is_registered: self.link.is_admitted(),
             master: self.master.clone(),
+            drain_config: self.drain.config,
+            drain_started_at: self.drain.started_at,
             frameworks: self.frameworks.clone(),
             tasks: self.tasks.clone(),
             ended: self.ended.clone(),
             launch_failures: self.launch_failures,
+            status_updates: self.status_updates,
         }
     }
 
@@ -189,7 +199,7 @@ impl Agent {
         Effect::Journal(Record::V1(entry))
     }
 
-    /// The task, if `container` is still its current run.
+    /// Looks up a task; `None` if the task is unknown or `container` is not its current container.
     fn run_mut(&mut self, key: &TaskKey, container: &model::ContainerId) -> Option<&mut Task> {
         let task = self.tasks.get_mut(key)?;
         (task.container == *container).then(|| Arc::make_mut(task))

@@ -1,7 +1,7 @@
-//! Health checks and plain checks: what is probed, how often, and how failures are counted.
+//! Health checks and report-only checks (`TaskInfo.check`): what is probed, how often, and how failures are counted.
 //!
-//! A failing health check can kill its task; the result of a plain check is only reported. This module parses both from
-//! the `TaskInfo`, and `HealthCount` counts failures. Neither uses a clock, an engine or a socket.
+//! A failing health check can kill its task; a report-only check never does. This module parses both kinds from the
+//! `TaskInfo`, and `HealthCount` counts failures. It performs no I/O and does not read the clock.
 
 use std::time::Duration;
 
@@ -19,18 +19,18 @@ pub enum CheckKind {
     Status,
 }
 
-/// A probe of a task, to be answered with `Command::Probed`.
+/// A request to run a task's check once. The driver reports the result with `Command::Probed`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Probe {
     /// The task.
     pub task: TaskKey,
-    /// Container id of the run.
+    /// Id of the container that runs the task.
     pub container: ContainerId,
     /// Name of the container.
     pub name: String,
     /// The check that the probe belongs to.
     pub kind: CheckKind,
-    /// Number of the probe, unique within the process.
+    /// Sequence number of the probe, unique within this agent process.
     pub number: u64,
     /// What to probe.
     pub question: Question,
@@ -38,17 +38,18 @@ pub struct Probe {
     pub timeout: Option<Duration>,
 }
 
-/// What to probe, in the network or in the container of the task.
+/// The action of a probe: a command in the task's container, or an HTTP or TCP request in its network.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Question {
-    /// Runs a command and takes its exit code.
+    /// Runs a command. The result is its exit code.
     Command {
         /// The command line, starting with the program.
         line: Vec<String>,
         /// Environment variables in addition to the task's own.
         environment: Vec<(String, String)>,
     },
-    /// Sends a GET request to loopback and takes the status. Redirects are followed; certificates are not verified.
+    /// Sends a GET request to loopback. The result is the HTTP status. Redirects are followed, and certificates are not
+    /// verified.
     Http {
         /// Whether to use TLS.
         is_tls: bool,
@@ -77,9 +78,9 @@ pub enum Outcome {
     Answered(u16),
     /// The connection was accepted.
     Connected,
-    /// There was no answer, for this reason.
+    /// The task did not respond to the probe. Contains the reason.
     Failed(String),
-    /// The probe could not be carried out, for this reason; that says nothing about the task.
+    /// The probe could not be run, so the task's health is unknown. Contains the reason.
     NotAsked(String),
 }
 
@@ -120,7 +121,9 @@ impl Plan {
                 let is_v6 = tcp.protocol() == v1::network_info::Protocol::IPv6;
                 Question::Tcp { port: port(tcp.port)?, is_v6 }
             }
-            Type::Unknown => return Err("the health check has no known `type`".to_owned()),
+            Type::Unknown => {
+                return Err("the health check has a missing or unknown `type`".to_owned());
+            }
         };
         Ok(Self {
             question,
@@ -132,7 +135,7 @@ impl Plan {
         })
     }
 
-    /// Parses a plain check.
+    /// Parses a `TaskInfo.check`, whose result is reported but never kills the task.
     pub(crate) fn of_check(check: &v1::CheckInfo) -> Result<Self, String> {
         use v1::check_info::Type;
         let question = match check.r#type() {
@@ -149,7 +152,7 @@ impl Plan {
                 let tcp = check.tcp.as_ref().ok_or("the TCP check has no `tcp`")?;
                 Question::Tcp { port: port(tcp.port)?, is_v6: false }
             }
-            Type::Unknown => return Err("the check has no known `type`".to_owned()),
+            Type::Unknown => return Err("the check has a missing or unknown `type`".to_owned()),
         };
         Ok(Self {
             question,
@@ -179,8 +182,8 @@ pub(crate) fn validate(task: &v1::TaskInfo) -> Result<(), String> {
 
 /// Fields of a task's checks that have no effect.
 ///
-/// Compat: Mesos ignores them too: the command of a check runs as its task does, and any status from 200 to 399 is a
-/// success.
+/// Compat: Mesos ignores them too: a check command runs with its task's settings, and any HTTP status from 200 to 399
+/// is a success.
 fn ignored(task: &v1::TaskInfo) -> Vec<&'static str> {
     let (health, status) = (task.health_check.as_ref(), task.check.as_ref());
     let has_user =
@@ -205,7 +208,7 @@ fn command(command: Option<&v1::CommandInfo>) -> Result<Question, String> {
     let line = if command.shell.unwrap_or(true) {
         vec!["/bin/sh".to_owned(), "-c".to_owned(), value]
     } else {
-        // As with tasks, the first argument is `argv[0]` and not passed on.
+        // As with tasks, `arguments` starts with `argv[0]`. Skip it, because `value` already names the program.
         let given = command.arguments.iter().skip(1).cloned();
         std::iter::once(value).chain(given).collect()
     };
@@ -254,7 +257,7 @@ fn interval(number: f64) -> Result<Duration, String> {
     Ok(seconds(number)?.max(LEAST))
 }
 
-/// Counts the consecutive failures of a health check during one run.
+/// Counts the consecutive failures of a health check during one launch of a task.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct HealthCount {
     failures: u32,
@@ -277,18 +280,18 @@ pub(crate) enum Verdict {
 }
 
 impl HealthCount {
-    /// Resumes the count from the last reported health; `None` if the run has just begun.
+    /// Creates the counter from the last reported health, `reported`, which is `None` for a task that has just started.
     ///
-    /// The previous process's count is lost; if that process reported a failure, the count resumes at 1.
-    pub(crate) fn resumed(told: Option<bool>) -> Self {
-        Self { failures: u32::from(told == Some(false)), is_initial: told.is_none() }
+    /// The count is lost when the agent restarts. If the task was last reported unhealthy, the count resumes at 1.
+    pub(crate) fn resumed(reported: Option<bool>) -> Self {
+        Self { failures: u32::from(reported == Some(false)), is_initial: reported.is_none() }
     }
 
     /// Counts a success.
     pub(crate) fn success(&mut self) -> Verdict {
-        let is_news = self.is_initial || self.failures > 0;
+        let is_change = self.is_initial || self.failures > 0;
         *self = Self { failures: 0, is_initial: false };
-        if is_news { Verdict::Healthy } else { Verdict::Silence }
+        if is_change { Verdict::Healthy } else { Verdict::Silence }
     }
 
     /// Counts a failure; `passed` is the time since the checks began.
@@ -313,16 +316,16 @@ impl Outcome {
             Outcome::Answered(status) if (200..400).contains(status) => Ok(()),
             Outcome::Answered(status) => Err(format!("Unexpected HTTP response code: {status}")),
             Outcome::Failed(cause) => Err(cause.clone()),
-            // Compat: Mesos counts it against the task if the engine does not answer.
+            // Compat: unlike Ekiden, Mesos counts a probe as failed if the engine does not answer.
             Outcome::NotAsked(_) => return None,
         })
     }
 
-    /// The status that a plain check reports; it has no result if there was no answer.
+    /// Converts the outcome to the status of a `TaskInfo.check`. The result field is unset if the probe got no answer.
     pub(crate) fn status(&self, question: &Question) -> v1::CheckStatusInfo {
         use v1::check_info::Type;
         use v1::check_status_info::{Command, Http, Tcp};
-        let (kind, mut told) = match question {
+        let (kind, mut reported) = match question {
             Question::Command { .. } => {
                 let exit_code = match self {
                     Outcome::Exited(code) => Some(*code),
@@ -350,8 +353,8 @@ impl Outcome {
                 (Type::Tcp, v1::CheckStatusInfo { tcp, ..Default::default() })
             }
         };
-        told.r#type = Some(kind.into());
-        told
+        reported.r#type = Some(kind.into());
+        reported
     }
 }
 

@@ -1,14 +1,15 @@
-//! Containers: how they are specified, how they are found again after a restart, and how they end.
+//! Types that describe containers: their specifications, their state when found after a restart, and their exits.
 //!
-//! These types connect the agent's state machine, which fills them from a `TaskInfo`, with the containerizers, which
-//! act on them. They hold only validated values: any [`ContainerSpec`] can be handed to an engine.
+//! The agent's state machine builds the specifications from a `TaskInfo`, and the containerizers run them. They hold
+//! only validated values, so any [`ContainerSpec`] can be passed to an engine.
 
 use std::collections::BTreeMap;
+use std::fmt;
 
 use crate::engine_options::EngineOptions;
 
 /// Everything an engine needs to create one container.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 pub struct ContainerSpec {
     /// Name in the engine, `mesos-<agent id>.<container id>`; chosen and journalled before the engine is called.
     pub name: String,
@@ -18,9 +19,9 @@ pub struct ContainerSpec {
     pub force_pull: bool,
     /// Replaces the image's entry point.
     pub entrypoint: Option<Vec<String>>,
-    /// Replaces the image's command; empty keeps it.
+    /// Overrides the image's command, unless the list is empty.
     pub arguments: Vec<String>,
-    /// Environment variables in the order given; a later one wins.
+    /// Environment variables in the order given. If a name is repeated, the last value wins.
     pub environment: Vec<(String, String)>,
     /// Labels by which the agent recognizes its containers.
     pub labels: BTreeMap<String, String>,
@@ -53,6 +54,16 @@ pub struct ContainerSpec {
     pub sandbox_mount: String,
 }
 
+/// Leaves out the settings, because the environment may contain secrets.
+impl fmt::Debug for ContainerSpec {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("ContainerSpec")
+            .field("name", &self.name)
+            .field("image", &self.image)
+            .finish_non_exhaustive()
+    }
+}
+
 /// A host path or an engine volume that is mounted into a container.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BoundVolume {
@@ -65,7 +76,7 @@ pub struct BoundVolume {
 }
 
 /// Everything needed to run one command as a plain process tree, without an image.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 pub struct ProcessSpec {
     /// Name of the container, `process-<agent id>.<container id>`; chosen and journalled before anything is started.
     pub name: String,
@@ -95,6 +106,16 @@ pub struct ProcessSpec {
     pub limits: Vec<ProcessLimit>,
 }
 
+/// Leaves out the settings, because the environment may contain secrets.
+impl fmt::Debug for ProcessSpec {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("ProcessSpec")
+            .field("name", &self.name)
+            .field("program", &self.program)
+            .finish_non_exhaustive()
+    }
+}
+
 /// A resource limit of each process; `None` means unlimited.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ProcessLimit {
@@ -116,7 +137,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// The prefix of its containers' names.
+    /// The name prefix of the containers that this containerizer runs.
     #[must_use]
     pub fn prefix(self) -> &'static str {
         match self {
@@ -174,7 +195,7 @@ impl Network {
 /// A container port that is published on the host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PublishedPort {
-    /// The agent's address, so that several agents on one machine can publish the same port.
+    /// Host address to bind. Each agent uses its own, so that several agents on one machine can publish the same port.
     pub host_ip: String,
     /// Port on the host; 0 lets the engine choose one.
     pub host_port: u16,
@@ -219,8 +240,8 @@ impl Protocol {
 /// What the engine reports about a running container.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Inspection {
-    /// The engine's description of the container, verbatim, as a JSON array with one element (the output of `docker
-    /// inspect`). Empty for containers that no engine describes.
+    /// The engine's verbatim description of the container: a JSON array with one element, as printed by `docker
+    /// inspect`. Empty if the container is not a Docker container.
     pub json: String,
     /// Addresses of the container in its networks; empty with [`Network::Host`].
     pub addresses: Vec<String>,
@@ -233,10 +254,10 @@ pub enum Exit {
     Exited {
         /// Exit status, 128 + signal number when a signal ended the process.
         status: i64,
-        /// The kernel killed it because it needed more memory than its limit.
+        /// Whether the kernel killed the process for exceeding the container's memory limit.
         out_of_memory: bool,
     },
-    /// The command's main process ended, which also ended all its other processes.
+    /// The main process of a command task ended. All its other processes have been terminated too.
     Process(ProcessExit),
     /// The engine no longer knows the container: somebody removed it.
     Vanished,
@@ -245,11 +266,11 @@ pub enum Exit {
 /// How a command ended.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ProcessExit {
-    /// It exited with this status.
+    /// The command exited with this status.
     Exited(i32),
-    /// It was killed by this signal.
+    /// The command was killed by this signal.
     Signaled(i32),
-    /// It was killed because it needed more memory than its limit.
+    /// The command was killed for exceeding its memory limit.
     OutOfMemory {
         /// The limit in bytes.
         limit: u64,
@@ -258,22 +279,22 @@ pub enum ProcessExit {
         /// The kernel's memory statistics, one name and number per line.
         statistics: String,
     },
-    /// It could not start as many processes as it needed.
+    /// The command hit its limit on processes and threads before it ended.
     ShortOfProcesses {
-        /// How it ended.
+        /// How the command's main process ended.
         end: Box<ProcessExit>,
         /// The maximum number of processes and threads.
         limit: u64,
-        /// How often starting another process was refused.
+        /// How many attempts to start a process failed because of the limit.
         refused: u64,
     },
-    /// It was never started, for this reason.
+    /// The command could not be started. Contains the reason.
     Failed(String),
     /// Unknown, because the executor was killed or the machine stopped.
     Unknown,
 }
 
-/// A container of this agent that a listing returned.
+/// One entry in the engine's list of this agent's containers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FoundContainer {
     /// Name in the engine.

@@ -1,7 +1,7 @@
-//! Turns a `TaskInfo` into a container specification, or rejects it with the reason.
+//! Converts a `TaskInfo` into a container specification, or rejects it with a reason.
 //!
 //! A field that could change how the task runs is either applied or named in the rejection; none is silently ignored.
-//! Data that is only passed along (labels, discovery, data for schedulers) stays in the `TaskInfo`.
+//! Pass-through data (labels, discovery info, data for schedulers) stays in the `TaskInfo`.
 //!
 //! Source: apache/mesos: src/docker/docker.cpp (`Docker::RunOptions::create`).
 
@@ -13,16 +13,16 @@ use std::collections::BTreeMap;
 
 use wire::mesos::v1::container_info::docker_info::Network as DockerNetwork;
 use wire::mesos::v1::container_info::{DockerInfo, Type as ContainerType, docker_info};
-use wire::mesos::v1::environment::variable::Type as VariableType;
 use wire::mesos::v1::{CommandInfo, ContainerInfo, TaskInfo, value};
 
 use crate::container::{ContainerSpec, Network, Protocol, PublishedPort};
 use crate::engine_options::EngineOptions;
 use crate::network_dns::{self, NetworkDns};
+use crate::secrets;
 
 /// Names of the `docker run` options that a task may give as parameters.
 pub use parameters::CARRIED_OUT as PARAMETERS;
-pub(crate) use parameters::goes_at_once;
+pub(crate) use parameters::is_auto_removed;
 
 /// Why a task cannot run here.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -35,7 +35,7 @@ pub enum Refusal {
     Options(String),
 }
 
-/// What the agent adds to the task: the names chosen for it, and the agent's own address and settings.
+/// Launch inputs that come from the agent, not the task: the container's name and paths, and the agent's settings.
 #[derive(Debug, Clone, Copy)]
 pub struct LaunchContext<'a> {
     /// Name of the container in the engine.
@@ -48,7 +48,7 @@ pub struct LaunchContext<'a> {
     pub sandbox_mount: &'a str,
     /// Labels for the container.
     pub labels: &'a [(&'a str, &'a str)],
-    /// Whether the container is limited to the CPU time of its `cpus`.
+    /// Whether the task's `cpus` is enforced as a hard CPU quota.
     pub bounds_cpu: bool,
     /// Name servers by network.
     pub dns: &'a [NetworkDns],
@@ -91,15 +91,16 @@ pub fn container_spec(
         privileged: docker.privileged.unwrap_or(false),
         volumes,
         options: EngineOptions { volume_driver, ..EngineOptions::default() },
-        // Compat: this user only owns the sandbox. The image and the parameter `user` decide who runs the container's
-        // process.
+        // Compat: `command.user` only sets the owner of the sandbox. The container's process runs as the user set by
+        // the image or by the `user` parameter.
         sandbox_owner: task.command.as_ref().and_then(|command| command.user.clone()),
         sandbox: context.sandbox.to_owned(),
         sandbox_mount: context.sandbox_mount.to_owned(),
     };
     parameters::apply(&mut spec, context, &docker.parameters)?;
     network_dns::add(context.dns, &spec.network, &mut spec.options);
-    // The agent's own labels are written last, because it recognizes its containers by them.
+    // Add the agent's own labels last so that the task cannot override them: the agent identifies its containers by
+    // these labels.
     let ours = context.labels.iter();
     spec.labels.extend(ours.map(|(key, value)| ((*key).to_owned(), (*value).to_owned())));
     spec.ports.extend(published_ports(task, docker, &spec.network, context.address)?);
@@ -187,21 +188,13 @@ fn environment(
     let given = task.command.as_ref().and_then(|command| command.environment.as_ref());
     let mut all = Vec::new();
     for variable in given.into_iter().flat_map(|environment| &environment.variables) {
-        if variable.r#type.is_some_and(|kind| kind == VariableType::Secret as i32)
-            || variable.secret.is_some()
-        {
-            return unsupported(format!(
-                "secret environment variable `{}` is not supported yet",
-                variable.name
-            ));
-        }
         if variable.name.is_empty() || variable.name.contains('=') {
             return Err(Refusal::Options(format!(
                 "'{}' is not a valid name for an environment variable",
                 variable.name
             )));
         }
-        all.push((variable.name.clone(), variable.value.clone().unwrap_or_default()));
+        all.push((variable.name.clone(), secrets::value_of(variable)?));
     }
     all.push(("MESOS_SANDBOX".to_owned(), context.sandbox_mount.to_owned()));
     all.push(("MESOS_CONTAINER_NAME".to_owned(), context.container_name.to_owned()));

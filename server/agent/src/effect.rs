@@ -1,5 +1,6 @@
-//! Effects: what the driver must do, in the order in which it was decided.
+//! Effects: the actions that the agent's state machine asks the driver to carry out, in order.
 
+use std::fmt;
 use std::time::Duration;
 
 use model::{ContainerId, Instant};
@@ -10,6 +11,7 @@ use crate::command::{ConnectionId, Timer};
 use crate::container::{ContainerSpec, ProcessSpec};
 use crate::fetch::FetchItem;
 use crate::record::Record;
+use crate::secrets::SecretFile;
 use crate::task::TaskKey;
 
 /// An instruction to the driver.
@@ -25,52 +27,52 @@ pub enum Effect {
     CloseLink {
         /// The connection.
         connection: ConnectionId,
-        /// Why, for the log.
+        /// The reason for closing the connection, for logging.
         reason: String,
         /// The delay that the master asked for.
         retry_after: Option<Duration>,
     },
-    /// Create the sandbox, pull the image if it is missing, create and start the container, then report.
+    /// Create the sandbox, pull the image if it is missing, create and start the container, then report the result.
     Launch(Box<Launch>),
-    /// Create the sandbox and start the command in it, then report.
+    /// Create the sandbox and start the command in it, then report the result.
     LaunchProcess(Box<Launch<ProcessSpec>>),
     /// Cancel the launch if the container has not been started yet; the answer is `LaunchFailed`.
     CancelLaunch(ContainerId),
     /// Inspect a container that was found running and report it as launched.
     Describe(Watched),
-    /// Copy the container's output to its sandbox, wait for the container to end, and report that.
+    /// Copy the container's output to its sandbox, wait for the container to end, and report its exit.
     Watch(Watched),
-    /// Probe a running task and report the outcome exactly once, however long the probe has to queue. The next probe of
-    /// the same check is requested only after that.
+    /// Probe a running task and report the outcome exactly once, even if the probe is queued for a long time. The
+    /// check's next probe is not requested until the outcome has been reported.
     Probe(Box<Probe>),
     /// Ask a container to stop, and kill it after the grace period.
     Stop {
-        /// The task it belongs to, so that a failure can be reported.
+        /// The task that owns the container, so that a failure to stop it can be reported.
         task: Option<(TaskKey, ContainerId)>,
-        /// Its name in the engine.
+        /// The container's name in the engine.
         name: String,
         /// Time between the request to stop and the kill.
         grace: Duration,
     },
     /// Remove an ended container.
     Remove(String),
-    /// Remove the container of a failed or cancelled launch, whatever its state, and report that. Until then, the
-    /// engine may still start it on behalf of a previous process of this agent.
+    /// Remove the container of a failed or cancelled launch, whatever its state, and report the removal. Until it is
+    /// removed, the engine could still start it because of a request sent before the agent restarted.
     Discard {
         /// The task.
         task: TaskKey,
-        /// Container id of the run.
+        /// Id of the container to discard.
         container: ContainerId,
-        /// Its name in the engine.
+        /// The container's name in the engine.
         name: String,
     },
     /// List the containers of this agent, retrying until the engine answers, and report them.
     FindContainers,
     /// Ask the engine when this container ended, and report the answer.
     FindEnd(String),
-    /// List the commands of this agent, and report them.
+    /// List the containers of this agent's command tasks, and report them with `ProcessesFound`.
     FindProcesses,
-    /// Report `timer` back at the time `at`.
+    /// Deliver `timer` to the agent as a `TimerFired` command at time `at`.
     ArmTimer {
         /// When it fires.
         at: Instant,
@@ -82,16 +84,28 @@ pub enum Effect {
 }
 
 /// A container to start.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 pub struct Launch<Spec = ContainerSpec> {
     /// The task.
     pub task: TaskKey,
-    /// Container id of the run.
+    /// Id of the container that will run the task.
     pub container: ContainerId,
     /// Files to fetch into the sandbox first.
     pub fetch: Vec<FetchItem>,
-    /// What to start.
+    /// Files that `spec` mounts. They are removed with the container.
+    pub secret_files: Vec<SecretFile>,
+    /// The specification of the container or command to start.
     pub spec: Spec,
+}
+
+impl<Spec> fmt::Debug for Launch<Spec> {
+    // The environment may contain secrets.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Launch")
+            .field("task", &self.task)
+            .field("container", &self.container)
+            .finish_non_exhaustive()
+    }
 }
 
 /// A running or ended container of a task.
@@ -99,9 +113,9 @@ pub struct Launch<Spec = ContainerSpec> {
 pub struct Watched {
     /// The task.
     pub task: TaskKey,
-    /// Container id of the run.
+    /// Id of the task's container.
     pub container: ContainerId,
-    /// Its name in the engine.
+    /// The container's name in the engine.
     pub name: String,
     /// Path of the sandbox on the host.
     pub sandbox: String,

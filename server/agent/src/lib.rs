@@ -1,9 +1,9 @@
 //! The Mesos agent as a pure state machine: tasks, containers, status update streams, recovery.
 //!
-//! [`Agent::apply`] takes a [`Command`] and the current time and returns [`Effect`]s; the driver carries them out and
-//! reports the results as further commands. [`container`] defines what the agent asks of a containerizer;
-//! [`docker_task`] and [`process_task`] translate a `TaskInfo` into such a request. [`Record`]s are what the journal
-//! must keep so that a restarted agent can continue where the previous process stopped.
+//! [`Agent::apply`] takes a [`Command`] and the current time and returns [`Effect`]s. The driver (the caller, which
+//! does all I/O) carries them out and reports the results as further commands. [`container`] defines the requests that
+//! the agent sends to a containerizer; [`docker_task`] and [`process_task`] translate a `TaskInfo` into such a request.
+//! [`Record`]s are the journal entries from which a restarted agent recovers its state.
 //!
 //! Nothing here reads a clock, a file or a socket, and nothing here depends on bollard, HTTP or the file format of the
 //! journal.
@@ -24,11 +24,13 @@ mod fixtures;
 mod network_dns;
 pub mod process_task;
 mod record;
+pub mod secrets;
 mod settings;
 mod snapshot;
 mod task;
 mod update_stream;
 mod uuids;
+mod wait_status;
 
 pub use crate::agent::Agent;
 pub use crate::command::{Command, ConnectionId, LaunchFailure, Timer};

@@ -1,10 +1,10 @@
-//! Turns a `TaskInfo` without an image into a command, or rejects it with the reason; and turns the end of a command
-//! into a status update.
+//! Converts a `TaskInfo` without an image into a process specification, or rejects it with a reason. Also converts the
+//! command's exit into a status update.
 //!
-//! As with Docker tasks, no field that could change how the task runs is silently ignored: it is applied or named in
-//! the rejection.
+//! As with Docker tasks, a field that could change how the task runs is either applied or named in the rejection; none
+//! is silently ignored.
 //!
-//! The environment, the limits and the messages are those of Mesos' command executor and Mesos containerizer.
+//! The environment, limits and messages match those of the Mesos command executor and the Mesos containerizer.
 
 mod volumes;
 
@@ -12,7 +12,6 @@ use std::time::Duration;
 
 use model::{Scalar, TaskState};
 use wire::mesos::v1::container_info::Type as ContainerType;
-use wire::mesos::v1::environment::variable::Type as VariableType;
 use wire::mesos::v1::r_limit_info::{RLimit, r_limit};
 use wire::mesos::v1::task_status::Reason;
 use wire::mesos::v1::{
@@ -21,12 +20,14 @@ use wire::mesos::v1::{
 
 use crate::container::{ProcessExit, ProcessLimit, ProcessSpec};
 use crate::docker_task::Refusal;
+use crate::secrets;
 use crate::settings::Settings;
 use crate::task::{StatusChange, TaskKey, grace};
 
-/// The executor's allowance, which Mesos adds to a command's own resources.
+/// The executor's allowance: resources that Mesos adds to a command task's request to cover its executor.
 ///
-/// Compat: a command that fits its limits in Mesos also fits them here, although our executor is not subject to them.
+/// Compat: our executor runs outside the task's limits, but we add the same amounts so that any command that fits its
+/// limits in Mesos also fits them here.
 /// Source: apache/mesos: src/slave/constants.hpp (`DEFAULT_EXECUTOR_CPUS`, `DEFAULT_EXECUTOR_MEM`).
 const ALLOWANCE_CPUS_THOUSANDTHS: i64 = 100;
 const ALLOWANCE_MEM_THOUSANDTHS: i64 = 32_000;
@@ -39,7 +40,7 @@ const MIN_CPU_QUOTA: u64 = 1_000;
 /// Source: apache/mesos: 3rdparty/stout/include/stout/os/posix/… (`host_default_path`).
 const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
-/// What the agent adds to the task: the names chosen for it, and the agent's own data.
+/// Launch inputs that come from the agent, not the task: the container's name and sandbox, and the agent's settings.
 #[derive(Debug, Clone, Copy)]
 pub struct LaunchContext<'a> {
     /// Name of the container.
@@ -164,8 +165,8 @@ fn user(command: &CommandInfo, context: LaunchContext<'_>) -> Option<String> {
     user.filter(|user| context.settings.switches_user && !user.is_empty())
 }
 
-/// Builds the environment. Later variables win, as in Mesos: first the agent's, then the executor's, the command's own,
-/// and those of the containerizer.
+/// Builds the environment. As in Mesos, variables are set in this order, and later ones override earlier ones: the
+/// agent's, the executor's, the task's own, and the containerizer's.
 fn environment(
     task: &TaskInfo,
     command: &CommandInfo,
@@ -204,17 +205,11 @@ fn environment(
     }
     let given = command.environment.iter().flat_map(|environment| &environment.variables);
     for variable in given {
-        if variable.r#type.is_some_and(|kind| kind == VariableType::Secret as i32)
-            || variable.secret.is_some()
-        {
-            let text = "secret environment variable";
-            return unsupported(format!("{text} `{}` is not supported yet", variable.name));
-        }
         if variable.name.is_empty() || variable.name.contains('=') {
             let text = "is not a valid name for an environment variable";
             return unsupported(format!("'{}' {text}", variable.name));
         }
-        set(&variable.name, variable.value.as_deref().unwrap_or_default());
+        set(&variable.name, &secrets::value_of(variable)?);
     }
     set("MESOS_SANDBOX", context.sandbox);
     set("MESOS_ALLOCATION_ROLE", allocation_role(task));
@@ -293,7 +288,7 @@ fn bound(task: &TaskInfo, name: &str, allowance: i64) -> Result<Option<Bound>, R
         }
         Ok(_) | Err(_) => {
             let value = limit.value;
-            unsupported(format!("limit {value} of `{name}` is less than the task requests"))
+            unsupported(format!("limit {value} of `{name}` is below the task's request"))
         }
     }
 }
@@ -330,7 +325,7 @@ fn thousandths_of(task: &TaskInfo, name: &str) -> i64 {
     amounts.fold(0, i64::saturating_add)
 }
 
-/// The status update for the end of a command.
+/// Builds the terminal status update for a task whose command has ended.
 pub(crate) fn ending(exit: &ProcessExit, is_killed: bool) -> StatusChange {
     let state = |otherwise| if is_killed { TaskState::Killed } else { otherwise };
     match exit {
@@ -355,7 +350,8 @@ pub(crate) fn ending(exit: &ProcessExit, is_killed: bool) -> StatusChange {
         ProcessExit::ShortOfProcesses { end, limit, refused } => {
             let change = ending(end, is_killed);
             let message = change.message.clone().unwrap_or_default();
-            // Compat: Mesos does not report this; its cgroup has no process limit unless somebody else sets one.
+            // Compat: Mesos never reports this failure, because it does not limit the number of processes in a task's
+            // cgroup.
             change.with_message(format!(
                 "{message}; starting another process or thread failed {refused} times, because a task may \
                  have at most {limit} (--max_processes_per_task)"
@@ -375,7 +371,7 @@ pub(crate) fn ending(exit: &ProcessExit, is_killed: bool) -> StatusChange {
 }
 
 fn memory(bytes: u64) -> Resource {
-    // It is less than 2^53, so the conversion is exact.
+    // `bytes` is below 2^53, so the conversion is exact.
     #[expect(clippy::cast_precision_loss, reason = "no machine has that much memory")]
     let mebibytes = bytes as f64 / f64::from(1 << 20);
     Resource {
@@ -403,7 +399,7 @@ fn bytes(amount: u64) -> String {
 /// Describes a signal as the C library does.
 ///
 /// Source: strsignal(3) of the GNU C library, which Mesos prints.
-fn signal_name(signal: i32) -> String {
+pub(crate) fn signal_name(signal: i32) -> String {
     const NAMES: [&str; 31] = [
         "Hangup",
         "Interrupt",

@@ -19,8 +19,12 @@ pub struct Snapshot {
     pub id: Option<AgentId>,
     /// Whether the agent is registered with a master on the current link.
     pub is_registered: bool,
-    /// The master on the current link, or on the last one.
+    /// The master that the agent is connected to, or was most recently connected to.
     pub master: Option<Arc<v1::MasterInfo>>,
+    /// Settings of the drain, while the agent is draining or drained.
+    pub drain_config: Option<v1::DrainConfig>,
+    /// When the drain started.
+    pub drain_started_at: Option<v1::TimeInfo>,
     /// The frameworks that have, or had, tasks here.
     pub frameworks: OrdMap<FrameworkId, Arc<v1::FrameworkInfo>>,
     /// Live tasks and the most recently ended ones.
@@ -29,4 +33,14 @@ pub struct Snapshot {
     pub ended: BTreeMap<TaskState, u64>,
     /// Number of containers that could not be launched since the process started.
     pub launch_failures: u64,
+    /// Number of status updates created since the process started.
+    pub status_updates: u64,
+}
+
+impl Snapshot {
+    /// Whether the agent knows the state of every container left from before its restart.
+    #[must_use]
+    pub fn is_recovered(&self) -> bool {
+        !self.tasks.values().any(|task| task.is_recovering)
+    }
 }

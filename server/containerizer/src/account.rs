@@ -1,7 +1,7 @@
-//! Looks up users of this machine, in its own files and in directory services.
+//! Looks up OS users, in `/etc/passwd` and in directory services such as LDAP.
 //!
-//! A program that does not load the C library's plug-ins cannot query a directory service itself. Names that are
-//! not in the files are therefore looked up with the system's `getent` and `id`, within limits for time and output.
+//! This program does not load the C library's NSS modules, so it cannot query a directory service itself. Names that
+//! are not in the file are looked up by running `getent` and `id`, with a timeout and an output size limit.
 
 use std::io;
 use std::process::Stdio;
@@ -14,8 +14,8 @@ use tokio::time::timeout;
 /// How long `getent` or `id` may take.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// The longest output that is read from them; a user in ten thousand groups fits.
-const MOST_BYTES: u64 = 128 << 10;
+/// Maximum output read from `getent` or `id`; enough for a user in ten thousand groups.
+const MAX_OUTPUT_BYTES: u64 = 128 << 10;
 
 /// The numeric ids of a user.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -38,7 +38,8 @@ pub async fn find(name: &str) -> io::Result<Option<Account>> {
         return Ok(Some(Account { user, group, groups: vec![group] }));
     }
     let Some((user, group)) = ask("getent", &["passwd", "--", name]).await?.and_then(|users| {
-        // A directory service may spell the name differently, so use the first line regardless of its name.
+        // A directory service may return a different spelling of the name, so use the first line without comparing
+        // names.
         let line = users.lines().next()?;
         numbers(line, line.split(':').next()?)
     }) else {
@@ -59,7 +60,7 @@ pub(crate) fn is_local(users: &str, name: &str) -> bool {
     users.lines().any(|line| line.split(':').next() == Some(name))
 }
 
-/// The user and group ids of a name or number in the text of a password file.
+/// Looks up a user name or uid in the contents of a password file, and returns the uid and gid.
 fn numbers(users: &str, name: &str) -> Option<(u32, u32)> {
     users.lines().find_map(|line| {
         let fields: Vec<&str> = line.split(':').collect();
@@ -91,7 +92,7 @@ async fn ask(program: &str, arguments: &[&str]) -> io::Result<Option<String>> {
     let mut said = String::new();
     let answered = async {
         if let Some(output) = child.stdout.take() {
-            output.take(MOST_BYTES).read_to_string(&mut said).await?;
+            output.take(MAX_OUTPUT_BYTES).read_to_string(&mut said).await?;
         }
         child.wait().await
     };

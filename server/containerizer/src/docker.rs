@@ -47,7 +47,7 @@ use self::start::Facts;
 use self::version::ApiVersion;
 use crate::{Containerizer, EngineInfo, Error, Pull, Pulled};
 
-/// Where the engine is and how long to wait for it.
+/// The Docker engine's socket, timeouts and related settings.
 #[derive(Debug, Clone)]
 pub struct DockerConfig {
     /// Unix socket of the engine.
@@ -56,12 +56,11 @@ pub struct DockerConfig {
     pub call_timeout: Duration,
     /// How long a pull may make no progress.
     pub pull_stall_timeout: Duration,
-    /// Longest pause before an engine that does not answer is tried again.
+    /// Maximum delay between retries while the engine is unresponsive.
     pub retry_pause: Duration,
-    /// Name of the cgroup that contains the containers of this agent and nothing else; the engine's default if
-    /// absent.
+    /// Name of the cgroup dedicated to this agent's containers. If absent, the engine's default cgroup is used.
     pub cgroup: Option<String>,
-    /// Credentials for registries, in addition to those in a sandbox.
+    /// Registry credentials, used in addition to any credentials in a task's sandbox.
     pub credentials: CredentialFiles,
     /// How large `stdout` in a sandbox may grow; unlimited if absent.
     pub stdout_limit: Option<OutputLimit>,
@@ -94,7 +93,7 @@ pub struct Docker {
     api: Arc<Mutex<Option<ApiVersion>>>,
     /// Containers that this process has created but not started.
     made: Arc<Mutex<BTreeMap<String, Made>>>,
-    /// Output streams of containers that this process has started, until they are copied.
+    /// Attached output streams of newly started containers, kept here until copying to the sandbox begins.
     live: Arc<Mutex<BTreeMap<String, Live>>>,
 }
 
@@ -174,7 +173,7 @@ impl Docker {
         }
     }
 
-    /// The error for an unreachable engine. The next call may reach a different engine.
+    /// Builds the error for an unreachable engine, and clears the cached engine details in case it is being replaced.
     fn unreachable(&self, operation: &str, reason: String) -> Error {
         self.forget_engine();
         Error::Unreachable { endpoint: self.endpoint(), operation: operation.to_owned(), reason }
@@ -193,7 +192,7 @@ impl Docker {
         };
         match source {
             Engine::DockerResponseServerError { status_code, message } => {
-                self.heed_version(status_code, &message);
+                self.handle_version_error(status_code, &message);
                 refused(status_code, &message)
             }
             Engine::DockerStreamError { error } => refused(500, &error),
@@ -211,7 +210,7 @@ impl Docker {
     }
 }
 
-/// All causes of an error in one line; the innermost usually tells what is wrong.
+/// Formats an error and all its causes on one line. The innermost cause is usually the most informative.
 fn chain(error: &dyn std::error::Error) -> String {
     let mut text = error.to_string();
     let mut cause = error.source();
@@ -226,7 +225,8 @@ fn chain(error: &dyn std::error::Error) -> String {
     text
 }
 
-/// Turns the engine's 404 into [`Error::UnknownContainer`], unless something else is missing, such as a network.
+/// Converts the engine's 404 into [`Error::UnknownContainer`], unless the 404 refers to another object, such as a
+/// network.
 fn unknown_container(name: &str) -> impl FnOnce(Error) -> Error {
     move |error| match error {
         Error::Refused { status: 404, message, .. } if is_about_container(&message) => {
@@ -277,7 +277,8 @@ impl Docker {
             let began = tokio::time::Instant::now();
             if let Ok(client) = self.client(&operation, self.config.call_timeout).await {
                 let options = WaitContainerOptionsBuilder::new().condition("not-running").build();
-                // Ignore the stream's result and read the container's state, which also reports OOM kills.
+                // Ignore the result of the wait request. The exit is read from the container's state below, which also
+                // shows OOM kills.
                 let _ended_or_broken = client.wait_container(name, Some(options)).next().await;
             }
             match self.exit(name).await {
@@ -293,7 +294,7 @@ impl Docker {
     }
 }
 
-/// Pauses between polls of an engine. They are short at first, since the engine is usually only a moment behind.
+/// Back-off for polling the engine. Delays start short, since the engine usually updates its state within moments.
 struct Pauses {
     next: Duration,
     longest: Duration,

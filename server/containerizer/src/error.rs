@@ -65,7 +65,8 @@ pub enum Error {
         /// The reason, as reported by the executor.
         message: String,
     },
-    /// A second command could not be run alongside a task, for example because its program was not found.
+    /// An extra command, such as a check, could not be run alongside a task, for example because its program was not
+    /// found.
     #[error("{message}")]
     Beside {
         /// The reason, as reported by the executor.
@@ -90,9 +91,9 @@ pub enum Error {
         source: std::io::Error,
     },
     /// This agent does not support the operation.
-    #[error("this agent does not run {what}; see its flag --containerizers")]
+    #[error("this agent does not run {what}; see its --containerizers flag")]
     Unsupported {
-        /// What the agent does not run.
+        /// The unsupported kind of task.
         what: &'static str,
     },
     /// Output could not be written to the sandbox.
@@ -128,7 +129,7 @@ impl Error {
         }
     }
 
-    /// Whether the engine itself reported the error. If not, it may still carry out the request.
+    /// Whether the error is a response from the engine. If it is not, the engine may still carry out the request.
     #[must_use]
     pub fn is_answer(&self) -> bool {
         !matches!(

@@ -1,12 +1,11 @@
 //! The fetcher: downloads or copies a task's files into its sandbox before the task starts.
 //!
 //! *Invariant:* nothing is written outside the sandbox and the cache folder, and the files of one task, including
-//! unpacked ones, never need more than [`FetcherConfig::limit`] bytes. If a server sends data without end, or none
-//! at all, the fetch fails with a clear message. The files of a failed fetch stay in the sandbox, where people look
-//! for the reason, and are removed with it. A fetch begins in a sandbox that contains nothing but `stdout` and
-//! `stderr`.
+//! unpacked ones, never take up more than [`FetcherConfig::limit`] bytes. If a server sends an endless response or
+//! stalls, the fetch fails with a clear message. The files of a failed fetch stay in the sandbox for troubleshooting,
+//! until the sandbox is removed. Every fetch starts with a sandbox that contains only `stdout` and `stderr`.
 //!
-//! `ftp` and the schemes that Mesos passes to `hadoop` are rejected with a message that names them.
+//! `ftp` and the schemes that Mesos passes to `hadoop` are rejected with a message that names the scheme.
 //!
 //! Source: apache/mesos: src/launcher/fetcher.cpp, src/slave/containerizer/fetcher.cpp.
 
@@ -33,7 +32,7 @@ use self::cache::Cache;
 use self::place::Place;
 use self::source::Source;
 
-/// The user who will own the fetched files; without one they belong to the agent's user.
+/// The user who will own the fetched files. If no owner is given, they belong to the user that the agent runs as.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Owner {
     /// User id.
@@ -51,7 +50,7 @@ pub struct FetcherConfig {
     pub cache_size: u64,
     /// A download fails when no data arrives for this long.
     pub stall_timeout: Duration,
-    /// The folder that relative paths start from; without one they are rejected.
+    /// Base folder for URIs that are relative paths. If it is unset, such URIs are rejected.
     pub frameworks_home: Option<PathBuf>,
     /// How many bytes one task may fetch, including what is unpacked.
     pub limit: u64,
@@ -118,6 +117,12 @@ pub struct Fetcher {
 }
 
 impl Fetcher {
+    /// The bytes in the cache, including those reserved for running downloads.
+    #[must_use]
+    pub fn cached_bytes(&self) -> u64 {
+        self.cache.used()
+    }
+
     /// Creates the fetcher and empties its cache folder.
     ///
     /// # Errors
@@ -154,7 +159,7 @@ impl Fetcher {
             self.fetch_one(item, &source, owner, &place, &budget).await?;
             last = Some(source);
         }
-        // Done last, since nobody else may change the files while they are being written.
+        // Change the owner last, so that the task's user cannot modify files while they are being written.
         match (owner, last) {
             (Some(owner), Some(source)) => place::give(sandbox, owner, &source).await,
             _ => Ok(()),

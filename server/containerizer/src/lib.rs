@@ -17,6 +17,7 @@ mod fetcher;
 mod inside;
 mod noop;
 mod process;
+mod usage;
 
 use std::path::Path;
 use std::time::Duration;
@@ -32,6 +33,7 @@ pub use crate::fetcher::{FetchError, Fetcher, FetcherConfig, Owner};
 pub use crate::inside::{ByKind, Inside, TaskNetwork};
 pub use crate::noop::NoOp;
 pub use crate::process::{Process, ProcessConfig};
+pub use crate::usage::{Meter, Usage};
 pub use executor::sandbox;
 
 /// What an engine reports about itself.
@@ -78,9 +80,9 @@ impl std::fmt::Debug for Pull<'_> {
 /// The outcome of a pull.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Pulled {
-    /// The image was present, or the registry had no newer one.
+    /// Nothing was downloaded: the image was already present, or the registry had no newer version.
     Nothing,
-    /// An image was downloaded that the engine did not have.
+    /// A new image was downloaded.
     Image,
 }
 
@@ -97,7 +99,7 @@ pub trait Containerizer: std::fmt::Debug + Send + Sync + 'static {
     /// Creates the container without starting it; does nothing if this agent has already created it.
     fn create<'a>(&'a self, spec: &'a ContainerSpec) -> BoxFuture<'a, Result<(), Error>>;
 
-    /// Creates a command without starting it; does nothing if it already exists.
+    /// Prepares a command task's process without starting it; does nothing if it is already prepared.
     fn create_process<'a>(&'a self, spec: &'a ProcessSpec) -> BoxFuture<'a, Result<(), Error>> {
         let _ = spec;
         Box::pin(async { Err(Error::Unsupported { what: "commands without a container" }) })

@@ -1,8 +1,9 @@
-//! Runs commands without an image as plain process trees, each under an `ekiden-executor` that outlives the agent.
+//! Runs command tasks (tasks without an image) as plain process trees, each under an `ekiden-executor` that outlives
+//! the agent.
 //!
-//! Everything known about a command is in its own folder (see the crate `executor`). Each call reads the folder and
-//! acts, and nothing is kept in memory. The executor starts the command at most once and ends it on request. This
-//! module creates the cgroups, starts and watches the executor, and cleans up if the executor itself was killed.
+//! Each command's state is stored in a folder of its own (see the crate `executor`). Every call reads that folder;
+//! nothing is cached in memory. The executor starts the command at most once and stops it on request. This module
+//! creates the cgroups, starts and watches the executor, and cleans up if the executor itself was killed.
 
 mod cgroups;
 mod inside;
@@ -29,17 +30,19 @@ use tokio::process::Command;
 use tokio::time::{sleep, timeout};
 
 use self::cgroups::Cgroups;
+pub(crate) use self::cgroups::collect as collect_processes;
 use self::task_folder::{State, TaskFolder};
+use crate::usage::Location;
 use crate::{Containerizer, EngineInfo, Error, Pull, Pulled, account};
 
 /// How long an executor may take to start its command.
 const START: Duration = Duration::from_secs(60);
 
 /// How long processes may take to end after they were killed.
-const DEATH: Duration = Duration::from_secs(60);
+const KILL_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Polling interval where the system offers no notification.
-const LOOK: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// How many times we try to remove a folder or cgroup that is still in use.
 const REMOVALS: u32 = 50;
@@ -47,10 +50,10 @@ const REMOVALS: u32 = 50;
 /// The open-file limit from before this process raised it. Commands run with this original limit.
 static OPEN_FILES: OnceLock<Rlimit> = OnceLock::new();
 
-/// Where commands and the executor program are kept.
+/// Where the commands' state and the executor binary are stored.
 #[derive(Debug, Clone)]
 pub struct ProcessConfig {
-    /// Folder for the commands and the executor program; used by this agent alone and created if missing.
+    /// Folder for the commands' state and the executor binary; used by this agent alone and created if missing.
     pub folder: PathBuf,
     /// Name of the cgroup, below `ekiden`, that contains the commands of this agent and nothing else.
     pub cgroup: String,
@@ -105,6 +108,12 @@ impl Process {
         Ok(found.iter().filter(|found| found.state == FoundState::Running).count())
     }
 
+    /// The process and cgroups from which to read a command's usage; `None` unless it is running. May block.
+    pub(crate) fn locate(&self, name: &str) -> Option<Location> {
+        let State::Runs(root) = self.0.folder(name).state().ok()? else { return None };
+        Some(Location { root, cgroups: self.0.cgroups.of(name), has_own_network: false })
+    }
+
     /// Runs file operations on a thread that may block.
     async fn blocking<T: Send + 'static>(
         &self,
@@ -145,7 +154,7 @@ impl Process {
                 Err(_) => said = format!("the executor did not answer in {} s", START.as_secs()),
             }
         }
-        // The executor may outlive this process. If it ends earlier, the runtime reaps it.
+        // Do not wait for the executor, which may outlive the agent. If it exits first, tokio reaps it.
         drop(executor);
         match said.as_str() {
             executor::STARTED => Ok(()),
@@ -163,8 +172,9 @@ impl Process {
     }
 
     async fn stop_command(&self, name: &str, grace: Duration) -> Result<(), Error> {
-        let stopped = timeout(grace.saturating_add(DEATH), self.end(name, grace)).await;
-        stopped.unwrap_or_else(|_| Err(Error::Undying { name: name.to_owned(), after: DEATH }))
+        let stopped = timeout(grace.saturating_add(KILL_TIMEOUT), self.end(name, grace)).await;
+        stopped
+            .unwrap_or_else(|_| Err(Error::Undying { name: name.to_owned(), after: KILL_TIMEOUT }))
     }
 
     async fn end(&self, name: &str, grace: Duration) -> Result<(), Error> {
@@ -189,7 +199,7 @@ impl Process {
                         })
                         .await?;
                     if !is_told {
-                        sleep(LOOK).await;
+                        sleep(POLL_INTERVAL).await;
                     }
                 }
                 State::Runs(executor) => ended(&executor).await,
@@ -197,7 +207,7 @@ impl Process {
         }
     }
 
-    /// Kills what is left of a command whose executor was killed.
+    /// Kills a command's remaining processes after its executor was killed.
     async fn clean_up(&self, name: &str) -> Result<(), Error> {
         loop {
             let folder = self.0.folder(name);
@@ -206,7 +216,7 @@ impl Process {
             if killed == 0 {
                 return Ok(());
             }
-            sleep(LOOK).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 
@@ -216,7 +226,7 @@ impl Process {
                 Ok(State::Unknown) => return Exit::Vanished,
                 Ok(State::Ended(exit)) => return Exit::Process(exit),
                 Ok(State::Runs(executor)) => ended(&executor).await,
-                Ok(State::Made) => sleep(LOOK * 10).await,
+                Ok(State::Made) => sleep(POLL_INTERVAL * 10).await,
                 Ok(State::Abandoned) => {
                     if let Err(error) = self.clean_up(name).await {
                         tracing::warn!(
@@ -245,7 +255,7 @@ impl Process {
             });
             match removed.await {
                 // It may take the kernel a moment to release the last process.
-                Err(Error::Io { .. }) if attempts < REMOVALS => sleep(LOOK).await,
+                Err(Error::Io { .. }) if attempts < REMOVALS => sleep(POLL_INTERVAL).await,
                 removed => return removed,
             }
         }
@@ -315,7 +325,7 @@ impl Inner {
     }
 }
 
-/// The ids of a user that only a directory service knows, since the executor cannot look those up itself.
+/// Resolves the user and group ids of a user from a directory service such as LDAP, which the executor cannot query.
 async fn directory_account(user: Option<&str>) -> Result<Option<(u32, u32, Vec<u32>)>, Error> {
     let Some(user) = user else { return Ok(None) };
     let local = Path::new("/etc/passwd");
@@ -340,7 +350,8 @@ fn volume(given: &BoundVolume) -> Volume {
 async fn ended(process: &Identity) {
     let pid = i32::try_from(process.pid).ok().and_then(Pid::from_raw);
     let handle = pid.and_then(|pid| pidfd_open(pid, PidfdFlags::empty()).ok());
-    // Process ids are reused. Now that the handle is open, check that it belongs to the right process.
+    // The pid may have been reused before the pidfd was opened. If the original process is still alive now, the pidfd
+    // refers to that process.
     if !process.is_alive() {
         return;
     }
@@ -354,8 +365,8 @@ async fn ended(process: &Identity) {
         Some(Ok(handle)) => match handle.readable().await {
             Ok(_) | Err(_) => {}
         },
-        // An old kernel, or too many open files.
-        Some(Err(_)) | None => sleep(LOOK * 10).await,
+        // Fall back to polling if there is no pidfd, because the kernel is too old or too many files are open.
+        Some(Err(_)) | None => sleep(POLL_INTERVAL * 10).await,
     }
 }
 

@@ -1,5 +1,5 @@
-//! Runs a command beside a task, to check how the task is doing. The command is killed with all its descendants when
-//! nobody wants the answer any more or the task has ended.
+//! Runs a check command alongside a task. The command and all its descendants are killed when the agent stops waiting
+//! for the result or the task ends.
 //!
 //! This process runs outside the task's cgroups, and adopts the orphans of the command as the task's own executor does.
 
@@ -17,14 +17,15 @@ use rustix::stdio::stdin;
 use crate::reaper::{Note, Reaper};
 use crate::{enter, tree};
 
-/// Pause between two rounds of SIGKILL, and between two checks of an executor that cannot be polled.
+/// Delay between rounds of SIGKILL. Also the interval for checking that the task's executor is alive, if there is no
+/// pidfd to poll.
 const PAUSE: Timespec = Timespec { tv_sec: 0, tv_nsec: 20_000_000 };
 
-/// Runs the command once; the answer goes to standard output.
+/// Runs the check command once, and writes how it ended to standard output.
 pub(crate) fn run(folder: &Path) -> ExitCode {
     let how = ask(folder).unwrap_or_else(TaskExit::Failed);
     let ending = Ending::from(how);
-    // The agent may no longer be interested.
+    // The write fails if the agent has stopped waiting and closed the pipe.
     match io::stdout().write_all(&ending.to_bytes()) {
         Ok(()) => ExitCode::SUCCESS,
         Err(_) => ExitCode::FAILURE,
@@ -34,10 +35,11 @@ pub(crate) fn run(folder: &Path) -> ExitCode {
 fn ask(folder: &Path) -> Result<TaskExit, String> {
     let failed = |what: &'static str| move |error: io::Error| format!("could not {what}: {error}");
     std::env::set_current_dir(folder).map_err(failed("enter the folder of the task"))?;
-    // Read from the descriptor itself, because a buffer would read ahead and lose data.
+    // Bypass the buffer of `stdin()`: it would read ahead, and data in the buffer is invisible to later users of the
+    // descriptor.
     let asked = rustix::io::fcntl_dupfd_cloexec(stdin(), 3).map_err(io::Error::from);
     let mut asked = File::from(asked.map_err(failed("duplicate standard input"))?);
-    let question = Question::read(&mut asked).map_err(failed("read the command of the check"))?;
+    let question = Question::read(&mut asked).map_err(failed("read the check command"))?;
     let claim =
         fs::read(file::CLAIM).map_err(failed("read the identity of the task's executor"))?;
     let executor = Identity::from_bytes(&claim).map_err(|error| error.to_string())?;
@@ -45,7 +47,7 @@ fn ask(folder: &Path) -> Result<TaskExit, String> {
     set_child_subreaper(Some(getpid()))
         .map_err(|error| format!("could not become the reaper of orphaned processes: {error}"))?;
 
-    let (report, reporter) = io::pipe().map_err(failed("make a pipe"))?;
+    let (report, reporter) = io::pipe().map_err(failed("create a pipe"))?;
     let mut command = Command::new("/proc/self/exe")
         .args(["enter-beside", "."])
         .stdin(Stdio::piped())
@@ -55,7 +57,7 @@ fn ask(folder: &Path) -> Result<TaskExit, String> {
         .spawn()
         .map_err(failed("start a process"))?;
     if let Some(mut pipe) = command.stdin.take() {
-        // If the process has already ended, its report says why.
+        // Ignore write errors: if the process has already exited, it has written the reason to the `report` pipe.
         let _ = pipe.write_all(&question.to_bytes());
     }
     let first = enter::wait_for_program(&command, report)?;
@@ -68,8 +70,8 @@ fn watch(mut reaper: Reaper, asked: &File, executor: &Identity) -> TaskExit {
     let number = i32::try_from(executor.pid).ok().and_then(Pid::from_raw);
     let handle = number.and_then(|pid| pidfd_open(pid, PidfdFlags::empty()).ok());
     let mut ended = None;
-    // The pid may have been reused. The handle was opened before this check, so it refers to the executor if the
-    // executor is still alive now.
+    // The pidfd could refer to another process that has reused the pid. If the executor is still alive now, after the
+    // pidfd was opened, then the pidfd refers to the executor.
     let mut is_over = !executor.is_alive();
     loop {
         if is_over {

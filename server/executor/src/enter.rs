@@ -1,8 +1,8 @@
-//! The helper processes that `exec` the task's program, or a command that runs alongside the task.
+//! The helper processes that `exec` the task's program, or a check command that runs alongside the task.
 //!
-//! Such a process reports on a pipe if it fails; the pipe closes on its own once the program runs. For the task's own
-//! process, the pipe is its standard input. For a command beside the task it is the standard output, because the
-//! standard input carries the [`Question`].
+//! If a helper fails, it writes the error to a pipe; if the `exec` succeeds, the pipe closes automatically. The task's
+//! helper receives this pipe as its standard input. A check command's helper receives it as its standard output,
+//! because its standard input carries the command to run (a [`Question`]).
 
 use std::convert::Infallible;
 use std::fs::{self, File, OpenOptions};
@@ -34,12 +34,12 @@ pub(crate) fn run_beside() -> ExitCode {
     report(stdout(), become_a_command)
 }
 
-/// Runs `become_it`, and reports on a pipe if it fails.
-fn report(pipe: impl AsFd, become_it: impl FnOnce() -> Result<Infallible, String>) -> ExitCode {
+/// Calls `exec` to run a program in place of this process. If that fails, writes the error message to `pipe`.
+fn report(pipe: impl AsFd, exec: impl FnOnce() -> Result<Infallible, String>) -> ExitCode {
     let Ok(pipe) = rustix::io::fcntl_dupfd_cloexec(pipe, 3) else {
         return ExitCode::FAILURE;
     };
-    match become_it() {
+    match exec() {
         Ok(never) => match never {},
         Err(message) => {
             // If the executor is gone, there is nobody to report to.
@@ -55,7 +55,7 @@ pub(crate) fn wait_for_program(process: &Child, report: impl Read) -> Result<Pid
     let pid = i32::try_from(process.id()).ok().and_then(Pid::from_raw);
     let pid = pid.ok_or_else(|| "the started process has an invalid pid".to_owned())?;
     read_report(report).map(|()| pid).inspect_err(|_| {
-        // If the report could not be read, the program may be running.
+        // The program may have started even though its report could not be read, so kill it.
         tree::signal(Signal::KILL);
         let _ = waitpid(Some(pid), WaitOptions::empty());
     })
@@ -74,7 +74,8 @@ fn read_report(mut report: impl Read) -> Result<(), String> {
 fn become_the_task() -> Result<Infallible, String> {
     let spec = read_spec()?;
     setsid().map_err(|error| format!("could not create a session: {error}"))?;
-    // Written before the program runs, so that an agent that finds the folder later can identify the processes.
+    // Record the identity before the program runs, so that an agent that later finds the task's folder can identify the
+    // task's processes.
     let own = Identity::of(std::process::id()).map_err(|error| error.to_string())?;
     write_whole(file::TASK, &own.to_bytes())
         .map_err(|error| format!("could not record the identity of the process: {error}"))?;
@@ -90,7 +91,7 @@ fn become_the_task() -> Result<Infallible, String> {
 /// Execs the command, with empty input and discarded output.
 fn become_a_command() -> Result<Infallible, String> {
     let question = Question::read(&mut std::io::stdin().lock())
-        .map_err(|error| format!("could not read the command of the check: {error}"))?;
+        .map_err(|error| format!("could not read the check command: {error}"))?;
     let spec = read_spec()?;
     setsid().map_err(|error| format!("could not create a session: {error}"))?;
     let account = enter_limits(&spec)?;
@@ -99,15 +100,14 @@ fn become_a_command() -> Result<Infallible, String> {
     let nothing = OpenOptions::new().write(true).open("/dev/null");
     let nothing = nothing.map_err(|error| format!("could not open /dev/null: {error}"))?;
     attach(&nothing, &nothing)?;
-    let program =
-        question.line.first().ok_or_else(|| "the command of the check is empty".to_owned())?;
-    // Later variables win.
+    let program = question.line.first().ok_or_else(|| "the check command is empty".to_owned())?;
+    // The command's variables come last, so they override the task's.
     let environment: Vec<_> = spec.environment.iter().chain(&question.environment).collect();
     execute(program, &question.line, &environment)
 }
 
 fn read_spec() -> Result<Spec, String> {
-    let failed = |error: &dyn std::fmt::Display| format!("could not read the task: {error}");
+    let failed = |error: &dyn std::fmt::Display| format!("could not read the task spec: {error}");
     let spec = fs::read(file::SPEC).map_err(|error| failed(&error))?;
     Spec::from_bytes(&spec).map_err(|error| failed(&error))
 }
@@ -159,7 +159,7 @@ fn execute(
     Err(format!("could not execute `{program}`: {error}"))
 }
 
-/// Opens the task's output files, and gives them and the sandbox to the task's user.
+/// Opens the task's output files, and makes the task's user the owner of these files and of the sandbox.
 fn streams(sandbox: &Path, account: Option<&Account>) -> Result<[File; 2], String> {
     let failed = |what: &Path, error: &dyn std::fmt::Display| {
         format!("could not prepare {}: {error}", what.display())

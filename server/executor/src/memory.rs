@@ -1,7 +1,7 @@
 //! Detects whether the task needed more memory than its cgroup allows.
 //!
 //! With cgroup v2 the kernel kills all processes of the group together (`memory.oom.group`). With v1 it kills one of
-//! them and notifies those who registered for it. The executor then kills the others, as Mesos does with a container
+//! them and notifies registered listeners. The executor then kills the others, as Mesos does with a container
 //! over its limit.
 
 use std::fs::{self, File};
@@ -32,10 +32,11 @@ impl Memory {
         self.alarm.as_ref().map(|(alarm, _)| alarm)
     }
 
-    /// Reports an out-of-memory event if the kernel has sent a notification (`is_told`) or OOM-killed a process.
+    /// Reports an out-of-memory event if the kernel has sent a notification (`was_notified`) or OOM-killed a process.
     ///
-    /// After a notification, the executor may have killed the task before the kernel killed anything.
-    pub(crate) fn shortage(&self, is_told: bool) -> Option<OutOfMemory> {
+    /// A notification alone is enough, because the executor may react to it and kill the task before the kernel's OOM
+    /// killer does.
+    pub(crate) fn shortage(&self, was_notified: bool) -> Option<OutOfMemory> {
         let (path, events, limit, used) = match &self.cgroup {
             MemoryCgroup::V1(path) => {
                 (path, "memory.oom_control", "memory.limit_in_bytes", "memory.max_usage_in_bytes")
@@ -43,7 +44,7 @@ impl Memory {
             MemoryCgroup::V2(path) => (path, "memory.events", "memory.max", "memory.peak"),
         };
         let text = |name: &str| fs::read_to_string(path.join(name)).unwrap_or_default();
-        if !is_told && counted(&text(events), "oom_kill") == 0 {
+        if !was_notified && counted(&text(events), "oom_kill") == 0 {
             return None;
         }
         let limit = text(limit).trim().parse().unwrap_or_default();

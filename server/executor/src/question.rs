@@ -1,13 +1,13 @@
-//! The command that a check runs beside a running task.
+//! A check command, which runs alongside a running task.
 
 use std::io::{self, Read};
 
 use crate::pairs::{Malformed, Pairs};
 
-/// Maximum size of a question. The arguments and variables of a program cannot be larger either.
-const MOST_BYTES: u32 = 2 << 20;
+/// Maximum size of an encoded check command. A program's arguments and environment cannot exceed this size anyway.
+const MAX_BYTES: u32 = 2 << 20;
 
-/// A command to run beside a task: as its user, in its sandbox, with its environment, in its cgroups.
+/// A check command to run alongside a task, with the task's user, sandbox, environment and cgroups.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Question {
     /// The program and its arguments. The program is looked up in `PATH` if it contains no slash.
@@ -17,7 +17,7 @@ pub struct Question {
 }
 
 impl Question {
-    /// Encodes the question with a length prefix, because the pipe stays open afterwards.
+    /// Encodes the command with a length prefix, because the pipe stays open afterwards.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
         let mut pairs = Pairs::default();
@@ -40,10 +40,8 @@ impl Question {
         let mut length = [0; 4];
         pipe.read_exact(&mut length)?;
         let length = u32::from_le_bytes(length);
-        if length > MOST_BYTES {
-            return Err(io::Error::other(format!(
-                "the command of the check is too long: {length} bytes"
-            )));
+        if length > MAX_BYTES {
+            return Err(io::Error::other(format!("the check command is too long: {length} bytes")));
         }
         let mut bytes = vec![0; usize::try_from(length).map_err(io::Error::other)?];
         pipe.read_exact(&mut bytes)?;

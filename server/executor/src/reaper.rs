@@ -1,4 +1,4 @@
-//! Waits for child processes in a separate thread, including adopted orphans, so that none remains as a zombie.
+//! A separate thread reaps child processes, including adopted orphans, so that no zombies remain.
 
 use std::io::{self, PipeReader, PipeWriter, Read as _, Write as _};
 use std::os::fd::{AsFd, BorrowedFd};
@@ -17,7 +17,7 @@ pub(crate) enum Note {
     NoneLeft,
 }
 
-/// Reports the end of child processes; it can be polled.
+/// A pollable handle that reports when child processes exit.
 pub(crate) struct Reaper(PipeReader);
 
 const EXITED: u8 = b'x';
@@ -25,18 +25,18 @@ const SIGNALED: u8 = b's';
 const NONE_LEFT: u8 = b'n';
 
 impl Reaper {
-    /// Starts waiting; `first` is the process whose exit status matters.
+    /// Starts the thread that reaps child processes. Only the exit status of `first` is reported.
     pub(crate) fn start(first: Pid) -> io::Result<Self> {
         let (notes, teller) = io::pipe()?;
         std::thread::Builder::new().stack_size(64 << 10).spawn(move || reap(first, teller))?;
         Ok(Self(notes))
     }
 
-    /// The next note; one is available when the reaper is readable.
+    /// Returns the next notification; call this when the reaper's descriptor is readable.
     pub(crate) fn note(&mut self) -> Note {
         let mut message = [0; 5];
         if self.0.read_exact(&mut message).is_err() {
-            // The thread has ended, which it does only after its last note.
+            // The thread has exited, so it has already sent its last notification.
             return Note::NoneLeft;
         }
         let [kind, a, b, c, d] = message;
@@ -58,7 +58,7 @@ impl AsFd for Reaper {
 fn reap(first: Pid, mut teller: PipeWriter) {
     loop {
         let message = match rustix::process::wait(WaitOptions::empty()) {
-            Ok(Some((pid, status))) if pid == first => told(status),
+            Ok(Some((pid, status))) if pid == first => encode_status(status),
             Ok(_) | Err(Errno::INTR) => continue,
             Err(_no_children) => {
                 let _ = teller.write_all(&[NONE_LEFT, 0, 0, 0, 0]);
@@ -69,7 +69,7 @@ fn reap(first: Pid, mut teller: PipeWriter) {
     }
 }
 
-fn told(status: WaitStatus) -> [u8; 5] {
+fn encode_status(status: WaitStatus) -> [u8; 5] {
     let (kind, number) = match (status.exit_status(), status.terminating_signal()) {
         (Some(code), _) => (EXITED, code),
         (None, Some(signal)) => (SIGNALED, signal),

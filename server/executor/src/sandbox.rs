@@ -1,9 +1,8 @@
 //! Lets a privileged process safely open files in a sandbox, whose contents the task controls.
 //!
-//! No link is followed, only regular files are read or written, no call blocks, and no more is read than was asked for.
-//! If a link, a pipe or a socket is found where a file is to be written, it is removed and a new file takes its place:
-//! the output matters, and what was there does not. A folder found there is an error, because it may contain the task's
-//! data.
+//! Symlinks are never followed, only regular files are read or written, no call blocks, and reads are limited in size.
+//! A symlink, pipe or socket at an output file's path is replaced with a new file, so that the output is not lost. A
+//! folder at that path is an error, because it may contain the task's data.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, ErrorKind, Read as _};
@@ -14,18 +13,18 @@ use rustix::fs::{CWD, Mode, OFlags, fcntl_getfl, fcntl_setfl, openat};
 use rustix::io::Errno;
 
 /// Do not follow links, do not wait for the other end of a pipe, and do not acquire a controlling terminal.
-const CAREFUL: OFlags = OFlags::NOFOLLOW.union(OFlags::NONBLOCK).union(OFlags::NOCTTY);
+const SAFE_FLAGS: OFlags = OFlags::NOFOLLOW.union(OFlags::NONBLOCK).union(OFlags::NOCTTY);
 
-/// How many times to clear the file's path before giving up, in case something keeps recreating the obstacle.
+/// How many times to remove a symlink, pipe or socket from a file's path, in case the task keeps recreating it.
 const ATTEMPTS: u32 = 16;
 
 /// Opens a file for appending, and creates it if it does not exist.
 ///
 /// # Errors
-/// If there is a folder in its place, or the system refuses.
+/// If `path` is a folder, or a system call fails.
 pub fn append(path: &Path) -> io::Result<File> {
     let mut how = OpenOptions::new();
-    how.create(true).append(true).custom_flags(CAREFUL.bits().cast_signed());
+    how.create(true).append(true).custom_flags(SAFE_FLAGS.bits().cast_signed());
     for _ in 0..ATTEMPTS {
         match how.open(path) {
             Ok(file) if file.metadata()?.is_file() => {
@@ -45,7 +44,7 @@ pub fn append(path: &Path) -> io::Result<File> {
     Err(no_file())
 }
 
-/// Reads the file `below` a sandbox without following any link on the way; `None` if there is no such file.
+/// Reads the file at the relative path `below` in a sandbox, without following symlinks; `None` if it does not exist.
 ///
 /// # Errors
 /// If it is not a regular file, has more than `most` bytes, or cannot be read.
@@ -76,7 +75,7 @@ fn open(sandbox: &Path, below: &Path) -> Result<File, Errno> {
     while let Some(name) = names.next() {
         let Component::Normal(name) = name else { return Err(Errno::INVAL) };
         if names.peek().is_none() {
-            let how = OFlags::RDONLY | OFlags::CLOEXEC | CAREFUL;
+            let how = OFlags::RDONLY | OFlags::CLOEXEC | SAFE_FLAGS;
             return openat(&here, name, how, Mode::empty()).map(File::from);
         }
         here = openat(&here, name, step, Mode::empty())?;
@@ -111,8 +110,8 @@ mod tests {
 
     /// Runs work that must not block, on a separate thread so that blocking fails the test instead of hanging it.
     fn at_once<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
-        let (told, answer) = mpsc::channel();
-        std::thread::spawn(move || told.send(work()));
+        let (sender, answer) = mpsc::channel();
+        std::thread::spawn(move || sender.send(work()));
         answer.recv_timeout(Duration::from_secs(20)).expect("the work does not block")
     }
 

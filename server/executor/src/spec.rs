@@ -15,13 +15,13 @@ pub struct Spec {
     pub environment: Vec<(String, String)>,
     /// Its working directory, which also holds `stdout` and `stderr`.
     pub sandbox: PathBuf,
-    /// The user to run as; the executor's own if absent.
+    /// The user to run as; `None` means the user that the executor runs as.
     pub user: Option<String>,
-    /// Ids of a user that is not in the machine's own files: the user, its primary group, and all its groups.
+    /// The uid, primary gid and all gids of a user that is not listed in `/etc/passwd`.
     pub account: Option<(u32, u32, Vec<u32>)>,
-    /// Resource limits of its processes.
+    /// The rlimits of the task's processes.
     pub limits: Vec<Limit>,
-    /// Folders of the cgroups that its processes belong to.
+    /// Folders of the cgroups that the task's processes belong to.
     pub cgroups: Vec<PathBuf>,
     /// The cgroup that limits memory.
     pub memory: Option<MemoryCgroup>,
@@ -49,7 +49,7 @@ pub struct Limit {
 pub struct Volume {
     /// The source path; relative to the sandbox, or absolute.
     pub source: PathBuf,
-    /// Where the task sees it; relative to the sandbox, or absolute.
+    /// The mount point; relative to the sandbox, or absolute.
     pub target: PathBuf,
     /// Whether the task may write there.
     pub is_writable: bool,
@@ -65,7 +65,7 @@ pub enum MemoryCgroup {
 }
 
 impl Spec {
-    /// Encodes the spec for its file.
+    /// Serializes this value for the `spec` file.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
         let mut pairs = Pairs::default();
@@ -113,8 +113,8 @@ impl Spec {
     /// Decodes what [`Spec::to_bytes`] of this version or an earlier one has encoded.
     ///
     /// # Errors
-    /// If the bytes are not an encoded spec. An unknown name is an error too, because it would change how the task
-    /// runs.
+    /// If the bytes are not an encoded spec. An unknown field name is an error too, because ignoring the field would
+    /// run the task differently from what the agent asked for.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, Malformed> {
         let mut spec = Self::default();
         for (name, value) in Pairs::from_bytes(bytes)?.iter() {
@@ -140,8 +140,9 @@ impl Spec {
                 }
                 "volume_target" | "volume_writable" => {
                     let volume = spec.volumes.last_mut();
-                    let volume =
-                        volume.ok_or_else(|| Malformed("no preceding volume".to_owned()))?;
+                    let volume = volume.ok_or_else(|| {
+                        Malformed("a volume option appears before any volume".to_owned())
+                    })?;
                     match name {
                         "volume_target" => volume.target = PathBuf::from(value),
                         _ => volume.is_writable = value == "true",

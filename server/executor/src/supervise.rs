@@ -29,10 +29,10 @@ use crate::{enter, processes, tree};
 const FIRST_PAUSE: Duration = Duration::from_millis(5);
 const LONGEST_PAUSE: Duration = Duration::from_secs(1);
 
-/// Runs the task of a folder until it has ended.
+/// Runs the task described in `folder` until it ends.
 pub(crate) fn run(folder: &Path) -> ExitCode {
-    // From here on every path is relative, so that nothing is written to a new folder if this one is removed and
-    // replaced.
+    // Use relative paths from here on, so that if the task's folder is deleted and recreated, we never write to the new
+    // one.
     if let Err(error) = std::env::set_current_dir(folder) {
         return give_up(&format!("could not enter {}: {error}", folder.display()));
     }
@@ -55,7 +55,7 @@ pub(crate) fn run(folder: &Path) -> ExitCode {
     }
 }
 
-/// Reports to the agent, which may have ended in the meantime.
+/// Writes a message to the agent, which may have exited in the meantime.
 fn say(message: &str) {
     let _ = io::stdout().write_all(message.as_bytes());
     let _ = io::stdout().flush();
@@ -108,18 +108,18 @@ struct Started {
 
 fn start() -> Result<Started, String> {
     let failed = |what: &'static str| move |error: io::Error| format!("could not {what}: {error}");
-    let spec = fs::read(file::SPEC).map_err(failed("read the task"))?;
-    let spec =
-        Spec::from_bytes(&spec).map_err(|error| format!("could not read the task: {error}"))?;
+    let spec = fs::read(file::SPEC).map_err(failed("read the task spec"))?;
+    let spec = Spec::from_bytes(&spec)
+        .map_err(|error| format!("could not read the task spec: {error}"))?;
     // A separate session, so that signals from the agent's terminal or process group do not reach the executor.
     setsid().map_err(|error| format!("could not create a session: {error}"))?;
     set_child_subreaper(Some(getpid()))
         .map_err(|error| format!("could not become the reaper of orphaned processes: {error}"))?;
     let control =
-        open_control(Path::new(file::CONTROL)).map_err(failed("make the control fifo"))?;
+        open_control(Path::new(file::CONTROL)).map_err(failed("create the control fifo"))?;
     let memory = spec.memory.map(Memory::watch);
 
-    let (report, reporter) = io::pipe().map_err(failed("make a pipe"))?;
+    let (report, reporter) = io::pipe().map_err(failed("create a pipe"))?;
     let task = Command::new("/proc/self/exe")
         .args(["enter", "."])
         .stdin(Stdio::from(OwnedFd::from(reporter)))
@@ -143,16 +143,16 @@ fn open_control(path: &Path) -> io::Result<File> {
     OpenOptions::new().read(true).write(true).custom_flags(flags).open(path)
 }
 
-/// Takes all orders out of the fifo, and returns the shortest grace period among them.
+/// Reads all pending stop requests from the fifo, and returns their shortest grace period.
 fn ordered_grace(control: &mut impl Read) -> Option<u64> {
     let mut orders = Vec::new();
-    // The read fails once the fifo is empty, but keeps the data read so far. Orders are written atomically, so the last
-    // one is complete.
+    // The read fails once the fifo is empty, but keeps the data read so far. Stop requests are written atomically, so
+    // the last one is complete.
     let _ = control.read_to_end(&mut orders);
     executor::shortest_grace(&String::from_utf8_lossy(&orders))
 }
 
-/// The time of a clock that keeps running while the machine is suspended.
+/// The current time on a clock that keeps running while the machine is suspended.
 fn now() -> Duration {
     let time = clock_gettime(ClockId::Boottime);
     let part = u64::try_from(time.tv_nsec).unwrap_or_default();
@@ -176,7 +176,7 @@ impl Progress {
         self.kill_at = Some(self.kill_at.map_or(moment, |before| before.min(moment)));
     }
 
-    /// Asks all processes to end, unless that has been done before, and schedules SIGKILL.
+    /// Sends SIGTERM to all of the task's processes, unless it was already sent, and schedules SIGKILL.
     fn stop(&mut self, grace: Duration) {
         if !self.is_asked && !grace.is_zero() {
             tree::signal(Signal::TERM);
@@ -212,12 +212,12 @@ impl Started {
             self.wait(&mut progress);
             progress.kill_if_due();
         }
-        let is_told = progress.is_short_of_memory;
+        let was_notified = progress.is_short_of_memory;
         let memory = self.memory.as_ref();
         let how = progress.ended.unwrap_or(TaskExit::Exited(-1));
         let ending = Ending {
             how,
-            out_of_memory: memory.and_then(|memory| memory.shortage(is_told)),
+            out_of_memory: memory.and_then(|memory| memory.shortage(was_notified)),
             out_of_processes: self.pids.as_deref().and_then(processes::shortage),
         };
         match write_whole(file::EXIT, &ending.to_bytes()) {
@@ -227,7 +227,7 @@ impl Started {
         }
     }
 
-    /// Waits until something happens or is due, and records it.
+    /// Waits for the next event or deadline, and updates `progress`.
     fn wait(&mut self, progress: &mut Progress) {
         let alarm = self.memory.as_ref().and_then(Memory::alarm);
         let mut watched = vec![

@@ -1,7 +1,8 @@
 //! Volumes: bind mounts of host paths in a private mount namespace, which disappears with the task.
 //!
-//! This requires mount privileges. Symlinks would not, but they cannot be read-only and cannot appear outside the
-//! sandbox. Symlinks inside the sandbox are never followed, because fetched files may link anywhere.
+//! This requires mount privileges. Implementing volumes as symlinks would avoid that, but a symlink cannot be read-only
+//! and cannot be placed outside the sandbox. Symlinks inside the sandbox are never followed, because fetched files may
+//! link anywhere.
 
 use std::fs::{self, File};
 use std::io;
@@ -32,10 +33,11 @@ pub(crate) fn mount(spec: &Spec, account: Option<&Account>) -> Result<(), String
     }
     begin().map_err(|error| {
         format!(
-            "the agent needs permission to mount the volumes of a command (run it as root): {error}"
+            "the agent needs permission to mount volumes for a command task (run it as root): {error}"
         )
     })?;
-    // Setuid programs trust files such as /etc/passwd, which a volume may hide.
+    // Disable setuid: a volume could replace a file that setuid programs trust, such as `/etc/passwd`, and so let the
+    // task gain privileges.
     set_no_new_privs(true).map_err(|error| format!("could not set no_new_privs: {error}"))?;
     for volume in &spec.volumes {
         let Volume { source, target, is_writable } = volume;
@@ -50,7 +52,7 @@ pub(crate) fn mount(spec: &Spec, account: Option<&Account>) -> Result<(), String
     Ok(())
 }
 
-/// Joins the mount namespace of the task, so that a process beside it sees the same volumes.
+/// Joins the task's mount namespace, so that a check command sees the same volumes as the task.
 pub(crate) fn join(spec: &Spec) -> Result<(), String> {
     if spec.volumes.is_empty() {
         return Ok(());
@@ -58,7 +60,7 @@ pub(crate) fn join(spec: &Spec) -> Result<(), String> {
     let join = || {
         let task = Identity::from_bytes(&fs::read(file::TASK)?).map_err(io::Error::other)?;
         let namespace = File::open(format!("/proc/{}/ns/mnt", task.pid))?;
-        // Checked after opening the namespace, which could otherwise belong to a later process with the same pid.
+        // Check after opening the namespace, to be sure that the pid was not reused by another process.
         if !task.is_alive() {
             return Err(io::Error::other("the first process of the task has ended"));
         }
@@ -94,7 +96,7 @@ fn mount_one(
     };
     let is_folder = FileType::from_raw_mode(fstat(&source)?.st_mode) == FileType::Directory;
     let target = if target.is_absolute() {
-        // Compat: the target must exist, because the command shares the host's files.
+        // Compat: an absolute mount point must already exist, because the task shares the host's file system.
         open(target, OFlags::PATH | OFlags::CLOEXEC, Mode::empty())?
     } else {
         within(sandbox, target, is_folder, account)?
@@ -102,13 +104,13 @@ fn mount_one(
     if is_writable {
         return Ok(mount_bind_recursive(by_number(&source), by_number(&target))?);
     }
-    // The mounts below the source are left out, because they would stay writable.
+    // Bind non-recursively, because submounts of a read-only volume would stay writable.
     mount_bind(by_number(&source), by_number(&target))?;
-    // Restrictions of the source's mount apply here too; the bits are the same.
+    // Keep the source mount's restrictions. The statvfs and mount flags use the same bit values.
     let kept = StatVfsMountFlags::NOSUID | StatVfsMountFlags::NODEV | StatVfsMountFlags::NOEXEC;
     let kept = u32::try_from((fstatvfs(&source)?.f_flag & kept).bits()).unwrap_or_default();
     let flags = MountFlags::BIND | MountFlags::RDONLY | MountFlags::from_bits_retain(kept);
-    // The handle refers to the folder underneath the mount, but its path leads to the mount itself.
+    // The descriptor still refers to the folder hidden by the new mount, so use its path to reach the mount itself.
     let path = fs::read_link(by_number(&target))?;
     mount_remount(&path, flags, c"")?;
     Ok(())
@@ -118,7 +120,7 @@ fn by_number(handle: &OwnedFd) -> PathBuf {
     PathBuf::from(format!("/proc/self/fd/{}", handle.as_raw_fd()))
 }
 
-/// Opens `path` in the sandbox. Missing parts are created and given to the task's user.
+/// Opens `path` in the sandbox. Missing path components are created with the task's user as their owner.
 fn within(
     sandbox: &Path,
     path: &Path,

@@ -1,9 +1,9 @@
-//! Health checks and plain checks of running tasks.
+//! Runs the health checks and the report-only checks (`TaskInfo.check`) of running tasks.
 //!
 //! A check starts once its task is running and stops when the task ends or is being killed. Only the status updates
 //! that result from checks are journalled, so after a restart the agent resumes from the last reported result. Every
-//! probe is eventually answered, and the next probe of the same check is scheduled only then. So each check has at most
-//! one outstanding probe, however long that probe has to queue.
+//! probe (one execution of a check) eventually returns a result, and the next probe is scheduled only then. So each
+//! check has at most one outstanding probe, even if probes are queued for a long time.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -25,14 +25,14 @@ pub(super) struct Checks {
     asked: u64,
 }
 
-/// A check of one run of a task.
+/// The state of one check for one launch of a task.
 #[derive(Debug, Clone)]
 struct Check {
     container: ContainerId,
     plan: Arc<Plan>,
     began: Instant,
     count: HealthCount,
-    /// Number of the outstanding probe.
+    /// Sequence number of the probe whose result is pending, if any.
     asked: Option<u64>,
     /// When the next probe is due; `None` while one is outstanding.
     due: Option<Instant>,
@@ -54,9 +54,10 @@ impl Agent {
         for (kind, plan) in [(CheckKind::Health, health), (CheckKind::Status, status)] {
             let plan = match plan {
                 Some(Ok(plan)) => plan,
-                // The task was launched by another version of the agent; this version rejects such a check at launch.
+                // This version of the agent rejects invalid checks at launch, so this case occurs only for a task that
+                // was launched by another version.
                 Some(Err(error)) => {
-                    tracing::warn!(task.id = %key.task, "task {key} runs without one of its checks, which is invalid: {error}");
+                    tracing::warn!(task.id = %key.task, "skipping an invalid check of task {key}: {error}");
                     continue;
                 }
                 None => continue,
@@ -82,7 +83,7 @@ impl Agent {
     ) -> Vec<Effect> {
         let at = (key.clone(), kind);
         let Some(check) = self.checks.running.get_mut(&at) else { return Vec::new() };
-        // Timers cannot be cancelled, so this one may belong to an earlier run of the task.
+        // Timers cannot be cancelled, so ignore a stale timer, such as one from an earlier launch of the task.
         if check.container != *container || check.due.is_none_or(|due| now < due) {
             return Vec::new();
         }
@@ -161,7 +162,7 @@ impl Agent {
         }
     }
 
-    /// Reports the result of a plain check if it differs from the last reported one.
+    /// Sends a status update if the result of `TaskInfo.check` differs from the last reported result.
     fn status_found(
         &mut self,
         now: Instant,
@@ -203,12 +204,12 @@ impl Agent {
     }
 }
 
-/// Whether `container` is still the current run of the task and its checks should continue.
+/// Whether the task's checks should continue. False if `container` is no longer the task's current container.
 fn is_checked(task: &Task, container: &ContainerId) -> bool {
     task.container == *container && task.phase == Phase::Running && task.kill.is_none()
 }
 
-/// An update about a check of a task that is still running.
+/// A TASK_RUNNING update for reporting a check result.
 fn still_running(reason: Reason) -> StatusChange {
     StatusChange { reason: Some(reason), ..StatusChange::from_executor(TaskState::Running) }
 }

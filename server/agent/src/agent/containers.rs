@@ -1,4 +1,4 @@
-//! Containers that ended, and containers found again after a restart.
+//! Handles container exits, and recovers existing containers after an agent restart.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,13 +11,13 @@ use super::launch::{refused, watched};
 use crate::Agent;
 use crate::command::{LaunchFailure, Timer};
 use crate::container::{Exit, FoundContainer, FoundState, Kind};
-use crate::docker_task::goes_at_once;
+use crate::docker_task;
 use crate::effect::Effect;
 use crate::process_task;
 use crate::task::{Phase, StatusChange, Task, TaskKey};
 
 /// Interval at which the engine's containers are compared with the agent's tasks.
-const LOOK_AGAIN: Duration = Duration::from_secs(60);
+const RELIST_INTERVAL: Duration = Duration::from_secs(60);
 
 impl Agent {
     pub(super) fn container_ended(
@@ -35,14 +35,17 @@ impl Agent {
         }
         task.is_recovering = false;
         let name = task.container_name.clone();
-        let goes_at_once = goes_at_once(&task.info);
+        let is_auto_removed = is_auto_removed(&task.info);
+        let has_secrets = task.info.has_secrets();
         let change = ending(exit, task.kill.is_some(), &task.info);
         let change = if task.is_out_of_time { change.out_of_time() } else { change };
         let change = StatusChange { healthy: self.end_checks(key), ..change };
         let mut effects = self.update_status(now, key, change);
         match exit {
+            // The container is gone, but its secret files still have to be removed.
+            Exit::Vanished if has_secrets => effects.push(Effect::Remove(name)),
             Exit::Vanished => {}
-            _ if goes_at_once => effects.push(Effect::Remove(name)),
+            _ if is_auto_removed => effects.push(Effect::Remove(name)),
             Exit::Exited { .. } | Exit::Process(_) => {
                 effects.extend(self.remove_later(now, name, None));
             }
@@ -51,11 +54,12 @@ impl Agent {
         effects
     }
 
-    /// Compares the containers that the engine lists with the agent's tasks. The first listing after a restart also
+    /// Reconciles the engine's container listing with the agent's tasks. The first listing after a restart also
     /// recovers the tasks; every listing cleans up containers that have no live task.
     ///
-    /// A listing is slightly older than the agent's own state, so a container missing from a later listing proves
-    /// nothing. Its end is reported by the watch on that container.
+    /// A listing is slightly out of date when it arrives, so it may lack a newly created container. Except in the first
+    /// listing, a missing container is therefore not assumed to have ended. Container exits are reported through
+    /// `Effect::Watch` instead.
     pub(super) fn containers_found(
         &mut self,
         now: Instant,
@@ -73,7 +77,7 @@ impl Agent {
             Kind::Docker => Timer::LookAgain,
             Kind::Process => Timer::LookForProcesses,
         };
-        effects.push(Effect::ArmTimer { at: now + LOOK_AGAIN, timer });
+        effects.push(Effect::ArmTimer { at: now + RELIST_INTERVAL, timer });
         effects
     }
 
@@ -103,8 +107,8 @@ impl Agent {
         };
         let (container, is_killed) = (task.container.clone(), task.kill.is_some());
         let state = found.get(&task.container_name).copied();
-        // The agent still needs the exit status of an exited container, or the inspection of a newly started one. The
-        // task stays in recovery until the engine provides it.
+        // A task stays in recovery until the engine has provided the missing details: the exit status if its container
+        // has exited, or the inspect output if its container has just started.
         task.is_recovering = match (state, task.phase) {
             (Some(FoundState::Exited), phase) => phase != Phase::Ended,
             (Some(FoundState::Running), phase) => matches!(phase, Phase::Pulling | Phase::Starting),
@@ -120,7 +124,7 @@ impl Agent {
                 let deadline = self.await_deadline(now, key);
                 [watch].into_iter().chain(stop).chain(checks).chain(deadline).collect()
             }
-            // The previous process did not journal the start; describing the container completes the launch.
+            // The previous agent process did not journal the start. Inspect the container to complete the launch.
             (Some(FoundState::Running), Phase::Pulling | Phase::Starting) => {
                 vec![Effect::Describe(watched(task))]
             }
@@ -146,14 +150,23 @@ impl Agent {
         let Some(task) = self.tasks.get(key).map(Arc::clone) else {
             return Vec::new();
         };
-        match self.order_launch(&task) {
+        if task.info.has_secrets() {
+            let why = "The agent restarted before the task started, and it does not store secrets";
+            return self.launch_failed(
+                now,
+                key,
+                &task.container,
+                LaunchFailure::Failed(why.to_owned()),
+            );
+        }
+        match self.order_launch(&task, v1::TaskInfo::clone(&task.info)) {
             Ok(launch) => vec![launch],
             Err(refusal) => self.update_status(now, key, refused(&refusal)),
         }
     }
 
-    /// Stops containers that run without a live task, and schedules the removal of ended ones. Containers that were
-    /// never started, leftovers of failed launches, and containers of tasks with `--rm` are removed immediately.
+    /// Stops running containers that have no live task, and schedules the removal of exited containers. Containers that
+    /// were never started, leftovers of failed launches, and containers of tasks with `--rm` are removed immediately.
     fn tidy_up(&mut self, now: Instant, found: &BTreeMap<String, FoundState>) -> Vec<Effect> {
         let held: BTreeMap<String, Arc<Task>> = self
             .tasks
@@ -168,7 +181,7 @@ impl Agent {
             }
             let was_made_only = task.is_none() && *state == FoundState::Created;
             let is_wanted =
-                |task: &Arc<Task>| !task.failed_to_launch() && !goes_at_once(&task.info);
+                |task: &Arc<Task>| !task.failed_to_launch() && !is_auto_removed(&task.info);
             if was_made_only || task.is_some_and(|task| !is_wanted(task)) {
                 effects.push(Effect::Remove(name.clone()));
                 continue;
@@ -181,10 +194,10 @@ impl Agent {
                 };
                 effects.push(Effect::Stop { task: None, name: name.clone(), grace });
             }
-            // The removal delay counts from the end of the container, not from when this process found it.
+            // The removal delay counts from the container's exit, not from when this agent process found the container.
             let ended = task.and_then(|task| task.ended_at());
             effects.extend(match (ended, state) {
-                (None, FoundState::Exited) => self.remove_later_than_end(now, name),
+                (None, FoundState::Exited) => self.query_end_then_remove(now, name),
                 (Some(_), _) | (None, FoundState::Running | FoundState::Created) => {
                     self.remove_later(now, name.clone(), ended)
                 }
@@ -194,10 +207,16 @@ impl Agent {
     }
 }
 
-/// The status update for the end of a container.
+/// Whether to remove the container as soon as it ends: true for tasks with `--rm`, and for tasks with secrets, because
+/// the engine stores secret variables until the container is removed.
+fn is_auto_removed(task: &v1::TaskInfo) -> bool {
+    task.has_secrets() || docker_task::is_auto_removed(task)
+}
+
+/// Builds the terminal status update for a task whose container has ended.
 fn ending(exit: &Exit, is_killed: bool, info: &v1::TaskInfo) -> StatusChange {
     match exit {
-        // Compat: Mesos does not report this reason for Docker tasks; there it is a plain exit with status 137.
+        // Compat: for Docker tasks, Mesos does not report a memory limit reason, only an ordinary exit with status 137.
         Exit::Exited { status, out_of_memory: true } if *status != 0 && !is_killed => {
             let message = format!(
                 "Container exited with status {status}: it needed more memory than its limit"

@@ -1,4 +1,4 @@
-//! Killing tasks: one at a time, with their framework, or with the agent itself.
+//! Kills tasks: individually, when their framework shuts down, or when the agent shuts down.
 //!
 //! A container is asked to stop and is killed after a grace period. A later kill can only shorten that period.
 
@@ -52,9 +52,8 @@ impl Agent {
 
     /// Grace period of a task that is shut down with its framework or with the agent.
     ///
-    /// Compat: in Mesos, the executor of a task with a kill policy gets the policy's grace period plus two seconds and
-    /// keeps those two seconds for itself, so the task gets exactly what its policy says. This applies to Docker tasks
-    /// and to plain commands.
+    /// Compat: a task with a kill policy gets exactly the policy's grace period, whether it is a Docker task or a
+    /// command task. Mesos adds two seconds to that period, but reserves them for the executor's own shutdown.
     fn shutdown_grace(&self, task: &Task) -> Duration {
         task.own_grace().unwrap_or_else(|| self.settings.shutdown_grace_of(task.kind()))
     }
@@ -72,6 +71,7 @@ impl Agent {
 
     /// Kills a task within `grace`. Does nothing if a kill with the same or a shorter grace period is in progress.
     pub(super) fn end_task(&mut self, now: Instant, key: &TaskKey, grace: Duration) -> Vec<Effect> {
+        let grace = self.limit_grace(grace);
         let Some(task) = self.task_mut(key) else {
             return Vec::new();
         };
@@ -87,7 +87,7 @@ impl Agent {
             grace_ms: u64::try_from(grace.as_millis()).unwrap_or(u64::MAX),
         })];
         match phase {
-            // The state of the container is not known yet. `containers_found` continues from here.
+            // The container's state is not known yet. `containers_found` resumes the kill once it is.
             _ if is_recovering => {}
             Phase::Pulling | Phase::Starting => effects.push(Effect::CancelLaunch(container)),
             Phase::Running => effects.extend(self.stop_running(now, key)),
@@ -207,7 +207,7 @@ impl Agent {
         }
     }
 
-    /// Starts over with a new identity because the master does not know this agent. Any running tasks are orphaned, so
+    /// Registers as a new agent because the master does not know this agent. Any running tasks are orphaned, so
     /// they are stopped.
     pub(super) fn register_as_new_agent(&mut self) -> Vec<Effect> {
         tracing::warn!(
@@ -223,8 +223,8 @@ impl Agent {
         effects
     }
 
-    /// Schedules the removal of a container at the configured delay after its end, unless that is already scheduled.
-    /// `ended` is in seconds since the Unix epoch.
+    /// Schedules a container for removal once the configured delay since its exit has passed. Does nothing if the
+    /// removal is already scheduled. `ended` is the exit time in seconds since the Unix epoch.
     pub(super) fn remove_later(
         &mut self,
         now: Instant,
@@ -232,14 +232,15 @@ impl Agent {
         ended: Option<f64>,
     ) -> Option<Effect> {
         if Kind::of_name(&name) == Kind::Process {
-            // The output is in the sandbox; nothing else is worth keeping.
+            // Remove a command task's container immediately. Only the task's output is worth keeping, and the output is
+            // in the sandbox.
             return Some(Effect::Remove(name));
         }
         self.removals.insert(name.clone()).then(|| self.removal(now, name, ended))
     }
 
     /// Like `remove_later`, but first asks the engine when the container ended.
-    pub(super) fn remove_later_than_end(&mut self, now: Instant, name: &str) -> Option<Effect> {
+    pub(super) fn query_end_then_remove(&mut self, now: Instant, name: &str) -> Option<Effect> {
         if Kind::of_name(name) == Kind::Process {
             return self.remove_later(now, name.to_owned(), None);
         }

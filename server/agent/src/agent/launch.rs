@@ -1,10 +1,11 @@
-//! Launching tasks: from the master's order to a running container.
+//! Launches tasks, from the master's launch request to a running container.
 
 use std::sync::Arc;
 
 use bytes::Bytes;
 use model::{AgentId, ContainerId, FrameworkId, Instant, TaskId, TaskState};
 use wire::link::RunTask;
+use wire::mesos::v1::TaskInfo;
 use wire::mesos::v1::task_status::Reason;
 
 use crate::Agent;
@@ -16,6 +17,7 @@ use crate::effect::{Effect, Launch, Watched};
 use crate::fetch::FetchItem;
 use crate::process_task;
 use crate::record::{Entry, Proto};
+use crate::secrets::{self, SecretFile};
 use crate::task::{Phase, StatusChange, Task, TaskKey};
 use crate::update_stream::UpdateStream;
 
@@ -56,7 +58,8 @@ impl Agent {
             return self.update_unknown_task(&key, change);
         }
         if self.is_disk_full {
-            // Compat: not TASK_DROPPED, because Marathon would then launch the task again without any back-off.
+            // Compat: report TASK_FAILED, because after TASK_DROPPED Marathon would relaunch the task without any
+            // back-off.
             let text = format!(
                 "Failed to launch container: the disk of agent {agent} is full (work directory {}); free some space to launch tasks here again",
                 self.settings.work_dir
@@ -70,7 +73,8 @@ impl Agent {
 
     fn take(&mut self, now: Instant, agent: &AgentId, key: TaskKey, order: RunTask) -> Vec<Effect> {
         let mut effects = Vec::new();
-        // Compat: a newly elected master does not know that the framework was shut down, and accepts it again.
+        // Compat: a newly elected master does not know that a framework was shut down, so that framework may launch
+        // tasks again.
         let is_back = self.over.contains(&key.framework);
         self.over.retain(|over| *over != key.framework);
         let is_known =
@@ -83,15 +87,15 @@ impl Agent {
             ended.retain(|task| *task != key.task);
         }
         let container = ContainerId::new(self.uuids.next_text());
+        let kept = order.task.without_secret_values();
         effects.push(Self::journal(Entry::Taken {
             framework: key.framework.clone(),
             launch_id: order.launch_id.clone(),
-            info: Proto::of(&order.task),
+            info: Proto::of(&kept),
             container: container.clone(),
         }));
-        let task =
-            self.new_task(agent, key.clone(), order.launch_id, Arc::new(order.task), container);
-        let launch = self.order_launch(&task);
+        let task = self.new_task(agent, key.clone(), order.launch_id, Arc::new(kept), container);
+        let launch = self.order_launch(&task, order.task);
         self.tasks.insert(key.clone(), Arc::new(task));
         match launch {
             Ok(launch) => effects.push(launch),
@@ -105,7 +109,7 @@ impl Agent {
         agent: &AgentId,
         key: TaskKey,
         launch_id: String,
-        info: Arc<wire::mesos::v1::TaskInfo>,
+        info: Arc<TaskInfo>,
         container: ContainerId,
     ) -> Task {
         let kind = if process_task::is_one(&info) { Kind::Process } else { Kind::Docker };
@@ -134,11 +138,15 @@ impl Agent {
         }
     }
 
-    /// Returns the effect that launches a task's container from scratch.
-    pub(super) fn order_launch(&self, task: &Task) -> Result<Effect, Refusal> {
+    /// Returns the effect that launches a task's container from scratch. `info` includes the secret values, which
+    /// `task` does not store.
+    pub(super) fn order_launch(&self, task: &Task, mut info: TaskInfo) -> Result<Effect, Refusal> {
         check::validate(&task.info).map_err(Refusal::Unsupported)?;
+        let folder =
+            format!("{}/{}/{}", self.settings.work_dir, secrets::FOLDER, task.container_name);
+        let secret_files = secrets::take_files(&mut info, &folder)?;
         if task.kind() == Kind::Process {
-            return self.order_process(task);
+            return self.order_process(task, &info, secret_files);
         }
         if !self.settings.runs_docker {
             let text = "the task has a DOCKER container, and this agent was started without the docker \
@@ -161,17 +169,23 @@ impl Agent {
             bounds_cpu: self.settings.bounds_cpu,
             dns: &self.settings.container_dns,
         };
-        let spec = docker_task::container_spec(&task.info, context)?;
+        let spec = docker_task::container_spec(&info, context)?;
         Ok(Effect::Launch(Box::new(Launch {
             task: task.key.clone(),
             container: task.container.clone(),
             fetch: fetched(task)?,
+            secret_files,
             spec,
         })))
     }
 
     /// Returns the effect that launches a task without a container image.
-    fn order_process(&self, task: &Task) -> Result<Effect, Refusal> {
+    fn order_process(
+        &self,
+        task: &Task,
+        info: &TaskInfo,
+        secret_files: Vec<SecretFile>,
+    ) -> Result<Effect, Refusal> {
         if !self.settings.runs_processes {
             let text = "the task is a command without a container, and this agent was started without the mesos \
                         containerizer (--containerizers)";
@@ -185,11 +199,12 @@ impl Agent {
             settings: &self.settings,
             framework: self.frameworks.get(&task.key.framework).map(Arc::as_ref),
         };
-        let spec = process_task::process_spec(&task.info, context)?;
+        let spec = process_task::process_spec(info, context)?;
         Ok(Effect::LaunchProcess(Box::new(Launch {
             task: task.key.clone(),
             container: task.container.clone(),
             fetch: fetched(task)?,
+            secret_files,
             spec,
         })))
     }
@@ -285,7 +300,8 @@ impl Agent {
         if task.kill.is_some() {
             effects.extend(self.stop_running(now, key));
         } else {
-            let json = Some(inspection.json).filter(|json| !json.is_empty());
+            let json = secrets::redact_inspection(&task.info, inspection.json)
+                .filter(|json| !json.is_empty());
             let change = StatusChange {
                 data: json.map(Bytes::from),
                 addresses: inspection.addresses,
@@ -314,8 +330,8 @@ impl Agent {
         let (may_exist, name, is_killed) =
             (task.may_exist, task.container_name.clone(), task.kill.is_some());
         if may_exist && !matches!(failure, LaunchFailure::NoAnswer(_)) {
-            // A slow engine could still act on a start request from this process or a previous one. So remove the
-            // container before reporting that the task has ended.
+            // A slow engine could still act on a start request, even one sent before the agent restarted. Remove the
+            // container before reporting that the task has ended, so that the container cannot start after that report.
             task.is_recovering = false;
             task.launch_failure = match failure {
                 LaunchFailure::Failed(message) => Some(message),
@@ -345,17 +361,18 @@ impl Agent {
         };
         let mut effects = self.update_status(now, key, change);
         if may_exist {
-            // The engine may stay unresponsive for a long time, and the container was never seen running. Remove it as
-            // soon as the engine responds, so that a delayed start fails. If the agent restarts, the reason in the
-            // update above triggers the same removal.
+            // The engine has not answered and may still start the container. The failure was reported without waiting,
+            // because the engine may stay unresponsive for a long time. Remove the container as soon as the engine
+            // responds, so that a delayed start request fails. If the agent restarts first, it sees from the reason in
+            // the journalled status update that the launch failed, and requests the removal again.
             effects.push(Effect::Remove(name));
         }
         effects.extend(self.exit_if_empty());
         effects
     }
 
-    /// Reports a failed launch early when an unresponsive engine delays the container's removal. This lets the task run
-    /// elsewhere in the meantime. A cancelled launch is reported only after the removal.
+    /// Reports a failed launch without waiting for the container's removal, because the engine is unresponsive. This
+    /// lets the framework relaunch the task elsewhere. A cancelled launch is still reported only after the removal.
     pub(super) fn discard_delayed(
         &mut self,
         now: Instant,
@@ -368,7 +385,8 @@ impl Agent {
         }
     }
 
-    /// Reports the end of a failed or cancelled launch, now that nothing can start its container any more.
+    /// Sends the terminal update for a failed or cancelled launch, now that its container is removed and can no longer
+    /// start.
     pub(super) fn container_discarded(
         &mut self,
         now: Instant,

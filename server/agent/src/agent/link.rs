@@ -1,4 +1,5 @@
-//! The link to the master: registration, pings, and rejecting masters with an outdated epoch.
+//! The link (the agent's connection to the master): registration, pings, and rejecting masters with an outdated
+//! leadership epoch.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,13 +17,13 @@ use crate::effect::Effect;
 use crate::record::Entry;
 use crate::task::Task;
 
-/// How long the master may take to answer a registration; it writes a durable record first.
+/// How long the master may take to answer a registration, including the time it needs to persist the registration.
 const ADMISSION_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// Additional time per task, because the master has to read the reported tasks first.
-const ADMISSION_OF_A_TASK: Duration = Duration::from_millis(2);
+/// Added to the registration timeout for each task that the agent reports, because the master has to process them all.
+const ADMISSION_TIME_PER_TASK: Duration = Duration::from_millis(2);
 
-/// How long registration waits for the engine to report the containers of the previous process.
+/// How long a restarted agent delays its registration while it waits for the engine to list the existing containers.
 ///
 /// This is well below the time after which the master considers the agent lost.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(5);
@@ -62,8 +63,8 @@ impl Link {
 }
 
 impl Agent {
-    /// Registers on a new connection, but first gives the engine time to report the containers of a previous process.
-    /// Otherwise tasks that ended while the agent was down would be reported as running.
+    /// Registers on a new connection. After an agent restart, first waits for the engine to list the existing
+    /// containers; otherwise tasks that ended while the agent was down would be reported as running.
     pub(super) fn link_opened(&mut self, now: Instant, connection: ConnectionId) -> Vec<Effect> {
         let overdue = *self.recovery.overdue.get_or_insert(now + RECOVERY_TIMEOUT);
         if self.id.is_none() || self.is_recovered() || now >= overdue {
@@ -112,7 +113,7 @@ impl Agent {
             }),
         };
         let tasks = u32::try_from(self.tasks.len()).unwrap_or(u32::MAX);
-        let patience = ADMISSION_TIMEOUT + ADMISSION_OF_A_TASK.saturating_mul(tasks);
+        let patience = ADMISSION_TIMEOUT + ADMISSION_TIME_PER_TASK.saturating_mul(tasks);
         let frame = AgentFrame { epoch: self.epoch.0, link: 0, body: Some(body) };
         vec![
             Effect::Send(connection, Box::new(frame)),
@@ -141,7 +142,7 @@ impl Agent {
             Link::Admitted { connection, epoch, number, .. } if connection == from => {
                 if (epoch.0, number) != (frame.epoch, frame.link) {
                     let reason = format!(
-                        "the master sent a frame for link {}/{} on link {}/{number}",
+                        "the master sent a message for another connection (leadership epoch {}, connection {}; expected epoch {}, connection {number})",
                         frame.epoch, frame.link, epoch.0
                     );
                     return self.close(connection, reason, None);
@@ -182,8 +183,8 @@ impl Agent {
         vec![Effect::ArmTimer { at: heard + patience, timer: Timer::AwaitPing(connection) }]
     }
 
-    /// Sends a frame to the master if the agent is registered. Otherwise nothing is lost, because the re-registration
-    /// reports everything.
+    /// Sends a frame to the master, or drops it if the agent is not registered. Dropping is safe, because the agent
+    /// reports its full state when it re-registers.
     pub(super) fn send(&self, body: agent_frame::Body) -> Option<Effect> {
         match self.link {
             Link::Admitted { connection, epoch, number, .. } => {
@@ -254,8 +255,10 @@ impl Agent {
             }
             Some(master_frame::Body::Reregistered(answer)) => {
                 if self.id.as_ref().is_none_or(|id| id.as_str() != answer.agent_id.value) {
-                    let reason =
-                        format!("the master confused this agent with `{}`", answer.agent_id.value);
+                    let reason = format!(
+                        "the master re-registered this agent under the wrong id `{}`",
+                        answer.agent_id.value
+                    );
                     return self.close(connection, reason, None);
                 }
                 self.note_master(answer.master);
@@ -263,7 +266,7 @@ impl Agent {
             }
             Some(_) | None => self.close(
                 connection,
-                "the master's first frame did not answer the registration".to_owned(),
+                "the master's first message was not a registration response".to_owned(),
                 None,
             ),
         }
@@ -286,8 +289,9 @@ impl Agent {
         let patience =
             Duration::from_millis(terms.ping_timeout_ms).saturating_mul(terms.max_pings.max(1));
         self.link = Link::Admitted { connection, epoch, number, patience, heard: now };
+        self.drain = wire::link::UpdateDrain::default(); // The master resends any active drain.
         if let Some(id) = &self.id {
-            tracing::info!(agent.id = %id, "agent `{id}` registered with the master of epoch {}", epoch.0);
+            tracing::info!(agent.id = %id, "agent `{id}` registered with the leading master (leadership epoch {})", epoch.0);
         }
         let mut effects = Vec::new();
         if epoch > self.epoch {
@@ -337,6 +341,7 @@ impl Agent {
             Some(master_frame::Body::ShutdownFramework(over)) => {
                 self.shut_down_framework(now, &over.framework_id.value.into())
             }
+            Some(master_frame::Body::UpdateDrain(update)) => self.update_drain(now, update),
             Some(master_frame::Body::Shutdown(order)) => {
                 self.leave(now, order.message.as_deref().unwrap_or("shut down by the master"))
             }
@@ -351,7 +356,8 @@ impl Agent {
 }
 
 fn held(task: &Task, agent: &AgentId) -> HeldTask {
-    // Omit `data`, which holds kilobytes of inspect output; the oldest update is sent in full right after this.
+    // Omit `data`, which holds kilobytes of `docker inspect` output. The master still receives it when the updates
+    // themselves are sent, starting with each task's oldest pending update right after registration.
     let slim = |status: &v1::TaskStatus| v1::TaskStatus { data: None, ..status.clone() };
     HeldTask {
         task: task.to_v1(agent),

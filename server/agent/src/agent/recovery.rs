@@ -21,7 +21,8 @@ use crate::uuids::Uuids;
 pub(super) struct Recovery {
     /// Kinds of containers that have been listed since the process started.
     pub(super) listed: BTreeSet<Kind>,
-    /// When registration stops waiting for the engine; set when the first connection opens.
+    /// Deadline after which the agent registers without waiting for the engine. Set when the first connection to a
+    /// master opens.
     pub(super) overdue: Option<Instant>,
 }
 
@@ -31,7 +32,7 @@ impl Agent {
     /// `seed` must be random for each process, because the ids of containers and updates are generated from it.
     ///
     /// # Errors
-    /// If a record is intact but makes no sense: the journal belongs to another program or to a later version.
+    /// If a record is intact but cannot be decoded, which means that another program or a later version wrote it.
     pub fn recover(
         settings: Settings,
         seed: [u64; 2],
@@ -53,9 +54,11 @@ impl Agent {
             checks: Default::default(),
             removals: BTreeSet::new(),
             leaving: None,
+            drain: wire::link::UpdateDrain::default(),
             is_disk_full: false,
             ended: BTreeMap::new(),
             launch_failures: 0,
+            status_updates: 0,
             wall: Timestamp::default(),
         };
         for Record::V1(entry) in records {
@@ -85,7 +88,7 @@ impl Agent {
         vec![Effect::FindProcesses, Effect::FindContainers]
     }
 
-    /// Whether the state of all containers of the previous process is known.
+    /// Whether the agent knows the state of every container left from before its restart.
     pub(super) fn is_recovered(&self) -> bool {
         !self.tasks.values().any(|task| task.is_recovering)
     }
@@ -96,7 +99,7 @@ impl Agent {
         self.id.as_ref()
     }
 
-    /// The record that every process must append when it continues an existing journal without compacting it.
+    /// The record that a restarted agent must append if it reuses the existing journal without compacting it.
     #[must_use]
     pub fn boot_record(&self) -> Option<Record> {
         self.boot.clone().map(|boot| Record::V1(Entry::Booted { boot }))
@@ -107,7 +110,7 @@ impl Agent {
     pub fn checkpoint(&self) -> Vec<Record> {
         let mut entries = Vec::new();
         entries.extend(self.id.clone().map(|agent| Entry::Admitted { agent }));
-        // An agent that has lost its id must still reject old masters.
+        // Keep the epoch even if the agent has no id, so that it still rejects masters with an older epoch.
         if self.epoch > Epoch::default() {
             entries.push(Entry::Follows { epoch: self.epoch });
         }
@@ -147,7 +150,7 @@ impl Agent {
                 let info: v1::FrameworkInfo = info.read()?;
                 let id = info.id.as_ref().map(|id| FrameworkId::new(id.value.as_str()));
                 if let Some(id) = id {
-                    // If this record follows the framework's shutdown, the framework has come back.
+                    // A framework record after a shutdown record means that the framework is active again.
                     self.over.retain(|over| *over != id);
                     self.frameworks.insert(id, Arc::new(info));
                 }
@@ -191,8 +194,8 @@ impl Agent {
         }
     }
 
-    /// Replays a change of the boot ID. A power failure ends every container, and the last records written before it
-    /// may be missing from the journal.
+    /// Replays a change of the boot ID by marking all live tasks as belonging to an earlier boot. They must not be
+    /// started again: a power failure may have lost the last journal records, including a record that a task has ended.
     fn replay_booted(&mut self, boot: String) {
         if self.boot.as_ref() == Some(&boot) {
             return;

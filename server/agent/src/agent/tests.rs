@@ -11,3 +11,4 @@ mod launching;
 mod linking;
 mod property;
 mod restarting;
+mod secrets;

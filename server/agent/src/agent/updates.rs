@@ -31,8 +31,9 @@ impl Agent {
             return Vec::new();
         };
         let container = task.container.to_string();
-        // Compat: Mesos reports the container's address only with TASK_RUNNING, and the agent's with all later updates.
-        // Clients must not lose the container's address while it is being killed.
+        // Compat: Mesos reports the container's IP address only with TASK_RUNNING, and the agent's address in all later
+        // updates. Ekiden repeats the container's address, because clients still need it while the task is being
+        // killed.
         let addresses =
             if change.addresses.is_empty() { task.addresses() } else { change.addresses };
         let change = self.repeat_checks(key, StatusChange { addresses, ..change });
@@ -65,8 +66,7 @@ impl Agent {
         effects
     }
 
-    /// Sends an update about a task that this agent does not hold. It is sent only once, because the agent keeps no
-    /// record of it.
+    /// Sends an update for a task that is unknown to this agent. The update is not stored, so it is never resent.
     pub(super) fn update_unknown_task(
         &mut self,
         key: &TaskKey,
@@ -84,6 +84,7 @@ impl Agent {
         container: Option<String>,
         change: StatusChange,
     ) -> v1::TaskStatus {
+        self.status_updates += 1;
         let addresses = if change.addresses.is_empty() {
             vec![self.settings.ip.clone()]
         } else {
@@ -173,7 +174,7 @@ impl Agent {
             .collect()
     }
 
-    /// Sends the oldest pending update of every task immediately, because the link is new.
+    /// Sends the oldest pending update of every task immediately. Called after registering on a new connection.
     pub(super) fn send_all_heads(&mut self, now: Instant) -> Vec<Effect> {
         let waiting: Vec<TaskKey> = self
             .tasks

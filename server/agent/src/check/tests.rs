@@ -40,7 +40,7 @@ fn failures_are_counted_as_the_reference_does() {
         (10, 3, None, vec![(1, good), (2, good), (3, good)], "h.."),
         // Each failure that counts is reported; the third one kills the task.
         (0, 3, None, vec![(1, bad), (2, bad), (3, bad)], "uuk"),
-        // 0 and 1 both kill it immediately.
+        // With a failure limit of 0 or 1, the first failure kills the task.
         (0, 0, None, vec![(1, bad)], "k"),
         (0, 1, None, vec![(1, bad)], "k"),
         // Failures do not count until the grace period is over.
@@ -106,7 +106,10 @@ fn a_health_check_is_read_with_the_defaults_of_the_reference() {
     assert_eq!(Plan::of_health(&forever).unwrap().timeout, None, "0 means no limit");
     for (bad, error) in [
         (v1::HealthCheck { http: None, ..check.clone() }, "the HTTP health check has no `http`"),
-        (v1::HealthCheck { r#type: None, ..check.clone() }, "the health check has no known `type`"),
+        (
+            v1::HealthCheck { r#type: None, ..check.clone() },
+            "the health check has a missing or unknown `type`",
+        ),
         (
             v1::HealthCheck { interval_seconds: Some(-1.0), ..check },
             "-1 is not a valid number of seconds",

@@ -1,9 +1,9 @@
 //! `container.docker.parameters`: options of `docker run`, translated for the engine's API.
 //!
-//! Mesos passes each parameter to the command line as `--key=value`. Here the parameters are applied after the task's
-//! own settings, so they take precedence, as they do on a command line; of several `net` or `network`, the first one
-//! counts. Keys are the long option names without dashes. [`known`] says how each option of `docker run` is handled;
-//! any other key is rejected as unknown.
+//! Mesos passes each parameter to `docker run` as `--key=value`. Here the parameters are applied after the task's own
+//! settings, so they take precedence, as they would on the command line. If `net` or `network` is given more than once,
+//! the first value wins. Keys are the long option names without the leading dashes. [`known`] lists how each option of
+//! `docker run` is handled; any other key is rejected as unknown.
 
 mod grammar;
 mod known;
@@ -13,7 +13,7 @@ mod ports;
 use wire::mesos::v1::{Parameter, TaskInfo};
 
 pub use self::known::CARRIED_OUT;
-use self::known::{OF_ONE_KIND, REFUSED, WITHOUT_EFFECT};
+use self::known::{PARTLY_SUPPORTED, REFUSED, WITHOUT_EFFECT};
 use super::{LaunchContext, Refusal};
 use crate::container::{ContainerSpec, Network};
 use crate::engine_options::EngineOptions;
@@ -53,7 +53,7 @@ pub(super) fn apply(
 }
 
 /// Whether the task's container is removed as soon as it has ended (`--rm`).
-pub(crate) fn goes_at_once(task: &TaskInfo) -> bool {
+pub(crate) fn is_auto_removed(task: &TaskInfo) -> bool {
     let docker = task.container.as_ref().and_then(|container| container.docker.as_ref());
     let parameters = docker.map(|docker| docker.parameters.as_slice()).unwrap_or_default();
     let asked = parameters.iter().rfind(|parameter| parameter.key == "rm");
@@ -64,7 +64,7 @@ fn refuse(key: &str, value: &str) -> Result<(), Refusal> {
     let refused = |what: &str, reason: &str| {
         Refusal::Unsupported(format!("parameter `{key}` of a Docker task {what}: {reason}"))
     };
-    if let Some((_, accepted, reason)) = OF_ONE_KIND.iter().find(|(name, ..)| *name == key) {
+    if let Some((_, accepted, reason)) = PARTLY_SUPPORTED.iter().find(|(name, ..)| *name == key) {
         return match accepted.contains(&value) {
             true => Ok(()),
             false => Err(refused(&format!("cannot be `{value}`"), reason)),
@@ -91,7 +91,7 @@ fn host_path(path: &str, sandbox: &str) -> Option<String> {
     }
 }
 
-/// Options that correspond to a setting that every container has.
+/// Applies an option that maps to a field of `ContainerSpec` itself, such as `hostname` or `env`.
 fn own(spec: &mut ContainerSpec, key: &str, value: &str) -> Result<bool, Refusal> {
     match key {
         "hostname" => spec.hostname = Some(value.to_owned()).filter(|name| !name.is_empty()),
@@ -104,7 +104,7 @@ fn own(spec: &mut ContainerSpec, key: &str, value: &str) -> Result<bool, Refusal
         },
         "label" => {
             let (name, value) = value.split_once('=').unwrap_or((value, ""));
-            // The agent recognizes its containers by these labels.
+            // Ignore labels that start with `ekiden.`, because the agent uses them to recognise its containers.
             if !name.starts_with("ekiden.") {
                 spec.labels.insert(name.to_owned(), value.to_owned());
             }
@@ -159,7 +159,7 @@ fn list(options: &mut EngineOptions, key: &str, value: &str) -> bool {
     true
 }
 
-/// Options of the form `name=value`.
+/// Applies an option whose value has the form `name=value`.
 fn pair(options: &mut EngineOptions, key: &str, value: &str) -> Result<bool, Refusal> {
     let option = match key {
         "sysctl" => &mut options.sysctls,
@@ -232,7 +232,7 @@ fn switch(spec: &mut ContainerSpec, key: &str, value: &str) -> Result<bool, Refu
         "interactive" => options.has_stdin = is_on()?,
         "publish-all" => options.publishes_all = Some(is_on()?),
         "no-healthcheck" => options.health.is_off = is_on()?,
-        // The agent removes the container itself: see [`goes_at_once`].
+        // The agent removes the container itself: see [`is_auto_removed`].
         "rm" => {
             is_on()?;
         }
@@ -241,7 +241,7 @@ fn switch(spec: &mut ContainerSpec, key: &str, value: &str) -> Result<bool, Refu
     Ok(true)
 }
 
-/// The engine's own health check, which the agent does not use.
+/// Applies an option for Docker's built-in health check. The agent ignores the results of that check.
 fn health(options: &mut EngineOptions, key: &str, value: &str) -> Result<bool, Refusal> {
     let health = &mut options.health;
     let time = match key {
@@ -266,7 +266,7 @@ fn health(options: &mut EngineOptions, key: &str, value: &str) -> Result<bool, R
     Ok(true)
 }
 
-/// Weights and limits of individual block devices.
+/// Applies an option that sets the I/O weight or rate limit of one block device.
 fn rate(options: &mut EngineOptions, key: &str, value: &str) -> Result<bool, Refusal> {
     let option = match key {
         "blkio-weight-device" => &mut options.block_io_weights,
@@ -282,7 +282,7 @@ fn rate(options: &mut EngineOptions, key: &str, value: &str) -> Result<bool, Ref
     Ok(true)
 }
 
-/// Ports and additional host names.
+/// Applies an option that concerns ports or additional host names.
 fn network_option(
     spec: &mut ContainerSpec,
     context: LaunchContext<'_>,
@@ -306,7 +306,7 @@ fn network_option(
     Ok(true)
 }
 
-/// Host files and devices exposed to the container, plus environment and label files.
+/// Applies an option that refers to a host file or device, including environment files and label files.
 fn file(spec: &mut ContainerSpec, key: &str, value: &str) -> Result<bool, Refusal> {
     let wrong = |reason: &str| invalid(key, value, reason);
     let sandbox = spec.sandbox.as_str();
@@ -333,7 +333,7 @@ fn file(spec: &mut ContainerSpec, key: &str, value: &str) -> Result<bool, Refusa
     Ok(true)
 }
 
-/// Options with a syntax of their own.
+/// Applies an option whose value needs a dedicated parser.
 fn special(spec: &mut ContainerSpec, key: &str, value: &str) -> Result<bool, Refusal> {
     let wrong = |reason: &str| invalid(key, value, reason);
     let options = &mut spec.options;
@@ -346,8 +346,8 @@ fn special(spec: &mut ContainerSpec, key: &str, value: &str) -> Result<bool, Ref
             "never" => options.never_pulls = true,
             _ => return Err(wrong("expected always, missing or never")),
         },
-        // The policy is validated but never applied. Restarting is the framework's job, and restarts by the engine
-        // would hide task exits from it.
+        // The restart policy is validated but never applied. Restarting is the framework's job, and if the engine
+        // restarted the container, the framework would not learn that the task had exited.
         "restart" => {
             let policy = value.split(':').next().unwrap_or_default();
             if !["no", "always", "on-failure", "unless-stopped", ""].contains(&policy) {

@@ -1,7 +1,7 @@
 //! Translates a [`ContainerSpec`] into the request that creates the container.
 //!
-//! No decisions are made here. The engine never removes a container that has ended, so `docker ps -a` shows it as
-//! `Exited`. For its output see [`super::log`].
+//! This is a plain translation without any policy. Auto-removal is never enabled, so `docker ps -a` shows an ended
+//! container as `Exited`. For the log configuration, see [`super::log`].
 
 mod files;
 mod host_config;
@@ -20,10 +20,10 @@ use super::start::Facts;
 use super::version::ApiVersion;
 use crate::Error;
 
-/// The first version in which a MAC address belongs to a network; in older ones it belongs to the container.
+/// The first API version that sets the MAC address per network instead of per container.
 const ADDRESSES_IN_NETWORKS: ApiVersion = ApiVersion(1, 44);
 
-/// The body of the request that creates the container, below the given cgroup if there is one.
+/// Builds the body of the create-container request. If a cgroup is given, it becomes the container's parent cgroup.
 pub(super) async fn body(
     spec: &ContainerSpec,
     version: ApiVersion,
@@ -32,7 +32,7 @@ pub(super) async fn body(
 ) -> Result<Vec<u8>, Error> {
     if let Some((option, needed)) = too_new(&spec.options, version) {
         let message = format!(
-            "--{option} needs version {needed} of the Docker API, but the newest version that engine and agent both support is {version}"
+            "--{option} needs version {needed} of the Docker API, but the newest version that both the engine and the agent support is {version}"
         );
         return Err(Error::Launch { message });
     }
@@ -51,7 +51,7 @@ pub(super) async fn body(
     })
 }
 
-/// The first option in use that the engine would ignore, and the version that introduced it.
+/// Finds the first option in use that API `version` does not support. Returns its name and the version it requires.
 ///
 /// Source: moby/moby: api/docs/CHANGELOG.md.
 fn too_new(options: &EngineOptions, version: ApiVersion) -> Option<(&'static str, ApiVersion)> {
@@ -101,7 +101,7 @@ fn container(
         stop_timeout: options.stop_timeout,
         entrypoint: spec.entrypoint.clone(),
         cmd: (!spec.arguments.is_empty()).then(|| spec.arguments.clone()),
-        // If a name has two values, the last one counts.
+        // If a variable is set twice, the last value wins.
         env: Some(given.environment.iter().cloned().chain(environment).collect()),
         labels: Some(given.labels.clone().into_iter().chain(spec.labels.clone()).collect()),
         exposed_ports: Some(published.chain(options.exposed_ports.iter().cloned()).collect()),
@@ -172,7 +172,7 @@ fn networking_config(spec: &ContainerSpec) -> Option<NetworkingConfig> {
 fn cgroup_parent(name: &str, driver: Option<SystemInfoCgroupDriverEnum>) -> Option<String> {
     match driver? {
         SystemInfoCgroupDriverEnum::CGROUPFS => Some(format!("/ekiden/{name}")),
-        // In the name of a slice, a dash starts a new level.
+        // systemd treats a dash in a slice name as a hierarchy separator.
         SystemInfoCgroupDriverEnum::SYSTEMD => {
             Some(format!("ekiden-{}.slice", name.replace('-', "_")))
         }
@@ -234,8 +234,8 @@ mod tests {
         assert_eq!(binding.host_port.as_deref(), Some("31782"));
     }
 
-    /// These options are checked here because few engines support them: one needs a kernel with I/O weights, the
-    /// other a storage driver with quotas.
+    /// These options are covered by a unit test because few real engines support them: I/O weights need kernel support,
+    /// and storage options need a storage driver with quotas.
     #[test]
     fn weight_and_storage_options_are_asked_for() {
         let mut spec = nginx();

@@ -15,7 +15,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::{STANDARD, URL_SAFE};
 use serde::{Deserialize, Serialize};
 
-/// Docker's name for its own registry in these files.
+/// The name under which Docker's configuration files refer to Docker Hub.
 const DOCKER_HUB: &str = "index.docker.io";
 
 /// Maximum size of a configuration in bytes.
@@ -26,7 +26,7 @@ const LONGEST: u64 = 1 << 20;
 pub struct CredentialFiles {
     /// The value of `--docker_config`.
     pub given: Option<String>,
-    /// The configuration file of the agent's user.
+    /// `~/.docker/config.json` of the user that the agent runs as.
     pub own: Option<PathBuf>,
 }
 
@@ -52,16 +52,16 @@ enum Place<'a> {
     Sandbox(&'a Path, &'static str),
     /// The value of `--docker_config`.
     Flag(&'a str),
-    /// A file of the agent's user.
+    /// `~/.docker/config.json` of the user that the agent runs as.
     Own(&'a Path),
 }
 
-/// The text of a configuration.
+/// The contents of a Docker configuration file, or of `--docker_config`.
 struct Config {
     /// The name of the file or flag, for messages.
     source: String,
     text: String,
-    /// Whether it belongs to the agent and not to a task.
+    /// Whether the configuration comes from the agent rather than from a task's sandbox.
     is_own: bool,
 }
 
@@ -145,7 +145,7 @@ impl Place<'_> {
     }
 }
 
-/// Reads a file of the agent's user, which may be a link.
+/// Reads the Docker configuration file of the user that the agent runs as. Symlinks are followed.
 fn own(path: &Path) -> std::io::Result<Option<Vec<u8>>> {
     match std::fs::canonicalize(path) {
         Ok(path) => match (path.parent(), path.file_name()) {
@@ -160,13 +160,14 @@ fn own(path: &Path) -> std::io::Result<Option<Vec<u8>>> {
 }
 
 impl Config {
-    /// The header for a registry. Credential helpers that failed, or were not run, are added to `notes`.
+    /// Builds a registry's `X-Registry-Auth` header. Credential helpers that failed or were skipped are added to
+    /// `notes`.
     async fn find(
         &self,
         registry: &str,
         notes: &mut Vec<String>,
     ) -> Result<Option<String>, String> {
-        // The text contains secrets, so the message does not quote it.
+        // The configuration contains secrets, so the error message does not quote it.
         let malformed =
             || format!("the credentials in `{}` are not a valid Docker configuration", self.source);
         let all: BTreeMap<String, serde_json::Value> =
@@ -176,7 +177,10 @@ impl Config {
                 match ask(name, registry).await {
                     Ok(Some(header)) => return Ok(Some(header)),
                     Ok(None) => {}
-                    Err(why) => notes.push(format!("{why} (named by `{}`)", self.source)),
+                    Err(why) => notes.push(format!(
+                        "{why} (this credential helper is set in `{}`)",
+                        self.source
+                    )),
                 }
             } else {
                 notes.push(format!(
@@ -207,7 +211,7 @@ fn program_of<'a>(all: &'a BTreeMap<String, serde_json::Value>, registry: &str) 
 }
 
 async fn ask(name: &str, registry: &str) -> Result<Option<String>, String> {
-    // Docker stores the credentials for its own registry under the old address of that registry.
+    // Docker stores Docker Hub credentials under the registry's legacy v1 URL.
     let server = if registry == DOCKER_HUB { "https://index.docker.io/v1/" } else { registry };
     let Some(kept) = program::ask(name, server).await? else { return Ok(None) };
     let entry = if kept.is_token() {
@@ -243,7 +247,7 @@ fn header(name: &str, entry: &Entry) -> Result<Option<String>, ()> {
         registrytoken: entry.registrytoken.as_deref(),
     };
     let text = serde_json::to_vec(&header).map_err(|_| ())?;
-    // The engine expects the URL-safe alphabet and ignores credentials in any other encoding.
+    // The engine expects URL-safe base64 and ignores credentials in any other encoding.
     Ok(Some(URL_SAFE.encode(text)))
 }
 
@@ -256,7 +260,7 @@ fn registry(image: &str) -> &str {
     }
 }
 
-/// The host in the name of an entry, which may be a URL.
+/// Extracts the registry host from the key of a credentials entry, which may be a URL.
 fn host(name: &str) -> &str {
     let name =
         name.strip_prefix("https://").or_else(|| name.strip_prefix("http://")).unwrap_or(name);
@@ -363,7 +367,7 @@ mod tests {
         let note = find("a.b/c", elsewhere.path(), &own).await.unwrap().note.unwrap();
         assert!(note.contains("could not be run"), "{note}");
 
-        // Nor is a file outside of the sandbox read through a link.
+        // Symlinks to files outside the sandbox are not followed either.
         std::os::unix::fs::symlink(&config, elsewhere.path().join(".dockercfg")).unwrap();
         let error = find("a.b/c", elsewhere.path(), &files).await.unwrap_err();
         assert!(error.contains("it is not a regular file"), "{error}");

@@ -1,5 +1,4 @@
-//! Plain HTTP requests to the engine, for responses that are needed verbatim, step by step, or as an endless
-//! stream.
+//! Raw HTTP requests to the engine, for responses that must be read verbatim, incrementally, or as an unbounded stream.
 
 use std::time::Duration;
 
@@ -53,7 +52,7 @@ impl Docker {
         tokio::pin!(exchange);
         let connection = connection.with_upgrades();
         tokio::pin!(connection);
-        // The connection is driven here, next to the exchange, so no background task outlives the call.
+        // Poll the connection here, concurrently with the request, so that no background task outlives the call.
         tokio::select! {
             biased;
             done = &mut exchange => done,
@@ -95,7 +94,7 @@ impl Docker {
     /// The error for a refused request, with the engine's message.
     pub(super) fn refused(&self, operation: &str, status: StatusCode, body: &[u8]) -> Error {
         let (status, message) = (status.as_u16(), words(body));
-        self.heed_version(status, &message);
+        self.handle_version_error(status, &message);
         Error::Refused { operation: operation.to_owned(), status, message }
     }
 }

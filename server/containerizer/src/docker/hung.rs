@@ -1,10 +1,11 @@
-//! Kills commands in containers when nobody waits for their result any more.
+//! Kills `docker exec` commands whose caller has stopped waiting for the result.
 //!
-//! The engine has no call for this, and the image may lack a `kill`. So we ask the engine for the command's process id
-//! on this machine, then kill that process and everything it has started: its session and its descendants. Only an
-//! agent that runs as root may do that. *Invariant:* only processes in the container's own cgroup are killed, even if
-//! process ids have been reused. If the id was reused within the same container between the engine's response and the
-//! signal, the wrong process is killed; but ids are reused only after tens of thousands of processes.
+//! The Docker API cannot kill an exec command, and the image may lack a `kill` program. So we ask the engine for the
+//! command's host pid, then kill that process, its session and its descendants. This requires the agent to run as root.
+//!
+//! *Invariant:* only processes in the container's own cgroup are killed, even if pids have been reused. Within the
+//! container, the wrong process could still be killed if it is given the command's pid between the engine's response
+//! and the signal. That is unlikely, because pids are reused only after tens of thousands of new processes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -18,7 +19,7 @@ use tokio::time::{Instant, timeout};
 use super::{Docker, Pauses};
 use crate::Error;
 
-/// How long we try to kill a command; the engine may be busy, or may only be about to start it.
+/// How long to keep trying to kill an exec command. The engine may be busy, or may not have started the command yet.
 const PATIENCE: Duration = Duration::from_secs(30);
 
 /// How long the engine may take to start a command, if it has received the request at all.
@@ -36,7 +37,7 @@ pub(super) struct Asked<'a> {
 }
 
 impl<'a> Asked<'a> {
-    /// Guards the command that the engine knows by this id.
+    /// Creates a guard for the command with the Docker exec id `id`.
     pub(super) fn new(docker: &'a Docker, container: &'a str, id: &'a str) -> Self {
         Self { docker, container, id, is_over: false }
     }
@@ -57,7 +58,7 @@ impl Drop for Asked<'_> {
         let id = self.id.to_owned();
         drop(runtime.spawn(async move {
             if timeout(PATIENCE, docker.end_exec(&id)).await.is_err() {
-                tracing::warn!(container.name = %container, "could not kill a hanging command in container `{container}`");
+                tracing::warn!(container.name = %container, "could not kill a hung exec command in container `{container}`");
             }
         }));
     }
@@ -66,7 +67,7 @@ impl Drop for Asked<'_> {
 impl Docker {
     /// Kills a command again and again until the engine reports that it has ended.
     async fn end_exec(&self, id: &str) {
-        let operation = "inspect a hanging command";
+        let operation = "inspect a hung exec command";
         let mut pauses = Pauses::up_to(Duration::from_secs(1));
         let given_up = Instant::now();
         loop {
@@ -88,7 +89,7 @@ impl Docker {
                 }
                 // The container was removed, and the command with it.
                 Err(Error::Refused { status: 404, .. }) => return,
-                Err(error) => tracing::debug!("could not inspect a hanging command: {error}"),
+                Err(error) => tracing::debug!("could not inspect a hung exec command: {error}"),
             }
             pauses.next(began.elapsed()).await;
         }

@@ -14,15 +14,16 @@ use serde::de::IgnoredAny;
 
 use super::{Docker, log};
 use crate::Error;
+use crate::usage::Location;
 
-/// What is needed to copy the output of a container.
+/// The container state and settings that determine how its output is copied.
 pub(super) struct Recorded {
     pub(super) has_ended: bool,
     pub(super) has_terminal: bool,
     pub(super) log: log::Kept,
 }
 
-/// What is needed to start a container.
+/// Details of a created container that are needed to start it.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Made {
     pub(super) has_begun: bool,
@@ -35,6 +36,8 @@ pub(super) struct Made {
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 struct Described {
+    #[serde(default)]
+    id: String,
     state: DescribedState,
     #[serde(default)]
     config: DescribedConfig,
@@ -64,7 +67,7 @@ impl DescribedState {
         matches!(self.status.as_str(), "exited" | "dead" | "removing")
     }
 
-    /// When the container ended. The engine reports the year 1 if it never has.
+    /// When the container ended. For a container that has never ended, the engine reports a date in the year 1.
     fn end(&self) -> Option<Timestamp> {
         let end = Timestamp::parse(&self.finished_at).ok().filter(|_| self.has_ended());
         end.filter(|end| end.as_millis() > 0)
@@ -134,6 +137,15 @@ impl Docker {
         Ok(described.config.labels.unwrap_or_default())
     }
 
+    /// The container's main process and cgroups; `None` unless the container is running and the agent can see its
+    /// processes.
+    pub(crate) async fn locate(&self, name: &str) -> Result<Option<Location>, Error> {
+        let (_, Described { id, state, host_config, .. }) = self.describe(name).await?;
+        let mode = host_config.network_mode;
+        let has_own_network = mode != "host" && !mode.starts_with("container:");
+        Ok(Location::of_container(&id, state.pid, has_own_network))
+    }
+
     /// Process id of a running container that has its own network.
     pub(super) async fn process(&self, name: &str) -> Result<Option<u32>, Error> {
         let (_, described) = self.describe(name).await?;
@@ -141,7 +153,7 @@ impl Docker {
         Ok(is_own.then_some(described.state.pid))
     }
 
-    /// What is needed to start a container that an earlier process may have created.
+    /// Reads the details needed to start a container that may have been created before the agent restarted.
     pub(super) async fn made_before(&self, name: &str) -> Result<Made, Error> {
         let (_, Described { state, config, host_config, .. }) = self.describe(name).await?;
         let bindings = host_config.port_bindings.unwrap_or_default();
@@ -209,7 +221,7 @@ mod tests {
         };
         let time = "2026-11-29T05:45:00.123456789Z";
         assert_eq!(end("exited", time).unwrap().to_string(), "2026-11-29T05:45:00.123Z");
-        // If the container is running again, this was the end of its previous run.
+        // A restarted container still reports the end time of its previous run, which must be ignored.
         assert_eq!(end("running", time), None);
         assert_eq!(end("exited", "0001-01-01T00:00:00Z"), None);
         assert_eq!(end("exited", ""), None);

@@ -1,8 +1,9 @@
 //! The engine's log of a container's output, and whether missing output in the sandbox can be restored from it.
 //!
-//! A container uses the engine's default log driver unless its task names another, so whoever collects the logs of
-//! this machine finds them in the usual place. Output that an agent missed while it restarted is read from there.
-//! That is why a local log has no size limit unless the task sets one; it is removed with its container.
+//! A container uses the engine's default log driver unless its task names another, so log collectors on this machine
+//! find its output in the usual place. After a restart, the agent reads any output that it missed from this log, which
+//! works only if the log is complete. A log stored on this machine therefore has no size limit unless the task sets
+//! one. The log is removed with its container.
 
 use std::collections::{BTreeMap, HashMap};
 use std::io::{self, BufRead as _, BufReader, Read};
@@ -11,10 +12,10 @@ use agent_core::engine_options::EngineOptions;
 use bollard::models::HostConfigLogConfig;
 
 /// The driver that stores every byte unchanged.
-const EXACT: &str = "local";
+const BINARY_DRIVER: &str = "local";
 /// The driver that stores text: a byte that is not valid UTF-8 becomes U+FFFD, which takes three bytes.
-const OF_TEXT: &str = "json-file";
-/// A size that no log reaches, since the drivers have no value for "unlimited".
+const TEXT_DRIVER: &str = "json-file";
+/// An unreachably large log size, used because the log drivers have no value for "unlimited".
 const NO_LIMIT: &str = "1000000t";
 
 /// The engine splits longer lines into log entries of this size, possibly in the middle of a character.
@@ -25,11 +26,11 @@ pub(super) const LONGEST_ENTRY: usize = 16 << 10;
 /// How much of a container's output is in its log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kept {
-    /// Every byte.
+    /// The log holds all output, byte for byte.
     Bytes,
-    /// Everything, converted to text.
+    /// The log holds all output, but invalid UTF-8 has been replaced.
     Text,
-    /// Only part of it, or nothing.
+    /// The log may lack some or all of the output.
     Part,
 }
 
@@ -38,8 +39,8 @@ pub(super) fn config(options: &EngineOptions, default: &str) -> HostConfigLogCon
     let named = options.log_driver.as_deref().filter(|driver| !driver.is_empty());
     let driver = named.unwrap_or(default);
     let mut config: HashMap<_, _> = options.log_options.clone().into_iter().collect();
-    if [EXACT, OF_TEXT].contains(&driver) {
-        // The engine may be configured to drop the oldest output of every container.
+    if [BINARY_DRIVER, TEXT_DRIVER].contains(&driver) {
+        // Override any engine-wide `max-size` default, which would drop the container's oldest output.
         config.entry("max-size".to_owned()).or_insert_with(|| NO_LIMIT.to_owned());
     }
     let typ = Some(driver.to_owned()).filter(|driver| !driver.is_empty());
@@ -51,13 +52,13 @@ pub(super) fn kept(driver: &str, options: &BTreeMap<String, String>) -> Kept {
     let is = |name: &str, wanted: &str| options.get(name).is_some_and(|value| value == wanted);
     match driver {
         _ if !is("max-size", NO_LIMIT) || is("mode", "non-blocking") => Kept::Part,
-        EXACT => Kept::Bytes,
-        OF_TEXT => Kept::Text,
+        BINARY_DRIVER => Kept::Bytes,
+        TEXT_DRIVER => Kept::Text,
         _ => Kept::Part,
     }
 }
 
-/// How many bytes longer this output is in a text log.
+/// How many extra bytes `output` takes in a text log, where each invalid UTF-8 byte becomes a three-byte U+FFFD.
 ///
 /// Source: moby/moby: daemon/logger/jsonfilelog/jsonlog/jsonlogbytes.go.
 pub(super) fn surplus(output: impl Read) -> io::Result<u64> {
@@ -68,8 +69,8 @@ pub(super) fn surplus(output: impl Read) -> io::Result<u64> {
         output.by_ref().take(LONGEST_ENTRY as u64).read_until(b'\n', &mut entry)?;
         replaced += entry.utf8_chunks().map(|chunk| chunk.invalid().len() as u64).sum::<u64>();
         if entry.len() < LONGEST_ENTRY && !entry.ends_with(b"\n") {
-            // A trailing character may be incomplete because its remaining bytes have not arrived yet. The log will
-            // contain the whole character.
+            // The last character may be incomplete because its remaining bytes have not arrived yet. Do not count it as
+            // invalid, because the log will contain the whole character.
             let last = entry.utf8_chunks().last().map_or(&[][..], |chunk| chunk.invalid());
             let is_cut = std::str::from_utf8(last).is_err_and(|error| error.error_len().is_none());
             let cut = if is_cut { last.len() as u64 } else { 0 };

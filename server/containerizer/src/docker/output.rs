@@ -1,10 +1,10 @@
 //! Copies a container's output to the files `stdout` and `stderr` in its sandbox: every byte once and in order.
 //!
-//! The output is read live, starting before the container does ([`super::live`]), so it does not depend on the log
-//! driver or on free disk space for the engine's logs. Output is missed while the agent or the engine restarts, or
-//! while the sandbox cannot be written. It is then read from the engine's log, if that is complete
-//! ([`super::log`]); the number of bytes already written tells where to continue ([`OutputFile`]). If there is no
-//! such log, or a full disk has damaged it, copying continues with the live output.
+//! The agent attaches to the live output before the container starts ([`super::live`]), so copying does not depend on
+//! the log driver or on free disk space for the engine's logs. Output is missed while the agent or the engine restarts,
+//! or while the sandbox cannot be written. Missed output is read from the engine's log, provided that the log is
+//! complete ([`super::log`]); copying resumes at the number of bytes already written ([`OutputFile`]). If there is no
+//! complete log, or a full disk has damaged it, copying continues with the live output.
 
 use std::path::Path;
 use std::pin::pin;
@@ -24,10 +24,10 @@ use super::rotation::{OutputFile, OutputLimit};
 use super::{Docker, Pauses, chain, exchange, unknown_container};
 use crate::Error;
 
-/// How many pieces of output are written together if they have already arrived.
+/// Maximum number of already received output chunks that are written together.
 const PIECES_AT_ONCE: usize = 256;
 
-/// Replacing or restarting an engine takes longer than this.
+/// The shortest time in which an engine can be replaced or restarted.
 const RESTART: Duration = Duration::from_millis(500);
 
 /// The outcome of reading a log.
@@ -43,7 +43,7 @@ impl Docker {
     pub(super) async fn copy_until_ended(&self, name: &str, sandbox: &Path) -> Result<(), Error> {
         if let Some(live) = self.take_live(name) {
             self.copy_live(live, name, sandbox).await?;
-            if self.was_there(name).await {
+            if self.closed_by_exit(name).await {
                 return Ok(());
             }
         }
@@ -64,7 +64,7 @@ impl Docker {
 
     /// Whether the stream closed because the container ended (so no output was missed) rather than because the engine
     /// restarted.
-    async fn was_there(&self, name: &str) -> bool {
+    async fn closed_by_exit(&self, name: &str) -> bool {
         let hung_up = Instant::now();
         let mut pauses = Pauses::up_to(RESTART);
         loop {
@@ -82,12 +82,13 @@ impl Docker {
         let recorded = self.recorded(name).await?;
         if recorded.log != Kept::Part {
             let mut copy = Copies::open(self, name, sandbox).await?;
-            let is_text = copy.go_on_in(recorded.log).await?;
-            // A text log would corrupt binary output, so read the rest live. A line written between reading the log and
-            // attaching may be lost.
+            let is_text = copy.skip_copied(recorded.log).await?;
+            // Follow the log only if the output is text, because a text log corrupts binary output. For binary output,
+            // attach to the container after reading the log; a line written between those two steps may be lost.
             let follows = !recorded.has_ended && is_text;
             match self.copy_log(name, copy, recorded.has_terminal, follows).await? {
-                // The container may have ended a moment before its last lines were read.
+                // The log stream has ended, but the container may have exited before its last lines were read. Return
+                // false, so that the caller reads the log again.
                 Read::Whole if follows => return Ok(false),
                 Read::Whole => {}
                 Read::Torn(why) => tracing::warn!(
@@ -101,7 +102,7 @@ impl Docker {
         }
         let live = self.attach(name, recorded.has_terminal).await?;
         self.copy_live(live, name, sandbox).await?;
-        Ok(self.was_there(name).await)
+        Ok(self.closed_by_exit(name).await)
     }
 
     /// Copies live output until the container ends or the engine disconnects.
@@ -150,7 +151,7 @@ impl Docker {
     }
 }
 
-/// Both files while they are being written.
+/// The sandbox's `stdout` and `stderr`, open for writing.
 struct Copies<'a> {
     stdout: Copy<'a>,
     stderr: Copy<'a>,
@@ -166,8 +167,8 @@ impl<'a> Copies<'a> {
     }
 
     /// Skips the start of the log, which the files already contain. Returns whether the skipped output was all text.
-    async fn go_on_in(&mut self, log: Kept) -> Result<bool, Error> {
-        Ok(self.stdout.go_on_in(log).await? & self.stderr.go_on_in(log).await?)
+    async fn skip_copied(&mut self, log: Kept) -> Result<bool, Error> {
+        Ok(self.stdout.skip_copied(log).await? & self.stderr.skip_copied(log).await?)
     }
 
     async fn write(&mut self) -> Result<(), Error> {
@@ -213,7 +214,7 @@ impl<'a> Copies<'a> {
     }
 }
 
-/// One of the two files while it is being written.
+/// Either `stdout` or `stderr`, open for writing.
 struct Copy<'a> {
     container: &'a str,
     path: String,
@@ -247,7 +248,7 @@ impl<'a> Copy<'a> {
         })
     }
 
-    async fn go_on_in(&mut self, log: Kept) -> Result<bool, Error> {
+    async fn skip_copied(&mut self, log: Kept) -> Result<bool, Error> {
         let surplus = match log {
             Kept::Text => {
                 self.file.read(log::surplus).await.map_err(|source| self.failed(source))?
@@ -268,10 +269,10 @@ impl<'a> Copy<'a> {
         self.pending.extend_from_slice(&message[skipped..]);
     }
 
-    /// Takes one log entry: a line, a piece of a long line, or a last line without a newline.
+    /// Processes one log entry: a line, a piece of a long line, or a last line without a newline.
     ///
-    /// Compat: in the `local` log, engines before 23.0 omit the newline after the last piece of a long line. If
-    /// another entry follows, the newline was there. Source: moby/moby: daemon/logger/local/read.go.
+    /// Compat: in the `local` log, engines before 23.0 omit the newline after the last piece of a long line. That
+    /// newline is restored when another entry follows. Source: moby/moby: daemon/logger/local/read.go.
     fn take_logged(&mut self, entry: &[u8], has_terminal: bool) {
         if self.lacks_newline {
             self.take(b"\n");
@@ -307,7 +308,7 @@ mod tests {
     async fn read(sandbox: &Path, frames: Vec<Result<Bytes, Error>>) -> Result<Read, Error> {
         let docker = Docker::new(DockerConfig::default());
         let mut copy = Copies::open(&docker, "x", sandbox).await.unwrap();
-        copy.go_on_in(Kept::Text).await.unwrap();
+        copy.skip_copied(Kept::Text).await.unwrap();
         copy.read_log(iter(frames), false).await
     }
 

@@ -62,7 +62,7 @@ impl Docker {
         let follow = async |response| follow(order, silence, response).await;
         let pulled = self.exchange(&operation, silence, request, follow).await;
         if let Err(Error::Pull { message, .. }) = &pulled {
-            self.heed_version(StatusCode::BAD_REQUEST.as_u16(), message);
+            self.handle_version_error(StatusCode::BAD_REQUEST.as_u16(), message);
         }
         pulled
     }
@@ -116,7 +116,7 @@ async fn follow(
     Err(failed(words(&received)))
 }
 
-/// Records one line; a line that is not a step is ignored.
+/// Updates `progress` from one line of the pull response. Lines that are not progress messages are ignored.
 fn take(line: &[u8], order: &Pull<'_>, progress: &mut Progress) -> Result<(), Error> {
     let Ok(step) = serde_json::from_slice::<Step>(line) else { return Ok(()) };
     if let Some(message) = step.failure() {

@@ -1,12 +1,12 @@
-//! An output file in a sandbox. If its size is limited, older parts are kept next to it: `stdout`, `stdout.1`,
-//! `stdout.2` …
+//! An output file in a sandbox. If its size is limited, it is rotated: `stdout`, `stdout.1`, `stdout.2` …
 //!
-//! The position in the stream is the file's offset plus its length. Offsets are stored in `stdout.logrotate.state`,
-//! named like the state file in the sandboxes of Mesos, with one line per file: its inode and its offset. The next
-//! file is recorded there before it replaces the current one, so the offset of the file named `stdout` is known
-//! even if a rotation was interrupted. A file that is not recorded has the offset 0.
+//! A file's offset is the position of its first byte in the container's whole output, so the current position is the
+//! offset plus the file's length. Offsets are stored in `stdout.logrotate.state` (the name that Mesos uses), with one
+//! line per file: its inode and its offset. A new file is recorded there before it replaces `stdout`, so the offset of
+//! `stdout` is known even if a rotation was interrupted. A file that is not recorded has offset 0.
 //!
-//! The task may put anything under these names; [`executor::sandbox`] describes how they are opened safely.
+//! The task can replace any of these files, for example with a symlink; [`executor::sandbox`] describes how they are
+//! opened safely.
 
 use std::os::fd::AsRawFd as _;
 use std::path::{Path, PathBuf};
@@ -29,7 +29,7 @@ pub struct OutputLimit {
 pub(super) struct OutputFile {
     path: PathBuf,
     file: File,
-    /// Offset of the file in the stream, in bytes.
+    /// Position of this file's first byte in the container's whole output stream.
     base: u64,
     length: u64,
     limit: Option<OutputLimit>,
@@ -60,7 +60,7 @@ impl OutputFile {
         self.base.saturating_add(self.length)
     }
 
-    /// Runs `work` on the file, opened at its beginning, on a thread that may block.
+    /// Runs `work` on a blocking thread, passing it a handle positioned at the start of the file.
     pub(super) async fn read<T: Send + 'static>(
         &self,
         work: impl FnOnce(std::fs::File) -> std::io::Result<T> + Send + 'static,
@@ -75,12 +75,12 @@ impl OutputFile {
     /// possible.
     pub(super) async fn write(&mut self, mut bytes: &[u8]) -> std::io::Result<()> {
         while let Some(limit) = self.limit {
-            let room = usize::try_from(limit.max_bytes.max(1).saturating_sub(self.length))
+            let free_bytes = usize::try_from(limit.max_bytes.max(1).saturating_sub(self.length))
                 .unwrap_or(usize::MAX);
-            if bytes.len() <= room {
+            if bytes.len() <= free_bytes {
                 break;
             }
-            let (now, later) = bytes.split_at(room);
+            let (now, later) = bytes.split_at(free_bytes);
             match now.iter().rposition(|byte| *byte == b'\n') {
                 Some(newline) => {
                     let (now, later) = bytes.split_at(newline + 1);
@@ -141,7 +141,7 @@ impl OutputFile {
     }
 }
 
-/// The longest state file that is read; two lines with two numbers each are far shorter.
+/// Maximum number of bytes read from the state file. A valid one (two lines of two numbers) is far shorter.
 const LONGEST_STATE: u64 = 4_096;
 
 /// Opens a file for appending.
@@ -239,12 +239,12 @@ mod tests {
         file.write(b"one\ntwo\nthree\n").await.unwrap();
         drop(file);
         assert_eq!(open(&folder).await.position(), 14);
-        // The next file exists and is recorded, but nothing is renamed yet.
+        // Simulate a rotation interrupted after the new file was created and recorded, but before any rename.
         let file = open(&folder).await;
         let next = append(&path("stdout.next")).await.unwrap();
         file.write_state(&next).await.unwrap();
         assert_eq!(open(&folder).await.position(), 14);
-        // The old file has been renamed, but the next one has not.
+        // Simulate a rotation interrupted after the old file was renamed, but before the new file took its name.
         std::fs::rename(path("stdout"), path("stdout.1")).unwrap();
         let mut file = open(&folder).await;
         assert_eq!((file.position(), file.length), (14, 0));

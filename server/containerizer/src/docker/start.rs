@@ -19,11 +19,11 @@ use crate::Error;
 const NAME_ATTEMPTS: u32 = 100;
 const NAME_RETRY: Duration = Duration::from_millis(100);
 
-/// Additional time that a start may take per published port, since the engine starts a program and writes firewall
-/// rules for each.
-const FOR_A_PORT: Duration = Duration::from_secs(2);
+/// Extra start timeout per published port, since the engine starts a proxy process and writes firewall rules for each
+/// port.
+const START_TIME_PER_PORT: Duration = Duration::from_secs(2);
 
-/// Facts about an engine. They are queried once, and again when another engine may have taken its place.
+/// Cached engine settings. They are queried again only if the engine may have been replaced.
 #[derive(Debug, Clone)]
 pub(super) struct Facts {
     pub(super) cgroup_driver: Option<SystemInfoCgroupDriverEnum>,
@@ -32,7 +32,7 @@ pub(super) struct Facts {
 }
 
 impl Docker {
-    /// Creates the container, or finds that an earlier attempt has created it although its response was lost.
+    /// Creates the container. Also succeeds if an earlier attempt, whose response was lost, has already created it.
     pub(super) async fn create_container(&self, spec: &ContainerSpec) -> Result<(), Error> {
         let mut attempts = 0;
         loop {
@@ -82,7 +82,7 @@ impl Docker {
         if status != StatusCode::CREATED {
             return Err(self.refused(&operation, status, &answer));
         }
-        // The container exists, whatever else the response says.
+        // The container was created, so an unparsable response body is not an error.
         let response: ContainerCreateResponse = serde_json::from_slice(&answer).unwrap_or_default();
         for warning in response.warnings {
             tracing::warn!(container.name = %spec.name, "warning from the Docker engine about container `{}`: {warning}", spec.name);
@@ -114,8 +114,8 @@ impl Docker {
 
     /// Starts a container that has never run. Attaches to its output first, so that nothing is missed.
     pub(super) async fn start_container(&self, name: &str) -> Result<(), Error> {
-        // Starting an exited container would run it again. If an earlier agent process created the container, that
-        // process may also have started it without receiving the response.
+        // Starting an exited container would run it again, so first find out whether it has already been started. An
+        // earlier agent process may have sent a start request and exited before the response arrived.
         let known = self.made().remove(name);
         let made = match known {
             Some(made) => made,
@@ -131,13 +131,14 @@ impl Docker {
             }
             Err(error) => return Err(error),
         }
-        // A start requested by the earlier process may have taken effect just now. The first output then came
-        // before we attached, so all output is read from the log.
+        // A start requested before the agent restarted may have just taken effect. In that case we attached too late
+        // for the first output, so all output is read from the engine's log.
         if known.is_none() && self.made_before(name).await?.has_begun {
             self.take_live(name);
             return Ok(());
         }
-        let limit = self.config.call_timeout.saturating_add(FOR_A_PORT.saturating_mul(made.ports));
+        let limit =
+            self.config.call_timeout.saturating_add(START_TIME_PER_PORT.saturating_mul(made.ports));
         let operation = format!("start container `{name}`");
         let started = self
             .call(&operation, limit, async |client| {
@@ -150,7 +151,7 @@ impl Docker {
         started.map_err(unknown_container(name))
     }
 
-    /// Drops everything that is kept about a removed container.
+    /// Drops all cached state for a removed container.
     pub(super) fn forget(&self, name: &str) {
         self.made().remove(name);
         self.take_live(name);
@@ -180,7 +181,7 @@ mod tests {
         docker.kill("a").await.unwrap_err();
         told("journald");
         assert_eq!(docker.facts().await.unwrap().log_driver, "journald");
-        docker.heed_version(400, "client version 1.53 is too new");
+        docker.handle_version_error(400, "client version 1.53 is too new");
         assert!(docker.known_facts().get().is_none());
     }
 }

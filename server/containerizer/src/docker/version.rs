@@ -1,7 +1,7 @@
 //! Negotiates an API version with the engine. Every later request includes that version.
 //!
-//! When the engine is replaced, requests fail briefly or the old version is rejected. Either way, the next request
-//! negotiates again.
+//! When the engine is replaced, either requests fail for a moment or the new engine rejects the negotiated version.
+//! Both kinds of failure clear the negotiated version, so the next request negotiates again.
 
 use std::fmt;
 use std::sync::{MutexGuard, PoisonError};
@@ -20,7 +20,7 @@ pub(super) struct ApiVersion(pub(super) u16, pub(super) u16);
 
 /// The API version of Docker 17.06, the oldest supported engine.
 const OLDEST: ApiVersion = ApiVersion(1, 30);
-/// The newest version whose changes are handled here.
+/// The newest Docker API version that this client supports.
 ///
 /// Source: moby/moby: api/docs/CHANGELOG.md.
 const NEWEST: ApiVersion = ApiVersion(1, 53);
@@ -89,7 +89,8 @@ impl Docker {
         operation: &str,
         limit: Duration,
     ) -> Result<(Versions, ApiVersion), Error> {
-        // The only request without a version, since it finds out which versions the engine supports.
+        // This is the only unversioned request, because its purpose is to discover which API versions the engine
+        // supports.
         let request = Request::builder().method(Method::GET).uri("/version").body(Full::default());
         let (status, body) = self.collect(operation, limit, request).await?;
         let malformed =
@@ -118,10 +119,10 @@ impl Docker {
         self.forget_facts();
     }
 
-    /// Forgets the engine if it rejected the negotiated version, which means that it has been replaced.
+    /// Clears the cached engine details if the engine rejected the negotiated version, which means it was replaced.
     ///
     /// Source: moby/moby: daemon/server/middleware/version.go.
-    pub(super) fn heed_version(&self, status: u16, message: &str) {
+    pub(super) fn handle_version_error(&self, status: u16, message: &str) {
         if status == StatusCode::BAD_REQUEST.as_u16() && message.contains("client version") {
             self.forget_engine();
         }

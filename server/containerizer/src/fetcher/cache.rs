@@ -1,13 +1,12 @@
 //! A cache for files that several tasks fetch.
 //!
-//! *Invariant:* the files in the cache, including unfinished ones, never need more space than its capacity. Space
-//! is reserved for every byte before it is written, and released after the file is removed. A file is not removed
-//! while a task is being given a copy. Every fetch writes a file with its own name, so removing an old file never
-//! affects a new one.
+//! *Invariant:* the files in the cache, including partial downloads, never exceed its capacity. Space is reserved for
+//! every byte before it is written, and released after the file is removed. A file is not evicted while it is being
+//! copied to a sandbox. Every download gets a unique file name, so removing an old file never affects a new one.
 //!
-//! A file is fetched once, however many tasks request it at the same time. The cache is emptied at the start, since
-//! files left in the folder may be incomplete. As in Mesos, a cached file is never checked again, even if its
-//! source has changed.
+//! A file is fetched once, however many tasks request it at the same time. The cache is emptied when the agent starts,
+//! since leftover files may be incomplete. As in Mesos, a cached file is never revalidated, even if its source has
+//! changed.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -31,8 +30,9 @@ pub(super) struct Cache {
     /// Reserved bytes, including those of unfinished files.
     used: Arc<AtomicU64>,
     contents: Mutex<Contents>,
-    /// Held until an evicted file is deleted, even if the fetch that needed the space is cancelled. Other fetches that
-    /// lack space wait for this lock, because the file is no longer listed but its space is not free yet.
+    /// Lock that is held until an evicted file is deleted, even if the fetch that triggered the eviction is cancelled.
+    /// Other fetches that need space wait for this lock, because the evicted file is no longer in the cache's index but
+    /// still occupies space.
     removing: Arc<tokio::sync::Mutex<()>>,
 }
 
@@ -46,7 +46,7 @@ impl Cached {
     }
 }
 
-/// Identifies a file and its owner: a digest of both.
+/// The cache key: a digest of the file's source and its owner.
 type Name = String;
 
 #[derive(Debug, Default)]
@@ -63,18 +63,18 @@ struct Contents {
 #[derive(Debug)]
 struct Kept {
     path: Arc<PathBuf>,
-    room: Room,
+    reservation: Reservation,
     last_use: u64,
 }
 
 /// A reservation of cache space, released on drop.
 #[derive(Debug)]
-struct Room {
+struct Reservation {
     used: Arc<AtomicU64>,
     bytes: u64,
 }
 
-impl Drop for Room {
+impl Drop for Reservation {
     fn drop(&mut self) {
         self.used.fetch_sub(self.bytes, Ordering::Relaxed);
     }
@@ -98,7 +98,7 @@ impl Cache {
         })
     }
 
-    /// Returns the file of `source`, which is fetched if necessary; `None` if it does not fit into the cache.
+    /// Returns the cached file for `source`, fetching it if necessary; `None` if it does not fit into the cache.
     pub(super) async fn get(
         &self,
         source: &Source,
@@ -113,9 +113,9 @@ impl Cache {
             return Ok(Some(kept));
         }
         let coming = self.fetch(&name, source, limit, client).await?;
-        Ok(coming.and_then(Unfinished::finish).map(|(path, room)| {
+        Ok(coming.and_then(Unfinished::finish).map(|(path, reservation)| {
             // Tasks that were waiting for the lock will find the file cached.
-            self.contents().keep(name, path, room)
+            self.contents().keep(name, path, reservation)
         }))
     }
 
@@ -126,14 +126,15 @@ impl Cache {
         source: &Source,
         limit: u64,
         client: &reqwest::Client,
-    ) -> Result<Option<Unfinished<Room>>, FetchError> {
+    ) -> Result<Option<Unfinished<Reservation>>, FetchError> {
         let path = self.folder.join(self.contents().file_name(name));
-        let (made, room) = (path.clone(), Room { used: Arc::clone(&self.used), bytes: 0 });
-        let made = tokio::task::spawn_blocking(move || Unfinished::make(made, room));
+        let (made, reservation) =
+            (path.clone(), Reservation { used: Arc::clone(&self.used), bytes: 0 });
+        let made = tokio::task::spawn_blocking(move || Unfinished::make(made, reservation));
         let made = made.await.map_err(io::Error::other).flatten();
         let (file, coming) = made.map_err(failed("create", &path, source))?;
         let mut file = tokio::fs::File::from_std(file);
-        let mut coming = Coming {
+        let mut coming = PendingFile {
             cache: self,
             file: coming,
             written: 0,
@@ -154,20 +155,20 @@ impl Cache {
 
     /// Reserves more space, removing unused files if necessary. Returns false if there is not enough.
     async fn reserve(&self, bytes: u64) -> bool {
-        while !self.take_room(bytes) {
+        while !self.try_reserve(bytes) {
             let turn = Arc::clone(&self.removing).lock_owned().await;
-            // The removal that just ended may have made enough room.
-            if self.take_room(bytes) {
+            // Another fetch may have freed enough space while we waited for the lock.
+            if self.try_reserve(bytes) {
                 break;
             }
             let used = self.used.load(Ordering::Relaxed);
             let missing = used.saturating_add(bytes).saturating_sub(self.capacity);
-            let Some(Kept { path, room, .. }) = self.contents().oldest(missing) else {
+            let Some(Kept { path, reservation, .. }) = self.contents().oldest(missing) else {
                 return false;
             };
             // The removal continues even if this future is dropped, and releases the space at its end.
             let removal = tokio::task::spawn_blocking(move || {
-                unfinished::remove(&path, room);
+                unfinished::remove(&path, reservation);
                 drop(turn);
             });
             if removal.await.is_err() {
@@ -178,12 +179,11 @@ impl Cache {
     }
 
     /// Reserves space if that much is free.
-    fn take_room(&self, bytes: u64) -> bool {
+    fn try_reserve(&self, bytes: u64) -> bool {
         let fits = |used: u64| used.checked_add(bytes).filter(|used| *used <= self.capacity);
         self.used.fetch_update(Ordering::Relaxed, Ordering::Relaxed, fits).is_ok()
     }
 
-    #[cfg(test)]
     pub(super) fn used(&self) -> u64 {
         self.used.load(Ordering::Relaxed)
     }
@@ -194,9 +194,9 @@ impl Cache {
 }
 
 /// A file that is being fetched, with its reserved space.
-struct Coming<'a> {
+struct PendingFile<'a> {
     cache: &'a Cache,
-    file: Unfinished<Room>,
+    file: Unfinished<Reservation>,
     written: u64,
     /// How much the task may still fetch.
     budget: Budget,
@@ -204,32 +204,32 @@ struct Coming<'a> {
     is_short: bool,
 }
 
-impl Coming<'_> {
+impl PendingFile<'_> {
     /// Makes sure that `size` bytes are reserved for the file.
     async fn grow(&mut self, size: u64, source: &Source) -> Result<(), FetchError> {
-        let has = self.file.held_mut().map_or(0, |room| room.bytes);
+        let has = self.file.held_mut().map_or(0, |reservation| reservation.bytes);
         let missing = size.saturating_sub(has);
         if missing > 0 && !self.cache.reserve(missing).await {
             self.is_short = true;
             let limit = self.cache.capacity;
             return Err(FetchError::TooLarge { uri: source.shown(), limit });
         }
-        if let Some(room) = self.file.held_mut() {
-            room.bytes += missing;
+        if let Some(reservation) = self.file.held_mut() {
+            reservation.bytes += missing;
         }
         Ok(())
     }
 
     /// Releases the space that was reserved but not needed.
     fn settle(&mut self, size: u64) {
-        if let Some(room) = self.file.held_mut() {
-            self.cache.used.fetch_sub(room.bytes.saturating_sub(size), Ordering::Relaxed);
-            room.bytes = room.bytes.min(size);
+        if let Some(reservation) = self.file.held_mut() {
+            self.cache.used.fetch_sub(reservation.bytes.saturating_sub(size), Ordering::Relaxed);
+            reservation.bytes = reservation.bytes.min(size);
         }
     }
 }
 
-impl Meter for Coming<'_> {
+impl Meter for PendingFile<'_> {
     async fn expect(&mut self, bytes: u64, source: &Source) -> Result<(), FetchError> {
         (&self.budget).expect(bytes, source).await?;
         self.grow(bytes, source).await
@@ -260,18 +260,20 @@ impl Contents {
         Some(Cached(Arc::clone(&kept.path)))
     }
 
-    fn keep(&mut self, name: Name, path: PathBuf, room: Room) -> Cached {
+    fn keep(&mut self, name: Name, path: PathBuf, reservation: Reservation) -> Cached {
         self.uses += 1;
         let path = Arc::new(path);
-        let kept = Kept { path: Arc::clone(&path), room, last_use: self.uses };
+        let kept = Kept { path: Arc::clone(&path), reservation, last_use: self.uses };
         self.files.insert(name, kept);
         Cached(path)
     }
 
-    /// Takes out the least recently used file; `None` if removing all unused files would not free `missing` bytes.
+    /// Removes the least recently used file from the index and returns it; `None` if evicting all unused files would
+    /// not free `missing` bytes.
     fn oldest(&mut self, missing: u64) -> Option<Kept> {
         let unused = || self.files.iter().filter(|(_, kept)| Arc::strong_count(&kept.path) == 1);
-        let free = unused().fold(0, |free: u64, (_, kept)| free.saturating_add(kept.room.bytes));
+        let free =
+            unused().fold(0, |free: u64, (_, kept)| free.saturating_add(kept.reservation.bytes));
         if free < missing {
             return None;
         }
@@ -296,10 +298,12 @@ mod tests {
         let cache = Cache::empty(folder.path().join("cache"), 10).unwrap();
         for _ in 0..50 {
             assert!(cache.reserve(10).await);
-            let (path, room) =
-                (cache.folder.join("old"), Room { used: Arc::clone(&cache.used), bytes: 10 });
+            let (path, reservation) = (
+                cache.folder.join("old"),
+                Reservation { used: Arc::clone(&cache.used), bytes: 10 },
+            );
             std::fs::write(&path, "0123456789").unwrap();
-            drop(cache.contents().keep("old".to_owned(), path, room));
+            drop(cache.contents().keep("old".to_owned(), path, reservation));
             assert_eq!(tokio::join!(cache.reserve(4), cache.reserve(6)), (true, true));
             assert_eq!(cache.used.swap(0, Ordering::Relaxed), 10);
         }

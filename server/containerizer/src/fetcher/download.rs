@@ -35,7 +35,7 @@ pub(super) fn client(stall_timeout: Duration) -> reqwest::Result<reqwest::Client
     })
 }
 
-/// Writes all of `source` to `file`, which was created for it, and returns the number of bytes.
+/// Copies all of `source` to the newly created `file`, and returns the number of bytes written.
 pub(super) async fn write_to(
     file: &mut File,
     path: &Path,
@@ -117,7 +117,7 @@ fn refused(source: &Source, error: &reqwest::Error) -> FetchError {
         why = format!("the download stalled ({why}; --fetcher_stall_timeout)");
     } else if why.contains(UNKNOWN_AUTHORITY) {
         why = format!(
-            "this machine does not know who signed the server's certificate ({why}): \
+            "the server's certificate was signed by an unknown authority ({why}): \
              add that authority with `update-ca-certificates`, then restart the agent"
         );
     }
@@ -127,7 +127,7 @@ fn refused(source: &Source, error: &reqwest::Error) -> FetchError {
 /// The innermost cause of an error; the outermost message only repeats the URL.
 fn innermost(error: &reqwest::Error) -> String {
     let mut why = match error.is_timeout() {
-        true => "the download stalled".to_owned(),
+        true => "timed out".to_owned(),
         false => error.to_string(),
     };
     let mut inner = std::error::Error::source(error);

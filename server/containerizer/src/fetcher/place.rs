@@ -19,10 +19,10 @@ use super::source::Source;
 use super::unfinished::Unfinished;
 use super::{FetchError, Owner, archive, confined, leftovers};
 
-/// Numbers the temporary files, so that no two have the same name.
+/// Counter that gives each temporary file a unique name.
 static NUMBER: AtomicU64 = AtomicU64::new(0);
 
-/// How many names are tried for a temporary file, since an archive may have created files with such names.
+/// How many temporary file names to try. A name may already be taken by a file unpacked from an archive.
 const NAMES: u32 = 100;
 
 /// A file in the sandbox that is being fetched.
@@ -66,7 +66,7 @@ impl<'a> Place<'a> {
         &self.path
     }
 
-    /// Writes all of `from` to the file, which gets its name only when it is complete.
+    /// Writes all of `from` to a temporary file, and renames that file to the destination once it is complete.
     pub(super) async fn write(
         &self,
         from: &Source,
@@ -134,7 +134,7 @@ impl<'a> Place<'a> {
             source: self.source.clone(),
             budget: budget.clone(),
         };
-        let ended = EndsWithUs { budget, is_done: false };
+        let ended = CancelOnDrop { budget, is_done: false };
         let unpacked = tokio::task::spawn_blocking(move || archive.unpack(&unpacking)).await;
         ended.disarm();
         unpacked.unwrap_or_else(|panic| {
@@ -157,13 +157,13 @@ pub(super) async fn give(sandbox: &Path, owner: Owner, source: &Source) -> Resul
     let given = blocking(move || {
         let how = OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC;
         let folder = Dir::new(openat(CWD, &folder, how, Mode::empty())?)?;
-        Ok(give_folder(folder, user, group)?)
+        Ok(chown_folder(folder, user, group)?)
     });
-    given.await.map_err(failed("change the owner in", sandbox, source))
+    given.await.map_err(failed("change the owner of the files in", sandbox, source))
 }
 
-/// Changes the owner of the contents first, because once the new owner has the folder, they can modify it.
-fn give_folder(mut folder: Dir, user: Uid, group: Gid) -> Result<(), Errno> {
+/// Changes a folder's owner recursively. The contents go first, because the folder's new owner could tamper with them.
+fn chown_folder(mut folder: Dir, user: Uid, group: Gid) -> Result<(), Errno> {
     while let Some(entry) = folder.next() {
         let entry = entry?;
         let name = entry.file_name();
@@ -178,7 +178,7 @@ fn give_folder(mut folder: Dir, user: Uid, group: Gid) -> Result<(), Errno> {
             _ => Ok(None),
         };
         match below {
-            Ok(Some(below)) => give_folder(Dir::new(below)?, user, group)?,
+            Ok(Some(below)) => chown_folder(Dir::new(below)?, user, group)?,
             Ok(None) | Err(Errno::NOTDIR | Errno::LOOP) => {
                 chownat(folder.fd()?, name, Some(user), Some(group), AtFlags::SYMLINK_NOFOLLOW)?;
             }
@@ -201,19 +201,19 @@ fn make_beside(path: &Path) -> std::io::Result<(std::fs::File, Unfinished)> {
     }
 }
 
-/// A guard that zeroes the budget if dropped before the work has finished.
-struct EndsWithUs<'a> {
+/// Cancels unfinished work on drop by setting the fetch budget to zero, which makes the next write fail.
+struct CancelOnDrop<'a> {
     budget: &'a Budget,
     is_done: bool,
 }
 
-impl EndsWithUs<'_> {
+impl CancelOnDrop<'_> {
     fn disarm(mut self) {
         self.is_done = true;
     }
 }
 
-impl Drop for EndsWithUs<'_> {
+impl Drop for CancelOnDrop<'_> {
     fn drop(&mut self) {
         if !self.is_done {
             self.budget.void();

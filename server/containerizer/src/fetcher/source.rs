@@ -17,7 +17,7 @@ pub(super) enum Source {
 }
 
 impl Source {
-    /// Parses a URI; a relative path starts from `home`.
+    /// Parses a URI. A relative path is resolved against `home`.
     pub(super) fn read(uri: &str, home: Option<&Path>) -> Result<Self, FetchError> {
         let unsupported = |why: String| FetchError::Unsupported { uri: without_password(uri), why };
         match uri.split_once("://") {
@@ -59,7 +59,7 @@ impl Source {
         };
         name.filter(is_plain).ok_or_else(|| FetchError::Unsupported {
             uri: self.shown(),
-            why: "it does not end with a file name; set an output file".to_owned(),
+            why: "the URI does not end with a file name; specify an output file".to_owned(),
         })
     }
 

@@ -1,7 +1,7 @@
-//! Sparse files in POSIX tar archives: only their data is stored, with a map of where it belongs.
+//! Sparse files in POSIX tar archives: only the data segments are stored, along with a map of their offsets.
 //!
-//! macOS and GNU tar may store ordinary programs in this way. A reader that does not support the format sees an
-//! ordinary file with another name, whose data begins with the map.
+//! macOS tar and GNU tar may store ordinary executables this way. Without support for this format, such an entry would
+//! be unpacked under the wrong name, with the map at the start of its content.
 //!
 //! Source: GNU tar manual, "Storing Sparse Files" (PAX formats 0.0, 0.1 and 1.0).
 
@@ -13,8 +13,8 @@ use std::path::PathBuf;
 
 /// Size of a block. The map in front of the data is padded to whole blocks.
 const BLOCK: usize = 512;
-/// The maximum number of pieces of one file.
-const MOST_PIECES: u64 = 1 << 20;
+/// The maximum number of data segments in one sparse file.
+const MAX_PIECES: u64 = 1 << 20;
 
 /// A piece of data: its offset and its length.
 type Piece = (u64, u64);
@@ -22,7 +22,7 @@ type Piece = (u64, u64);
 /// The description of a sparse file in the archive.
 #[derive(Debug, Default)]
 pub(super) struct Sparse {
-    /// Its real name, if the entry has a different one.
+    /// The file's real name, if the tar entry uses a placeholder name.
     pub(super) name: Option<PathBuf>,
     /// Its size including all holes.
     pub(super) size: u64,
@@ -31,7 +31,7 @@ pub(super) struct Sparse {
 }
 
 impl Sparse {
-    /// Reads the description from the records of an entry; `None` if the file is not sparse.
+    /// Parses the sparse file metadata from an entry's PAX records; `None` if the file is not sparse.
     pub(super) fn of<'a>(
         records: impl Iterator<Item = (&'a str, &'a [u8])>,
     ) -> io::Result<Option<Self>> {
@@ -65,7 +65,7 @@ impl Sparse {
         file.set_len(self.size)?;
         for (offset, length) in map {
             if offset.checked_add(length).is_none_or(|end| end > self.size) {
-                return Err(broken("a piece lies beyond its end"));
+                return Err(broken("a data block lies beyond the end of the file"));
             }
             file.seek(SeekFrom::Start(offset))?;
             if io::copy(&mut content.by_ref().take(length), file)? < length {
@@ -91,7 +91,7 @@ fn map_in_front(content: &mut impl Read) -> io::Result<Vec<Piece>> {
             }
             let read = number(&std::mem::take(&mut digits))?;
             match count {
-                None if read > MOST_PIECES => return Err(broken("it has too many pieces")),
+                None if read > MAX_PIECES => return Err(broken("it has too many data blocks")),
                 None => count = Some(read),
                 Some(_) => numbers.push(read),
             }
@@ -161,7 +161,7 @@ mod tests {
         let of = |map: &str, content: &[u8]| {
             written(&[("GNU.sparse.size", "4"), ("GNU.sparse.map", map)], content).unwrap_err()
         };
-        assert!(of("2,3", b"abc").to_string().contains("beyond its end"));
+        assert!(of("2,3", b"abc").to_string().contains("beyond the end"));
         assert!(of("0,2,3", b"ab").to_string().contains("without a length"));
         assert!(of("x", b"").to_string().contains("not a list of numbers"));
         assert_eq!(of("0,4", b"ab").kind(), io::ErrorKind::UnexpectedEof);

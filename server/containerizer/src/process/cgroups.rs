@@ -1,10 +1,9 @@
-//! Cgroups for the commands of an agent, in version 1 or 2. They enforce limits and tell which processes belong to
-//! a command.
+//! Cgroups (v1 or v2) for command tasks. They enforce limits and track which processes belong to a command.
 //!
-//! Every agent has its own parent cgroup below `ekiden`, which is created with its first command and removed with
-//! its last. Under systemd, `ekiden` is inside the part of the hierarchy that is delegated to the agent's unit
-//! (`Delegate=yes`), if there is one ([`delegated`]). Where no cgroup is writable, as in many containers, commands
-//! run without limits; the agent logs that once when it starts.
+//! Every agent has its own parent cgroup below the cgroup `ekiden`. The parent is created with the agent's first
+//! command and removed with its last. If systemd has delegated a subtree to the agent's unit (`Delegate=yes`), `ekiden`
+//! is inside that subtree ([`delegated`]). If no cgroup is writable, as in many containers, commands run without
+//! limits, and the agent logs a warning at startup.
 
 mod delegated;
 
@@ -24,8 +23,8 @@ const PERIOD: u64 = 100_000;
 /// Controllers that are used where available.
 const CONTROLLERS: [&str; 3] = ["cpu", "memory", "pids"];
 
-/// How many times we try to create a command's cgroups. Removing the last other command may concurrently remove the
-/// parent cgroup.
+/// How many times we try to create a command's cgroups. An attempt can fail if the agent's only other command is being
+/// removed concurrently, because that also removes the parent cgroup.
 const ATTEMPTS: u32 = 5;
 
 /// The hierarchies in which the agent's commands have cgroups.
@@ -49,7 +48,7 @@ enum Hierarchy {
 pub(crate) struct Made {
     pub(crate) folders: Vec<PathBuf>,
     pub(crate) memory: Option<MemoryCgroup>,
-    /// The cgroup that counts processes, if their number is limited.
+    /// The pids cgroup, if the command has a process limit.
     pub(crate) pids: Option<PathBuf>,
 }
 
@@ -91,7 +90,7 @@ impl Cgroups {
         if !lacking.is_empty() {
             let lacking = lacking.join(", ");
             warn!(
-                "commands run without {lacking} limits: there is no writable cgroup for them ({})",
+                "command tasks will run without {lacking} limits: no writable cgroup is available ({})",
                 if reasons.is_empty() { "none is mounted".to_owned() } else { reasons.join("; ") }
             );
         }
@@ -144,6 +143,11 @@ impl Cgroups {
         Ok(made)
     }
 
+    /// The folders of a command's cgroups.
+    pub(crate) fn of(&self, name: &str) -> Vec<PathBuf> {
+        self.hierarchies.iter().map(|hierarchy| self.folder(hierarchy, name)).collect()
+    }
+
     /// The processes that belong to a command.
     pub(crate) fn processes(&self, name: &str) -> Vec<u32> {
         let mut all = Vec::new();
@@ -166,15 +170,15 @@ impl Cgroups {
         Ok(())
     }
 
-    /// Removes the parents that are empty.
+    /// Removes the agent's parent cgroups if they are empty.
     fn remove_parents(&self) {
         for hierarchy in &self.hierarchies {
             let _ = fs::remove_dir(hierarchy.mount().join(&self.parent));
         }
     }
 
-    /// Sets the parent cgroups' memory protection to the sum of their commands' requests. In the unified hierarchy, a
-    /// cgroup's protection is capped by that of its ancestors.
+    /// Sets the parent cgroups' memory protection to the sum of their commands' memory requests. This is needed because
+    /// in the unified hierarchy, a cgroup's protection is capped by that of its ancestors.
     ///
     /// Source: Linux: Documentation/admin-guide/cgroup-v2.rst (`memory.low`).
     fn protect(&self, hierarchy: &Hierarchy) {
@@ -182,7 +186,7 @@ impl Cgroups {
         let parent = mount.join(&self.parent);
         for folder in parent.ancestors().take_while(|folder| *folder != mount) {
             let kept = folders(folder).iter().map(|below| kept(below)).fold(0, u64::saturating_add);
-            // The cgroup was removed with its last command, or the kernel does not manage memory here.
+            // Ignore errors: the cgroup may have been removed with its last command, or may lack the memory controller.
             let _ = fs::write(folder.join("memory.low"), kept.to_string());
         }
     }
@@ -198,13 +202,13 @@ impl Cgroups {
         }
         for part in &self.parent {
             if let Hierarchy::Two { .. } = hierarchy {
-                hand_down(&folder);
+                enable_controllers(&folder);
             }
             folder.push(part);
             make_folder(&folder)?;
         }
         if let Hierarchy::Two { .. } = hierarchy {
-            hand_down(&folder);
+            enable_controllers(&folder);
         }
         Ok(())
     }
@@ -239,8 +243,9 @@ fn controllers_of(mount: &Path) -> Vec<String> {
     text.split_ascii_whitespace().map(str::to_owned).collect()
 }
 
-/// Lets child cgroups use the controllers. Errors are ignored: a missing controller is noticed where it is needed.
-fn hand_down(folder: &Path) {
+/// Enables the controllers for child cgroups. Errors are ignored here, because a missing controller is detected when it
+/// is used.
+fn enable_controllers(folder: &Path) {
     for controller in CONTROLLERS {
         let _ = fs::write(folder.join("cgroup.subtree_control"), format!("+{controller}"));
     }
@@ -278,7 +283,7 @@ fn limit_memory_v1(folder: &Path, spec: &ProcessSpec) -> Result<(), Error> {
     }
 }
 
-/// Limits the number of processes, the same way in both versions; returns the cgroup if there is a limit.
+/// Sets the process limit, which works the same in cgroup v1 and v2. Returns the cgroup if a limit was set.
 fn limit_processes(folder: &Path, spec: &ProcessSpec) -> Result<Option<PathBuf>, Error> {
     let Some(most) = spec.max_processes else { return Ok(None) };
     write(folder, "pids.max", most)?;
@@ -311,7 +316,7 @@ fn limit_v2(folder: &Path, spec: &ProcessSpec, made: &mut Made) -> Result<(), Er
     Ok(())
 }
 
-/// How many bytes are protected for a cgroup when memory runs short.
+/// The cgroup's `memory.low`: the bytes protected from reclaim under memory pressure.
 fn kept(folder: &Path) -> u64 {
     let text = fs::read_to_string(folder.join("memory.low")).unwrap_or_default();
     if text.trim() == "max" { u64::MAX } else { text.trim().parse().unwrap_or(0) }
@@ -331,12 +336,12 @@ fn weight(shares: u64) -> u64 {
     let magnitude = (shares.clamp(2, 262_144) as f64).log2();
     // This curve passes through the minimum, the default and the maximum of both ranges.
     let exponent = (magnitude * magnitude + 125.0 * magnitude) / 612.0 - 7.0 / 34.0;
-    // Without the subtraction, a rounding error could lift an exact result to the next integer.
+    // Subtract a small epsilon, so that a floating-point error cannot round an exact result up to the next integer.
     ((10_f64.powf(exponent) - 1e-9).ceil() as u64).clamp(1, 10_000)
 }
 
-/// Adds the processes of a cgroup and its descendants.
-fn collect(folder: &Path, all: &mut Vec<u32>) {
+/// Appends the pids in a cgroup and its descendants to `all`.
+pub(crate) fn collect(folder: &Path, all: &mut Vec<u32>) {
     let text = fs::read_to_string(folder.join("cgroup.procs")).unwrap_or_default();
     all.extend(text.lines().filter_map(|line| line.parse::<u32>().ok()));
     for below in folders(folder) {
@@ -350,7 +355,7 @@ fn folders(folder: &Path) -> Vec<PathBuf> {
     entries.filter(is_folder).map(|entry| entry.path()).collect()
 }
 
-/// Removes a cgroup and its descendants, since a command may have created some.
+/// Removes a cgroup recursively, since a command may have created child cgroups.
 fn remove_tree(folder: &Path) -> io::Result<()> {
     for below in folders(folder) {
         remove_tree(&below)?;

@@ -1,7 +1,7 @@
-//! The folder of one command: reads the command's state from its files and acts on its processes.
+//! The state folder of one command task: reads the command's state from the files, and stops or kills its processes.
 //!
-//! An executor claims a command before starting it, and only one claim can succeed. To prevent a command from ever
-//! starting, the agent writes a placeholder claim.
+//! An executor must claim a command before starting it, and only one claim can succeed. To prevent a command from ever
+//! starting, the agent writes a placeholder claim first, so that any executor's claim fails.
 
 use std::fs::{self, OpenOptions};
 use std::io::{self, ErrorKind, Write as _};
@@ -36,7 +36,7 @@ pub(super) enum State {
     Runs(Identity),
     /// The command has ended, and its executor has recorded how.
     Ended(ProcessExit),
-    /// The executor ended without recording an exit, or the command has a placeholder claim.
+    /// The executor ended without recording an exit, or the agent wrote a placeholder claim to prevent the start.
     Abandoned,
 }
 
@@ -124,8 +124,9 @@ impl TaskFolder {
         }))
     }
 
-    /// Returns a file's parsed content, or logs the parse error: a power failure can leave a file empty. Ignoring the
-    /// file loses only this command's exit status, whereas failing would keep the agent from using any of its commands.
+    /// Returns a file's parsed content, or logs the parse error and returns `None`. A power failure can leave a file
+    /// empty. Ignoring the file loses only this command's exit status, whereas returning an error would keep the agent
+    /// from managing any of its command tasks.
     fn understood<T>(&self, name: &str, read: Result<T, Malformed>) -> Option<T> {
         let told = |error| warn!("could not parse `{}`: {error}", self.path.join(name).display());
         read.map_err(told).ok()
@@ -161,7 +162,7 @@ impl TaskFolder {
         let control =
             OpenOptions::new().write(true).custom_flags(flags).open(self.path.join(file::CONTROL));
         // The pipe does not exist, or nobody has opened it: the executor has either just started or just ended.
-        let is_deaf = |error: &io::Error| {
+        let is_not_listening = |error: &io::Error| {
             error.kind() == ErrorKind::NotFound
                 || error.raw_os_error() == Some(rustix::io::Errno::NXIO.raw_os_error())
         };
@@ -170,12 +171,12 @@ impl TaskFolder {
                 control.write_all(executor::stop_order(grace_ms).as_bytes())?;
                 Ok(true)
             }
-            Err(error) if is_deaf(&error) => Ok(false),
+            Err(error) if is_not_listening(&error) => Ok(false),
             Err(error) => Err(error),
         }
     }
 
-    /// Sends SIGKILL to everything left of a command whose executor has ended; returns the number of processes.
+    /// Sends SIGKILL to a command's remaining processes after its executor has ended. Returns how many there were.
     pub(super) fn kill_leftovers(&self, cgroups: &Cgroups) -> usize {
         let mut left = cgroups.processes(&self.name);
         left.extend(self.processes_of_session());
@@ -193,7 +194,7 @@ impl TaskFolder {
         killed.count()
     }
 
-    /// Processes in the command's original session, and those that have its sandbox in their environment.
+    /// Processes in the command's original session, and processes whose `MESOS_SANDBOX` is the command's sandbox.
     fn processes_of_session(&self) -> Vec<u32> {
         let first = self.read(file::TASK).ok().flatten();
         let first = first.and_then(|bytes| Identity::from_bytes(&bytes).ok());
@@ -203,9 +204,10 @@ impl TaskFolder {
         let spec = self.read(file::SPEC).ok().flatten();
         let spec = spec.and_then(|bytes| Spec::from_bytes(&bytes).ok());
         let mark = spec.map(|spec| format!("MESOS_SANDBOX={}", spec.sandbox.display()));
-        // The kernel does not reuse a process id while a session has the same id. So if another process has the id
-        // now, the command's session has ended, and a session with that id is a new one.
-        let is_given_away = Status::of(first.pid)
+        // The id of the command's session is the command's pid, and the kernel does not reuse a pid while it is still
+        // in use as a session id. So if that pid now belongs to another process, the command's session has ended, and
+        // any session with that id is unrelated.
+        let is_pid_reused = Status::of(first.pid)
             .is_ok_and(|status| status.is_some_and(|status| status.start != first.start));
         let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
         let pids = entries.filter_map(|entry| entry.file_name().to_str()?.parse::<u32>().ok());
@@ -213,7 +215,7 @@ impl TaskFolder {
             let Ok(Some(status)) = Status::of(*pid) else { return false };
             // A process that started before the command cannot belong to it, whatever its session.
             status.start >= first.start
-                && (status.session == first.pid && !is_given_away
+                && (status.session == first.pid && !is_pid_reused
                     || mark.as_ref().is_some_and(|mark| has_variable(*pid, mark)))
         };
         pids.filter(belongs).collect()

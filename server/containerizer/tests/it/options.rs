@@ -174,7 +174,8 @@ const OF_NETWORK: [(&str, &str); 6] = [
 /// Options that refer to another container.
 const OF_OTHERS: [&str; 2] = ["link", "volumes-from"];
 
-/// Options that some kernels and storage drivers do not support, with a word from the error message in that case.
+/// Options that some kernels and storage drivers do not support, each with a word expected in the error message if it
+/// is unsupported.
 const OF_MACHINE: [(&str, &str, &str, &str); 9] = [
     ("blkio-weight", "300", "/HostConfig/BlkioWeight", "blkio"),
     ("blkio-weight-device", "/dev/null:300", "/HostConfig/BlkioWeightDevice", "weight"),
@@ -191,7 +192,7 @@ const OF_MACHINE: [(&str, &str, &str, &str); 9] = [
 const OF_NEWER_ENGINES: [(&str, &str); 2] =
     [("annotation", "team=blue"), ("health-start-interval", "1s")];
 
-/// Options that the agent carries out itself. They are covered by the agent's tests and by those below.
+/// Options that the agent implements instead of Docker. They are covered by the agent's tests and by the tests below.
 const OF_AGENT: [&str; 4] = ["platform", "pull", "restart", "rm"];
 
 #[test]
@@ -424,10 +425,15 @@ async fn a_folder_of_the_host_that_is_missing_is_made() {
 #[tokio::test]
 async fn a_container_that_needs_too_much_memory_says_so() {
     let bench = Bench::new();
-    let mut spec = bench.shell("greedy", "x=0123456789; while true; do x=$x$x; done");
+    // The engine watches for OOM kills only once the start has finished, so the script waits for the file `go` before
+    // it uses up its memory.
+    let script =
+        "until [ -e /mnt/mesos/sandbox/go ]; do :; done; x=0123456789; while true; do x=$x$x; done";
+    let mut spec = bench.shell("greedy", script);
     spec.options.memory_swap_bytes = Some(spec.memory_bytes);
     bench.docker.create(&spec).await.unwrap();
     bench.docker.start(&spec.name).await.unwrap();
+    std::fs::write(bench.sandbox.path().join("go"), "").unwrap();
     let exit = bench.docker.wait(&spec.name).await;
     assert_eq!(exit, agent_core::container::Exit::Exited { status: 137, out_of_memory: true });
 }

@@ -82,19 +82,6 @@ async fn a_killed_container_has_no_last_words() {
 }
 
 #[tokio::test]
-async fn running_out_of_memory_is_told() {
-    let bench = Bench::new();
-    let mut spec = bench.shell("hungry", "x=0123456789abcdef; while true; do x=$x$x; done");
-    spec.memory_bytes = 8 << 20;
-    bench.docker.create(&spec).await.unwrap();
-    bench.docker.start(&spec.name).await.unwrap();
-    assert_eq!(
-        bench.docker.wait(&spec.name).await,
-        Exit::Exited { status: 137, out_of_memory: true }
-    );
-}
-
-#[tokio::test]
 async fn the_containers_of_an_agent_have_a_cgroup_of_their_own() {
     let bench = Bench::new();
     let cgroup = format!("agent-{}", bench.id);

@@ -1,9 +1,10 @@
-//! Kills the agent's process after every single effect; the next process must recover from the journal and the engine.
+//! Crashes the agent after each individual effect, and checks that the restarted agent recovers from the journal and
+//! the engine's state.
 //!
-//! A machine runs three tasks: one ends on its own, one is killed at some point, and one is refused by the engine. The
+//! The agent runs three tasks: one exits on its own, one is killed at some point, and one is refused by the engine. The
 //! tests vary the moment of the crash, the moment of the kill, the order of events, and what happens to the engine call
-//! that the dead process had in flight. The outcome must always be the same: each container was started once, each
-//! update arrived once, and the engine is empty.
+//! that was in flight during the crash. The outcome must always be the same: each container was started once, each
+//! update arrived once, and no containers are left in the engine.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -20,30 +21,30 @@ use crate::container::{Exit, FoundContainer, FoundState, Kind, ProcessExit};
 use crate::fixtures::{marathon, nginx_task, settings, shell_task};
 use crate::{Agent, Command, ConnectionId, Effect, LaunchFailure, Record, TaskKey, Timer, Watched};
 
-/// The process has died.
+/// Signals that the simulated agent process has crashed.
 #[derive(Debug)]
 struct Crashed;
 
-/// What happens to the engine call that a process made just before it died.
+/// What happens to the engine call that was in flight when the agent crashed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Fate {
-    /// The engine never received it.
+    /// The engine never receives the call.
     Lost,
-    /// The engine executes it right after the next process has listed the containers.
+    /// The engine executes the call right after the restarted agent has listed the containers.
     Late,
-    /// The engine executes it after everything else has settled.
+    /// The engine executes the call after everything else has settled.
     VeryLate,
 }
 
 /// Which kind of event is handled first when several are possible.
 #[derive(Debug, Clone, Copy)]
 enum Source {
-    News,
+    Report,
     Work,
     Frames,
 }
 
-/// One scenario.
+/// The parameters of one crash scenario.
 #[derive(Debug, Clone)]
 struct Course {
     /// Whether the tasks are Docker containers or plain commands.
@@ -123,7 +124,7 @@ impl Engine {
     }
 }
 
-/// Work that a process does at the engine, in the same steps as the driver.
+/// An engine operation in progress, split into the same steps as in the real driver.
 enum Job {
     Launch { launch: Launching, step: u8 },
     Describe(Watched),
@@ -134,19 +135,19 @@ enum Job {
     Find(Kind),
 }
 
-/// A launch of either kind.
+/// A launch in progress, of either a Docker container or a command.
 struct Launching {
     task: TaskKey,
     container: ContainerId,
     name: String,
 }
 
-/// State that is lost when the process dies.
+/// The agent's in-memory state, which is lost in a crash.
 struct Process {
     agent: Agent,
     jobs: VecDeque<Job>,
     cancelled: BTreeSet<ContainerId>,
-    news: VecDeque<Command>,
+    reports: VecDeque<Command>,
     frames: VecDeque<master_frame::Body>,
     timers: Vec<(Instant, Timer)>,
     connection: u64,
@@ -198,7 +199,7 @@ impl World {
         }
     }
 
-    /// Counts a step. At some steps the process dies, and at one of them the second task is killed.
+    /// Advances the step counter, and crashes the agent or kills the second task if the scenario says so for this step.
     fn tick(&mut self) -> Result<(), Crashed> {
         self.step += 1;
         if self.step >= self.course.kill_at
@@ -240,7 +241,7 @@ impl World {
             let mut is_busy = false;
             for source in self.course.order {
                 is_busy = match source {
-                    Source::News => self.next_news()?,
+                    Source::Report => self.next_report()?,
                     Source::Work => self.next_work()?,
                     Source::Frames => self.next_frame()?,
                 };
@@ -269,7 +270,7 @@ impl World {
             agent,
             jobs: VecDeque::new(),
             cancelled: BTreeSet::new(),
-            news: VecDeque::new(),
+            reports: VecDeque::new(),
             frames: VecDeque::new(),
             timers: Vec::new(),
             connection,
@@ -320,7 +321,7 @@ impl World {
                 }
                 Effect::FindContainers => self.live().jobs.push_back(Job::Find(Kind::Docker)),
                 Effect::FindEnd(name) => {
-                    self.live().news.push_back(Command::EndFound(name, None));
+                    self.live().reports.push_back(Command::EndFound(name, None));
                 }
                 Effect::FindProcesses => self.live().jobs.push_back(Job::Find(Kind::Process)),
                 Effect::ArmTimer { at, timer } => self.live().timers.push((at, timer)),
@@ -370,13 +371,13 @@ impl World {
         }
     }
 
-    /// Whether a task reported as running has either a running container or an exit event that the process has yet to
-    /// handle.
+    /// Checks that a task reported as running has either a running container or an exit event that the agent has not
+    /// handled yet.
     fn tells_the_truth(&self, state: i32, task: &str) -> bool {
         let runs = |name: &String| self.engine.containers.get(name) == Some(&State::Running);
         state != TaskState::Running.number()
             || self.names[task].iter().any(runs)
-            || self.process.as_ref().is_some_and(|process| !process.news.is_empty())
+            || self.process.as_ref().is_some_and(|process| !process.reports.is_empty())
     }
 
     fn order_again(&mut self, held: &[String]) {
@@ -415,8 +416,8 @@ impl World {
         self.live().frames.push_back(master_frame::Body::AcknowledgeUpdate(seen));
     }
 
-    fn next_news(&mut self) -> Result<bool, Crashed> {
-        let Some(command) = self.live().news.pop_front() else { return Ok(false) };
+    fn next_report(&mut self) -> Result<bool, Crashed> {
+        let Some(command) = self.live().reports.pop_front() else { return Ok(false) };
         self.apply(command)?;
         Ok(true)
     }
@@ -532,7 +533,7 @@ impl World {
 
     fn report(&mut self, command: Command) -> Result<(), Crashed> {
         self.tick()?;
-        self.live().news.push_back(command);
+        self.live().reports.push_back(command);
         Ok(())
     }
 
@@ -550,7 +551,7 @@ impl World {
         containers.filter(|(name, _)| Kind::of_name(name) == kind).map(found).collect()
     }
 
-    /// Orders tasks; the agent receives the orders only while it is registered.
+    /// Makes the simulated master launch `tasks`. The agent receives the requests only while it is registered.
     fn order(&mut self, tasks: &[&str]) {
         for task in tasks {
             self.ordered.insert((*task).to_owned(), Ordered::default());
@@ -569,7 +570,7 @@ impl World {
                 *at <= now && !matches!(timer, Timer::AwaitPing(_) | Timer::AwaitAdmission(_))
             });
         process.timers = later;
-        process.news.extend(due.into_iter().map(|(_, timer)| Command::TimerFired(timer)));
+        process.reports.extend(due.into_iter().map(|(_, timer)| Command::TimerFired(timer)));
         self.settle();
     }
 }
@@ -631,10 +632,10 @@ fn play(course: &Course) -> u32 {
 const KINDS: [Kind; 2] = [Kind::Docker, Kind::Process];
 
 const ORDERS: [[Source; 3]; 4] = [
-    [Source::News, Source::Work, Source::Frames],
-    [Source::Work, Source::Frames, Source::News],
-    [Source::Frames, Source::News, Source::Work],
-    [Source::Work, Source::News, Source::Frames],
+    [Source::Report, Source::Work, Source::Frames],
+    [Source::Work, Source::Frames, Source::Report],
+    [Source::Frames, Source::Report, Source::Work],
+    [Source::Work, Source::Report, Source::Frames],
 ];
 
 #[test]

@@ -23,7 +23,7 @@ fn with_policy(task: v1::TaskInfo, grace: Option<i64>) -> v1::TaskInfo {
     v1::TaskInfo { kill_policy: policy, ..task }
 }
 
-/// Runs a Docker task or a command; the update about its start is still unacknowledged.
+/// Starts a Docker task or a command task, leaving its TASK_RUNNING update unacknowledged.
 fn start(harness: &mut Harness, task: v1::TaskInfo) -> ContainerId {
     let effects = harness.run_info(task);
     let is_command = effects.iter().any(|effect| matches!(effect, Effect::LaunchProcess(_)));
@@ -39,7 +39,7 @@ fn start(harness: &mut Harness, task: v1::TaskInfo) -> ContainerId {
     container
 }
 
-/// The grace periods of the stop orders among the effects.
+/// Extracts the grace period of each `Stop` effect.
 fn graces(effects: &[Effect]) -> Vec<u64> {
     let grace = |effect: &Effect| match effect {
         Effect::Stop { grace, .. } => Some(grace.as_secs()),
@@ -167,7 +167,7 @@ fn a_task_that_has_to_end_already_does_not_run_out_of_time() {
     assert_eq!(last_status(&harness).state(), v1::TaskState::TaskKilled);
 }
 
-/// Restarts the agent, which then finds the task's container in this state.
+/// Restarts the agent and reports the task's container to it as being in `state`.
 fn restart(harness: &mut Harness, container: &ContainerId, state: FoundState) -> Vec<Effect> {
     harness.restart();
     let (name, labels) = (format!("mesos-S5.{container}"), Default::default());
@@ -246,4 +246,19 @@ fn a_container_that_is_not_to_stay_goes_as_soon_as_it_has_ended() {
         let is_removed = effects.iter().any(|effect| matches!(effect, Effect::Remove(_)));
         assert_eq!(is_removed, expected, "--rm={value}");
     }
+}
+
+#[test]
+fn a_drain_limits_the_grace_period_of_new_and_running_kills() {
+    let drain = |seconds: i64| {
+        let max_grace_period = Some(v1::DurationInfo { nanoseconds: seconds * 1_000_000_000 });
+        let config = Some(v1::DrainConfig { max_grace_period, mark_gone: None });
+        master_frame::Body::UpdateDrain(wire::link::UpdateDrain { config, started_at: None })
+    };
+    let mut harness = Harness::admitted();
+    harness.running("nginx.1");
+    assert!(graces(&harness.answer(drain(2))).is_empty());
+    let shutdown = master_frame::Body::Shutdown(wire::link::Shutdown::default());
+    assert_eq!(graces(&harness.answer(shutdown)), [2]);
+    assert_eq!(graces(&harness.answer(drain(1))), [1]);
 }

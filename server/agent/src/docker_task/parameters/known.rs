@@ -1,6 +1,6 @@
 //! The options of `docker run`, and how each of them is handled.
 
-/// Options that are applied.
+/// The `docker run` options that the agent supports and applies.
 pub const CARRIED_OUT: &[&str] = &[
     // Identity.
     "user",
@@ -103,13 +103,14 @@ pub const CARRIED_OUT: &[&str] = &[
     "log-opt",
 ];
 
-/// Options that have no effect, here or in `docker run`. They control either the terminal behaviour of the `docker`
-/// command or the kernel memory limit, which Linux has dropped.
+/// Options that are accepted but ignored, because they would have no effect on the container in `docker run` either.
+/// They control the terminal behaviour of the `docker` command, or the kernel memory limit, which Linux no longer
+/// supports.
 pub(super) const WITHOUT_EFFECT: [&str; 6] =
     ["attach", "detach", "detach-keys", "sig-proxy", "quiet", "kernel-memory"];
 
 /// Partly supported options, with the supported values and the reason for the restriction.
-pub(super) const OF_ONE_KIND: [(&str, &[&str], &str); 2] = [
+pub(super) const PARTLY_SUPPORTED: [(&str, &[&str], &str); 2] = [
     ("isolation", &["default"], "other modes exist only on Windows"),
     ("disable-content-trust", &["true", "1", "t", "T"], "image signatures are not verified"),
 ];

@@ -8,7 +8,7 @@ use crate::engine_options::{Mount, MountKind};
 /// Parses a mount; a relative source is relative to `sandbox`.
 pub(super) fn mount(value: &str, sandbox: &str) -> Result<Mount, String> {
     let mut mount = Mount::default();
-    for field in fields(value).ok_or("a quote is not closed")? {
+    for field in fields(value).ok_or("unterminated quote")? {
         let (key, text) = field.split_once('=').unwrap_or((&field, ""));
         set(&mut mount, key, text, field.contains('='))?;
     }
@@ -65,7 +65,7 @@ fn set(mount: &mut Mount, key: &str, text: &str, has_value: bool) -> Result<(), 
         "volume-label" => mount.labels.extend([pair()]),
         "tmpfs-size" => mount.size = Some(bytes(text).ok_or_else(wrong)?),
         "tmpfs-mode" => mount.mode = Some(i64::from_str_radix(text, 8).map_err(|_| wrong())?),
-        // Only Docker on macOS uses it.
+        // Ignored, because only Docker on macOS uses this field.
         "consistency" => {}
         _ => return Err(format!("unknown field `{key}`")),
     }

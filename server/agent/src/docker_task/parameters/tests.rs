@@ -1,4 +1,4 @@
-//! Every option: what it does, or the message with which it is rejected.
+//! Tests every `docker run` option: either its effect or its rejection message.
 
 use super::*;
 use crate::docker_task::tests::{context, docker};
@@ -32,7 +32,7 @@ const OF_DOCKER_RUN: &str = "add-host annotation attach blkio-weight blkio-weigh
 
 #[test]
 fn every_option_of_docker_run_is_decided_once() {
-    let one_kind = OF_ONE_KIND.iter().map(|(key, ..)| *key);
+    let one_kind = PARTLY_SUPPORTED.iter().map(|(key, ..)| *key);
     let refused = REFUSED.iter().map(|(key, _)| *key);
     let carried_out = CARRIED_OUT.iter().copied();
     let mut decided: Vec<&str> =
@@ -53,7 +53,7 @@ fn what_tells_the_command_line_how_to_behave_changes_nothing() {
     for key in WITHOUT_EFFECT {
         assert_eq!(with(&[(key, "true")]).unwrap(), plain, "--{key}");
     }
-    for (key, accepted, reason) in OF_ONE_KIND {
+    for (key, accepted, reason) in PARTLY_SUPPORTED {
         for value in accepted {
             assert_eq!(with(&[(key, value)]).unwrap(), plain, "--{key}={value}");
         }

@@ -3,7 +3,7 @@
 
 use bollard::models::ContainerCreateBody;
 
-/// The largest memory page that the processor may use.
+/// The largest possible memory page size on this architecture.
 const PAGE: usize = if cfg!(target_arch = "x86_64") { 4 << 10 } else { 64 << 10 };
 
 /// The maximum length of one argument or variable in bytes, without the terminating zero.
@@ -11,7 +11,7 @@ const PAGE: usize = if cfg!(target_arch = "x86_64") { 4 << 10 } else { 64 << 10 
 /// Source: Linux: include/uapi/linux/binfmts.h (`MAX_ARG_STRLEN`).
 const LONGEST: usize = 32 * PAGE - 1;
 
-/// The maximum length of all of them together; a small stack limit allows less.
+/// The maximum combined length of all arguments and variables. A small stack limit lowers it.
 ///
 /// Source: Linux: fs/exec.c (`bprm_stack_limits`).
 const MOST: usize = 6 << 20;
@@ -26,7 +26,7 @@ pub(super) fn problem(container: &ContainerCreateBody) -> Option<String> {
         let name = variable.split('=').next().unwrap_or_default();
         let length = variable.len();
         return Some(format!(
-            "the environment variable `{name}` is too long: with its name it has {length} bytes, but Linux allows at most {LONGEST}"
+            "the environment variable `{name}` is too long: including its name, it has {length} bytes, but Linux allows at most {LONGEST}"
         ));
     }
     if let Some(argument) = arguments.iter().find(too_long) {

@@ -49,8 +49,8 @@ async fn another_user_does_not_get_what_the_first_one_fetched() {
 
 #[tokio::test]
 async fn the_file_used_longest_ago_makes_room() {
-    let room = 2 * web::FILE.len() as u64;
-    let (bench, web) = (Bench::with(|config| config.cache_size = room), Web::start().await);
+    let capacity = 2 * web::FILE.len() as u64;
+    let (bench, web) = (Bench::with(|config| config.cache_size = capacity), Web::start().await);
     for path in ["/a", "/b", "/a", "/c"] {
         fetch_anew(&bench, cached(web.url(path)), None).await;
     }
@@ -121,8 +121,8 @@ async fn until(mut is_so: impl FnMut() -> bool) {
 
 #[tokio::test]
 async fn the_removal_of_an_old_file_never_meets_the_next_one_of_its_source() {
-    let room = web::FILE.len() as u64;
-    let (bench, web) = (Bench::with(|config| config.cache_size = room), Web::start().await);
+    let capacity = web::FILE.len() as u64;
+    let (bench, web) = (Bench::with(|config| config.cache_size = capacity), Web::start().await);
     let first = get(&bench, web.url("/a")).await.unwrap().unwrap();
     get(&bench, web.url("/b")).await.unwrap().unwrap();
     let second = get(&bench, web.url("/a")).await.unwrap().unwrap();
@@ -132,14 +132,14 @@ async fn the_removal_of_an_old_file_never_meets_the_next_one_of_its_source() {
 
 #[tokio::test]
 async fn tasks_that_drive_one_anothers_files_out_all_get_theirs() {
-    let room = web::FILE.len() as u64;
-    let (bench, web) = (Bench::with(|config| config.cache_size = room), Web::start().await);
+    let capacity = web::FILE.len() as u64;
+    let (bench, web) = (Bench::with(|config| config.cache_size = capacity), Web::start().await);
     for _ in 0..20 {
         let wanted = ["/a", "/b", "/c", "/a", "/b", "/c"];
         let all = wanted.map(|path| fetch_anew(&bench, cached(web.url(path)), None));
         let texts = futures_util::future::join_all(all).await;
         assert!(texts.iter().all(|text| text == web::FILE));
-        assert!(bytes_in_cache(&bench) <= room);
+        assert!(bytes_in_cache(&bench) <= capacity);
     }
 }
 
@@ -160,7 +160,7 @@ async fn what_is_coming_has_its_room_before_it_is_there() {
     let (bench, web) = (Bench::with(|config| config.cache_size = 20_000), Web::start().await);
     let others = async {
         until(|| bench.fetcher.cache.used() == 1_000).await;
-        // The first file announces that it is too large, the second only turns out to be too large.
+        // The first file is known in advance to be too large; the second exceeds the limit only during the download.
         let large = bench.file("large", &[b'x'; 19_001]);
         assert_eq!(get(&bench, large.display().to_string()).await.unwrap(), None);
         let most = async {

@@ -1,7 +1,7 @@
-//! TLS servers: accepted if this machine knows their certificate authority, and rejected with a clear message
-//! otherwise.
+//! Tests that a TLS server is accepted if this machine trusts its certificate authority, and rejected with a clear
+//! message otherwise.
 //!
-//! A process reads from its environment which authorities to trust, so each case runs this test again in its own
+//! The trusted authorities are configured through environment variables, so each case reruns this test in a child
 //! process.
 
 use std::process::Command;
@@ -17,7 +17,7 @@ use tokio_rustls::TlsAcceptor;
 
 use super::*;
 
-/// The variable that tells a process which case to test.
+/// The environment variable that tells the child process which test case to run.
 const CASE: &str = "EKIDEN_TEST_AUTHORITIES";
 
 /// Two certificate authorities, a server's certificate and its key. They are valid for a hundred years and used
@@ -46,7 +46,7 @@ zj0EAwIDRwAwRAIgeW4n8hHNKvYUeihHwymZC+WxbZG+881qeK2Z/X283wcCIFPY\n\
 w2tR4zQt1GTWDEhZj2usqlwc9AOguoP4vTSbWjz8\n\
 -----END CERTIFICATE-----\n\
 ";
-/// For 127.0.0.1, signed by the first authority.
+/// The server's certificate for 127.0.0.1, signed by `AUTHORITY`.
 const CERTIFICATE: &str = "\
 -----BEGIN CERTIFICATE-----\n\
 MIIBmjCCAT+gAwIBAgIBAzAKBggqhkjOPQQDAjAZMRcwFQYDVQQDDA5Fa2lkZW4g\n\
@@ -96,7 +96,7 @@ async fn serve() -> u16 {
 
 async fn is_fetched_where_its_authority_is_known(is_known: bool) {
     let (bench, web, port) = (Bench::new(), Web::start().await, serve().await);
-    // Files without TLS can be fetched in every case.
+    // Plain HTTP must work regardless of which certificate authorities are trusted.
     bench.fetch(&[item(web.url("/file.txt"))]).await.unwrap();
     let fetched = bench.fetch(&[item(format!("https://127.0.0.1:{port}/greeting"))]).await;
     if is_known {
@@ -107,10 +107,7 @@ async fn is_fetched_where_its_authority_is_known(is_known: bool) {
     let told = fetched.unwrap_err().to_string();
     let wanted = format!("Failed to fetch `https://127.0.0.1:{port}/greeting`: ");
     assert!(told.starts_with(&wanted), "{told}");
-    assert!(
-        told.contains("this machine does not know who signed the server's certificate"),
-        "{told}"
-    );
+    assert!(told.contains("the server's certificate was signed by an unknown authority"), "{told}");
     assert!(told.contains("update-ca-certificates"), "{told}");
 }
 

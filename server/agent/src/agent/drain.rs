@@ -1,0 +1,28 @@
+//! Agent-side draining. On the agent, a drain only caps the kill grace period; the master decides which tasks to kill
+//! and when.
+//!
+//! A drain is not journalled, because the master resends the drain settings after every registration.
+
+use std::time::Duration;
+
+use model::Instant;
+use wire::link::UpdateDrain;
+
+use crate::Agent;
+use crate::effect::Effect;
+
+impl Agent {
+    /// Starts, changes or ends the drain, and caps the grace periods of kills in progress at the drain's limit.
+    pub(super) fn update_drain(&mut self, now: Instant, update: UpdateDrain) -> Vec<Effect> {
+        self.drain = update;
+        let kills: Vec<_> =
+            self.tasks.iter().filter_map(|(key, task)| Some((key.clone(), task.kill?))).collect();
+        kills.into_iter().flat_map(|(key, grace)| self.end_task(now, &key, grace)).collect()
+    }
+
+    pub(super) fn limit_grace(&self, grace: Duration) -> Duration {
+        let limit = self.drain.config.as_ref().and_then(|config| config.max_grace_period);
+        let limit = limit.and_then(|limit| u64::try_from(limit.nanoseconds).ok());
+        limit.map_or(grace, |limit| grace.min(Duration::from_nanos(limit)))
+    }
+}

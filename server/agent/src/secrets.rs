@@ -1,0 +1,94 @@
+//! Turns the secrets of a task into variables and files.
+//!
+//! Invariant: secret values pass only from the master's launch request to the launch effect. They never appear in the
+//! agent's state, its journal or any message.
+
+use std::fmt;
+
+use bytes::Bytes;
+use serde_json::Value;
+use wire::mesos::v1::environment::{Variable, variable};
+use wire::mesos::v1::volume::{Mode, Source, source};
+use wire::mesos::v1::{Secret, TaskInfo};
+
+use crate::docker_task::Refusal;
+
+/// The folder of secret files in the work directory. It has a subfolder named after each container.
+pub const FOLDER: &str = "secrets";
+
+/// A file to write before a container is created.
+#[derive(Clone, PartialEq, Eq)]
+pub struct SecretFile {
+    /// Absolute path on the host.
+    pub path: String,
+    /// The value of the secret.
+    pub content: Bytes,
+}
+
+impl fmt::Debug for SecretFile {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("SecretFile").field("path", &self.path).finish_non_exhaustive()
+    }
+}
+
+/// Replaces the task's secret volumes with read-only mounts of files in `folder`, and returns those files.
+///
+/// Compat: Mesos skips the secret volumes of Docker tasks.
+pub(crate) fn take_files(task: &mut TaskInfo, folder: &str) -> Result<Vec<SecretFile>, Refusal> {
+    let is_secret = |it: &Source| it.secret.is_some() || it.r#type() == source::Type::Secret;
+    let mut files = Vec::new();
+    for volume in task.container.iter_mut().flat_map(|container| &mut container.volumes) {
+        let Some(source) = volume.source.take_if(|it| is_secret(it)) else { continue };
+        let what = format!("volume `{}`", volume.container_path);
+        if volume.mode != Mode::Ro as i32 {
+            return Err(Refusal::Unsupported(format!("secret {what} must have mode RO")));
+        }
+        let content = data(source.secret.as_ref(), &what)?;
+        let path = format!("{folder}/{}", files.len());
+        volume.host_path = Some(path.clone());
+        files.push(SecretFile { path, content });
+    }
+    Ok(files)
+}
+
+/// The value of a variable, whether it is secret or not.
+pub(crate) fn value_of(variable: &Variable) -> Result<String, Refusal> {
+    if variable.secret.is_none() && variable.r#type() != variable::Type::Secret {
+        return Ok(variable.value.clone().unwrap_or_default());
+    }
+    let what = format!("environment variable `{}`", variable.name);
+    if variable.value.is_some() {
+        return Err(Refusal::Unsupported(format!("secret {what} must not have a plain `value`")));
+    }
+    let text = String::from_utf8(data(variable.secret.as_ref(), &what)?.into());
+    text.ok().filter(|text| !text.contains('\0')).ok_or_else(|| {
+        Refusal::Unsupported(format!(
+            "the secret of {what} must be UTF-8 text without a NUL; use a volume for binary data"
+        ))
+    })
+}
+
+fn data(secret: Option<&Secret>, what: &str) -> Result<Bytes, Refusal> {
+    match secret {
+        Some(Secret { reference: Some(reference), .. }) => Err(Refusal::Unsupported(format!(
+            "the framework sent no value for the secret `{}` of {what}, and agents do not look up references; for an app, `ekiden secret list` shows what is wrong",
+            reference.name
+        ))),
+        Some(Secret { value: Some(value), .. }) => Ok(value.data.clone()),
+        Some(_) | None => Err(Refusal::Unsupported(format!("the secret of {what} has no value"))),
+    }
+}
+
+/// Removes the task's secret environment variables from its container's inspect output; `None` if the output cannot be
+/// parsed.
+pub(crate) fn redact_inspection(task: &TaskInfo, json: String) -> Option<String> {
+    let prefixes: Vec<_> = task.secret_variables().map(|name| format!("{name}=")).collect();
+    if prefixes.is_empty() {
+        return Some(json);
+    }
+    let mut description: Value = serde_json::from_str(&json).ok()?;
+    let is_secret = |entry: &str| prefixes.iter().any(|prefix| entry.starts_with(prefix.as_str()));
+    let variables = description.pointer_mut("/0/Config/Env")?.as_array_mut()?;
+    variables.retain(|entry| !entry.as_str().is_some_and(is_secret));
+    Some(description.to_string())
+}

@@ -1,0 +1,44 @@
+//! How a task's process ended, in the encoding of wait(2).
+//!
+//! The journal has no field for the wait status, but it does store the message of the task's last status update.
+//! Parsing that message makes the wait status available after an agent restart, even for tasks that ended under an
+//! earlier version of the agent.
+
+use crate::process_task::signal_name;
+use crate::task::Task;
+
+impl Task {
+    /// The exit code times 256, or the number of the signal that ended the command; `None` if neither is known.
+    #[must_use]
+    pub fn wait_status(&self) -> Option<i32> {
+        of_message(self.statuses.last()?.message.as_deref()?)
+    }
+}
+
+fn of_message(message: &str) -> Option<i32> {
+    let clause = message.split([':', ';']).next()?;
+    if let Some(name) = clause.strip_prefix("Command terminated with signal ") {
+        return (1..=64).find(|signal| signal_name(*signal) == name);
+    }
+    let code: u8 = clause.split_once(" exited with status ")?.1.parse().ok()?;
+    Some(i32::from(code) << 8)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::container::ProcessExit;
+    use crate::process_task::ending;
+
+    #[test]
+    fn the_message_of_an_exit_gives_its_wait_status() {
+        let status = |exit: ProcessExit| of_message(&ending(&exit, false).message.unwrap());
+        for number in 1..=64 {
+            assert_eq!(status(ProcessExit::Signaled(number)), Some(number));
+            assert_eq!(status(ProcessExit::Exited(number)), Some(number << 8));
+        }
+        let end = Box::new(ProcessExit::Exited(0));
+        assert_eq!(status(ProcessExit::ShortOfProcesses { end, limit: 1, refused: 1 }), Some(0));
+        assert_eq!(status(ProcessExit::Failed("tar exited with status 2".to_owned())), None);
+    }
+}

@@ -1,0 +1,155 @@
+//! Measures the CPU time, memory and network traffic of running containers.
+//!
+//! All numbers come from the kernel: from a container's cgroups or, if they lack a counter, from its processes. The
+//! Docker engine is queried only once per container, to get the pid of its main process, so measurements continue even
+//! if the engine hangs. A number that cannot be read is omitted rather than reported as zero.
+
+mod cgroups;
+mod procfs;
+
+use std::cell::LazyCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::time::Duration;
+
+use agent_core::container::Kind;
+use executor::Identity;
+use futures_util::future::BoxFuture;
+use futures_util::{FutureExt as _, StreamExt as _, stream};
+use model::Timestamp;
+use tokio::time::{Instant, timeout_at};
+use tracing::debug;
+use wire::mesos::v1::ResourceStatistics;
+
+use crate::{Docker, Process};
+
+/// How long one measurement waits for the engine to report the pids of new containers.
+const PATIENCE: Duration = Duration::from_secs(1);
+
+/// Maximum number of concurrent requests to the engine.
+const REQUESTS_AT_ONCE: usize = 16;
+
+/// The unit of CPU times in `/proc` and in cgroups of version 1 (`USER_HZ`).
+const TICKS_PER_SECOND: f64 = 100.0;
+
+/// A container's resource usage.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Usage {
+    /// The pid of a command's executor, or of a Docker container's first process.
+    pub pid: u32,
+    /// The measurements, and the limits that the kernel enforces.
+    pub statistics: ResourceStatistics,
+}
+
+/// The process and cgroups from which a container's usage is read.
+#[derive(Debug, Clone)]
+pub(crate) struct Location {
+    /// The root of the container's process tree.
+    pub(crate) root: Identity,
+    /// The container's cgroup in each hierarchy.
+    pub(crate) cgroups: Vec<PathBuf>,
+    pub(crate) has_own_network: bool,
+}
+
+impl Location {
+    /// Locates the Docker container `id`. Returns `None` if `pid` is not one of its processes, which happens when the
+    /// engine runs in another pid namespace.
+    pub(crate) fn of_container(id: &str, pid: u32, has_own_network: bool) -> Option<Self> {
+        let root = Identity::of(pid).ok().filter(|_| !id.is_empty())?;
+        let membership = procfs::read(pid, "cgroup");
+        let is_inside = membership.contains(id)
+            || procfs::read(pid, "mountinfo").contains(&format!("{id}/hostname"));
+        let cgroups = cgroups::folders(&cgroups::MOUNTS, &membership, id);
+        is_inside.then_some(Self { root, cgroups, has_own_network })
+    }
+}
+
+/// Measures the containers of one agent.
+#[derive(Debug)]
+pub struct Meter {
+    docker: Option<Docker>,
+    process: Option<Process>,
+    /// Cached process and cgroup locations of Docker containers, by container name.
+    located: BTreeMap<String, Location>,
+}
+
+impl Meter {
+    /// A meter for the containers of these engines.
+    #[must_use]
+    pub fn new(docker: Option<Docker>, process: Option<Process>) -> Self {
+        Self { docker, process, located: BTreeMap::new() }
+    }
+
+    /// Measures the containers with these names, leaving out those that have ended or cannot be located in time.
+    /// `now` provides the timestamps.
+    pub async fn measure(
+        &mut self,
+        names: BTreeSet<String>,
+        now: impl Fn() -> Timestamp + Send + 'static,
+    ) -> BTreeMap<String, Usage> {
+        self.locate(&names).await;
+        let (mut located, process) = (self.located.clone(), self.process.clone());
+        let reading = tokio::task::spawn_blocking(move || {
+            let processes = LazyCell::new(procfs::Processes::read);
+            let measure = |name: String| {
+                let kind = Kind::of_name(&name);
+                let location = match kind {
+                    Kind::Docker => located.remove(&name)?,
+                    Kind::Process => process.as_ref()?.locate(&name)?,
+                };
+                let pid = location.root.pid;
+                let mut statistics = cgroups::read(&location.cgroups);
+                if procfs::is_needed(&statistics) {
+                    processes.fill_in(pid, kind, &mut statistics);
+                }
+                if location.has_own_network {
+                    procfs::add_traffic(&procfs::read(pid, "net/dev"), &mut statistics);
+                }
+                statistics.timestamp = now().as_secs_f64();
+                // Check liveness after measuring: a container that ended meanwhile has incomplete statistics.
+                location.root.is_alive().then_some((name, Usage { pid, statistics }))
+            };
+            names.into_iter().filter_map(measure).collect::<BTreeMap<_, _>>()
+        });
+        let measured = reading.await.unwrap_or_default();
+        self.located.retain(|name, _| measured.contains_key(name));
+        measured
+    }
+
+    /// Asks the engine about the Docker containers that have not been located yet.
+    async fn locate(&mut self, names: &BTreeSet<String>) {
+        let Some(docker) = &self.docker else { return };
+        let mut requests = Vec::new();
+        for name in names {
+            if Kind::of_name(name) == Kind::Docker && !self.located.contains_key(name) {
+                requests.push((docker.clone(), name.clone()));
+            }
+        }
+        let mut answers =
+            stream::iter(requests).map(ask).buffer_unordered(REQUESTS_AT_ONCE).boxed();
+        let deadline = Instant::now() + PATIENCE;
+        while let Ok(Some(answer)) = timeout_at(deadline, answers.next()).await {
+            self.located.extend(answer);
+        }
+    }
+}
+
+fn ask((docker, name): (Docker, String)) -> BoxFuture<'static, Option<(String, Location)>> {
+    async move {
+        let located = docker.locate(&name).await;
+        let located = located.inspect_err(|error| debug!("cannot measure `{name}`: {error}"));
+        located.ok().flatten().map(|location| (name, location))
+    }
+    .boxed()
+}
+
+/// The number after `key` in a text with one key and one number per line.
+fn field(text: &str, key: &str) -> Option<u64> {
+    text.lines().find_map(|line| {
+        let mut words = line.split_ascii_whitespace();
+        if words.next()? == key { words.next()?.parse().ok() } else { None }
+    })
+}
+
+#[cfg(test)]
+mod tests;
