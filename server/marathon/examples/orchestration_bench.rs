@@ -253,7 +253,10 @@ impl Cluster {
                     self.updates.push(update(&task, &agent, TaskState::Killed));
                 }
             }
-            Call::Decline { .. } | Call::Acknowledge { .. } | Call::Reconcile(_) => {}
+            Call::Decline { .. }
+            | Call::AcceptInverseOffer { .. }
+            | Call::Acknowledge { .. }
+            | Call::Reconcile(_) => {}
         }
     }
 
@@ -292,6 +295,7 @@ impl Cluster {
                 resources: self.total.clone(),
                 attributes: Arc::new(Attributes::default()),
                 role: Role::any(),
+                unavailability: None,
             }
         };
         (0..count).map(offer).collect()

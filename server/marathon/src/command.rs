@@ -1,22 +1,41 @@
-//! Input of the core: client requests, messages from Mesos, and the passing of time.
+//! Inputs to the Marathon state machine: client requests, messages from Mesos, and timer ticks.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use bytes::Bytes;
 use model::{
-    AgentId, AppId, FrameworkId, InstanceId, OfferId, RequestId, TaskId, TaskState, Timestamp,
+    AgentId, AppId, FrameworkId, InstanceId, OfferId, PathId, RequestId, TaskId, TaskState,
+    Timestamp,
 };
+use serde::{Deserialize, Serialize};
 
+use crate::access::Scope;
+use crate::change::Moment;
+use crate::document::{DocumentKey, Expected};
 use crate::health::{CheckResult, Outcome, ProbeId};
 use crate::identity::DeploymentId;
-use crate::offer::Offer;
+use crate::offer::{InverseOffer, Offer};
 use crate::run_spec::RunSpec;
+use crate::strategy::Strategy;
 
 /// One input event.
 #[derive(Debug, Clone)]
 pub enum Command {
     /// A client changes apps. Answered by `Reply::Deploying` or `Reply::Refused`.
     ChangeApps(ChangeApps),
+    /// A client changes a group, or rolls something back. Answered like `ChangeApps`.
+    ChangeGroup(ChangeGroup),
+    /// A client pauses, resumes or promotes a deployment. Answered by `Reply::Done` or `Reply::Refused`.
+    ControlDeployment { request: RequestId, deployment: DeploymentId, control: Control },
+    /// A client sets an app's strategy. Answered by `Reply::Done` or `Reply::Refused`.
+    SetStrategy { request: RequestId, app: AppId, strategy: Strategy },
+    /// Writes or deletes a document (an opaque value stored for another component). Answered by `Reply::Done` or
+    /// `Reply::Refused`.
+    PutDocument(PutDocument),
+    /// A load balancer reports its status. Answered by `Reply::Done` or `Reply::Refused`.
+    Balancer { request: RequestId, name: String, report: BalancerReport },
     /// A client kills tasks. Answered by `Reply::Killing` or `Reply::Refused`.
     KillTasks(KillTasks),
     /// A client cancels a deployment. Answered by `Reply::Deploying` (a roll-back), `Reply::Done` or `Reply::Refused`.
@@ -27,6 +46,8 @@ pub enum Command {
         deployment: DeploymentId,
         /// Stop at the current step instead of rolling back.
         force: bool,
+        /// Origin of the request.
+        caller: Option<Caller>,
     },
     /// A client clears an app's back-off. Answered by `Reply::Done` or `Reply::Refused`.
     ResetDelay {
@@ -35,6 +56,8 @@ pub enum Command {
         /// The app.
         app: AppId,
     },
+    /// A deployer's request: `command` is carried out only if it stays within `scope`, and refused otherwise.
+    Within { request: RequestId, scope: Scope, command: Box<Self> },
     /// The master accepted the subscription.
     Subscribed {
         /// The framework id, newly assigned or confirmed.
@@ -50,6 +73,10 @@ pub enum Command {
     Offers(Vec<Offer>),
     /// An offer is no longer valid.
     Rescinded(OfferId),
+    /// Inverse offers: the master asks us to vacate agents.
+    InverseOffers(Vec<InverseOffer>),
+    /// An inverse offer no longer applies.
+    InverseOfferRescinded(OfferId),
     /// A task status update.
     StatusUpdate(StatusUpdate),
     /// The time requested by the last `Effect::WakeAt` has come. Harmless at any other time.
@@ -74,9 +101,77 @@ pub struct ChangeApps {
     pub changes: Vec<AppChange>,
     /// Cancel conflicting deployments.
     pub force: bool,
-    /// Origin of the request, for `api_post_event`; `None` for requests that publish no such
-    /// event (delete, restart, kill).
+    /// Origin of the request.
     pub caller: Option<Caller>,
+}
+
+/// A request that changes a group and its contents in a single deployment.
+#[derive(Debug, Clone)]
+pub struct ChangeGroup {
+    /// The request to reply to.
+    pub request: RequestId,
+    /// The group; for [`GroupChange::Rollback`] it may also be an app.
+    pub id: PathId,
+    pub change: GroupChange,
+    /// Cancel conflicting deployments.
+    pub force: bool,
+    /// Origin of the request.
+    pub caller: Option<Caller>,
+}
+
+/// What happens to a group.
+#[derive(Debug, Clone)]
+pub enum GroupChange {
+    /// A new group; refused when the id is taken.
+    Create(GroupUpdate),
+    /// Creates or changes the group.
+    Update(GroupUpdate),
+    /// Multiplies the instance count of every app in the group by a non-negative factor, rounding up.
+    ScaleBy(f64),
+    /// Removes the group and its contents. The root group is emptied but not removed.
+    Delete,
+    /// Restores an earlier version of the group.
+    Version(Timestamp),
+    /// Restores the state before or after a change. Deletes the app or group if it did not exist then.
+    Rollback(Moment),
+}
+
+/// The new contents of a group. A field that is set replaces the old value; `None` keeps it.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct GroupUpdate {
+    /// The apps directly in the group, each listed once.
+    pub apps: Option<Vec<RunSpec>>,
+    /// The groups directly in the group.
+    pub groups: Option<BTreeMap<PathId, GroupUpdate>>,
+    pub dependencies: Option<BTreeSet<PathId>>,
+}
+
+/// A client's instruction to a running deployment.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Control {
+    Pause,
+    Resume,
+    /// Ends the current stage of each canary or blue/green upgrade whose new instances are ready.
+    Promote,
+}
+
+/// A request to write or delete a document.
+#[derive(Debug, Clone)]
+pub struct PutDocument {
+    pub request: RequestId,
+    pub key: DocumentKey,
+    /// `None` deletes the document.
+    pub value: Option<Bytes>,
+    pub expected: Expected,
+}
+
+/// The status that a load balancer reports.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum BalancerReport {
+    /// The load balancer is running, and has no in-flight requests to the tasks in `drained`.
+    Alive { drained: Vec<TaskId> },
+    /// The load balancer has stopped serving.
+    Leaving,
 }
 
 /// A change of one app.
@@ -107,6 +202,15 @@ pub enum AppChange {
 }
 
 impl AppChange {
+    /// The new definition, if the change has one.
+    pub(crate) fn spec(&self) -> Option<&RunSpec> {
+        match self {
+            Self::Create(spec) => Some(spec),
+            Self::Put { spec, .. } => Some(spec),
+            Self::Scale { .. } | Self::Restart(_) | Self::Delete(_) => None,
+        }
+    }
+
     /// The app it changes.
     pub fn app(&self) -> &AppId {
         match self {
@@ -117,13 +221,16 @@ impl AppChange {
     }
 }
 
-/// Where a request came from.
-#[derive(Debug, Clone, PartialEq, Eq)]
+/// Where a request came from. Stored in change records, so its fields cannot change.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Caller {
     /// Address of the client.
     pub ip: String,
     /// Path of the request.
     pub uri: String,
+    /// The user or principal. Stored separately at the end of the change record, where older Ekiden versions ignore it.
+    #[serde(skip)]
+    pub user: Option<String>,
 }
 
 /// A request that kills tasks.
@@ -133,10 +240,12 @@ pub struct KillTasks {
     pub request: RequestId,
     /// Which tasks to kill.
     pub tasks: TaskSelection,
-    /// What happens to their instances.
+    /// What happens to the instances of the killed tasks.
     pub after: AfterKill,
     /// With `AfterKill::Scale`: cancel conflicting deployments.
     pub force: bool,
+    /// Origin of the request.
+    pub caller: Option<Caller>,
 }
 
 /// The tasks that a request selects.
@@ -146,7 +255,7 @@ pub enum TaskSelection {
     OfApp {
         /// The app; refused when it does not exist.
         app: AppId,
-        /// Only those on this host.
+        /// If set, selects only the tasks on this host.
         host: Option<String>,
     },
     /// One task of an app; refused when the app or the task does not exist.
@@ -167,7 +276,7 @@ pub enum AfterKill {
     Relaunch,
     /// The app is scaled down by the number of killed tasks.
     Scale,
-    /// They are removed, and new instances replace them.
+    /// The instances are removed and replaced with new ones.
     Wipe,
 }
 
@@ -197,7 +306,7 @@ pub struct StatusUpdate {
 }
 
 impl StatusUpdate {
-    /// The instance and the incarnation that the task belongs to, if its id has our format.
+    /// The instance and the incarnation that the task belongs to; `None` if the task id is not in Marathon's format.
     pub fn instance(&self) -> Option<(InstanceId, u64)> {
         crate::identity::instance_of(&self.task)
     }

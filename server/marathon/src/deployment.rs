@@ -6,8 +6,10 @@ use std::sync::Arc;
 use imbl::OrdMap;
 use model::{AppId, Timestamp};
 
+use crate::change::Transition;
 use crate::identity::DeploymentId;
 use crate::run_spec::VersionedRunSpec;
+use crate::strategy::StagedUpgrade;
 
 /// The failure reason for a deployment that was stopped or superseded.
 pub const CANCELLED: &str = "The upgrade has been cancelled";
@@ -19,9 +21,9 @@ pub struct DeploymentPlan {
     pub id: DeploymentId,
     /// The version of the root group that the deployment produces.
     pub version: Timestamp,
-    /// The steps; none is empty.
+    /// The steps. A step is empty only in a plan that was filtered down to the apps that a deployer may see.
     pub steps: Vec<DeploymentStep>,
-    /// The old and the new definition of each app that a step names.
+    /// The old and the new definition of each app that appears in a step.
     pub intents: Vec<Intent>,
     /// Index from app to its positions in `steps` and `intents`.
     places: OrdMap<AppId, Place>,
@@ -32,7 +34,7 @@ pub struct DeploymentPlan {
 struct Place {
     /// The 1-based number and the action of the step that brings the app to its target.
     last: Option<(usize, ActionKind)>,
-    /// Number of the first step that names the app, counted from 1.
+    /// The 1-based number of the first step that has an action for the app.
     first: usize,
     intent: Option<usize>,
 }
@@ -50,7 +52,8 @@ impl DeploymentPlan {
             for action in &step.actions {
                 let new = Place { last: None, first: number, intent: None };
                 let place = places.entry(action.app.clone()).or_insert(new);
-                // A start launches nothing by itself; the later scale action does.
+                // A `Start` action launches no instances, so it is the later `Scale` action that brings the app to its
+                // target.
                 if action.kind != ActionKind::Start {
                     place.last = Some((number, action.kind));
                 }
@@ -69,7 +72,7 @@ impl DeploymentPlan {
         self.places.get(app)?.last
     }
 
-    /// The number of the first step that names `app`, counted from 1.
+    /// The 1-based number of the first step that has an action for `app`.
     pub fn first_step_of(&self, app: &AppId) -> Option<usize> {
         self.places.get(app).map(|place| place.first)
     }
@@ -110,7 +113,7 @@ pub enum ActionKind {
 }
 
 impl ActionKind {
-    /// The name in plans.
+    /// The action's name, as shown in deployment plans.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Start => "StartApplication",
@@ -126,10 +129,19 @@ impl ActionKind {
 pub struct Intent {
     /// The app.
     pub app: AppId,
-    /// Its definition before; `None` for a new one.
+    /// The app's definition before the deployment; `None` for a new app.
     pub original: Option<Arc<VersionedRunSpec>>,
-    /// Its definition afterwards; `None` when it is removed.
+    /// The app's definition after the deployment; `None` if the app is removed.
     pub target: Option<Arc<VersionedRunSpec>>,
+}
+
+impl Intent {
+    pub(crate) fn versions(&self) -> Transition<Timestamp> {
+        Transition {
+            before: self.original.as_ref().map(|old| old.version),
+            after: self.target.as_ref().map(|new| new.version),
+        }
+    }
 }
 
 /// A running deployment.
@@ -139,15 +151,31 @@ pub struct Deployment {
     pub plan: Arc<DeploymentPlan>,
     /// The current step, counted from 1; 0 before the first.
     pub current_step: usize,
+    /// A paused deployment keeps its apps running, but makes no progress.
+    pub is_paused: bool,
+    /// The canary and blue/green upgrades that have not passed their last stage.
+    pub staged: OrdMap<AppId, StagedUpgrade>,
 }
 
 impl Deployment {
+    /// A deployment at `current_step` that is neither paused nor staged.
+    pub fn new(plan: DeploymentPlan, current_step: usize) -> Self {
+        Self { plan: Arc::new(plan), current_step, is_paused: false, staged: OrdMap::new() }
+    }
+
+    /// Whether the action of `app` has to wait, for an earlier step or for the end of a pause.
+    pub fn holds(&self, app: &AppId) -> bool {
+        self.plan.action_of(app).is_none_or(|(step, _)| {
+            step > self.current_step || (step == self.current_step && self.is_paused)
+        })
+    }
+
     /// The current step.
     pub fn step(&self) -> Option<&DeploymentStep> {
         self.plan.steps.get(self.current_step.checked_sub(1)?)
     }
 
-    /// The apps that it locks.
+    /// The apps that this deployment locks.
     pub fn affected(&self) -> BTreeSet<&AppId> {
         self.plan.steps.iter().flat_map(|step| &step.actions).map(|action| &action.app).collect()
     }

@@ -8,12 +8,14 @@ use model::{
 };
 use wire::marathon::Event;
 
+use crate::access::Forbidden;
 use crate::health::ProbeOrder;
 use crate::identity::DeploymentId;
 use crate::instance::Instance;
-use crate::run_spec::{Message, VersionedRunSpec};
+use crate::run_spec::{MAX_INSTANCES, Message, VersionedRunSpec};
 
-/// One action for the driver to carry out. The writes of a batch are committed before its other effects are released.
+/// One action for the driver (the code that performs the core's I/O) to carry out. The writes of a batch are committed
+/// before its other effects are carried out.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Effect {
     /// Write a record.
@@ -27,8 +29,8 @@ pub enum Effect {
     },
     /// Call the master.
     Call(Call),
-    /// Probe a task and report the result with `Command::Probed`, even if the probe has to queue for a long time:
-    /// the core sends no other probe for the same check until then.
+    /// Probe a task and report the result with `Command::Probed`. A result must always be reported, however long the
+    /// probe is queued, because the core sends no other probe for the same check until then.
     Probe(Box<ProbeOrder>),
     /// Publish an event to all subscribers of the event stream.
     Publish(Box<Event>),
@@ -39,7 +41,7 @@ pub enum Effect {
 /// A call of the scheduler API; the driver adds the framework's id.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Call {
-    /// Launch tasks on an offer and decline the rest of it for `refuse`.
+    /// Launch tasks on an offer, and decline its unused resources for the duration `refuse`.
     Accept {
         /// The offer.
         offer: OfferId,
@@ -55,6 +57,8 @@ pub enum Call {
         /// How long the master should withhold the declined resources.
         refuse: Duration,
     },
+    /// Report that we have vacated an agent. The master need not ask again until `refuse` has elapsed.
+    AcceptInverseOffer { offer: OfferId, refuse: Duration },
     /// Clear all offer filters and resume offers.
     Revive,
     /// Send no offers until the next revive.
@@ -121,9 +125,12 @@ pub struct Deploying {
     pub apps: Vec<Arc<VersionedRunSpec>>,
 }
 
-/// Why a request was refused. Where the original has the same error, the message is identical, typos included.
+/// Why a request was refused. Errors that the original Marathon also has use its exact messages, typos included.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
+    /// HTTP 403.
+    #[error(transparent)]
+    Forbidden(#[from] Forbidden),
     /// HTTP 409.
     #[error("An app with id [{0}] already exists.")]
     AppExists(AppId),
@@ -149,7 +156,7 @@ pub enum Refusal {
         "Max number ({0}) of running deployments is achieved. Wait for existing deployments to complete or cancel oneusing force=true parameter."
     )]
     TooManyDeployments(u32),
-    /// HTTP 422; the original answers 500.
+    /// HTTP 422; the original Marathon responds with 500.
     #[error("All ports in the range [{min}-{max}) are already in use")]
     ServicePortsExhausted {
         /// The first port of the range.
@@ -157,12 +164,54 @@ pub enum Refusal {
         /// The last port of the range.
         max: u16,
     },
-    /// The app has changed since the request was merged with it; merge and send again.
+    /// The app changed after the request was merged with its definition. The caller must merge again and retry.
     #[error("App '{0}' has changed in the meantime")]
     Outdated(AppId),
     /// HTTP 422: the id already belongs to a group with apps.
     #[error("Groups and Applications may not have the same identifier.")]
     GroupExists(AppId),
+    /// HTTP 422: the id of a group already belongs to an app.
+    #[error("Groups and Applications may not have the same identifier.")]
+    GroupIsApp(AppId),
+    /// HTTP 409.
+    #[error("Group {0} is already created. Use PUT to change this group.")]
+    GroupCreated(AppId),
+    /// HTTP 404.
+    #[error("Group '{0}' does not exist")]
+    GroupUnknown(AppId),
+    /// HTTP 422.
+    #[error("Group {0} not available in version {1}")]
+    GroupVersionUnknown(AppId, Timestamp),
+    /// HTTP 404.
+    #[error("there is no record of a change at {0}; /ekiden/v1/changes lists those that are kept")]
+    ChangeUnknown(Timestamp),
+    /// HTTP 422.
+    #[error("app '{0}' would have more than {MAX_INSTANCES} instances; choose a smaller `scaleBy`")]
+    TooManyInstances(AppId),
+    /// HTTP 422.
+    #[error(
+        "single instance app '{0}' may only have one instance; scale the other apps without `scaleBy`"
+    )]
+    SingleInstance(AppId),
+    /// HTTP 409.
+    #[error(
+        "deployment {0} has nothing to promote: it is paused, its new instances are not ready yet, or it is a rolling upgrade"
+    )]
+    NothingToPromote(DeploymentId),
+    /// HTTP 409.
+    #[error("another request has changed '{0}'; read it and try again")]
+    DocumentChanged(String),
+    /// HTTP 422.
+    #[error("the limit of {0} entries has been reached; delete one first")]
+    TooManyDocuments(usize),
+    /// HTTP 422.
+    #[error("app '{1}' needs the secret '{0}', which does not exist; run `ekiden secret set {0}`")]
+    SecretUnknown(String, AppId),
+    /// HTTP 409.
+    #[error(
+        "app '{1}' uses the secret '{0}'; remove it from the app's `secrets` and let the deployment finish"
+    )]
+    SecretInUse(String, AppId),
     /// HTTP 422: the id is nested below another app.
     #[error("App has to be child of group with parent id")]
     BelowApp(AppId),
@@ -172,7 +221,7 @@ pub enum Refusal {
     /// HTTP 422: a definition is too large for one record, or the definitions of a change are too large together.
     #[error("{what} takes {bytes} bytes, but the limit is {most}")]
     TooLarge {
-        /// The app, or the whole change.
+        /// Names the item that is too large: an app, or the whole change.
         what: String,
         /// Its size.
         bytes: usize,
@@ -186,13 +235,21 @@ pub enum Refusal {
     TooManyKills {
         /// How many tasks the request selects.
         count: usize,
-        /// How many it may select.
+        /// The maximum number of tasks per request.
         most: usize,
     },
 }
 
 impl Refusal {
-    /// The refusal as a message, with an explanation where the original's text gives none.
+    pub(crate) fn check_size(what: impl ToString, bytes: usize, most: usize) -> Result<(), Self> {
+        if bytes > most {
+            Err(Self::TooLarge { what: what.to_string(), bytes, most })
+        } else {
+            Ok(())
+        }
+    }
+
+    /// The refusal as a message, with an added explanation where the original Marathon's text lacks one.
     pub fn message(&self) -> Message {
         let explanation = match self {
             Self::GroupExists(id) => {
@@ -207,7 +264,19 @@ impl Refusal {
                  declare no ports with \"portDefinitions\": [] (in a container, \"portMappings\": [])"
                     .to_owned()
             }
+            Self::GroupIsApp(id) => format!("`{id}` is already an app"),
             Self::AppExists(_)
+            | Self::Forbidden(_)
+            | Self::GroupCreated(_)
+            | Self::GroupUnknown(_)
+            | Self::GroupVersionUnknown(..)
+            | Self::ChangeUnknown(_)
+            | Self::TooManyInstances(_) | Self::SingleInstance(_)
+            | Self::NothingToPromote(_)
+            | Self::DocumentChanged(_)
+            | Self::TooManyDocuments(_)
+            | Self::SecretUnknown(..)
+            | Self::SecretInUse(..)
             | Self::AppUnknown(_)
             | Self::TaskUnknown(_)
             | Self::DeploymentUnknown(_)

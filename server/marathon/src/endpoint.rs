@@ -1,5 +1,5 @@
-//! The address at which a check reaches a task: the agent's hostname and the host port or, without a host port,
-//! the container's own address and port.
+//! The address at which a check reaches a task. This is the agent's hostname and the host port; if there is no host
+//! port, it is the container's own address and port.
 
 use crate::environment;
 use crate::instance::Task;
@@ -44,7 +44,7 @@ pub(crate) fn port_of(check: &HealthCheck) -> Option<CheckPort> {
 }
 
 /// The address of a declared port: its host port or, without one, the container's own address and port.
-fn of_port(spec: &RunSpec, task: &Task, index: usize) -> Option<(String, u16)> {
+pub(crate) fn of_port(spec: &RunSpec, task: &Task, index: usize) -> Option<(String, u16)> {
     if let Some(port) = host_port(task, index) {
         return Some((host(task), port));
     }

@@ -1,7 +1,7 @@
 //! The environment variables of a task.
 //!
-//! Precedence, weakest first: generated context, generated `HOST` and port variables, the app's own `env`.
-//! `--env_vars_prefix` applies only to `HOST` and the port variables.
+//! In increasing order of precedence: the generated variables that describe the app and task, the generated `HOST` and
+//! port variables, and the app's own `env`. `--env_vars_prefix` applies only to `HOST` and the port variables.
 
 use std::collections::BTreeMap;
 
@@ -10,12 +10,13 @@ use crate::instance::Task;
 use crate::matching::ports;
 use crate::run_spec::{Networking, RunSpec};
 
-/// Labels get a variable only if their values are shorter than this, counted in UTF-16 code units as the original does.
+/// A label becomes an environment variable only if its value is shorter than this. As in the original Marathon, the
+/// length is in UTF-16 code units.
 const MAX_LABEL_VALUE: usize = 512;
-/// The same limit for label names: 512 minus the length of `MARATHON_APP_LABEL_`.
+/// The length limit for label names that become variables: 512 minus the length of `MARATHON_APP_LABEL_`.
 const MAX_LABEL_NAME: usize = 493;
 
-/// The variables of a task by name.
+/// A task's environment variables by name, excluding those that come from secrets.
 pub(crate) fn variables(launch: &Launch, task: &Task) -> BTreeMap<String, String> {
     let spec = &launch.definition.spec;
     let mut variables = context(launch, task);
@@ -24,6 +25,9 @@ pub(crate) fn variables(launch: &Launch, task: &Task) -> BTreeMap<String, String
     let prefix = &launch.env_vars_prefix;
     variables.extend(of_place.into_iter().map(|(name, value)| (format!("{prefix}{name}"), value)));
     variables.extend(spec.env().iter().map(|(name, value)| (name.clone(), value.clone())));
+    for secret in &spec.secrets().variables {
+        variables.remove(&secret.target);
+    }
     variables
 }
 

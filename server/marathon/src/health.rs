@@ -9,7 +9,7 @@ use model::Timestamp;
 
 use crate::run_spec::{HealthCheck, Prober, RunSpec, Scheme};
 
-/// One check of an instance's definition.
+/// Identifies one of the checks in an instance's app definition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum CheckId {
     /// A health check, by its index in the definition.
@@ -71,7 +71,7 @@ pub struct Answer {
     pub status: u16,
     /// The reason phrase, such as `Service Unavailable`.
     pub reason: String,
-    /// Media type; `""` without one.
+    /// The response's media type; empty if it has none.
     pub content_type: String,
     /// The body, if it was requested.
     pub body: String,
@@ -106,7 +106,7 @@ impl Outcome {
 /// The results of one health check so far.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Health {
-    /// Whether the last result that counted was good.
+    /// Whether the most recent result was a success, not counting ignored results.
     pub is_alive: bool,
     /// When it first succeeded.
     pub first_success: Option<Timestamp>,
@@ -125,12 +125,12 @@ pub(crate) fn killed_since(reason: &str) -> String {
     format!("Task was killed since health check failed. Reason: {reason}")
 }
 
-/// The effect of one result.
+/// The outcome of applying one health check result.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Judgement {
     /// The updated health.
     pub(crate) health: Health,
-    /// Whether the result was a failure that counts.
+    /// Whether the result counted as a failure. Ignored failures, such as those during the grace period, do not count.
     pub(crate) has_failed: bool,
     /// Whether the check has failed too often, so that the task must be killed.
     pub(crate) gives_up: bool,
@@ -196,7 +196,8 @@ pub struct Readiness {
     pub last_answer: Option<Answer>,
 }
 
-/// The last result of an app's general check, which Mesos runs; the value is `None` if there was no response.
+/// The last result of an app's general check (its `check` field), which Mesos runs. The inner value is `None` if there
+/// was no response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum CheckResult {
     /// Result of an HTTP check.
@@ -226,23 +227,27 @@ pub struct Checks {
     /// The result of the readiness check; `None` if there is no such check or no result yet.
     pub readiness: Option<Readiness>,
     needs_readiness: bool,
+    /// Whether traffic is withheld until the instance is ready. Set for launches during a deployment or while an agent
+    /// is being vacated, but not for an ordinary relaunch.
+    is_gated: bool,
     /// Whether the instance has been ready at least once in this run.
     pub(crate) has_served: bool,
 }
 
 impl Checks {
-    /// The checks of a new run, without results.
+    /// The initial check state for a newly launched task, with no results yet.
     pub(crate) fn of(spec: &RunSpec) -> Self {
         Self {
             results: vec![None; spec.health_checks().len()],
             found: None,
             readiness: None,
             needs_readiness: spec.readiness_check().is_some(),
+            is_gated: false,
             has_served: false,
         }
     }
 
-    /// Clears the results when the run ends.
+    /// Clears the check results when the instance's task ends.
     pub(crate) fn clear(&mut self) {
         self.results.fill(None);
         self.found = None;
@@ -260,6 +265,17 @@ impl Checks {
         self.needs_readiness && !self.readiness.as_ref().is_some_and(|found| found.is_ready)
     }
 
+    /// Withholds traffic until the readiness check, if there is one, has passed.
+    pub(crate) fn gate(&mut self) {
+        self.is_gated = self.needs_readiness;
+    }
+
+    /// Whether traffic is withheld because the readiness check has not passed. `is_gated` is not stored, so after a
+    /// leader change traffic is withheld only once a readiness probe has failed.
+    pub(crate) fn blocks_traffic(&self) -> bool {
+        self.waits_for_readiness() && (self.is_gated || self.readiness.is_some())
+    }
+
     /// Treats the instance as ready because it became ready before this process started.
     pub(crate) fn take_as_ready(&mut self) {
         self.needs_readiness = false;
@@ -274,10 +290,14 @@ impl Checks {
     }
 
     /// Overall health: healthy if all health checks pass; `None` as long as one of them has no result.
-    pub(crate) fn health(&self) -> Option<bool> {
+    ///
+    /// `before` is the stored health, which is all that a new leader knows. An instance that was healthy stays healthy
+    /// until a check fails.
+    pub(crate) fn health(&self, before: Option<bool>) -> Option<bool> {
         let is_alive =
             |result: &Option<Health>| result.as_ref().is_some_and(|health| health.is_alive);
-        if self.results.iter().all(is_alive) {
+        let stands = before == Some(true) && self.results.iter().flatten().all(|it| it.is_alive);
+        if stands || self.results.iter().all(is_alive) {
             return Some(true);
         }
         self.results.iter().all(Option::is_some).then_some(false)

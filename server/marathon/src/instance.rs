@@ -30,7 +30,7 @@ pub enum Condition {
     Finished,
     /// Killed on request.
     Killed,
-    /// Ended in any other way.
+    /// The task ended with a failure.
     Failed,
     /// The task description was invalid.
     Error,
@@ -43,7 +43,7 @@ pub enum Condition {
 }
 
 impl Condition {
-    /// The name in events.
+    /// The condition's name as it appears in events.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Scheduled => "Scheduled",
@@ -107,7 +107,7 @@ impl Condition {
 pub enum Goal {
     /// Keep it running; relaunch it when it ends.
     Running,
-    /// Kill it and remove it. Final.
+    /// Kill the instance and remove it. This goal cannot be changed again.
     Decommissioned,
 }
 
@@ -120,17 +120,17 @@ pub struct Task {
     pub agent: AgentId,
     /// That agent's hostname.
     pub host: Arc<str>,
-    /// That agent's attributes, which constraints compare.
+    /// The attributes of the task's agent, used to evaluate placement constraints.
     pub attributes: Arc<Attributes>,
     /// The role whose resources it uses.
     pub role: Role,
-    /// The last state reported by Mesos; `None` before the first.
+    /// The last state reported by Mesos; `None` until the first status update.
     pub state: Option<TaskState>,
     /// When the offer was accepted.
     pub staged_at: Timestamp,
     /// When it first reported that it was running.
     pub started_at: Option<Timestamp>,
-    /// Host ports in the order of declaration; 0 for a declared port that has none.
+    /// The host port of each declared port, in order; 0 if the port has no host port.
     pub ports: Vec<u16>,
     /// The container's addresses, as last reported by Mesos.
     pub addresses: Vec<IpAddr>,
@@ -159,7 +159,7 @@ pub struct Instance {
     pub task: Option<Task>,
     /// The overall result of its health checks; `None` if there is no result.
     pub healthy: Option<bool>,
-    /// The results of its checks; not stored.
+    /// The instance's check results, kept in memory only.
     pub checks: Checks,
 }
 
@@ -176,18 +176,24 @@ impl Instance {
         self.condition == Condition::Running && is_healthy
     }
 
-    /// Whether it can serve requests: wanted, healthy, and past its readiness check, if it has one.
+    /// Whether the instance is healthy and is not waiting to pass its readiness check.
+    pub(crate) fn is_available(&self) -> bool {
+        self.is_healthy() && !self.checks.blocks_traffic()
+    }
+
+    /// Whether the instance can serve requests: it should keep running, is healthy, and has passed any readiness check.
     pub fn is_ready(&self) -> bool {
         self.goal == Goal::Running && self.is_healthy() && !self.checks.waits_for_readiness()
     }
 
-    /// Whether it is running and has been ready at least once in this run, so that deployments need not wait for it.
+    /// Whether the instance is running and has been ready at least once since it was launched. Deployments do not wait
+    /// for such an instance.
     pub fn has_settled(&self) -> bool {
         let is_running = self.goal == Goal::Running && self.condition == Condition::Running;
         is_running && (self.checks.has_served || self.is_ready())
     }
 
-    /// Whether it counts towards the app's `instances`.
+    /// Whether this instance counts towards the app's target instance count.
     pub const fn is_wanted(&self) -> bool {
         matches!(self.goal, Goal::Running)
             && !matches!(self.condition, Condition::UnreachableInactive)
@@ -198,7 +204,7 @@ impl Instance {
         self.since > wall || self.task.as_ref().is_some_and(|task| task.staged_at > wall)
     }
 
-    /// Clamps the start times of its time-outs to at most `wall`.
+    /// Resets `since` and `staged_at` to `wall` if they are later. Time-outs are measured from these timestamps.
     pub fn bring_back_to(&mut self, wall: Timestamp) {
         self.since = self.since.min(wall);
         if let Some(task) = &mut self.task {
@@ -226,13 +232,13 @@ impl Instance {
         self.task.as_ref().map(|task| &*task.host)
     }
 
-    /// The Mesos state that clients see, if it has or had a task.
+    /// The Mesos task state shown to clients; `None` if the instance has never had a task.
     pub fn task_state(&self) -> Option<TaskState> {
         self.task.as_ref().map(|task| task.state.unwrap_or(TaskState::Staging))
     }
 }
 
-/// Counts over the instances of one app.
+/// How many of an app's instances are staged, running, healthy and unhealthy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Counts {
     /// Launched, but not started yet.
@@ -241,12 +247,12 @@ pub struct Counts {
     pub running: u32,
     /// Running with good health results.
     pub healthy: u32,
-    /// With a bad health result.
+    /// Instances that are failing a health check.
     pub unhealthy: u32,
 }
 
 impl Counts {
-    /// The counts of a single instance: all zero while it waits to be launched.
+    /// One instance's contribution to the counts. An instance that is waiting for launch contributes nothing.
     pub fn of(instance: &Instance) -> Self {
         if instance.waits_for_launch() || instance.task.is_none() {
             return Self::default();

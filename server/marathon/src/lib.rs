@@ -4,9 +4,14 @@
 #![forbid(unsafe_code)]
 #![warn(clippy::wildcard_enum_match_arm)]
 
+pub mod access;
 mod backoff;
+pub mod change;
 pub mod command;
 pub mod deployment;
+pub mod difference;
+pub mod document;
+pub mod edit;
 pub mod effect;
 mod endpoint;
 mod entropy;
@@ -25,11 +30,14 @@ pub mod render;
 pub mod rollout;
 pub mod run_spec;
 pub mod scheduler_api;
+pub mod secret;
 mod settings;
 pub mod snapshot;
+pub mod strategy;
 pub mod task_info;
 mod timers;
-mod tree;
+pub mod traffic;
+pub mod tree;
 mod wall_clock;
 
 pub use command::Command;

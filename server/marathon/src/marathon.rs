@@ -1,26 +1,36 @@
 //! The state machine itself: its state, and how it processes a command.
 //!
-//! A command changes the state and marks the apps that it touched. [`Marathon::settle`] then reconciles each of
-//! them with its deployment or its definition until there is nothing left to do. `effects` collects everything
-//! that must happen outside; durable writes come before the effects that depend on them.
+//! A command changes the state and marks the apps that it touched. [`Marathon::settle`] then reconciles each of these
+//! apps with its deployment or its definition until there is nothing left to do. `effects` collects the I/O for the
+//! caller to perform; durable writes come before the effects that depend on them.
 
+mod changes;
 mod deployments;
-mod groups;
+mod documents;
+mod draining;
+mod evacuating;
 mod instances;
 mod kills;
+mod launches;
 mod offers;
 mod overdue;
+mod pending;
 mod probing;
+mod rebalancing;
+mod reconciling;
 mod recovery;
 mod redo;
+mod retention;
+mod rollouts;
+mod stages;
 mod statuses;
 mod subscription;
+mod vacating;
 mod writes;
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::collections::BTreeMap;
 
-use model::{AppId, InstanceId, Instant, RequestId, Timestamp};
+use model::{AppId, Instant, RequestId, Timestamp};
 use runtime::{Core, Now, Output};
 use wire::marathon::Event;
 
@@ -28,12 +38,9 @@ use crate::backoff::Backoffs;
 use crate::command::Command;
 use crate::effect::{Call, Effect, Refusal, Reply};
 use crate::entropy::Entropy;
-use crate::identity::DeploymentId;
-use crate::queue::OfferStatistics;
 use crate::settings::Settings;
 use crate::snapshot::Snapshot;
 use crate::timers::{Timer, Timers};
-use crate::tree::Tree;
 
 pub use recovery::Start;
 
@@ -42,10 +49,8 @@ pub use recovery::Start;
 pub struct Marathon {
     settings: Settings,
     entropy: Entropy,
-    /// What readers see, which is most of the core's state.
+    /// The state visible to readers, which is most of the core's state.
     state: Snapshot,
-    /// The definitions of `state.apps`.
-    tree: Tree,
     now: Instant,
     writes: writes::Writes,
     effects: Vec<Effect>,
@@ -53,33 +58,16 @@ pub struct Marathon {
     /// The time requested by the last `Effect::WakeAt`.
     wakes_at: Option<Instant>,
     tallies: BTreeMap<AppId, instances::Tally>,
-    /// Instances waiting to be launched, by app.
-    waiting: BTreeMap<AppId, BTreeSet<InstanceId>>,
-    /// Apps in `waiting` whose back-off is over.
-    launchable: BTreeSet<AppId>,
-    /// The app whose instance was last placed on an offer.
-    last_placed: Option<AppId>,
+    launches: launches::Launches,
+    rollouts: rollouts::Rollouts,
+    pending: pending::Pending,
     backoffs: Backoffs,
-    statistics: BTreeMap<AppId, Arc<OfferStatistics>>,
     kills: kills::Orders,
+    drains: draining::Drains,
+    moves: rebalancing::Moves,
+    vacating: vacating::Vacating,
     probes: probing::Probes,
     subscription: subscription::Subscription,
-    /// Instances with changes that have not been written yet.
-    unwritten: BTreeSet<InstanceId>,
-    /// Apps to reconcile before the command is done.
-    touched: BTreeSet<AppId>,
-    /// Apps that hit the per-command limit on decommissioning instances; the next command handles the rest.
-    postponed: BTreeSet<AppId>,
-    /// How many more instances this command may decommission.
-    decommissions_left: usize,
-    /// For each deployment, the apps whose action in the current step has not reached its target yet.
-    unfinished: BTreeMap<DeploymentId, BTreeSet<AppId>>,
-    /// The number of parts in which each deployment is stored.
-    stored_parts: BTreeMap<DeploymentId, u32>,
-    /// Deployments whose current step is done.
-    stepping: BTreeSet<DeploymentId>,
-    /// Apps whose queue entry may have changed.
-    requeued: BTreeSet<AppId>,
 }
 
 /// How far the wall clock may drift from the monotonic clock before the core resynchronizes.
@@ -93,7 +81,7 @@ impl Core for Marathon {
     type Snapshot = Snapshot;
 
     fn handle(&mut self, now: Now, command: Command) -> Vec<Effect> {
-        // Resynchronizing means visiting every instance.
+        // Tolerate small drift, because resynchronizing the clock has to visit every instance.
         if self.state.clock.read(now.instant).as_millis().abs_diff(now.wall.as_millis())
             > WALL_CLOCK_TOLERANCE_MS
         {
@@ -127,20 +115,39 @@ impl Marathon {
     /// Deterministic: equal state, seed, time and command give equal state and effects.
     pub fn apply(&mut self, now: Instant, command: Command) -> Vec<Effect> {
         self.now = self.now.max(now);
-        self.decommissions_left = self.settings.max_instances_per_command;
+        self.pending.begin_command(self.settings.max_instances_per_command);
         match command {
+            Command::Within { request, scope, command } => match scope.check(&self.state, &command)
+            {
+                Ok(()) => return self.apply(now, *command),
+                Err(refusal) => self.refuse(request, refusal),
+            },
             Command::ChangeApps(change) => self.change_apps(change),
             Command::KillTasks(kill) => self.kill_tasks(kill),
-            Command::CancelDeployment { request, deployment, force } => {
-                self.cancel_deployment(request, deployment, force);
+            Command::ChangeGroup(change) => self.change_group(change),
+            Command::CancelDeployment { request, deployment, force, caller } => {
+                let reply = self.cancel_deployment(&deployment, force, caller.as_ref());
+                self.reply(request, reply.unwrap_or_else(Reply::Refused));
+            }
+            Command::ControlDeployment { request, deployment, control } => {
+                self.confirm(request, |core| core.control_deployment(&deployment, control));
+            }
+            Command::SetStrategy { request, app, strategy } => {
+                self.confirm(request, |core| core.set_strategy(&app, strategy));
+            }
+            Command::PutDocument(put) => self.confirm(put.request, |core| core.put_document(put)),
+            Command::Balancer { request, name, report } => {
+                self.confirm(request, |core| core.balancer_reported(&name, report));
             }
             Command::ResetDelay { request, app } => self.reset_delay(request, &app),
             Command::Subscribed { framework, master } => self.subscribed(framework, &master),
             Command::Disconnected => self.disconnected(),
             Command::FrameworkRemoved => self.framework_removed(),
             Command::Offers(offers) => self.offers(offers),
-            // Offers are answered immediately, so there is nothing to withdraw.
+            // Offers are accepted or declined immediately, so the core never holds an offer that could be rescinded.
             Command::Rescinded(_) => {}
+            Command::InverseOffers(offers) => self.inverse_offers(offers),
+            Command::InverseOfferRescinded(offer) => self.inverse_offer_rescinded(&offer),
             Command::Tick => self.wakes_at = None, // This was the wake-up we asked for.
             Command::StatusUpdate(update) => self.status_update(&update),
             Command::Probed { probe, outcome } => self.probed(probe, outcome),
@@ -150,13 +157,14 @@ impl Marathon {
         self.settle();
         self.ask_for_offers();
         self.update_queue();
+        self.update_arriving();
         self.set_alarm();
         // Writes go first, because any reply or call may depend on them.
         let writes = self.writes.take().into_iter().map(Effect::Persist);
         writes.chain(std::mem::take(&mut self.effects)).collect()
     }
 
-    /// The state that readers may see. Cheap, because its maps are shared.
+    /// Returns a read-only snapshot of the state. This is cheap, because the maps are shared rather than copied.
     pub fn snapshot(&self) -> Snapshot {
         self.state.clone()
     }
@@ -169,9 +177,10 @@ impl Marathon {
     /// Reconciles every touched app and advances every deployment whose step is done, until nothing is left to do.
     fn settle(&mut self) {
         loop {
-            if let Some(app) = self.touched.pop_first() {
+            if let Some(app) = self.pending.next_touched() {
                 self.reconcile(&app);
-            } else if let Some(deployment) = self.stepping.pop_first() {
+                self.update_vacating(&app);
+            } else if let Some(deployment) = self.rollouts.next_due() {
                 self.advance(&deployment);
             } else {
                 return;
@@ -189,9 +198,14 @@ impl Marathon {
                 Timer::Unreachable(instance) => self.check_unreachable(&instance),
                 Timer::Probe(instance, check) => self.probe(&instance, check),
                 Timer::Reconcile => self.reconcile_tasks(),
+                Timer::App(app) => self.pending.touch(&app),
+                Timer::Drain(task) => self.end_drain(&task),
+                Timer::Balancer(name) => self.forget_balancer(&name),
+                Timer::Vacating => self.review_vacating(),
+                Timer::InverseOffers => self.stop_vacating_unconfirmed(),
                 Timer::Confirm => self.confirm_tasks(),
                 Timer::WriteBehind => self.write_behind(),
-                Timer::Postponed => self.touched.append(&mut self.postponed),
+                Timer::Postponed => self.pending.resume_postponed(),
             }
         }
     }
@@ -218,6 +232,12 @@ impl Marathon {
 
     fn reply(&mut self, to: RequestId, reply: Reply) {
         self.effects.push(Effect::Reply { to, reply });
+    }
+
+    /// Runs a request that has no result value, and replies with success or the refusal.
+    fn confirm(&mut self, to: RequestId, run: impl FnOnce(&mut Self) -> Result<(), Refusal>) {
+        let reply = run(self).map_or_else(Reply::Refused, |()| Reply::Done);
+        self.reply(to, reply);
     }
 
     fn refuse(&mut self, to: RequestId, refusal: Refusal) {

@@ -1,8 +1,10 @@
-//! Resource offers, in the form that the core matches.
+//! The core's representation of Mesos resource offers.
 
+use std::ops::Range;
 use std::sync::Arc;
+use std::time::Duration;
 
-use model::{AgentId, Attributes, OfferId, Resources, Role};
+use model::{AgentId, Attributes, OfferId, Resources, Role, Timestamp};
 
 /// Resources of one agent that are offered to one role.
 #[derive(Debug, Clone, PartialEq)]
@@ -15,8 +17,36 @@ pub struct Offer {
     pub host: Arc<str>,
     /// The offered resources.
     pub resources: Resources,
-    /// The agent's attributes, which constraints compare.
+    /// The agent's attributes, used to evaluate placement constraints.
     pub attributes: Arc<Attributes>,
     /// The role that the resources are allocated to.
     pub role: Role,
+    /// The agent's maintenance window.
+    pub unavailability: Option<Unavailability>,
+}
+
+/// The master's request to vacate an agent.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct InverseOffer {
+    pub id: OfferId,
+    pub agent: AgentId,
+    pub unavailability: Unavailability,
+}
+
+/// A drain or a maintenance window.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Unavailability {
+    pub start: Timestamp,
+    pub end: Option<Timestamp>,
+}
+
+impl Unavailability {
+    /// The period during which the agent should be empty, starting `lead` before the unavailability. If `lead` is
+    /// `None`, maintenance windows are ignored and only drains, which have no end time, count.
+    pub(crate) fn avoided(self, lead: Option<Duration>) -> Option<Range<Timestamp>> {
+        let lead = if self.end.is_some() { lead? } else { lead.unwrap_or_default() };
+        let lead = i64::try_from(lead.as_millis()).unwrap_or(i64::MAX);
+        let start = Timestamp::from_millis(self.start.as_millis().saturating_sub(lead));
+        Some(start..self.end.unwrap_or(Timestamp::from_millis(i64::MAX)))
+    }
 }

@@ -6,9 +6,9 @@ use model::{AppId, Timestamp};
 
 use crate::deployment::{Action, ActionKind, DeploymentPlan, DeploymentStep, Intent};
 use crate::identity::DeploymentId;
-use crate::tree::Tree;
+use crate::tree::{Tree, ancestors};
 
-/// Apps depend on each other in a cycle.
+/// The error returned when app dependencies form a cycle.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct CyclicDependencies;
 
@@ -50,14 +50,24 @@ pub(crate) fn build(
     Ok(DeploymentPlan::new(id, version, steps.collect(), intents))
 }
 
-/// The dependency level of each app: the length of its longest chain of dependencies.
+/// Checks that no app in these groups depends on itself, directly or not.
+pub(crate) fn check_groups<'a>(
+    mut groups: impl Iterator<Item = &'a AppId>,
+    tree: &Tree,
+) -> Result<(), CyclicDependencies> {
+    let mut levels = Levels { tree, known: BTreeMap::new() };
+    groups.try_for_each(|group| levels.of(group).map(drop))
+}
+
+/// Dependency levels. An app is one level above everything that it or its groups depend on; a group has the highest
+/// level of its apps.
 struct Levels<'a> {
     tree: &'a Tree,
-    /// `None` while a level is being computed.
+    /// The level of each app or group visited so far; `None` while it is still being computed.
     known: BTreeMap<AppId, Option<usize>>,
 }
 
-/// An app whose level is being computed.
+/// An app or group whose level is being computed.
 struct Open<'a> {
     app: AppId,
     dependencies: Vec<&'a AppId>,
@@ -65,17 +75,18 @@ struct Open<'a> {
 }
 
 impl<'a> Levels<'a> {
-    /// Computes the level of `app`, with an explicit stack: a chain of dependencies may be as long as there are apps.
+    /// Computes the dependency level of `app`. Avoids recursion, because a dependency chain may include every app.
     fn of(&mut self, app: &AppId) -> Result<usize, CyclicDependencies> {
         let mut path = Vec::new();
         let mut reached = self.look_up(app, &mut path)?;
         while let Some(open) = path.last_mut() {
             if let Some(level) = reached.take() {
-                open.level = open.level.max(level + 1);
+                open.level = open.level.max(level);
             }
             if let Some(next) = open.dependencies.pop() {
                 reached = self.look_up(next, &mut path)?;
             } else if let Some(Open { app, level, .. }) = path.pop() {
+                let level = level + usize::from(self.tree.get(&app).is_some());
                 self.known.insert(app, Some(level));
                 reached = Some(level);
             }
@@ -95,15 +106,15 @@ impl<'a> Levels<'a> {
             None => {}
         }
         let tree = self.tree;
-        let Some(definition) = tree.get(app) else { return Ok(Some(0)) };
         self.known.insert(app.clone(), None);
-        let below = definition.spec.dependencies().iter().flat_map(|dependency| {
-            // A dependency on a group means all apps in it.
-            let from = tree.from(dependency);
-            let below = from.take_while(|id| id.as_str().starts_with(dependency.as_str()));
-            below.filter(|id| id.is_within(dependency))
-        });
-        let dependencies = below.collect();
+        let dependencies = match tree.get(app) {
+            Some(definition) => {
+                let groups = ancestors(app).filter_map(|group| tree.group(&group));
+                let inherited = groups.flat_map(|group| &group.dependencies);
+                definition.spec.dependencies().iter().chain(inherited).collect()
+            }
+            None => tree.apps_within(app).map(|(id, _)| id).collect(),
+        };
         path.push(Open { app: app.clone(), dependencies, level: 0 });
         Ok(None)
     }

@@ -1,11 +1,16 @@
 //! The durable records: their paths below `/marathon` and their encoding.
 //!
-//! Every record is small. There is one for the framework id and one for the root version; for each app a pointer
-//! to its current version, its versions and its last failure; one for each instance that was launched; and for
-//! each running deployment a head and its parts. Values are versioned postcard; states are stored by name, so that
-//! an enum can be reordered.
+//! Every record is small. There are records for:
+//! * the framework id and the root group's version;
+//! * each app's versions, the pointer to its current version, and its last failure;
+//! * each instance that has been launched;
+//! * each running deployment, as a head record plus part records.
+//!
+//! Values are encoded with postcard and tagged with a format version. Task states and instance conditions are stored by
+//! name, so that their enum variants can be reordered.
 
 mod deployment;
+pub mod extensions;
 mod paths;
 mod stored;
 
@@ -48,16 +53,16 @@ pub(crate) fn put_root_version(version: Timestamp) -> RecordWrite {
     put(&Path::Root, &Stored::V1(version))
 }
 
-/// The pointer to an app's current version.
+/// Returns the write that records `version` as the app's current version.
 pub(crate) fn put_pointer(app: &AppId, version: Timestamp) -> RecordWrite {
     put(&Path::Pointer(app.clone()), &Stored::V1(version))
 }
 
-/// Largest size of a record in bytes, slightly below the log's limit of 1 MiB.
+/// Maximum size of a record in bytes, slightly below the replicated log's limit of 1 MiB.
 pub(crate) const MAX_BYTES: usize = 1_000_000;
 
-/// Largest total size, in bytes, of the definitions in one change. The log accepts 64 MiB at once; the rest is for
-/// the other records of the change and for whatever else is written with them.
+/// Maximum total size, in bytes, of the definitions in one change. The replicated log accepts 64 MiB at once, which
+/// leaves room for the change's other records and for any other writes in the same batch.
 pub(crate) const MAX_CHANGE_BYTES: usize = 40_000_000;
 
 pub(crate) fn put_version(definition: &VersionedRunSpec) -> RecordWrite {
@@ -106,7 +111,7 @@ pub(crate) fn read<T: DeserializeOwned>(path: &str, value: &Bytes) -> Result<T, 
     Ok(value)
 }
 
-fn put<T: serde::Serialize>(path: &Path, value: &T) -> RecordWrite {
+fn put<T: serde::Serialize>(path: &impl ToString, value: &T) -> RecordWrite {
     let bytes =
         postcard::to_stdvec(value).expect("postcard can serialize every type in this module");
     RecordWrite::put(path.to_string(), bytes)

@@ -1,27 +1,33 @@
 //! Converts the core's values to the JSON types of the API.
 //!
-//! These conversions cannot fail. Numbers are written as in the original: quantities as doubles, times with three
-//! decimal places. Lists are sorted by id; the original has no defined order.
+//! These conversions cannot fail. Values are formatted as in the original Marathon: quantities as doubles, times with
+//! three decimal places. Lists are sorted by id, whereas Marathon's order is undefined.
 
+mod change;
 mod check;
 mod definition;
 mod deployment;
 mod group;
 mod health;
 mod old_form;
+mod progress;
 mod queue;
+mod routes;
 mod stats;
 mod status;
 mod task;
 
+pub use change::{change, changes, dry_run, preview};
 pub(crate) use definition::posted;
 pub use definition::{app, definition};
 pub use deployment::{deployment, deployment_result, deployments};
 pub(crate) use deployment::{plan, step};
-pub use group::{GroupEmbed, group};
+pub use group::{GroupEmbed, group, subtree};
 pub use health::health_check;
 pub use old_form::{add_old_form, with_old_form};
+pub use progress::progress;
 pub use queue::{launch_queue, queue_item};
+pub use routes::{app_routes, routes};
 pub use stats::task_stats;
 pub use status::{Embed, app_with_status, created_app};
 pub(crate) use task::addresses;

@@ -1,30 +1,60 @@
-//! The reconciler of one app: compares what an action wants with what is observed, and decides what to do now.
+//! The per-app reconciler: compares a deployment action's target with the observed instances and picks the next steps.
 //!
 //! It keeps no state and gets no hint about what has changed, so it can continue from any situation, even after a
 //! restart of the process. `min` is the smallest number of healthy instances that the upgrade strategy allows,
 //! `cap` the largest number of instances.
 
+mod evacuation;
 mod kill_order;
 
 use model::InstanceId;
 
-use crate::deployment::ActionKind;
+use crate::deployment::{ActionKind, Intent};
 use crate::instance::{Condition, Goal, Instance};
 use crate::run_spec::VersionedRunSpec;
 use crate::snapshot::Instances;
+use crate::strategy::Split;
 
-/// What must happen now.
+pub(crate) use evacuation::{evacuate, spare};
+
+/// The actions that the reconciler has decided to take next.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct NextActions {
     /// Instances to kill and remove.
     pub decommission: Vec<InstanceId>,
     /// How many new instances to schedule.
     pub schedule: usize,
+    /// How many instances of the previous definition to schedule, to replace lost instances.
+    pub schedule_old: usize,
     /// Whether the action has reached its target.
     pub is_done: bool,
 }
 
-/// What to do now so that `observed` moves one step towards `target`, the definition after the action.
+/// How many instances of the old and of the new definition an upgrade aims for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Mix {
+    pub old: usize,
+    pub new: usize,
+}
+
+impl Mix {
+    /// Computes the old and new instance counts for one stage of the upgrade from `original` to `target`.
+    pub fn of(split: Split, original: &VersionedRunSpec, target: &VersionedRunSpec) -> Self {
+        let (before, wanted) =
+            (original.spec.instances() as usize, target.spec.instances() as usize);
+        let Split::Share(share) = split else { return Self { old: before, new: wanted } };
+        // Round both counts up, capacity permitting, so that even a single-instance app can have a canary.
+        let new = round_up(wanted as f64 * share).max(1);
+        let (_, cap) = capacity(target, wanted);
+        Self {
+            old: round_up(wanted as f64 * (1.0 - share)).min(before).min(cap.saturating_sub(new)),
+            new,
+        }
+    }
+}
+
+/// Returns the next actions that move the `observed` instances towards `target`, the definition that the app should end
+/// up with.
 ///
 /// A removed app (`target` is `None`) is always stopped.
 pub fn next_actions(
@@ -35,7 +65,9 @@ pub fn next_actions(
     match (kind, target) {
         (ActionKind::Start, Some(_)) => NextActions { is_done: true, ..NextActions::default() },
         (ActionKind::Scale, Some(target)) => scale(target, observed),
-        (ActionKind::Restart, Some(target)) => restart(target, observed),
+        (ActionKind::Restart, Some(target)) => {
+            replace(target, Mix { old: 0, new: target.spec.instances() as usize }, observed)
+        }
         (ActionKind::Stop, _) | (_, None) => stop(observed),
     }
 }
@@ -44,8 +76,8 @@ fn stop(observed: &Instances) -> NextActions {
     let wanted = observed.values().filter(|instance| instance.goal == Goal::Running);
     NextActions {
         decommission: wanted.map(|instance| instance.id.clone()).collect(),
-        schedule: 0,
         is_done: observed.is_empty(),
+        ..NextActions::default()
     }
 }
 
@@ -59,18 +91,40 @@ fn scale(target: &VersionedRunSpec, observed: &Instances) -> NextActions {
     let leaving = observed.values().any(|instance| instance.goal == Goal::Decommissioned);
     let settled = kept.iter().filter(|instance| instance.has_settled()).count();
     let surplus = kept.len().saturating_sub(wanted);
-    let schedule = wanted.saturating_sub(kept.len());
+    let must_wait = leaving && target.spec.is_single_instance();
+    let schedule = if must_wait { 0 } else { wanted.saturating_sub(kept.len()) };
     let is_done = surplus == 0 && settled == wanted && !leaving;
     let decommission = kill_order::choose(kept, target, surplus);
     let decommission = decommission.into_iter().map(|instance| instance.id.clone()).collect();
-    NextActions { decommission, schedule, is_done }
+    NextActions { decommission, schedule, schedule_old: 0, is_done }
 }
 
-/// A rolling upgrade: replaces old instances with new ones, keeping at least `min` ready and at most `cap` in total.
-fn restart(target: &VersionedRunSpec, observed: &Instances) -> NextActions {
-    let wanted = target.spec.instances() as usize;
+/// Reconciles an app whose deployment action is on hold: cancels queued new instances and replaces lost instances.
+pub(crate) fn hold(intent: &Intent, observed: &Instances) -> NextActions {
+    let Some(target) = &intent.target else { return NextActions::default() };
+    let before = intent.original.as_ref().map_or(0, |original| original.spec.instances());
+    let present = observed.values().filter(|i| i.is_wanted() || i.condition.is_active());
+    let (queued, staying): (Vec<_>, Vec<_>) =
+        present.partition(|i| i.condition == Condition::Scheduled && i.version == target.version);
+    NextActions {
+        decommission: queued.iter().map(|instance| instance.id.clone()).collect(),
+        schedule_old: (before.min(target.spec.instances()) as usize).saturating_sub(staying.len()),
+        ..NextActions::default()
+    }
+}
+
+/// Replaces old instances with new ones until `mix` is reached, keeping at least `min` ready and at most `cap` in total.
+pub(crate) fn replace(target: &VersionedRunSpec, mix: Mix, observed: &Instances) -> NextActions {
+    let wanted = mix.new;
     let is_new = |i: &Instance| i.version >= target.info.last_config_change_at;
-    let all = || observed.values().map(|instance| &**instance);
+    // Exclude the old instances that this stage keeps, and apply a rolling upgrade to the rest.
+    let (mut staying, mut others): (Vec<&Instance>, Vec<&Instance>) = observed
+        .values()
+        .map(|instance| &**instance)
+        .partition(|i| mix.old > 0 && i.is_wanted() && !is_new(i));
+    kill_order::sort(&mut staying, target);
+    others.extend(staying.drain(..staying.len().saturating_sub(mix.old)));
+    let all = || others.iter().copied();
     let mut new: Vec<&Instance> = all().filter(|i| i.is_wanted() && is_new(i)).collect();
     let old = || all().filter(|i| i.goal == Goal::Running && !is_new(i));
     // Killing an instance that is not running costs no capacity.
@@ -79,16 +133,19 @@ fn restart(target: &VersionedRunSpec, observed: &Instances) -> NextActions {
     let mut serving: Vec<&Instance> = old().filter(|i| i.condition == Condition::Running).collect();
 
     let ready_new = new.iter().filter(|instance| instance.is_ready()).count();
-    let sick = serving.iter().filter(|instance| !instance.is_healthy()).count();
-    let healthy = serving.len() - sick + ready_new;
+    let sick = serving.iter().filter(|instance| !instance.is_available()).count();
+    let healthy =
+        serving.len() - sick + ready_new + staying.iter().filter(|i| i.is_available()).count();
     let (min, cap) = capacity(target, healthy);
+    // A blue/green upgrade runs all old and all new instances at once, even if that exceeds the strategy's limit.
+    let cap = cap.max(mix.old + mix.new);
     // Each new instance that is ready replaces an old one, but `min` healthy instances must remain.
     let spare = healthy.saturating_sub(min);
     let replaced = (serving.len() + ready_new).saturating_sub(wanted);
     let kill = spare.max(replaced).min(sick + spare);
     if kill > 0 {
         kill_order::sort(&mut serving, target);
-        serving.sort_by_key(|instance| instance.is_healthy());
+        serving.sort_by_key(|instance| instance.is_available());
     }
     decommission.extend(serving.drain(..kill.min(serving.len())).map(|i| i.id.clone()));
     let surplus = new.len().saturating_sub(wanted);
@@ -101,33 +158,52 @@ fn restart(target: &VersionedRunSpec, observed: &Instances) -> NextActions {
     // An instance that is being killed counts towards `cap` until it has ended.
     let holding =
         all().filter(|i| i.condition.is_active() && (i.goal == Goal::Decommissioned || !is_new(i)));
-    let used = holding.count() + new.len();
+    let used = holding.count() + new.len() + staying.len();
+    let schedule_old = (mix.old - staying.len()).min(cap.saturating_sub(used));
     let missing = wanted.saturating_sub(new.len());
-    let schedule = missing.min(cap.saturating_sub(used));
-    // Compat: the original waits forever if unhealthy instances use up the whole `cap`.
-    let sick = serving.iter().filter(|instance| !instance.is_healthy());
+    let schedule = missing.min(cap.saturating_sub(used + schedule_old));
+    // If unhealthy old instances use up the whole `cap`, kill one to make room. Compat: Marathon waits forever.
+    let sick = serving.iter().filter(|instance| !instance.is_available());
     let is_stuck = missing > 0 && schedule == 0 && decommission.is_empty() && !has_leaving;
     let making_room = sick.take(usize::from(is_stuck)).map(|instance| instance.id.clone());
     decommission.extend(making_room);
     let only_new = all().all(|i| i.goal == Goal::Running && is_new(i));
     let is_done = surplus == 0 && ready_new == wanted && only_new;
-    NextActions { decommission, schedule, is_done }
+    NextActions { decommission, schedule, schedule_old, is_done }
 }
 
-/// Returns `min` and `cap`, given the number of instances that are `healthy` now.
+/// Whether the upgrade strategy lets a replacement start before the old instance has ended.
+pub(crate) fn allows_extra_instance(definition: &VersionedRunSpec) -> bool {
+    let wanted = definition.spec.instances() as usize;
+    capacity(definition, wanted).1 > wanted
+}
+
+/// Tolerance for floating-point error: for example, 100 × 0.07 evaluates to slightly more than 7.
+const SLACK: f64 = 1e-9;
+
+/// Rounds a number of instances up.
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the cast saturates")]
+pub(crate) fn round_up(instances: f64) -> usize {
+    (instances - SLACK).ceil() as usize
+}
+
+fn capacity(target: &VersionedRunSpec, healthy: usize) -> (usize, usize) {
+    capacity_for(target, target.spec.instances() as usize, healthy)
+}
+
+/// Returns `min` and `cap` for `wanted` instances, given the number that are `healthy` now.
 ///
-/// If `min` equals `cap` and that number has been reached, one temporary extra instance is allowed.
+/// If `min` equals `cap` and that many instances are healthy, no instance could be stopped or started, so `cap` is
+/// temporarily raised by one.
 #[expect(
     clippy::cast_possible_truncation,
     clippy::cast_sign_loss,
     reason = "shares lie between 0 and 1, so the products lie between 0 and twice the instances"
 )]
-fn capacity(target: &VersionedRunSpec, healthy: usize) -> (usize, usize) {
-    /// Tolerance for rounding errors: 100 × 0.07 is slightly more than 7.
-    const SLACK: f64 = 1e-9;
-    let wanted = f64::from(target.spec.instances());
+fn capacity_for(target: &VersionedRunSpec, wanted: usize, healthy: usize) -> (usize, usize) {
+    let wanted = wanted as f64;
     let strategy = target.spec.upgrade_strategy();
-    let min = (wanted * strategy.minimum_health_capacity - SLACK).ceil().max(0.0) as usize;
+    let min = round_up(wanted * strategy.minimum_health_capacity);
     let cap = (wanted * (1.0 + strategy.maximum_over_capacity) + SLACK).floor() as usize;
     if min == cap && cap <= healthy { (min, cap + 1) } else { (min, cap) }
 }

@@ -1,14 +1,15 @@
 //! Run specs: validated app definitions, and their versions.
 //!
-//! [`RunSpec::parse`] is the only way to create one from client input. A [`RunSpec`] is always in the canonical
-//! form of Marathon 1.10 (networks instead of `docker.network`, port mappings at the container, defaults filled
-//! in) and contains only settings that are fully supported.
+//! [`RunSpec::parse`] is the only way to create a run spec from client input. A [`RunSpec`] is always in the canonical
+//! form of Marathon 1.10 (`networks` instead of `docker.network`, port mappings in `container`, defaults filled in) and
+//! contains only settings that are fully supported.
 
 mod check;
 mod constraint;
 mod container;
 mod default_network;
 mod fetch;
+mod group;
 mod health_check;
 mod limits;
 mod merge;
@@ -21,6 +22,7 @@ mod record;
 mod refusal;
 mod resource_limits;
 mod schema;
+mod secrets;
 mod service_ports;
 mod strategy;
 mod version;
@@ -38,6 +40,7 @@ pub use container::{
 };
 pub use default_network::name_networks;
 pub use fetch::Fetch;
+pub use group::parse_group;
 pub use health_check::{CheckPort, HealthCheck, IpProtocol, Probe, Prober, Scheme};
 pub use message::Message;
 pub use parse::invalid_id;
@@ -45,6 +48,9 @@ pub use read::read;
 pub use readiness_check::ReadinessCheck;
 pub use refusal::{Refusal, Violations};
 pub use resource_limits::{Limit, ResourceLimits};
+pub use schema::APP_SCHEMA;
+pub(crate) use schema::MAX_INSTANCES;
+pub use secrets::{SecretSource, SecretUse, Secrets};
 pub use service_ports::ServicePortsExhausted;
 pub use strategy::{Backoff, KillSelection, UnreachableStrategy, UpgradeStrategy};
 pub use version::{VersionInfo, VersionedRunSpec};
@@ -68,6 +74,7 @@ pub struct RunSpec {
     check: Option<Check>,
     readiness_check: Option<ReadinessCheck>,
     env: BTreeMap<String, String>,
+    secrets: Secrets,
     labels: BTreeMap<String, String>,
     backoff: Backoff,
     upgrade_strategy: UpgradeStrategy,
@@ -86,7 +93,7 @@ pub enum Command {
     Shell(String),
     /// `args`: passed to the image's entrypoint; without an image the first one is the program.
     Arguments(Vec<String>),
-    /// Neither: the image's own command.
+    /// Neither `cmd` nor `args` is set, so the image's default command runs.
     OfImage,
 }
 
@@ -121,12 +128,12 @@ impl RunSpec {
         self.disk
     }
 
-    /// How far an instance may exceed these amounts; `Some` always limits at least one resource.
+    /// Upper limits on an instance's CPU and memory use. If `Some`, at least one limit is set.
     pub fn resource_limits(&self) -> Option<ResourceLimits> {
         self.resource_limits
     }
 
-    /// Wanted number of instances.
+    /// The desired number of instances.
     pub fn instances(&self) -> u32 {
         self.instances
     }
@@ -136,7 +143,8 @@ impl RunSpec {
         &self.constraints
     }
 
-    /// Whether the app has a GROUP_BY constraint, so that each instance placed changes where the next one may go.
+    /// Whether the app has a GROUP_BY constraint, in which case placing an instance affects where the next may be
+    /// placed.
     pub fn spreads(&self) -> bool {
         self.constraints.iter().any(|one| matches!(one.operator, Operator::GroupBy(_)))
     }
@@ -146,7 +154,7 @@ impl RunSpec {
         self.container.as_ref()
     }
 
-    /// Image and engine options; `None` if the agent runs the command itself.
+    /// The Docker image and options; `None` if the agent runs the command without Docker.
     pub fn docker(&self) -> Option<&Docker> {
         self.container.as_ref()?.docker.as_ref()
     }
@@ -161,7 +169,7 @@ impl RunSpec {
         &self.health_checks
     }
 
-    /// The general check, whose results the agent reports without acting on them.
+    /// The app's `check`. Unlike with a health check, the agent reports the results without acting on them.
     pub fn check(&self) -> Option<&Check> {
         self.check.as_ref()
     }
@@ -171,9 +179,14 @@ impl RunSpec {
         self.readiness_check.as_ref()
     }
 
-    /// The app's own environment.
+    /// The environment variables set in the definition, excluding those that refer to secrets.
     pub fn env(&self) -> &BTreeMap<String, String> {
         &self.env
+    }
+
+    /// The app's secrets, and the variables and files that expose them to tasks.
+    pub fn secrets(&self) -> &Secrets {
+        &self.secrets
     }
 
     /// Files to fetch into the sandbox before an instance starts, in the order given.
@@ -191,7 +204,7 @@ impl RunSpec {
         self.backoff
     }
 
-    /// Capacities to keep during a restart.
+    /// The minimum healthy capacity and maximum extra capacity during a rolling restart.
     pub fn upgrade_strategy(&self) -> UpgradeStrategy {
         self.upgrade_strategy
     }

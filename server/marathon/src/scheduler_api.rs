@@ -10,7 +10,7 @@ use wire::mesos::v1::scheduler::call::{self, Type};
 use crate::command::StatusUpdate;
 use crate::effect::{Call, Launch};
 use crate::health::CheckResult;
-use crate::offer::Offer;
+use crate::offer::{InverseOffer, Offer, Unavailability};
 use crate::task_info::task_info;
 
 /// Converts a call to its wire format.
@@ -34,6 +34,13 @@ pub fn call_to_v1(call: &Call, framework: &FrameworkId) -> v1::scheduler::Call {
                 filters: Some(filters(*refuse)),
             });
             Type::Decline
+        }
+        Call::AcceptInverseOffer { offer, refuse } => {
+            message.accept_inverse_offers = Some(call::AcceptInverseOffers {
+                inverse_offer_ids: vec![offer_id(offer)],
+                filters: Some(filters(*refuse)),
+            });
+            Type::AcceptInverseOffers
         }
         Call::Revive => Type::Revive,
         Call::Suppress => Type::Suppress,
@@ -101,7 +108,26 @@ pub fn offer_from_v1(offer: &v1::Offer) -> Offer {
         resources,
         attributes: Arc::new(attributes_from_v1(&offer.attributes)),
         role: role.map_or_else(Role::any, Role::from),
+        unavailability: offer.unavailability.as_ref().map(unavailability_from_v1),
     }
+}
+
+/// Converts inverse offers; those that name no agent are left out.
+pub fn inverse_offers_from_v1(event: &v1::scheduler::event::InverseOffers) -> Vec<InverseOffer> {
+    let offers = event.inverse_offers.iter().filter_map(|offer| {
+        Some(InverseOffer {
+            id: OfferId::new(offer.id.value.as_str()),
+            agent: AgentId::parse(&offer.agent_id.as_ref()?.value).ok()?,
+            unavailability: unavailability_from_v1(&offer.unavailability),
+        })
+    });
+    offers.collect()
+}
+
+fn unavailability_from_v1(window: &v1::Unavailability) -> Unavailability {
+    let start = window.start.nanoseconds / 1_000_000;
+    let end = window.duration.as_ref().map(|duration| start + duration.nanoseconds / 1_000_000);
+    Unavailability { start: Timestamp::from_millis(start), end: end.map(Timestamp::from_millis) }
 }
 
 /// Converts a status update; `None` if its state is unknown.
@@ -125,7 +151,7 @@ pub fn status_from_v1(status: &v1::TaskStatus) -> Option<StatusUpdate> {
     })
 }
 
-/// `None` if the type of check is unknown.
+/// Converts a check status; `None` if the check type is unknown.
 fn check_result(status: &v1::CheckStatusInfo) -> Option<CheckResult> {
     use v1::check_info::Type;
     match status.r#type() {
@@ -177,6 +203,15 @@ mod tests {
         );
         assert_eq!(offer.attributes.get("rack").unwrap().to_string(), "a");
         assert_eq!((offer.role, &*offer.host), (Role::any(), "agent1"));
+    }
+
+    #[test]
+    fn an_inverse_offer_is_read_with_its_window() {
+        let event = serde_json::from_value(json!({"inverse_offers": [{
+            "id": {"value": "O"}, "framework_id": {"value": "F"}, "agent_id": {"value": "S"},
+            "unavailability": {"start": {"nanoseconds": 5_000_000}, "duration": {"nanoseconds": 2_000_000}}}]}));
+        let window = inverse_offers_from_v1(&event.unwrap())[0].unavailability;
+        assert_eq!((window.start.as_millis(), window.end.map(Timestamp::as_millis)), (5, Some(7)));
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Settings of orchestration; the defaults are those of the original's flags.
+//! Marathon's settings. The defaults match those of the original Marathon's flags.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -18,14 +18,21 @@ pub struct Settings {
     pub decline_offer_duration: Duration,
     /// Maximum number of match attempts (one app against one offer) per batch of offers.
     ///
-    /// Compat: the original stops after `--offer_matching_timeout`; counting keeps the core deterministic.
+    /// Compat: Marathon stops after `--offer_matching_timeout`. Limiting attempts instead of time keeps the core
+    /// deterministic.
     pub max_match_questions: usize,
-    /// How long to decline offers that were not matched against every app; the same as Mesos' default filter.
+    /// The filter duration for an offer that is declined because matching stopped before every app was tried against
+    /// it. Equals Mesos' default filter duration.
     pub short_decline_duration: Duration,
     /// Minimum time between two revives.
     ///
     /// Compat: the original waits `--min_revive_offers_interval`, 5 s, which would slow down every launch.
     pub min_revive_interval: Duration,
+    /// `--draining_seconds`: how long before its maintenance window an agent is vacated; `None` without
+    /// `--maintenance_mode`.
+    pub maintenance_lead: Option<Duration>,
+    /// `--trust_deployers`: whether users with the deployer role may define apps that can access the agent's host.
+    pub trusts_deployers: bool,
     /// `--max_running_deployments`.
     pub max_running_deployments: u32,
     /// How long a kill may stay unconfirmed before it is sent again.
@@ -45,23 +52,25 @@ pub struct Settings {
     pub reconciliation_initial_delay: Duration,
     /// `--reconciliation_interval`.
     pub reconciliation_interval: Duration,
-    /// How long a write may be deferred if nothing depends on it.
+    /// How long a write may be deferred if nothing depends on it being durable.
     pub write_behind: Duration,
     /// `--default_network_name`: the default for container networks that a definition leaves unnamed.
     pub default_network_name: Option<String>,
     /// `--env_vars_prefix`: prefix for the names of `HOST` and the port variables; empty by default.
     pub env_vars_prefix: Arc<str>,
-    /// Whether responses for apps also include the fields of Marathon 1.4: `ports`, `uris`,
-    /// `container.docker.portMappings` …
+    /// Whether app responses also include the Marathon 1.4 fields, such as `ports`, `uris` and
+    /// `container.docker.portMappings`.
     pub old_app_form: bool,
     /// `--max_concurrent_marathon_health_checks`: maximum number of probes in flight.
     pub max_concurrent_probes: usize,
-    /// How many of the newest versions of an app are kept, besides older ones in use.
+    /// How many recent versions of each app to keep. Older versions are also kept while they are in use.
     pub kept_versions: usize,
+    /// How many change records are kept. Scaling changes are counted separately, so they never evict other changes.
+    pub kept_changes: usize,
     /// Maximum number of a deployment's apps in one record.
     pub apps_per_record: usize,
-    /// Maximum number of instances that one command decommissions or flushes deferred writes for; the rest follow
-    /// immediately. This keeps the writes well below the log's size limit for one change.
+    /// Maximum number of instances that one command may decommission or flush to storage. The next command handles the
+    /// rest. This keeps each command's writes well below the log's size limit.
     pub max_instances_per_command: usize,
     /// Maximum number of tasks that one request may kill; all of these kills are stored before the reply.
     pub max_kills_per_request: usize,
@@ -76,6 +85,8 @@ impl Default for Settings {
             max_match_questions: 20_000,
             short_decline_duration: Duration::from_secs(5),
             min_revive_interval: Duration::from_millis(200),
+            maintenance_lead: Some(Duration::ZERO),
+            trusts_deployers: false,
             max_running_deployments: 100,
             kill_retry: Duration::from_secs(30),
             max_kills_in_flight: 100,
@@ -91,6 +102,7 @@ impl Default for Settings {
             old_app_form: false,
             max_concurrent_probes: 256,
             kept_versions: 10,
+            kept_changes: 50,
             apps_per_record: 256,
             max_instances_per_command: 10_000,
             max_kills_per_request: 50_000,

@@ -1,15 +1,21 @@
 //! An immutable snapshot of the core for readers; cheap to take, because its maps are shared.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use imbl::OrdMap;
+use imbl::{OrdMap, OrdSet};
 use model::{AppId, FrameworkId, InstanceId, Instant, TaskId, Timestamp};
 
-use crate::deployment::Deployment;
+use crate::change::Change;
+use crate::deployment::{Deployment, DeploymentPlan, Intent};
+use crate::document::{Document, DocumentKey};
+use crate::effect::Refusal;
 use crate::identity::{DeploymentId, instance_of};
-use crate::instance::{Counts, Instance};
+use crate::instance::{Counts, Goal, Instance};
 use crate::queue::QueueEntry;
 use crate::run_spec::VersionedRunSpec;
+use crate::strategy::Strategy;
+use crate::tree::Tree;
 use crate::wall_clock::WallClock;
 
 /// The instances of one app.
@@ -26,9 +32,15 @@ pub struct Snapshot {
     pub root_version: Timestamp,
     /// The apps of the group tree.
     pub apps: OrdMap<AppId, Arc<App>>,
+    /// The groups, and the definitions of `apps`.
+    pub tree: Tree,
+    /// The newest changes, by version.
+    pub changes: OrdMap<Timestamp, Arc<Change>>,
+    /// The strategy of each app that does not use the default strategy.
+    pub strategies: OrdMap<AppId, Strategy>,
     /// Stored definitions of each app by version.
     pub versions: OrdMap<AppId, OrdMap<Timestamp, Arc<VersionedRunSpec>>>,
-    /// All instances by app; also those of removed apps that have not ended yet.
+    /// All instances, by app. Includes instances of removed apps until those instances have ended.
     pub instances: OrdMap<AppId, Instances>,
     /// Running deployments.
     pub deployments: OrdMap<DeploymentId, Arc<Deployment>>,
@@ -36,6 +48,16 @@ pub struct Snapshot {
     pub locks: OrdMap<AppId, DeploymentId>,
     /// The launch queue.
     pub queue: OrdMap<AppId, Arc<QueueEntry>>,
+    /// Tasks that are about to be killed and must get no new requests.
+    pub draining: OrdSet<TaskId>,
+    /// Replacement instances that rebalancing has started and that are not ready yet.
+    pub arriving: OrdSet<InstanceId>,
+    /// For each app, the tasks most recently stopped to vacate an agent, newest first. Kept in memory only.
+    pub departures: OrdMap<AppId, Vec<Departure>>,
+    /// Changes whenever the load balancers' routes may have changed, including after a leader change.
+    pub traffic_revision: u64,
+    /// Stored documents, such as webhooks and certificates.
+    pub documents: OrdMap<DocumentKey, Document>,
     /// Converts monotonic time to wall-clock time.
     pub clock: WallClock,
 }
@@ -45,7 +67,7 @@ pub struct Snapshot {
 pub struct App {
     /// Its definition.
     pub definition: Arc<VersionedRunSpec>,
-    /// Counts over its instances.
+    /// How many of the app's instances are staged, running, healthy and unhealthy.
     pub counts: Counts,
     /// Its last failure, if there was one.
     pub last_failure: Option<Arc<TaskFailure>>,
@@ -70,6 +92,14 @@ pub struct TaskFailure {
     pub timestamp: Timestamp,
 }
 
+/// A task that was stopped because its agent is being drained or due for maintenance.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Departure {
+    pub task: TaskId,
+    pub host: Arc<str>,
+    pub at: Timestamp,
+}
+
 /// What a rollback does to the apps of a deployment.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Rollback {
@@ -90,8 +120,8 @@ impl Snapshot {
         self.instance_named_by(task).filter(|it| it.task.as_ref().is_some_and(|it| it.id == *task))
     }
 
-    /// The instance that a task id belongs to, even if the id is from an earlier run: the client may have read it
-    /// before the last relaunch.
+    /// The instance that a task id belongs to. Also accepts the ids of the instance's earlier tasks, because the client
+    /// may have read the id before the last relaunch.
     pub fn instance_named_by(&self, task: &TaskId) -> Option<&Arc<Instance>> {
         let (instance, _) = instance_of(task)?;
         let app = crate::identity::app_of(&instance)?;
@@ -100,7 +130,51 @@ impl Snapshot {
 
     /// The definition that `instance` was launched with, if it is still stored.
     pub fn definition_of(&self, instance: &Instance) -> Option<&Arc<VersionedRunSpec>> {
-        self.versions.get(&instance.app)?.get(&instance.version)
+        self.version_of(&instance.app, instance.version)
+    }
+
+    /// The strategy of `app`, which may be the default.
+    pub fn strategy_of(&self, app: &AppId) -> Strategy {
+        self.strategies.get(app).cloned().unwrap_or_default()
+    }
+
+    /// The deployment that locks `app`.
+    pub fn deployment_of(&self, app: &AppId) -> Option<&Arc<Deployment>> {
+        self.deployments.get(self.locks.get(app)?)
+    }
+
+    pub(crate) fn running(&self, id: &DeploymentId) -> Result<&Arc<Deployment>, Refusal> {
+        self.deployments.get(id).ok_or_else(|| Refusal::DeploymentUnknown(id.clone()))
+    }
+
+    /// The running deployments that lock an app of `plan`.
+    pub(crate) fn conflicts_of(&self, plan: &DeploymentPlan) -> Vec<DeploymentId> {
+        let locks = plan.intents.iter().filter_map(|intent| self.locks.get(&intent.app));
+        locks.collect::<BTreeSet<_>>().into_iter().cloned().collect()
+    }
+
+    /// The instances of `app` that have an active task and whose goal is to keep running.
+    pub(crate) fn live_instances(&self, app: &AppId) -> impl Iterator<Item = &Arc<Instance>> {
+        self.instances_of(app).filter(|it| it.goal == Goal::Running && it.condition.is_active())
+    }
+
+    /// The instances that an upgrade need not replace, because they already run the target configuration.
+    pub(crate) fn matching_instances(&self, intent: &Intent) -> Vec<Arc<Instance>> {
+        let Intent { app, original: Some(original), target: Some(target) } = intent else {
+            return Vec::new();
+        };
+        let mut versions: BTreeSet<Timestamp> =
+            self.live_instances(app).map(|it| it.version).collect();
+        versions.remove(&original.version);
+        // A restart replaces all instances, even those that already run the wanted configuration.
+        if versions.is_empty() || !target.spec.is_upgrade_from(&original.spec) {
+            return Vec::new();
+        }
+        versions.retain(|version| {
+            self.version_of(app, *version)
+                .is_some_and(|known| !target.spec.is_upgrade_from(&known.spec))
+        });
+        self.live_instances(app).filter(|it| versions.contains(&it.version)).cloned().collect()
     }
 
     /// What a rollback of `deployment` does to its apps: the definition that each gets

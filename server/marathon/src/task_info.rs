@@ -13,10 +13,11 @@ use crate::environment;
 use crate::instance::Task;
 use crate::matching::ports;
 use crate::run_spec::{
-    Command, ContainerNetwork, Limit, Networking, Parameter, Protocol, RunSpec, Volume,
+    Command, ContainerNetwork, Limit, Networking, Parameter, Protocol, RunSpec, SecretUse, Volume,
 };
 
-/// Describes the task to launch; `None` if the instance has no task.
+/// Builds the `TaskInfo` for a launch; `None` if the instance has no task. Secrets appear as references, which are
+/// replaced with their values when the call is sent.
 pub fn task_info(launch: &Launch) -> Option<v1::TaskInfo> {
     let task = launch.instance.task.as_ref()?;
     let spec = &launch.definition.spec;
@@ -57,12 +58,13 @@ fn command(launch: &Launch, task: &Task) -> v1::CommandInfo {
     let variables = environment::variables(launch, task).into_iter().map(|(name, value)| {
         v1::environment::Variable { name, value: Some(value), ..Default::default() }
     });
-    let environment = Some(v1::Environment { variables: variables.collect() });
     let spec = &launch.definition.spec;
+    let secrets = spec.secrets().variables.iter().map(secret_variable);
+    let environment = Some(v1::Environment { variables: variables.chain(secrets).collect() });
     let (shell, value, arguments) = match spec.command() {
         Command::Shell(shell) => (true, Some(shell.clone()), Vec::new()),
         Command::Arguments(arguments) => {
-            // An image has its own entrypoint; without one, the first argument is the program.
+            // With an image, all arguments go to its entrypoint. Without an image, the first argument is the program.
             let program = arguments.first().filter(|_| spec.docker().is_none());
             (false, program.cloned(), arguments.clone())
         }
@@ -95,9 +97,10 @@ fn container(
 ) -> v1::ContainerInfo {
     use v1::container_info::DockerInfo;
     use v1::container_info::docker_info::Network;
-    let volumes = container.volumes.iter().map(volume).collect();
+    let secrets = spec.secrets().files.iter().map(secret_volume);
+    let volumes = container.volumes.iter().map(volume).chain(secrets).collect();
     let Some(docker) = &container.docker else {
-        // A command that the agent's own containerizer runs, with the agent's network.
+        // No image: the agent's built-in containerizer runs the command on the host network.
         let kind = v1::container_info::Type::Mesos;
         return v1::ContainerInfo { r#type: kind.into(), volumes, ..v1::ContainerInfo::default() };
     };
@@ -129,7 +132,7 @@ fn container(
     }
 }
 
-/// The labels of the bridge network, for readers of the task description.
+/// Builds a `NetworkInfo` that exposes the bridge network's labels to tools that inspect the task.
 fn bridge_info(of_network: &BTreeMap<String, String>) -> Vec<v1::NetworkInfo> {
     let info = |labels| v1::NetworkInfo { labels: Some(labels), ..v1::NetworkInfo::default() };
     (!of_network.is_empty()).then(|| info(labels(of_network))).into_iter().collect()
@@ -149,6 +152,24 @@ fn volume(volume: &Volume) -> v1::Volume {
         mode: mode.into(),
         container_path: volume.container_path.clone(),
         host_path: Some(volume.host_path.clone()),
+        ..v1::Volume::default()
+    }
+}
+
+fn secret_variable(used: &SecretUse) -> v1::environment::Variable {
+    let secret = v1::Secret::of_reference(used.path.to_string());
+    v1::environment::Variable::of_secret(used.target.clone(), secret)
+}
+
+fn secret_volume(used: &SecretUse) -> v1::Volume {
+    v1::Volume {
+        mode: v1::volume::Mode::Ro.into(),
+        container_path: used.target.clone(),
+        source: Some(Box::new(v1::volume::Source {
+            r#type: Some(v1::volume::source::Type::Secret.into()),
+            secret: Some(v1::Secret::of_reference(used.path.to_string())),
+            ..v1::volume::Source::default()
+        })),
         ..v1::Volume::default()
     }
 }

@@ -1,11 +1,12 @@
 //! Timers of the core.
 //!
-//! A timer only says what to check when it fires; the state at that time decides what
-//! happens. A stale timer has no effect.
+//! A timer only names what to check when it fires. Any action depends on the state at that time, so a stale timer has
+//! no effect.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
-use model::{AppId, InstanceId, Instant};
+use model::{AppId, InstanceId, Instant, TaskId};
 
 use crate::health::CheckId;
 
@@ -30,8 +31,18 @@ pub(crate) enum Timer {
     Probe(InstanceId, CheckId),
     /// Deferred changes are due to be written.
     WriteBehind,
-    /// Some apps hit the per-command limit on decommissioning instances.
+    /// Resume decommissioning for apps that hit `max_instances_per_command`.
     Postponed,
+    /// A stage of an app's upgrade, or the move of one of its instances, may have reached its deadline.
+    App(AppId),
+    /// A kill has timed out waiting for the load balancers to drain the task.
+    Drain(TaskId),
+    /// A load balancer has been silent for too long.
+    Balancer(Arc<str>),
+    /// A period during which an agent must be vacated may have begun or ended.
+    Vacating,
+    /// The master has had enough time to repeat its inverse offers.
+    InverseOffers,
 }
 
 /// The armed timers, ordered by time; each is armed at most once.
@@ -42,7 +53,7 @@ pub(crate) struct Timers {
 }
 
 impl Timers {
-    /// Arms `timer`; if it is already armed, only the new time counts.
+    /// Arms `timer`, replacing its deadline if it is already armed.
     pub(crate) fn arm(&mut self, at: Instant, timer: Timer) {
         if let Some(before) = self.moments.insert(timer.clone(), at) {
             self.by_moment.remove(&(before, timer.clone()));

@@ -1,17 +1,32 @@
-//! The definitions of all apps, and the service ports they use. Cheap to clone, so that a
-//! change can be tried on a copy.
+//! All apps and groups, and the service ports in use. Cheap to clone, so that a change can be tried on a copy.
+//!
+//! Apps and groups are kept in flat maps ordered by id, so the contents of a group form one contiguous range.
 
+use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use imbl::{OrdMap, OrdSet};
-use model::AppId;
+use model::{AppId, PathId, Timestamp};
+use serde::{Deserialize, Serialize};
 
+use crate::access::Scope;
 use crate::run_spec::VersionedRunSpec;
 
-/// The apps of the group tree.
+/// The stored properties of a group. Its members are not stored, but derived from the app and group ids.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct Group {
+    /// Apps and groups that are deployed before any app of this group.
+    pub dependencies: BTreeSet<PathId>,
+    /// Time of the last change in or below the group.
+    pub version: Timestamp,
+}
+
+/// The group tree.
 #[derive(Debug, Clone)]
-pub(crate) struct Tree {
+pub struct Tree {
+    /// All groups, including the root and every ancestor of an app or group.
+    groups: OrdMap<PathId, Group>,
     definitions: OrdMap<AppId, Arc<VersionedRunSpec>>,
     /// How many apps use each service port; several may share one.
     uses: OrdMap<u16, u32>,
@@ -20,11 +35,24 @@ pub(crate) struct Tree {
     range: RangeInclusive<u16>,
 }
 
+impl Default for Tree {
+    fn default() -> Self {
+        Self::new(0..=0)
+    }
+}
+
 impl Tree {
     /// Creates an empty tree; service ports are allocated from `range`.
     pub(crate) fn new(range: RangeInclusive<u16>) -> Self {
         let free = range.clone().filter(|port| *port != 0).collect();
-        Self { definitions: OrdMap::new(), uses: OrdMap::new(), free, range }
+        let groups = OrdMap::unit(PathId::root(), Group::default());
+        Self { groups, definitions: OrdMap::new(), uses: OrdMap::new(), free, range }
+    }
+
+    /// Hides the apps and groups outside `scope`. Their service ports stay taken.
+    pub(crate) fn limited_to(&self, scope: &Scope) -> Self {
+        let groups = scope.select_with_parents(&self.groups);
+        Self { groups, definitions: scope.select(&self.definitions), ..self.clone() }
     }
 
     pub(crate) fn get(&self, app: &AppId) -> Option<&Arc<VersionedRunSpec>> {
@@ -58,15 +86,72 @@ impl Tree {
         }
     }
 
-    /// The apps from `app` on, ordered by id.
-    pub(crate) fn from(&self, app: &AppId) -> impl Iterator<Item = &AppId> {
-        self.definitions.range(app.clone()..).map(|(id, _)| id)
+    /// The app with this id, or all apps in and below the group with this id.
+    pub fn apps_within<'a>(
+        &'a self,
+        id: &PathId,
+    ) -> impl Iterator<Item = (&'a AppId, &'a Arc<VersionedRunSpec>)> + use<'a> {
+        within(&self.definitions, id)
+    }
+
+    /// The group with this id.
+    pub fn group(&self, id: &PathId) -> Option<&Group> {
+        self.groups.get(id)
+    }
+
+    /// The group with this id and all groups below it, parents before their children.
+    pub fn groups_within<'a>(
+        &'a self,
+        id: &PathId,
+    ) -> impl Iterator<Item = (&'a PathId, &'a Group)> + use<'a> {
+        within(&self.groups, id)
+    }
+
+    /// Adds or replaces a group, or removes it if `group` is `None`.
+    pub(crate) fn set_group(&mut self, id: &PathId, group: Option<Group>) {
+        match group {
+            Some(group) => self.groups.insert(id.clone(), group),
+            None => self.groups.remove(id),
+        };
+    }
+
+    /// Updates a group's version after a change in or below it. Creates the group if it is missing.
+    pub(crate) fn touch_group(&mut self, id: &PathId, version: Timestamp) {
+        let group = self.groups.entry(id.clone()).or_default();
+        group.version = group.version.max(version);
+    }
+
+    /// The range from which service ports are allocated.
+    pub(crate) fn port_range(&self) -> RangeInclusive<u16> {
+        self.range.clone()
+    }
+
+    /// How many apps use this service port.
+    pub(crate) fn users_of(&self, port: u16) -> u32 {
+        self.uses.get(&port).copied().unwrap_or(0)
     }
 
     /// The service ports that can be allocated.
     pub(crate) fn free_ports(&self) -> &OrdSet<u16> {
         &self.free
     }
+}
+
+/// The entries at and below `id`, without visiting any others.
+pub fn within<'a, V>(
+    map: &'a OrdMap<PathId, V>,
+    id: &PathId,
+) -> impl Iterator<Item = (&'a PathId, &'a V)> + use<'a, V> {
+    // Start at the first possible child, because ids such as `/a-b` sort between `/a` and `/a/b`.
+    let below = PathId::resolve("0", id).into_iter().flat_map(move |first| map.range(first..));
+    let itself = map.get_key_value(id);
+    let id = id.clone();
+    itself.into_iter().chain(below.take_while(move |(key, _)| key.is_within(&id)))
+}
+
+/// The groups that contain `id`, from its parent up to the root.
+pub fn ancestors(id: &PathId) -> impl Iterator<Item = PathId> + use<> {
+    std::iter::successors(id.parent(), PathId::parent)
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Failure counting, as in the original.
+//! Tests that health check failures are counted as in the original Marathon.
 
 use proptest::prelude::*;
 use serde_json::json;
@@ -47,7 +47,7 @@ fn a_task_is_killed_at_one_failure_more_than_is_forgiven() {
         // Without a grace period every failure counts; if three are tolerated, the fourth one kills.
         (0, 3, vec![(1, bad), (2, bad), (3, bad), (4, bad), (5, bad)], "fffkk"),
         (0, 1, vec![(1, bad), (2, bad)], "fk"),
-        // 0 never kills.
+        // With a failure limit of 0, the task is never killed.
         (0, 0, vec![(1, bad), (2, bad), (3, bad), (4, bad), (5, bad)], "fffff"),
         // A success resets the count.
         (0, 1, vec![(1, bad), (2, good), (3, bad), (4, good), (5, bad), (6, bad)], "fgfgfk"),
@@ -112,7 +112,7 @@ fn http_answers_from_200_to_399_are_good() {
 #[test]
 fn all_checks_together_are_healthy_only_when_each_is() {
     let result = |is_alive| Some(Health { is_alive, ..Health::default() });
-    let health = |results| Checks { results, ..Checks::default() }.health();
+    let health = |results| Checks { results, ..Checks::default() }.health(None);
     assert_eq!(health(vec![result(true), result(true)]), Some(true));
     assert_eq!(health(vec![result(true), result(false)]), Some(false));
     assert_eq!(health(vec![result(false), None]), None);

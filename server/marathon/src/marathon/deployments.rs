@@ -1,66 +1,61 @@
-//! Starts, advances, finishes and cancels deployments.
+//! Starts, advances, pauses, finishes and cancels deployments.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use model::{AppId, RequestId, Timestamp};
+use imbl::OrdMap;
+use model::AppId;
 use wire::marathon::Event;
 
 use super::Marathon;
 use super::instances::Write;
-use crate::command::{AppChange, ChangeApps};
-use crate::deployment::{ActionKind, CANCELLED, Deployment, DeploymentPlan, Intent};
+use crate::change::Outcome;
+use crate::command::{Caller, Control};
+use crate::deployment::{ActionKind, CANCELLED, Deployment, DeploymentPlan};
+use crate::edit::Edit;
 use crate::effect::{Refusal, Reply};
 use crate::events;
 use crate::identity::DeploymentId;
-use crate::instance::{Goal, Instance};
+use crate::instance::Instance;
+use crate::records::extensions::{self, Path};
+use crate::strategy::{Phase, StagedUpgrade};
 
 impl Marathon {
     /// Starts the deployment of a stored change. A plan without steps finishes immediately and leaves no record.
-    pub(super) fn start_deployment(&mut self, plan: DeploymentPlan) {
+    pub(super) fn start_deployment(
+        &mut self,
+        plan: DeploymentPlan,
+        staged: OrdMap<AppId, StagedUpgrade>,
+    ) {
         if plan.steps.is_empty() {
             self.publish(events::deployment_success(&plan, self.wall()));
             return;
         }
-        let deployment = Deployment { plan: Arc::new(plan), current_step: 0 };
+        let deployment = Deployment { staged, ..Deployment::new(plan, 0) };
         for intent in &deployment.plan.intents {
+            self.cancel_move(&intent.app);
             self.state.locks.insert(intent.app.clone(), deployment.plan.id.clone());
         }
         self.keep_matching_instances(&deployment.plan);
         self.begin_step(deployment);
     }
 
-    /// Keeps instances that already run the wanted configuration, as if they had been launched with the new version.
+    /// Keeps instances that already run the target configuration, as if they had been launched with the new version.
     ///
-    /// So reverting an upgrade replaces only the instances that were already upgraded. That works even without room
-    /// for a second instance (a fixed host port, a full cluster).
+    /// As a result, reverting an upgrade replaces only the instances that were already upgraded. The other instances
+    /// need no replacement, which matters when no additional instance can be launched, for example because of a fixed
+    /// host port or a full cluster.
     pub(super) fn keep_matching_instances(&mut self, plan: &DeploymentPlan) {
-        for Intent { app, original, target } in &plan.intents {
-            let (Some(original), Some(target)) = (original, target) else { continue };
-            let running = |instance: &&Arc<Instance>| {
-                instance.goal == Goal::Running && instance.condition.is_active()
-            };
-            let instances = || self.state.instances_of(app).filter(running);
-            let mut versions: BTreeSet<Timestamp> =
-                instances().map(|instance| instance.version).collect();
-            versions.remove(&original.version);
-            // A restart replaces all instances, even those that already run the wanted configuration.
-            if versions.is_empty() || !target.spec.is_upgrade_from(&original.spec) {
-                continue;
-            }
-            versions.retain(|version| {
-                let known = self.state.versions.get(app).and_then(|known| known.get(version));
-                known.is_some_and(|known| !target.spec.is_upgrade_from(&known.spec))
-            });
-            let matching = instances().filter(|instance| versions.contains(&instance.version));
-            for instance in matching.cloned().collect::<Vec<_>>() {
+        for intent in &plan.intents {
+            let Some(target) = &intent.target else { continue };
+            for instance in self.state.matching_instances(intent) {
                 let kept = Instance { version: target.version, ..(*instance).clone() };
                 self.put(kept, Write::Behind);
             }
         }
     }
 
-    /// Starts the next step. Its number is stored before any of its actions is carried out.
+    /// Starts the deployment's next step. The step number is stored before any of the step's actions run.
     fn begin_step(&mut self, mut deployment: Deployment) {
         deployment.current_step += 1;
         self.persist_deployment(&deployment);
@@ -71,17 +66,17 @@ impl Marathon {
                 self.backoffs.reset(&action.app);
                 self.refresh_launchable(&action.app);
             }
-            self.touched.insert(action.app.clone());
+            self.pending.touch(&action.app);
         }
         let id = deployment.plan.id.clone();
         self.publish(Event::DeploymentInfo(info));
-        self.tell_health_checks(&deployment);
+        self.publish_check_events(&deployment);
         self.await_step(&deployment);
         self.state.deployments.insert(id, Arc::new(deployment));
     }
 
     /// Publishes an event for each health check that the step adds or removes.
-    fn tell_health_checks(&mut self, deployment: &Deployment) {
+    fn publish_check_events(&mut self, deployment: &Deployment) {
         let plan = &deployment.plan;
         let wall = self.wall();
         for action in deployment.step().into_iter().flat_map(|step| &step.actions) {
@@ -111,21 +106,13 @@ impl Marathon {
         let awaited = actions.filter(|action| action.kind != ActionKind::Start);
         let awaited: BTreeSet<_> = awaited.map(|action| action.app.clone()).collect();
         awaited.iter().for_each(|app| self.watch_readiness(app));
-        if awaited.is_empty() {
-            self.stepping.insert(id.clone());
-        }
-        self.unfinished.insert(id, awaited);
+        self.rollouts.await_apps(&id, awaited);
     }
 
     /// Marks the action of `app` in the current step, if there is one, as done.
     pub(super) fn finish_action(&mut self, app: &AppId) {
         let Some(id) = self.state.locks.get(app) else { return };
-        if let Some(unfinished) = self.unfinished.get_mut(id)
-            && unfinished.remove(app)
-            && unfinished.is_empty()
-        {
-            self.stepping.insert(id.clone());
-        }
+        self.rollouts.finish(id, app);
     }
 
     /// Completes the current step, whose actions have all reached their targets, and starts the next one.
@@ -140,55 +127,104 @@ impl Marathon {
         if deployment.current_step < deployment.plan.steps.len() {
             return self.begin_step((*deployment).clone());
         }
-        self.forget_deployment(&deployment);
+        self.forget_deployment(&deployment, Outcome::Succeeded);
         self.publish(events::deployment_success(&deployment.plan, self.wall()));
     }
 
     /// Cancels a deployment at its current step; instances stay as they are.
-    pub(super) fn drop_deployment(&mut self, id: &DeploymentId) {
+    pub(super) fn drop_deployment(&mut self, id: &DeploymentId, outcome: Outcome) {
         let Some(deployment) = self.state.deployments.get(id).cloned() else { return };
-        self.forget_deployment(&deployment);
-        self.publish(events::deployment_failed(&deployment.plan, CANCELLED, self.wall()));
+        if let Some(step) = deployment.step() {
+            let info = events::step_info(&deployment.plan, step, self.wall());
+            self.publish(Event::DeploymentStepFailure(info));
+        }
+        let reason = if let Outcome::Failed(reason) = &outcome { reason } else { CANCELLED };
+        self.publish(events::deployment_failed(&deployment.plan, reason, self.wall()));
+        self.forget_deployment(&deployment, outcome);
     }
 
-    fn forget_deployment(&mut self, deployment: &Deployment) {
+    fn forget_deployment(&mut self, deployment: &Deployment, outcome: Outcome) {
         let id = &deployment.plan.id;
         self.state.deployments.remove(id);
-        self.unfinished.remove(id);
+        self.rollouts.forget(id);
         for intent in &deployment.plan.intents {
             self.state.locks.remove(&intent.app);
-            self.touched.insert(intent.app.clone());
+            self.pending.touch(&intent.app);
         }
+        self.end_change(deployment.plan.version, outcome);
         self.delete_deployment(id);
+        for app in deployment.staged.keys() {
+            self.persist(Path::Stage(id.clone(), app.clone()).delete());
+        }
+        if deployment.is_paused {
+            self.persist(Path::Pause(id.clone()).delete());
+        }
+        self.reroute();
     }
 
     /// Handles a client's request to cancel: with `force` the deployment just stops, otherwise
     /// a new deployment rolls it back.
-    pub(super) fn cancel_deployment(&mut self, request: RequestId, id: DeploymentId, force: bool) {
-        let Some(deployment) = self.state.deployments.get(&id).cloned() else {
-            return self.refuse(request, Refusal::DeploymentUnknown(id));
-        };
+    pub(super) fn cancel_deployment(
+        &mut self,
+        id: &DeploymentId,
+        force: bool,
+        caller: Option<&Caller>,
+    ) -> Result<Reply, Refusal> {
+        let deployment = self.state.running(id)?;
         if force {
-            self.drop_deployment(&id);
-            return self.reply(request, Reply::Done);
+            self.drop_deployment(id, Outcome::Stopped);
+            return Ok(Reply::Done);
         }
-        let changes = self.state.reversal_of(&deployment).map(|(app, original)| match original {
-            Some(original) => {
-                let spec = Box::new(original.spec.clone());
-                AppChange::Put { spec, based_on: None }
-            }
-            None => AppChange::Delete(app.clone()),
+        let edit = Edit::reverting(&self.state, deployment, Outcome::RolledBack);
+        self.start_change(&edit, true, caller).map(Reply::Deploying)
+    }
+
+    pub(super) fn control_deployment(
+        &mut self,
+        id: &DeploymentId,
+        control: Control,
+    ) -> Result<(), Refusal> {
+        let deployment = Arc::clone(self.state.running(id)?);
+        match control {
+            Control::Pause => self.set_paused(&deployment, true),
+            Control::Resume => self.set_paused(&deployment, false),
+            Control::Promote => self.promote(&deployment)?,
+        }
+        Ok(())
+    }
+
+    pub(super) fn set_paused(&mut self, deployment: &Deployment, is_paused: bool) {
+        if deployment.is_paused == is_paused {
+            return;
+        }
+        let id = &deployment.plan.id;
+        tracing::info!("deployment {id} has been {}", if is_paused { "paused" } else { "resumed" });
+        self.update_deployment(id, |deployment| deployment.is_paused = is_paused);
+        self.persist(if is_paused {
+            extensions::put_pause(id)
+        } else {
+            Path::Pause(id.clone()).delete()
         });
-        let changes = changes.collect();
-        let change = ChangeApps { request, changes, force: true, caller: None };
-        // Dropped explicitly, because the roll-back of a restart changes no definition and
-        // so does not replace the restart.
-        match self.start_change(change) {
-            Ok(deploying) => {
-                self.drop_deployment(&id);
-                self.reply(request, Reply::Deploying(deploying));
-            }
-            Err(refusal) => self.refuse(request, refusal),
+        for action in deployment.step().into_iter().flat_map(|step| &step.actions) {
+            // Time spent paused does not count towards a stage's wait or time-out.
+            self.set_phase(id, &action.app, Phase::Pending);
+            self.pending.touch(&action.app);
         }
+        // An app whose action was already done may get new instances of the old version during the pause, so wait for
+        // every app again.
+        self.await_step(deployment);
+    }
+
+    /// Modifies a running deployment. Returns false if no deployment has this id.
+    pub(super) fn update_deployment(
+        &mut self,
+        id: &DeploymentId,
+        change: impl FnOnce(&mut Deployment),
+    ) -> bool {
+        self.state
+            .deployments
+            .get_mut(id)
+            .map(|deployment| change(Arc::make_mut(deployment)))
+            .is_some()
     }
 }

@@ -1,6 +1,6 @@
-//! Instances. Every change to one goes through here, which keeps counts, indices, events and records consistent.
+//! All changes to instances go through this module, which keeps counts, indices, events and records consistent.
 
-use std::cmp::Ordering;
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use model::{AppId, InstanceId, Timestamp};
@@ -22,9 +22,9 @@ use crate::timers::Timer;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) struct Tally {
     counts: Counts,
-    /// Instances that count towards the app's `instances`.
+    /// Instances that count towards the app's target instance count.
     wanted: u32,
-    /// Running instances that are ready, or have been in this run.
+    /// Running instances that have been ready at least once since they were launched.
     settled: u32,
     leaving: u32,
     /// Instances that wait to be launched or have not reported a status yet.
@@ -64,6 +64,7 @@ struct Relevance {
     is_wanted: bool,
     is_ready: bool,
     is_healthy: bool,
+    is_available: bool,
     is_running: bool,
     is_active: bool,
     waits: bool,
@@ -77,6 +78,7 @@ impl Relevance {
             is_wanted: instance.is_wanted(),
             is_ready: instance.is_ready(),
             is_healthy: instance.is_healthy(),
+            is_available: instance.is_available(),
             is_running: instance.condition == Condition::Running,
             is_active: instance.condition.is_active(),
             waits: instance.waits_for_launch(),
@@ -84,10 +86,19 @@ impl Relevance {
     }
 }
 
-/// When a changed instance is written.
+/// The instance state that matters to load balancers; `None` if the instance cannot be serving requests.
+fn routing(instance: &Instance) -> Option<(Relevance, Condition, &[IpAddr])> {
+    let task = instance.task.as_ref().filter(|task| task.started_at.is_some())?;
+    instance
+        .condition
+        .is_active()
+        .then(|| (Relevance::of(instance), instance.condition, task.addresses.as_slice()))
+}
+
+/// When to write a changed instance to storage.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Write {
-    /// With this command's other effects.
+    /// Immediately, as one of the current command's effects.
     Now,
     /// Soon, in a batch with others.
     Behind,
@@ -113,20 +124,20 @@ impl Marathon {
         self.index(&instance.app, old.as_deref(), Some(&instance));
         match write {
             Write::Now => {
-                self.unwritten.remove(&instance.id);
+                self.pending.cancel_write(&instance.id);
                 self.write(&instance);
             }
             Write::Behind => {
-                if self.unwritten.is_empty() {
+                if !self.pending.has_writes() {
                     self.timers.arm(self.now + self.settings.write_behind, Timer::WriteBehind);
                 }
-                self.unwritten.insert(instance.id.clone());
+                self.pending.defer_write(&instance.id);
             }
             Write::Never => {}
         }
-        let is_news =
+        let is_change =
             old.is_none_or(|old| old.condition != instance.condition || old.goal != instance.goal);
-        if is_news {
+        if is_change {
             self.publish(events::instance_changed(&instance, self.wall()));
         }
     }
@@ -149,7 +160,7 @@ impl Marathon {
             }
         }
         self.index(&instance.app, Some(&instance), None);
-        self.unwritten.remove(id);
+        self.pending.cancel_write(id);
         self.timers.disarm(&Timer::Launch(id.clone()));
         self.timers.disarm(&Timer::Unreachable(id.clone()));
         self.forget_probes(&instance);
@@ -180,18 +191,21 @@ impl Marathon {
         let waited = old.filter(|old| old.waits_for_launch()).map(|old| &old.id);
         let waits = new.filter(|new| new.waits_for_launch()).map(|new| &new.id);
         if waited != waits {
-            let of_app = self.waiting.entry(app.clone()).or_default();
-            waited.map(|id| of_app.remove(id));
-            waits.map(|id| of_app.insert(id.clone()));
-            if of_app.is_empty() {
-                self.waiting.remove(app);
+            if let Some(id) = waited {
+                self.launches.remove(app, id);
+            }
+            if let Some(id) = waits {
+                self.launches.add(app, id);
             }
             self.subscription.wants_offers |= waits.is_some();
             self.refresh_launchable(app);
         }
-        self.requeued.insert(app.clone());
+        self.launches.mark_stale(app);
         if old.map(Relevance::of) != new.map(Relevance::of) {
-            self.touched.insert(app.clone());
+            self.pending.touch(app);
+        }
+        if old.and_then(routing) != new.and_then(routing) {
+            self.reroute();
         }
     }
 
@@ -205,48 +219,19 @@ impl Marathon {
         self.tallies.get(app).map(|tally| tally.counts).unwrap_or_default()
     }
 
-    /// Brings the instances of `app` one step closer to what its current action or its definition requires.
-    pub(super) fn reconcile(&mut self, app: &AppId) {
-        let Some((kind, target)) = self.wanted_of(app) else { return };
-        let next = self.next_actions(app, kind, target.as_deref());
-        if next.is_done {
-            self.finish_action(app);
+    /// Decommissions `instances`, up to the limit for one command. The reconciler selects the remaining ones again in a
+    /// later run.
+    pub(super) fn decommission_some(&mut self, app: &AppId, instances: &[InstanceId]) {
+        let count = self.pending.allow_decommissions(app, instances.len());
+        if count > 0 {
+            self.write_successors(app);
         }
-        self.decommission_some(app, &next.decommission);
-        if let Some(definition) = &target {
-            for _ in 0..next.schedule {
-                self.schedule(app, definition);
-            }
-        }
-        if target.is_none() && next.is_done && !self.state.locks.contains_key(app) {
-            self.forget_versions(app);
-        }
-    }
-
-    /// Decommissions `instances` up to the per-command limit; the reconciler will select the rest again.
-    fn decommission_some(&mut self, app: &AppId, instances: &[InstanceId]) {
-        let count = instances.len().min(self.decommissions_left);
-        self.decommissions_left -= count;
         for id in &instances[..count] {
+            self.note_departure(id);
             self.decommission(id);
         }
         if count < instances.len() {
-            self.postponed.insert(app.clone());
             self.timers.arm(self.now, Timer::Postponed);
-        }
-    }
-
-    /// The action and definition to reconcile `app` against; `None` until the deployment reaches the app.
-    fn wanted_of(&self, app: &AppId) -> Option<(ActionKind, Option<Arc<VersionedRunSpec>>)> {
-        let definition = self.state.apps.get(app).map(|app| Arc::clone(&app.definition));
-        let deployment = self.state.locks.get(app).and_then(|id| self.state.deployments.get(id));
-        let Some(deployment) = deployment else { return Some((ActionKind::Scale, definition)) };
-        let (step, kind) = deployment.plan.action_of(app)?;
-        match step.cmp(&deployment.current_step) {
-            Ordering::Greater => None,
-            Ordering::Equal => Some((kind, definition)),
-            // Once its action is done, the app is reconciled against its definition like any other app.
-            Ordering::Less => Some((ActionKind::Scale, definition)),
         }
     }
 
@@ -257,6 +242,9 @@ impl Marathon {
         kind: ActionKind,
         target: Option<&VersionedRunSpec>,
     ) -> NextActions {
+        if let Some(next) = target.and_then(|target| self.evacuate(kind, target)) {
+            return next;
+        }
         let tally = self.tallies.get(app).copied().unwrap_or_default();
         if let (ActionKind::Scale, Some(target)) = (kind, target) {
             let wanted = target.spec.instances();
@@ -268,13 +256,19 @@ impl Marathon {
         if target.is_none() && tally.leaving == tally.all {
             return NextActions { is_done: tally.all == 0, ..NextActions::default() };
         }
-        rollout::next_actions(kind, target, &self.instances_of(app))
+        rollout::next_actions(kind, target, &self.observe(app))
     }
 
-    fn schedule(&mut self, app: &AppId, definition: &VersionedRunSpec) {
-        let wall = self.wall();
+    /// Queues a new instance for launch.
+    pub(super) fn schedule(&mut self, definition: &VersionedRunSpec) -> InstanceId {
+        let (app, wall) = (definition.spec.id(), self.wall());
+        let id = identity::mint_instance(app, wall, &mut self.entropy);
+        let mut checks = Checks::of(&definition.spec);
+        if self.vacating.concerns(app) {
+            checks.gate();
+        }
         let instance = Instance {
-            id: identity::mint_instance(app, wall, &mut self.entropy),
+            id: id.clone(),
             app: app.clone(),
             version: definition.version,
             goal: Goal::Running,
@@ -283,9 +277,10 @@ impl Marathon {
             incarnation: 0,
             task: None,
             healthy: None,
-            checks: Checks::of(&definition.spec),
+            checks,
         };
         self.put(instance, Write::Never);
+        id
     }
 
     /// Kills an instance and removes it once it has ended, or immediately if it has no reachable task.
@@ -309,15 +304,33 @@ impl Marathon {
         }
     }
 
+    /// Stores the health of the replacement instances. Otherwise, after a failover, the new leader might see the old
+    /// instances being stopped without knowing that their replacements are healthy.
+    fn write_successors(&mut self, app: &AppId) {
+        if !self.drains.has_balancers() {
+            return;
+        }
+        let unwritten = self
+            .state
+            .instances_of(app)
+            .filter(|it| it.is_healthy() && self.pending.is_unwritten(&it.id));
+        let unwritten: Vec<_> =
+            unwritten.take(self.settings.max_instances_per_command).cloned().collect();
+        for instance in unwritten {
+            self.pending.cancel_write(&instance.id);
+            self.write(&instance);
+        }
+    }
+
     /// Writes instances whose changes were deferred.
     pub(super) fn write_behind(&mut self) {
         for _ in 0..self.settings.max_instances_per_command {
-            let Some(id) = self.unwritten.pop_first() else { return };
+            let Some(id) = self.pending.next_write() else { return };
             if let Some(instance) = self.instance(&id).cloned() {
                 self.write(&instance);
             }
         }
-        if !self.unwritten.is_empty() {
+        if self.pending.has_writes() {
             self.timers.arm(self.now + self.settings.write_behind, Timer::WriteBehind);
         }
     }
@@ -331,28 +344,21 @@ impl Marathon {
         self.persist(write);
     }
 
-    /// Updates whether the app has something to launch now.
+    /// Recomputes whether the app has an instance that can be launched now.
     pub(super) fn refresh_launchable(&mut self, app: &AppId) {
         let until = self.state.apps.get(app).and_then(|app| self.backoffs.until(&app.definition));
         let delayed = until.is_some_and(|until| until > self.now);
-        if self.waiting.contains_key(app) && !delayed {
-            if self.launchable.insert(app.clone()) {
-                self.subscription.wants_offers = true;
-            }
-        } else {
-            self.launchable.remove(app);
-        }
-        self.requeued.insert(app.clone());
+        self.subscription.wants_offers |= self.launches.set_delayed(app, delayed);
     }
 
-    /// Updates the queue entries that may have changed.
+    /// Updates the launch queue entries that may have changed.
     pub(super) fn update_queue(&mut self) {
-        for app in std::mem::take(&mut self.requeued) {
+        for app in self.launches.take_stale() {
             let count = self.tallies.get(&app).map_or(0, |tally| tally.queued);
             let Some(definition) = self.state.apps.get(&app).map(|app| Arc::clone(&app.definition))
             else {
                 self.state.queue.remove(&app);
-                self.statistics.remove(&app);
+                self.launches.forget_statistics(&app);
                 continue;
             };
             if count == 0 {
@@ -365,7 +371,7 @@ impl Marathon {
                 count,
                 since: since.unwrap_or_else(|| self.wall()),
                 delayed_until: self.backoffs.until(&definition),
-                offers: self.statistics.get(&app).cloned().unwrap_or_default(),
+                offers: self.launches.statistics(&app),
             };
             self.state.queue.insert(app, Arc::new(entry));
         }

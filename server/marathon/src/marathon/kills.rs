@@ -1,4 +1,4 @@
-//! Kills of tasks: sent once the instance's goal is stored, and repeated until the task has ended.
+//! Kills tasks. A kill is sent once the instance's goal is stored, and is repeated until the task has ended.
 
 mod orders;
 
@@ -9,7 +9,8 @@ use model::{AgentId, AppId, TaskId};
 
 use super::Marathon;
 use super::instances::Write;
-use crate::command::{AfterKill, AppChange, ChangeApps, KillTasks, TaskSelection};
+use crate::command::{AfterKill, AppChange, KillTasks, TaskSelection};
+use crate::edit::Edit;
 use crate::effect::{Call, Refusal, Reply};
 use crate::instance::{Condition, Goal, Instance, Task};
 use crate::timers::Timer;
@@ -17,9 +18,11 @@ use crate::timers::Timer;
 pub(super) use orders::Orders;
 
 impl Marathon {
-    /// Kills `task`.
+    /// Kills `task` once the load balancers have drained it.
     pub(super) fn kill(&mut self, task: &Task) {
-        self.kill_task(task.id.clone(), Some(task.agent.clone()));
+        if !self.drain(task) {
+            self.kill_task(task.id.clone(), Some(task.agent.clone()));
+        }
     }
 
     /// Kills a task, even if no instance owns it.
@@ -28,8 +31,9 @@ impl Marathon {
         self.send_kills();
     }
 
-    /// Drops the kill of a task that has ended or does not concern us any more.
+    /// Stops tracking the kill of a task that has ended or is no longer managed.
     pub(super) fn forget_kill(&mut self, task: &TaskId) {
+        self.forget_drain(task);
         if self.kills.remove(task) {
             self.send_kills();
         }
@@ -59,7 +63,9 @@ impl Marathon {
     ///
     /// Such a kill cannot be derived from other records, so it is stored in the instance's record.
     pub(super) fn is_being_killed(&self, instance: &Instance) -> bool {
-        let is_ordered = instance.task.as_ref().is_some_and(|task| self.kills.contains(&task.id));
+        let is_ordered = instance.task.as_ref().is_some_and(|task| {
+            self.kills.contains(&task.id) || self.state.draining.contains(&task.id)
+        });
         is_ordered && instance.goal == Goal::Running && instance.condition.is_active()
     }
 
@@ -109,7 +115,7 @@ impl Marathon {
             }
             TaskSelection::Named(tasks) => {
                 let found = tasks.iter().filter_map(|task| self.state.instance_named_by(task));
-                // The request may name several runs of one instance.
+                // Deduplicate by instance, because several of the requested task ids may belong to the same instance.
                 let by_id = found.filter(with_task).map(|instance| (&instance.id, instance));
                 by_id.collect::<BTreeMap<_, _>>().into_values().cloned().collect()
             }
@@ -128,7 +134,8 @@ impl Marathon {
             }
             (Some(task), condition) if condition.is_active() => {
                 self.kill(task);
-                // Store the kill: once confirmed to the client, it must survive a leader change.
+                // Store the pending kill, because it must survive a leader change once it has been confirmed to the
+                // client.
                 self.put(instance.clone(), Write::Now);
             }
             (_, _) => {} // It has already ended and is waiting to be relaunched.
@@ -148,16 +155,11 @@ impl Marathon {
             let instances = wanted.saturating_sub(*fewer);
             Some(AppChange::Scale { app: app.clone(), instances })
         });
-        let change = ChangeApps {
-            request: kill.request,
-            changes: changes.collect(),
-            force: kill.force,
-            caller: None,
-        };
-        match self.start_change(change) {
+        let edit = Edit::of_apps(changes.collect());
+        match self.start_change(&edit, kill.force, kill.caller.as_ref()) {
             Err(refusal) => self.refuse(kill.request, refusal),
             Ok(deploying) => {
-                // Decommission the selected instances before the reconciler chooses others.
+                // Decommission the selected instances now, or the reconciler might pick different ones to scale down.
                 for instance in &selected {
                     self.decommission(&instance.id);
                 }

@@ -1,10 +1,9 @@
-//! Matches offers with the apps that have something to launch.
+//! Matches offers with the apps that have instances waiting to launch.
 //!
-//! Offers are answered immediately. Matching is round-robin, one instance per offer per round, which spreads instances
-//! across agents. Provisioned instances are written before their ACCEPT is sent.
+//! Offers are accepted or declined immediately. Matching is round-robin, one instance per offer per round, which
+//! spreads instances across agents. Provisioned instances are stored before their ACCEPT call is sent.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Bound;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,7 +14,7 @@ use super::instances::Write;
 use crate::effect::{Call, Launch};
 use crate::health::Checks;
 use crate::identity;
-use crate::instance::{Condition, Task};
+use crate::instance::{Condition, Instance, Task};
 use crate::matching::{self, Placement};
 use crate::offer::Offer;
 use crate::queue::{RejectReason, UnusedOffer};
@@ -27,7 +26,7 @@ struct OfferInMatching {
     left: Resources,
     launches: Vec<Launch>,
     refused: BTreeMap<AppId, Vec<RejectReason>>,
-    /// Every app has been tried, and none fits into what is left.
+    /// Whether every app has been tried and none fits the offer's remaining resources.
     is_done: bool,
 }
 
@@ -39,6 +38,8 @@ struct Pass {
 
 impl Marathon {
     pub(super) fn offers(&mut self, offers: Vec<Offer>) {
+        self.stop_vacating_offered(&offers);
+        self.start_moves(&offers);
         let matching = |offer: Offer| OfferInMatching {
             left: offer.resources.clone(),
             offer: Arc::new(offer),
@@ -69,7 +70,8 @@ impl Marathon {
                 continue;
             };
             placed_any = true;
-            // An app with a GROUP_BY constraint may now fit offers that it did not fit before.
+            // Placing an instance changes how an app with a GROUP_BY constraint is spread, so the app may now fit
+            // offers that it did not fit before.
             if let Some(app) = spreads {
                 for matching in &mut pass.offers_in_matching {
                     matching.is_done &= matching.refused.remove(&app).is_none();
@@ -79,27 +81,25 @@ impl Marathon {
         placed_any
     }
 
-    /// Places one instance of any app on the offer. Returns `None` if nothing was placed. Otherwise the inner value
-    /// names the app if it has a GROUP_BY constraint.
-    ///
-    /// Apps take turns so that none starves: matching starts after the most recently placed app.
+    /// Places one instance of any app on the offer. Returns `None` if nothing was placed, `Some(Some(app))` if the app
+    /// that was placed has a GROUP_BY constraint, and `Some(None)` otherwise.
     fn fill(
         &mut self,
         matching: &mut OfferInMatching,
         questions: &mut usize,
     ) -> Option<Option<AppId>> {
-        let mut asked = self.next_launchable(self.last_placed.as_ref())?;
+        let mut asked = self.launches.first_in_turn()?;
         let first = asked.clone();
         loop {
-            // Skipping an app that is known not to fit does not count against the `questions` budget.
+            // Skipping an app that is known not to fit does not use up a match attempt (`questions`).
             if !matching.refused.contains_key(&asked) {
                 *questions = questions.checked_sub(1)?;
                 if let Some(definition) = self.place(&asked, matching) {
-                    self.last_placed = Some(asked.clone());
+                    self.launches.end_turn(&asked);
                     return Some(definition.spec.spreads().then_some(asked));
                 }
             }
-            asked = self.next_launchable(Some(&asked))?;
+            asked = self.launches.after(&asked)?;
             if asked == first {
                 matching.is_done = true;
                 return None;
@@ -114,13 +114,27 @@ impl Marathon {
         app: &AppId,
         matching: &mut OfferInMatching,
     ) -> Option<Arc<VersionedRunSpec>> {
-        let definition = self.launch_definition(app)?;
+        let (instance, definition) = self.next_launch(app)?;
+        if self.avoids(&matching.offer) {
+            // Compat: the original Marathon reports an agent under maintenance as an unfulfilled constraint, which
+            // hides the cause.
+            matching.refused.insert(app.clone(), vec![RejectReason::AgentMaintenance]);
+            return None;
+        }
+        let planned = self.moves.of(app);
+        if planned.is_some_and(|planned| planned.to != matching.offer.agent) {
+            matching.refused.insert(app.clone(), vec![RejectReason::UnfulfilledConstraint]);
+            return None;
+        }
         let placed = self.instances_of(app);
         let placed = placed.values().map(|instance| &**instance);
+        let placed =
+            placed.filter(|instance| planned.is_none_or(|planned| planned.leaving != instance.id));
+        let placed = placed.filter(|instance| !self.vacating.displaces(instance));
         let (offer, left) = (&matching.offer, &matching.left);
         match matching::place(&definition, offer, left, placed, &mut self.entropy) {
             Ok(placement) => {
-                self.provision(app, &definition, matching, placement);
+                self.provision(&instance, &definition, matching, placement);
                 Some(definition)
             }
             Err(reasons) => {
@@ -130,43 +144,42 @@ impl Marathon {
         }
     }
 
-    /// The next app after `app` that has something to launch, wrapping around at the end.
-    fn next_launchable(&self, app: Option<&AppId>) -> Option<AppId> {
-        let after = app.and_then(|app| {
-            self.launchable.range::<AppId, _>((Bound::Excluded(app), Bound::Unbounded)).next()
-        });
-        after.or_else(|| self.launchable.first()).cloned()
+    /// The instance of `app` to launch next, with its definition.
+    fn next_launch(&self, app: &AppId) -> Option<(Arc<Instance>, Arc<VersionedRunSpec>)> {
+        let instances = self.state.instances.get(app)?;
+        let waiting = || self.launches.waiting(app).filter_map(|id| instances.get(id));
+        // Launch instances of the old version first, so that a canary that fits on no agent does not block them.
+        let is_mixed = self
+            .state
+            .deployment_of(app)
+            .is_some_and(|it| it.is_paused || it.staged.contains_key(app));
+        let instance =
+            if is_mixed { waiting().min_by_key(|it| it.version)? } else { waiting().next()? };
+        let definition = self.held_definition(instance).or_else(|| self.state.tree.get(app))?;
+        Some((Arc::clone(instance), Arc::clone(definition)))
     }
 
-    /// The definition with which to launch `app`: the old one until its deployment reaches the app.
-    fn launch_definition(&self, app: &AppId) -> Option<Arc<VersionedRunSpec>> {
-        let current = self.state.apps.get(app).map(|app| &app.definition);
-        let deployment = self.state.locks.get(app).and_then(|id| self.state.deployments.get(id));
-        let Some(deployment) = deployment else { return current.cloned() };
-        let plan = &deployment.plan;
-        if plan.first_step_of(app).is_some_and(|first| first <= deployment.current_step) {
-            return current.cloned();
-        }
-        plan.intent_of(app)?.original.clone()
-    }
-
-    /// Turns the app's first waiting instance into a task on this offer.
+    /// Creates a task on this offer for an instance that is waiting to launch.
     fn provision(
         &mut self,
-        app: &AppId,
+        instance: &Instance,
         definition: &Arc<VersionedRunSpec>,
         matching: &mut OfferInMatching,
         placement: Placement,
     ) {
-        let first = self.waiting.get(app).and_then(|waiting| waiting.first());
-        let Some(instance) = first.and_then(|id| self.instance(id)) else { return };
-        let (mut instance, wall) = ((**instance).clone(), self.wall());
+        let (mut instance, wall) = (instance.clone(), self.wall());
+        let is_gated = self.state.locks.contains_key(&instance.app)
+            || self.vacating.concerns(&instance.app)
+            || (instance.condition == Condition::Scheduled && instance.checks.blocks_traffic());
         instance.incarnation += 1;
         instance.version = definition.version;
         instance.condition = Condition::Provisioned;
         instance.since = wall;
         instance.healthy = None;
         instance.checks = Checks::of(&definition.spec);
+        if is_gated {
+            instance.checks.gate();
+        }
         instance.task = Some(Task {
             id: identity::task_of(&instance.id, instance.incarnation),
             agent: matching.offer.agent.clone(),
@@ -189,7 +202,7 @@ impl Marathon {
         };
         matching.launches.push(launch);
         self.watch_launch(&instance);
-        self.backoffs.alive(app, self.now);
+        self.backoffs.alive(&instance.app, self.now);
         self.put(instance, Write::Now);
     }
 
@@ -199,29 +212,28 @@ impl Marathon {
         let used: BTreeSet<&AppId> =
             matching.launches.iter().map(|launch| &launch.instance.app).collect();
         for app in &used {
-            self.count_for(app).matched(&matching.offer.agent, wall);
+            self.launches.statistics_mut(app).matched(&matching.offer.agent, wall);
         }
         for (app, reasons) in matching.refused.iter().filter(|(app, _)| !used.contains(app)) {
             let (offer, reasons) = (Arc::clone(&matching.offer), reasons.clone());
-            self.count_for(app).rejected(UnusedOffer { offer, reasons, timestamp: wall });
+            self.launches.statistics_mut(app).rejected(UnusedOffer {
+                offer,
+                reasons,
+                timestamp: wall,
+            });
         }
     }
 
-    fn count_for(&mut self, app: &AppId) -> &mut crate::queue::OfferStatistics {
-        self.requeued.insert(app.clone());
-        Arc::make_mut(self.statistics.entry(app.clone()).or_default())
-    }
-
     fn answer(&mut self, offers_in_matching: Vec<OfferInMatching>) {
-        // If there is more to launch, the rest of an accepted offer should come back immediately.
-        let refuse = if self.launchable.is_empty() {
+        // If more instances are waiting, ask the master to re-offer the unused resources immediately.
+        let refuse = if self.launches.is_idle() {
             self.settings.decline_offer_duration
         } else {
             Duration::ZERO
         };
         let mut declined = Vec::new();
         let mut unasked = Vec::new();
-        let asked_nobody = self.launchable.is_empty();
+        let asked_nobody = self.launches.is_idle();
         for matching in offers_in_matching {
             let offer = matching.offer.id.clone();
             if !matching.launches.is_empty() {
@@ -233,7 +245,7 @@ impl Marathon {
             }
         }
         let long = self.settings.decline_offer_duration;
-        // Matching stopped before every app had been tried on the `unasked` offers, so they should come back soon.
+        // Decline the `unasked` offers only briefly, because matching stopped before every app was tried on them.
         for (offers, refuse) in [(declined, long), (unasked, self.settings.short_decline_duration)]
         {
             if !offers.is_empty() {

@@ -1,6 +1,6 @@
 //! Time-outs of instances: agents that stay unreachable, and launches that make no progress.
 //!
-//! No time-out acts on outdated information: after a start or a new subscription, the tasks are reconciled first.
+//! After startup or a new subscription, tasks are reconciled first, so that time-outs never act on stale state.
 
 use model::{InstanceId, Instant, Timestamp};
 
@@ -13,10 +13,12 @@ use crate::timers::Timer;
 use crate::wall_clock::WallClock;
 
 impl Marathon {
-    /// Handles a wall clock reading. If the clock was set back, future timestamps are clamped to the present; otherwise
-    /// their time-outs would not start until the clock caught up.
+    /// Handles a wall clock reading. If the clock was set back, instance timestamps that now lie in the future are
+    /// clamped to the present. Otherwise, time-outs measured from those timestamps would not start until the clock
+    /// caught up.
     pub(super) fn read_wall_clock(&mut self, wall: Timestamp) {
         self.state.clock = WallClock::new(self.now, wall);
+        self.review_vacating();
         let all = self.state.instances.values().flat_map(|instances| instances.values());
         let ahead: Vec<_> = all.filter(|one| one.is_ahead_of(wall)).cloned().collect();
         for instance in ahead {
@@ -29,7 +31,7 @@ impl Marathon {
     pub(super) fn became_unreachable(&mut self, mut instance: Instance, update: &StatusUpdate) {
         if !instance.condition.is_unreachable() {
             instance.condition = Condition::Unreachable;
-            // The time comes from the master, whose clock may be ahead of ours.
+            // `unreachable_since` comes from the master, whose clock may be ahead of ours.
             let wall = self.wall();
             instance.since = update.unreachable_since.map_or(wall, |since| since.min(wall));
         }
@@ -69,13 +71,13 @@ impl Marathon {
         let Some(instance) = self.instance(id).filter(|i| i.condition.is_unreachable()) else {
             return;
         };
-        let is_old_news = instance
+        let is_unconfirmed = instance
             .task
             .as_ref()
             .is_some_and(|task| self.subscription.unconfirmed.contains_key(&task.id));
-        if is_old_news || !self.subscription.is_connected {
-            // The agent may be back. The master's reply is handled as soon as it arrives; this timer is needed only if
-            // there is no reply.
+        if is_unconfirmed || !self.subscription.is_connected {
+            // The instance's state is unconfirmed, and its agent may be back, so wait for the master's reconciliation
+            // reply. That reply is handled as soon as it arrives; this timer is needed only if there is no reply.
             let again = self.now + self.settings.reconciliation_initial_delay;
             return self.timers.arm(again, Timer::Unreachable(id.clone()));
         }
@@ -83,18 +85,18 @@ impl Marathon {
         self.age_unreachable(instance);
     }
 
-    /// Arms the time-out of `instance` if it is being launched.
+    /// Starts the launch time-out if `instance` is being launched.
     pub(super) fn watch_launch(&mut self, instance: &Instance) {
         if let Some(overdue) = self.launch_deadline(instance) {
             self.timers.arm(overdue, Timer::Launch(instance.id.clone()));
         }
     }
 
-    /// When a launch times out; `None` if it cannot.
+    /// When the instance's launch times out; `None` if no time-out currently applies.
     ///
-    /// Compat: in the original both time-outs run from the beginning of the launch, so an image pull that takes
-    /// longer is cancelled and restarted forever. Here a launch cannot time out while the agent reports its
-    /// progress; the agent itself gives up on a pull that stalls.
+    /// Compat: the original measures both `--task_launch_confirm_timeout` and `--task_launch_timeout` from the
+    /// beginning of the launch, so a slow image pull is cancelled and restarted forever. Here a launch cannot time out
+    /// while the agent reports its progress; the agent itself gives up on a pull that stalls.
     fn launch_deadline(&self, instance: &Instance) -> Option<Instant> {
         let task = instance.task.as_ref()?;
         let (since, limit) = match instance.condition {

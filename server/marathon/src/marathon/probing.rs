@@ -1,12 +1,12 @@
 //! Health and readiness probes: when they are sent, which results count, and what those results trigger.
 //!
-//! Each check of each running instance has its own timer. Every probe has an id; a result with an unknown id, or
-//! for an earlier run of the instance, is ignored. Every probe gets a result eventually, and only then does its
-//! check send the next one, so at most one probe per check is ever waiting.
+//! Each check of each running instance has its own timer. Every probe has an id; a result with an unknown id, or for an
+//! earlier run of the instance, is ignored. Every probe gets a result eventually, and the next probe for that check is
+//! sent only afterwards, so at most one probe per check is outstanding.
 //!
-//! Compat: the original probes all instances of an app version at the same time. Here an instance is first
-//! probed `min(interval, 5 s)` after it started to run, which spreads the load and keeps deployments from
-//! waiting longer than necessary.
+//! Compat: the original Marathon probes all instances of an app version at the same time. Here an instance is first
+//! probed `min(interval, 5 s)` after it started to run, which spreads the load and keeps deployments from waiting
+//! longer than necessary.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -43,7 +43,7 @@ struct Asked {
 }
 
 impl Probes {
-    /// Registers a probe, which replaces an older one of the same check.
+    /// Registers an outstanding probe, replacing any earlier probe for the same check.
     fn ask(
         &mut self,
         instance: &InstanceId,
@@ -60,7 +60,7 @@ impl Probes {
         id
     }
 
-    /// Whether the check has an outstanding probe for this run.
+    /// Whether a probe of this check is still outstanding for `task`.
     fn is_out(&self, instance: &InstanceId, check: CheckId, task: &TaskId) -> bool {
         self.asked.get(&(instance.clone(), check)).is_some_and(|asked| asked.task == *task)
     }
@@ -92,7 +92,7 @@ impl Marathon {
                 self.timers.arm(self.now + check.first_delay(), timer);
             }
         }
-        if instance.checks.waits_for_readiness() && self.state.locks.contains_key(&instance.app) {
+        if self.is_readiness_wanted(instance) {
             self.timers.arm(self.now, Timer::Probe(instance.id.clone(), CheckId::Readiness));
         }
     }
@@ -147,7 +147,9 @@ impl Marathon {
     }
 
     fn is_readiness_wanted(&self, instance: &Instance) -> bool {
-        instance.checks.waits_for_readiness() && self.state.locks.contains_key(&instance.app)
+        let app = &instance.app;
+        let is_awaited = self.state.locks.contains_key(app) || self.moves.of(app).is_some();
+        instance.checks.blocks_traffic() || (is_awaited && instance.checks.waits_for_readiness())
     }
 
     /// Handles the result of a probe.
@@ -156,7 +158,7 @@ impl Marathon {
         let Some(instance) = self.instance(&id).map(|instance| (**instance).clone()) else {
             return;
         };
-        // The run that was probed has ended in the meantime.
+        // Ignore the result if the probed task has ended in the meantime.
         if instance.task.as_ref().is_none_or(|task| task.id != asked.task) {
             return;
         }
@@ -200,15 +202,19 @@ impl Marathon {
         self.put_health(instance);
     }
 
-    /// Handles the result of a health check that Mesos runs; returns whether it is new. Mesos counts the failures
-    /// and kills the task itself.
-    pub(super) fn told_health(&mut self, instance: &mut Instance, update: &StatusUpdate) -> bool {
+    /// Handles the result of a health check that Mesos runs, and returns whether the result is new. Mesos counts the
+    /// failures and kills the task itself.
+    pub(super) fn apply_reported_health(
+        &mut self,
+        instance: &mut Instance,
+        update: &StatusUpdate,
+    ) -> bool {
         let Some(is_healthy) = update.healthy else { return false };
         let definition = self.state.definition_of(instance).cloned();
         let checks = definition.as_ref().map_or(&[][..], |known| known.spec.health_checks());
         let of_mesos = |check: &HealthCheck| check.prober() == Prober::Mesos;
         let Some(number) = checks.iter().position(of_mesos) else {
-            return self.tell_health(instance, Some(is_healthy));
+            return self.update_health(instance, Some(is_healthy));
         };
         let known = instance.checks.results.get(number).and_then(Option::as_ref);
         // Only an update triggered by the check carries a new result; other updates repeat the last one.
@@ -219,8 +225,8 @@ impl Marathon {
         let cause = update.message.clone().unwrap_or_default();
         let finding = if is_healthy { Finding::Good } else { Finding::Bad(cause) };
         self.judge(instance, number, &checks[number], finding);
-        let health = instance.checks.health();
-        self.tell_health(instance, health);
+        let health = instance.checks.health(instance.healthy);
+        self.update_health(instance, health);
         true
     }
 
@@ -248,18 +254,18 @@ impl Marathon {
     }
 
     fn put_health(&mut self, mut instance: Instance) {
-        let health = instance.checks.health();
-        let is_news = self.tell_health(&mut instance, health);
-        self.put(instance, if is_news { Write::Behind } else { Write::Never });
+        let health = instance.checks.health(instance.healthy);
+        let is_change = self.update_health(&mut instance, health);
+        self.put(instance, if is_change { Write::Behind } else { Write::Never });
     }
 
     /// Sets the overall health and publishes any change. Returns whether the health changed.
-    fn tell_health(&mut self, instance: &mut Instance, health: Option<bool>) -> bool {
-        let is_news = std::mem::replace(&mut instance.healthy, health) != health;
-        if is_news {
+    fn update_health(&mut self, instance: &mut Instance, health: Option<bool>) -> bool {
+        let is_change = std::mem::replace(&mut instance.healthy, health) != health;
+        if is_change {
             self.publish(events::instance_health_changed(instance, self.wall()));
         }
-        is_news
+        is_change
     }
 
     /// Kills a task whose health check has failed too often; its instance is relaunched.
@@ -280,7 +286,7 @@ impl Marathon {
         };
         self.keep_failure(&instance.app, failure);
         self.kill(&task);
-        // Stored so that the next leader continues the kill.
+        // Store the pending kill, so that the next leader completes it.
         self.put(instance.clone(), Write::Now);
     }
 
@@ -293,7 +299,7 @@ impl Marathon {
         let answer = match outcome {
             Outcome::Answered(answer) => answer,
             Outcome::Connected => return,
-            // Compat: the original's wording.
+            // Compat: the message matches the original Marathon's.
             Outcome::Failed(cause) => Answer {
                 status: 504,
                 reason: "Gateway Timeout".to_owned(),
@@ -314,7 +320,7 @@ impl Marathon {
     }
 }
 
-/// The effect of a health check result, with the previous state.
+/// The outcome of applying a health check result, and whether the check was passing before.
 struct Counted {
     was_alive: bool,
     health: Health,

@@ -3,6 +3,8 @@
 //! Changes that were not stored are lost with that leader. Instances that were only waiting to be launched have no
 //! record; the first reconciliation schedules them again.
 
+mod extensions;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -29,22 +31,23 @@ use crate::wall_clock::WallClock;
 pub struct Start {
     /// Limits and time-outs.
     pub settings: Settings,
-    /// 128 random bits, for ids and the choice of ports.
+    /// A random seed, used to generate ids and choose ports.
     pub seed: u128,
     /// The monotonic time.
     pub now: Instant,
-    /// The wall clock at the same moment.
+    /// The wall-clock time that corresponds to `now`.
     pub wall: Timestamp,
 }
 
-/// The records by kind.
+/// The recovered records, grouped by kind.
 #[derive(Default)]
 pub(super) struct Records {
     pub(super) pointers: BTreeMap<AppId, Timestamp>,
     pub(super) failures: BTreeMap<AppId, TaskFailure>,
     pub(super) instances: Vec<Instance>,
-    /// In the order in which the changes were made.
+    /// The stored deployments, oldest first.
     pub(super) deployments: BTreeMap<(Timestamp, DeploymentId), StoredDeployment>,
+    extensions: records::extensions::Extensions,
     heads: BTreeMap<DeploymentId, Head>,
     parts: BTreeMap<(DeploymentId, u32), Part>,
 }
@@ -52,37 +55,38 @@ pub(super) struct Records {
 impl Marathon {
     /// Creates a core without any records.
     pub fn new(start: Start) -> Self {
-        Self {
+        let state = Snapshot {
             tree: Tree::new(start.settings.service_ports.clone()),
+            // Start from a random revision, so that load balancers do not confuse it with the previous leader's.
+            traffic_revision: Entropy::new(!start.seed).below(1 << 52),
+            clock: WallClock::new(start.now, start.wall),
+            ..Snapshot::default()
+        };
+        Self {
             settings: start.settings,
             entropy: Entropy::new(start.seed),
-            state: Snapshot { clock: WallClock::new(start.now, start.wall), ..Snapshot::default() },
+            state,
             now: start.now,
             writes: Default::default(),
             effects: Vec::new(),
             timers: Default::default(),
             wakes_at: None,
             tallies: BTreeMap::new(),
-            waiting: BTreeMap::new(),
-            launchable: Default::default(),
-            last_placed: None,
+            launches: Default::default(),
+            rollouts: Default::default(),
+            pending: Default::default(),
             backoffs: Default::default(),
-            statistics: BTreeMap::new(),
             kills: Default::default(),
+            drains: Default::default(),
+            moves: Default::default(),
+            vacating: Default::default(),
             probes: Default::default(),
             subscription: Default::default(),
-            unwritten: Default::default(),
-            touched: Default::default(),
-            postponed: Default::default(),
-            decommissions_left: 0,
-            unfinished: BTreeMap::new(),
-            stored_parts: BTreeMap::new(),
-            stepping: Default::default(),
-            requeued: Default::default(),
         }
     }
 
-    /// Rebuilds the core from the records below [`records::PREFIX`]; send a `Command::Tick` to start it.
+    /// Rebuilds the core from the records below [`records::PREFIX`] and [`records::extensions::PREFIX`].
+    /// Send a `Command::Tick` to start it.
     ///
     /// # Errors
     /// When a record cannot be read, or refers to another one that is missing.
@@ -99,7 +103,7 @@ impl Marathon {
         core.redo(&mut records);
         for (app, version) in &records.pointers {
             let definition = core.stored_version(app, *version)?;
-            core.tree.insert(Arc::clone(&definition));
+            core.state.tree.insert(Arc::clone(&definition));
             let last_failure = records.failures.remove(app).map(Arc::new);
             let app_state = App { definition, counts: Default::default(), last_failure };
             core.state.apps.insert(app.clone(), Arc::new(app_state));
@@ -107,15 +111,18 @@ impl Marathon {
         for ((_, id), stored) in records.deployments {
             core.restore_deployment(id, stored)?;
         }
+        let vacating = std::mem::take(&mut records.extensions.vacating);
+        core.restore_extensions(records.extensions);
         for instance in records.instances {
             core.restore_instance(instance);
         }
+        core.restore_vacating(&vacating);
         let running: Vec<_> = core.state.deployments.values().cloned().collect();
         running.iter().for_each(|deployment| core.keep_matching_instances(&deployment.plan));
-        core.touched.extend(core.state.apps.keys().cloned());
-        core.touched.extend(core.state.instances.keys().cloned());
-        core.touched.extend(core.state.versions.keys().cloned());
-        core.touched.extend(core.state.locks.keys().cloned());
+        let Snapshot { instances, versions, locks, .. } = &core.state;
+        for app in instances.keys().chain(versions.keys()).chain(locks.keys()) {
+            core.pending.touch(app);
+        }
         Ok(core)
     }
 
@@ -125,6 +132,9 @@ impl Marathon {
         value: &Bytes,
         records: &mut Records,
     ) -> Result<(), DamagedRecord> {
+        if path.starts_with(records::extensions::PREFIX) {
+            return records.extensions.add(path, value);
+        }
         match Path::parse(path) {
             None if value.is_empty() => {} // A folder.
             None => return Err(DamagedRecord::new(path, "unknown type of record")),
@@ -153,8 +163,8 @@ impl Marathon {
         Ok(())
     }
 
-    /// Assembles deployments from their heads and parts. A head needs all of its parts; parts without a head
-    /// belong to changes that were never committed, and are deleted.
+    /// Reassembles each deployment from its head record and part records. A missing part is an error. Parts without a
+    /// head belong to changes that were never committed, and are deleted.
     fn assemble_deployments(&mut self, records: &mut Records) -> Result<(), DamagedRecord> {
         let mut whole = BTreeSet::new();
         for (id, head) in std::mem::take(&mut records.heads) {
@@ -164,13 +174,14 @@ impl Marathon {
                     deployment
                 }
                 Head::V2(head) => {
-                    self.stored_parts.insert(id.clone(), head.parts);
+                    self.writes.found_parts(&id, head.parts);
                     head.assemble(&id, &mut records.parts)?
                 }
             };
             records.deployments.insert((deployment.version, id), deployment);
         }
-        // Keep the parts of a deployment in the old single-record format: they are about to be written again.
+        // Delete the leftover parts, unless their deployment is stored in the old single-record format. Such a
+        // deployment is about to be rewritten in parts, at the same paths.
         for (id, part) in std::mem::take(&mut records.parts).into_keys() {
             if !whole.contains(&id) {
                 self.persist(records::delete(&Path::DeploymentPart(id, part)));
@@ -184,7 +195,7 @@ impl Marathon {
         app: &AppId,
         version: Timestamp,
     ) -> Result<Arc<VersionedRunSpec>, DamagedRecord> {
-        let found = self.state.versions.get(app).and_then(|versions| versions.get(&version));
+        let found = self.state.version_of(app, version);
         found.cloned().ok_or_else(|| {
             let path = Path::Version(app.clone(), version).to_string();
             DamagedRecord::new(&path, "it is missing, although another record refers to it")
@@ -219,8 +230,8 @@ impl Marathon {
             self.state.locks.insert(intent.app.clone(), id.clone());
         }
         let plan = DeploymentPlan::new(id.clone(), stored.version, steps, intents);
-        let deployment = Deployment { plan: Arc::new(plan), current_step: stored.current_step };
-        if !self.stored_parts.contains_key(&id) {
+        let deployment = Deployment::new(plan, stored.current_step);
+        if !self.writes.has_parts(&id) {
             self.persist_deployment(&deployment); // Converts the old single-record format.
         }
         self.await_step(&deployment);
@@ -234,7 +245,7 @@ impl Marathon {
         if let Some(definition) = self.state.definition_of(&instance) {
             instance.checks = Checks::of(&definition.spec);
             let is_locked = self.state.locks.contains_key(&instance.app);
-            // No deployment waits for its readiness any more.
+            // Treat a running instance as ready if no deployment is waiting for its readiness check.
             if instance.condition == Condition::Running && !is_locked {
                 instance.checks.take_as_ready();
             }
@@ -247,7 +258,8 @@ impl Marathon {
         }
         self.restore(instance.clone());
         if is_ahead {
-            // The corrected times are stored too; otherwise the next leader would count from its own start.
+            // Store the timestamps that were clamped to the present. Otherwise the next leader would clamp them again,
+            // which would restart the instance's time-outs.
             self.put(instance.clone(), Write::Behind);
         }
         self.watch_checks(&instance);

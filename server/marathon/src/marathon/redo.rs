@@ -1,8 +1,8 @@
 //! Repairs changes that a crash interrupted between two durable writes.
 //!
-//! A change is committed by the record of its deployment. If that record exists, missing pointers and deletions
-//! are completed; if it does not, definitions that were written in advance are deleted. Afterwards the records
-//! look as if every change had been written as a whole or not at all.
+//! A change is committed once its deployment record is written. If that record exists, the remaining writes (the apps'
+//! current-version pointers, and deletions) are redone. If it does not, the definitions that were written in advance
+//! are deleted. Afterwards the records look as if every change had been atomic.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,7 +18,8 @@ impl Marathon {
         self.drop_superseded(records);
         for deployment in records.deployments.values() {
             for (app, _, target) in &deployment.intents {
-                // Nothing else can have written the pointer since, because the app has been locked.
+                // If the app's current-version pointer is missing or older than the deployment, redo the write. This
+                // cannot overwrite a later change, because the deployment locks the app.
                 let pointer = records.pointers.get(app);
                 if pointer.is_none_or(|written| *written < deployment.version) {
                     self.redo_pointer(&mut records.pointers, app, *target);
@@ -29,10 +30,11 @@ impl Marathon {
             }
         }
         self.drop_failures_of_removed_apps(records);
-        self.drop_undecided_versions(records);
+        self.drop_uncommitted_versions(records);
     }
 
-    /// Drops deployments superseded by a forced change, which deletes their records only after writing its own.
+    /// Drops deployments that a forced change superseded. A crash can leave their records behind, because the forced
+    /// change writes its own record before deleting theirs.
     fn drop_superseded(&mut self, records: &mut Records) {
         let mut taken = BTreeSet::new();
         let mut dropped = Vec::new();
@@ -80,11 +82,13 @@ impl Marathon {
     }
 
     /// Deletes versions newer than the current one: they belong to changes that were never committed.
-    fn drop_undecided_versions(&mut self, records: &Records) {
+    fn drop_uncommitted_versions(&mut self, records: &Records) {
         let mut undecided = Vec::new();
-        for (app, current) in &records.pointers {
-            let versions = self.state.versions.get(app).into_iter().flatten();
-            let newer = versions.filter(|(version, _)| *version > current);
+        for (app, versions) in &self.state.versions {
+            // A removed app has no current-version pointer, but its versions may have been kept for a rollback. Compare
+            // those versions with the root version instead.
+            let current = records.pointers.get(app).unwrap_or(&self.state.root_version);
+            let newer = versions.iter().filter(|(version, _)| *version > current);
             undecided.extend(newer.map(|(version, _)| (app.clone(), *version)));
         }
         for (app, version) in undecided {

@@ -17,7 +17,7 @@ use crate::snapshot::TaskFailure;
 use crate::timers::Timer;
 
 /// Maximum length, in characters, of the progress message that is kept for a staging task.
-const LONGEST_NEWS: usize = 500;
+const MAX_PROGRESS_CHARS: usize = 500;
 
 impl Marathon {
     /// Handles an update, which is acknowledged only after its consequences have been stored.
@@ -36,8 +36,8 @@ impl Marathon {
         }
     }
 
-    /// Handles an update for a task that no instance owns because it was removed, replaced, or is from an earlier
-    /// run. Such a task is killed if it is still alive.
+    /// Handles an update for a task that no instance owns, because its instance was removed, replaced or relaunched.
+    /// Such a task is killed if it is still alive.
     fn foreign_update(&mut self, update: &StatusUpdate) {
         let condition = condition_of(update);
         if condition.is_terminal() {
@@ -68,7 +68,8 @@ impl Marathon {
         if progress == TaskProgress::Lives(Condition::Running) && task.started_at.is_none() {
             task.started_at = Some(self.state.clock.read(self.now));
         }
-        let has_news = take_news(task, update) | take_check(&mut instance.checks, update);
+        let has_new_details =
+            record_progress(task, update) | record_check(&mut instance.checks, update);
         let task = task.clone();
         let event = events::status_update(&instance, &task, update, self.wall());
         let is_event = before != (task.state, task.addresses) || is_check_report(update);
@@ -77,14 +78,14 @@ impl Marathon {
         }
         let is_alive = matches!(progress, TaskProgress::Lives(_));
         // Record the health even if nothing else in the update is new.
-        let is_health_news = is_alive && self.told_health(&mut instance, update);
-        let is_told = !is_event && !is_health_news;
+        let is_new_health = is_alive && self.apply_reported_health(&mut instance, update);
+        let is_repeat = !is_event && !is_new_health;
         match progress {
             TaskProgress::Ended(condition) => self.ended(instance, update, condition),
-            // Even if this was reported before, its time-out may have expired.
+            // Handle repeated reports too, because the unreachable time-out may have expired since.
             TaskProgress::Unreachable => self.became_unreachable(instance, update),
-            TaskProgress::Lives(condition) if is_told && instance.condition == condition => {
-                if has_news {
+            TaskProgress::Lives(condition) if is_repeat && instance.condition == condition => {
+                if has_new_details {
                     self.put(instance, Write::Never);
                 }
             }
@@ -109,11 +110,12 @@ impl Marathon {
     }
 
     fn ended(&mut self, mut instance: Instance, update: &StatusUpdate, condition: Condition) {
-        // If a task that should be running was killed without our asking, the agent did it over a failed health check.
-        let is_given_up = condition == Condition::Killed
+        // If a task that should be running was killed without our request, assume that the agent killed it for failing
+        // a health check.
+        let is_killed_by_agent = condition == Condition::Killed
             && instance.goal == Goal::Running
             && !self.is_being_killed(&instance);
-        let sick = is_given_up.then(|| instance.checks.failure()).flatten();
+        let sick = is_killed_by_agent.then(|| instance.checks.failure()).flatten();
         if let Some(task) = &instance.task {
             let id = task.id.clone();
             self.forget_kill(&id);
@@ -138,17 +140,20 @@ impl Marathon {
     fn delay_launch(&mut self, instance: &Instance) {
         let definition = self.state.apps.get(&instance.app).map(|app| Arc::clone(&app.definition));
         let Some(definition) = definition else { return };
-        if instance.version >= definition.info.last_config_change_at {
+        if instance.version >= definition.info.last_config_change_at
+            || self.held_definition(instance).is_some()
+        {
             let until = self.backoffs.failed(&definition, self.now);
             self.timers.arm(until, Timer::Backoff(instance.app.clone()));
             self.refresh_launchable(&instance.app);
         }
     }
 
-    /// Records the last failure of the app. `sick` is the reason if the agent killed the task
-    /// because a health check failed.
+    /// Records the app's last failure. If the agent killed the task for failing a health check, `sick` holds the cause
+    /// of that failure.
     fn note_failure(&mut self, instance: &Instance, update: &StatusUpdate, sick: Option<String>) {
         let is_failure = match update.state {
+            TaskState::GoneByOperator if is_from_drain(update) => sick.is_some(),
             TaskState::Failed
             | TaskState::Error
             | TaskState::Lost
@@ -185,26 +190,27 @@ impl Marathon {
     pub(super) fn keep_failure(&mut self, app: &AppId, failure: TaskFailure) {
         self.persist(records::put_failure(app, &failure));
         self.change_app(app, |app| app.last_failure = Some(Arc::new(failure)));
+        self.pending.touch(app);
     }
 }
 
 /// Records the executor's progress message for a staging task; returns whether it is new.
-fn take_news(task: &mut Task, update: &StatusUpdate) -> bool {
-    // An update with a reason answers a reconciliation and says nothing about progress.
+fn record_progress(task: &mut Task, update: &StatusUpdate) -> bool {
+    // A staging update that has a `reason` is a reconciliation reply and carries no progress message.
     let is_staging = update.state == TaskState::Staging && update.reason.is_none();
-    let told = update.message.as_deref().filter(|text| is_staging && !text.is_empty());
-    let told = told.map(|text| text.chars().take(LONGEST_NEWS).collect::<String>());
-    if update.state == TaskState::Staging && told.is_none()
-        || told.as_deref() == task.staging_progress.as_deref()
+    let reported = update.message.as_deref().filter(|text| is_staging && !text.is_empty());
+    let reported = reported.map(|text| text.chars().take(MAX_PROGRESS_CHARS).collect::<String>());
+    if update.state == TaskState::Staging && reported.is_none()
+        || reported.as_deref() == task.staging_progress.as_deref()
     {
         return false;
     }
-    task.staging_progress = told.map(Arc::from);
+    task.staging_progress = reported.map(Arc::from);
     true
 }
 
-/// Records the result of the task's general check; returns whether it is new.
-fn take_check(checks: &mut Checks, update: &StatusUpdate) -> bool {
+/// Records the result of the app's `check` (not a health check) for the task. Returns whether the result is new.
+fn record_check(checks: &mut Checks, update: &StatusUpdate) -> bool {
     let Some(found) = update.check else { return false };
     checks.found.replace(found) != Some(found)
 }
@@ -220,7 +226,7 @@ fn is_check_report(update: &StatusUpdate) -> bool {
 /// What a reported condition means for an instance, given its current condition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum TaskProgress {
-    /// Superseded by what is already known.
+    /// The update is older than the instance's known state.
     Stale,
     Lives(Condition),
     Unreachable,
@@ -230,20 +236,20 @@ enum TaskProgress {
 impl TaskProgress {
     /// Compat: the original ignores all further updates for a task that has ended. Here a task presumed dead without
     /// confirmation from its executor is reinstated if it turns out to be alive; otherwise it would run twice.
-    fn of(known: Condition, told: Condition) -> Self {
+    fn of(known: Condition, reported: Condition) -> Self {
         if known.is_terminal() {
             let is_presumed =
                 matches!(known, Condition::Gone | Condition::Dropped | Condition::Unknown);
-            return match life_stage(told) {
-                Some(_) if is_presumed => Self::Lives(told),
+            return match life_stage(reported) {
+                Some(_) if is_presumed => Self::Lives(reported),
                 Some(_) | None => Self::Stale,
             };
         }
-        match (life_stage(known), life_stage(told)) {
+        match (life_stage(known), life_stage(reported)) {
             // A stale reconciliation reply or repeated update: a newer update has already arrived.
-            (Some(known), Some(told)) if told < known => Self::Stale,
-            (_, Some(_)) => Self::Lives(told),
-            (_, None) if told.is_terminal() => Self::Ended(told),
+            (Some(known), Some(reported)) if reported < known => Self::Stale,
+            (_, Some(_)) => Self::Lives(reported),
+            (_, None) if reported.is_terminal() => Self::Ended(reported),
             (_, None) => Self::Unreachable,
         }
     }
@@ -290,6 +296,11 @@ fn never_started(was: Condition, update: &StatusUpdate) -> bool {
     }
 }
 
+/// Whether an agent drain caused the update. A drain with `mark_gone` reports ordinary kills as TASK_GONE_BY_OPERATOR.
+fn is_from_drain(update: &StatusUpdate) -> bool {
+    matches!(update.reason.as_deref(), Some("REASON_AGENT_DRAINING" | "REASON_SLAVE_DRAINING"))
+}
+
 /// The condition that corresponds to the reported Mesos state.
 fn condition_of(update: &StatusUpdate) -> Condition {
     match update.state {
@@ -303,6 +314,7 @@ fn condition_of(update: &StatusUpdate) -> Condition {
         TaskState::Error => Condition::Error,
         TaskState::Dropped => Condition::Dropped,
         TaskState::Unreachable => Condition::Unreachable,
+        TaskState::GoneByOperator if is_from_drain(update) => Condition::Killed,
         TaskState::Gone | TaskState::GoneByOperator => Condition::Gone,
         TaskState::Unknown => Condition::Unknown,
         TaskState::Lost => match update.reason.as_deref() {

@@ -17,7 +17,7 @@ use crate::records::{self, Path};
 use crate::timers::Timer;
 
 /// Maximum number of tasks in one reconcile call; the master accepts calls of up to 16 MiB.
-const ASKED_AT_ONCE: usize = 10_000;
+const MAX_TASKS_PER_CALL: usize = 10_000;
 
 /// The state of our subscription to the master.
 #[derive(Debug, Clone, Default)]
@@ -57,6 +57,7 @@ impl Marathon {
             let connected = events::scheduler_connected(None, master, wall);
             self.publish(Event::SchedulerReregistered(connected));
         }
+        self.await_inverse_offers();
         self.resend_kills();
         self.watch_launches();
         self.reconcile_tasks();
@@ -86,7 +87,7 @@ impl Marathon {
         let with_task = all.filter(|i| i.condition.is_active() || i.condition.is_unreachable());
         for instance in with_task.cloned().collect::<Vec<_>>() {
             match &instance.task {
-                // It has already been replaced.
+                // The instance has already been replaced.
                 _ if instance.condition == Condition::UnreachableInactive => {
                     self.remove(&instance.id);
                 }
@@ -97,13 +98,14 @@ impl Marathon {
         self.kills = Orders::default();
     }
 
-    /// Revives offers when something waits to be launched, at most once per interval;
-    /// suppresses them when nothing does.
+    /// Revives offers when instances are waiting to be launched, at most once per `min_revive_interval`. Suppresses
+    /// offers when none are waiting.
     pub(super) fn ask_for_offers(&mut self) {
         if !self.subscription.is_connected {
             return;
         }
-        if self.launchable.is_empty() {
+        // New machines are only discovered through offers, so do not suppress offers while rebalancing is enabled.
+        if self.launches.is_idle() && !self.moves.is_enabled() {
             if !self.subscription.is_suppressed {
                 self.subscription.is_suppressed = true;
                 self.call(Call::Suppress);
@@ -114,7 +116,7 @@ impl Marathon {
         if !self.subscription.wants_offers {
             return;
         }
-        // The interval applies only while offers are coming in; suppressed offers are revived immediately.
+        // The rate limit on revives does not apply while offers are suppressed: in that case, revive immediately.
         let revived = self.subscription.revived.filter(|_| !self.subscription.is_suppressed);
         let earliest = revived.map(|at| at + self.settings.min_revive_interval);
         match earliest.filter(|earliest| *earliest > self.now) {
@@ -128,7 +130,7 @@ impl Marathon {
         }
     }
 
-    /// Reconciles the tasks that we know, then all tasks, and schedules the next reconciliation.
+    /// Reconciles the known tasks explicitly, then all tasks implicitly, and schedules the next reconciliation.
     pub(super) fn reconcile_tasks(&mut self) {
         if !self.subscription.is_connected {
             return;
@@ -141,7 +143,7 @@ impl Marathon {
         self.subscription.unconfirmed = known.collect();
         self.subscription.confirmation_delay = self.settings.confirmation_delay;
         self.confirm_tasks();
-        // An empty list means all tasks; those that no instance owns will be killed.
+        // An empty list requests implicit reconciliation. Any reported task that no instance owns will be killed.
         self.call(Call::Reconcile(Vec::new()));
         let delay = if self.subscription.is_reconciled {
             self.settings.reconciliation_interval
@@ -161,7 +163,7 @@ impl Marathon {
         }
         let asked = self.subscription.unconfirmed.iter();
         let asked = asked.map(|(task, agent)| (task.clone(), Some(agent.clone())));
-        for asked in asked.collect::<Vec<_>>().chunks(ASKED_AT_ONCE) {
+        for asked in asked.collect::<Vec<_>>().chunks(MAX_TASKS_PER_CALL) {
             self.call(Call::Reconcile(asked.to_vec()));
         }
         let delay = self.subscription.confirmation_delay;
@@ -171,7 +173,7 @@ impl Marathon {
     }
 
     pub(super) fn reset_delay(&mut self, request: RequestId, app: &AppId) {
-        if !self.waiting.contains_key(app) {
+        if self.launches.waiting(app).next().is_none() {
             return self.refuse(request, Refusal::NotQueued(app.clone()));
         }
         self.backoffs.reset(app);

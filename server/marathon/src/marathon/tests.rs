@@ -1,18 +1,30 @@
-//! Scenarios of the whole core against a small model of a Mesos master.
+//! Scenario tests that run the whole Marathon core against a simulated Mesos master.
 
 mod backing_off;
 mod changing;
 mod checking;
 mod conditions;
 mod creating;
+mod documents;
+mod draining;
 mod failing;
 mod forcing;
+mod grouping;
+mod handing_over;
+mod histories;
 mod large;
 mod offering;
+mod operator;
 mod properties;
+mod rebalancing;
 mod recovering;
+mod remembering;
 mod restarting;
+mod routing;
 mod scaling;
+mod staging;
 mod telling;
+mod traffic;
 mod upgrading;
+mod vacating;
 mod world;

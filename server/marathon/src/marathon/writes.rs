@@ -1,37 +1,54 @@
-//! Orders a command's durable writes so that the state is consistent whichever prefix survives a crash.
+//! Orders a command's durable writes so that the stored state is consistent even if a crash interrupts them.
 //!
 //! Writing the deployment record commits a change. Definitions are written before the commit and have no effect without
 //! it. Follow-up writes come after the commit, and recovery can redo them. A change may therefore span several log
 //! entries.
 
+use std::collections::BTreeMap;
+
 use model::{RecordWrite, Timestamp};
 
 use super::Marathon;
+use crate::change::Change;
 use crate::deployment::Deployment;
 use crate::identity::DeploymentId;
 use crate::records::{self, Path};
 use crate::run_spec::VersionedRunSpec;
 
-/// When a record is written; variants are in the order of writing.
+/// The phase in which a record is written. Phases run in the order listed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Stage {
-    /// Immutable; nothing refers to it yet: a definition, or a part of a deployment.
+    /// Records that nothing refers to yet: app definitions, change records and deployment parts.
     Definition,
     /// Commits a change, or a step of its deployment.
     Decision,
-    /// A consequence of a committed change or of an event.
+    /// Follow-up writes that result from a committed change or from an event.
     Consequence,
 }
 
-/// The writes of the command that is being applied.
+/// The pending writes, and the bookkeeping that later writes need.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Writes(Vec<(Stage, RecordWrite)>);
+pub(super) struct Writes {
+    /// The writes of the command that is being applied.
+    queued: Vec<(Stage, RecordWrite)>,
+    /// The number of parts in which each deployment is stored.
+    parts: BTreeMap<DeploymentId, u32>,
+}
 
 impl Writes {
+    /// Notes that recovery has found `deployment` stored in `count` parts.
+    pub(super) fn found_parts(&mut self, deployment: &DeploymentId, count: u32) {
+        self.parts.insert(deployment.clone(), count);
+    }
+
+    pub(super) fn has_parts(&self, deployment: &DeploymentId) -> bool {
+        self.parts.contains_key(deployment)
+    }
+
     /// Drains the writes in the order in which they must be performed.
     pub(super) fn take(&mut self) -> Vec<RecordWrite> {
-        let mut writes = std::mem::take(&mut self.0);
-        // The sort is stable, so the writes of a stage stay in the order of the command.
+        let mut writes = std::mem::take(&mut self.queued);
+        // The sort is stable, so writes within a stage keep the order in which they were queued.
         writes.sort_by_key(|(stage, _)| *stage);
         writes.into_iter().map(|(_, write)| write).collect()
     }
@@ -39,30 +56,41 @@ impl Writes {
 
 impl Marathon {
     pub(super) fn persist(&mut self, write: RecordWrite) {
-        self.writes.0.push((Stage::Consequence, write));
+        self.writes.queued.push((Stage::Consequence, write));
     }
 
     pub(super) fn persist_definition(&mut self, definition: &VersionedRunSpec) {
-        self.writes.0.push((Stage::Definition, records::put_version(definition)));
+        self.persist_ahead(records::put_version(definition));
+    }
+
+    /// Stores a new change record. The change counts as committed only once the root group's version has reached the
+    /// change's version.
+    pub(super) fn persist_change(&mut self, change: &Change) {
+        records::extensions::put_change(change).for_each(|write| self.persist_ahead(write));
+    }
+
+    /// Writes a record before the change that it belongs to is committed.
+    pub(super) fn persist_ahead(&mut self, write: RecordWrite) {
+        self.writes.queued.push((Stage::Definition, write));
     }
 
     /// Stores the progress of a deployment and, the first time, the deployment itself.
     pub(super) fn persist_deployment(&mut self, deployment: &Deployment) {
         let id = &deployment.plan.id;
-        let parts = self.stored_parts.get(id).copied().unwrap_or_else(|| {
+        let parts = self.writes.parts.get(id).copied().unwrap_or_else(|| {
             let parts = records::put_parts(&deployment.plan, self.settings.apps_per_record);
             let count = parts.len();
-            self.writes.0.extend(parts.into_iter().map(|part| (Stage::Definition, part)));
+            self.writes.queued.extend(parts.into_iter().map(|part| (Stage::Definition, part)));
             u32::try_from(count).unwrap_or(u32::MAX)
         });
-        self.stored_parts.insert(id.clone(), parts);
-        self.writes.0.push((Stage::Decision, records::put_head(deployment, parts)));
+        self.writes.parts.insert(id.clone(), parts);
+        self.writes.queued.push((Stage::Decision, records::put_head(deployment, parts)));
     }
 
-    /// Deletes the records of a deployment, head first; parts without a head have no effect.
+    /// Deletes a deployment's records. The head record goes first, because recovery discards parts that have no head.
     pub(super) fn delete_deployment(&mut self, id: &DeploymentId) {
         self.persist(records::delete(&Path::Deployment(id.clone())));
-        for part in 0..self.stored_parts.remove(id).unwrap_or(0) {
+        for part in 0..self.writes.parts.remove(id).unwrap_or(0) {
             self.persist(records::delete(&Path::DeploymentPart(id.clone(), part)));
         }
     }
@@ -80,13 +108,16 @@ mod tests {
     #[test]
     fn definitions_come_before_the_decision_and_consequences_after_it() {
         let write = |path: &str| RecordWrite::delete(path.to_owned());
-        let mut writes = Writes(vec![
-            (Stage::Consequence, write("pointer")),
-            (Stage::Decision, write("step 1")),
-            (Stage::Definition, write("version")),
-            (Stage::Decision, write("step 2")),
-            (Stage::Consequence, write("end")),
-        ]);
+        let mut writes = Writes {
+            queued: vec![
+                (Stage::Consequence, write("pointer")),
+                (Stage::Decision, write("step 1")),
+                (Stage::Definition, write("version")),
+                (Stage::Decision, write("step 2")),
+                (Stage::Consequence, write("end")),
+            ],
+            ..Writes::default()
+        };
         let order: Vec<String> = writes.take().into_iter().map(|write| write.path).collect();
         assert_eq!(order, ["version", "step 1", "step 2", "pointer", "end"]);
         assert!(writes.take().is_empty());

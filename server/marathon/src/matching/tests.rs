@@ -31,6 +31,7 @@ fn offer(host: &str, attributes: &str) -> Offer {
         resources: Resources::parse("cpus:2;mem:64;ports:[31000-31001]").unwrap(),
         attributes: Arc::new(Attributes::parse(attributes).unwrap()),
         role: Role::any(),
+        unavailability: None,
     }
 }
 
@@ -122,7 +123,7 @@ fn each_form_of_a_mapping_gets_its_host_port_whatever_its_transport() {
                 (named(), json!(31_007), 31_007),
             ] {
                 let exact = match expected {
-                    // The offer has no other port.
+                    // Offer a single port, so that the dynamically chosen port is predictable.
                     31_000 => "31000-31000",
                     _ => "31000-31000,31007-31007",
                 };
@@ -148,11 +149,11 @@ fn one_port_of_a_container_may_be_mapped_by_transport() {
     };
     for network in [json!({"mode": "container/bridge"}), json!({"name": "blue"})] {
         let given = |tcp, udp, offered| host_ports(network.clone(), rows(tcp, udp), offered);
-        // One number serves both transports.
+        // TCP and UDP can share the same port number.
         let both = given(json!(31_000), json!(31_000), "31000-31000");
         assert_eq!(both, Some(vec![31_000, 31_000]));
         assert_eq!(given(json!(31_000), json!(31_001), "31000-31001"), Some(vec![31_000, 31_001]));
-        // A fixed number is not given to the other mapping.
+        // A port that one mapping requests explicitly is not assigned to the other mapping.
         assert_eq!(given(json!(31_000), json!(0), "31000-31001"), Some(vec![31_000, 31_001]));
         assert_eq!(given(json!(0), json!(31_000), "31000-31001"), Some(vec![31_001, 31_000]));
         assert_eq!(given(json!(31_000), json!(0), "31000-31000"), None);

@@ -6,10 +6,10 @@ use model::{AppId, InstanceId, Timestamp};
 
 use crate::identity::DeploymentId;
 
-/// The folder of all of Marathon's records.
+/// The folder of the records of apps, instances and deployments.
 pub const PREFIX: &str = "/marathon";
 
-/// A record. In paths, the segments of an app id are joined with `_`, which no segment contains.
+/// Identifies a record. In its path, the segments of an app id are joined with `_`, which segments cannot contain.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Path {
     Framework,
@@ -26,14 +26,13 @@ impl Path {
     /// Parses a path; `None` if it is not one of our records, for example a folder.
     pub(crate) fn parse(path: &str) -> Option<Self> {
         let parts: Vec<&str> = path.strip_prefix(PREFIX)?.split('/').skip(1).collect();
-        let app = |safe: &str| AppId::parse(&format!("/{}", safe.replace('_', "/"))).ok();
         Some(match parts.as_slice() {
             ["framework"] => Self::Framework,
             ["root"] => Self::Root,
-            ["apps", safe, "current"] => Self::Pointer(app(safe)?),
-            ["apps", safe, "failure"] => Self::Failure(app(safe)?),
+            ["apps", safe, "current"] => Self::Pointer(parse_id(safe)?),
+            ["apps", safe, "failure"] => Self::Failure(parse_id(safe)?),
             ["apps", safe, "versions", millis] => {
-                Self::Version(app(safe)?, Timestamp::from_millis(millis.parse().ok()?))
+                Self::Version(parse_id(safe)?, Timestamp::from_millis(millis.parse().ok()?))
             }
             ["instances", id] => Self::Instance(InstanceId::new(*id)),
             ["deployments", id] => Self::Deployment(DeploymentId::new(*id)),
@@ -43,6 +42,11 @@ impl Path {
             _ => return None,
         })
     }
+}
+
+/// Parses an app id from the underscore-separated form used in record paths.
+pub(super) fn parse_id(safe: &str) -> Option<AppId> {
+    AppId::parse(&format!("/{}", safe.replace('_', "/"))).ok()
 }
 
 impl fmt::Display for Path {

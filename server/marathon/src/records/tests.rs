@@ -85,7 +85,7 @@ fn a_definition_reads_back_and_must_be_the_apps_own() {
     assert!(error.reason.contains("/web/nginx"), "{error}");
 }
 
-/// Records as the first version wrote them, which later versions must still read.
+/// Records written by the first release must stay readable in all later releases.
 #[test]
 fn records_of_the_first_version_are_read() {
     let root = Bytes::from_static(&[0, 128, 208, 149, 255, 188, 49]);
@@ -127,7 +127,7 @@ fn stored_and_read(plan: DeploymentPlan, current_step: usize, size: usize) -> St
         parts.insert((of, number), read_part(&write.path, write.value.as_ref().unwrap()).unwrap());
     }
     let count = u32::try_from(written.len()).unwrap();
-    let head = put_head(&Deployment { plan: Arc::new(plan), current_step }, count);
+    let head = put_head(&Deployment::new(plan, current_step), count);
     let Ok(Head::V2(head)) = read_head(&head.path, &head.value.unwrap()) else { panic!() };
     let read = head.assemble(&id, &mut parts).unwrap();
     assert!(parts.is_empty(), "every part is used");
@@ -147,7 +147,7 @@ proptest::proptest! {
             let spec = RunSpec::parse(serde_json::from_value(posted).unwrap()).unwrap();
             Arc::new(VersionedRunSpec::new(spec, Timestamp::from_millis(version)))
         };
-        // Any plan: an app may occur in any step, with any action or several.
+        // Generate an arbitrary plan: an app may occur in any step, with one or more actions.
         let mut steps = vec![DeploymentStep { actions: Vec::new() }; 4];
         let mut intents = Vec::new();
         for (number, (step, version, more)) in apps.iter().enumerate() {

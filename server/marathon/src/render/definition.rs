@@ -1,7 +1,9 @@
 //! App definitions.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
+use serde_json::{Value, json};
 use wire::marathon::{
     App, Container, Docker, Network, Parameter, PortDefinition, PortMapping, PostedApp,
     UnreachableWindow, Volume,
@@ -34,7 +36,8 @@ pub fn definition(spec: &RunSpec) -> App {
         cpus: spec.cpus().to_f64(),
         dependencies: spec.dependencies().iter().map(ToString::to_string).collect(),
         disk: spec.disk().to_f64(),
-        env: spec.env().iter().map(|(name, value)| (name.clone(), value.as_str().into())).collect(),
+        env: env(spec),
+        secrets: secrets(spec),
         executor: String::new(),
         fetch: spec.fetch().iter().map(fetch).collect(),
         health_checks: spec.health_checks().iter().map(super::health_check).collect(),
@@ -63,6 +66,17 @@ pub fn definition(spec: &RunSpec) -> App {
     }
 }
 
+fn env(spec: &RunSpec) -> BTreeMap<String, Value> {
+    let plain = spec.env().iter().map(|(name, value)| (name.clone(), json!(value)));
+    let secret = spec.secrets().variables.iter();
+    plain.chain(secret.map(|it| (it.target.clone(), json!({"secret": it.name})))).collect()
+}
+
+fn secrets(spec: &RunSpec) -> BTreeMap<String, Value> {
+    let sources = spec.secrets().sources.iter();
+    sources.map(|(name, source)| (name.clone(), json!({"source": source.text}))).collect()
+}
+
 fn fetch(fetch: &crate::run_spec::Fetch) -> wire::marathon::Fetch {
     wire::marathon::Fetch {
         uri: fetch.uri.clone(),
@@ -89,7 +103,7 @@ pub fn app(versioned: &VersionedRunSpec) -> App {
 pub(crate) fn posted(spec: &RunSpec) -> PostedApp {
     serde_json::to_value(definition(spec))
         .and_then(serde_json::from_value)
-        .expect("every member of an app is a member of a posted app")
+        .expect("every field of `App` also exists in `PostedApp`")
 }
 
 fn constraint(constraint: &Constraint) -> Vec<String> {
@@ -110,11 +124,16 @@ fn container(spec: &RunSpec, container: &crate::run_spec::Container) -> Containe
         parameters: docker.parameters.iter().map(parameter).collect(),
         privileged: docker.privileged,
     });
+    let secret_files = spec.secrets().files.iter().map(|file| Volume {
+        container_path: file.target.clone(),
+        secret: Some(file.name.clone()),
+        ..Volume::default()
+    });
     let mappings = spec.networking().port_mappings();
     Container {
         kind: if docker.is_some() { "DOCKER" } else { "MESOS" }.to_owned(),
         docker,
-        volumes: container.volumes.iter().map(volume).collect(),
+        volumes: container.volumes.iter().map(volume).chain(secret_files).collect(),
         port_mappings: mappings.map(|mappings| mappings.iter().map(port_mapping).collect()),
     }
 }
@@ -124,6 +143,7 @@ fn volume(volume: &crate::run_spec::Volume) -> Volume {
         container_path: volume.container_path.clone(),
         host_path: volume.host_path.clone(),
         mode: if volume.is_writable { "RW" } else { "RO" }.to_owned(),
+        secret: None,
     }
 }
 

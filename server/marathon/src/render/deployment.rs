@@ -42,7 +42,6 @@ pub(crate) fn plan(plan: &deployment::DeploymentPlan) -> DeploymentPlan {
         id: plan.id.to_string(),
         steps: plan.steps.iter().map(step).collect(),
         version: plan.version.to_rfc3339_millis(),
-        ..DeploymentPlan::default()
     }
 }
 

@@ -1,31 +1,33 @@
-//! Groups: the tree that the app ids form.
+//! Groups, nested as clients expect them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use model::{AppId, PathId, Timestamp};
+use model::PathId;
 use wire::marathon::Group;
 
+use crate::change::Subtree;
+use crate::run_spec::VersionedRunSpec;
 use crate::snapshot::{App, Snapshot};
 
 /// What the response for a group includes besides its own fields.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct GroupEmbed {
-    /// The apps directly in it.
+    /// Whether to include the apps directly in the group.
     pub apps: bool,
-    /// The group's own pods; always empty.
+    /// Whether to include the list of pods, which is always empty.
     pub pods: bool,
-    /// The groups directly in it.
+    /// Whether to include the direct subgroups.
     pub groups: bool,
 }
 
 impl GroupEmbed {
-    /// What a response includes without an `embed` parameter.
+    /// The default when the request has no `embed` parameter.
     pub const ALL: Self = Self { apps: true, pods: true, groups: true };
-    /// The starting point if there are `embed` parameters, each of which adds to it.
+    /// Includes nothing. Used as the initial value when parsing `embed` parameters.
     pub const NONE: Self = Self { apps: false, pods: false, groups: false };
 
-    /// Adds what a value of the `embed` parameter asks for; values about apps are ignored.
+    /// Enables the fields requested by one `embed` value. Values that select app fields are ignored.
     #[must_use]
     pub fn with(mut self, name: &str) -> Self {
         match name.to_ascii_lowercase().as_str() {
@@ -38,52 +40,49 @@ impl GroupEmbed {
     }
 }
 
-/// The group with this id, with its apps converted by `render`; `None` if it contains no apps. The root always exists.
+/// The group with this id, with its apps converted by `render`. The root always exists.
 pub fn group<A>(
     snapshot: &Snapshot,
     id: &PathId,
     embed: GroupEmbed,
     render: &dyn Fn(&App) -> A,
 ) -> Option<Group<A>> {
-    let below = snapshot.apps.iter().filter(|(app, _)| app.is_within(id) && *app != id);
-    let below: Vec<_> = below.collect();
-    if below.is_empty() && !id.is_root() {
-        return None;
-    }
-    let group = build(id, &below, embed, render);
-    let version =
-        if id.is_root() { snapshot.root_version.to_rfc3339_millis() } else { group.version };
-    Some(Group { version, ..group })
+    subtree(&snapshot.subtree(id), id, embed, &|app| render(&snapshot.apps[app.spec.id()]))
 }
 
-/// Builds a group from `apps`, which are all apps below it.
-fn build<A>(
+/// Renders the group `id`, which is the root of `tree`. The tree may be a historical version.
+pub fn subtree<A>(
+    tree: &Subtree,
     id: &PathId,
-    apps: &[(&AppId, &Arc<App>)],
     embed: GroupEmbed,
-    render: &dyn Fn(&App) -> A,
-) -> Group<A> {
-    let depth = id.segments().count();
-    let mut own = Vec::new();
-    let mut groups: BTreeMap<&str, Vec<(&AppId, &Arc<App>)>> = BTreeMap::new();
-    for (app, state) in apps {
-        let mut rest = app.segments().skip(depth);
-        match (rest.next(), rest.next()) {
-            (Some(name), Some(_)) => groups.entry(name).or_default().push((app, state)),
-            _ => own.push(state),
+    render: &dyn Fn(&Arc<VersionedRunSpec>) -> A,
+) -> Option<Group<A>> {
+    let shown = tree.groups.iter().filter(|(group, _)| embed.groups || *group == id);
+    let mut groups: BTreeMap<&PathId, Group<A>> = shown
+        .map(|(id, group)| {
+            let group = Group {
+                id: id.to_string(),
+                dependencies: group.dependencies.iter().map(ToString::to_string).collect(),
+                version: group.version.to_rfc3339_millis(),
+                apps: embed.apps.then(Vec::new),
+                pods: embed.pods.then(Vec::new),
+                groups: embed.groups.then(Vec::new),
+            };
+            (id, group)
+        })
+        .collect();
+    for (app, definition) in &tree.apps {
+        if let Some(apps) = groups.get_mut(&app.parent()?).and_then(|group| group.apps.as_mut()) {
+            apps.push(render(definition));
         }
     }
-    let changed = apps.iter().map(|(_, app)| app.definition.version).max();
-    let child = |(name, apps): (&str, Vec<_>)| {
-        let id = PathId::resolve(name, id).ok()?;
-        Some(build(&id, &apps, embed, render))
-    };
-    Group {
-        id: id.to_string(),
-        dependencies: Vec::new(),
-        version: changed.map(Timestamp::to_rfc3339_millis).unwrap_or_default(),
-        apps: embed.apps.then(|| own.into_iter().map(|app| render(app)).collect()),
-        pods: embed.pods.then(Vec::new),
-        groups: embed.groups.then(|| groups.into_iter().filter_map(child).collect()),
+    // Children sort after their parents, so each group is complete by the time it is popped.
+    loop {
+        let (last, mut group) = groups.pop_last()?;
+        group.groups.iter_mut().for_each(|children| children.reverse());
+        if last == id {
+            return Some(group);
+        }
+        groups.get_mut(&last.parent()?)?.groups.as_mut()?.push(group);
     }
 }

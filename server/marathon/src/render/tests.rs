@@ -1,4 +1,4 @@
-//! Response bodies, compared with those of the original.
+//! Compares response bodies with those of the original Marathon.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -64,7 +64,7 @@ fn instance(id: &str, host: &str, agent: &str, state: Option<TaskState>) -> Arc<
     })
 }
 
-/// One task is running, the second was just launched; the scaling deployment is in its only step.
+/// A snapshot taken during a one-step scaling deployment: one task is running, and a second has just been launched.
 fn scaling() -> Snapshot {
     let id = AppId::parse("/nginx").unwrap();
     let instances = [
@@ -84,10 +84,7 @@ fn scaling() -> Snapshot {
     Snapshot {
         apps: OrdMap::unit(id.clone(), Arc::new(App { definition, counts, last_failure: None })),
         instances: OrdMap::unit(id.clone(), by_id),
-        deployments: OrdMap::unit(
-            deployment.clone(),
-            Arc::new(Deployment { plan: Arc::new(plan), current_step: 1 }),
-        ),
+        deployments: OrdMap::unit(deployment.clone(), Arc::new(Deployment::new(plan, 1))),
         locks: OrdMap::unit(id, deployment),
         ..Snapshot::default()
     }

@@ -57,7 +57,7 @@ pub(super) fn choose<'a>(
     chosen
 }
 
-/// How many of `all` share a group with `instance`, summed over the fields.
+/// Counts the instances in `all` that have the same value as `instance` for each `GROUP_BY` field, and sums the counts.
 fn group_size(instance: &Instance, all: &[&Instance], fields: &[&str]) -> u32 {
     let value = |instance: &Instance, field: &str| {
         let task = instance.task.as_ref()?;
@@ -80,7 +80,7 @@ fn rank(instance: &Instance) -> u8 {
         Condition::Provisioned | Condition::Scheduled => 2,
         Condition::Staging => 3,
         Condition::Starting => 4,
-        Condition::Running => 6,
+        Condition::Running => 6 + u8::from(instance.is_available()),
         Condition::Killing
         | Condition::Finished
         | Condition::Killed

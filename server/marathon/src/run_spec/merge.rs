@@ -30,15 +30,15 @@ impl RunSpec {
             }
         }
         let spec = Self::parse_known(overlay(old, update))?;
-        // Values that are too long but unchanged were accepted by an earlier version; such an app can still be scaled
-        // to 0, or repaired one value at a time.
+        // Tolerate oversized values that the update leaves unchanged, since an earlier release accepted them. That way
+        // the app can still be scaled to 0, or fixed one value at a time.
         too_long(&spec).without(&too_long(self)).or_invalid()?;
         Ok(spec)
     }
 }
 
-/// Combines `update` and `old` field by field. Unsupported fields come from the update alone, so that
-/// asking for them is still refused.
+/// Combines `update` and `old` field by field. Unsupported fields are copied from `update`, so that validation still
+/// refuses them.
 fn overlay(old: PostedApp, update: PostedApp) -> PostedApp {
     PostedApp {
         id: old.id,
@@ -59,9 +59,10 @@ fn overlay(old: PostedApp, update: PostedApp) -> PostedApp {
         health_checks: update.health_checks.or(old.health_checks),
         check: update.check.or(old.check),
         readiness_checks: update.readiness_checks.or(old.readiness_checks),
-        // Either of `fetch` and `uris` replaces the other.
+        // Setting either `fetch` or `uris` in the update discards the old value of both.
         fetch: if update.uris.is_some() { update.fetch } else { update.fetch.or(old.fetch) },
         env: update.env.or(old.env),
+        secrets: update.secrets.or(old.secrets),
         labels: update.labels.or(old.labels),
         dependencies: update.dependencies.or(old.dependencies),
         upgrade_strategy: update.upgrade_strategy.or(old.upgrade_strategy),

@@ -9,6 +9,7 @@ mod fetch;
 mod health;
 mod networking;
 mod resource_limits;
+mod secrets;
 mod unbuilt;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -33,10 +34,11 @@ const RESERVED: [&str; 5] = ["restart", "tasks", "versions", ".", ".."];
 const ID_GRAMMAR: &str = r"^(([a-z0-9]|[a-z0-9][a-z0-9\-]*[a-z0-9])\.)*([a-z0-9]|[a-z0-9][a-z0-9\-]*[a-z0-9])|(\.|\.\.)$";
 
 impl RunSpec {
-    /// Checks all rules and fills in the defaults; reports all violations of a phase together.
+    /// Checks all rules and fills in the defaults. Validation stops after the first phase that fails, and reports all
+    /// violations from that phase.
     ///
-    /// Accepts the formats of Marathon 1.4 and of 1.5 and later. Ignores `version` and runtime
-    /// fields, which are up to the caller.
+    /// Accepts the formats of Marathon 1.4 and of 1.5 and later. Ignores `version` and the runtime fields, which the
+    /// caller handles.
     ///
     /// # Errors
     /// If the definition violates the schema or a rule, asks for something that is not supported, or can never run.
@@ -49,7 +51,7 @@ impl RunSpec {
         Ok(spec)
     }
 
-    /// Like [`Self::parse`], but without the limits on sizes, for apps that an earlier version may have accepted.
+    /// Like [`Self::parse`], but without the size limits, because an earlier release may have accepted oversized apps.
     pub(super) fn parse_known(posted: PostedApp) -> Result<Self, Refusal> {
         schema::check(&posted)?;
         let posted = migrate::migrate(posted)?;
@@ -58,6 +60,11 @@ impl RunSpec {
         let spec = assemble(&posted, &mut found);
         found.or_invalid()?;
         Ok(spec)
+    }
+
+    /// Whether a label limits the app to one instance.
+    pub(crate) fn is_single_instance(&self) -> bool {
+        self.labels.get(SINGLE_INSTANCE).is_some_and(|value| value.eq_ignore_ascii_case("true"))
     }
 }
 
@@ -77,6 +84,7 @@ fn assemble(posted: &PostedApp, found: &mut Violations) -> RunSpec {
     let check = check::parse(posted, is_docker, &ports, found);
     let readiness_check = health::readiness_check(posted, &ports, found);
     let selection = posted.kill_selection.as_deref().and_then(KillSelection::from_name);
+    let secrets = secrets::parse(posted, id.as_ref(), found);
     let spec = RunSpec {
         id: id.unwrap_or_else(PathId::root),
         command,
@@ -93,6 +101,7 @@ fn assemble(posted: &PostedApp, found: &mut Violations) -> RunSpec {
         readiness_check,
         networking,
         env: env_of(posted),
+        secrets,
         labels: posted.labels.clone().unwrap_or_default(),
         backoff: backoff_of(posted),
         upgrade_strategy: upgrade_strategy_of(posted),
@@ -111,14 +120,14 @@ fn assemble(posted: &PostedApp, found: &mut Violations) -> RunSpec {
     spec
 }
 
-fn no_id() -> Message {
+pub(super) fn no_id() -> Message {
     Message::explained(
         format!("must fully match regular expression '{ID_GRAMMAR}'"),
         "must be lower-case letters, digits, inner `-` and `.`, with `/` between groups",
     )
 }
 
-/// The refusal of an invalid id in the path of a request.
+/// The error returned for an invalid id in a request path.
 pub fn invalid_id() -> Refusal {
     Refusal::rule("/id", no_id())
 }
@@ -146,7 +155,7 @@ fn id_of(posted: &PostedApp, found: &mut Violations) -> Option<AppId> {
     }
 }
 
-/// Exactly one of `cmd` and `args`, or neither if there is an image.
+/// Parses the command. Exactly one of `cmd` and `args` must be set, though an app with an image may omit both.
 fn command_of(posted: &PostedApp, found: &mut Violations) -> Command {
     let args = posted.args.clone().unwrap_or_default();
     let is_broken = match (&posted.cmd, args.is_empty()) {
@@ -209,13 +218,12 @@ fn is_single_instance(posted: &PostedApp) -> bool {
 }
 
 fn check_single_instance(spec: &RunSpec, found: &mut Violations) {
-    let label = spec.labels.get(SINGLE_INSTANCE);
-    let is_single = label.is_some_and(|value| value.eq_ignore_ascii_case("true"));
+    let is_single = spec.is_single_instance();
     let error = "Single instance app may only have one instance";
     found.forbid(is_single && spec.instances > 1, "/", error);
     let strategy = spec.upgrade_strategy;
     let is_zero = strategy.minimum_health_capacity <= 0.0 && strategy.maximum_over_capacity <= 0.0;
-    let error = "upgradeStrategy of a single instance app must have both capacities 0";
+    let error = "a single instance app must set both upgradeStrategy capacities to 0";
     found.forbid(is_single && !is_zero, "/upgradeStrategy", error);
 }
 

@@ -9,14 +9,14 @@ use super::{Message, Refusal, Violations};
 
 /// Maximum number of type errors that are reported.
 const MAX_VIOLATIONS: usize = 64;
-/// Maximum number of bytes to parse again in search of more errors; a large body with
-/// many errors is not worth the time.
-const READ_AGAIN: usize = 4 << 20;
+/// Maximum total number of bytes to re-parse while looking for further errors. This bounds the time spent on a large
+/// body with many errors.
+const MAX_REPARSED_BYTES: usize = 4 << 20;
 
 /// Parses the body of a request.
 ///
-/// Every field of the wrong type is reported and removed, and the rest is parsed again, so that the response lists
-/// them all. If a field occurs twice, the last one counts, as in the original. A byte-order mark is skipped.
+/// Each field of the wrong type is reported and removed, and the rest is parsed again, so that the response lists all
+/// such fields. If a field occurs twice, the last value wins, as in Marathon. A byte-order mark is skipped.
 ///
 /// # Errors
 /// If the body is empty, is not JSON, or has fields of the wrong type.
@@ -27,13 +27,13 @@ pub fn read<T: DeserializeOwned>(body: &[u8]) -> Result<T, Refusal> {
     let mut value =
         json_text::read(body).map_err(|mistake| Refusal::Syntax(mistake.to_string()))?;
     let mut violations = Violations::default();
-    for _ in 0..(READ_AGAIN / body.len()).clamp(2, MAX_VIOLATIONS) {
+    for _ in 0..(MAX_REPARSED_BYTES / body.len()).clamp(2, MAX_VIOLATIONS) {
         match serde_path_to_error::deserialize(&value) {
             Ok(read) if violations.is_empty() => return Ok(read),
             Ok(_) => break,
             Err(error) => {
                 violations.add(path_of(error.path()), message_of(&error.inner().to_string()));
-                if !take_out(&mut value, error.path()) {
+                if !remove_field(&mut value, error.path()) {
                     break;
                 }
             }
@@ -55,9 +55,9 @@ fn path_of(path: &Path) -> String {
     if text.is_empty() { "/".to_owned() } else { text }
 }
 
-/// Translates what serde expected into the original's error key, with an explanation.
+/// Translates a serde type error into Marathon's error key, with an explanation.
 ///
-/// Compat: the keys are those of the library that the original validates with (`play.api.data.validation`).
+/// Compat: the keys come from Marathon's validation library (`play.api.data.validation`).
 fn message_of(error: &str) -> Message {
     let Some((found, expected)) = error.split_once("expected ") else {
         let fits_none = error.starts_with("data did not match any variant");
@@ -97,7 +97,7 @@ fn value_in(found: &str) -> &str {
 }
 
 /// Removes the field at `path` so that the rest can be parsed; a list is truncated there.
-fn take_out(value: &mut Value, path: &Path) -> bool {
+fn remove_field(value: &mut Value, path: &Path) -> bool {
     let segments: Vec<_> = path
         .iter()
         .filter(|segment| matches!(segment, Segment::Seq { .. } | Segment::Map { .. }))

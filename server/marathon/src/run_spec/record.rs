@@ -1,6 +1,7 @@
-//! The stored form of a definition: its canonical JSON.
+//! An app definition is stored as its canonical JSON.
 //!
-//! New fields get their defaults when an older record is read. The record that contains the JSON is versioned.
+//! Fields that are missing from an older record get their defaults. The JSON needs no format version of its own,
+//! because the enclosing record has one.
 
 use super::{Refusal, RunSpec, read};
 use crate::render;
@@ -9,7 +10,7 @@ impl RunSpec {
     /// Serializes the definition for storage.
     pub fn to_record(&self) -> Vec<u8> {
         serde_json::to_vec(&render::definition(self))
-            .expect("a definition has text keys and finite numbers only")
+            .expect("a definition has only string keys and finite numbers")
     }
 
     /// Parses a stored definition.

@@ -1,4 +1,4 @@
-//! Why a definition is refused, with the original's messages and paths.
+//! Validation errors for app definitions, with the same messages and field paths as in the original Marathon.
 
 use std::fmt;
 
@@ -58,7 +58,7 @@ impl Refusal {
     }
 }
 
-/// Maximum number of paths in one refusal; nobody reads more, and a body may break thousands of rules.
+/// Maximum number of invalid field paths reported in one response. A body may break thousands of rules.
 const MAX_PATHS: usize = 200;
 
 /// All errors of one validation phase: one entry per path, in the order found.
@@ -66,7 +66,7 @@ const MAX_PATHS: usize = 200;
 pub struct Violations(Vec<Violation>);
 
 impl Violations {
-    /// Adds one message at `path`: `/cpus`, `/constraints(0)`, or `/` for the whole.
+    /// Adds an error at `path`, such as `/cpus`, `/constraints(0)`, or `/` for the whole definition.
     pub fn add(&mut self, path: impl Into<String>, message: impl Into<Message>) {
         let (path, Message { error, explanation }) = (path.into(), message.into());
         let known = self.0.iter().position(|violation| violation.path == path);
@@ -78,7 +78,8 @@ impl Violations {
             self.0.push(Violation { path, ..Violation::default() });
         }
         let Violation { errors, explanations, .. } = &mut self.0[index];
-        // A path has explanations for all of its errors or for none.
+        // `explanations` is either empty or has one entry per error. An error without an explanation uses its own text
+        // as the entry.
         if explanation.is_some() && explanations.is_empty() {
             explanations.clone_from(errors);
         }
@@ -100,7 +101,15 @@ impl Violations {
         }
     }
 
-    /// The entries that `known` does not have.
+    /// Adds the violations of an object that is nested at `prefix`.
+    pub(super) fn add_below(&mut self, prefix: &str, nested: Self) {
+        for violation in nested.0.into_iter().take(MAX_PATHS - self.0.len()) {
+            let path = format!("{prefix}{}", violation.path.trim_end_matches('/'));
+            self.0.push(Violation { path, ..violation });
+        }
+    }
+
+    /// Removes the violations that also appear in `known`.
     pub(super) fn without(mut self, known: &Self) -> Self {
         self.0.retain(|violation| !known.0.contains(violation));
         self

@@ -16,12 +16,15 @@ use wire::marathon::{
 
 use super::{KillSelection, Message, Protocol, Refusal, Violations};
 
-/// The smallest share of a CPU.
+/// The rules for single fields as a JSON Schema for clients. Tests keep it in step with the parser.
+pub const APP_SCHEMA: &str = include_str!("schema/app.json");
+
+/// The minimum value of `cpus`.
 const MIN_CPUS: f64 = 0.001;
-/// Largest value of the numbers that the original stores in 32 bits.
+/// Maximum value of the fields that Marathon stores as 32-bit integers.
 const MAX_INT: i64 = i32::MAX as i64;
-/// No cluster runs more tasks than this; a larger number is a typing error.
-const MAX_INSTANCES: i64 = 200_000;
+/// Maximum instance count. No cluster runs more tasks than this, so a larger number must be a typo.
+pub(crate) const MAX_INSTANCES: u32 = 200_000;
 /// Larger quantities cannot be represented exactly to three decimal places.
 const MAX_QUANTITY: f64 = 9.0e12;
 /// The rule for ids, as shown in messages.
@@ -50,7 +53,7 @@ pub(super) fn check(posted: &PostedApp) -> Result<(), Refusal> {
         within(&mut found, path, number, 0, MAX_INT);
     }
     // Compat: the original accepts any 32-bit number and then runs out of memory.
-    within(&mut found, "/instances", posted.instances, 0, MAX_INSTANCES);
+    within(&mut found, "/instances", posted.instances, 0, MAX_INSTANCES.into());
     if let Some(strategy) = &posted.upgrade_strategy {
         let path = |name| format!("/upgradeStrategy/{name}");
         let over = strategy.maximum_over_capacity;
@@ -63,6 +66,7 @@ pub(super) fn check(posted: &PostedApp) -> Result<(), Refusal> {
     let no_roles = posted.accepted_resource_roles.as_ref().is_some_and(Vec::is_empty);
     found.forbid(no_roles, "/acceptedResourceRoles", Message::empty());
     check_env(&mut found, posted);
+    check_secrets(&mut found, posted);
     check_networks(&mut found, posted);
     for (index, definition) in posted.port_definitions.iter().flatten().enumerate() {
         check_port_definition(&mut found, index, definition);
@@ -99,7 +103,7 @@ fn not_empty(found: &mut Violations, path: impl Into<String>, text: Option<&str>
     found.forbid(text.is_some_and(str::is_empty), path, Message::empty());
 }
 
-/// Checks that a word is one of `known`, ignoring case.
+/// Checks that `given` is one of the values in `known`, ignoring case.
 fn one_of(found: &mut Violations, path: impl Into<String>, known: &[&str], given: Option<&str>) {
     let Some(given) = given else { return };
     if !known.iter().any(|word| word.eq_ignore_ascii_case(given)) {
@@ -141,6 +145,18 @@ fn check_unreachable(found: &mut Violations, strategy: Option<&PostedUnreachable
     }
 }
 
+fn check_secrets(found: &mut Violations, posted: &PostedApp) {
+    for (name, secret) in posted.secrets.iter().filter_map(Value::as_object).flatten() {
+        let error = match secret.get("source").map(Value::as_str) {
+            None => Message::missing("source"),
+            Some(None) => Message::explained("error.expected.jsstring", "must be text"),
+            Some(Some("")) => Message::empty(),
+            Some(Some(_)) => continue,
+        };
+        found.add(format!("/secrets/{name}/source"), error);
+    }
+}
+
 fn check_env(found: &mut Violations, posted: &PostedApp) {
     for (name, value) in posted.env.iter().flatten() {
         if name.is_empty() {
@@ -149,7 +165,7 @@ fn check_env(found: &mut Violations, posted: &PostedApp) {
         }
         let is_secret = value.get("secret").is_some_and(Value::is_string);
         if !value.is_string() && !is_secret {
-            // Compat: numbers are not converted to text.
+            // Compat: numbers are not converted to strings.
             let explanation = format!("must be text: write it as {:?}", value.to_string());
             let no_text = Message::explained("error.expected.jsstring", explanation);
             found.add(format!("/env/{name}"), no_text);
@@ -194,7 +210,7 @@ fn check_container(found: &mut Violations, container: &PostedContainer) {
     }
 }
 
-/// A host volume needs all three fields; other kinds of volume are refused later in any case.
+/// A host volume needs `containerPath`, `hostPath` and `mode`; other kinds of volume have their own rules.
 fn check_volume(found: &mut Violations, path: &str, volume: &PostedVolume) {
     one_of(found, format!("{path}/mode"), &["RO", "RW"], volume.mode.as_deref());
     let is_other =
@@ -236,7 +252,7 @@ fn check_port_words(
     }
 }
 
-/// `^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`, with the characters in `inner` instead of `-`.
+/// Whether `name` matches `^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`, with the characters of `inner` in place of the hyphen.
 fn is_name(name: &str, inner: &str) -> bool {
     let is_outer = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit();
     name.starts_with(is_outer)

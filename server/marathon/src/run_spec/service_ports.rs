@@ -14,8 +14,8 @@ pub struct ServicePortsExhausted {
 }
 
 impl RunSpec {
-    /// Allocates a number for every service port that is 0. First reuses the ports of `old` that are in `range` and not
-    /// listed in this definition, then takes unused ports from `free` in order.
+    /// Allocates a number for every service port that is 0. First reuses those ports of `old` that are in `range` and
+    /// that this definition does not list explicitly, then takes ports from `free` in order.
     ///
     /// Explicit numbers are kept, even if another app uses them.
     ///
@@ -49,6 +49,14 @@ impl RunSpec {
         }
         self.set_service_ports(&allocated);
         Ok(self)
+    }
+
+    /// Resets service ports that are already taken to 0, so that new ports are allocated in their place.
+    pub(crate) fn without_service_ports(mut self, is_taken: impl Fn(u16) -> bool) -> Self {
+        let ports =
+            self.service_ports().into_iter().map(|port| if is_taken(port) { 0 } else { port });
+        self.set_service_ports(&ports.collect::<Vec<_>>());
+        self
     }
 
     fn set_service_ports(&mut self, ports: &[u16]) {

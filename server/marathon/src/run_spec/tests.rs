@@ -6,12 +6,15 @@ mod docker;
 mod explained;
 mod exported;
 mod fetch;
+mod groups;
 mod guide;
 mod health;
+mod json_schema;
 mod limits;
 mod mesos;
 mod properties;
 mod resource_limits;
+mod secrets;
 mod updates;
 mod words;
 

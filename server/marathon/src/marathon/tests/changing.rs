@@ -1,4 +1,4 @@
-//! Requests, service ports, limits.
+//! Tests of app change requests, service port allocation and limits.
 
 use std::time::Duration;
 
@@ -47,9 +47,10 @@ fn versions_never_repeat_within_a_millisecond() {
 #[test]
 fn the_newest_ten_versions_are_kept_and_those_in_use() {
     let mut world = world_of(&["cpus:1;mem:64;ports:[31000-31000]"]);
+    world.keep(3, 10); // Change records keep their versions too.
     let first = world.create(app("/a", 1, json!({}))).unwrap().version;
     world.settle();
-    // The only port is taken, so the first version keeps running, however often the definition changes.
+    // The running instance holds the only port, so it is never replaced, however often the definition changes.
     let labelled = |number: usize| app("/a", 1, json!({"labels": {"n": number.to_string()}}));
     for number in 0..20 {
         let spec = Box::new(labelled(number));
@@ -98,7 +99,7 @@ fn a_posted_app_is_told_with_its_caller_as_stored() {
         request: model::RequestId(7),
         changes: vec![AppChange::Create(app("/a", 0, json!({})))],
         force: false,
-        caller: Some(Caller { ip: "10.0.0.99".to_owned(), uri: "/v2/apps".to_owned() }),
+        caller: Some(Caller { ip: "10.0.0.99".to_owned(), uri: "/v2/apps".to_owned(), user: None }),
     }));
     let event = effects.iter().find_map(|effect| {
         let Effect::Publish(event) = effect else { return None };

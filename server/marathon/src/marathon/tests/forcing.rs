@@ -1,12 +1,13 @@
-//! Conflicting changes: refused, forced, rolled back, and interrupted by a crash.
+//! Tests of changes that conflict with a running deployment: refusal, forcing, rollback, and crashes along the way.
 
 use std::time::Duration;
 
 use serde_json::{Value, json};
 
+use super::operator::{apps, canary, cluster, marked};
 use super::world::{World, app, id, world_of};
 use crate::Command;
-use crate::command::AppChange;
+use crate::command::{AppChange, Control};
 use crate::effect::{Deploying, Refusal, Reply};
 use crate::identity::DeploymentId;
 use crate::instance::Condition;
@@ -31,7 +32,7 @@ fn env(world: &World) -> String {
     world.core.snapshot().apps[&id("/nginx")].definition.spec.env()["A"].clone()
 }
 
-/// Runs `act` on a stuck upgrade, with a crash after each effect in turn and finally without one.
+/// Runs `act` on a stuck upgrade repeatedly, crashing after a different effect each time, and once without a crash.
 fn with_every_death(act: impl Fn(&mut World, &Deploying), holds: impl Fn(&World, &str)) {
     for more in 0.. {
         let (mut world, upgrade) = stuck_upgrade();
@@ -87,14 +88,14 @@ fn a_forced_change_takes_over_wherever_the_process_dies() {
 
 fn cancel(world: &mut World, upgrade: &Deploying, force: bool) -> Option<Reply> {
     let deployment = upgrade.id.clone();
-    world.ask(|request| Command::CancelDeployment { request, deployment, force })
+    world.ask(|request| Command::CancelDeployment { request, deployment, force, caller: None })
 }
 
 #[test]
 fn a_rollback_brings_the_old_definition_back_wherever_the_process_dies() {
     let act = |world: &mut World, upgrade: &Deploying| {
         if cancel(world, upgrade, false).is_none() {
-            // The rollback is atomic.
+            // The rollback is atomic, so a retry either starts it or finds that the deployment is already gone.
             let again = cancel(world, upgrade, false);
             let unknown = Reply::Refused(Refusal::DeploymentUnknown(upgrade.id.clone()));
             assert!(matches!(again, Some(Reply::Deploying(_))) || again == Some(unknown));
@@ -102,7 +103,7 @@ fn a_rollback_brings_the_old_definition_back_wherever_the_process_dies() {
     };
     with_every_death(act, |world, when| {
         assert_eq!(env(world), "old", "{when}");
-        // The instance that runs the old definition holds the only port, so it stays.
+        // The original instance, which holds the only port, was never replaced and is still running.
         let instances = world.instances("/nginx");
         assert_eq!(instances.len(), 1, "{when}");
         assert_eq!((instances[0].condition, instances[0].incarnation), (Condition::Running, 1));
@@ -174,6 +175,7 @@ fn a_rolled_back_creation_removes_the_app_and_a_rolled_back_deletion_restores_it
     assert!(matches!(cancel(&mut world, &created, false), Some(Reply::Deploying(_))));
     world.pass(Duration::from_secs(1));
     assert!(world.core.snapshot().apps.is_empty() && world.live_tasks().is_empty());
+    world.outlive_changes();
     assert!(!world.records.keys().any(|path| path.contains("new")), "no record of the app is left");
 
     world.create(app("/old", 1, json!({}))).unwrap();
@@ -185,4 +187,39 @@ fn a_rolled_back_creation_removes_the_app_and_a_rolled_back_deletion_restores_it
     world.pass(Duration::from_secs(5));
     assert_eq!(world.conditions("/old"), [Condition::Running]);
     assert!(world.deployments().is_empty());
+}
+
+fn force_scale(world: &mut World, instances: u32) -> Deploying {
+    world.change(vec![AppChange::Scale { app: id("/a"), instances }], true).unwrap()
+}
+
+#[test]
+fn a_forced_scaling_finishes_the_upgrades_of_the_deployment_that_it_replaces() {
+    let both = |mark| apps([marked("/a", 2, mark), marked("/b", 2, mark)]);
+    let mut world = cluster();
+    world.keep(1, 1);
+    world.deploy_group("/", both('a'));
+    world.holds_tasks = true;
+    world.deploy_group("/", both('b'));
+    force_scale(&mut world, 4);
+    force_scale(&mut world, 3);
+    world.restart();
+    world.holds_tasks = false;
+    world.release();
+    assert_eq!([world.marks("/a"), world.marks("/b")], ["bbb", "bb"]);
+    assert!(world.deployments().is_empty());
+}
+
+#[test]
+fn a_forced_scaling_does_not_promote_a_canary() {
+    let mut world = cluster();
+    world.deploy(marked("/a", 4, 'a'));
+    world.set_strategy("/a", canary(&[(0.5, None)]));
+    world.deploy(marked("/a", 4, 'b'));
+    let scaling = force_scale(&mut world, 6);
+    world.wait(100);
+    assert_eq!(world.marks("/a"), "aaabbb");
+    world.control(&scaling.id, Control::Promote);
+    world.wait(2);
+    assert_eq!(world.marks("/a"), "bbbbbb");
 }

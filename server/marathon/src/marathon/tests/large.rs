@@ -1,4 +1,4 @@
-//! Changes to many apps: record sizes stay bounded, and the changes resume after a restart just like small ones.
+//! Tests that changes to many apps keep record sizes bounded, and resume after a restart just like small changes.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -14,7 +14,7 @@ use crate::instance::Condition;
 use crate::records::{self, Head, Path};
 use crate::run_spec::RunSpec;
 
-/// The records of deployments.
+/// The stored deployment records, by path.
 fn of_deployments(world: &World) -> BTreeMap<String, Bytes> {
     let records =
         world.records.iter().filter(|(path, _)| path.starts_with("/marathon/deployments/"));
@@ -35,8 +35,12 @@ fn ten_thousand_apps_in_one_change_are_stored_in_small_records_and_go_on_after_a
     });
     let deploying = world.change([base].into_iter().chain(many).collect(), false).unwrap();
     assert_eq!(deploying.apps.len(), 10_001);
-    let largest = world.records.iter().max_by_key(|(_, value)| value.len()).unwrap();
-    assert!(largest.1.len() < 1_000, "{} has {} bytes", largest.0, largest.1.len());
+    for (path, value) in &world.records {
+        // Change records get a higher size limit, because each of their parts holds up to 256 apps. In this test, a
+        // deployment part holds only one app.
+        let most = if path.contains("/changes/") { 256 * 25 } else { 1_000 };
+        assert!(value.len() < most, "{path} has {} bytes", value.len());
+    }
     assert_eq!(of_deployments(&world).len(), 1 + 10_001);
 
     world.restart();

@@ -1,4 +1,4 @@
-//! Limits and filters of launches and kills, and the connection to the master.
+//! Tests of launch and kill limits, offer filters, and the connection to the master.
 
 use std::time::Duration;
 
@@ -15,6 +15,7 @@ fn accepts(world: &World) -> Vec<(usize, Duration)> {
     let accept = |call: &Call| match call {
         Call::Accept { launches, refuse, .. } => Some((launches.len(), *refuse)),
         Call::Decline { .. }
+        | Call::AcceptInverseOffer { .. }
         | Call::Revive
         | Call::Suppress
         | Call::Kill { .. }
@@ -77,6 +78,7 @@ fn offers_that_not_every_app_was_asked_about_come_back_soon() {
         .filter_map(|call| match call {
             Call::Decline { offers, refuse } => Some((offers.len(), *refuse)),
             Call::Accept { .. }
+            | Call::AcceptInverseOffer { .. }
             | Call::Revive
             | Call::Suppress
             | Call::Kill { .. }
@@ -97,7 +99,7 @@ fn an_app_that_does_not_fit_an_offer_is_tried_on_it_only_once() {
         world.create(app(&format!("/big{number}"), 1, json!({"cpus": 100}))).unwrap();
     }
     world.create(app("/small", 3, json!({}))).unwrap();
-    // Each large app is tried once, and the small one for each of its instances.
+    // The budget allows one match attempt per large app, plus one per instance of the small app.
     world.core.settings.max_match_questions = 3 + 3;
     world.subscribe();
     world.pass(Duration::from_secs(2));

@@ -1,4 +1,4 @@
-//! Random requests and failures: the invariants hold at all times, and the target is reached in the end.
+//! Property tests: under random requests and failures, the invariants always hold and apps eventually converge.
 
 use std::time::Duration;
 
@@ -69,7 +69,7 @@ fn pick(world: &World, number: usize) -> Option<model::TaskId> {
     (!tasks.is_empty()).then(|| tasks[number % tasks.len()].clone())
 }
 
-/// A confirmed change must be in effect; an unanswered one may or may not be.
+/// Requests an app change. If acknowledged, the change must be in effect; without a reply, it may or may not be.
 fn change(world: &mut World, change: AppChange, force: bool) {
     let app = change.app().clone();
     if let Some(Ok(deploying)) = world.try_change(vec![change], force) {
@@ -106,8 +106,9 @@ fn take(world: &mut World, step: Step) {
         Step::Kill(number) => {
             let tasks = TaskSelection::Named(pick(world, number).into_iter().collect());
             let after = AfterKill::Relaunch;
-            let kill =
-                |request| Command::KillTasks(KillTasks { request, tasks, after, force: false });
+            let kill = |request| {
+                Command::KillTasks(KillTasks { request, tasks, after, force: false, caller: None })
+            };
             drop(world.ask(kill));
         }
         Step::LoseAgent(number) => world.lose_agent(&format!("S{number}")),
@@ -118,7 +119,7 @@ fn take(world: &mut World, step: Step) {
     }
 }
 
-/// A rolling restart never runs more instances than its strategy allows, or than there were before.
+/// Asserts that a rolling restart never runs more instances than its strategy allows, unless the app already had more.
 pub(super) fn assert_capacity(snapshot: &Snapshot) {
     for deployment in snapshot.deployments.values() {
         for action in deployment.step().into_iter().flat_map(|step| &step.actions) {
@@ -160,15 +161,15 @@ proptest! {
         for _ in 0..40 {
             world.pass(Duration::from_secs(5));
         }
-        // Longer than the reconciliation interval.
+        // Wait longer than the reconciliation interval.
         world.pass(Duration::from_secs(700));
         prop_assert_eq!(world.deaths, deaths);
         let snapshot = world.core.snapshot();
         let mut wanted = 0;
         for (id, app) in &snapshot.apps {
             let spec = &app.definition.spec;
-            // With more unique instances than agents the app keeps waiting; during an
-            // upgrade some old instances remain.
+            // An app with a UNIQUE constraint and more instances than agents never finishes deploying, and an upgrade
+            // of it leaves some old instances running.
             if spec.constraints().is_empty() || spec.instances() <= 3 {
                 prop_assert_eq!(app.counts.running, spec.instances(), "{}", id);
             }

@@ -1,4 +1,4 @@
-//! The process may crash at any time, and the next one continues its work.
+//! Tests that the leader can crash at any point and the next leader continues its work.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use crate::instance::Condition;
 use crate::run_spec::RunSpec;
 use crate::{Command, Snapshot};
 
-/// Create, scale up, upgrade, scale down, a second app that is deleted, two apps changed together.
+/// The scenario: create, scale up, upgrade and scale down an app; add and delete a second; change two apps at once.
 fn story(world: &mut World) {
     let unique = |label: &str| json!({"constraints": [["hostname", "UNIQUE"]], "labels": {"a": label}, "instances": 2});
     let put = |spec: RunSpec| AppChange::Put { spec: Box::new(spec), based_on: None };
@@ -36,7 +36,7 @@ fn story(world: &mut World) {
     }
 }
 
-/// A change without a reply must have happened for all of its apps or for none.
+/// Asserts that a change that got no reply was applied either to all of its apps or to none.
 fn assert_whole_or_not_at_all(world: &World, before: &Snapshot, changes: &[AppChange]) {
     let after = world.core.snapshot();
     let version =
@@ -53,13 +53,15 @@ fn assert_whole_or_not_at_all(world: &World, before: &Snapshot, changes: &[AppCh
     assert!(!changed[0] || is_deploying, "a change without its deployment");
 }
 
-fn assert_converged(world: &World, context: &str) {
+fn assert_converged(world: &mut World, context: &str) {
     assert_eq!(world.conditions("/nginx"), [Condition::Running], "{context}");
     assert_eq!(world.live_tasks().len(), 1, "{context}");
     assert!(world.deployments().is_empty(), "{context}");
     assert!(world.instances("/extra").is_empty(), "{context}");
     let definition = world.core.snapshot().apps[&id("/nginx")].definition.clone();
     assert_eq!(definition.spec.labels()["a"], "b", "{context}");
+    world.dies_after = None;
+    world.outlive_changes();
     assert!(!world.records.keys().any(|path| path.contains("extra")), "{context}");
     let instances = world.records.keys().filter(|path| path.contains("/instances/")).count();
     assert_eq!(instances, 1, "{context}");
@@ -70,14 +72,15 @@ fn assert_converged(world: &World, context: &str) {
 fn a_crash_after_any_effect_converges_to_one_task_per_instance() {
     let mut whole = world(3);
     story(&mut whole);
-    assert_converged(&whole, "without a crash");
-    assert!(whole.performed > 200, "the story has only {} effects", whole.performed);
-    for last in 3..=whole.performed {
+    let effects = whole.performed;
+    assert_converged(&mut whole, "without a crash");
+    assert!(effects > 200, "the story has only {effects} effects");
+    for last in 3..=effects {
         let mut world = world(3);
         world.dies_after = Some(last);
         story(&mut world);
-        assert_eq!(world.deaths, usize::from(last < whole.performed), "at {last}");
-        assert_converged(&world, &format!("crash after effect {last}"));
+        assert_eq!(world.deaths, usize::from(last < effects), "at {last}");
+        assert_converged(&mut world, &format!("crash after effect {last}"));
     }
 }
 
@@ -184,7 +187,7 @@ fn an_agent_that_came_back_while_nobody_led_keeps_its_task() {
     world.pass(Duration::from_secs(60));
     assert_eq!(world.live_tasks(), task);
     assert_eq!(world.conditions("/nginx"), [Condition::Running]);
-    // If the agent is not back by then, the instance expires with the first reply.
+    // If the agent is still unreachable, the instance expires when the first reconciliation reply arrives.
     world.lose_agent("S0");
     world.pass(Duration::from_secs(30));
     world.now = world.now + Duration::from_secs(3_600);

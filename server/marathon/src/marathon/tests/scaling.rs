@@ -1,4 +1,4 @@
-//! Scaling, destroying, killing.
+//! Tests of scaling apps, deleting apps and killing tasks.
 
 use std::time::Duration;
 
@@ -91,9 +91,12 @@ fn destroying_ends_all_instances_and_leaves_no_record_of_the_app() {
     assert!(world.core.snapshot().apps.is_empty(), "the app leaves the tree immediately");
     world.settle();
     assert!(world.live_tasks().is_empty() && world.deployments().is_empty());
+    let told = world.told();
+    let left: Vec<_> = world.records.keys().filter(|path| path.contains("nginx")).collect();
+    assert_eq!(left, ["/marathon/apps/nginx/versions/1700000001000"], "kept for a rollback");
+    world.outlive_changes();
     let left: Vec<_> = world.records.keys().filter(|path| path.contains("nginx")).collect();
     assert!(left.is_empty(), "{left:?}");
-    let told = world.told();
     assert_eq!(told[..2], ["group_change_success", "deployment_info"]);
     assert_eq!(
         told[told.len() - 3..],

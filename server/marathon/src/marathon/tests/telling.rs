@@ -1,4 +1,4 @@
-//! Payloads of the event stream, field for field as the original sends them.
+//! Tests that event stream payloads match those of the original Marathon, field for field.
 
 use serde_json::{Value, json};
 
@@ -7,7 +7,7 @@ use crate::command::AppChange;
 
 const CREATED: &str = "2023-11-14T22:13:21.000Z";
 
-/// The events so far as JSON, with fixed names instead of the ids of deployments and instances.
+/// The events so far as JSON, with deployment and instance ids replaced by fixed placeholders.
 fn payloads(world: &mut World) -> Vec<Value> {
     let snapshot = world.core.snapshot();
     let instances: Vec<String> =
@@ -113,9 +113,10 @@ fn an_overridden_deployment_says_that_it_was_cancelled() {
     world.events.clear();
     world.change(vec![AppChange::Delete(id("/nginx"))], true).unwrap();
     let told = payloads(&mut world);
-    assert_eq!(told[0]["eventType"], "deployment_failed");
-    assert_eq!(told[0]["reason"], "The upgrade has been cancelled");
-    let kinds: Vec<_> = told[1..].iter().map(|event| event["eventType"].clone()).collect();
+    assert_eq!(told[0]["eventType"], "deployment_step_failure");
+    assert_eq!(told[1]["eventType"], "deployment_failed");
+    assert_eq!(told[1]["reason"], "The upgrade has been cancelled");
+    let kinds: Vec<_> = told[2..].iter().map(|event| event["eventType"].clone()).collect();
     assert_eq!(
         kinds,
         [

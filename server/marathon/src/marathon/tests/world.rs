@@ -1,7 +1,7 @@
-//! A core with its records, and a small model of the master and its agents that answers its calls.
+//! The test world: a Marathon core, its stored records, and a simulated master and agents that answer its calls.
 //!
-//! [`World::settle`] delivers everything that the master has to send. Tasks come up on their own unless a test
-//! holds them back. The model checks the calls it receives; for example, a task must fit its offer.
+//! [`World::settle`] delivers all of the master's pending messages. Tasks start running on their own unless a test
+//! holds them in staging. The simulation validates the calls it receives; for example, a task must fit its offer.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -20,7 +20,7 @@ use crate::deployment::Deployment;
 use crate::effect::{Call, Deploying, Effect, Launch, Refusal, Reply};
 use crate::health::{Answer, Outcome, ProbeOrder};
 use crate::instance::{Condition, Instance};
-use crate::offer::Offer;
+use crate::offer::{Offer, Unavailability};
 use crate::records::DamagedRecord;
 use crate::run_spec::RunSpec;
 use crate::{Command, Marathon, Settings, Start, matching};
@@ -30,12 +30,17 @@ pub(super) const BEGINNING: i64 = 1_700_000_000_000;
 
 pub(super) struct World {
     pub(super) core: Marathon,
+    /// The settings that the core uses after its next restart.
+    pub(super) settings: Settings,
+    /// Whether to check the instance limit of rolling upgrades. Forced and staged upgrades may exceed it.
+    pub(super) checks_capacity: bool,
     pub(super) now: Instant,
     pub(super) records: BTreeMap<String, Bytes>,
     pub(super) events: Vec<Event>,
     pub(super) calls: Vec<Call>,
     pub(super) tasks: BTreeMap<TaskId, SimTask>,
     agents: BTreeMap<AgentId, SimAgent>,
+    pub(super) unavailable: BTreeMap<AgentId, Unavailability>,
     replies: BTreeMap<RequestId, Reply>,
     offers: BTreeMap<OfferId, Offer>,
     is_suppressed: bool,
@@ -48,7 +53,7 @@ pub(super) struct World {
     pub(super) loses_launches: bool,
     /// Whether kills are lost on their way to the master.
     pub(super) loses_kills: bool,
-    /// The result of every probe; if `None`, they wait in `probes`.
+    /// The result returned for every probe. If `None`, probes are queued in `probes` instead.
     pub(super) finds: Option<Outcome>,
     /// Probes without a result.
     pub(super) probes: Vec<ProbeOrder>,
@@ -78,7 +83,7 @@ pub(super) struct SimTask {
     pub(super) agent: AgentId,
     pub(super) state: TaskState,
     pub(super) resources: Resources,
-    /// States not acknowledged yet.
+    /// Status updates that have not been acknowledged yet.
     updates: VecDeque<(TaskState, u64)>,
     sent: u64,
 }
@@ -99,20 +104,34 @@ pub(super) fn id(app: &str) -> AppId {
     AppId::parse(app).unwrap()
 }
 
-/// A world with agents `S0`, `S1` … of 4 cpus, 1 GiB and ten ports each, subscribed.
+/// A world with a subscribed core and agents `S0`, `S1` …, each with 4 CPUs, 1 GiB and ten ports.
 pub(super) fn world(agents: usize) -> World {
     world_of(&vec!["cpus:4;mem:1024;disk:1000;ports:[31000-31009]"; agents])
 }
 
 pub(super) fn world_of(agents: &[&str]) -> World {
+    world_with(agents, Settings::default())
+}
+
+pub(super) fn world_with(agents: &[&str], settings: Settings) -> World {
+    // Low limits, so that multi-app changes span several records and most large kills span several commands.
+    let settings = Settings {
+        apps_per_record: 1,
+        max_instances_per_command: 3,
+        max_kills_per_request: 8,
+        ..settings
+    };
     let mut world = World {
-        core: Marathon::new(start(Instant::from_secs(1), 1)),
+        core: Marathon::new(start(Instant::from_secs(1), 1, &settings)),
+        settings,
+        checks_capacity: true,
         now: Instant::from_secs(1),
         records: BTreeMap::new(),
         events: Vec::new(),
         calls: Vec::new(),
         tasks: BTreeMap::new(),
         agents: BTreeMap::new(),
+        unavailable: BTreeMap::new(),
         replies: BTreeMap::new(),
         offers: BTreeMap::new(),
         is_suppressed: false,
@@ -144,21 +163,14 @@ pub(super) fn world_of(agents: &[&str]) -> World {
     world
 }
 
-fn healthy() -> Outcome {
+pub(super) fn healthy() -> Outcome {
     let (content_type, body) = (String::new(), String::new());
     Outcome::Answered(Answer { status: 200, reason: "OK".to_owned(), content_type, body })
 }
 
-fn start(now: Instant, seed: u128) -> Start {
+fn start(now: Instant, seed: u128, settings: &Settings) -> Start {
     let wall = Timestamp::from_millis(BEGINNING + i64::try_from(now.as_millis()).unwrap());
-    // Low limits, so that multi-app changes span several records and most large kills span several commands.
-    let settings = Settings {
-        apps_per_record: 1,
-        max_instances_per_command: 3,
-        max_kills_per_request: 8,
-        ..Settings::default()
-    };
-    Start { settings, seed, now, wall }
+    Start { settings: settings.clone(), seed, now, wall }
 }
 
 impl World {
@@ -169,16 +181,17 @@ impl World {
         self.is_suppressed = false;
         let framework = FrameworkId::new("F");
         self.send(Command::Subscribed { framework, master: "10.0.0.1:5050".to_owned() });
+        self.send_inverse_offers();
     }
 
-    /// The process crashes, and another one takes over with the stored records.
+    /// Simulates a crash, after which a new leader takes over from the stored records.
     pub(super) fn restart(&mut self) {
         self.deaths += 1;
         self.replies.clear();
         self.probes.clear();
         let seed = u128::from(self.now.as_nanos()) + self.deaths as u128 * 7;
         let stored = self.records.iter().map(|(path, value)| (path.as_str(), value));
-        self.core = Marathon::recover(start(self.now, seed), stored).unwrap();
+        self.core = Marathon::recover(start(self.now, seed, &self.settings), stored).unwrap();
         self.wakes_at = None;
         self.send(Command::Tick);
         self.subscribe();
@@ -187,11 +200,16 @@ impl World {
     /// The core that another process would recover from the records.
     pub(super) fn recovered(&self) -> Result<Marathon, DamagedRecord> {
         let stored = self.records.iter().map(|(path, value)| (path.as_str(), value));
-        Marathon::recover(start(self.now, 1), stored)
+        Marathon::recover(start(self.now, 1, &self.settings), stored)
     }
 
     pub(super) fn send(&mut self, command: Command) -> Vec<Effect> {
+        let before = (!matches!(command, Command::KillTasks(_)))
+            .then(|| super::histories::serving(&self.core));
         let effects = self.core.apply(self.now, command);
+        if let Some(before) = before {
+            super::histories::assert_promise(&before, &self.core);
+        }
         for effect in &effects {
             if self.dies_after.is_some_and(|last| self.performed >= last) {
                 self.dies_after = None;
@@ -233,6 +251,7 @@ impl World {
                 self.is_suppressed = false;
                 self.agents.values_mut().for_each(|agent| agent.filtered = None);
             }
+            Call::AcceptInverseOffer { .. } => {}
             Call::Suppress => self.is_suppressed = true,
             Call::Decline { offers, .. } => {
                 for offer in offers {
@@ -271,7 +290,7 @@ impl World {
         self.agents.get(agent).is_some_and(|agent| agent.is_reachable)
     }
 
-    /// Queues the master's reply about a task with its current state, which may be outdated when it is delivered.
+    /// Queues a reconciliation reply with the task's current state, which may be stale by the time it is delivered.
     fn answer(&mut self, task: &TaskId, agent: Option<&AgentId>) {
         let known = self.tasks.get(task).map(|task| (task.agent.clone(), task.state));
         let (agent, state) = match known {
@@ -326,7 +345,7 @@ impl World {
         used.fold(total, |free, task| free.checked_sub(&task.resources).expect("no overcommitment"))
     }
 
-    /// Delivers everything that the master and the agents have to send.
+    /// Delivers all pending messages from the master and the agents.
     pub(super) fn settle(&mut self) {
         for _ in 0..10_000 {
             if !self.deliver_answers()
@@ -387,6 +406,7 @@ impl World {
                 resources: free,
                 attributes: Arc::clone(&agent.attributes),
                 role: Role::any(),
+                unavailability: self.unavailable.get(id).copied(),
             });
         }
         if offers.is_empty() {
@@ -479,7 +499,7 @@ impl World {
         self.try_change(changes, force).expect("the process does not crash")
     }
 
-    /// The result is `None` if the process crashed before sending it.
+    /// Requests a change. Returns `None` if the process crashed before replying.
     pub(super) fn try_change(
         &mut self,
         changes: Vec<AppChange>,
@@ -507,17 +527,19 @@ impl World {
     }
 
     pub(super) fn kill(&mut self, tasks: TaskSelection, after: AfterKill) -> Reply {
-        let kill = |request| Command::KillTasks(KillTasks { request, tasks, after, force: false });
+        let kill = |request| {
+            Command::KillTasks(KillTasks { request, tasks, after, force: false, caller: None })
+        };
         self.ask(kill).expect("the process does not crash")
     }
 
     pub(super) fn cancel(&mut self, deployment: &Deploying, force: bool) -> Reply {
         let deployment = deployment.id.clone();
-        self.ask(|request| Command::CancelDeployment { request, deployment, force })
+        self.ask(|request| Command::CancelDeployment { request, deployment, force, caller: None })
             .expect("the process does not crash")
     }
 
-    // What readers see.
+    // Read-only views of the state.
 
     pub(super) fn instances(&self, app: &str) -> Vec<Arc<Instance>> {
         self.core.snapshot().instances_of(&id(app)).cloned().collect()
@@ -543,7 +565,7 @@ impl World {
         live.map(|(id, _)| id.clone()).collect()
     }
 
-    /// The types of the events since the last call, with the condition of changed instances.
+    /// Drains the events and summarizes each as its type, its task state or its instance's new condition.
     pub(super) fn told(&mut self) -> Vec<String> {
         let events = std::mem::take(&mut self.events);
         events
@@ -575,7 +597,9 @@ impl World {
         for (app, deployment) in &snapshot.locks {
             assert!(snapshot.deployments.contains_key(deployment), "{app}: unknown deployment");
         }
-        super::properties::assert_capacity(&snapshot);
+        if self.checks_capacity {
+            super::properties::assert_capacity(&snapshot);
+        }
     }
 }
 

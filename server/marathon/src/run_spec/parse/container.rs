@@ -1,4 +1,4 @@
-//! Rules of a container: its type, its image and its volumes.
+//! Validates a container's type, image and volumes.
 
 use std::path::{Component, Path};
 
@@ -31,13 +31,14 @@ pub(super) fn parse(posted: &PostedApp, found: &mut Violations) -> Option<Contai
     }
     check_no_image(container, found);
     let volumes = volumes(container, found);
-    for (index, volume) in volumes.iter().enumerate() {
+    for (index, volume) in container.volumes.iter().flatten().enumerate() {
         check_no_parent(index, volume, found);
     }
     Some(Container { docker: None, volumes })
 }
 
-/// The agent's own containerizer only runs commands, so image settings would have no effect.
+/// Refuses image settings in a MESOS container. They would have no effect, because the agent's built-in containerizer
+/// only runs commands.
 fn check_no_image(container: &PostedContainer, found: &mut Violations) {
     let error = unbuilt::text("an image in the MESOS containerizer");
     found.forbid(has_image(container), "/container/type", error);
@@ -53,10 +54,12 @@ fn check_no_image(container: &PostedContainer, found: &mut Violations) {
     }
 }
 
-/// The agent rejects `..` in the volume paths of commands, because symbolic links can change how such paths resolve.
-fn check_no_parent(index: usize, volume: &Volume, found: &mut Violations) {
+/// Refuses `..` in the volume paths of a MESOS container. The agent would reject such paths, because symbolic links can
+/// change how they resolve.
+fn check_no_parent(index: usize, volume: &PostedVolume, found: &mut Violations) {
     for (name, text) in [("containerPath", &volume.container_path), ("hostPath", &volume.host_path)]
     {
+        let text = text.as_deref().unwrap_or_default();
         let has_parent = Path::new(text).components().any(|part| part == Component::ParentDir);
         let path = format!("/container/volumes({index})/{name}");
         found.forbid(has_parent, path, "must not contain `..`");
@@ -73,15 +76,14 @@ fn volume(index: usize, given: &PostedVolume, found: &mut Violations) -> Option<
     for (is_asked, error) in [
         (given.persistent.is_some(), unbuilt::text("a persistent volume")),
         (given.external.is_some(), unbuilt::text("an external volume")),
-        (
-            given.secret.is_some(),
-            "Feature secrets is not enabled. Enable with --enable_features secrets)".to_owned(),
-        ),
     ] {
         if is_asked {
             found.add(path, error);
             return None;
         }
+    }
+    if given.secret.is_some() {
+        return None; // It is parsed with the secrets.
     }
     let (container_path, host_path) = (given.container_path.clone()?, given.host_path.clone()?);
     for (name, text) in [("containerPath", &container_path), ("hostPath", &host_path)] {

@@ -1,7 +1,7 @@
-//! Fields of a definition that are not supported yet. They are refused by name unless they are blank.
+//! App fields that are not supported yet. Setting one to a non-blank value causes an error that names the field.
 //!
-//! Accepting them would promise something that does not happen. Where the original refuses the same input for its
-//! own reasons, its message is used.
+//! Silently accepting these fields would suggest that they take effect. Where the original Marathon also rejects the
+//! input, its error message is used.
 
 use serde_json::Value;
 use wire::marathon::PostedApp;
@@ -27,11 +27,10 @@ pub(super) fn check(posted: &PostedApp, found: &mut Violations) {
     found.forbid(is_other, "/executor", text("an executor other than //cmd"));
     found.forbid(posted.tty == Some(true), "/tty", text("tty"));
     check_gpus(posted, found);
-    check_secrets(posted, found);
     check_container(posted, found);
 }
 
-/// Compat: the original does not support GPUs for Docker containers either; they need engine options instead.
+/// Compat: Marathon also refuses `gpus` for Docker containers, which have to request GPUs through Docker options.
 fn check_gpus(posted: &PostedApp, found: &mut Violations) {
     if posted.gpus.is_none_or(|count| count == 0) {
         return;
@@ -45,16 +44,6 @@ fn check_gpus(posted: &PostedApp, found: &mut Violations) {
 
 fn refuse(found: &mut Violations, path: &str, name: &str, value: Option<&Value>) {
     found.forbid(value.is_some_and(|value| !is_blank(value)), path, text(name));
-}
-
-fn check_secrets(posted: &PostedApp, found: &mut Violations) {
-    let has_secrets = posted.secrets.as_ref().is_some_and(|secrets| !is_blank(secrets));
-    let error = "Feature secrets is not enabled. Enable with --enable_features secrets)";
-    found.forbid(has_secrets, "/secrets", error);
-    let in_env = posted.env.iter().flatten().any(|(_, value)| value.is_object());
-    let error =
-        "use of secret-references in the environment requires the secrets feature to be enabled";
-    found.forbid(in_env, "/env", error);
 }
 
 fn check_container(posted: &PostedApp, found: &mut Violations) {

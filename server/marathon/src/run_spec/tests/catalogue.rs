@@ -1,4 +1,4 @@
-//! The messages and paths of every rule, as in the original.
+//! Tests that every validation rule reports the same message and field path as the original Marathon.
 
 use serde_json::{Value, json};
 
@@ -301,8 +301,6 @@ fn members_without_effect_are_refused_by_name() {
         (json!({"executorResources": {"cpus": 1}}), "/executorResources"),
         (json!({"executor": "/bin/run"}), "/executor"),
         (json!({"tty": true}), "/tty"),
-        (json!({"secrets": {"a": {"source": "b"}}}), "/secrets"),
-        (json!({"env": {"A": {"secret": "a"}}}), "/env"),
         (json!({"gpus": 1}), "/"),
         (docker(json!({"pullConfig": {"secret": "a"}})), "/container/docker/pullConfig"),
         (docker(json!({"credential": {"principal": "a"}})), "/container/docker/credential"),

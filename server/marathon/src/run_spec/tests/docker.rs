@@ -78,7 +78,7 @@ fn volumes_that_cannot_be_had_are_refused_with_the_reason() {
         (
             json!({"containerPath": "/a", "secret": "s"}),
             at(""),
-            "Feature secrets is not enabled. Enable with --enable_features secrets)",
+            "volume.secret must refer to an existing secret",
         ),
     ] {
         assert_eq!(one(volume.clone()), (path, error.to_owned()), "{volume}");

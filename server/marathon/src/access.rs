@@ -1,0 +1,202 @@
+//! Restricts a deployer (a user who may only manage the apps in certain groups) to those groups.
+//!
+//! Invariant: the core authorises a request by checking the resulting deployment plan, which lists every affected app,
+//! so it does not matter how the request names its apps. The check and the change happen in one step, so no other
+//! request can run between them.
+
+mod host;
+mod view;
+
+use std::fmt;
+use std::sync::Arc;
+
+use model::{AppId, PathId, TaskId};
+
+use crate::change::Outcome;
+use crate::command::{AfterKill, Command, GroupChange, KillTasks, TaskSelection};
+use crate::document::{Collection, DocumentKey};
+use crate::edit::{Edit, Planned};
+use crate::effect::Refusal;
+use crate::identity::{DeploymentId, app_of, instance_of};
+use crate::secret::SecretPath;
+use crate::snapshot::Snapshot;
+
+/// The groups that a deployer may manage, including everything in them; cheap to clone.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Scope {
+    groups: Arc<[PathId]>,
+    may_access_agents: bool,
+}
+
+/// Why a deployer's request is forbidden. Messages only mention apps that the deployer can see or has named.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum Forbidden {
+    #[error("'{0}' is outside your groups ({1})")]
+    Outside(PathId, Scope),
+    #[error("this request reaches beyond your groups ({0}); limit it to one of them")]
+    TooWide(Scope),
+    #[error("deployment {0} changes apps outside your groups; wait for it, or ask an operator")]
+    ForeignDeployment(DeploymentId),
+    #[error(
+        "app '{0}' has {1}, which can give access to the agent; only operators may create or edit such an app, unless Marathon runs with --trust_deployers"
+    )]
+    ReachesHost(AppId, String),
+    #[error("only operators may do this")]
+    ForOperators,
+}
+
+impl FromIterator<PathId> for Scope {
+    fn from_iter<I: IntoIterator<Item = PathId>>(groups: I) -> Self {
+        Self { groups: groups.into_iter().collect(), may_access_agents: false }
+    }
+}
+
+impl fmt::Display for Scope {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.groups.iter().map(PathId::as_str).collect::<Vec<_>>().join(", "))
+    }
+}
+
+impl Scope {
+    /// Sets whether the deployer may define apps that have access to their agent, such as commands outside Docker.
+    #[must_use]
+    pub fn with_agent_access(self, may_access_agents: bool) -> Self {
+        Self { may_access_agents, ..self }
+    }
+
+    fn contains(&self, id: &PathId) -> bool {
+        self.groups.iter().any(|group| id.is_within(group))
+    }
+
+    /// Whether `id` is inside one of the scope's groups, or is an ancestor of one.
+    fn overlaps(&self, id: &PathId) -> bool {
+        self.contains(id) || self.groups.iter().any(|group| group.is_within(id))
+    }
+
+    /// Checks a change to an app or group.
+    ///
+    /// # Errors
+    /// If `id` is in none of the groups.
+    pub fn check_id(&self, id: &PathId) -> Result<(), Refusal> {
+        require(self.contains(id), || Forbidden::Outside(id.clone(), self.clone()))
+    }
+
+    #[expect(
+        clippy::wildcard_enum_match_arm,
+        reason = "a new command is refused until it has a rule"
+    )]
+    pub(crate) fn check(&self, state: &Snapshot, command: &Command) -> Result<(), Refusal> {
+        match command {
+            Command::ChangeApps(request) => {
+                request.changes.iter().try_for_each(|change| self.check_id(change.app()))?;
+                let planned = Edit::of_apps(request.changes.clone()).try_out(state)?;
+                self.check_plan(state, &planned, request.force)
+            }
+            Command::ChangeGroup(request) => {
+                self.check_group(state, &request.id, &request.change, request.force)
+            }
+            Command::CancelDeployment { deployment, force: false, .. } => {
+                self.check_deployment(state, deployment)?;
+                let edit = Edit::reverting(state, state.running(deployment)?, Outcome::RolledBack);
+                self.check_plan(state, &edit.try_out(state)?, true)
+            }
+            Command::CancelDeployment { deployment, .. }
+            | Command::ControlDeployment { deployment, .. } => {
+                self.check_deployment(state, deployment)
+            }
+            Command::SetStrategy { app, .. } | Command::ResetDelay { app, .. } => {
+                self.check_id(app)
+            }
+            Command::KillTasks(kill) => self.check_kill(state, kill),
+            Command::PutDocument(put) => {
+                self.check_id(secret_of(&put.key).ok_or(Forbidden::ForOperators)?.scope())
+            }
+            _ => Err(Forbidden::ForOperators.into()),
+        }
+    }
+
+    /// Checks a change to a group. The change may target an ancestor group if it affects nothing outside the scope.
+    ///
+    /// # Errors
+    /// If the change is forbidden, cannot be planned, or touches a locked app without `force`.
+    pub fn check_group(
+        &self,
+        state: &Snapshot,
+        id: &PathId,
+        change: &GroupChange,
+        force: bool,
+    ) -> Result<(), Refusal> {
+        require(self.overlaps(id), || Forbidden::Outside(id.clone(), self.clone()))?;
+        match Edit::of_group(state, id, change.clone()).and_then(|edit| edit.try_out(state)) {
+            Ok(planned) => self.check_plan(state, &planned, force),
+            Err(refusal) if self.contains(id) => Err(refusal),
+            // Hide the real reason, which might name an app outside the scope.
+            Err(_) => Err(Forbidden::TooWide(self.clone()).into()),
+        }
+    }
+
+    fn check_plan(&self, state: &Snapshot, planned: &Planned, force: bool) -> Result<(), Refusal> {
+        let too_wide = || Forbidden::TooWide(self.clone());
+        for (id, group) in planned.groups.iter().filter(|(_, group)| group.is_structural()) {
+            // Allow ancestor groups to be created and removed along with the deployer's own group.
+            let is_plain =
+                group.before.iter().chain(&group.after).all(|it| it.dependencies.is_empty());
+            require(self.contains(id) || (is_plain && self.overlaps(id)), too_wide)?;
+        }
+        for intent in &planned.plan.intents {
+            let app = &intent.app;
+            // Upgrades inherited from a superseded deployment are allowed here, because that deployment is checked
+            // below.
+            require(self.contains(app) || planned.inherited.contains_key(app), too_wide)?;
+        }
+        for target in planned.plan.intents.iter().filter_map(|intent| intent.target.as_ref()) {
+            let spec = &target.spec;
+            // Check every upgrade, even of an app that already has host access: the deployer could abuse that access
+            // through a new command, image or variable.
+            if !self.may_access_agents
+                && state.tree.get(spec.id()).is_none_or(|now| spec.is_upgrade_from(&now.spec))
+                && let Some(access) = host::access_of(spec)
+            {
+                return Err(Forbidden::ReachesHost(spec.id().clone(), access).into());
+            }
+        }
+        let conflicts = state.conflicts_of(&planned.plan);
+        if !force && !conflicts.is_empty() {
+            return Err(Refusal::Locked(conflicts));
+        }
+        conflicts.iter().try_for_each(|id| self.check_deployment(state, id))
+    }
+
+    fn check_deployment(&self, state: &Snapshot, id: &DeploymentId) -> Result<(), Refusal> {
+        let is_own =
+            state.running(id)?.plan.intents.iter().all(|intent| self.contains(&intent.app));
+        require(is_own, || Forbidden::ForeignDeployment(id.clone()))
+    }
+
+    fn check_kill(&self, state: &Snapshot, kill: &KillTasks) -> Result<(), Refusal> {
+        let breaks_locks = kill.force && kill.after == AfterKill::Scale;
+        let check = |app: &AppId| -> Result<(), Refusal> {
+            self.check_id(app)?;
+            let lock = state.locks.get(app).filter(|_| breaks_locks);
+            lock.map_or(Ok(()), |id| self.check_deployment(state, id))
+        };
+        match &kill.tasks {
+            TaskSelection::OfApp { app, .. } | TaskSelection::One { app, .. } => check(app),
+            TaskSelection::Named(tasks) => {
+                tasks.iter().filter_map(app_of_task).try_for_each(|app| check(&app))
+            }
+        }
+    }
+}
+
+fn require(is_allowed: bool, why_not: impl FnOnce() -> Forbidden) -> Result<(), Refusal> {
+    if is_allowed { Ok(()) } else { Err(why_not().into()) }
+}
+
+fn app_of_task(task: &TaskId) -> Option<AppId> {
+    app_of(&instance_of(task)?.0)
+}
+
+fn secret_of(key: &DocumentKey) -> Option<SecretPath> {
+    SecretPath::parse(&key.name).ok().filter(|_| key.collection == Collection::Secrets)
+}

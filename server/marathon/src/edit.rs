@@ -1,0 +1,196 @@
+//! Translates requests about groups into flat lists of changes to the group tree, and plans their deployments.
+//!
+//! This module only reads a snapshot of the state. Real changes and previews use the same code, so a dry run cannot
+//! disagree with the real run.
+
+mod planning;
+mod preview;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use model::PathId;
+
+use crate::change::{Outcome, Subtree};
+use crate::command::{AppChange, GroupChange, GroupUpdate};
+use crate::deployment::Deployment;
+use crate::effect::Refusal;
+use crate::identity::DeploymentId;
+use crate::run_spec::{MAX_INSTANCES, RunSpec, VersionedRunSpec};
+use crate::snapshot::Snapshot;
+use crate::tree::{Group, Tree};
+
+pub(crate) use planning::{Planned, Unfinished};
+pub use preview::{AppPreview, Preview};
+
+/// Everything that one request changes.
+#[derive(Debug, Default)]
+pub(crate) struct Edit {
+    /// The group that the request addressed, if any.
+    pub(crate) group: Option<PathId>,
+    pub(crate) apps: Vec<AppChange>,
+    /// The new dependencies of each group; `None` removes the group if it ends up empty.
+    groups: BTreeMap<PathId, Option<BTreeSet<PathId>>>,
+    is_rollback: bool,
+    /// The running deployment that this edit rolls back, and the outcome to record for it.
+    pub(crate) reverts: Option<(DeploymentId, Outcome)>,
+}
+
+impl Edit {
+    pub(crate) fn of_apps(apps: Vec<AppChange>) -> Self {
+        Self { apps, ..Self::default() }
+    }
+
+    /// Builds the edit that applies `change` to the current state of the group or app `id`.
+    pub(crate) fn of_group(
+        state: &Snapshot,
+        id: &PathId,
+        change: GroupChange,
+    ) -> Result<Self, Refusal> {
+        let tree = &state.tree;
+        let exists = tree.group(id).is_some();
+        let mut edit = Self { group: Some(id.clone()), ..Self::default() };
+        match change {
+            GroupChange::Create(_) if exists => return Err(Refusal::GroupCreated(id.clone())),
+            GroupChange::Create(_) if tree.get(id).is_some() => {
+                return Err(Refusal::AppExists(id.clone()));
+            }
+            GroupChange::Create(update) | GroupChange::Update(update) => {
+                edit.merge(tree, id, update)
+            }
+            GroupChange::ScaleBy(_) | GroupChange::Delete if !exists => {
+                return Err(Refusal::GroupUnknown(id.clone()));
+            }
+            GroupChange::ScaleBy(factor) => edit.scale(tree, id, factor)?,
+            GroupChange::Delete => edit.delete(tree, id),
+            GroupChange::Version(version) => edit.restore(state, id, &state.group_at(id, version)?),
+            GroupChange::Rollback(moment) => {
+                let past = state.subtree_at(id, moment)?;
+                if !exists && tree.get(id).is_none() && past == Subtree::default() {
+                    return Err(Refusal::GroupUnknown(id.clone()));
+                }
+                edit.restore(state, id, &past);
+            }
+        }
+        Ok(edit)
+    }
+
+    /// Builds the edit that reverts a running deployment.
+    pub(crate) fn reverting(state: &Snapshot, deployment: &Deployment, outcome: Outcome) -> Self {
+        let mut outside = state.tree.clone();
+        deployment.plan.intents.iter().for_each(|intent| outside.remove(&intent.app));
+        let has_failed = matches!(outcome, Outcome::Failed(_));
+        let apps = state.reversal_of(deployment).map(|(app, original)| {
+            let Some(original) = original else { return AppChange::Delete(app.clone()) };
+            let spec = if has_failed && deployment.staged.contains_key(app) {
+                last_rolled_out(state, original)
+            } else {
+                original.spec.clone()
+            };
+            put_back(spec, &state.tree, &outside)
+        });
+        let dependencies = |group: Option<&Group>| group.map(|group| group.dependencies.clone());
+        let change = state.changes.get(&deployment.plan.version);
+        // Deployments do not lock groups, so another request may have changed a group in the meantime. Revert only the
+        // groups that are still as this deployment left them.
+        let groups = change.into_iter().flat_map(|change| &change.groups).filter(|(id, group)| {
+            group.is_structural()
+                && dependencies(state.tree.group(id)) == dependencies(group.after.as_ref())
+        });
+        Self {
+            group: None,
+            apps: apps.collect(),
+            groups: groups
+                .map(|(id, group)| (id.clone(), dependencies(group.before.as_ref())))
+                .collect(),
+            is_rollback: true,
+            reverts: Some((deployment.plan.id.clone(), outcome)),
+        }
+    }
+
+    /// Whether a client submitted app definitions in this edit. These are announced with `api_post_event`.
+    pub(crate) fn has_posted_apps(&self) -> bool {
+        let is_posted =
+            |change: &AppChange| matches!(change, AppChange::Create(_) | AppChange::Put { .. });
+        self.reverts.is_none() && self.apps.iter().any(is_posted)
+    }
+
+    fn merge(&mut self, tree: &Tree, id: &PathId, update: GroupUpdate) {
+        let kept = || tree.group(id).map(|group| group.dependencies.clone());
+        self.groups.insert(id.clone(), Some(update.dependencies.or_else(kept).unwrap_or_default()));
+        let is_child = |other: &&PathId| other.parent().as_ref() == Some(id);
+        if let Some(apps) = update.apps {
+            let listed: BTreeSet<_> = apps.iter().map(RunSpec::id).collect();
+            let children = tree.apps_within(id).map(|(app, _)| app).filter(is_child);
+            self.apps.extend(
+                children.filter(|app| !listed.contains(app)).cloned().map(AppChange::Delete),
+            );
+            self.apps.extend(apps.into_iter().map(put));
+        }
+        if let Some(groups) = update.groups {
+            let children = tree.groups_within(id).map(|(group, _)| group).filter(is_child);
+            for unlisted in children.filter(|group| !groups.contains_key(group)) {
+                self.delete(tree, unlisted);
+            }
+            for (child, update) in groups {
+                self.merge(tree, &child, update);
+            }
+        }
+    }
+
+    fn delete(&mut self, tree: &Tree, id: &PathId) {
+        self.apps.extend(tree.apps_within(id).map(|(app, _)| AppChange::Delete(app.clone())));
+        self.groups.extend(tree.groups_within(id).map(|(group, _)| (group.clone(), None)));
+    }
+
+    fn scale(&mut self, tree: &Tree, id: &PathId, factor: f64) -> Result<(), Refusal> {
+        for (app, definition) in tree.apps_within(id) {
+            let scaled = crate::rollout::round_up(f64::from(definition.spec.instances()) * factor);
+            let instances = u32::try_from(scaled).ok().filter(|count| *count <= MAX_INSTANCES);
+            let instances = instances.ok_or_else(|| Refusal::TooManyInstances(app.clone()))?;
+            if instances > 1 && definition.spec.is_single_instance() {
+                return Err(Refusal::SingleInstance(app.clone()));
+            }
+            self.apps.push(AppChange::Scale { app: app.clone(), instances });
+        }
+        Ok(())
+    }
+
+    fn restore(&mut self, state: &Snapshot, id: &PathId, past: &Subtree) {
+        self.is_rollback = true;
+        self.delete(&state.tree, id);
+        self.apps.retain(|deletion| !past.apps.contains_key(deletion.app()));
+        self.groups.extend(
+            past.groups.iter().map(|(id, group)| (id.clone(), Some(group.dependencies.clone()))),
+        );
+
+        let mut outside = state.tree.clone();
+        state.tree.apps_within(id).for_each(|(app, _)| outside.remove(app));
+        self.apps.extend(
+            past.apps.values().map(|app| put_back(app.spec.clone(), &state.tree, &outside)),
+        );
+    }
+}
+
+/// The definition that an automatic rollback restores: normally `original`. If instances older than `original` are
+/// still alive, the upgrade to `original` never finished and it may be an unproven canary. The configuration of the
+/// oldest instance is then used instead.
+fn last_rolled_out(state: &Snapshot, original: &VersionedRunSpec) -> RunSpec {
+    let app = original.spec.id();
+    let versions = state.live_instances(app).map(|instance| instance.version);
+    let oldest = versions.min().filter(|version| *version < original.version);
+    let running = oldest.and_then(|version| state.version_of(app, version));
+    running.map_or(&original.spec, |it| &it.spec).with_instances(original.spec.instances())
+}
+
+/// Restores a definition, but drops any service port that has since been taken by an app in `outside`, the apps that
+/// are not being rolled back.
+fn put_back(spec: RunSpec, tree: &Tree, outside: &Tree) -> AppChange {
+    let own = tree.get(spec.id()).map(|now| now.spec.service_ports()).unwrap_or_default();
+    put(spec.without_service_ports(|port| {
+        outside.port_range().contains(&port) && outside.users_of(port) > 0 && !own.contains(&port)
+    }))
+}
+
+fn put(spec: RunSpec) -> AppChange {
+    AppChange::Put { spec: Box::new(spec), based_on: None }
+}

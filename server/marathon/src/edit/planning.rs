@@ -1,0 +1,336 @@
+//! Applies an edit to a copy of the tree, checks the result and plans the deployment.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use imbl::{OrdMap, OrdSet};
+use model::{AppId, PathId, Timestamp};
+
+use super::Edit;
+use crate::change::{Kind, Transition};
+use crate::command::AppChange;
+use crate::deployment::{DeploymentPlan, Intent};
+use crate::effect::Refusal;
+use crate::identity::DeploymentId;
+use crate::instance::Goal;
+use crate::plan::{self, CyclicDependencies};
+use crate::records;
+use crate::run_spec::{RunSpec, VersionedRunSpec};
+use crate::snapshot::Snapshot;
+use crate::strategy::StagedUpgrade;
+use crate::tree::{Group, Tree, ancestors};
+
+/// A validated edit with its deployment plan.
+#[derive(Debug)]
+pub(crate) struct Planned {
+    pub(crate) plan: DeploymentPlan,
+    pub(crate) tree: Tree,
+    /// The affected groups, before and after the edit. Empty only if the edit changes nothing.
+    pub(crate) groups: OrdMap<PathId, Transition<Group>>,
+    pub(crate) kind: Kind,
+    pub(crate) inherited: OrdMap<AppId, Unfinished>,
+}
+
+/// An unfinished upgrade that a deployment inherits from the deployment it supersedes.
+#[derive(Debug, Clone)]
+pub(crate) struct Unfinished {
+    /// The definition that the upgrade started from.
+    original: Option<Arc<VersionedRunSpec>>,
+    /// The stage that the upgrade had reached. The new deployment restarts this stage.
+    pub(crate) staged: Option<StagedUpgrade>,
+}
+
+/// The copy of the tree that is being edited.
+struct Draft {
+    tree: Tree,
+    version: Timestamp,
+    /// Service ports that are unused both before and after the edit.
+    free_ports: OrdSet<u16>,
+    /// Groups that may have changed.
+    groups: BTreeSet<PathId>,
+}
+
+impl Edit {
+    pub(crate) fn plan(
+        &self,
+        state: &Snapshot,
+        id: DeploymentId,
+        version: Timestamp,
+    ) -> Result<Planned, Refusal> {
+        let old = &state.tree;
+        let mut draft = self.apply(old, version)?;
+        let ids: BTreeSet<&AppId> = self.apps.iter().map(AppChange::app).collect();
+        let intents = ids.into_iter().filter_map(|app| {
+            let (original, target) = (old.get(app).cloned(), draft.tree.get(app).cloned());
+            let intent = Intent { app: app.clone(), original, target };
+            let versions = intent.versions();
+            (versions.before != versions.after).then_some(intent)
+        });
+        let mut intents: Vec<Intent> = intents.collect();
+        let inherited = self.unfinished_upgrades(state, &intents, &draft);
+        inherited.keys().for_each(|app| draft.renew(app));
+        let Draft { tree, groups, .. } = draft;
+        let groups = groups.into_iter().map(|id| {
+            let (before, after) = (old.group(&id).cloned(), tree.group(&id).cloned());
+            (id, Transition { before, after })
+        });
+        let groups: OrdMap<PathId, Transition<Group>> =
+            groups.filter(|(_, group)| group.before != group.after).collect();
+
+        let kind = if self.is_rollback { Kind::Rollback } else { kind_of(&intents, &groups) };
+        intents.retain(|intent| !inherited.contains_key(&intent.app));
+        intents.extend(inherited.iter().map(|(app, upgrade)| Intent {
+            app: app.clone(),
+            original: upgrade.original.clone(),
+            target: tree.get(app).cloned(),
+        }));
+        intents.sort_by(|a, b| a.app.cmp(&b.app));
+
+        let restructured =
+            groups.iter().filter(|(_, group)| group.is_structural()).map(|(id, _)| id);
+        let plan = plan::check_groups(restructured, &tree)
+            .and_then(|()| plan::build(id, version, intents, &tree))
+            .map_err(|CyclicDependencies| Refusal::CyclicDependencies)?;
+        check_sizes(&plan, &groups)?;
+        Ok(Planned { plan, tree, groups, kind, inherited })
+    }
+
+    /// The running upgrades that this edit would leave unfinished, because it cancels their deployment without changing
+    /// the app's configuration.
+    fn unfinished_upgrades(
+        &self,
+        state: &Snapshot,
+        intents: &[Intent],
+        draft: &Draft,
+    ) -> OrdMap<AppId, Unfinished> {
+        let locks = intents.iter().filter_map(|intent| state.locks.get(&intent.app));
+        let replaced: BTreeSet<_> = locks.chain(self.reverts.iter().map(|(id, _)| id)).collect();
+        let mut unfinished = OrdMap::new();
+        for deployment in replaced.into_iter().filter_map(|id| state.deployments.get(id)) {
+            for Intent { app, original, .. } in &deployment.plan.intents {
+                let Some(target) = draft.tree.get(app) else { continue };
+                let configured = target.info.last_config_change_at;
+                let was_upgrading = original
+                    .as_ref()
+                    .is_none_or(|old| old.info.last_config_change_at != configured);
+                if was_upgrading
+                    && configured != draft.version
+                    && has_outdated_instances(state, &target.spec)
+                {
+                    let staged = deployment.staged.get(app).filter(|_| target.spec.instances() > 0);
+                    let staged =
+                        staged.and_then(|it| StagedUpgrade::at(it.strategy.clone(), it.index));
+                    unfinished
+                        .insert(app.clone(), Unfinished { original: original.clone(), staged });
+                }
+            }
+        }
+        unfinished
+    }
+
+    fn apply(&self, old: &Tree, version: Timestamp) -> Result<Draft, Refusal> {
+        let mut free_ports = old.free_ports().clone();
+        for port in self.apps.iter().filter_map(AppChange::spec).flat_map(RunSpec::service_ports) {
+            free_ports.remove(&port);
+        }
+        let mut draft = Draft { tree: old.clone(), version, free_ports, groups: BTreeSet::new() };
+        // Deletions go first, so that an app can replace a group with the same id, and vice versa.
+        let (deletions, others): (Vec<_>, Vec<_>) =
+            self.apps.iter().partition(|change| matches!(change, AppChange::Delete(_)));
+        for change in deletions.into_iter().chain(others) {
+            draft.change_app(change)?;
+        }
+        // Iterate in reverse id order, so that child groups come before their parents.
+        for (id, dependencies) in self.groups.iter().rev() {
+            match dependencies {
+                Some(dependencies) => draft.put_group(id, dependencies)?,
+                None => draft.remove_group(id),
+            }
+        }
+        Ok(draft)
+    }
+}
+
+impl Draft {
+    fn change_app(&mut self, change: &AppChange) -> Result<(), Refusal> {
+        let id = change.app();
+        match self.definition_after(change)? {
+            Some(unchanged) if unchanged.version != self.version => return Ok(()),
+            Some(definition) => {
+                for port in definition.spec.service_ports() {
+                    self.free_ports.remove(&port);
+                }
+                self.tree.insert(Arc::new(definition));
+            }
+            None => self.tree.remove(id),
+        }
+        self.touch_ancestors(id);
+        Ok(())
+    }
+
+    /// Includes the app in this change by giving its unchanged definition a new version.
+    fn renew(&mut self, app: &AppId) {
+        let Some(known) = self.tree.get(app) else { return };
+        let renewed = VersionedRunSpec { version: self.version, ..(**known).clone() };
+        self.tree.insert(Arc::new(renewed));
+        self.touch_ancestors(app);
+    }
+
+    /// The new definition of the changed app; `None` when it is removed.
+    fn definition_after(
+        &mut self,
+        change: &AppChange,
+    ) -> Result<Option<VersionedRunSpec>, Refusal> {
+        let (id, version) = (change.app(), self.version);
+        let known = self.tree.get(id).cloned();
+        if let AppChange::Put { based_on: Some(base), .. } = change
+            && known.as_ref().is_none_or(|known| known.version != *base)
+        {
+            return Err(Refusal::Outdated(id.clone()));
+        }
+        let Some(known) = known else {
+            let spec = change.spec().ok_or_else(|| Refusal::AppUnknown(id.clone()))?;
+            self.clear_path(id)?;
+            return Ok(Some(VersionedRunSpec::new(self.with_ports(spec, None)?, version)));
+        };
+        Ok(match change {
+            AppChange::Create(_) => return Err(Refusal::AppExists(id.clone())),
+            AppChange::Put { spec, .. } => {
+                Some(known.updated(self.with_ports(spec, Some(&known.spec))?, version))
+            }
+            AppChange::Scale { instances, .. } => {
+                Some(known.updated(known.spec.with_instances(*instances), version))
+            }
+            AppChange::Restart(_) => Some(known.restarted(version)),
+            AppChange::Delete(_) => None,
+        })
+    }
+
+    fn with_ports(&self, spec: &RunSpec, old: Option<&RunSpec>) -> Result<RunSpec, Refusal> {
+        let range = self.tree.port_range();
+        let (min, max) = (*range.start(), *range.end());
+        spec.clone()
+            .with_service_ports(old, self.free_ports.iter().copied(), range)
+            .map_err(|_| Refusal::ServicePortsExhausted { min, max })
+    }
+
+    /// Checks that a new app's id is available. As in the original Marathon, the app replaces a group with the same id
+    /// if that group has no apps.
+    fn clear_path(&mut self, app: &AppId) -> Result<(), Refusal> {
+        self.check_ancestors(app)?;
+        if self.tree.apps_within(app).next().is_some() {
+            return Err(Refusal::GroupExists(app.clone()));
+        }
+        let empty: Vec<_> = self.tree.groups_within(app).map(|(id, _)| id.clone()).collect();
+        empty.iter().rev().for_each(|group| self.remove_group(group));
+        Ok(())
+    }
+
+    fn check_ancestors(&self, id: &PathId) -> Result<(), Refusal> {
+        if ancestors(id).any(|above| self.tree.get(&above).is_some()) {
+            return Err(Refusal::BelowApp(id.clone()));
+        }
+        Ok(())
+    }
+
+    fn put_group(&mut self, id: &PathId, dependencies: &BTreeSet<PathId>) -> Result<(), Refusal> {
+        self.check_ancestors(id)?;
+        if self.tree.get(id).is_some() {
+            return Err(Refusal::GroupIsApp(id.clone()));
+        }
+        if dependencies.iter().any(|other| other.is_within(id) || id.is_within(other)) {
+            return Err(Refusal::CyclicDependencies);
+        }
+        if self.tree.group(id).is_none_or(|group| group.dependencies != *dependencies) {
+            self.set_group(
+                id,
+                Some(Group { dependencies: dependencies.clone(), version: self.version }),
+            );
+        }
+        Ok(())
+    }
+
+    /// Removes a group if it is empty.
+    fn remove_group(&mut self, id: &PathId) {
+        let is_leaf = self.tree.groups_within(id).take(2).count() == 1;
+        if is_leaf && self.tree.apps_within(id).next().is_none() && !id.is_root() {
+            self.set_group(id, None);
+        }
+    }
+
+    fn set_group(&mut self, id: &PathId, group: Option<Group>) {
+        self.tree.set_group(id, group);
+        self.groups.insert(id.clone());
+        self.touch_ancestors(id);
+    }
+
+    fn touch_ancestors(&mut self, id: &PathId) {
+        for group in ancestors(id) {
+            self.tree.touch_group(&group, self.version);
+            self.groups.insert(group);
+        }
+    }
+}
+
+fn has_outdated_instances(state: &Snapshot, spec: &RunSpec) -> bool {
+    state
+        .instances_of(spec.id())
+        .filter(|instance| instance.goal == Goal::Running && !instance.waits_for_launch())
+        .filter_map(|instance| state.definition_of(instance))
+        .any(|running| spec.is_upgrade_from(&running.spec))
+}
+
+fn kind_of(intents: &[Intent], groups: &OrdMap<PathId, Transition<Group>>) -> Kind {
+    let of_apps = intents.iter().map(|intent| match (&intent.original, &intent.target) {
+        (None, _) => Kind::Create,
+        (_, None) => Kind::Delete,
+        (Some(old), Some(new))
+            if old.info.last_config_change_at == new.info.last_config_change_at =>
+        {
+            Kind::Scale
+        }
+        (Some(old), Some(new)) if old.spec == new.spec => Kind::Restart,
+        (Some(_), Some(_)) => Kind::Update,
+    });
+    let of_groups = groups.values().filter(|group| group.is_structural()).map(|group| {
+        match (&group.before, &group.after) {
+            (None, _) => Kind::Create,
+            (_, None) => Kind::Delete,
+            (Some(_), Some(_)) => Kind::Update,
+        }
+    });
+    let kinds = of_apps.chain(of_groups);
+    kinds.reduce(|a, b| if a == b { a } else { Kind::Update }).unwrap_or(Kind::Update)
+}
+
+/// Refuses changes that are too large for the raft log. If such a write reached the log and failed there, this node
+/// would lose its leadership.
+fn check_sizes(
+    plan: &DeploymentPlan,
+    groups: &OrdMap<PathId, Transition<Group>>,
+) -> Result<(), Refusal> {
+    let mut whole = 0;
+    for definition in plan.intents.iter().filter_map(|intent| intent.target.as_ref()) {
+        let bytes = records::put_version(definition).value.map_or(0, |value| value.len());
+        Refusal::check_size(
+            format_args!("App '{}'", definition.spec.id()),
+            bytes,
+            records::MAX_BYTES,
+        )?;
+        whole += bytes;
+    }
+    for (id, Transition { before, after }) in groups {
+        for group in before.iter().chain(after) {
+            let write = records::extensions::put_group(id, Some(group));
+            let bytes = write.path.len() + write.value.map_or(0, |value| value.len());
+            Refusal::check_size(
+                format_args!("Group '{id}'"),
+                bytes,
+                records::extensions::MAX_GROUP_BYTES,
+            )?;
+            // The group is stored twice: in its own record and in the change record.
+            whole += 2 * bytes;
+        }
+    }
+    Refusal::check_size("The change as a whole", whole, records::MAX_CHANGE_BYTES)
+}

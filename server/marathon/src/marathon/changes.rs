@@ -1,0 +1,183 @@
+//! Changes of the group tree: checks a request, stores the change and starts its deployment.
+//!
+//! A request is fully validated before any state is modified.
+
+use std::sync::Arc;
+
+use model::{AppId, Timestamp};
+
+use super::Marathon;
+use crate::change::{Change, End, Outcome, Transition};
+use crate::command::{AppChange, Caller, ChangeApps, ChangeGroup};
+use crate::deployment::DeploymentPlan;
+use crate::edit::{Edit, Planned};
+use crate::effect::{Deploying, Refusal, Reply};
+use crate::events;
+use crate::identity::DeploymentId;
+use crate::records::{self, Path, extensions};
+use crate::run_spec::VersionedRunSpec;
+use crate::snapshot::App;
+
+impl Marathon {
+    pub(super) fn change_apps(&mut self, change: ChangeApps) {
+        let ChangeApps { request, changes, force, caller } = change;
+        let started = self.start_change(&Edit::of_apps(changes), force, caller.as_ref());
+        self.reply(request, started.map_or_else(Reply::Refused, Reply::Deploying));
+    }
+
+    pub(super) fn change_group(&mut self, change: ChangeGroup) {
+        let ChangeGroup { request, id, change, force, caller } = change;
+        let started = Edit::of_group(&self.state, &id, change)
+            .and_then(|edit| self.start_change(&edit, force, caller.as_ref()));
+        self.reply(request, started.map_or_else(Reply::Refused, Reply::Deploying));
+    }
+
+    /// Checks and stores a change and starts its deployment, or changes nothing and returns the reason.
+    pub(super) fn start_change(
+        &mut self,
+        edit: &Edit,
+        force: bool,
+        caller: Option<&Caller>,
+    ) -> Result<Deploying, Refusal> {
+        let version = self.next_version();
+        let group = edit.group.clone().or_else(|| edit.apps.first()?.app().parent());
+        let group = group.unwrap_or_else(AppId::root);
+        let Planned { plan, tree, groups, kind, inherited } = self
+            .plan_change(edit, force, version)
+            .inspect_err(|refusal| self.tell_failure(&group, version, refusal))?;
+        if let Some((deployment, outcome)) = &edit.reverts {
+            self.drop_deployment(deployment, outcome.clone());
+        }
+        for deployment in self.state.conflicts_of(&plan) {
+            self.drop_deployment(&deployment, Outcome::Superseded);
+        }
+
+        let apps = edit.apps.iter().map(AppChange::app).filter_map(|app| tree.get(app).cloned());
+        let deploying = Deploying { id: plan.id.clone(), version, apps: apps.collect() };
+        if !groups.is_empty() {
+            let old = std::mem::replace(&mut self.state.tree, tree);
+            // Read `before` from the old tree, not from the intent. If an upgrade was taken over from a superseded
+            // deployment, the intent starts from the version before that deployment, which is older than the one in the
+            // tree.
+            let apps = plan.intents.iter().map(|intent| {
+                let before = old.get(&intent.app).map(|app| app.version);
+                (intent.app.clone(), Transition { before, ..intent.versions() })
+            });
+            let apps = apps.collect();
+            let end =
+                plan.steps.is_empty().then_some(End { at: version, outcome: Outcome::Succeeded });
+            let (deployment, caller) = (plan.id.clone(), caller.cloned());
+            self.store(&plan, Change { version, deployment, kind, caller, apps, groups, end });
+        }
+        self.publish(events::group_change_success(&group, version, self.wall()));
+        if let Some(caller) = caller.filter(|_| edit.has_posted_apps()) {
+            for stored in
+                deploying.apps.iter().filter(|app| edit.group.is_none() || app.version == version)
+            {
+                self.publish(events::api_post(caller, stored, self.wall()));
+            }
+        }
+        let staged = self.stage_upgrades(&plan, kind, &inherited);
+        self.start_deployment(plan, staged);
+        Ok(deploying)
+    }
+
+    /// Returns the version for a new change: the current time, increased if needed to be later than all earlier
+    /// versions.
+    fn next_version(&self) -> Timestamp {
+        let next = Timestamp::from_millis(self.state.root_version.as_millis() + 1);
+        self.wall().max(next)
+    }
+
+    /// Plans the deployment. Fails if a running deployment locks one of the affected apps, unless `force` is set.
+    fn plan_change(
+        &mut self,
+        edit: &Edit,
+        force: bool,
+        version: Timestamp,
+    ) -> Result<Planned, Refusal> {
+        let most = self.settings.max_running_deployments;
+        if !force && self.state.deployments.len() >= most as usize {
+            return Err(Refusal::TooManyDeployments(most));
+        }
+        let planned = edit.plan(&self.state, DeploymentId::mint(&mut self.entropy), version)?;
+        self.state.check_secrets_exist(edit, &planned.plan)?;
+        let conflicts = self.state.conflicts_of(&planned.plan);
+        if force || conflicts.is_empty() {
+            return Ok(planned);
+        }
+        let refusal = Refusal::Locked(conflicts);
+        self.publish(events::deployment_failed(&planned.plan, &refusal.to_string(), self.wall()));
+        Err(refusal)
+    }
+
+    /// Stores the change, and makes its app definitions and groups current.
+    fn store(&mut self, plan: &DeploymentPlan, change: Change) {
+        self.persist_change(&change);
+        for intent in &plan.intents {
+            match &intent.target {
+                Some(definition) => self.store_app(definition),
+                None => {
+                    self.state.apps.remove(&intent.app);
+                    self.state.departures.remove(&intent.app);
+                    self.backoffs.reset(&intent.app);
+                    self.persist(records::delete(&Path::Pointer(intent.app.clone())));
+                    self.persist(records::delete(&Path::Failure(intent.app.clone())));
+                }
+            }
+            self.launches.mark_stale(&intent.app);
+            self.pending.touch(&intent.app);
+        }
+        // Write the root version before the groups. For a change that needs no deployment, writing the root version is
+        // what commits the change.
+        self.persist_root_version(plan.version);
+        for (id, group) in change.groups.iter().filter(|(id, _)| !id.is_root()) {
+            self.persist(extensions::put_group(id, group.after.as_ref()));
+        }
+        self.state.changes.insert(change.version, Arc::new(change));
+        self.prune_changes();
+        plan.intents.iter().for_each(|intent| self.prune_versions(intent));
+        self.reroute();
+    }
+
+    fn store_app(&mut self, definition: &Arc<VersionedRunSpec>) {
+        let id = definition.spec.id().clone();
+        self.persist_definition(definition);
+        self.persist(records::put_pointer(&id, definition.version));
+        let versions = self.state.versions.entry(id.clone()).or_default();
+        versions.insert(definition.version, Arc::clone(definition));
+        let app = App {
+            definition: Arc::clone(definition),
+            counts: self.counts_of(&id),
+            last_failure: self.state.apps.get(&id).and_then(|app| app.last_failure.clone()),
+        };
+        self.state.apps.insert(id.clone(), Arc::new(app));
+        self.refresh_launchable(&id);
+    }
+
+    /// Records how the deployment of a change has ended.
+    pub(super) fn end_change(&mut self, version: Timestamp, outcome: Outcome) {
+        let at = self.wall().max(version);
+        let Some(change) = self.state.changes.get_mut(&version) else { return };
+        Arc::make_mut(change).end = Some(End { at, outcome });
+        let head = extensions::put_change_head(change);
+        // If a new change supersedes this one, this outcome must be written before the new change is committed.
+        // Otherwise a crash in between would lose the record of why the deployment ended.
+        self.persist_ahead(head);
+    }
+
+    fn tell_failure(&mut self, group: &AppId, version: Timestamp, refusal: &Refusal) {
+        let is_conflict = !matches!(
+            refusal,
+            Refusal::AppUnknown(_)
+                | Refusal::TaskUnknown(_)
+                | Refusal::DeploymentUnknown(_)
+                | Refusal::NotQueued(_)
+                | Refusal::Outdated(_)
+        );
+        if is_conflict {
+            let reason = refusal.to_string();
+            self.publish(events::group_change_failed(group, version, &reason, self.wall()));
+        }
+    }
+}

@@ -1,0 +1,56 @@
+//! Writes and deletes documents.
+
+use bytes::Bytes;
+
+use super::Marathon;
+use crate::command::PutDocument;
+use crate::document::{
+    Document, DocumentKey, Expected, MAX_NAME_BYTES, MAX_PER_COLLECTION, MAX_VALUE_BYTES,
+};
+use crate::effect::Refusal;
+use crate::records::extensions::{self, Path};
+
+impl Marathon {
+    pub(super) fn put_document(&mut self, put: PutDocument) -> Result<(), Refusal> {
+        let found = self.state.documents.get(&put.key).map(|document| document.revision);
+        let is_expected = match put.expected {
+            Expected::Any => true,
+            Expected::Absent => found.is_none(),
+            Expected::Revision(revision) => found == Some(revision),
+        };
+        if !is_expected {
+            return Err(Refusal::DocumentChanged(put.key.name));
+        }
+        match put.value {
+            Some(value) => self.store_document(put.key, value)?,
+            None => {
+                self.state.check_unused(&put.key)?;
+                self.delete_document(&put.key);
+            }
+        }
+        self.reroute();
+        Ok(())
+    }
+
+    pub(super) fn store_document(&mut self, key: DocumentKey, value: Bytes) -> Result<(), Refusal> {
+        Refusal::check_size("The name", key.name.len(), MAX_NAME_BYTES)?;
+        Refusal::check_size(format_args!("'{}'", key.name), value.len(), MAX_VALUE_BYTES)?;
+        let known = self.state.documents.get(&key).map(|document| document.record);
+        if known.is_none() && self.state.documents_in(key.collection).count() >= MAX_PER_COLLECTION
+        {
+            return Err(Refusal::TooManyDocuments(MAX_PER_COLLECTION));
+        }
+        // Limited to 53 bits, which every JSON parser reads without losing precision.
+        let revision = self.entropy.below(1 << 53);
+        let document = Document { value, revision, record: known.unwrap_or(revision) };
+        self.persist(extensions::put_document(&key, &document));
+        self.state.documents.insert(key, document);
+        Ok(())
+    }
+
+    pub(super) fn delete_document(&mut self, key: &DocumentKey) {
+        if let Some(document) = self.state.documents.remove(key) {
+            self.persist(Path::of_document(key, &document).delete());
+        }
+    }
+}

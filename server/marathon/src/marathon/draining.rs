@@ -1,0 +1,130 @@
+//! Delays killing a task until every load balancer has finished its in-flight requests to that task.
+//!
+//! The load balancers' names are stored, so that a new leader waits for them too. Their lists of drained tasks are not
+//! stored, because every report repeats them.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use imbl::OrdSet;
+use model::{AgentId, TaskId, TaskState};
+
+use super::Marathon;
+use crate::command::BalancerReport;
+use crate::document::{Collection, DocumentKey};
+use crate::effect::Refusal;
+use crate::instance::Task;
+use crate::timers::Timer;
+
+/// How long a load balancer may go without reporting before kills stop waiting for it.
+const BALANCER_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// The delayed kills, and the load balancers that they wait for.
+#[derive(Debug, Default)]
+pub(super) struct Drains {
+    balancers: OrdSet<Arc<str>>,
+    tasks: BTreeMap<TaskId, Drain>,
+}
+
+#[derive(Debug)]
+struct Drain {
+    agent: AgentId,
+    awaited: OrdSet<Arc<str>>,
+}
+
+impl Drains {
+    pub(super) fn has_balancers(&self) -> bool {
+        !self.balancers.is_empty()
+    }
+}
+
+impl Marathon {
+    /// Starts draining `task` if it may be receiving traffic. Returns whether the kill has to wait.
+    pub(super) fn drain(&mut self, task: &Task) -> bool {
+        if self.state.draining.contains(&task.id) {
+            return self.drains.tasks.contains_key(&task.id);
+        }
+        if self.drains.balancers.is_empty() || task.ports.is_empty() {
+            return false;
+        }
+        let Some(instance) = self.state.instance_of_task(&task.id) else { return false };
+        let may_serve = task.state == Some(TaskState::Running) && instance.healthy != Some(false);
+        let timeout = self.state.strategy_of(&instance.app).drain_timeout();
+        self.state.draining.insert(task.id.clone());
+        self.reroute();
+        if may_serve {
+            let drain = Drain { agent: task.agent.clone(), awaited: self.drains.balancers.clone() };
+            self.drains.tasks.insert(task.id.clone(), drain);
+            self.timers.arm(self.now + timeout, Timer::Drain(task.id.clone()));
+        }
+        may_serve
+    }
+
+    /// Sends the delayed kill. The task stays out of rotation until it has ended.
+    pub(super) fn end_drain(&mut self, task: &TaskId) {
+        if let Some(drain) = self.drains.tasks.remove(task) {
+            self.kill_task(task.clone(), Some(drain.agent));
+        }
+    }
+
+    pub(super) fn forget_drain(&mut self, task: &TaskId) {
+        if self.state.draining.remove(task).is_some() {
+            self.drains.tasks.remove(task);
+            self.timers.disarm(&Timer::Drain(task.clone()));
+        }
+    }
+
+    pub(super) fn balancer_reported(
+        &mut self,
+        name: &str,
+        report: BalancerReport,
+    ) -> Result<(), Refusal> {
+        match report {
+            BalancerReport::Alive { drained } => {
+                if !self.drains.balancers.contains(name) {
+                    self.store_document(key(name), Bytes::new())?;
+                    tracing::info!("load balancer {name:?} has registered");
+                }
+                self.watch_balancer(name.into());
+                self.confirm_drained(name, &drained);
+            }
+            BalancerReport::Leaving => self.forget_balancer(name),
+        }
+        Ok(())
+    }
+
+    pub(super) fn watch_balancer(&mut self, name: Arc<str>) {
+        self.drains.balancers.insert(Arc::clone(&name));
+        self.timers.arm(self.now + BALANCER_TIMEOUT, Timer::Balancer(name));
+    }
+
+    pub(super) fn forget_balancer(&mut self, name: &str) {
+        if self.drains.balancers.remove(name).is_some() {
+            tracing::info!("load balancer {name:?} is gone; kills no longer wait for it");
+            self.delete_document(&key(name));
+            let tasks: Vec<_> = self.drains.tasks.keys().cloned().collect();
+            self.confirm_drained(name, &tasks);
+        }
+    }
+
+    fn confirm_drained(&mut self, balancer: &str, tasks: &[TaskId]) {
+        for task in tasks {
+            let Some(drain) = self.drains.tasks.get_mut(task) else { continue };
+            drain.awaited.remove(balancer);
+            if drain.awaited.is_empty() {
+                self.end_drain(task);
+            }
+        }
+    }
+
+    /// Tells the load balancers that their routes may have changed.
+    pub(super) fn reroute(&mut self) {
+        self.state.traffic_revision += 1;
+    }
+}
+
+fn key(balancer: &str) -> DocumentKey {
+    DocumentKey { collection: Collection::Balancers, name: balancer.to_owned() }
+}

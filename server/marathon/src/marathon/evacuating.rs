@@ -1,0 +1,125 @@
+//! Moves instances off agents that are being vacated, in coordination with any running deployment.
+
+use std::collections::BTreeSet;
+
+use model::InstanceId;
+
+use super::Marathon;
+use crate::deployment::{ActionKind, Intent};
+use crate::instance::Instance;
+use crate::rollout::{self, Mix, NextActions};
+use crate::run_spec::VersionedRunSpec;
+use crate::snapshot::{Departure, Instances};
+
+/// How many instance moves are kept in each app's history.
+const KEPT_DEPARTURES: usize = 30;
+
+impl Marathon {
+    /// The next steps of a deployment action while some instances have to move off agents that are being vacated;
+    /// `None` if no instance has to move.
+    pub(super) fn evacuate(
+        &self,
+        kind: ActionKind,
+        target: &VersionedRunSpec,
+    ) -> Option<NextActions> {
+        let observed = self.observe_displaced(target)?;
+        if kind == ActionKind::Restart && observed.values().any(|it| is_old(it, target)) {
+            return Some(self.upgrade_displaced_first(target, &observed));
+        }
+        Some(self.evacuate_part(target, target.spec.instances() as usize, &observed, |_| true))
+    }
+
+    /// Moves instances while the app's deployment action is on hold. Their replacements use the previous definition.
+    pub(super) fn evacuate_held(&self, intent: &Intent) -> Option<NextActions> {
+        let (original, target) = (intent.original.as_ref()?, intent.target.as_ref()?);
+        let observed = self.observe_displaced(target)?;
+        let wanted = original.spec.instances().min(target.spec.instances()) as usize;
+        let next = self.evacuate_part(target, wanted, &observed, |_| true);
+        Some(NextActions { schedule: 0, schedule_old: next.schedule, is_done: false, ..next })
+    }
+
+    /// During a staged upgrade, old and new instances move separately to preserve their ratio.
+    pub(super) fn evacuate_stage(
+        &self,
+        target: &VersionedRunSpec,
+        mix: Mix,
+    ) -> Option<NextActions> {
+        let observed = self.observe_displaced(target)?;
+        let old = self.evacuate_part(target, mix.old, &observed, |it| is_old(it, target));
+        let new = self.evacuate_part(target, mix.new, &observed, |it| !is_old(it, target));
+        Some(NextActions {
+            decommission: [old.decommission, new.decommission].concat(),
+            schedule: new.schedule,
+            schedule_old: old.schedule,
+            is_done: false,
+        })
+    }
+
+    /// Returns all instances of the app, or `None` if none of them has to leave its agent.
+    fn observe_displaced(&self, target: &VersionedRunSpec) -> Option<Instances> {
+        let app = target.spec.id();
+        let must_move = self.vacating.concerns(app)
+            && target.spec.instances() > 0
+            && self.state.instances_of(app).any(|it| self.vacating.displaces(it));
+        must_move.then(|| self.observe(app))
+    }
+
+    fn evacuate_part(
+        &self,
+        target: &VersionedRunSpec,
+        wanted: usize,
+        observed: &Instances,
+        belongs: impl Fn(&Instance) -> bool,
+    ) -> NextActions {
+        let all = || observed.values().map(|instance| &**instance);
+        let part: Vec<&Instance> = all().filter(|it| belongs(it)).collect();
+        let spare = rollout::spare(target, all());
+        rollout::evacuate(target, wanted, &part, spare, |it| self.vacating.displaces(it))
+    }
+
+    /// Continues a rolling upgrade, replacing the old instances on agents being vacated before the other old instances.
+    fn upgrade_displaced_first(
+        &self,
+        target: &VersionedRunSpec,
+        observed: &Instances,
+    ) -> NextActions {
+        let mut next = rollout::next_actions(ActionKind::Restart, Some(target), observed);
+        let serves = |it: &Instance| is_old(it, target) && it.is_wanted() && it.is_available();
+        let chosen: BTreeSet<InstanceId> = next.decommission.iter().cloned().collect();
+        let urgent = observed
+            .values()
+            .filter(|it| serves(it) && self.vacating.displaces(it) && !chosen.contains(&it.id));
+        let can_wait = next.decommission.iter_mut().filter(|id| {
+            observed.get(&**id).is_some_and(|it| serves(it) && !self.vacating.displaces(it))
+        });
+        for (id, instance) in can_wait.zip(urgent) {
+            id.clone_from(&instance.id);
+        }
+        next
+    }
+
+    /// If the instance is being stopped to vacate its agent, records the move so that operators can see it.
+    pub(super) fn note_departure(&mut self, id: &InstanceId) {
+        let displaced =
+            self.instance(id).filter(|it| it.is_wanted() && self.vacating.displaces(it));
+        let Some(Instance { app, task: Some(task), .. }) = displaced.map(|it| (**it).clone())
+        else {
+            return;
+        };
+        if !self.state.apps.contains_key(&app) {
+            return;
+        }
+        tracing::info!(
+            "moving instance {id} of {app} off {}, which is being drained or due for maintenance",
+            task.host
+        );
+        let departure = Departure { task: task.id, host: task.host, at: self.wall() };
+        let departures = self.state.departures.entry(app).or_default();
+        departures.insert(0, departure);
+        departures.truncate(KEPT_DEPARTURES);
+    }
+}
+
+fn is_old(instance: &Instance, target: &VersionedRunSpec) -> bool {
+    instance.version < target.info.last_config_change_at
+}

@@ -1,0 +1,97 @@
+//! Tracks the instances that wait for an offer, and which app to try next.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Bound;
+use std::sync::Arc;
+
+use model::{AppId, InstanceId};
+
+use crate::queue::OfferStatistics;
+
+/// The state behind the launch queue. Every change marks the app's queue entry as stale.
+#[derive(Debug, Default)]
+pub(super) struct Launches {
+    waiting: BTreeMap<AppId, BTreeSet<InstanceId>>,
+    /// Apps in `waiting` whose back-off is over.
+    launchable: BTreeSet<AppId>,
+    /// The app whose instance was last placed on an offer.
+    last_placed: Option<AppId>,
+    statistics: BTreeMap<AppId, Arc<OfferStatistics>>,
+    /// Apps whose queue entry may have changed.
+    stale: BTreeSet<AppId>,
+}
+
+impl Launches {
+    pub(super) fn add(&mut self, app: &AppId, instance: &InstanceId) {
+        self.waiting.entry(app.clone()).or_default().insert(instance.clone());
+        self.mark_stale(app);
+    }
+
+    pub(super) fn remove(&mut self, app: &AppId, instance: &InstanceId) {
+        let Some(waiting) = self.waiting.get_mut(app) else { return };
+        waiting.remove(instance);
+        if waiting.is_empty() {
+            self.waiting.remove(app);
+            self.launchable.remove(app);
+        }
+        self.mark_stale(app);
+    }
+
+    pub(super) fn waiting(&self, app: &AppId) -> impl Iterator<Item = &InstanceId> {
+        self.waiting.get(app).into_iter().flatten()
+    }
+
+    /// Records whether `app` is in back-off. Returns whether it has just become launchable.
+    pub(super) fn set_delayed(&mut self, app: &AppId, is_delayed: bool) -> bool {
+        self.mark_stale(app);
+        if self.waiting.contains_key(app) && !is_delayed {
+            return self.launchable.insert(app.clone());
+        }
+        self.launchable.remove(app);
+        false
+    }
+
+    /// Whether no app could use an offer now.
+    pub(super) fn is_idle(&self) -> bool {
+        self.launchable.is_empty()
+    }
+
+    /// The app to try first on the next offer. Apps take turns so that none starves.
+    pub(super) fn first_in_turn(&self) -> Option<AppId> {
+        match &self.last_placed {
+            Some(app) => self.after(app),
+            None => self.launchable.first().cloned(),
+        }
+    }
+
+    /// The next launchable app after `app`, wrapping around at the end.
+    pub(super) fn after(&self, app: &AppId) -> Option<AppId> {
+        let mut later = self.launchable.range::<AppId, _>((Bound::Excluded(app), Bound::Unbounded));
+        later.next().or_else(|| self.launchable.first()).cloned()
+    }
+
+    pub(super) fn end_turn(&mut self, app: &AppId) {
+        self.last_placed = Some(app.clone());
+    }
+
+    pub(super) fn statistics(&self, app: &AppId) -> Arc<OfferStatistics> {
+        self.statistics.get(app).cloned().unwrap_or_default()
+    }
+
+    pub(super) fn statistics_mut(&mut self, app: &AppId) -> &mut OfferStatistics {
+        self.mark_stale(app);
+        Arc::make_mut(self.statistics.entry(app.clone()).or_default())
+    }
+
+    pub(super) fn forget_statistics(&mut self, app: &AppId) {
+        self.statistics.remove(app);
+    }
+
+    pub(super) fn mark_stale(&mut self, app: &AppId) {
+        self.stale.insert(app.clone());
+    }
+
+    pub(super) fn take_stale(&mut self) -> BTreeSet<AppId> {
+        std::mem::take(&mut self.stale)
+    }
+}

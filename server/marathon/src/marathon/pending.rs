@@ -1,0 +1,67 @@
+//! The core's pending work.
+
+use std::collections::BTreeSet;
+
+use model::{AppId, InstanceId};
+
+/// Apps to reconcile and instances to write.
+#[derive(Debug, Default)]
+pub(super) struct Pending {
+    /// Apps to reconcile before the command is done.
+    touched: BTreeSet<AppId>,
+    /// Apps that hit the limit on decommissioning instances; the next command handles the rest.
+    postponed: BTreeSet<AppId>,
+    /// How many more instances this command may decommission.
+    decommissions_left: usize,
+    /// Instances with changes that have not been written yet.
+    unwritten: BTreeSet<InstanceId>,
+}
+
+impl Pending {
+    pub(super) fn begin_command(&mut self, max_decommissions: usize) {
+        self.decommissions_left = max_decommissions;
+    }
+
+    /// Marks `app` to be reconciled in this command.
+    pub(super) fn touch(&mut self, app: &AppId) {
+        self.touched.insert(app.clone());
+    }
+
+    pub(super) fn next_touched(&mut self) -> Option<AppId> {
+        self.touched.pop_first()
+    }
+
+    /// Returns how many of the `wanted` decommissions fit in this command. If some do not, `app` is revisited later.
+    pub(super) fn allow_decommissions(&mut self, app: &AppId, wanted: usize) -> usize {
+        let allowed = wanted.min(self.decommissions_left);
+        self.decommissions_left -= allowed;
+        if allowed < wanted {
+            self.postponed.insert(app.clone());
+        }
+        allowed
+    }
+
+    pub(super) fn resume_postponed(&mut self) {
+        self.touched.append(&mut self.postponed);
+    }
+
+    pub(super) fn defer_write(&mut self, instance: &InstanceId) {
+        self.unwritten.insert(instance.clone());
+    }
+
+    pub(super) fn cancel_write(&mut self, instance: &InstanceId) {
+        self.unwritten.remove(instance);
+    }
+
+    pub(super) fn is_unwritten(&self, instance: &InstanceId) -> bool {
+        self.unwritten.contains(instance)
+    }
+
+    pub(super) fn next_write(&mut self) -> Option<InstanceId> {
+        self.unwritten.pop_first()
+    }
+
+    pub(super) fn has_writes(&self) -> bool {
+        !self.unwritten.is_empty()
+    }
+}

@@ -1,0 +1,206 @@
+//! Rebalances an app, one instance at a time, when an offer comes from a machine that runs too few of the app's
+//! instances.
+//!
+//! Moves in progress are not stored. After a failover, the new leader at worst finds one instance too many or too few,
+//! and scales the app as usual.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use imbl::OrdSet;
+use model::{AgentId, AppId, Attributes, InstanceId, Instant};
+
+use super::Marathon;
+use crate::instance::{Condition, Goal, Instance};
+use crate::matching::{self, field_value};
+use crate::offer::Offer;
+use crate::rollout;
+use crate::run_spec::{Operator, VersionedRunSpec};
+use crate::timers::Timer;
+
+/// How long a replacement instance waits for an offer from the chosen agent.
+const OFFER_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long to wait before rebalancing an app again after a failed move.
+const COOL_DOWN: Duration = Duration::from_secs(300);
+
+/// The apps with rebalancing enabled, and their moves in progress.
+#[derive(Debug, Default)]
+pub(super) struct Moves {
+    /// When each app may start its next move.
+    apps: BTreeMap<AppId, Instant>,
+    running: BTreeMap<AppId, Move>,
+}
+
+/// A rebalancing move: an instance is being replaced by a new instance on another agent.
+#[derive(Debug, Clone)]
+pub(super) struct Move {
+    pub(super) leaving: InstanceId,
+    pub(super) to: AgentId,
+    /// The new instance and the time it was queued; `None` while waiting for the old instance to stop.
+    replacement: Option<(InstanceId, Instant)>,
+}
+
+impl Moves {
+    pub(super) fn enable(&mut self, app: &AppId, is_enabled: bool) {
+        if is_enabled {
+            self.apps.insert(app.clone(), Instant::from_secs(0));
+        } else {
+            self.apps.remove(app);
+        }
+    }
+
+    pub(super) fn is_enabled(&self) -> bool {
+        !self.apps.is_empty()
+    }
+
+    pub(super) fn of(&self, app: &AppId) -> Option<&Move> {
+        self.running.get(app)
+    }
+}
+
+impl Marathon {
+    /// Starts a move for each app that could be spread more evenly by using one of `offers`.
+    pub(super) fn start_moves(&mut self, offers: &[Offer]) {
+        let free = self.moves.apps.iter().filter(|(app, from)| {
+            **from <= self.now
+                && self.moves.of(app).is_none()
+                && !self.vacating.concerns(app)
+                && !self.state.locks.contains_key(*app)
+        });
+        let definitions: Vec<_> =
+            free.filter_map(|(app, _)| self.state.tree.get(app).cloned()).collect();
+        for definition in definitions {
+            let Some(mut planned) = self.plan_move(&definition, offers) else { continue };
+            let app = definition.spec.id();
+            tracing::info!(
+                "rebalancing {app}: moving instance {} to agent {}",
+                planned.leaving,
+                planned.to
+            );
+            if rollout::allows_extra_instance(&definition) {
+                planned.replacement = Some((self.schedule(&definition), self.now));
+            } else {
+                self.decommission(&planned.leaving);
+            }
+            self.moves.running.insert(app.clone(), planned);
+        }
+    }
+
+    /// Looks for a move from the location with the most instances to a location with at least two fewer. A location is
+    /// a host, or a value of the app's first `GROUP_BY` field.
+    fn plan_move(&mut self, definition: &VersionedRunSpec, offers: &[Offer]) -> Option<Move> {
+        let spec = &definition.spec;
+        let instances = self.instances_of(spec.id());
+        let all = || instances.values().map(|instance| &**instance);
+        if instances.len() != spec.instances() as usize || !all().all(|it| self.is_steady(it)) {
+            return None;
+        }
+        let grouped =
+            spec.constraints().iter().find(|it| matches!(it.operator, Operator::GroupBy(_)));
+        let field = grouped.map_or("hostname", |constraint| constraint.field.as_str());
+        let place = |host: &str, attributes: &Attributes| field_value(field, host, attributes);
+        let mut places: BTreeMap<_, Vec<&InstanceId>> = BTreeMap::new();
+        for instance in all() {
+            let task = instance.task.as_ref()?;
+            places.entry(place(&task.host, &task.attributes)).or_default().push(&instance.id);
+        }
+        let fullest = places.values().max_by_key(|here| here.len())?;
+        let leaving = *fullest.first()?;
+        let count =
+            |offer: &&Offer| places.get(&place(&offer.host, &offer.attributes)).map_or(0, Vec::len);
+        let usable: Vec<&Offer> = offers.iter().filter(|offer| !self.avoids(offer)).collect();
+        let fitting =
+            usable.into_iter().filter(|offer| count(offer) + 2 <= fullest.len()).filter(|offer| {
+                let staying = all().filter(|instance| instance.id != *leaving);
+                matching::place(definition, offer, &offer.resources, staying, &mut self.entropy)
+                    .is_ok()
+            });
+        let to = fitting.min_by_key(count)?.agent.clone();
+        Some(Move { leaving: leaving.clone(), to, replacement: None })
+    }
+
+    /// Advances the app's move, if any. Returns whether it is still in progress, which suspends ordinary scaling.
+    pub(super) fn advance_move(&mut self, definition: &VersionedRunSpec) -> bool {
+        let (app, wanted) = (definition.spec.id(), definition.spec.instances());
+        let Some(mut planned) = self.moves.of(app).cloned() else {
+            // Offers that were declined earlier may be useful now.
+            self.subscription.wants_offers |=
+                self.moves.apps.contains_key(app) && self.counts_of(app).running == wanted;
+            return false;
+        };
+        let is_moved = |id: &InstanceId| {
+            *id == planned.leaving || planned.replacement.as_ref().is_some_and(|(new, _)| new == id)
+        };
+        let steady = self
+            .state
+            .instances_of(app)
+            .filter(|it| !is_moved(&it.id) && self.is_steady(it))
+            .count();
+        let leaving = self.instance(&planned.leaving);
+        let has_failed = leaving.is_some_and(|it| it.goal == Goal::Running && !self.is_steady(it));
+        if steady + 1 != wanted as usize || has_failed {
+            // Abandon the move but keep the replacement, which may be needed to cover for a failing instance.
+            self.moves.running.remove(app);
+            self.subscription.wants_offers = true;
+            return false;
+        }
+        let Some((replacement, since)) = &planned.replacement else {
+            if leaving.is_none() {
+                planned.replacement = Some((self.schedule(definition), self.now));
+                self.moves.running.insert(app.clone(), planned);
+            }
+            return true;
+        };
+        let deadline = match self.instance(replacement) {
+            Some(new) if new.is_ready() && self.is_steady(new) => {
+                self.moves.running.remove(app);
+                self.decommission(&planned.leaving);
+                self.pending.touch(app);
+                return false;
+            }
+            Some(new) if new.condition == Condition::Scheduled => *since + OFFER_TIMEOUT,
+            Some(new) if new.is_wanted() && new.condition.is_active() => {
+                *since + self.settings.launch_timeout
+            }
+            Some(_) | None => self.now,
+        };
+        if deadline > self.now {
+            self.timers.arm(deadline, Timer::App(app.clone()));
+            return true;
+        }
+        tracing::warn!(
+            "could not move an instance of {app} to agent {}; trying again in {COOL_DOWN:?}",
+            planned.to
+        );
+        self.cancel_move(app);
+        self.moves.apps.entry(app.clone()).and_modify(|from| *from = self.now + COOL_DOWN);
+        self.timers.arm(self.now + COOL_DOWN, Timer::App(app.clone()));
+        false
+    }
+
+    /// Cancels the app's move, if any. If the old instance is still running normally, its replacement is
+    /// decommissioned.
+    pub(super) fn cancel_move(&mut self, app: &AppId) {
+        let Some(planned) = self.moves.running.remove(app) else { return };
+        self.subscription.wants_offers = true;
+        if let Some((replacement, _)) = planned.replacement
+            && self.instance(&planned.leaving).is_some_and(|old| self.is_steady(old))
+        {
+            self.decommission(&replacement);
+        }
+    }
+
+    /// Withholds traffic from replacements until they are ready.
+    pub(super) fn update_arriving(&mut self) {
+        let replacements = self.moves.running.values().filter_map(|it| it.replacement.as_ref());
+        let arriving: OrdSet<InstanceId> = replacements.map(|(id, _)| id.clone()).collect();
+        if arriving != self.state.arriving {
+            self.state.arriving = arriving;
+            self.reroute();
+        }
+    }
+
+    fn is_steady(&self, instance: &Instance) -> bool {
+        instance.goal == Goal::Running && instance.is_healthy() && !self.is_being_killed(instance)
+    }
+}

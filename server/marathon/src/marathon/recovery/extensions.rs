@@ -1,0 +1,129 @@
+//! Restores change records, groups, strategies and documents, after the apps and deployments.
+//!
+//! These records may be newer than the app records after a crash, or stale if the previous leader ran an older Ekiden
+//! release. In a conflict, the app and deployment records take precedence.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use model::{PathId, Timestamp};
+
+use crate::change::{Change, Outcome};
+use crate::document::Collection;
+use crate::marathon::Marathon;
+use crate::records::extensions::{self, Extensions, Path};
+use crate::tree::{Group, ancestors};
+
+impl Marathon {
+    pub(super) fn restore_extensions(&mut self, mut stored: Extensions) {
+        for (version, number, (apps, groups)) in stored.parts {
+            match stored.changes.get_mut(&version) {
+                Some(change) => {
+                    change.apps.extend(apps);
+                    change.groups.extend(groups);
+                }
+                None => self.persist(Path::ChangePart(version, number).delete()),
+            }
+        }
+        self.restore_changes(stored.changes);
+        self.restore_groups(&stored.groups);
+
+        for id in stored.pauses {
+            if !self.update_deployment(&id, |deployment| deployment.is_paused = true) {
+                self.persist(Path::Pause(id).delete());
+            }
+        }
+        for (id, app, upgrade) in stored.stages {
+            let unfinished = self.state.deployments.get_mut(&id).filter(|deployment| {
+                deployment
+                    .plan
+                    .action_of(&app)
+                    .is_some_and(|(step, _)| step >= deployment.current_step)
+            });
+            match unfinished {
+                Some(deployment) => drop(Arc::make_mut(deployment).staged.insert(app, upgrade)),
+                None => self.persist(Path::Stage(id, app).delete()),
+            }
+        }
+        for (app, strategy) in &stored.strategies {
+            self.moves.enable(app, strategy.rebalances());
+            self.pending.touch(app);
+        }
+        self.state.strategies = stored.strategies;
+        self.state.documents = stored.documents;
+        let balancers = self.state.documents_in(Collection::Balancers).map(|(name, _)| name.into());
+        for name in balancers.collect::<Vec<_>>() {
+            self.watch_balancer(name);
+        }
+    }
+
+    fn restore_changes(&mut self, changes: BTreeMap<Timestamp, Change>) {
+        let root = self.state.root_version;
+        // If any change record is missing, past states cannot be reconstructed, so all change records are deleted.
+        let is_complete = changes.contains_key(&root)
+            && changes.range(..=root).all(|(_, change)| self.has_definitions(change));
+        for (version, mut change) in changes {
+            if !is_complete || version > root {
+                // Delete the record before any other write. A change record counts as committed once the root version
+                // reaches its version, so the next change would otherwise make an uncommitted record look committed.
+                extensions::delete_change(&change).for_each(|write| self.persist_ahead(write));
+                continue;
+            }
+            let is_running = self.state.deployments.contains_key(&change.deployment);
+            // A change's outcome is written before its deployment is deleted. If both exist, the last leader crashed
+            // between the two writes and the deployment will resume, so discard the outcome.
+            if change.end.take_if(|_| is_running).is_some() {
+                self.persist_ahead(extensions::put_change_head(&change));
+            }
+            let lacks_end = !is_running && change.end.is_none();
+            self.state.changes.insert(version, Arc::new(change));
+            if lacks_end {
+                self.end_change(version, Outcome::Unknown);
+            }
+        }
+    }
+
+    fn has_definitions(&self, change: &Change) -> bool {
+        change.apps.iter().all(|(app, versions)| {
+            let mut named = versions.before.into_iter().chain(versions.after);
+            named.all(|version| self.state.version_of(app, version).is_some())
+        })
+    }
+
+    /// Rebuilds the groups from their records, the change history and the apps, and rewrites any outdated group
+    /// records.
+    fn restore_groups(&mut self, stored: &BTreeMap<PathId, Group>) {
+        let mut groups = stored.clone();
+        for change in self.state.changes.values() {
+            for (id, transition) in &change.groups {
+                if groups.get(id).is_none_or(|group| group.version < change.version) {
+                    match &transition.after {
+                        Some(group) => groups.insert(id.clone(), group.clone()),
+                        None => groups.remove(id),
+                    };
+                }
+            }
+        }
+        let (tree, root) = (&mut self.state.tree, PathId::root());
+        for (id, group) in groups {
+            if ancestors(&id).chain([id.clone()]).all(|id| tree.get(&id).is_none()) {
+                ancestors(&id).for_each(|above| tree.touch_group(&above, group.version));
+                tree.set_group(&id, Some(group));
+            }
+        }
+        for (id, app) in &self.state.apps {
+            ancestors(id).for_each(|group| tree.touch_group(&group, app.definition.version));
+        }
+        tree.touch_group(&root, self.state.root_version);
+
+        let tree = tree.clone();
+        let added = tree
+            .groups_within(&root)
+            .skip(1)
+            .map(|(id, _)| id)
+            .filter(|id| !stored.contains_key(id));
+        for id in stored.keys().chain(added).filter(|id| stored.get(id) != tree.group(id)) {
+            self.persist(extensions::put_group(id, tree.group(id)));
+        }
+    }
+}

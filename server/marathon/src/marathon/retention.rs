@@ -1,0 +1,89 @@
+//! Deletes the change records and app versions that are no longer needed.
+//!
+//! Invariant: as long as a change record is kept, so are the definitions that every app had just before and just after
+//! that change.
+
+use std::collections::BTreeSet;
+
+use model::{AppId, Timestamp};
+
+use super::Marathon;
+use crate::change::Kind;
+use crate::deployment::Intent;
+use crate::records::{self, Path, extensions};
+
+impl Marathon {
+    /// Keeps only the newest change records, counting scaling changes separately from the others.
+    pub(super) fn prune_changes(&mut self) {
+        let most = self.settings.kept_changes;
+        let (mut scalings, mut others) = (0, 0);
+        let mut expired = Vec::new();
+        for change in self.state.changes.values().rev() {
+            let is_scaling = change.kind == Kind::Scale;
+            if is_scaling {
+                scalings += 1
+            } else {
+                others += 1
+            }
+            // Past states are rebuilt by undoing changes, newest first. That cannot continue past an expired
+            // non-scaling change, so all older records expire with it.
+            if others > most || (is_scaling && scalings > most) {
+                expired.push(change.version);
+            }
+        }
+        for version in expired.into_iter().rev() {
+            self.forget_change(version);
+        }
+    }
+
+    pub(super) fn forget_change(&mut self, version: Timestamp) {
+        let Some(change) = self.state.changes.remove(&version) else { return };
+        // If this change created an app, delete the unused versions of any earlier app with the same id. Once this
+        // change record is gone, nothing shows which versions belong to the earlier app.
+        for (app, _) in change.apps.iter().filter(|(_, app)| app.before.is_none()) {
+            let stored = self.state.versions.get(app).into_iter().flat_map(|all| all.keys());
+            let earlier = stored.copied().filter(|stored| *stored < version).collect();
+            self.delete_unused_versions(app, earlier);
+        }
+        extensions::delete_change(&change).for_each(|write| self.persist(write));
+        // Queue the apps that this change removed for reconciliation, which deletes their versions.
+        for (app, _) in change.apps.iter().filter(|(_, app)| app.after.is_none()) {
+            self.pending.touch(app);
+        }
+    }
+
+    /// Deletes old versions, except those that an instance runs or a rollback may need.
+    pub(super) fn prune_versions(&mut self, intent: &Intent) {
+        let (app, original) = (&intent.app, intent.versions().before);
+        let Some(versions) = self.state.versions.get(app) else { return };
+        let Some(excess) = versions.len().checked_sub(self.settings.kept_versions) else { return };
+        let periods = versions.keys().zip(versions.keys().skip(1)).take(excess);
+        let unneeded = periods.filter(|(version, next)| {
+            Some(**version) != original
+                && self.state.changes.range(**version..=**next).next().is_none()
+        });
+        let unneeded = unneeded.map(|(version, _)| *version).collect();
+        self.delete_unused_versions(app, unneeded);
+    }
+
+    fn delete_unused_versions(&mut self, app: &AppId, mut versions: BTreeSet<Timestamp>) {
+        for instance in self.state.instances_of(app) {
+            versions.remove(&instance.version);
+        }
+        for version in versions {
+            self.state.versions.get_mut(app).map(|versions| versions.remove(&version));
+            self.persist(records::delete(&Path::Version(app.clone(), version)));
+        }
+    }
+
+    /// Deletes what is left of a removed app. Its versions are kept as long as a change record refers to the app.
+    pub(super) fn forget_app(&mut self, app: &AppId) {
+        self.store_strategy(app, Default::default());
+        if self.state.changes.values().any(|change| change.apps.contains_key(app)) {
+            return;
+        }
+        for version in self.state.versions.remove(app).unwrap_or_default().keys() {
+            self.persist(records::delete(&Path::Version(app.clone(), *version)));
+        }
+    }
+}

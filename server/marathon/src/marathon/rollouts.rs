@@ -1,0 +1,45 @@
+//! Tracks the apps that each running deployment is waiting for.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use model::AppId;
+
+use crate::identity::DeploymentId;
+
+/// The progress of deployments within their current steps.
+#[derive(Debug, Default)]
+pub(super) struct Rollouts {
+    /// For each deployment, the apps whose action in the current step has not finished yet.
+    unfinished: BTreeMap<DeploymentId, BTreeSet<AppId>>,
+    /// Deployments whose current step is done.
+    due: BTreeSet<DeploymentId>,
+}
+
+impl Rollouts {
+    /// Begins a step that is done once all of `apps` have finished.
+    pub(super) fn await_apps(&mut self, deployment: &DeploymentId, apps: BTreeSet<AppId>) {
+        if apps.is_empty() {
+            self.due.insert(deployment.clone());
+        }
+        self.unfinished.insert(deployment.clone(), apps);
+    }
+
+    pub(super) fn finish(&mut self, deployment: &DeploymentId, app: &AppId) {
+        if let Some(unfinished) = self.unfinished.get_mut(deployment)
+            && unfinished.remove(app)
+            && unfinished.is_empty()
+        {
+            self.due.insert(deployment.clone());
+        }
+    }
+
+    /// Removes and returns the next deployment whose current step has finished.
+    pub(super) fn next_due(&mut self) -> Option<DeploymentId> {
+        self.due.pop_first()
+    }
+
+    pub(super) fn forget(&mut self, deployment: &DeploymentId) {
+        self.unfinished.remove(deployment);
+        self.due.remove(deployment);
+    }
+}

@@ -1,0 +1,212 @@
+//! Tracks the agents that instances have to leave, because of a drain or a maintenance window.
+//!
+//! An inverse offer is accepted only once its agent is empty. Until then it is left unanswered, because an Apache Mesos
+//! master rescinds only outstanding inverse offers, and the rescind tells us that the drain or window has ended.
+//!
+//! The set of agents is stored, because a new leader reconciles its apps before it receives any inverse offers. Without
+//! the stored set, it would kill the replacement instances as surplus.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::time::Duration;
+
+use model::{AgentId, AppId, OfferId, Timestamp};
+
+use super::Marathon;
+use super::instances::Write;
+use crate::effect::Call;
+use crate::health::Checks;
+use crate::instance::Instance;
+use crate::offer::{InverseOffer, Offer};
+use crate::records::extensions::{self, Path};
+use crate::timers::Timer;
+
+/// How long after subscribing we wait for the master to resend an inverse offer. The agent may have to register first.
+const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(60);
+
+#[derive(Debug, Default)]
+pub(super) struct Vacating {
+    /// The unanswered inverse offers, each with its agent and the period during which the agent should be empty.
+    requests: BTreeMap<OfferId, (AgentId, Range<Timestamp>)>,
+    /// The agents that are being vacated, with the apps that are still there.
+    agents: BTreeMap<AgentId, BTreeSet<AppId>>,
+    /// The entries of `agents` for which the master has not resent an inverse offer since we last subscribed.
+    unconfirmed: BTreeSet<AgentId>,
+}
+
+impl Vacating {
+    pub(super) fn concerns(&self, app: &AppId) -> bool {
+        self.agents.values().any(|apps| apps.contains(app))
+    }
+
+    /// Whether the instance has to leave its agent. Unreachable instances follow the unreachable strategy instead.
+    pub(super) fn displaces(&self, instance: &Instance) -> bool {
+        !instance.condition.is_unreachable()
+            && occupied_agent(instance).is_some_and(|agent| self.agents.contains_key(agent))
+    }
+}
+
+impl Marathon {
+    pub(super) fn inverse_offers(&mut self, offers: Vec<InverseOffer>) {
+        for offer in offers {
+            if let Some(period) = offer.unavailability.avoided(self.settings.maintenance_lead) {
+                self.vacating.requests.insert(offer.id, (offer.agent, period));
+            }
+        }
+        self.review_vacating();
+    }
+
+    pub(super) fn inverse_offer_rescinded(&mut self, offer: &OfferId) {
+        self.vacating.requests.remove(offer);
+        self.review_vacating();
+    }
+
+    /// Whether launches on the offer's agent are currently blocked.
+    pub(super) fn avoids(&self, offer: &Offer) -> bool {
+        self.vacating.agents.contains_key(&offer.agent) || self.is_in_maintenance(offer)
+    }
+
+    fn is_in_maintenance(&self, offer: &Offer) -> bool {
+        let period = offer.unavailability.and_then(|it| it.avoided(self.settings.maintenance_lead));
+        period.is_some_and(|period| period.contains(&self.wall()))
+    }
+
+    /// Discards the previous subscription's inverse offers, and waits for the master to resend those that still apply.
+    pub(super) fn await_inverse_offers(&mut self) {
+        self.vacating.requests.clear();
+        self.vacating.unconfirmed = self.vacating.agents.keys().cloned().collect();
+        if !self.vacating.unconfirmed.is_empty() {
+            self.timers.arm(self.now + CONFIRMATION_TIMEOUT, Timer::InverseOffers);
+        }
+    }
+
+    /// Stops vacating the agents for which the master has not resent an inverse offer.
+    pub(super) fn stop_vacating_unconfirmed(&mut self) {
+        self.vacating.unconfirmed.clear();
+        self.review_vacating();
+    }
+
+    /// Stops vacating unconfirmed agents that are offered again outside a maintenance window. Such an offer means that
+    /// the drain or window was cancelled while we were not subscribed.
+    pub(super) fn stop_vacating_offered(&mut self, offers: &[Offer]) {
+        for offer in offers {
+            if !self.is_in_maintenance(offer) && self.vacating.unconfirmed.remove(&offer.agent) {
+                self.review_vacating();
+            }
+        }
+    }
+
+    /// Recomputes which agents to vacate from the outstanding inverse offers and the current time.
+    pub(super) fn review_vacating(&mut self) {
+        let wall = self.wall();
+        let requests = self.vacating.requests.values();
+        let edges = requests.clone().flat_map(|(_, period)| [period.start, period.end]);
+        if let Some(next) = edges.filter(|edge| *edge > wall).min() {
+            // Cap the wait, because an agent's unavailability may have no end time.
+            let wait = Duration::from_millis(next.as_millis().abs_diff(wall.as_millis()));
+            self.timers.arm(self.now + wait.min(Duration::from_secs(3_600)), Timer::Vacating);
+        }
+        let due = requests.filter(|(_, period)| period.contains(&wall));
+        let mut due: BTreeSet<AgentId> = due.map(|(agent, _)| agent.clone()).collect();
+        self.vacating.unconfirmed.retain(|agent| !due.contains(agent));
+        due.extend(self.vacating.unconfirmed.iter().cloned());
+
+        let known: BTreeSet<AgentId> = self.vacating.agents.keys().cloned().collect();
+        known.difference(&due).for_each(|agent| self.stop_vacating(agent));
+        let new = &due - &known;
+        new.iter().for_each(|agent| self.persist(extensions::put_vacating(agent, wall)));
+        self.start_vacating(&new);
+    }
+
+    fn start_vacating(&mut self, agents: &BTreeSet<AgentId>) {
+        if agents.is_empty() {
+            return;
+        }
+        let mut found: BTreeMap<AgentId, BTreeSet<AppId>> =
+            agents.iter().map(|agent| (agent.clone(), BTreeSet::new())).collect();
+        for instance in self.state.instances.values().flat_map(|instances| instances.values()) {
+            if let Some(apps) = occupied_agent(instance).and_then(|agent| found.get_mut(agent)) {
+                apps.insert(instance.app.clone());
+            }
+        }
+        for app in found.values().flatten() {
+            self.cancel_move(app);
+            self.pending.touch(app);
+        }
+        self.vacating.agents.extend(found);
+        self.release_empty_agents();
+    }
+
+    fn stop_vacating(&mut self, agent: &AgentId) {
+        self.vacating.unconfirmed.remove(agent);
+        for app in self.vacating.agents.remove(agent).unwrap_or_default() {
+            self.pending.touch(&app);
+            self.subscription.wants_offers = true;
+        }
+        self.persist(Path::Vacating(agent.clone()).delete());
+    }
+
+    /// Removes `app` from the list of remaining apps of each vacating agent on which it no longer runs.
+    pub(super) fn update_vacating(&mut self, app: &AppId) {
+        if !self.vacating.concerns(app) {
+            return;
+        }
+        let occupied: BTreeSet<&AgentId> =
+            self.state.instances_of(app).filter_map(|it| occupied_agent(it)).collect();
+        for (agent, apps) in &mut self.vacating.agents {
+            if !occupied.contains(agent) {
+                apps.remove(app);
+            }
+        }
+        self.release_empty_agents();
+    }
+
+    fn release_empty_agents(&mut self) {
+        let empty = self.vacating.agents.iter().filter(|(_, apps)| apps.is_empty());
+        let empty: BTreeSet<AgentId> = empty.map(|(agent, _)| agent.clone()).collect();
+        let (wall, mut accepted) = (self.wall(), Vec::new());
+        self.vacating.requests.retain(|id, (agent, period)| {
+            let is_met = empty.contains(&*agent) && period.contains(&wall);
+            accepted.extend(is_met.then(|| id.clone()));
+            !is_met
+        });
+        empty.iter().for_each(|agent| self.stop_vacating(agent));
+        let refuse = self.settings.decline_offer_duration;
+        for offer in accepted {
+            self.call(Call::AcceptInverseOffer { offer, refuse });
+        }
+    }
+
+    /// Resumes vacating the agents that the previous leader stored. Readiness is not stored, so replacements are
+    /// checked again.
+    pub(super) fn restore_vacating(&mut self, stored: &BTreeMap<AgentId, Timestamp>) {
+        self.start_vacating(&stored.keys().cloned().collect());
+        self.await_inverse_offers();
+        let mut replacements = BTreeMap::new();
+        for (agent, since) in stored {
+            let apps = self.vacating.agents.get(agent).into_iter().flatten();
+            for instance in apps.flat_map(|app| self.state.live_instances(app)) {
+                if instance.task.as_ref().is_some_and(|task| task.staged_at >= *since)
+                    && !self.vacating.displaces(instance)
+                    && let Some(definition) = self.state.definition_of(instance)
+                {
+                    let checks = Checks::of(&definition.spec);
+                    replacements
+                        .insert(instance.id.clone(), Instance { checks, ..(**instance).clone() });
+                }
+            }
+        }
+        for mut instance in replacements.into_values() {
+            instance.checks.gate();
+            self.watch_checks(&instance);
+            self.put(instance, Write::Never);
+        }
+    }
+}
+
+/// The agent on which the instance may have a live task.
+fn occupied_agent(instance: &Instance) -> Option<&AgentId> {
+    instance
+        .agent()
+        .filter(|_| instance.condition.is_active() || instance.condition.is_unreachable())
+}

@@ -1,0 +1,128 @@
+//! Change records and previews.
+
+use std::sync::Arc;
+
+use model::{PathId, Timestamp};
+use serde_json::Value;
+use wire::changes as json;
+use wire::marathon::DryRun;
+
+use crate::change::{Change, Kind, Outcome, Transition};
+use crate::difference;
+use crate::edit::{AppPreview, Preview};
+use crate::run_spec::VersionedRunSpec;
+use crate::snapshot::Snapshot;
+use crate::tree::{Group, within};
+
+/// The changes that touched `scope`, newest first. Each lists only the apps and groups within it.
+pub fn changes(snapshot: &Snapshot, scope: &PathId) -> json::Changes {
+    let found = snapshot.changes.values().rev().filter(|change| change.touches(scope));
+    json::Changes { changes: found.map(|change| summary(change, scope)).collect() }
+}
+
+/// Renders the part of a change that lies within `scope`, including a diff for each app.
+pub fn change(snapshot: &Snapshot, change: &Change, scope: &PathId) -> json::Change {
+    let mut shown = summary(change, scope);
+    for (app, (id, versions)) in shown.apps.iter_mut().zip(within(&change.apps, scope)) {
+        let stored = |version: Option<Timestamp>| snapshot.version_of(id, version?);
+        app.diff = Some(diff(stored(versions.before), stored(versions.after)));
+    }
+    shown
+}
+
+/// The preview of a rollback.
+pub fn preview(preview: &Preview) -> json::Preview {
+    json::Preview {
+        apps: preview.apps.iter().map(app_preview).collect(),
+        groups: preview.groups.iter().map(|(id, group)| group_change(id, group)).collect(),
+        steps: dry_run(preview).steps,
+        locked_by: preview.locked_by.iter().map(ToString::to_string).collect(),
+    }
+}
+
+/// Renders a preview in the original Marathon's dry-run format.
+pub fn dry_run(preview: &Preview) -> DryRun {
+    DryRun { steps: preview.plan.steps.iter().map(super::step).collect() }
+}
+
+fn summary(change: &Change, scope: &PathId) -> json::Change {
+    let (outcome, reason) = match change.end.as_ref().map(|end| &end.outcome) {
+        None => (json::Outcome::Running, None),
+        Some(Outcome::Succeeded) => (json::Outcome::Succeeded, None),
+        Some(Outcome::Stopped) => (json::Outcome::Stopped, None),
+        Some(Outcome::Superseded) => (json::Outcome::Superseded, None),
+        Some(Outcome::RolledBack) => (json::Outcome::RolledBack, None),
+        Some(Outcome::Failed(reason)) => (json::Outcome::Failed, Some(reason.clone())),
+        Some(Outcome::Unknown) => (json::Outcome::Unknown, None),
+    };
+    let ended = change.end.as_ref().map(|end| end.at);
+    let apps = within(&change.apps, scope).map(|(id, app)| json::AppChange {
+        id: id.to_string(),
+        before: app.before.map(Timestamp::to_rfc3339_millis),
+        after: app.after.map(Timestamp::to_rfc3339_millis),
+        diff: None,
+    });
+    let groups = within(&change.groups, scope).filter(|(_, group)| group.is_structural());
+    json::Change {
+        version: change.version.to_rfc3339_millis(),
+        deployment_id: change.deployment.to_string(),
+        kind: match change.kind {
+            Kind::Create => json::Kind::Create,
+            Kind::Update => json::Kind::Update,
+            Kind::Scale => json::Kind::Scale,
+            Kind::Restart => json::Kind::Restart,
+            Kind::Delete => json::Kind::Delete,
+            Kind::Rollback => json::Kind::Rollback,
+        },
+        user: change.caller.as_ref().and_then(|caller| caller.user.clone()),
+        client_ip: change.caller.as_ref().map(|caller| caller.ip.clone()),
+        uri: change.caller.as_ref().map(|caller| caller.uri.clone()),
+        outcome,
+        reason,
+        ended_at: ended.map(Timestamp::to_rfc3339_millis),
+        duration_ms: ended.map(|at| at.as_millis().abs_diff(change.version.as_millis())),
+        apps: apps.collect(),
+        groups: groups.map(|(id, group)| group_change(id, group)).collect(),
+    }
+}
+
+fn group_change(id: &PathId, group: &Transition<Group>) -> json::GroupChange {
+    let settings = |group: &Group| json::GroupSettings {
+        dependencies: group.dependencies.iter().map(ToString::to_string).collect(),
+    };
+    json::GroupChange {
+        id: id.to_string(),
+        before: group.before.as_ref().map(settings),
+        after: group.after.as_ref().map(settings),
+    }
+}
+
+fn app_preview(app: &AppPreview) -> json::AppPreview {
+    let (before, after) = (app.intent.original.as_ref(), app.intent.target.as_ref());
+    json::AppPreview {
+        id: app.intent.app.to_string(),
+        kind: match (before, after) {
+            (None, _) => json::Kind::Create,
+            (_, None) => json::Kind::Delete,
+            (Some(old), Some(new)) if new.spec.is_upgrade_from(&old.spec) => json::Kind::Update,
+            (Some(_), Some(_)) => json::Kind::Scale,
+        },
+        kept: app.kept,
+        restarted: app.restarted,
+        started: app.started,
+        stopped: app.stopped,
+        diff: diff(before, after),
+    }
+}
+
+/// Compares two versions of an app. For a created or deleted app, the diff contains the whole definition.
+fn diff(
+    before: Option<&Arc<VersionedRunSpec>>,
+    after: Option<&Arc<VersionedRunSpec>>,
+) -> Vec<json::Difference> {
+    let [before, after] = [before, after].map(|definition| match definition {
+        Some(definition) => difference::json(definition),
+        None => Value::Object(serde_json::Map::new()),
+    });
+    difference::between(&before, &after)
+}

@@ -1,0 +1,81 @@
+//! Renders the routes for load balancers: each app's service ports, and the task addresses behind them.
+
+use model::AppId;
+use wire::routes::{App, Port, Routes, Target};
+
+use crate::endpoint;
+use crate::run_spec::{CheckPort, Networking, Protocol, RunSpec};
+use crate::snapshot::Snapshot;
+use crate::traffic;
+
+/// `GET /ekiden/v1/routes`.
+pub fn routes(snapshot: &Snapshot) -> Routes {
+    let apps = snapshot.apps.keys().filter_map(|app| app_routes(snapshot, app));
+    Routes {
+        revision: snapshot.traffic_revision,
+        apps: apps.filter(|app| !app.ports.is_empty()).collect(),
+        draining: snapshot.draining.iter().map(ToString::to_string).collect(),
+    }
+}
+
+/// The routes of one app; `None` if it does not exist.
+pub fn app_routes(snapshot: &Snapshot, app: &AppId) -> Option<App> {
+    let spec = snapshot.routed_definition(app)?;
+    let traffic = snapshot.traffic_of(app);
+    let declared = spec.service_ports().into_iter().zip(protocols(spec)).enumerate();
+    let ports = declared.map(|(index, (service_port, protocol))| Port {
+        service_port,
+        is_tcp: protocol.transports().contains(&"tcp"),
+        health_check: health_check(spec, index),
+        targets: traffic.iter().filter_map(|to| target(snapshot, spec, to, index)).collect(),
+    });
+    let labels = spec.labels().iter().filter(|(name, _)| name.starts_with("HAPROXY_"));
+    Some(App {
+        id: spec.id().to_string(),
+        labels: labels.map(|(name, value)| (name.clone(), value.clone())).collect(),
+        ports: ports.collect(),
+    })
+}
+
+fn protocols(spec: &RunSpec) -> Vec<Protocol> {
+    match spec.networking() {
+        Networking::Host { port_definitions, .. } => {
+            port_definitions.iter().map(|port| port.protocol).collect()
+        }
+        Networking::Bridge { port_mappings, .. } | Networking::Container { port_mappings, .. } => {
+            port_mappings.iter().map(|port| port.protocol).collect()
+        }
+    }
+}
+
+fn health_check(spec: &RunSpec, index: usize) -> Option<String> {
+    let check = spec.health_checks().iter().find(|check| match endpoint::port_of(check) {
+        Some(CheckPort::Index(checked)) => checked as usize == index,
+        // Compat: marathon-lb applies a check with a port number to every port.
+        Some(CheckPort::Number(_)) => true,
+        None => false,
+    });
+    check.map(|check| check.protocol().to_owned())
+}
+
+fn target(
+    snapshot: &Snapshot,
+    routed: &RunSpec,
+    to: &traffic::Target,
+    index: usize,
+) -> Option<Target> {
+    let task = to.instance.task.as_ref()?;
+    // During an upgrade, a task's network and ports may differ from those of `routed`, the definition used for routing.
+    let launched = snapshot.definition_of(&to.instance).map_or(routed, |it| &it.spec);
+    let index = same_port(&routed.service_ports(), index, &launched.service_ports())?;
+    let (host, port) = endpoint::of_port(launched, task, index)?;
+    Some(Target { task: task.id.to_string(), host, port, weight: to.weight })
+}
+
+/// Returns the position of the service port `routed[index]` in `launched`, the service ports that a task was launched
+/// with. A port that kept its position but got a new number counts as the same port.
+fn same_port(routed: &[u16], index: usize, launched: &[u16]) -> Option<usize> {
+    let wanted = routed.get(index)?;
+    let is_renumbered = || launched.get(index).is_some_and(|old| !routed.contains(old));
+    launched.iter().position(|port| port == wanted).or_else(|| is_renumbered().then_some(index))
+}

@@ -1,0 +1,52 @@
+//! Decides how instances leave agents that are being vacated. The logic is stateless, so it can resume at any point.
+
+use super::{NextActions, capacity_for};
+use crate::instance::{Condition, Goal, Instance};
+use crate::run_spec::VersionedRunSpec;
+
+/// Decides the next step towards running `wanted` instances, with none on an agent that is being vacated.
+///
+/// A replacement must run on another agent, so stopping the old instance first frees no resources for it (unlike in an
+/// upgrade). A serving instance therefore keeps running until its replacement is ready. The exception is an upgrade
+/// strategy that allows no extra instance: then up to `max_stopped_early` instances are stopped first.
+pub(crate) fn evacuate(
+    definition: &VersionedRunSpec,
+    wanted: usize,
+    instances: &[&Instance],
+    max_stopped_early: usize,
+    is_displaced: impl Fn(&Instance) -> bool,
+) -> NextActions {
+    let all = || instances.iter().copied();
+    // An instance that is already being killed does not count as displaced, because it will be relaunched elsewhere
+    // anyway.
+    let (displaced, staying): (Vec<&Instance>, Vec<&Instance>) = all()
+        .filter(|it| it.is_wanted())
+        .partition(|it| is_displaced(it) && it.condition != Condition::Killing);
+    let (serving, idle): (Vec<&Instance>, Vec<&Instance>) =
+        displaced.into_iter().partition(|it| it.is_available());
+
+    let available = serving.len() + staying.iter().filter(|it| it.is_available()).count();
+    let (min, cap) = capacity_for(definition, wanted, wanted);
+    let in_advance =
+        if cap > wanted { 0 } else { available.saturating_sub(min).min(max_stopped_early) };
+    let kill = available.saturating_sub(wanted).max(in_advance);
+    let decommission: Vec<_> =
+        idle.iter().chain(serving.iter().take(kill)).map(|it| it.id.clone()).collect();
+
+    let used = all().filter(|it| it.is_wanted() || it.condition.is_active()).count();
+    let schedule = wanted.saturating_sub(staying.len()).min(cap.saturating_sub(used));
+    // The deployment does not wait for an instance to move if no other agent has room for it.
+    let is_done = decommission.is_empty()
+        && all().all(|it| it.goal == Goal::Running)
+        && all().filter(|it| it.has_settled()).count() >= wanted;
+    NextActions { decommission, schedule, schedule_old: 0, is_done }
+}
+
+/// How many of the app's available instances the upgrade strategy allows to be stopped.
+pub(crate) fn spare<'a>(
+    definition: &VersionedRunSpec,
+    instances: impl Iterator<Item = &'a Instance>,
+) -> usize {
+    let available = instances.filter(|it| it.is_wanted() && it.is_available()).count();
+    available.saturating_sub(super::capacity(definition, available).0)
+}

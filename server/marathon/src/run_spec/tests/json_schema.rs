@@ -1,0 +1,214 @@
+//! Tests that the published JSON Schema agrees with the parser.
+//!
+//! Each field in the schema's examples is set to values just inside and outside the allowed range.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use regex::Regex;
+use serde::de::value::Error;
+use serde::de::{DeserializeOwned, Deserializer, Error as _, Visitor};
+use serde_json::Value;
+use wire::marathon as posted;
+
+use super::{parse, rendered};
+use crate::run_spec::{APP_SCHEMA, HealthCheck, KillSelection, Refusal};
+
+const SAMPLES: &str =
+    r#"[null, true, false, -1, 0, 1, 2.5, 1e15, "", "a", "a_b", "No Name!", [], {}]"#;
+
+fn schema() -> Value {
+    serde_json::from_str(APP_SCHEMA).unwrap()
+}
+
+fn list(value: &Value) -> &[Value] {
+    value.as_array().map_or(&[], Vec::as_slice)
+}
+
+/// A place in an example, as a JSON pointer, with the part of the schema that applies there.
+struct Field<'a> {
+    example: &'a Value,
+    pointer: String,
+    rule: &'a Value,
+}
+
+impl Field<'_> {
+    fn set_to(&self, value: &Value) -> Value {
+        let mut app = self.example.clone();
+        let (parent, name) = self.pointer.rsplit_once('/').unwrap();
+        match app.pointer_mut(parent).unwrap() {
+            Value::Array(items) => items[0] = value.clone(),
+            object @ Value::Object(_) => object[name] = value.clone(),
+            Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => unreachable!(),
+        }
+        app
+    }
+}
+
+/// All fields whose parent occurs in an example.
+fn fields(schema: &Value) -> Vec<Field<'_>> {
+    let root = |example| Field { example, pointer: String::new(), rule: schema };
+    let mut open: Vec<_> = list(&schema["examples"]).iter().map(root).collect();
+    let mut all = Vec::new();
+    while let Some(field) = open.pop() {
+        let (example, rule) = (field.example, field.rule);
+        if example.pointer(&field.pointer).is_some() {
+            let named = rule["properties"].as_object().into_iter().flatten();
+            let unnamed =
+                rule.get("items").or(rule.get("additionalProperties")).filter(|it| it.is_object());
+            let children = named.map(|(name, rule)| (name.as_str(), rule));
+            for (name, rule) in children.chain(unnamed.map(|rule| ("0", rule))) {
+                open.push(Field { example, pointer: format!("{}/{name}", field.pointer), rule });
+            }
+        }
+        all.extend(Some(field).filter(|field| !field.pointer.is_empty()));
+    }
+    all
+}
+
+/// Whether the schema `rule` allows `value`. Nested values are not checked.
+fn allows(rule: &Value, value: &Value) -> bool {
+    let within = |number: f64, min: &str, max: &str| {
+        rule[min].as_f64().is_none_or(|min| number >= min)
+            && rule[max].as_f64().is_none_or(|max| number <= max)
+    };
+    let is = |kind: &str| {
+        rule.get("type").is_none_or(|it| it == kind || list(it).contains(&kind.into()))
+    };
+    let fits = match value {
+        Value::Null => is("null"),
+        Value::Bool(_) => is("boolean"),
+        Value::Number(number) => {
+            let number = number.as_f64().unwrap();
+            (is("number") || is("integer") && number.fract() == 0.0)
+                && within(number, "minimum", "maximum")
+        }
+        Value::String(text) => {
+            is("string")
+                && within(text.len() as f64, "minLength", "maxLength")
+                && rule["pattern"].as_str().is_none_or(|it| Regex::new(it).unwrap().is_match(text))
+        }
+        Value::Array(_) => is("array") && within(0.0, "minItems", "maxItems"),
+        Value::Object(_) => is("object") && rule.get("required").is_none(),
+    };
+    fits && rule.get("enum").is_none_or(|words| list(words).contains(value))
+}
+
+fn samples(rule: &Value) -> Vec<Value> {
+    let mut all: Vec<Value> = serde_json::from_str(SAMPLES).unwrap();
+    all.extend_from_slice(list(&rule["enum"]));
+    for (name, step) in [("minimum", -1), ("maximum", 1)] {
+        all.extend(rule.get(name).cloned());
+        all.extend(rule[name].as_i64().map(|bound| Value::from(bound + step)));
+    }
+    if let Some(most) = rule["maxLength"].as_u64() {
+        let most = usize::try_from(most).unwrap();
+        all.extend([most, most + 1].map(|length| Value::from("a".repeat(length))));
+    }
+    all
+}
+
+#[test]
+fn the_schema_and_the_parser_agree_on_types_bounds_patterns_and_words() {
+    let schema = schema();
+    for example in list(&schema["examples"]) {
+        rendered(example);
+    }
+    let mut differences = BTreeSet::new();
+    // A value that the schema allows may still break a cross-field rule, so the parser only has to accept it in one of
+    // the examples.
+    let mut taken = BTreeMap::<String, bool>::new();
+    for field in fields(&schema) {
+        for value in samples(field.rule) {
+            let (case, outcome) =
+                (format!("{} = {value}", field.pointer), parse(&field.set_to(&value)));
+            if allows(field.rule, &value) {
+                let is_other_rule =
+                    matches!(outcome, Err(Refusal::Invalid(_))) && field.rule.get("enum").is_none();
+                *taken.entry(case).or_default() |= outcome.is_ok() || is_other_rule;
+            // Serde also accepts a list in place of a struct, but the schema deliberately does not.
+            } else if outcome.is_ok() && !(value.is_array() && field.rule["properties"].is_object())
+            {
+                differences.insert(format!("only the parser accepts {case}"));
+            }
+        }
+    }
+    taken.retain(|_, is_taken| !*is_taken);
+    differences.extend(taken.keys().map(|case| format!("only the schema accepts {case}")));
+    assert!(differences.is_empty(), "{differences:#?}");
+    let properties = &schema["properties"];
+    let protocol = &properties["healthChecks"]["items"]["properties"]["protocol"];
+    assert!(HealthCheck::PROTOCOLS.iter().all(|word| allows(protocol, &(*word).into())));
+    assert!(
+        KillSelection::NAMES
+            .iter()
+            .all(|word| allows(&properties["killSelection"], &(*word).into()))
+    );
+}
+
+#[test]
+fn a_default_in_the_schema_is_what_a_missing_field_means() {
+    for field in fields(&schema()) {
+        let Some(default) = field.rule.get("default") else { continue };
+        let read = |value| parse(&field.set_to(value)).ok();
+        assert_eq!(read(default), read(&Value::Null), "{}", field.pointer);
+    }
+}
+
+/// A deserializer that always fails, listing the target struct's field names in the error.
+struct FieldNames;
+
+impl<'de> Deserializer<'de> for FieldNames {
+    type Error = Error;
+
+    fn deserialize_any<V: Visitor<'de>>(self, _: V) -> Result<V::Value, Error> {
+        Err(Error::custom("not a struct"))
+    }
+
+    fn deserialize_struct<V: Visitor<'de>>(
+        self,
+        _: &'static str,
+        names: &'static [&'static str],
+        _: V,
+    ) -> Result<V::Value, Error> {
+        Err(Error::custom(names.join(" ")))
+    }
+
+    serde::forward_to_deserialize_any! {
+        bool i8 i16 i32 i64 u8 u16 u32 u64 f32 f64 char str string bytes byte_buf option unit
+        unit_struct newtype_struct seq tuple tuple_struct map enum identifier ignored_any
+    }
+}
+
+#[track_caller]
+fn assert_fields<T: DeserializeOwned>(fields: &[Field<'_>], parent: &str) {
+    let read = T::deserialize(FieldNames).map(drop).unwrap_err().to_string();
+    let places = fields.iter().filter_map(|field| field.pointer.rsplit_once('/'));
+    let described: BTreeSet<_> =
+        places.filter(|(above, _)| *above == parent).map(|(_, name)| name).collect();
+    assert_eq!(described, read.split(' ').collect(), "at `{parent}`");
+}
+
+#[test]
+fn the_schema_names_exactly_the_fields_that_are_read() {
+    let schema = schema();
+    let all = fields(&schema);
+    assert_fields::<posted::PostedApp>(&all, "");
+    assert_fields::<posted::PostedCheck>(&all, "/check");
+    assert_fields::<posted::PostedExecCheck>(&all, "/check/exec");
+    assert_fields::<posted::ExecCommand>(&all, "/check/exec/command");
+    assert_fields::<posted::PostedHttpCheck>(&all, "/check/http");
+    assert_fields::<posted::PostedTcpCheck>(&all, "/check/tcp");
+    assert_fields::<posted::PostedContainer>(&all, "/container");
+    assert_fields::<posted::PostedDocker>(&all, "/container/docker");
+    assert_fields::<posted::PostedParameter>(&all, "/container/docker/parameters/0");
+    assert_fields::<posted::PostedPortMapping>(&all, "/container/docker/portMappings/0");
+    assert_fields::<posted::PostedPortMapping>(&all, "/container/portMappings/0");
+    assert_fields::<posted::PostedVolume>(&all, "/container/volumes/0");
+    assert_fields::<posted::PostedFetch>(&all, "/fetch/0");
+    assert_fields::<posted::PostedHealthCheck>(&all, "/healthChecks/0");
+    assert_fields::<posted::PostedIpAddress>(&all, "/ipAddress");
+    assert_fields::<posted::PostedNetwork>(&all, "/networks/0");
+    assert_fields::<posted::PostedPortDefinition>(&all, "/portDefinitions/0");
+    assert_fields::<posted::PostedReadinessCheck>(&all, "/readinessChecks/0");
+    assert_fields::<posted::PostedUpgradeStrategy>(&all, "/upgradeStrategy");
+}
