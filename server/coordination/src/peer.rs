@@ -21,7 +21,7 @@ use zookeeper_core::lease::Timing;
 
 pub(crate) use message::{Appended, Ballot, Message, Request, Status, VoteKind};
 pub(crate) use service::Service;
-pub use tcp::Tcp;
+pub use tcp::{ByteStream, Encryption, PeerConnection, Tcp};
 
 use crate::config::Masters;
 use crate::data_dir::Identity;
@@ -34,8 +34,8 @@ pub type Handler = Arc<dyn Fn(Bytes) -> BoxFuture<'static, Bytes> + Send + Sync>
 
 /// Carries requests between masters. Its methods are called on the node's runtime.
 pub trait Network: Send + Sync + 'static {
-    /// Sends a request and returns the reply. Fails after `patience` without progress. A large request must not delay a
-    /// small one.
+    /// Sends a request and returns the reply. Fails if no progress is made for the duration `patience`. A large request
+    /// must not delay a small one.
     fn call(
         &self,
         address: &str,
@@ -56,7 +56,7 @@ pub(crate) enum CallError {
     /// There was no reply. The request may have been carried out.
     #[error(transparent)]
     Network(#[from] io::Error),
-    /// The other master cannot do this now.
+    /// The other master cannot handle the request at the moment.
     #[error("{0}")]
     Declined(String),
 }

@@ -68,10 +68,10 @@ pub enum WriteError {
         /// Its size in bytes.
         bytes: usize,
     },
-    /// An earlier write of the same leadership failed, and this one may depend on it.
+    /// An earlier write by the same leader failed, and this write may depend on it.
     #[error("not written, because an earlier write by this leader failed")]
     AfterFailure,
-    /// There is no room for another log segment.
+    /// The disk has no space for another log segment.
     #[error(transparent)]
     NoSpace(#[from] NoSpace),
     /// The node was shut down, or raft stopped.
@@ -79,9 +79,10 @@ pub enum WriteError {
     Stopped,
 }
 
-/// A write that was handed over to be proposed. The future resolves to its outcome.
+/// A write that has been queued for proposal. The future resolves to its outcome.
 ///
-/// The write's place in the order is fixed once this value is returned. Dropping it does not cancel the write.
+/// The write's position in the order of writes is fixed once this value is returned. Dropping it does not cancel the
+/// write.
 #[derive(Debug)]
 pub struct PendingWrite {
     answer: oneshot::Receiver<Result<Done, WriteError>>,
@@ -137,7 +138,7 @@ impl Changes {
 #[derive(Debug)]
 struct Ask {
     changes: Changes,
-    /// Reserves the bytes of the write until its outcome is known.
+    /// Holds log space for the write until its outcome is known.
     reservation: Reservation,
     answer: oneshot::Sender<Result<Done, WriteError>>,
 }
@@ -156,7 +157,7 @@ impl Proposer {
         (Self { queue, space }, Inbox(asks))
     }
 
-    /// Queues changes for the proposing task. Their place in the order is fixed when this returns.
+    /// Queues changes for the proposing task. Their position in the order of writes is fixed when this returns.
     pub(crate) async fn propose(&self, changes: Changes) -> PendingWrite {
         let (answer, pending) = oneshot::channel();
         let reservation = self.space.reserve(changes.bytes());
@@ -204,16 +205,17 @@ struct InFlight {
     broken: Broken,
 }
 
-/// Leaderships with a failed write. Their later writes may be queued already and depend on it.
+/// Leaderships in which a write has failed. Their later writes must fail too, because they may already be queued and
+/// depend on the failed one.
 struct Broken {
-    /// Their election nodes.
+    /// The election nodes that identify these leaderships.
     nodes: BTreeSet<Arc<str>>,
     published: Arc<Published>,
 }
 
 impl Broken {
-    /// Adds a leadership. Earlier ones are forgotten once their election nodes are gone, because the state machine
-    /// then refuses whatever they write.
+    /// Marks a leadership as failed. Also forgets failed leaderships whose election nodes are gone, because the state
+    /// machine rejects their writes anyway.
     fn add(&mut self, leadership: Arc<str>) {
         let state = self.published.state();
         self.nodes.retain(|node| state.client().get(node).is_some());
@@ -252,7 +254,7 @@ impl InFlight {
         self.bytes += bytes;
         self.writes.push(Box::pin(async move {
             let result = applied.await;
-            let broken = leadership.filter(|_| result.as_ref().is_err_and(is_lasting));
+            let broken = leadership.filter(|_| result.as_ref().is_err_and(is_cascading));
             drop(reservation);
             let _ = answer.send(result);
             Decided { sequence, bytes, broken }
@@ -276,9 +278,9 @@ impl InFlight {
     }
 }
 
-/// Whether the later writes of the same leadership must fail too, because they may depend on this one. A
-/// failed operation on the client tree is an ordinary answer and does not affect them.
-fn is_lasting(error: &WriteError) -> bool {
+/// Whether the later writes of the same leadership must fail too, because they may depend on this one. A failed znode
+/// operation is a normal result and does not affect later writes.
+fn is_cascading(error: &WriteError) -> bool {
     !matches!(error, WriteError::Refused(Refusal::Failed { .. }))
 }
 
@@ -295,7 +297,8 @@ impl Proposals {
                     let Some(Ask { changes, reservation, answer }) = ask else { break };
                     let leadership = changes.fence.as_ref().map(|fence| Arc::clone(&fence.node));
                     if !self.log.space().has_space(in_flight.bytes + reservation.bytes()) {
-                        // Once no write is in flight, the remaining room is known exactly.
+                        // The write may not fit. Wait for the writes in flight, whose sizes are only estimates, to find
+                        // out exactly how much space is left.
                         in_flight.settle().await;
                     }
                     let is_broken = |node| in_flight.broken.nodes.contains(node);
@@ -303,7 +306,8 @@ impl Proposals {
                         let _ = answer.send(Err(WriteError::AfterFailure));
                         continue;
                     }
-                    // Never reuse the number of a failed proposal, because some of its chunks may be staged.
+                    // Use up the sequence number even if the proposal fails, because some chunks may already have been
+                    // stored under that number.
                     let sequence = next_sequence;
                     next_sequence += 1;
                     let number = Number {
@@ -329,7 +333,7 @@ impl Proposals {
         in_flight.settle().await;
     }
 
-    /// Refuses a change that cannot be written completely, and waits while room for it is being made.
+    /// Waits until the log has room for the whole change, or rejects the change if it cannot be written in full.
     async fn admit(&self, changes: &Changes, in_log: u64) -> Result<(), WriteError> {
         compute(in_log > CHUNK_BYTES as u64, || {
             changes.records.iter().try_for_each(Records::check)
@@ -365,7 +369,8 @@ impl Proposals {
         Ok(async move { done(applied.await?) })
     }
 
-    /// Proposes the chunks that the final write will apply. Returns the number of chunks.
+    /// Proposes the leading chunks of a large change, which take effect only with its final entry. Returns the number
+    /// of chunks.
     async fn stage(
         &self,
         session: SessionId,

@@ -19,14 +19,14 @@ use crate::cluster::Member;
 use crate::config::Config;
 use crate::data_dir::Identity;
 use crate::grants::Grants;
-use crate::lease_keeper::new_session;
+use crate::lease_renewer::new_session;
 use crate::log::LogStore;
 use crate::peer::{Handler, Message, Peers};
 use crate::raft::{Image, LeaderId, LogId, Proposal, Published, Raft, RaftId, StateStore};
 use crate::snapshot::Snapshots;
 use crate::submitter::Accepted;
 
-/// What the tasks of a running member share.
+/// State shared by the tasks of a running member.
 pub(crate) struct Replica {
     pub(crate) config: Config,
     pub(crate) identity: Identity,
@@ -39,9 +39,10 @@ pub(crate) struct Replica {
     /// The timers of client sessions. They matter only on the raft leader.
     pub(crate) expiry: Mutex<Expiry>,
     pub(crate) accepted: Mutex<Accepted>,
-    /// The members as the raft leader last described them; empty while this node has no contact with one.
+    /// The members as last reported by the raft leader; empty while this node has no contact with a leader.
     pub(crate) members: watch::Sender<Vec<Member>>,
-    /// Held from reading the roster until the update commits. Changes are too rare to need an actor.
+    /// Held from reading the roster until the updated roster is committed. Roster changes are rare, so a lock is
+    /// sufficient.
     pub(crate) roster_lock: tokio::sync::Mutex<()>,
     pub(crate) roster_changed: Notify,
     pub(crate) queries: OnceLock<Handler>,
@@ -49,7 +50,7 @@ pub(crate) struct Replica {
     pub(crate) expelled: OnceLock<String>,
 }
 
-/// Why something cannot be done right now. Callers only try again or show the reason, so any error converts to this.
+/// A temporary failure. Callers only retry or display the reason, so any error converts to this type.
 #[derive(Debug)]
 pub(crate) struct Unavailable(String);
 
@@ -158,8 +159,8 @@ impl Replica {
             .expect("commands hold only types that postcard can encode")
     }
 
-    /// Commits what this node has decided as `leader`. Unlike the writes of a session, the commands are never passed on
-    /// to a later leader, because the decision may be out of date by then.
+    /// Commits commands that this node issued as raft leader in the term identified by `leader`. Unlike the writes of a
+    /// session, the commands are never passed on to a later leader, because they may be out of date by then.
     pub(crate) async fn commit_as(
         &self,
         leader: LeaderId,
@@ -195,8 +196,8 @@ impl Replica {
     }
 }
 
-/// Commands that write a record without a master's session. Every write needs a session, so they open one under the
-/// number 0, which no master has.
+/// Builds the commands that write a record on behalf of the cluster itself. Every write needs a session, so the
+/// commands open one for node number 0, which no master uses.
 pub(crate) fn cluster_write(record: RecordWrite) -> Vec<Command> {
     let session = new_session();
     let (operations, records) = (Vec::new(), vec![record]);

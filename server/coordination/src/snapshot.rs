@@ -1,12 +1,11 @@
 //! Snapshots on disk: the whole state at one position of the log, so that the log before it can be deleted.
 //!
-//! A low-priority thread writes an immutable copy of the state to a temporary file, which gets its final name
-//! once it is complete and durable. The newest three snapshots are kept, and the log from the oldest of them
-//! on.
+//! A low-priority thread writes an immutable copy of the state to a temporary file, which gets its final name once it
+//! is complete and durable. The newest three snapshots are kept, along with all log entries after the oldest of them.
 //!
 //! Invariants: raft never waits for a snapshot and is not told about failed ones. A file gets its final name only when
 //! complete, so an invalid one must have been damaged later. If the newest snapshot is damaged, it is skipped only if
-//! the log still reaches back to an older one.
+//! the log still has all entries after an older snapshot.
 
 pub(crate) mod format;
 mod scheduler;
@@ -51,7 +50,7 @@ struct Shared {
     stop: CancellationToken,
     /// The task that decides when a snapshot is due.
     scheduler: Mutex<Option<JoinHandle<()>>>,
-    /// Keeps the folder locked until the node stops. A thread that writes holds a clone.
+    /// Keeps the data folder locked until the node stops. The thread that writes a snapshot holds a clone.
     guard: Mutex<Option<Arc<dyn Any + Send + Sync>>>,
     incoming: Mutex<Option<transfer::Incoming>>,
     execution: Execution,
@@ -61,8 +60,8 @@ struct Shared {
 struct Files {
     /// The valid snapshots, oldest first.
     kept: Vec<Kept>,
-    /// Files to delete with the next snapshot: damaged ones that were skipped at start, and old ones that
-    /// could not be deleted before.
+    /// Files to delete after the next snapshot: damaged snapshots that were skipped at startup, and old ones whose
+    /// deletion failed.
     surplus: Vec<PathBuf>,
 }
 
@@ -90,7 +89,8 @@ impl Snapshots {
         guard: impl Send + Sync + 'static,
     ) -> Result<Self, LogError> {
         let kept = match make(folder) {
-            // Without a folder there is no snapshot to read. Writing the first one will create the folder.
+            // The folder is missing and the disk is too full to create it, so there are no snapshots to read. The
+            // folder is created when the first snapshot is written.
             Err(error) if error.is_disk_full() => Vec::new(),
             created => created.and_then(|()| list(folder))?,
         };
@@ -107,7 +107,8 @@ impl Snapshots {
         })))
     }
 
-    /// Returns the newest snapshot that the log follows without a gap, or `None` to start from the log alone.
+    /// Loads the newest snapshot from which the log continues without a gap. `None` means that the log alone is
+    /// replayed.
     pub(crate) fn restore(&self, log: &LogBounds) -> Result<Option<Image>, LogError> {
         let mut damage = None;
         loop {
@@ -134,7 +135,7 @@ impl Snapshots {
         }
     }
 
-    /// Returns the image if no entry is missing between it and the log.
+    /// Returns the snapshot's state, provided that the log continues from it without a gap.
     fn joined(
         &self,
         snapshot: &Kept,
@@ -151,7 +152,8 @@ impl Snapshots {
             let gap = LogError::Damaged { path: snapshot.path.clone(), offset: 0, what };
             return Err(damage.unwrap_or(gap));
         }
-        // A snapshot from the leader is ahead of the log at first, but the leader's vote was stored before it.
+        // The snapshot may be ahead of the log only if it was received from a leader. That leader's vote is always
+        // stored before its snapshot, so without such a vote the log must have lost entries.
         let has_vote = log.vote.map(|vote| vote.leader_id) >= image.applied.map(|id| id.leader_id);
         if log.last < image.applied && !has_vote {
             let last = log.last.map_or_else(|| "nothing".to_owned(), |id| id.index().to_string());
@@ -172,7 +174,7 @@ impl Snapshots {
         match image.index() {
             Some(index) if index == snapshot.index => Ok(image),
             _ => {
-                let what = "its content does not match the entry in its name".to_owned();
+                let what = "its content does not match the log index in its file name".to_owned();
                 Err(LogError::Damaged { path: path.clone(), offset: 0, what })
             }
         }
@@ -247,7 +249,7 @@ impl Snapshots {
             let mut files = self.files();
             gone.extend(files.surplus.drain(..).filter(|path| *path != snapshot.path));
             files.kept.push(snapshot);
-            // A snapshot from the leader may overtake one that this node is writing.
+            // A newer snapshot from the leader may have arrived while this node was still writing an older one.
             files.kept.sort_by_key(|kept| kept.index);
             files.kept.dedup_by_key(|kept| kept.index);
             let surplus = files.kept.len().saturating_sub(KEPT);
@@ -285,7 +287,7 @@ impl Snapshots {
     }
 
     /// Remembers the task that decides when a snapshot is due, so that [`Self::close`] can wait for it.
-    pub(crate) fn keep_with(&self, scheduler: JoinHandle<()>) {
+    pub(crate) fn set_scheduler(&self, scheduler: JoinHandle<()>) {
         *self.0.scheduler.lock().unwrap_or_else(PoisonError::into_inner) = Some(scheduler);
     }
 

@@ -1,4 +1,4 @@
-//! Tells the rest of the process whether the log has room for more writes.
+//! Tells the rest of the process whether the raft log has space for more writes.
 
 use std::sync::{Arc, Weak};
 
@@ -36,14 +36,14 @@ struct State {
 }
 
 impl State {
-    /// Why there is no room; `None` if there is.
+    /// Why the log is out of space; `None` if it is not.
     fn why(&self) -> Option<&NoSpace> {
         self.write_error.as_ref().or(self.no_space.as_ref())
     }
 }
 
-/// Tracks the space left in a log: the log's threads report changes, and writers wait for room. Clones share
-/// the same state.
+/// Tracks the space left in a log: the log's threads report changes, and writers wait for free space. Clones share the
+/// same state.
 #[derive(Debug, Clone)]
 pub(crate) struct LogSpace {
     state: watch::Sender<State>,
@@ -75,7 +75,7 @@ impl LogSpace {
         self.state.send_modify(|state| state.left = bytes);
     }
 
-    /// Reports that a spare has become the current segment.
+    /// Reports that the writer has moved on to a spare log segment.
     pub(crate) fn next_segment(&self) {
         let segment = self.segment;
         self.state.send_modify(|state| {
@@ -94,13 +94,12 @@ impl LogSpace {
         before
     }
 
-    /// Reports why a segment cannot be created. Returns false if that was known already.
+    /// Records why a log segment cannot be created. Returns false if the reason is unchanged.
     pub(crate) fn segment_failed(&self, why: NoSpace) -> bool {
         self.change(|state| state.no_space = Some(why))
     }
 
-    /// Reports why the current segment cannot be written, or `None` once it can. Returns false if that was
-    /// known already.
+    /// Records why the current segment cannot be written, or `None` once it can. Returns false if nothing changed.
     pub(crate) fn set_write_error(&self, why: Option<NoSpace>) -> bool {
         if self.state.borrow().write_error == why {
             return false;
@@ -108,29 +107,30 @@ impl LogSpace {
         self.change(|state| state.write_error = why)
     }
 
-    /// Changes the state and publishes why there is no room. Returns false if that was known already.
+    /// Applies `change` and publishes the resulting out-of-space reason, if any. Returns false if the reason is
+    /// unchanged.
     fn change(&self, change: impl FnOnce(&mut State)) -> bool {
-        let mut is_news = false;
+        let mut is_change = false;
         self.state.send_modify(|state| {
             change(state);
-            // Publish the reason before waiters of `state` wake up: they report a full disk, and `Storage`
-            // must agree.
+            // Publish the reason before waking the tasks that wait on `state`, so that `Storage` already shows the full
+            // disk when they report it.
             let why = state.why().cloned();
-            is_news = self
+            is_change = self
                 .no_space
                 .send_if_modified(|known| std::mem::replace(known, why.clone()) != why);
         });
-        is_news
+        is_change
     }
 
-    /// Reports that the log is closed, which ends all waiting for room.
+    /// Reports that the log is closed, which releases all tasks that are waiting for space.
     pub(crate) fn closed(&self) {
         self.state.send_modify(|state| state.is_closed = true);
     }
 
     /// Reserves bytes for a write until the guard is dropped.
     pub(crate) fn reserve(&self, bytes: u64) -> Reservation {
-        // Wakes no waiters, because none of them waits for more reservations.
+        // Do not wake the waiters: they wait for free space, and a reservation only reduces it.
         self.state.send_if_modified(|state| {
             state.reserved = state.reserved.saturating_add(bytes);
             false
@@ -138,7 +138,8 @@ impl LogSpace {
         Reservation { space: self.clone(), bytes }
     }
 
-    /// Why there is no room even for an election, which may use half of the reserve; `None` if there is.
+    /// Returns the reason if the log has no space even for election writes, which may use half of the emergency
+    /// reserve.
     pub(crate) fn is_exhausted(&self) -> Option<NoSpace> {
         let state = self.state.borrow();
         if state.write_error.is_some() {
@@ -161,14 +162,14 @@ impl LogSpace {
         state.left.max(self.in_spares(state.spares)).saturating_sub(self.emergency_reserve())
     }
 
-    /// Bytes that are certain to fit into this many spares. A group that does not fit into the rest of a
-    /// segment leaves that rest unused.
+    /// Bytes guaranteed to fit into this many spare log segments. The end of a segment is wasted if the next write
+    /// group does not fit there.
     fn in_spares(&self, spares: u64) -> u64 {
         let rests = spares.saturating_sub(1).saturating_mul(self.segment / 8);
         spares.saturating_mul(self.segment).saturating_sub(rests)
     }
 
-    /// Number of spares needed for changes of this many bytes.
+    /// Number of spare log segments needed for changes of this many bytes.
     fn spares_for(&self, bytes: u64) -> u64 {
         let beyond_one =
             bytes.saturating_add(self.emergency_reserve()).saturating_sub(self.segment);
@@ -246,12 +247,13 @@ impl Drop for Reservation {
     }
 }
 
-/// Tells whether the log has room for more writes. Clones refer to the same log.
+/// Tells whether the log has space for more writes. Clones refer to the same log.
 ///
-/// There is no room when another segment cannot be created, usually because the disk is full. The servers then
-/// refuse changes from outside with [`crate::WriteError::NoSpace`] before anything depends on them. Writes
-/// triggered internally (a task has ended, an agent is gone) may still use what is left of the current segment,
-/// except for a reserve, and otherwise wait for room. A write that is proposed without waiting is refused.
+/// The log is out of space when another segment cannot be created, usually because the disk is full. The Mesos and
+/// Marathon servers then refuse client changes up front with [`crate::WriteError::NoSpace`]. Writes triggered
+/// internally (a task has ended, an agent is gone) may still use what is left of the current segment, except for a
+/// reserve. After that, their callers must wait for space before proposing them, because a write that does not fit is
+/// refused.
 #[derive(Debug, Clone, Default)]
 pub struct Storage {
     no_space: Option<watch::Receiver<Option<NoSpace>>>,
@@ -260,27 +262,28 @@ pub struct Storage {
 }
 
 impl Storage {
-    /// Follows a channel that reports why the log cannot grow. No writes are allowed while it reports a reason.
+    /// Creates a handle from a channel that reports why the log cannot grow. No writes are allowed while the channel
+    /// holds a reason.
     pub fn new(no_space: watch::Receiver<Option<NoSpace>>) -> Self {
         Self { no_space: Some(no_space), log: None }
     }
 
-    /// The storage of a log whose remaining space is known.
+    /// Creates a handle for a log whose remaining space is known.
     pub(crate) fn of_log(space: LogSpace, orders: Weak<WriterHandle>) -> Self {
         Self { no_space: Some(space.no_space.subscribe()), log: Some((space, orders)) }
     }
 
-    /// A storage that always has room.
+    /// A handle that always reports free space.
     pub fn endless() -> Self {
         Self { no_space: None, log: None }
     }
 
-    /// Why there is no room for another segment of the log; `None` if there is.
+    /// Why another log segment cannot be created; `None` if it can.
     pub fn no_space(&self) -> Option<NoSpace> {
         self.no_space.as_ref().and_then(|no_space| no_space.borrow().clone())
     }
 
-    /// Whether there is no room for another segment of the log, for whatever reason.
+    /// Whether another log segment cannot be created, for whatever reason.
     pub fn is_full(&self) -> bool {
         self.no_space.as_ref().is_some_and(|no_space| no_space.borrow().is_some())
     }
@@ -296,7 +299,7 @@ impl Storage {
         }
     }
 
-    /// Waits until there is room for another segment. Returns immediately if there is.
+    /// Waits until another log segment can be created. Returns immediately if that is already possible.
     pub async fn wait_for_segment(&self) {
         // Once the log is closed there is no need to wait, because every write will fail.
         match (&self.log, &self.no_space) {
@@ -308,12 +311,12 @@ impl Storage {
         }
     }
 
-    /// Waits until the log has room for `bytes` of internally triggered writes.
+    /// Waits until the log has space for `bytes` of internally triggered writes.
     ///
-    /// There is room once they fit into the current segment or into spares, in addition to all writes
-    /// proposed before. Twice the size is required, in case another caller writes as much at the same moment.
-    /// A write proposed after this returns is therefore not refused for lack of room, even if the disk fills
-    /// up in the meantime.
+    /// These bytes and all earlier proposals must fit into the current and spare log segments, whose disk space is
+    /// already allocated. A write proposed after this returns is therefore not refused for lack of space, even if the
+    /// disk fills up in the meantime. The method waits for twice `bytes`, in case another caller writes as much at the
+    /// same moment.
     pub async fn wait_for_space(&self, bytes: usize) {
         /// Allowance for the encoding overhead of small changes.
         const FRAMES: u64 = 64 << 10;
@@ -326,7 +329,7 @@ impl Storage {
 }
 
 impl Session {
-    /// Tells whether the log has room for more writes.
+    /// Tells whether the log has space for more writes.
     pub fn storage(&self) -> &Storage {
         &self.storage
     }
@@ -388,7 +391,8 @@ mod tests {
         let storage = Storage::of_log(space.clone(), Weak::new());
         assert!(is_ready(storage.wait_for_space(1 << 20)).await);
         let other = space.reserve(2 << 20);
-        // The disk may fill up at any moment, so reserved space must not be counted again.
+        // Space that is reserved for another write must not count as free, because the disk may fill up before another
+        // segment is created.
         let mut waiting = std::pin::pin!(storage.wait_for_space(1 << 20));
         assert!(futures_util::poll!(waiting.as_mut()).is_pending());
         drop(other);

@@ -17,7 +17,7 @@ pub struct Entry {
     pub command: Command,
 }
 
-/// Newest entry format, which is also the highest feature level of a cluster.
+/// The newest log entry format. This is also the highest feature level that a cluster can have.
 pub const NEWEST_FORMAT: u16 = 3;
 
 /// The entry format that introduced ZooKeeper clients.
@@ -27,11 +27,11 @@ pub const CLIENTS_FORMAT: u16 = 3;
 /// readable.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// Opens the session of a node's new process and closes the sessions of its earlier processes.
+    /// Opens a session for a cluster member's newly started process, and closes that member's earlier sessions.
     OpenSession {
         /// Id of the new session; must never have been used before.
         session: SessionId,
-        /// The node that the process belongs to.
+        /// The cluster member whose server process opened the session.
         node: NodeId,
     },
     /// Closes a session and deletes its ephemeral nodes.
@@ -41,7 +41,7 @@ pub enum Command {
     },
     /// Changes the client tree and the platform's records atomically.
     Write(Write),
-    /// Does nothing and is never proposed. It keeps the numbers of the following variants unchanged.
+    /// Unused placeholder that does nothing. It keeps the serialised indexes of the following variants unchanged.
     Reserved,
     /// Stages records for a later [`Command::WriteStaged`]. Readers do not see them until then.
     Stage(Chunk),
@@ -56,7 +56,7 @@ pub enum Command {
     },
     /// Requests from the ZooKeeper clients of one master.
     Clients(Batch),
-    /// Routine work on the clients' sessions and nodes, decided by the raft leader.
+    /// Housekeeping for client sessions and nodes, such as expiry, proposed by the raft leader.
     Maintain(Maintenance),
 }
 
@@ -76,8 +76,8 @@ impl Command {
 
     /// The oldest entry format that includes this command.
     ///
-    /// A node stops when it meets an entry in a format that it does not know. A command may therefore be
-    /// proposed only once every member of the cluster knows its format.
+    /// A node stops when it encounters an entry in an unknown format. A command may therefore be proposed only once
+    /// every member of the cluster supports its format.
     pub const fn format(&self) -> u16 {
         match self {
             Self::OpenSession { .. } | Self::CloseSession { .. } | Self::Write(_) => 1,
@@ -108,9 +108,10 @@ pub struct Write {
     /// Sequence number of the write within the session. A retry carries the same number and gets the stored
     /// outcome.
     pub sequence: u64,
-    /// The writer has received the outcome of every write below this number, so those outcomes can be dropped.
+    /// The writer has received the outcome of every write with a lower sequence number, so those outcomes can be
+    /// dropped.
     pub answered: u64,
-    /// For a leader's write: the leadership that must still be in place.
+    /// If set, the write is applied only if the leader identified by this fence is still the leader.
     pub fence: Option<Fence>,
     /// Operations on the client tree, in order.
     pub operations: Vec<Operation>,
@@ -176,7 +177,7 @@ pub enum Refusal {
         session: SessionId,
     },
     /// A chunk of the write is missing.
-    #[error("write {sequence} needs {chunks} staged chunks, but not all of them are there")]
+    #[error("write {sequence} needs {chunks} staged chunks, but some are missing")]
     Incomplete {
         /// Sequence number of the write.
         sequence: u64,

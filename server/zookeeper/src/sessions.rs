@@ -1,8 +1,8 @@
-//! One server's side of the client protocol, without I/O: bytes go in, and bytes and [`Batch`]es come out.
+//! The server side of the ZooKeeper client protocol, without I/O: bytes go in, and bytes and [`Batch`]es come out.
 //!
 //! The server reads from its own copy of the state, which advances only in [`Server::advance`], after the watch events
-//! of the new entries were queued. A client therefore gets an event before any reply that shows the change, and however
-//! many watches there are, they never delay the log.
+//! for the new entries have been queued. A client therefore gets an event before any reply that shows the change, and
+//! watches never delay applying the log, however many there are.
 //!
 //! Invariant: each connection gets its replies in the order of its requests. A read sees all earlier writes of its
 //! connection and none of the later ones.
@@ -35,11 +35,12 @@ use crate::batch::{Action, Group};
 use crate::watches::Watches;
 use crate::{Batch, ConnectionId, NodeId, SessionId, StateMachine};
 
-/// Size in bytes at which a batch is closed. A write of the platform waits for at most one batch per master.
+/// Size in bytes at which a batch is full. A Mesos or Marathon write queues behind at most one batch per master.
 const BATCH_BYTES: usize = 256 << 10;
-/// How long a client may take for its handshake, or to receive the last bytes before its connection is closed.
+/// Time limit for a client to complete its handshake, or to read the remaining output of a connection that is closing.
 const PATIENCE: Duration = Duration::from_secs(10);
-/// Connections stay open for at least this long without contact with the raft leader, which covers a failover.
+/// Minimum time that connections stay open after this server loses contact with the raft leader; long enough for a
+/// failover.
 const MIN_ISOLATION: Duration = Duration::from_secs(2);
 /// How many warnings are kept until the driver takes them.
 const MAX_WARNINGS: usize = 8;
@@ -51,13 +52,13 @@ pub struct Server {
     by_session: BTreeMap<SessionId, ConnectionId>,
     per_address: BTreeMap<IpAddr, usize>,
     shared: Shared,
-    /// Connections with writes that are not in a batch yet. They take turns.
+    /// Connections with writes that are not in a batch yet, served round-robin.
     writers: VecDeque<ConnectionId>,
     last_batch: u64,
     woken: BTreeSet<ConnectionId>,
     /// The sum of the memory that is charged to the connections.
     memory: usize,
-    /// When the last report was sent that the raft leader has confirmed.
+    /// The send time of the most recent session liveness report that the raft leader has acknowledged.
     contact: Instant,
     started: Instant,
 }
@@ -71,7 +72,7 @@ struct Shared {
     /// Whether new handshakes are accepted.
     is_serving: bool,
     watches: Watches,
-    /// The sessions that have sent something since the last report.
+    /// The sessions that have been active since the last liveness report to the raft leader.
     heard: BTreeSet<SessionId>,
     deadlines: BTreeSet<(Instant, ConnectionId)>,
     statistics: Statistics,
@@ -87,14 +88,15 @@ impl Shared {
 }
 
 impl Server {
-    /// Creates a server. `state` must include every batch of this node's earlier processes.
+    /// Creates a server. `state` must include every batch that this master submitted before it restarted.
     pub fn new(node: NodeId, settings: Settings, state: Arc<StateMachine>, now: Instant) -> Self {
         Self {
             connections: BTreeMap::new(),
             by_session: BTreeMap::new(),
             per_address: BTreeMap::new(),
             writers: VecDeque::new(),
-            // Abandoned batches take no zxid, so the numbers can be ahead of it.
+            // The last batch number can be higher than the zxid, because an abandoned batch uses up a number but no
+            // zxid. Continue from whichever is higher.
             last_batch: state.zxid().as_u64().max(state.last_batch(node)),
             woken: BTreeSet::new(),
             memory: 0,
@@ -127,7 +129,7 @@ impl Server {
         if self.connections.len() >= max_connections {
             self.shared.warn(format!("refusing ZooKeeper clients: this master has reached its limit of {max_connections} connections"));
         } else if self.per_address.get(&ip) == Some(&per_address) {
-            self.shared.warn(format!("refusing ZooKeeper clients from {ip}, which has {per_address} connections; raise `maxClientCnxns` in zoo.cfg to allow more"));
+            self.shared.warn(format!("refusing ZooKeeper clients from {ip}, which already has {per_address} connections; raise `maxClientCnxns` in zoo.cfg to allow more"));
         } else {
             *self.per_address.entry(ip).or_default() += 1;
             let mut connection = Connection::new(arrival, now);
@@ -136,7 +138,7 @@ impl Server {
         }
     }
 
-    /// Takes bytes from a client. An empty slice means that it has stopped sending; it still gets its replies.
+    /// Accepts bytes from a client. An empty slice means end of input; pending replies are still sent.
     pub fn receive(&mut self, id: ConnectionId, bytes: &[u8]) {
         if let Some(connection) = self.connections.get_mut(&id) {
             connection.receive(bytes);
@@ -146,7 +148,7 @@ impl Server {
     /// Does a limited amount of a connection's work, and says what it needs next.
     pub fn step(&mut self, id: ConnectionId, now: Instant) -> Next {
         let Some(connection) = self.connections.get_mut(&id) else { return Next::Close };
-        // After a pause of the process, a request may come before the next tick.
+        // Check for lost leader contact here too: if the process was paused, a request may arrive before the next tick.
         if connection.is_isolated(self.contact, now) {
             self.disconnect(id);
             return Next::Close;
@@ -165,7 +167,7 @@ impl Server {
         self.connections.get(&id).map_or(&[], |connection| connection.output.pending())
     }
 
-    /// Drops the first bytes of [`Self::output`].
+    /// Removes the first `count` bytes from [`Self::output`] after they have been sent.
     pub fn sent(&mut self, id: ConnectionId, count: usize) {
         if let Some(connection) = self.connections.get_mut(&id) {
             connection.output.consume(count);
@@ -188,7 +190,7 @@ impl Server {
         self.woken.insert(id);
     }
 
-    /// Takes the next connection that needs a [`Self::step`] for a reason other than its socket.
+    /// Pops the next connection that was woken by something other than socket I/O and needs a [`Self::step`].
     pub fn next_woken(&mut self) -> Option<ConnectionId> {
         self.woken.pop_first()
     }
@@ -198,7 +200,8 @@ impl Server {
         !self.writers.is_empty()
     }
 
-    /// Collects waiting writes. Batches must enter the log in order, each at least once, or be [abandoned](Self::abandon).
+    /// Collects waiting writes into a batch. Batches must be appended to the log in order and at least once, or else be
+    /// [abandoned](Self::abandon).
     pub fn next_batch(&mut self) -> Option<Batch> {
         let (mut groups, mut bytes) = (Vec::new(), 0);
         while bytes < BATCH_BYTES
@@ -211,7 +214,8 @@ impl Server {
             {
                 bytes += request.action.weight();
                 if request.action == Action::Close {
-                    // The request is small, but deleting the session's nodes takes time.
+                    // A close request is small, but deleting the session's ephemeral nodes is slow. Count those nodes
+                    // towards the batch size too.
                     bytes += 32 * self.shared.state.client().count_ephemerals(session);
                 }
                 requests.push(request);
@@ -254,20 +258,21 @@ impl Server {
         (!heard.is_empty() || !self.by_session.is_empty()).then(|| heard.into_iter().collect())
     }
 
-    /// Notes that the leader has received the report that was sent at `sent`, and that this server has caught up.
+    /// Records that the raft leader has received the liveness report sent at `sent`, and that this server has caught up
+    /// with the log.
     pub fn reported(&mut self, sent: Instant) {
         self.contact = sent;
     }
 
-    /// Keeps the sessions of a failed report for the next one.
+    /// Requeues the sessions from a failed liveness report, so that the next report includes them.
     pub fn report_failed(&mut self, sessions: Vec<SessionId>) {
         self.shared.heard.extend(sessions);
     }
 
-    /// Closes connections that are overdue.
+    /// Closes connections that have timed out.
     ///
-    /// Without contact with the leader, that includes working connections: their clients must have time to move to
-    /// another server, and must not believe that they hold a lock when their session may have expired.
+    /// If this server has lost contact with the raft leader, it closes healthy connections too. Their clients need time
+    /// to move to another server, and must not believe that they hold a lock when their session may have expired.
     pub fn tick(&mut self, now: Instant) {
         while let Some((_, id)) = self.shared.deadlines.first().filter(|(at, _)| *at <= now) {
             self.disconnect(*id);
@@ -278,7 +283,7 @@ impl Server {
         }
     }
 
-    /// Takes the warnings for the log. There are never more than a few, whatever clients do.
+    /// Takes the pending warnings for logging. Their number is bounded, whatever clients do.
     pub fn take_warnings(&mut self) -> BTreeSet<String> {
         std::mem::take(&mut self.shared.warnings)
     }
@@ -290,7 +295,7 @@ impl Server {
         }
     }
 
-    /// Updates a connection's share of the memory. If the total is too high, the largest connections are closed.
+    /// Updates the memory charged to a connection. If the total exceeds the limit, closes the largest consumers.
     fn charge(&mut self, id: ConnectionId) {
         let Some(connection) = self.connections.get_mut(&id) else { return };
         let weight = connection.weight() + self.shared.watches.weight(id);
@@ -299,7 +304,7 @@ impl Server {
             && let Some(largest) = self.connections.values().max_by_key(|it| it.charged)
         {
             let Arrival { id, address, .. } = largest.client;
-            self.shared.warn(format!("closing the connection of ZooKeeper client {address}: the memory for buffers and watches is used up, and it holds the largest share"));
+            self.shared.warn(format!("closing the connection of ZooKeeper client {address}: the memory for buffers and watches is used up, and this client uses the most"));
             self.disconnect(id);
         }
     }

@@ -13,7 +13,7 @@ use zookeeper_core::sessions::{Arrival, Facts, Next};
 use zookeeper_core::{ConnectionId, Password};
 
 use super::{Clients, Inner};
-use crate::lease_keeper::new_session;
+use crate::lease_renewer::new_session;
 
 /// How many steps a connection may take before the others get their turn.
 const STEPS_PER_TURN: usize = 4;

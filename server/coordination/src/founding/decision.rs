@@ -1,4 +1,4 @@
-//! Decides the next step of an empty master from the answers of the others.
+//! Decides what a master with an empty data folder does next, based on the status of the other masters.
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
@@ -14,7 +14,7 @@ type Answers = BTreeMap<NodeId, Result<Status, CallError>>;
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Decision {
-    /// These masters have a cluster; never empty.
+    /// Join the cluster that these masters belong to. The list is never empty.
     Join(Vec<NodeId>),
     Pledge(NodeId),
     Found,
@@ -37,7 +37,7 @@ pub(super) fn decide(own: &Newcomer, may_found: bool, answers: &Answers) -> Deci
                 Some(reason) => return Decision::Conflict(reason),
                 None => drop(pledges.insert(*node, other.pledge)),
             },
-            // That master may have a cluster.
+            // The handshake was rejected, so we cannot rule out that this peer already belongs to a cluster.
             Err(CallError::Network(error)) if error.kind() == ErrorKind::PermissionDenied => {
                 return Decision::Conflict(format!(
                     "cannot work with master {node} at {address}: {error}"
@@ -72,7 +72,7 @@ pub(super) fn decide(own: &Newcomer, may_found: bool, answers: &Answers) -> Deci
     }
 }
 
-/// Follows the chain of pledges from `node` to its end.
+/// Follows the chain of pledges from `node`, and returns the master that it ultimately supports as founder.
 fn supported(pledges: &BTreeMap<NodeId, Option<NodeId>>, mut node: NodeId) -> NodeId {
     while let Some(next) = pledges.get(&node).copied().flatten().filter(|next| *next < node) {
         node = next;
@@ -80,12 +80,13 @@ fn supported(pledges: &BTreeMap<NodeId, Option<NodeId>>, mut node: NodeId) -> No
     node
 }
 
-/// Describes any problem with the answer `other`, received from the address of master `expected`.
+/// Describes the configuration conflict, if any, between this master and `other`, which answered at the address listed
+/// for master `expected`.
 fn contradiction(own: &Newcomer, expected: NodeId, other: &Newcomer) -> Option<String> {
     let address = &own.masters[&expected];
     if other.masters != own.masters {
         Some(format!(
-            "the master at {address} lists the masters {}, but this one lists {}; give all of them the same list",
+            "the master at {address} lists the masters {}, but this master lists {}; give all of them the same list",
             listed(&other.masters),
             listed(&own.masters)
         ))

@@ -13,20 +13,21 @@ use crate::execution::Execution;
 /// Exit status of a process that ends after the durable write chosen with `--exit_after_durable_write`.
 pub(crate) const EXIT_AFTER_WRITE: i32 = 86;
 
-/// How often a stalled disk checks whether it may continue.
-const STANDING_STILL: Duration = Duration::from_millis(10);
+/// How often a sync that a test has stalled checks whether it may continue.
+const STALL_POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// How long to wait before retrying a write that found the disk full.
-const ROOM_RETRY: Duration = Duration::from_secs(1);
+const DISK_FULL_RETRY: Duration = Duration::from_secs(1);
 
-/// Fills files, makes data durable, and exits the process if that fails. Clones share the same disk.
+/// The disk as the log uses it: fills files, syncs them, and exits the process if a write or sync fails. Clones share
+/// the same disk.
 pub(crate) trait Disk: Clone + Send + 'static {
-    /// Where the work on this disk runs.
+    /// Whether disk operations run on their own threads or on a simulation's runtime.
     fn execution(&self) -> Execution {
         Execution::Threads
     }
 
-    /// Fills a new file with zeros. Fails if there is no room.
+    /// Fills a new file with zeros. Fails if the disk is full.
     fn fill(&mut self, file: &mut File, bytes: u64) -> io::Result<()>;
 
     /// Syncs a new file, including its size.
@@ -40,18 +41,18 @@ pub(crate) trait Disk: Clone + Send + 'static {
     }
 
     /// Waits before retrying a write that found the disk full.
-    fn wait_for_room(&mut self) {
+    fn wait_for_space(&mut self) {
         #[expect(
             clippy::disallowed_methods,
             reason = "this thread of the log has nothing else to do"
         )]
-        std::thread::sleep(ROOM_RETRY);
+        std::thread::sleep(DISK_FULL_RETRY);
     }
 
     /// Syncs the data of a file, so that it survives a power failure.
     fn sync(&mut self, file: &File) -> io::Result<()>;
 
-    /// Called when another group is durable, before it is acknowledged.
+    /// Called after each write group is synced and before it is acknowledged.
     fn group_is_durable(&mut self) {}
 
     /// Ends the process with an error message. After a failed write or `fdatasync` nobody knows what is on
@@ -59,11 +60,11 @@ pub(crate) trait Disk: Clone + Send + 'static {
     fn halt(&mut self, sentence: &str);
 }
 
-/// Repeats a write until the disk has room for it. Calls `is_full` after every attempt that found it full.
+/// Retries a write until the disk has space for it. Calls `is_full` after each attempt that fails on a full disk.
 ///
-/// Copy-on-write file systems (btrfs, ZFS) need new space even to overwrite existing data. The whole write is
-/// repeated, because it is not known what a failed sync has left on the disk.
-pub(super) fn when_there_is_room<D: Disk>(
+/// Copy-on-write file systems (btrfs, ZFS) need new space even to overwrite existing data. The whole write is repeated,
+/// because it is not known what a failed sync has left on the disk.
+pub(super) fn retry_on_full_disk<D: Disk>(
     disk: &mut D,
     mut write: impl FnMut(&mut D) -> Result<(), LogError>,
     mut is_full: impl FnMut(&LogError),
@@ -73,7 +74,7 @@ pub(super) fn when_there_is_room<D: Disk>(
             Err(error) if error.is_disk_full() => is_full(&error),
             result => return result,
         }
-        disk.wait_for_room();
+        disk.wait_for_space();
     }
 }
 
@@ -83,16 +84,16 @@ pub(crate) struct FileDisk {
     /// Number of groups after which the process exits, for tests of what a crash leaves behind.
     exits_after: Option<u64>,
     /// Syncs block while this file exists, for tests of a slow disk.
-    stands_still_for: Option<PathBuf>,
+    stall_file: Option<PathBuf>,
     execution: Execution,
 }
 
 impl FileDisk {
-    /// The disk of a node, with the faults that its configuration asks for.
+    /// Creates a node's disk, with any fault injection that `config` enables.
     pub(crate) fn new(config: &Config) -> Self {
         Self {
             exits_after: config.exit_after_durable_write,
-            stands_still_for: config.stall_durable_writes_for.clone(),
+            stall_file: config.stall_durable_writes_for.clone(),
             execution: config.execution.clone(),
         }
     }
@@ -103,12 +104,12 @@ impl FileDisk {
     }
 
     fn stand_still(&self) {
-        while self.stands_still_for.as_ref().is_some_and(|file| file.exists()) {
+        while self.stall_file.as_ref().is_some_and(|file| file.exists()) {
             #[expect(
                 clippy::disallowed_methods,
                 reason = "stalling this thread of the log is the fault to inject"
             )]
-            std::thread::sleep(STANDING_STILL);
+            std::thread::sleep(STALL_POLL_INTERVAL);
         }
     }
 }

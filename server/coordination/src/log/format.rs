@@ -19,14 +19,15 @@ use crate::raft::TypeConfig;
 pub(crate) const FORMAT: u32 = 1;
 /// Size of the header before a group's payload in bytes.
 pub(crate) const HEADER: usize = 24;
-/// The byte after a group's payload. It is not zero, so a group whose end never reached the disk is detected.
+/// The byte after a group's payload. Unwritten parts of a segment are zero, so this non-zero byte shows that the end of
+/// the group reached the disk.
 pub(crate) const END: u8 = 0xe7;
 /// Groups begin at offsets that are multiples of this.
 pub(crate) const ALIGNMENT: usize = 8;
 /// Maximum size of a payload in bytes. A batch of entries stays far below it.
 pub(crate) const MAX_PAYLOAD: usize = 32 << 20;
 
-/// One item of a group.
+/// One log operation within a write group.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Item {
     /// Entries appended by one call.
@@ -78,7 +79,7 @@ impl Seed {
     }
 }
 
-/// Appends one item to a payload, which stays as it was if the item cannot be encoded.
+/// Appends one item to `payload`. If encoding fails, `payload` is left unchanged.
 pub(crate) fn encode_item(item: &Item, payload: &mut Vec<u8>) -> Result<(), postcard::Error> {
     match item {
         Item::Entries(entries) => encode(1, entries, payload),
@@ -102,23 +103,28 @@ fn encode(kind: u8, value: &impl Serialize, payload: &mut Vec<u8>) -> Result<(),
     length.map(drop)
 }
 
-/// The items of a payload, or what is wrong with it.
+/// Decodes the items of a payload. The error describes the damage.
 pub(crate) fn decode_items(mut payload: &[u8]) -> Result<Vec<Item>, String> {
     let mut items = Vec::new();
     while let [kind, a, b, c, d, rest @ ..] = payload {
         let length = u32::from_le_bytes([*a, *b, *c, *d]) as usize;
-        let (bytes, rest) =
-            rest.split_at_checked(length).ok_or("an item is longer than its group")?;
+        let (bytes, rest) = rest
+            .split_at_checked(length)
+            .ok_or("an item is longer than the write group that contains it")?;
         items.push(match kind {
             1 => Item::Entries(decode(bytes)?),
             2 => Item::Truncate(decode(bytes)?),
             3 => Item::Purge(decode(bytes)?),
             4 => Item::Committed(decode(bytes)?),
-            other => return Err(format!("an item is of the unknown kind {other}")),
+            other => return Err(format!("a log item has an unknown type: {other}")),
         });
         payload = rest;
     }
-    if payload.is_empty() { Ok(items) } else { Err("a group ends inside an item".to_owned()) }
+    if payload.is_empty() {
+        Ok(items)
+    } else {
+        Err("a write group ends in the middle of an item".to_owned())
+    }
 }
 
 fn decode<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Result<T, String> {
@@ -173,7 +179,7 @@ mod tests {
 
     #[test]
     fn an_item_that_cannot_be_encoded_leaves_the_others_alone() {
-        /// Fails after its first byte.
+        /// A value whose serialization fails after writing one byte.
         struct Broken;
 
         impl Serialize for Broken {

@@ -1,9 +1,9 @@
-//! Reads the segments at start, and decides how to treat damage.
+//! Reads the segments at startup, and decides how to treat damage.
 //!
-//! An invalid group may be cut off only if it is the last data in the log and part of it never reached the
-//! disk: its end mark, or a whole sector, reads as the zeros that the segment was filled with. Any other
-//! damage affects acknowledged data, and the node refuses to start. It also refuses if the log ends before a
-//! group that is known to have been acknowledged, or if entries are missing at its beginning.
+//! An invalid write group may be discarded only if it is the last data in the log and part of it never reached the
+//! disk: its end mark, or a whole sector, still contains the zeros that the segment was filled with. Any other damage
+//! affects acknowledged data, and the node refuses to start. It also refuses to start if the log ends before a group
+//! that is known to have been acknowledged, or if entries are missing from the beginning of the log.
 
 use std::collections::VecDeque;
 use std::os::unix::fs::FileExt as _;
@@ -12,7 +12,7 @@ use std::sync::Arc;
 use openraft::entry::RaftEntry as _;
 
 use super::acknowledged::Acknowledged;
-use super::disk::when_there_is_room;
+use super::disk::retry_on_full_disk;
 use super::format::{self, ALIGNMENT, END, FORMAT, HEADER, Header, Item, Seed};
 use super::index::{Location, LogIndex};
 use super::segment::Segment;
@@ -79,7 +79,7 @@ pub(crate) fn recover(
         }
         let cut = scan.groups(state)?;
         if scan.position == 0 && scan.segment.number != state.current.number {
-            // Its only group was cut off, so the previous segment stays the current one.
+            // This segment's only write group was torn and discarded, so the previous segment remains current.
             state.spares.push_back(scan.segment.clone());
         } else {
             state.spares.clear();
@@ -125,7 +125,7 @@ fn check_end(recovered: &Recovered, acknowledged: Option<Acknowledged>) -> Resul
     match acknowledged {
         Some(acknowledged) if acknowledged.sequence > last => {
             let what = format!(
-                "the log ends here with group {last}, but group {} was acknowledged",
+                "the log ends here with write group {last}, but group {} was acknowledged",
                 acknowledged.sequence
             );
             let (path, offset) = (recovered.current.path.clone(), recovered.position);
@@ -206,7 +206,7 @@ impl Scan {
         self.used == 0
     }
 
-    /// Reads all groups. Returns true if the last one was torn and has to be erased.
+    /// Reads all write groups in the segment. Returns true if the last group was torn and has to be erased.
     fn groups(&mut self, state: &mut Recovered) -> Result<bool, LogError> {
         while self.position < self.used {
             let rest = &self.bytes[self.position..];
@@ -220,16 +220,16 @@ impl Scan {
                     known: FORMAT,
                 });
             }
-            // If this is the first segment of the log, no earlier groups are missing. If it follows a blank
-            // segment, the groups of that segment are missing.
+            // The first segment of the log may start at any sequence number. Every later segment must continue the
+            // sequence, even after a blank segment: a gap there means that the blank segment has lost its write groups.
             let is_first = self.position == 0 && state.current.number == self.segment.number;
             if is_first && state.is_untouched() && self.segment.number > 1 {
-                // The earlier segments were deleted. Whether they were purged is checked at the end.
+                // The earlier segments were deleted. `drop_purged` checks later that all their entries had been purged.
                 state.sequence = header.sequence;
             }
             if state.sequence != header.sequence {
                 let what = format!(
-                    "expected group {} here, found group {}",
+                    "expected write group {} here, found group {}",
                     state.sequence, header.sequence
                 );
                 return Err(damaged(&self.segment, self.position, what));
@@ -276,22 +276,22 @@ impl Scan {
         Ok(())
     }
 
-    /// Decides whether the invalid group at the current position may be cut off.
+    /// Decides whether the invalid write group at the current position is a torn write that may be discarded.
     fn judge(&self, sequence: u64, header: Option<Header>) -> Result<bool, LogError> {
         if let Some(offset) = self.valid_group_after(self.position) {
-            let what = format!("a valid group follows at byte {offset}");
+            let what = format!("valid data follows at byte {offset}");
             return Err(damaged(&self.segment, self.position, what));
         }
         if sequence <= self.acknowledged {
-            let what = format!("group {sequence} was acknowledged, but it is damaged");
+            let what = format!("write group {sequence} was acknowledged, but it is damaged");
             return Err(damaged(&self.segment, self.position, what));
         }
         let is_torn = match header {
-            Some(header) => self.misses_a_part(header),
-            None => self.misses_its_header(),
+            Some(header) => self.is_body_torn(header),
+            None => self.is_header_torn(),
         };
         if !is_torn {
-            let what = "the last group is complete, but its checksum does not match";
+            let what = "the last write group is complete, but its checksum does not match";
             return Err(damaged(&self.segment, self.position, what));
         }
         tracing::warn!(
@@ -312,7 +312,7 @@ impl Scan {
     }
 
     /// For a group with a valid header: whether its end mark or a whole sector of it is still zero.
-    fn misses_a_part(&self, header: Header) -> bool {
+    fn is_body_torn(&self, header: Header) -> bool {
         let end = self.position + HEADER + header.payload;
         if self.bytes.get(end) != Some(&END) && self.bytes.get(end).is_none_or(|byte| *byte == 0) {
             return true;
@@ -325,7 +325,7 @@ impl Scan {
 
     /// For a group without a valid header: whether nothing follows the header, or a sector that the header overlaps is
     /// still zero.
-    fn misses_its_header(&self) -> bool {
+    fn is_header_torn(&self) -> bool {
         let end = self.position + HEADER;
         let sector = (self.position + 1).next_multiple_of(SECTOR);
         let in_first = &self.bytes[self.position..sector.min(self.bytes.len())];
@@ -333,7 +333,7 @@ impl Scan {
         self.used <= end || is_zero(in_first) || (!in_second.is_empty() && is_zero(in_second))
     }
 
-    /// Overwrites the data that was cut off with zeros, so that none of it can be read later.
+    /// Overwrites the torn write with zeros, so that none of it can be read later.
     fn erase_tail<D: Disk>(&self, disk: &mut D) -> Result<(), LogError> {
         let zeros = vec![0; self.used - self.position];
         let Segment { path, file, .. } = &self.segment;
@@ -342,9 +342,9 @@ impl Scan {
                 .map_err(LogError::io("write", path))?;
             disk.sync(file).map_err(LogError::sync(path))
         };
-        let mut is_said = false;
-        when_there_is_room(disk, erase, |error| {
-            if !std::mem::replace(&mut is_said, true) {
+        let mut is_logged = false;
+        retry_on_full_disk(disk, erase, |error| {
+            if !std::mem::replace(&mut is_logged, true) {
                 let sentence = error.sentence();
                 tracing::error!(
                     "the disk is full: the raft log {sentence}; waiting for free space before starting"
@@ -354,7 +354,7 @@ impl Scan {
     }
 }
 
-/// Compares block by block, which is fast even in unoptimised builds.
+/// Whether all bytes are zero. Compares block by block, which is fast even in unoptimised builds.
 fn is_zero(bytes: &[u8]) -> bool {
     static ZEROS: [u8; BLOCK] = [0; BLOCK];
     bytes.chunks(BLOCK).all(|block| *block == ZEROS[..block.len()])

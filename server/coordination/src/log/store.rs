@@ -1,4 +1,4 @@
-//! The log as openraft's storage interface.
+//! Implements openraft's log storage interface.
 
 use std::fmt::Debug;
 use std::io;
@@ -45,8 +45,8 @@ pub(crate) enum Purpose {
     /// A change of the platform's state.
     #[default]
     Change,
-    /// A candidate joins or leaves an election. That takes a few hundred bytes, and without a leader not even
-    /// reads would work.
+    /// A candidate joins or leaves an election. Such a write may use reserved space, because it takes only a few
+    /// hundred bytes, and without a leader not even reads would work.
     Election,
 }
 
@@ -96,7 +96,7 @@ impl LogStore {
         Self::start(disk, folder, cluster, opened, guard)
     }
 
-    /// Starts the threads of a log after it was read.
+    /// Starts the log's background threads after recovery.
     fn start(
         disk: impl Disk,
         folder: &Path,
@@ -156,7 +156,7 @@ impl LogStore {
         LogBounds { vote, purged: last_purged_log_id, last: last_log_id, end_path, end_offset }
     }
 
-    /// Counts the existing entries after this one towards the log's growth.
+    /// Adds the size of the entries already stored after index `entry` to the log's growth counter.
     pub(crate) fn grown_since(&self, entry: Option<u64>) {
         let index = lock(&self.reader.index);
         let from = match entry {
@@ -190,8 +190,8 @@ impl LogStore {
 
     /// Waits until a write of this many bytes fits, or until it is known that it will not.
     ///
-    /// Changes must not use the reserve of a segment. A change that would do so is refused if no other
-    /// segment can be created. Elections may use half of the reserve and never wait.
+    /// The end of each segment is reserved. An ordinary change that would need this reserve is refused if no other
+    /// segment can be created. Election writes may use half of the reserve and never wait.
     pub(crate) async fn make_space(&self, bytes: u64, purpose: Purpose) -> Result<(), NoSpace> {
         match purpose {
             Purpose::Change => self.space.make_space(bytes, &self.requests).await,
@@ -199,9 +199,9 @@ impl LogStore {
         }
     }
 
-    /// Like [`Self::make_space`], for entries that another node has admitted. They may belong to an election, so they
-    /// get an election's share of the reserve. The rest keeps the writer from blocking, so that this node can still
-    /// vote.
+    /// Like [`Self::make_space`], for entries replicated from the leader. These entries may include election writes, so
+    /// they may also use half of the reserve. The other half keeps the writer thread from blocking on a full disk,
+    /// which would prevent this node from storing a vote.
     pub(crate) async fn admit_replicated(&self, bytes: usize) -> Result<(), NoSpace> {
         match self.make_space(bytes as u64, Purpose::Change).await {
             Ok(()) => Ok(()),
@@ -242,8 +242,8 @@ impl LogStore {
     }
 }
 
-/// Turns off copy-on-write for new files in the folder, where the file system (btrfs) would otherwise need
-/// new space for every write. That way, filling a segment with zeros reserves its space.
+/// Turns off copy-on-write for new files in the folder. With copy-on-write (btrfs), every overwrite needs new disk
+/// space, so filling a segment with zeros would not reserve space for its later contents.
 fn write_in_place(folder: &Path) {
     let set = || -> rustix::io::Result<()> {
         let folder = std::fs::File::open(folder).map_err(|_| rustix::io::Errno::NOENT)?;
@@ -278,14 +278,15 @@ pub(super) fn read(
     let recovered = match recover(disk, cluster, list(folder)?, bound)? {
         Some(recovered) => recovered,
         None if bound.is_some_and(|bound| bound.sequence > 0) => {
-            let what = "there are no segments, but groups were acknowledged".to_owned();
+            let what =
+                "all segment files are missing, although writes were acknowledged".to_owned();
             return Err(LogError::Damaged { path: folder.to_owned(), offset: 0, what });
         }
         None => begin(disk, folder, segment_bytes)?,
     };
-    // The entry that initialises a cluster is written before any vote. Every other entry requires one.
-    let stands_on_vote = |id: LogIdOf<TypeConfig>| id.leader_id.term > 0;
-    let may_lack_vote = !recovered.index.state().last_log_id.is_some_and(stands_on_vote);
+    // Only the entry that initialises a cluster precedes the first vote. Any other entry implies a stored vote.
+    let implies_a_vote = |id: LogIdOf<TypeConfig>| id.leader_id.term > 0;
+    let may_lack_vote = !recovered.index.state().last_log_id.is_some_and(implies_a_vote);
     let (vote_file, vote) =
         VoteFile::open(folder, cluster, may_lack_vote, bound.map_or(0, |bound| bound.vote))?;
     Ok(Opened { recovered, acknowledged, vote_file, vote })

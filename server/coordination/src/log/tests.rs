@@ -1,4 +1,4 @@
-//! The log in a real folder: whatever is acknowledged is durable, and damage is recognised precisely.
+//! Tests the log in a real folder: whatever is acknowledged is durable, and damage is recognised precisely.
 
 mod crash;
 mod damage;
@@ -72,9 +72,9 @@ struct WatchedDisk {
     breaks_new: Arc<Mutex<Option<io::ErrorKind>>>,
     /// While this is set, syncs block.
     hangs: Arc<AtomicBool>,
-    /// Which step of overwriting existing data finds the disk full.
+    /// The step at which overwriting existing data fails with a disk-full error.
     is_full: Arc<Mutex<Option<FullAt>>>,
-    /// How many times a write was postponed for lack of room.
+    /// How many times a write was postponed because the disk was full.
     put_off: Arc<AtomicUsize>,
 }
 
@@ -86,7 +86,7 @@ enum FullAt {
 }
 
 impl WatchedDisk {
-    fn check_room(&self, at: FullAt) -> io::Result<()> {
+    fn check_space(&self, at: FullAt) -> io::Result<()> {
         let is_full = *self.is_full.lock().unwrap() == Some(at);
         if is_full { Err(io::ErrorKind::StorageFull.into()) } else { Ok(()) }
     }
@@ -105,20 +105,20 @@ impl Disk for WatchedDisk {
     }
 
     fn write_at(&mut self, file: &File, bytes: &[u8], offset: u64) -> io::Result<()> {
-        if let Err(full) = self.check_room(FullAt::Write) {
+        if let Err(full) = self.check_space(FullAt::Write) {
             file.write_all_at(&bytes[..bytes.len() / 2], offset)?;
             return Err(full);
         }
         file.write_all_at(bytes, offset)
     }
 
-    fn wait_for_room(&mut self) {
+    fn wait_for_space(&mut self) {
         self.put_off.fetch_add(1, Ordering::SeqCst);
         std::thread::yield_now();
     }
 
     fn sync(&mut self, file: &File) -> io::Result<()> {
-        self.check_room(FullAt::Sync)?;
+        self.check_space(FullAt::Sync)?;
         if self.is_broken.load(Ordering::SeqCst) {
             return Err(io::Error::other("the cable fell out"));
         }

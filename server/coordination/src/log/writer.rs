@@ -12,7 +12,7 @@ use openraft::type_config::alias::{EntryOf, LogIdOf, VoteOf};
 use tokio::sync::oneshot;
 
 use super::acknowledged::{Acknowledged, AcknowledgedFile};
-use super::disk::when_there_is_room;
+use super::disk::retry_on_full_disk;
 use super::format::{self, HEADER, Item, Seed};
 use super::growth::Growth;
 use super::index::{Location, LogIndex};
@@ -26,11 +26,12 @@ use crate::proposer::MAX_ENTRY_BYTES;
 use crate::raft::TypeConfig;
 use crate::storage::{LogSpace, NoSpace};
 
-/// Size of the payload in bytes at which a group is closed.
+/// Payload size, in bytes, at which a write group is considered full and is written out.
 const GROUP_BYTES: usize = 1 << 20;
 
-/// A group smaller than [`GROUP_BYTES`] accepts one more item, which can itself be nearly that large plus one
-/// maximum-size entry. Groups are never split, so a segment must fit this worst case, including overhead.
+/// A segment must hold the largest possible write group, including overhead, because groups are never split. In the
+/// worst case, a group just below [`GROUP_BYTES`] accepts one more item, which itself holds nearly [`GROUP_BYTES`] of
+/// entries plus one entry of maximum size.
 const _: () = assert!((3 * GROUP_BYTES + MAX_ENTRY_BYTES) as u64 <= SEGMENT_BYTES);
 
 /// A request to the writer, which handles requests in the order in which they were sent.
@@ -66,7 +67,7 @@ impl WriterHandle {
     }
 }
 
-/// A change to the index that is made once the group is written.
+/// An update to the in-memory log index, which is applied once the group is written.
 enum Noted {
     Located { first: u64, last: u64 },
     Truncated(Option<LogIdOf<TypeConfig>>),
@@ -103,7 +104,7 @@ pub(crate) struct Group {
     closed: Option<oneshot::Sender<()>>,
 }
 
-/// The writer stops: the disk failed, or the log is closed.
+/// Signals that the writer must stop, because the disk failed or the log is closed.
 struct Stop;
 
 /// Locks a mutex. A panic ends the process anyway, so poisoning is ignored.
@@ -154,7 +155,7 @@ impl<D: Disk> Writer<D> {
         }
     }
 
-    /// Replies to a close request only after the folder is unlocked for the next process.
+    /// Shuts the writer down. Unlocks the data folder before replying to a close request, so that it can be reopened.
     fn end(mut self, guard: impl Sized) {
         self.space.closed();
         let closed = self.group.closed.take();
@@ -186,10 +187,10 @@ impl<D: Disk> Writer<D> {
             Request::Vote(vote, saved) => {
                 self.flush()?;
                 let vote_file = &mut self.vote_file;
-                let result = when_there_is_room(
+                let result = retry_on_full_disk(
                     &mut self.disk,
                     |disk| vote_file.save(disk, &vote),
-                    |error| say_stuck(&self.space, error),
+                    |error| report_full(&self.space, error),
                 );
                 self.or_halt(result)?;
                 self.note_acknowledged(self.sequence - 1)?;
@@ -225,7 +226,7 @@ impl<D: Disk> Writer<D> {
         Ok(())
     }
 
-    /// Adds an item to the group, which is written if it is full.
+    /// Adds an item to the pending write group, and writes the group out if it is full.
     fn encode(&mut self, item: &Item) -> Result<(), Stop> {
         self.add(item)?;
         if self.group.payload.len() >= GROUP_BYTES { self.flush() } else { Ok(()) }
@@ -250,8 +251,8 @@ impl<D: Disk> Writer<D> {
 
     /// Writes and syncs the group, then acknowledges all of its requests.
     ///
-    /// An append that was split is acknowledged with the group of its last part. If that part filled its
-    /// group, everything is durable already and only the acknowledgement is left.
+    /// An append that was split across groups is acknowledged with the last of them. If that group was full and has
+    /// already been written, only the acknowledgement remains to be sent.
     fn flush(&mut self) -> Result<(), Stop> {
         if self.group.payload.is_empty() {
             self.answer();
@@ -261,7 +262,7 @@ impl<D: Disk> Writer<D> {
             self.add(&Item::Committed(committed))?;
         }
         let payload = std::mem::take(&mut self.group.payload);
-        self.make_room(payload.len())?;
+        self.ensure_segment_space(payload.len())?;
         let seed = Seed { cluster: self.cluster, segment: self.segment.number };
         let group = format::frame(seed, self.sequence, &payload);
         let (Segment { path, file, .. }, position) = (&self.segment, self.position);
@@ -270,7 +271,7 @@ impl<D: Disk> Writer<D> {
             disk.sync(file).map_err(LogError::sync(path))
         };
         let written =
-            when_there_is_room(&mut self.disk, write, |error| say_stuck(&self.space, error));
+            retry_on_full_disk(&mut self.disk, write, |error| report_full(&self.space, error));
         self.or_halt(written)?;
         self.disk.group_is_durable();
         self.note_acknowledged(self.sequence)?;
@@ -284,7 +285,7 @@ impl<D: Disk> Writer<D> {
         Ok(())
     }
 
-    /// Records what is durable, up to this group, before it is acknowledged.
+    /// Records that all write groups up to `sequence` are durable. Called before they are acknowledged.
     fn note_acknowledged(&mut self, sequence: u64) -> Result<(), Stop> {
         let (segment_bytes, vote) = (self.segment_bytes, self.vote_file.sequence());
         let noted = self.acknowledged.note(Acknowledged { sequence, segment_bytes, vote });
@@ -316,7 +317,7 @@ impl<D: Disk> Writer<D> {
     }
 
     /// Switches to the next segment if the group does not fit into the current one.
-    fn make_room(&mut self, payload: usize) -> Result<(), Stop> {
+    fn ensure_segment_space(&mut self, payload: usize) -> Result<(), Stop> {
         let needed = (HEADER + payload + 1).next_multiple_of(format::ALIGNMENT) as u64;
         if self.position + needed <= self.segment_bytes {
             return Ok(());
@@ -352,10 +353,10 @@ impl<D: Disk> Writer<D> {
         }
     }
 
-    /// Continues after a successful write, however long it took. Ends the process after a failed one.
+    /// Handles the result of a write: success clears any disk-full state, and failure ends the process.
     fn or_halt(&mut self, result: Result<(), LogError>) -> Result<(), Stop> {
         if result.is_ok() && self.space.set_write_error(None) {
-            tracing::info!("the disk has room again; writes are accepted");
+            tracing::info!("the disk has free space again; writes are accepted");
         }
         result.map_err(|error| {
             let sentence = error.sentence();
@@ -367,11 +368,11 @@ impl<D: Disk> Writer<D> {
 }
 
 /// Reports that the log cannot be written, so that changes are refused until it can.
-fn say_stuck(space: &LogSpace, error: &LogError) {
+fn report_full(space: &LogSpace, error: &LogError) {
     if space.set_write_error(Some(NoSpace::DiskFull)) {
         let sentence = error.sentence();
         tracing::error!(
-            "the disk is full: the raft log {sentence}; changes are refused until there is room"
+            "the disk is full: the raft log {sentence}; changes are refused until space is freed"
         );
     }
 }
@@ -422,8 +423,8 @@ fn read_group(
     let seed = Seed { cluster, segment: location.segment };
     let mut bytes = vec![0; HEADER];
     file.read_exact_at(&mut bytes, location.offset).map_err(LogError::io("read", &path))?;
-    let header =
-        format::header(seed, &bytes).ok_or_else(|| damaged("there is no group here".into()))?;
+    let header = format::header(seed, &bytes)
+        .ok_or_else(|| damaged("there is no valid write group header here".into()))?;
     bytes.resize(header.group_bytes(), 0);
     file.read_exact_at(&mut bytes, location.offset).map_err(LogError::io("read", &path))?;
     let payload = format::payload(seed, header, &bytes)

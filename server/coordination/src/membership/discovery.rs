@@ -40,8 +40,8 @@ impl Replica {
             && self.roster().includes(self.identity.id)
     }
 
-    /// Fails if a listed master may belong to a separate cluster. A lone voter would otherwise run alongside that
-    /// cluster.
+    /// Fails if a configured master may belong to a different cluster. A node that is its cluster's only voter needs
+    /// nobody else for a quorum, so without this check it would start serving alongside that other cluster.
     pub(crate) async fn check_for_rivals(&self, network: &dyn Network) -> Result<(), String> {
         let masters = &self.config.masters;
         for (listed, answer) in peer::survey(network, masters, self.config.timing).await {
@@ -64,7 +64,7 @@ impl Replica {
         Ok(())
     }
 
-    /// Asks `masters` for their status. Fails with the reason if this node must not run.
+    /// Asks `masters` for their status. Returns an error if their answers show that this node must stop.
     async fn survey(&self, network: &dyn Network, masters: &Masters) -> Result<(), String> {
         let node = self.config.node;
         let mut foreign = Vec::new();
@@ -83,8 +83,7 @@ impl Replica {
         let is_majority =
             |cluster| foreign.iter().filter(|other| *other == cluster).count() > masters.len() / 2;
         if masters.len() > 1 && *masters == self.config.masters && foreign.iter().any(is_majority) {
-            return Err("the data folder belongs to another cluster, not that of the other masters; start with an \
-                 empty folder to join them, or correct the list of masters".to_owned());
+            return Err("this master's data folder belongs to another cluster; start with an empty folder to join the listed masters, or correct the list of masters".to_owned());
         }
         Ok(())
     }

@@ -31,13 +31,13 @@ enum Stored {
     V1(BTreeMap<NodeId, Seat>),
 }
 
-/// The entry of one master.
+/// One master's entry in the roster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Seat {
     pub(crate) address: String,
-    /// How many masters have had this number before.
+    /// How many earlier masters have used this node number.
     incarnation: u64,
-    /// Whether the master counts for the majority that a new cluster waits for.
+    /// Whether this is one of the initial masters, a majority of which must join before a new cluster starts serving.
     is_original: bool,
     stage: Stage,
 }
@@ -49,7 +49,7 @@ enum Stage {
     Joined {
         folder: Option<u64>,
     },
-    /// The seat stays, so that its raft id is never used again.
+    /// The master was removed. Its roster entry is kept, so that its raft id is never reused.
     Removed,
     /// Has joined as an observer. Only stored from feature level 3 on.
     Observing {
@@ -61,7 +61,7 @@ enum Stage {
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum NotAdmitted {
     NotInvited,
-    /// The master may have cast votes and acknowledged writes that it no longer remembers.
+    /// The master joined earlier but has lost its data, so it may have forgotten votes and acknowledged writes.
     LostItsData,
 }
 
@@ -106,13 +106,13 @@ impl Roster {
         self.0.is_empty()
     }
 
-    /// The seats that were not removed.
+    /// The entries of the masters that have not been removed.
     pub(crate) fn seats(&self) -> impl Iterator<Item = (RaftId, &Seat)> {
         let seats = self.0.iter().filter(|(_, seat)| seat.stage != Stage::Removed);
         seats.map(|(node, seat)| (raft_id(*node, seat.incarnation), seat))
     }
 
-    /// The members that raft should have.
+    /// The masters that have joined, and so belong in raft's membership.
     pub(crate) fn joined(&self) -> impl Iterator<Item = RaftId> {
         self.seats().filter(|(_, seat)| seat.has_joined()).map(|(id, _)| id)
     }
@@ -129,17 +129,19 @@ impl Roster {
         })
     }
 
-    /// All addresses. A removed master is included, because raft may need its vote for the removal.
+    /// The addresses of all masters, including removed ones, because raft may need a master's vote to commit that
+    /// master's removal.
     pub(crate) fn addresses(&self) -> Masters {
         self.0.iter().map(|(node, seat)| (*node, seat.address.clone())).collect()
     }
 
-    /// Whether this many voters may start serving. The founder alone may not: losing it would lose acknowledged writes.
+    /// Whether a new cluster has enough voters to start serving: a majority of the initial masters. Before that, an
+    /// acknowledged write might be stored only on the founder, and would be lost if the founder failed.
     pub(crate) fn is_founded(&self, voters: usize) -> bool {
         voters > self.seats().filter(|(_, seat)| seat.is_original).count() / 2
     }
 
-    /// Lets a master join with this folder. Applying again with the same folder changes nothing.
+    /// Admits a master whose data folder has the id `folder`. Repeating the request with the same id changes nothing.
     pub(crate) fn admit(&mut self, node: NodeId, folder: u64) -> Result<RaftId, NotAdmitted> {
         let seat = self.0.get_mut(&node).ok_or(NotAdmitted::NotInvited)?;
         let joined = Stage::Joined { folder: Some(folder) };
@@ -161,7 +163,7 @@ impl Roster {
         self.0.get(&node).is_some_and(Seat::is_observer)
     }
 
-    /// Lets an observer join. With a new folder, it replaces the earlier observer of that number.
+    /// Admits an observer. If its data folder id is new, it replaces the earlier observer with the same number.
     pub(crate) fn admit_observer(
         &mut self,
         node: NodeId,
@@ -170,7 +172,7 @@ impl Roster {
     ) -> Result<RaftId, String> {
         if self.has_seat(node) && !self.observes(node) {
             return Err(format!(
-                "the number {node} belongs to a voting master; give the observer another one, or first run `ekiden member remove {node}`"
+                "the number {node} belongs to a voting master; give the observer another number, or first run `ekiden member remove {node}`"
             ));
         }
         let stage = Stage::Observing { folder };
@@ -216,7 +218,8 @@ impl Roster {
                 find(*node)?;
                 check_quorum_without(*node, members)?;
                 self.0.entry(*node).and_modify(|seat| seat.stage = Stage::Removed);
-                // The remaining members must be able to carry on, even if some founding masters never joined.
+                // Stop waiting for the initial masters: the remaining members must be able to serve even if some never
+                // joined.
                 self.0.values_mut().for_each(|seat| seat.is_original = false);
                 Ok(())
             }

@@ -17,7 +17,7 @@ use crate::data_dir::{DataDir, Identity};
 use crate::features;
 use crate::founding::{self, Newcomer};
 use crate::grants::Grants;
-use crate::lease_keeper::{LeaseKeeper, new_session};
+use crate::lease_renewer::{LeaseRenewer, new_session};
 use crate::log::{FileDisk, LogError, LogStore};
 use crate::membership::{self, Roster};
 use crate::peer::{Peers, Service, Status};
@@ -66,7 +66,8 @@ pub(super) async fn start(config: Config) -> Result<Node, StartError> {
     }
 }
 
-/// Locks the data folder and finds out what it holds. Also returns whether founding or joining is still to be finished.
+/// Locks the data folder and reads this node's cluster status from it. Also returns whether founding or joining is
+/// still incomplete.
 fn inspect(config: &Config) -> Result<(Arc<DataDir>, Status, bool), StartError> {
     let data_dir = Arc::new(DataDir::open(&config.data_dir)?);
     let earlier = data_dir.newcomer()?;
@@ -82,7 +83,7 @@ fn inspect(config: &Config) -> Result<(Arc<DataDir>, Status, bool), StartError> 
     Ok((data_dir, Status::Member { identity, retired: [].into() }, earlier.is_some()))
 }
 
-/// Stores a new election time-out. If it is shorter, first waits for the leases that were granted under the old one.
+/// Stores a changed election time-out. Before shortening it, waits for leases granted under the old time-out to expire.
 async fn change_timing(config: &Config, data_dir: Arc<DataDir>) -> Result<(), StartError> {
     let (folder, new) = (Arc::clone(&data_dir), config.timing);
     let old = config.execution.blocking(move || folder.timing()).await??;
@@ -211,8 +212,8 @@ fn start_tasks(replica: Arc<Replica>) -> Node {
         log_bytes: config.snapshot_log_bytes,
         stagger_percent,
     };
-    snapshots.keep_with(tokio::spawn(scheduler.run()));
-    // A placeholder session id. The lease keeper replaces it when it opens the first session.
+    snapshots.set_scheduler(tokio::spawn(scheduler.run()));
+    // A placeholder session id. The lease renewer replaces it when it opens the first session.
     let session_lease = Arc::new(SessionLease::new(
         new_session(),
         Arc::clone(&config.boot_clock),
@@ -230,7 +231,7 @@ fn start_tasks(replica: Arc<Replica>) -> Node {
     tokio::spawn(proposals.run(inbox));
     spawn_with_raft(&replica, |replica| submitter::run(replica, queue));
     spawn_with_raft(&replica, |replica| {
-        LeaseKeeper::new(replica, Arc::clone(&session_lease), submitter.clone()).run()
+        LeaseRenewer::new(replica, Arc::clone(&session_lease), submitter.clone()).run()
     });
     spawn_with_raft(&replica, membership::reconcile);
     spawn_with_raft(&replica, membership::discover);

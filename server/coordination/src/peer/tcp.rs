@@ -1,8 +1,9 @@
-//! The peer port: requests over TCP, each preceded by its length.
+//! The peer port: length-prefixed requests over TCP.
 //!
-//! A connection carries one request at a time and is then kept for the next. So a snapshot or a large append never
-//! delays a heartbeat, which takes another connection.
+//! A connection carries one request at a time and is then kept for reuse. A heartbeat therefore never waits behind a
+//! snapshot or a large append; it uses another connection.
 
+mod encryption;
 mod handshake;
 #[cfg(test)]
 mod tests;
@@ -13,22 +14,25 @@ use std::time::Duration;
 use std::{fmt, io};
 
 use bytes::{Buf as _, Bytes, BytesMut};
+use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 use tracing::{debug, warn};
 
+use self::encryption::Unencrypted;
+pub use self::encryption::{ByteStream, Encryption, PeerConnection};
 use self::handshake::{Secret, Side};
 use super::{Handler, Network};
 use crate::log::lock;
 use crate::proposer::MAX_ENTRY_BYTES;
 
-/// Maximum size of a request or reply. The largest is a batch of entries that ends with one of the maximum size.
+/// Maximum size of a request or reply. It must fit a full batch of log entries that ends with a maximum-size entry.
 const MAX_FRAME: usize = 4 * MAX_ENTRY_BYTES;
-/// Number of unused connections that are kept for each address.
+/// Maximum number of idle connections that are kept for each address.
 const KEPT: usize = 6;
-/// How long an accepted connection may be silent.
+/// How long an accepted connection may be idle before it is closed.
 const IDLE: Duration = Duration::from_secs(60);
 /// Maximum number of concurrent handshakes. When it is exceeded, the oldest one is closed.
 const HANDSHAKES: usize = 64;
@@ -41,13 +45,23 @@ pub struct Tcp {
 
 struct Pool {
     secret: Secret,
-    unused: Mutex<BTreeMap<String, Vec<TcpStream>>>,
+    encryption: Arc<dyn Encryption>,
+    unused: Mutex<BTreeMap<String, Vec<Box<dyn ByteStream>>>>,
 }
 
 impl Tcp {
     /// Serves `listener`. Without a secret, only connections over loopback are made and accepted.
     pub fn new(listener: std::net::TcpListener, secret: Option<[u8; 32]>) -> Self {
-        Self { listener, pool: Arc::new(Pool { secret, unused: Mutex::default() }) }
+        Self::encrypted(listener, secret, Arc::new(Unencrypted))
+    }
+
+    /// Like [`Self::new`], but all connections go through `encryption`.
+    pub fn encrypted(
+        listener: std::net::TcpListener,
+        secret: Option<[u8; 32]>,
+        encryption: Arc<dyn Encryption>,
+    ) -> Self {
+        Self { listener, pool: Arc::new(Pool { secret, encryption, unused: Mutex::default() }) }
     }
 }
 
@@ -72,7 +86,12 @@ impl Network for Tcp {
     fn serve(&self, handler: Handler) -> io::Result<()> {
         self.listener.set_nonblocking(true)?;
         let listener = TcpListener::from_std(self.listener.try_clone()?)?;
-        tokio::spawn(accept(listener, self.pool.secret, handler));
+        tokio::spawn(accept(
+            listener,
+            self.pool.secret,
+            Arc::clone(&self.pool.encryption),
+            handler,
+        ));
         Ok(())
     }
 }
@@ -95,7 +114,7 @@ impl Pool {
         let outcome = exchange.await;
         let mut unused = lock(&self.unused);
         let unused = unused.entry(address).or_default();
-        // Whatever broke this connection has probably broken the others too.
+        // On failure, also close the idle connections to this address, because they are probably broken too.
         let (reply, stream) = outcome.inspect_err(|_| unused.clear())?;
         if unused.len() < KEPT {
             unused.push(stream);
@@ -104,20 +123,26 @@ impl Pool {
     }
 
     /// Takes an unused connection that the other end has not closed.
-    fn take(&self, address: &str) -> Option<TcpStream> {
+    fn take(&self, address: &str) -> Option<Box<dyn ByteStream>> {
         let mut unused = lock(&self.unused);
         let unused = unused.get_mut(address)?;
-        std::iter::from_fn(|| unused.pop()).find(|stream| {
-            stream.try_read(&mut [0]).is_err_and(|error| error.kind() == io::ErrorKind::WouldBlock)
+        std::iter::from_fn(|| unused.pop()).find_map(|mut stream| {
+            let is_silent = stream.read_u8().now_or_never().is_none();
+            is_silent.then_some(stream)
         })
     }
 
-    async fn connect(&self, address: &str) -> io::Result<TcpStream> {
-        handshake::perform(TcpStream::connect(address).await?, Side::Caller, self.secret).await
+    async fn connect(&self, address: &str) -> io::Result<Box<dyn ByteStream>> {
+        handshake::perform(self.encryption.connect(address).await?, Side::Caller, self.secret).await
     }
 }
 
-async fn accept(listener: TcpListener, secret: Secret, handler: Handler) {
+async fn accept(
+    listener: TcpListener,
+    secret: Secret,
+    encryption: Arc<dyn Encryption>,
+    handler: Handler,
+) {
     let mut handshakes = VecDeque::<JoinHandle<()>>::new();
     loop {
         let (stream, peer) = match listener.accept().await {
@@ -134,9 +159,13 @@ async fn accept(listener: TcpListener, secret: Secret, handler: Handler) {
         {
             oldest.abort();
         }
-        let handler = Arc::clone(&handler);
+        let (handler, encryption) = (Arc::clone(&handler), Arc::clone(&encryption));
+        let greeting = async move {
+            stream.set_nodelay(true)?;
+            handshake::perform(encryption.accept(stream).await?, Side::Listener, secret).await
+        };
         handshakes.push_back(tokio::spawn(async move {
-            match within(IDLE, handshake::perform(stream, Side::Listener, secret)).await {
+            match within(IDLE, greeting).await {
                 Ok(stream) => drop(tokio::spawn(answer(stream, handler))),
                 Err(error) => debug!("refused a connection from {peer} to the peer port: {error}"),
             }
@@ -144,43 +173,47 @@ async fn accept(listener: TcpListener, secret: Secret, handler: Handler) {
     }
 }
 
-async fn answer(mut stream: TcpStream, handler: Handler) -> io::Result<()> {
+async fn answer(mut stream: Box<dyn ByteStream>, handler: Handler) -> io::Result<()> {
     loop {
         let request = read_frame(&mut stream, IDLE).await?;
         write_frame(&mut stream, handler(request).await, IDLE).await?;
     }
 }
 
-async fn write_frame(stream: &mut TcpStream, body: Bytes, patience: Duration) -> io::Result<()> {
+async fn write_frame(
+    stream: &mut impl ByteStream,
+    body: Bytes,
+    patience: Duration,
+) -> io::Result<()> {
     let length = u32::try_from(body.len()).map_err(io::Error::other)?.to_be_bytes();
     let mut frame = bytes::Buf::chain(&length[..], body);
     while frame.has_remaining() {
         within(patience, stream.write_buf(&mut frame)).await?;
     }
-    Ok(())
+    within(patience, stream.flush()).await
 }
 
 /// Reads one frame. The time-out applies per read, so a large frame can still arrive over a slow network.
-async fn read_frame(stream: &mut TcpStream, patience: Duration) -> io::Result<Bytes> {
-    // Nothing follows a frame until it is answered, so a small one can be read together with its length.
+async fn read_frame(stream: &mut impl ByteStream, patience: Duration) -> io::Result<Bytes> {
+    // The peer sends nothing more until we reply, so reading ahead is safe, and a small frame takes only one read.
     let mut frame = BytesMut::with_capacity(1_000);
     fill(stream, &mut frame, 4, patience).await?;
     let length = frame.get_u32() as usize;
     if length > MAX_FRAME {
         return Err(io::Error::other(format!(
-            "a frame has {length} bytes; at most {MAX_FRAME} are allowed"
+            "a peer message has {length} bytes; at most {MAX_FRAME} are allowed"
         )));
     }
     fill(stream, &mut frame, length, patience).await?;
     if frame.len() > length {
-        return Err(io::Error::other("a frame is longer than announced"));
+        return Err(io::Error::other("a peer message exceeds its declared length"));
     }
     Ok(frame.freeze())
 }
 
 /// Reads until `buffer` holds at least `length` bytes.
 async fn fill(
-    stream: &mut TcpStream,
+    stream: &mut impl ByteStream,
     buffer: &mut BytesMut,
     length: usize,
     patience: Duration,

@@ -24,7 +24,7 @@ const FORMAT: u32 = 1;
 const MAGIC: &[u8; 8] = b"EKDNSNAP";
 const HEADER: usize = 24;
 const FRAME_HEADER: usize = 12;
-/// Size in bytes at which a frame of pieces is closed.
+/// Once a frame of state data reaches this many bytes, a new frame is started.
 const FRAME: usize = 256 << 10;
 
 const POSITION: u8 = 1;
@@ -62,7 +62,7 @@ fn encoded(kind: u8, value: &impl Serialize) -> io::Result<Vec<u8>> {
     postcard::to_extend(value, vec![kind]).map_err(io::Error::other)
 }
 
-/// Writes an image. `go_on` is called before each full frame and aborts the writing by returning an error.
+/// Writes `image` in the snapshot format. `go_on` is called before each full frame and can abort by returning an error.
 pub(crate) fn write(
     image: &Image,
     cluster: u64,
@@ -96,7 +96,7 @@ pub(crate) fn write(
     frames.out.flush()
 }
 
-/// The header contains the cluster's id, so its checksum is not seeded with it.
+/// The header's checksum. Unlike frame checksums, it is not seeded with the cluster id, which the header contains.
 fn header_checksum(header: &[u8]) -> u32 {
     Seed { cluster: 0, segment: 0 }.checksum(&[header])
 }
@@ -117,14 +117,14 @@ pub(crate) fn read(path: &Path, cluster: u64, input: impl Read) -> Result<Image,
             Some((&PIECES, mut body)) => {
                 while !body.is_empty() {
                     let (piece, rest) = postcard::take_from_bytes::<Stored>(body)
-                        .map_err(|error| reading.damaged(format!("invalid piece: {error}")))?;
+                        .map_err(|error| reading.damaged(format!("invalid state data: {error}")))?;
                     restoring.take(piece).map_err(|error| reading.damaged(error))?;
                     count += 1;
                     body = rest;
                 }
             }
             Some((&END, body)) if reading.decode::<u64>(body)? == count => break,
-            _ => return Err(reading.damaged("unknown kind of frame, or pieces are missing")),
+            _ => return Err(reading.damaged("unknown frame type, or missing state data")),
         }
     }
     reading.end()?;

@@ -23,10 +23,11 @@ pub(crate) struct SnapshotScheduler {
     pub(crate) raft: Raft,
     pub(crate) log: LogStore,
     pub(crate) snapshots: Snapshots,
-    /// Growth of the log, in bytes, after which the next snapshot is due. If the last snapshot is larger than
-    /// this, its size is used instead.
+    /// Growth of the log, in bytes, after which the next snapshot is due. If the last snapshot is larger than this
+    /// value, the snapshot's size is the threshold instead.
     pub(crate) log_bytes: u64,
-    /// The share of that growth after which this node writes its snapshot.
+    /// The percentage of the log growth threshold at which this node writes a snapshot. It differs between masters, so
+    /// that they do not all write snapshots at once.
     pub(crate) stagger_percent: u64,
 }
 
@@ -63,7 +64,7 @@ impl SnapshotScheduler {
             match self.snapshots.save(image.clone()).await {
                 Ok(()) => {
                     written_at = position;
-                    self.tell_raft(image).await?;
+                    self.register_with_raft(image).await?;
                 }
                 Err(error) => {
                     let sentence = error.sentence();
@@ -75,7 +76,7 @@ impl SnapshotScheduler {
     }
 
     /// Registers a durable snapshot with raft and purges the log.
-    async fn tell_raft(&self, image: Image) -> Result<(), Ended> {
+    async fn register_with_raft(&self, image: Image) -> Result<(), Ended> {
         let applied = image.applied;
         let set = self.raft.with_state_machine(|state: &mut StateStore| {
             state.set_snapshot(image);
@@ -88,8 +89,8 @@ impl SnapshotScheduler {
         match wait.metrics(is_registered, "raft has registered the snapshot").await {
             Ok(_) => {}
             Err(WaitError::Timeout(..)) => {
-                // The process may have been paused. The snapshot is valid, and the log is purged after the
-                // next one.
+                // A time-out can simply mean that the process was paused. The snapshot is still valid; only the purge
+                // of the log is postponed until the next snapshot.
                 warn!(
                     "raft did not register a snapshot in time; the log will be purged after the next one"
                 );

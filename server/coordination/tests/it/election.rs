@@ -4,11 +4,11 @@ use bytes::Bytes;
 use coordination::{Election, Refusal, SessionError, WriteError};
 use model::RecordWrite;
 
-use crate::standing_node;
+use crate::fresh_node;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_only_candidate_leads_and_is_seen_to_lead() {
-    let (_folder, node) = standing_node().await;
+    let (_folder, node) = fresh_node().await;
     let session = node.session();
     let mut leader = session.leader(Election::Mesos);
     assert_eq!(*leader.borrow_and_update(), None);
@@ -22,7 +22,7 @@ async fn the_only_candidate_leads_and_is_seen_to_lead() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn both_elections_are_held_apart() {
-    let (_folder, node) = standing_node().await;
+    let (_folder, node) = fresh_node().await;
     let session = node.session();
     let (mesos, marathon) = tokio::join!(
         session.campaign(Election::Mesos, Bytes::from_static(b"m")),
@@ -39,7 +39,7 @@ async fn both_elections_are_held_apart() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_next_candidate_leads_with_a_higher_epoch_and_the_former_is_fenced() {
-    let (_folder, node) = standing_node().await;
+    let (_folder, node) = fresh_node().await;
     let session = node.session();
     let first = session.campaign(Election::Mesos, Bytes::from_static(b"1")).await.unwrap();
     let next = tokio::spawn({
@@ -59,7 +59,7 @@ async fn the_next_candidate_leads_with_a_higher_epoch_and_the_former_is_fenced()
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leadership_is_lost_when_the_node_stops() {
-    let (_folder, node) = standing_node().await;
+    let (_folder, node) = fresh_node().await;
     let session = node.session();
     let leadership = session.campaign(Election::Mesos, Bytes::new()).await.unwrap();
     node.shutdown().await;
@@ -72,7 +72,7 @@ async fn a_leadership_is_lost_when_the_node_stops() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_abandoned_campaign_leaves_no_candidate() {
-    let (_folder, node) = standing_node().await;
+    let (_folder, node) = fresh_node().await;
     let session = node.session();
     let first = session.campaign(Election::Mesos, Bytes::from_static(b"1")).await.unwrap();
     // Drop the campaign at every stage: before its node is requested, while it is being created, and afterwards.

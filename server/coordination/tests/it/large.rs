@@ -7,11 +7,11 @@ use bytes::Bytes;
 use coordination::{Election, Event, MAX_RECORD_BYTES, Namespace};
 use model::RecordWrite;
 
-use crate::{node, standing_node};
+use crate::{fresh_node, node};
 
 /// Environment variable that tells the child where to write.
 const FOLDER: &str = "EKIDEN_TEST_KILLED_LARGE_WRITER";
-/// Records of one change, half a megabyte each.
+/// Number of records per change. Each record is half a megabyte.
 const RECORDS: usize = 12;
 
 fn change(round: u8) -> Vec<RecordWrite> {
@@ -21,7 +21,7 @@ fn change(round: u8) -> Vec<RecordWrite> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_change_of_many_entries_is_seen_at_once_and_in_its_place_in_the_order() {
-    let (_folder, node) = standing_node().await;
+    let (_folder, node) = fresh_node().await;
     let session = node.session();
     let leadership = session.campaign(Election::Mesos, Bytes::new()).await.unwrap();
     let mut follower = session.subscribe(Namespace::Platform, "/");
@@ -49,7 +49,7 @@ async fn a_change_of_many_entries_is_seen_at_once_and_in_its_place_in_the_order(
     assert_eq!(values[1], "after".len());
 }
 
-/// The child: writes one large change after another and prints which of them are acknowledged.
+/// The child process: writes one large change after another and prints which of them are acknowledged.
 ///
 /// Does nothing when it runs as an ordinary test.
 #[tokio::test(flavor = "multi_thread")]

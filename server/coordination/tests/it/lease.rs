@@ -8,10 +8,9 @@ use bytes::Bytes;
 use coordination::{Config, Election, Node, Refusal, WriteError};
 use model::{Instant, RecordWrite};
 
-use crate::{config, standing_node};
+use crate::{config, fresh_node};
 
-/// A boot-time clock that can be made to race: it then advances by a second between any two readings, as for
-/// a process that is paused again and again.
+/// A fake boot-time clock that can be set to jump one second per reading, to simulate a repeatedly paused process.
 #[derive(Debug, Default)]
 struct TestClock {
     millis: AtomicU64,
@@ -51,10 +50,10 @@ async fn a_leader_without_a_lease_is_suspended_and_goes_on_when_the_lease_is_bac
 
 #[tokio::test(flavor = "multi_thread")]
 async fn after_its_session_was_closed_a_process_stands_again_with_another_one() {
-    let (_folder, node) = standing_node().await;
+    let (_folder, node) = fresh_node().await;
     let session = node.session();
     let first = session.campaign(Election::Mesos, Bytes::from_static(b"1")).await.unwrap();
-    // Another candidate of the same process waits behind the leader. Its node is deleted with the session too.
+    // A second candidate in this process is next in line. Closing the session deletes its election node too.
     let waiting = tokio::spawn({
         let session = session.clone();
         async move { session.campaign(Election::Marathon, Bytes::from_static(b"2")).await }

@@ -24,7 +24,7 @@ pub(crate) async fn node(folder: &std::path::Path) -> Node {
 }
 
 /// Starts a node in a new folder.
-pub(crate) async fn standing_node() -> (tempfile::TempDir, Node) {
+pub(crate) async fn fresh_node() -> (tempfile::TempDir, Node) {
     let folder = tempfile::tempdir().unwrap();
     let node = node(folder.path()).await;
     (folder, node)

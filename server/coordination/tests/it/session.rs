@@ -7,11 +7,11 @@ use coordination::{
 };
 use model::RecordWrite;
 
-use crate::standing_node;
+use crate::fresh_node;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn ephemeral_and_sequential_nodes_are_made_and_go_with_the_session() {
-    let (folder, node) = standing_node().await;
+    let (folder, node) = fresh_node().await;
     let session = node.session();
     session.create("/q", "", CreateMode::Persistent).await.unwrap();
     let mut paths = Vec::new();
@@ -33,7 +33,7 @@ async fn ephemeral_and_sequential_nodes_are_made_and_go_with_the_session() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_multi_with_a_failing_check_changes_nothing_and_names_the_operation() {
-    let (_folder, node) = standing_node().await;
+    let (_folder, node) = fresh_node().await;
     let session = node.session();
     session.create("/a", "1", CreateMode::Persistent).await.unwrap();
     let multi = |version| {
@@ -51,7 +51,7 @@ async fn a_multi_with_a_failing_check_changes_nothing_and_names_the_operation() 
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_fenced_multi_ends_with_the_leadership() {
-    let (_folder, node) = standing_node().await;
+    let (_folder, node) = fresh_node().await;
     let session = node.session();
     let leadership = session.campaign(Election::Mesos, Bytes::new()).await.unwrap();
     let fence = leadership.fence.clone();
@@ -85,7 +85,7 @@ async fn put(session: &Session, fence: &coordination::Fence, paths: &[&str]) -> 
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_follower_begins_with_everything_and_then_sees_each_entry_as_a_whole() {
-    let (_folder, node) = standing_node().await;
+    let (_folder, node) = fresh_node().await;
     let session = node.session();
     let leadership = session.campaign(Election::Mesos, Bytes::new()).await.unwrap();
     let fence = &leadership.fence;
@@ -119,7 +119,7 @@ async fn a_follower_begins_with_everything_and_then_sees_each_entry_as_a_whole()
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_reader_that_falls_behind_delays_nobody_and_reads_everything_again() {
-    let (_folder, node) = standing_node().await;
+    let (_folder, node) = fresh_node().await;
     let session = node.session();
     let leadership = session.campaign(Election::Mesos, Bytes::new()).await.unwrap();
     let mut slow = session.subscribe(Namespace::Platform, "/r");

@@ -18,7 +18,7 @@ use crate::{
 };
 
 impl Server {
-    /// Moves on to `state`. `reports` are those of all entries since the previous state, in order.
+    /// Advances to `state`. `reports` covers all entries since the previous state, in order.
     pub fn advance(&mut self, reports: &[Report], state: Arc<StateMachine>, now: Instant) {
         for report in reports {
             let mut changes = report.changes.iter();
@@ -35,8 +35,8 @@ impl Server {
         self.shared.state = state;
     }
 
-    /// Moves on to `state` without knowing what happened in between. All connections are closed; their clients
-    /// reconnect and learn what they have missed.
+    /// Jumps to `state` when the intermediate changes are unknown. Closes all connections, so that their clients
+    /// reconnect and find out what they have missed.
     pub fn reset(&mut self, state: Arc<StateMachine>) {
         self.disconnect_where(|_| true);
         self.shared.state = state;
@@ -73,7 +73,8 @@ impl Server {
 
     fn trigger(&mut self, event: Event, path: &str, acl: &Acl) {
         for (id, is_one_shot) in self.shared.watches.trigger(event, path) {
-            // Setting a persistent watch needs no permission, so it must not reveal nodes that its client cannot read.
+            // Check the read permission for persistent watches here. Any client can set such a watch, so its events
+            // could otherwise reveal nodes that the client cannot read.
             if let Some(connection) = self.connections.get_mut(&id)
                 && (is_one_shot || acl.allows(&connection.identity, Permissions::READ))
             {
@@ -104,9 +105,9 @@ impl Server {
             }
             (Verdict::Rejected(ErrorCode::QuotaExceeded), _) => {
                 let limit = shared.settings.tree_max_bytes;
-                connection.warn(shared, &format!("its write would exceed --tree_max_bytes ({limit} bytes), {MAX_EPHEMERALS} ephemeral nodes per session or {MAX_ACL_CHECKS} checked ACL entries per multi; delete nodes, raise the flag or split the multi"));
+                connection.warn(shared, &format!("its write would exceed one of three limits: {limit} bytes in the tree (delete nodes or increase --tree_max_bytes), {MAX_EPHEMERALS} ephemeral nodes per session, or {MAX_ACL_CHECKS} ACL entries checked per multi (split the multi)"));
             }
-            // Any answer would mean "expired". Without one, a client that is still there tries again.
+            // Send no reply, so that the client retries. It would interpret any rejection as "session expired".
             (Verdict::Rejected(ErrorCode::SessionMoved), ReplyForm::Handshake { .. }) => {}
             (_, ReplyForm::Handshake { has_read_only_flag }) => {
                 let timeout = connection.timeout.filter(|_| *verdict == Verdict::Attached);

@@ -16,7 +16,8 @@ use crate::{ClientSession, ErrorCode};
 const STEP_BUDGET: usize = 2_048;
 /// No further request is handled while this many bytes wait to be sent.
 const OUTPUT_BYTES: usize = 256 << 10;
-/// How much input is accepted meanwhile. Some clients read nothing until they have finished sending a request.
+/// How much input is buffered while request handling is paused. Input must still be read, because some clients do not
+/// read any replies until they have finished sending a request.
 const READ_AHEAD_BYTES: usize = 32 << 20;
 const MAX_HANDSHAKE_BYTES: usize = 1_024;
 /// Maximum size of a decoded write. Expanding the ACL scheme `auth` can make it larger than its packet.
@@ -29,9 +30,9 @@ impl Connection {
         let mut work = 0;
         let next = loop {
             if self.output.pending().len() >= OUTPUT_BYTES {
-                let has_room =
+                let has_capacity =
                     !self.has_input_ended && self.input.pending().len() < READ_AHEAD_BYTES;
-                break if has_room { Next::Receive } else { Next::Wait };
+                break if has_capacity { Next::Receive } else { Next::Wait };
             }
             if work >= STEP_BUDGET {
                 break Next::Step;
@@ -71,7 +72,7 @@ impl Connection {
                 }
                 self.finish(shared, now);
             }
-            // Queued requests use the identity that the connection has when their turn comes, so new credentials wait.
+            // Defer new credentials until the queue is empty, or they would apply to requests that were sent earlier.
             Some(_)
                 if self.queue.len() > 0
                     && front.0.get(4..8) == Some(&opcode::AUTH.to_be_bytes()) =>
@@ -101,7 +102,7 @@ impl Connection {
         }
     }
 
-    /// Returns false if the client must try another server.
+    /// Handles a handshake. Returns false if the client must try another server.
     fn handshake(&mut self, shared: &Shared, packet: Reader<'_>, now: Instant) -> bool {
         let Some(Handshake { last_zxid, timeout, resumes, has_read_only_flag }) =
             Handshake::decode(packet)
@@ -132,10 +133,10 @@ impl Connection {
         true
     }
 
-    /// Returns false if this is the connection's last request.
+    /// Handles one request. Returns false if the connection must accept no further requests.
     fn request(&mut self, shared: &mut Shared, mut body: Reader<'_>, now: Instant) -> bool {
         let (Some(xid), Some(code)) = (body.int(), body.int()) else { return false };
-        // A list of short paths takes several times more memory than its encoding.
+        // Overestimate, because a decoded list of short paths takes several times more memory than its encoding.
         let header = Header { xid, opcode: code, at: now, weight: 8 * body.0.len() };
         let decoder = Decoder { body, session: self.client.session, identity: &self.identity };
         let read = match decoder.decode(code) {
@@ -151,7 +152,7 @@ impl Connection {
             Request::Write(action, form) => {
                 let weight = action.weight();
                 if weight > MAX_WRITE_BYTES {
-                    self.warn(shared, "its multi is too large for one log entry; split it");
+                    self.warn(shared, "its multi request is too large for one log entry; split it");
                     return false;
                 }
                 shared.statistics.proposal_bytes.record(weight as u64);

@@ -1,6 +1,6 @@
-//! Tests of two servers over one state machine, driven by bytes alone.
+//! Tests of two servers that share one state machine, driven only through the wire protocol.
 
-mod books;
+mod accounting;
 mod cluster;
 mod fuzz;
 mod lifetimes;

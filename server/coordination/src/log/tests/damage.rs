@@ -1,4 +1,4 @@
-//! How the log starts after data was cut off or a byte was changed.
+//! Tests recovery of a log whose files were truncated or corrupted.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -130,7 +130,7 @@ async fn a_damaged_group_before_a_valid_one_is_refused_also_when_it_looks_torn()
     bytes[last - 600..last].fill(0);
     fs::write(segment(folder.path()), &bytes).unwrap();
     let error = indexes_after(folder.path()).await.unwrap_err().to_string();
-    assert!(error.contains(&format!("a valid group follows at byte {last}")), "{error}");
+    assert!(error.contains(&format!("valid data follows at byte {last}")), "{error}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -183,11 +183,11 @@ async fn a_torn_newest_vote_leaves_the_one_before_and_two_bad_slots_are_refused(
 /// How a file is damaged.
 #[derive(Debug, Clone, Copy)]
 enum Harm {
-    /// The file ends here.
+    /// Truncates the file at the chosen offset.
     Cut,
     /// One bit is flipped.
     Flip(u8),
-    /// This many bytes are zero.
+    /// Zeroes this many bytes.
     Zero(usize),
 }
 
@@ -220,7 +220,7 @@ async fn found(log: &LogStore) -> Found {
     (indexes(&log).await, vote, log.get_log_state().await.unwrap())
 }
 
-/// Damages one file in a copy of the log. Returns the state that is found at start, or the refusal.
+/// Damages one file in a copy of the log, and opens the copy. Returns the recovered state or the error.
 async fn harmed(
     folder: &Path,
     name: &str,
@@ -288,7 +288,7 @@ proptest! {
             match outcome {
                 Ok(found) => prop_assert_eq!(&found, whole),
                 Err(LogError::Damaged { path: named, .. }) => {
-                    // Data missing from one file may be noticed in the next one.
+                    // Compare only the folders: data missing from one file may be reported as damage in the next file.
                     prop_assert_eq!(named.parent(), path.parent());
                 }
                 Err(other) => prop_assert!(false, "{}", other),

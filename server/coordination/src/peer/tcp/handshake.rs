@@ -11,7 +11,8 @@ use std::ops::RangeInclusive;
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use sha2::Sha256;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::net::TcpStream;
+
+use super::{ByteStream, PeerConnection};
 
 const MAGIC: &[u8; 8] = b"EKDNPEER";
 /// The versions of the protocol that this program speaks.
@@ -26,29 +27,30 @@ pub(super) enum Side {
     Listener = 1,
 }
 
-/// Fails with [`io::ErrorKind::PermissionDenied`] if the other end is a master that this one cannot work with.
+/// Performs the handshake. Fails with [`io::ErrorKind::PermissionDenied`] if the other end is a master whose version or
+/// cluster secret does not match, or a remote master while no secret is set.
 pub(super) async fn perform(
-    mut stream: TcpStream,
+    PeerConnection { peer, mut stream }: PeerConnection,
     side: Side,
     secret: Secret,
-) -> io::Result<TcpStream> {
+) -> io::Result<Box<dyn ByteStream>> {
     let denied = |reason| Err(io::Error::new(io::ErrorKind::PermissionDenied, reason));
-    if secret.is_none() && !stream.peer_addr()?.ip().to_canonical().is_loopback() {
+    if secret.is_none() && !peer.ip().to_canonical().is_loopback() {
         return denied(
-            "it is on another machine; start all masters with the same --cluster_secret_file",
+            "a remote master requires a secret; start all masters with the same --cluster_secret_file",
         );
     }
-    stream.set_nodelay(true)?;
     let nonce: [u8; 32] = rand::random();
     let ours = [&MAGIC[..], &[*PROTOCOLS.start(), *PROTOCOLS.end()], &nonce].concat();
     stream.write_all(&ours).await?;
+    stream.flush().await?;
     let mut theirs = vec![0; ours.len()];
     stream.read_exact(&mut theirs).await?;
     let Some([oldest, newest, ..]) = theirs.strip_prefix(MAGIC) else {
         return Err(io::Error::other("that is not the peer port of an Ekiden master"));
     };
     if oldest > PROTOCOLS.end() || newest < PROTOCOLS.start() {
-        return denied("its version is too far from this one; upgrade the older master");
+        return denied("its version is incompatible with this master's; upgrade the older master");
     }
     let proof = |side: Side, first: &[u8], second: &[u8]| {
         Hmac::<Sha256>::new_from_slice(&secret.unwrap_or_default())
@@ -58,6 +60,7 @@ pub(super) async fn perform(
             .chain_update(second)
     };
     stream.write_all(&proof(side, &ours, &theirs).finalize().into_bytes()).await?;
+    stream.flush().await?;
     let mut received = [0; 32];
     stream.read_exact(&mut received).await?;
     let other = match side {

@@ -1,5 +1,7 @@
 //! The peer port with real sockets.
 
+use tokio::net::TcpStream;
+
 use super::*;
 
 const PATIENCE: Duration = Duration::from_secs(30);

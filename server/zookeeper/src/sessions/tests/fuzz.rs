@@ -12,12 +12,13 @@ use crate::acl::Identity;
 use crate::jute::request::{self, Decoder, Handshake, Read};
 use crate::{Znode, belongs_to_platform};
 
-/// No damaged request names this node.
+/// A node that no fuzzed request refers to.
 const BYSTANDER: &str = "/bystander";
 
 /// Runs the seeds of `EKIDEN_FUZZ_SEEDS`, or else the first `count`.
 pub(super) fn for_each_seed(count: u64, run: impl Fn(&mut Random) + RefUnwindSafe) {
-    // A pure crate has no environment at run time. Cargo rebuilds the tests when the variable changes.
+    // Read the variable at compile time, because pure crates must not read the environment at run time. Cargo rebuilds
+    // when the variable changes.
     let seeds = option_env!("EKIDEN_FUZZ_SEEDS").map_or(0..count, |text| {
         text.split_once("..")
             .and_then(|(from, to)| Some(from.parse::<u64>().ok()?..to.parse().ok()?))
@@ -78,17 +79,17 @@ fn damaged_conversations_harm_nobody_else_and_leave_nothing_behind() {
                 3..6 => _ = cluster.take_turn(random.below(2)),
                 _ => cluster.now = cluster.now + Duration::from_millis(1),
             }
-            cluster.servers.iter().for_each(books::check_server);
+            cluster.servers.iter().for_each(accounting::check_server);
         }
         cluster.lagging = None;
         talks.iter().for_each(|talk| talk.finish(&mut cluster));
         check_bystander(&mut cluster, bystander);
-        books::check_tree(&cluster.machine);
+        accounting::check_tree(&cluster.machine);
         let sessions = cluster.machine.client_sessions().keys().copied().collect();
         cluster.commit(Command::Maintain(Maintenance::Expire(sessions)));
         cluster.settle();
-        books::check_tree(&cluster.machine);
-        cluster.servers.iter().for_each(books::check_empty);
+        accounting::check_tree(&cluster.machine);
+        cluster.servers.iter().for_each(accounting::check_empty);
         assert_eq!(platform_nodes(&cluster), elections);
     });
 }
@@ -102,7 +103,7 @@ fn check_bystander(cluster: &mut Cluster, id: ConnectionId) {
     assert_eq!(replies[1].text(), value);
 }
 
-/// Leaves out `/marathon`, under which clients may create nodes.
+/// Returns the platform's nodes, except `/marathon`, under which clients may create nodes.
 fn platform_nodes(cluster: &Cluster) -> Vec<Znode> {
     let nodes = cluster
         .machine
@@ -115,7 +116,7 @@ fn platform_nodes(cluster: &Cluster) -> Vec<Znode> {
 struct Conversation {
     id: ConnectionId,
     unsent: Vec<u8>,
-    /// The number of requests, if the framing is intact and nothing else can end the connection.
+    /// The number of requests; `None` if the framing is corrupt or something else may close the connection early.
     requests: Option<usize>,
 }
 

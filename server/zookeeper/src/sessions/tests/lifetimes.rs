@@ -86,7 +86,7 @@ fn a_silent_session_expires_and_a_new_leader_grants_a_full_timeout() {
 fn resuming_restarts_the_timer_of_that_session_only() {
     let mut cluster =
         Cluster::with(Settings { max_connections_per_address: 0, ..Settings::default() });
-    // Enough sessions for a map with several levels, whose shared parts the comparison skips.
+    // Open enough sessions to give the persistent map several levels, so that diffing it skips shared subtrees.
     let sessions: Vec<_> = (0..300).map(|_| cluster.open(0).1).collect();
     let mut expiry = Expiry::default();
     expiry.observe(&cluster.machine, Instant::default());
@@ -159,7 +159,7 @@ fn a_handshake_of_one_byte_a_second_is_cut_off() {
         cluster.send(client, &[byte]);
         cluster.tick_at(second * 1_000);
     }
-    books::check_empty(&cluster.servers[0]);
+    accounting::check_empty(&cluster.servers[0]);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! The bounds on memory and work. Whoever exceeds one loses a connection, and nobody else is affected.
+//! The bounds on memory and work. A client that exceeds one is disconnected, and no other client is affected.
 
 use super::*;
 
@@ -51,9 +51,9 @@ fn unread_events_cost_the_watcher_its_connection() {
     cluster.set_blocked(watcher, true);
     for _ in 0..100 {
         cluster.ok(writer, &[set(&path, b"")]);
-        books::check_server(&cluster.servers[0]);
+        accounting::check_server(&cluster.servers[0]);
     }
-    assert!(cluster.is_closed(watcher) && cluster.has_warned("largest share"));
+    assert!(cluster.is_closed(watcher) && cluster.has_warned("uses the most"));
 }
 
 #[test]
@@ -67,7 +67,7 @@ fn watches_and_waiting_requests_count_as_memory() {
         for number in 0..11 {
             cluster.send(client, &encode(&[request(&format!("/{number:010000}"))]));
         }
-        assert!(cluster.has_warned("largest share"), "opcode {}", request("").code);
+        assert!(cluster.has_warned("uses the most"), "opcode {}", request("").code);
     }
 }
 
@@ -85,9 +85,9 @@ fn a_full_tree_closes_writers_without_an_error_code_and_can_be_emptied() {
     let mut cluster = Cluster::with(Settings { tree_max_bytes: 10_000, ..Settings::default() });
     let (client, hello) = cluster.open(0);
     cluster.ok(client, &[create("/a", PERSISTENT)]);
-    let room = usize::try_from(10_000 - cluster.machine.client().bytes()).unwrap();
-    cluster.ok(client, &[set("/a", &vec![0; room])]);
-    let too_long = set("/a", &vec![0; room + 1]);
+    let free_bytes = usize::try_from(10_000 - cluster.machine.client().bytes()).unwrap();
+    cluster.ok(client, &[set("/a", &vec![0; free_bytes])]);
+    let too_long = set("/a", &vec![0; free_bytes + 1]);
     for growth in [
         multi(&[set("/a", b""), too_long.clone()]),
         too_long,
@@ -100,7 +100,7 @@ fn a_full_tree_closes_writers_without_an_error_code_and_can_be_emptied() {
         assert_eq!(cluster.machine.client().bytes(), 10_000);
     }
     let client = cluster.client(0);
-    cluster.ok(client, &[set("/a", &vec![1; room]), delete("/a"), create("/b", PERSISTENT)]);
+    cluster.ok(client, &[set("/a", &vec![1; free_bytes]), delete("/a"), create("/b", PERSISTENT)]);
 }
 
 #[test]
@@ -145,8 +145,9 @@ fn the_reads_between_the_writes_of_a_batch_share_one_budget() {
 fn a_single_operation_copies_no_map() {
     let mut cluster = Cluster::new();
     let client = cluster.client(0);
-    // Nothing else refers to this state, so a node moves only if applying has cloned the map.
-    let mut machine = books::restored(&cluster.machine);
+    // The restored state shares no memory with any snapshot, so a znode's address changes only if applying an entry has
+    // cloned the map.
+    let mut machine = accounting::restored(&cluster.machine);
     let mut moves_root = |request| {
         let before = std::ptr::from_ref(machine.client().get("/").unwrap());
         let batch = cluster.batch(client, &[request]);

@@ -74,7 +74,7 @@ fn a_resent_batch_is_applied_and_answered_once() {
         ["/a", "/b"].map(|path| cluster.batch(client, &[create(path, SEQUENTIAL)]));
     for batch in [&first, &first, &second, &first, &second] {
         cluster.commit(batch.clone());
-        cluster.machine = books::restored(&cluster.machine);
+        cluster.machine = accounting::restored(&cluster.machine);
     }
     let replies = cluster.pipeline(client, &[create("/c", SEQUENTIAL)]);
     assert_eq!(

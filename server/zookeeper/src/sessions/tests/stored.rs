@@ -24,7 +24,7 @@ fn a_state_that_is_restored_before_each_request_answers_alike_and_counts_exactly
         let mut clusters = [settings.clone(), settings].map(Cluster::with);
         let [(mut client, hello), _] = clusters.each_mut().map(|cluster| cluster.open(0));
         for millis in 0..100 {
-            clusters[1].machine = books::restored(&clusters[1].machine);
+            clusters[1].machine = accounting::restored(&clusters[1].machine);
             let requests = [random.write(), random.request()];
             let [original, restored] = clusters.each_mut().map(|cluster| {
                 cluster.tick_at(millis);
@@ -33,7 +33,7 @@ fn a_state_that_is_restored_before_each_request_answers_alike_and_counts_exactly
                     if cluster.is_closed(client) { cluster.greet(0, hello, 0).0 } else { client };
                 assert!(!cluster.is_closed(id));
                 let replies = cluster.pipeline(id, &requests);
-                books::check_tree(&cluster.machine);
+                accounting::check_tree(&cluster.machine);
                 assert!(cluster.machine.client().bytes() <= 4_000);
                 (id, replies)
             });

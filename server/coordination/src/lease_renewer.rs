@@ -1,8 +1,9 @@
 //! Maintains the lease and the session of this process: reports to the raft leader periodically, and opens a session
 //! whenever the process has none.
 //!
-//! Leases are timed on the boot-time clock instead of raft's clock, which stops while the machine sleeps. A node that
-//! cannot keep up with the log, or whose disk is full, lets its session end, so that a healthy one leads.
+//! Leases are timed on the boot-time clock instead of raft's clock, because raft's clock stops while the machine
+//! sleeps. A node that cannot keep up with the log, or whose disk is full, lets its session expire, so that a healthy
+//! node takes over as Mesos and Marathon leader.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,12 +24,12 @@ use crate::replica::Replica;
 use crate::session_lease::SessionLease;
 use crate::submitter::{Submitted, Submitter};
 
-/// How long the lease may be missing before that is logged. A shorter lapse resolves itself: the masters elected
-/// a new raft leader, or this one had to wait for the CPU or the disk.
-const LAPSE_WORTH_SAYING: Duration = Duration::from_secs(1);
+/// How long the lease must be missing before a warning is logged. Shorter lapses are harmless: they occur during a raft
+/// election, or when this master has to wait for the CPU or the disk.
+const LAPSE_WARNING_THRESHOLD: Duration = Duration::from_secs(1);
 
 /// The task that maintains the lease and the session.
-pub(crate) struct LeaseKeeper {
+pub(crate) struct LeaseRenewer {
     replica: Arc<Replica>,
     session_lease: Arc<SessionLease>,
     submitter: Submitter,
@@ -36,27 +37,27 @@ pub(crate) struct LeaseKeeper {
     /// The session that is being opened.
     opening: Option<(SessionId, Submitted)>,
     has_had_session: bool,
-    /// An index that this node has to apply, and when it learned that the index is committed.
+    /// A commit index that this node must catch up to, and when the node learned of it.
     target: Option<(u64, Instant)>,
-    /// The last raft leader that has answered, and when.
+    /// The last raft leader that answered this node, and the time of that answer.
     contact: Option<(LeaderId, Instant)>,
 }
 
 /// Generates the id of a new session.
 ///
-/// Clients read the id as a signed number, in which zero means "no owner", so it is always positive.
+/// The id is always positive, because ZooKeeper clients read it as a signed number and take zero to mean "no owner".
 pub(crate) fn new_session() -> SessionId {
     SessionId(crate::random::generator().random::<u64>() >> 1 | 1)
 }
 
-impl Drop for LeaseKeeper {
+impl Drop for LeaseRenewer {
     fn drop(&mut self) {
         self.end_lease();
         self.session_lease.ended().cancel();
     }
 }
 
-impl LeaseKeeper {
+impl LeaseRenewer {
     pub(crate) fn new(
         replica: Arc<Replica>,
         session_lease: Arc<SessionLease>,
@@ -83,8 +84,8 @@ impl LeaseKeeper {
         let mut lapse = Lapse::default();
         loop {
             let leader = replica.leader();
-            // Renew the lease before checking it: most lapses found here only mean that this task was not
-            // woken in time.
+            // Renew the lease before checking it. If the lease has expired at this point, this task was usually just
+            // scheduled late, and checking first would announce a lapse that the renewal is about to end.
             if let Some(leader) = leader
                 && let Some(renewal) = self.renew(leader).await
             {
@@ -95,7 +96,7 @@ impl LeaseKeeper {
                 self.publish_members(Vec::new());
             }
             if self.has_had_session {
-                self.look_at_lease(&mut lapse);
+                self.check_lease(&mut lapse);
             }
             let opened = OptionFuture::from(self.opening.as_mut().map(|(_, opened)| opened));
             tokio::select! {
@@ -109,7 +110,7 @@ impl LeaseKeeper {
         }
     }
 
-    /// Reports to the raft leader, and extends the lease if it agrees.
+    /// Sends a status report to the raft leader, and extends the lease if the leader grants the renewal.
     async fn renew(&mut self, leader: LeaderId) -> Option<Renewal> {
         let (report, replica) = (self.report(), &self.replica);
         let (timing, sent) = (replica.config.timing, replica.now());
@@ -138,7 +139,7 @@ impl LeaseKeeper {
         let applied = self.replica.published.index();
         let is_stuck =
             self.target.is_some_and(|(index, since)| applied < index && self.is_long_ago(since));
-        let is_fit = !is_stuck && !self.should_stand_back(&self.replica.members.borrow());
+        let is_fit = !is_stuck && !self.should_step_down(&self.replica.members.borrow());
         Report {
             session: is_fit.then(|| self.session_lease.session()),
             applied,
@@ -150,7 +151,7 @@ impl LeaseKeeper {
 
     /// Whether to give up leading: this node's disk is full and the others form a healthy majority. Without such a
     /// majority, the node keeps leading so that reads still work.
-    fn should_stand_back(&self, members: &[Member]) -> bool {
+    fn should_step_down(&self, members: &[Member]) -> bool {
         self.replica.log.storage().is_full()
             && has_healthy_majority(members, self.replica.config.node)
     }
@@ -159,7 +160,7 @@ impl LeaseKeeper {
         self.replica.now() >= time + self.replica.config.timing.stall_timeout()
     }
 
-    /// Starts opening a session if this process has none and is fit to lead.
+    /// Starts opening a session if this process has none and is healthy enough to lead.
     async fn keep_session(&mut self, renewal: &Renewal) {
         let newest = (renewal.committed, self.replica.now());
         if self.replica.published.index() < self.target.get_or_insert(newest).0 {
@@ -175,12 +176,14 @@ impl LeaseKeeper {
         if is_superseded
             || self.session_lease.is_closing()
             || !renewal.is_founded
-            || self.should_stand_back(&renewal.members)
+            || self.should_step_down(&renewal.members)
         {
             return;
         }
         if self.has_had_session && state.sessions().any(|(_, session)| session.node == node) {
-            error!("another process of master {node} has started; this one will not lead again");
+            error!(
+                "another process of master {node} has started; this process will not lead again"
+            );
             self.session_lease.superseded();
             return;
         }
@@ -203,14 +206,14 @@ impl LeaseKeeper {
         self.session_lease.notice_lapse();
     }
 
-    /// Publishes leaders that are not in this node's log yet, so that requests can still be forwarded to them.
+    /// Publishes election winners that this node's log does not show yet, so that requests can be forwarded to them.
     fn follow(&self, leaders: [Option<Leader>; 2]) {
         for (election, leader) in Election::ALL.into_iter().zip(leaders) {
             let Some(leader) = leader else { continue };
             let status = self.replica.published.election_status(election);
             let is_newer =
                 status.leader.borrow().as_ref().is_none_or(|known| known.epoch < leader.epoch);
-            // This node itself must not start leading before it has applied the log that far.
+            // Skip elections that this node won: it must not start leading until it has applied the winning entry.
             if is_newer && leader.session != Some(self.session_lease.session()) {
                 status.publish(Some(leader));
             }
@@ -221,8 +224,8 @@ impl LeaseKeeper {
         crate::raft::replace_if_other(&self.replica.members, members);
     }
 
-    /// Suspends this node's leaders while it has no lease, and logs a warning if the lapse persists.
-    fn look_at_lease(&self, lapse: &mut Lapse) {
+    /// Suspends this node's Mesos and Marathon leaders while it has no lease, and logs a warning if the lapse persists.
+    fn check_lease(&self, lapse: &mut Lapse) {
         let now = self.session_lease.now();
         self.session_lease.notice_lapse();
         match lapse.look(now, self.session_lease.is_held()) {
@@ -231,7 +234,7 @@ impl LeaseKeeper {
                  answers no requests; check its CPU and disk, and whether it reaches the other masters"
             ),
             Some(LapseReport::Ended(time)) => warn!(
-                "this node has its lease again; for {time:?} it launched nothing and answered no requests"
+                "this node has regained its lease after {time:?}, during which it launched nothing and answered no requests"
             ),
             None => {}
         }
@@ -243,7 +246,7 @@ impl LeaseKeeper {
 struct Lapse {
     /// When the lease was last held, or was first found missing.
     since: Option<Instant>,
-    is_said: bool,
+    is_logged: bool,
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -255,14 +258,15 @@ enum LapseReport {
 impl Lapse {
     fn look(&mut self, now: Instant, is_held: bool) -> Option<LapseReport> {
         let time = now.duration_since(*self.since.get_or_insert(now));
-        let is_long = time >= LAPSE_WORTH_SAYING;
+        let is_long = time >= LAPSE_WARNING_THRESHOLD;
         if is_held {
-            // After a long pause the process may already have its lease back at the first check.
-            *self = Self { since: Some(now), is_said: false };
+            // Report the end of a long lapse even if its start was never logged: after the process was paused, the
+            // lease may have been renewed before any check found it missing.
+            *self = Self { since: Some(now), is_logged: false };
             return is_long.then_some(LapseReport::Ended(time));
         }
-        let is_due = is_long && !self.is_said;
-        self.is_said |= is_due;
+        let is_due = is_long && !self.is_logged;
+        self.is_logged |= is_due;
         is_due.then_some(LapseReport::Lasts(time))
     }
 }

@@ -1,4 +1,4 @@
-//! Recounts what the tree and the server keep count of.
+//! Verifies the counters of the tree and the server by recomputing them.
 
 use super::*;
 use crate::{Restoring, name, parent, validate};
