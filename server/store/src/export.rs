@@ -1,7 +1,7 @@
 //! Exports the history in batches, so that another master can replicate it.
 //!
 //! A *round* reads everything that was recorded since the previous round, one table after the other. Rounds overlap a
-//! little, which is harmless, because storing a record twice gives one row.
+//! little, which is harmless, because storing a record is idempotent.
 
 use std::sync::atomic::Ordering;
 
@@ -13,21 +13,25 @@ use sqlx::{FromRow, Row as _};
 use crate::{History, ReadError, Record};
 
 /// Maximum batch size, in records and in bytes of JSON.
-const PORTION: (usize, usize) = (500, 1 << 20);
+const MAX_BATCH: (usize, usize) = (500, 1 << 20);
 /// Overlap between rounds, to catch records that were completed or queued shortly after their timestamp.
 const OVERLAP_MS: i64 = 1_000;
 
-/// A reader's position. The default starts at the beginning.
+/// A reader's position in the export. The default value starts at the beginning.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Bookmark {
     /// The last round has read everything recorded before this time.
     read_ms: i64,
     round: Option<Round>,
+    /// Whether to export audit records. False for an older master, which does not send this field and could not read
+    /// such records.
+    #[serde(default)]
+    wants_audit: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 struct Round {
-    /// Everything recorded before this time was stored when the round began.
+    /// All records older than this time were already in the file when the round began.
     stored_ms: i64,
     table: Table,
     /// Time and id of the last row read.
@@ -39,6 +43,7 @@ enum Table {
     Versions,
     Deployments,
     Tasks,
+    Audit,
 }
 
 /// One batch of the history.
@@ -51,6 +56,16 @@ pub struct Export {
 }
 
 impl Bookmark {
+    /// Also requests the audit trail. An older master ignores this flag and omits it from the bookmark that it returns.
+    pub fn with_audit(self) -> Self {
+        Self { wants_audit: true, ..self }
+    }
+
+    /// Makes the bookmark readable by older masters, by restarting the round if it has reached the audit table.
+    pub fn for_any_version(self) -> Self {
+        Self { round: self.round.filter(|round| round.table != Table::Audit), ..self }
+    }
+
     /// Whether there is more to read right now.
     pub fn has_more(&self) -> bool {
         self.round.is_some()
@@ -64,9 +79,13 @@ impl Table {
                 "SELECT rowid, * FROM app_versions WHERE recorded_ms >= max($1, $2) \
                  AND (recorded_ms, rowid) > ($2, $3) ORDER BY recorded_ms, rowid"
             }
-            // A deployment's row changes when it ends.
+            // Also match on `ended_ms`, because a deployment's row is updated when the deployment ends.
             Self::Deployments => {
                 "SELECT rowid, * FROM deployments WHERE (recorded_ms >= $1 OR ended_ms >= $1) \
+                 AND (recorded_ms, rowid) > ($2, $3) ORDER BY recorded_ms, rowid"
+            }
+            Self::Audit => {
+                "SELECT rowid, * FROM audit WHERE recorded_ms >= max($1, $2) \
                  AND (recorded_ms, rowid) > ($2, $3) ORDER BY recorded_ms, rowid"
             }
             Self::Tasks => {
@@ -80,15 +99,17 @@ impl Table {
         Ok(match self {
             Self::Versions => Record::Version(Box::new(FromRow::from_row(row)?)),
             Self::Deployments => Record::Deployment(Box::new(FromRow::from_row(row)?)),
+            Self::Audit => Record::Audit(Box::new(FromRow::from_row(row)?)),
             Self::Tasks => Record::Task(Box::new(FromRow::from_row(row)?)),
         })
     }
 
-    fn next(self) -> Option<Self> {
+    fn next(self, wants_audit: bool) -> Option<Self> {
         match self {
             Self::Versions => Some(Self::Deployments),
             Self::Deployments => Some(Self::Tasks),
-            Self::Tasks => None,
+            Self::Tasks => wants_audit.then_some(Self::Audit),
+            Self::Audit => None,
         }
     }
 }
@@ -100,20 +121,21 @@ impl History {
     /// If the file cannot be read.
     pub async fn export(&self, from: Bookmark) -> Result<Export, ReadError> {
         let stored_ms = self.shared.stored_ms.load(Ordering::Acquire);
-        if from == (Bookmark { read_ms: stored_ms, round: None }) {
+        if from.read_ms == stored_ms && !from.has_more() {
             return Ok(Export { records: Vec::new(), next: from });
         }
         let round =
             from.round.unwrap_or(Round { stored_ms, table: Table::Versions, after: (0, 0) });
-        // The clock may have been set back.
-        let read_ms = from.read_ms.min(round.stored_ms);
-        read(&self.readers()?, read_ms, round).await.map_err(|error| self.failed(error))
+        // If the clock was set back, `read_ms` may be later than the newest records. Clamp it, so that they are not
+        // skipped.
+        let from = Bookmark { read_ms: from.read_ms.min(round.stored_ms), ..from };
+        read(&self.readers()?, from, round).await.map_err(|error| self.failed(error))
     }
 }
 
-async fn read(readers: &sqlx::SqlitePool, read_ms: i64, round: Round) -> sqlx::Result<Export> {
+async fn read(readers: &sqlx::SqlitePool, from: Bookmark, round: Round) -> sqlx::Result<Export> {
     let query = sqlx::query(round.table.query())
-        .bind(read_ms - OVERLAP_MS)
+        .bind(from.read_ms - OVERLAP_MS)
         .bind(round.after.0)
         .bind(round.after.1);
     let mut rows = query.fetch(readers);
@@ -122,17 +144,17 @@ async fn read(readers: &sqlx::SqlitePool, read_ms: i64, round: Round) -> sqlx::R
         let record = round.table.record(&row)?;
         bytes += serde_json::to_vec(&record).map_or(0, |json| json.len());
         records.push(record);
-        if records.len() >= PORTION.0 || bytes >= PORTION.1 {
+        if records.len() >= MAX_BATCH.0 || bytes >= MAX_BATCH.1 {
             let after = (row.try_get("recorded_ms")?, row.try_get(0)?);
             return Ok(Export {
                 records,
-                next: Bookmark { read_ms, round: Some(Round { after, ..round }) },
+                next: Bookmark { round: Some(Round { after, ..round }), ..from },
             });
         }
     }
-    let next = match round.table.next() {
-        Some(table) => Bookmark { read_ms, round: Some(Round { table, after: (0, 0), ..round }) },
-        None => Bookmark { read_ms: round.stored_ms, round: None },
+    let next = match round.table.next(from.wants_audit) {
+        Some(table) => Bookmark { round: Some(Round { table, after: (0, 0), ..round }), ..from },
+        None => Bookmark { read_ms: round.stored_ms, round: None, ..from },
     };
     Ok(Export { records, next })
 }

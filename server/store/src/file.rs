@@ -1,4 +1,4 @@
-//! The history file: opened and migrated to the current schema, or set aside if it cannot be used.
+//! Opens the history database and migrates it to the current schema. An unusable file is set aside (renamed).
 
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
@@ -44,7 +44,7 @@ pub(crate) enum FileError {
 }
 
 impl FileError {
-    /// Whether the content of the file is at fault, rather than the disk, the folder or another process.
+    /// Whether the error is caused by the file's content, rather than by the disk, the folder or another process.
     fn is_damage(&self) -> bool {
         match self {
             Self::Access { .. } => false,
@@ -52,7 +52,7 @@ impl FileError {
             Self::Migrate(
                 MigrateError::Execute(error) | MigrateError::ExecuteMigration(error, _),
             ) => is_damage(error) || is_foreign(error),
-            // The schema is unknown: a newer version or another program has created it.
+            // The schema is unknown, so a newer version or another program must have created the file.
             Self::Migrate(_) => true,
         }
     }
@@ -91,7 +91,7 @@ pub(crate) struct Open {
 
 impl Open {
     /// Whether the open file is still the one at `path`.
-    pub(crate) async fn stands_at(&self, path: &Path) -> bool {
+    pub(crate) async fn is_still_at(&self, path: &Path) -> bool {
         inode(path).await.is_ok_and(|inode| inode == self.inode)
     }
 
@@ -129,7 +129,7 @@ pub(crate) async fn open(path: &Path, busy: Duration, now_ms: i64) -> Result<Ope
 
 async fn try_open(path: &Path, busy: Duration) -> Result<Open, FileError> {
     if !tokio::fs::try_exists(path).await.unwrap_or(false) {
-        // Somebody deleted the database but not its log, which must not be applied to the new database.
+        // The database was deleted. Remove any leftover WAL files so that they are not applied to the new database.
         for companion in companions(path) {
             remove_if_there(&companion).await?;
         }
@@ -146,8 +146,9 @@ async fn try_open(path: &Path, busy: Duration) -> Result<Open, FileError> {
         .journal_mode(SqliteJournalMode::Wal)
         .synchronous(SqliteSynchronous::Normal);
     let mut writer = SqliteConnection::connect_with(&writing).await?;
-    // Not `run`: its future is not `Send` for every lifetime of the connection, so it cannot be spawned.
+    // Avoid `run`, whose future is not `Send` for every connection lifetime and therefore cannot be spawned.
     MIGRATIONS.run_direct(None, &mut writer, false).await?;
+    sqlx::query(crate::audit::SCHEMA).execute(&mut writer).await?;
     let readers = PoolOptions::new()
         .max_connections(READERS)
         .acquire_timeout(READER_WAIT)
@@ -198,7 +199,8 @@ async fn remove_older(path: &Path, newest: &Path) {
     }
 }
 
-/// The folder of a file. A bare name has an empty parent, which stands for the current folder but cannot be read.
+/// The folder that contains `path`. For a bare file name, returns the current folder rather than an
+/// unusable empty path.
 fn folder_of(path: &Path) -> &Path {
     let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
     folder.unwrap_or(Path::new("."))

@@ -13,6 +13,7 @@ pub(crate) async fn insert(
         Record::Task(task) => insert_task(connection, task).await,
         Record::Version(version) => insert_version(connection, version).await,
         Record::Deployment(deployment) => insert_deployment(connection, deployment).await,
+        Record::Audit(entry) => crate::audit::insert(connection, entry).await,
         Record::Resumed { running, at_ms } => end_unseen(connection, running, *at_ms).await,
     }
 }

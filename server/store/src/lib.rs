@@ -1,13 +1,14 @@
-//! History in SQL: tasks that ended, versions of apps, and deployments.
+//! The history database (SQLite): finished tasks, app versions, deployments, and the audit trail.
 //!
-//! One [`Writer`] owns the file and takes records from a bounded queue. Everybody else uses a [`History`]: it records
-//! without ever blocking, and reads through separate connections that cannot write.
+//! One [`Writer`] owns the file and takes records from a bounded queue. All other code uses a [`History`], which
+//! records without ever blocking and reads through separate read-only connections.
 //!
 //! Invariants: recording never blocks, whatever happens to the file or the disk. Records that cannot be stored are
-//! skipped, counted and reported in [`Status`]. Storing the same record twice gives one row. Losing the file loses no
-//! running work, so a damaged one is set aside and a new one is created.
+//! skipped, counted and reported in [`Status`]. Storing the same record twice results in one row. Running tasks do not
+//! depend on the file, so a damaged file is renamed and a new one is created.
 #![forbid(unsafe_code)]
 
+mod audit;
 mod export;
 mod file;
 mod insert;
@@ -16,6 +17,7 @@ mod read;
 mod record;
 mod writer;
 
+pub use audit::{AuditFilter, AuditRecord};
 pub use export::{Bookmark, Export};
 pub use read::{DeploymentFilter, Page, PageQuery, ReadError, TaskFilter, VersionFilter};
 pub use record::{Caller, DeploymentRecord, Outcome, Record, TaskRecord, VersionRecord};

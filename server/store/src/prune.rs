@@ -9,7 +9,7 @@ const STEP: i64 = 256;
 /// Returns up to 64 free pages to the file system.
 const PAGES: &str = "PRAGMA incremental_vacuum(64)";
 /// All tables of the history; each has an indexed column `recorded_ms`.
-const TABLES: [&str; 3] = ["completed_tasks", "app_versions", "deployments"];
+const TABLES: [&str; 4] = ["completed_tasks", "app_versions", "deployments", "audit"];
 
 /// The result of one step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -27,7 +27,7 @@ pub(crate) async fn step(
     oldest_ms: i64,
     max_bytes: i64,
 ) -> Result<Step, sqlx::Error> {
-    let mut deleted = 0;
+    let mut deleted = crate::audit::trim(connection, max_bytes, STEP).await?;
     for table in TABLES {
         deleted += delete(connection, table, oldest_ms).await?;
     }
@@ -50,7 +50,7 @@ async fn delete(
     table: &'static str,
     before_ms: i64,
 ) -> Result<u64, sqlx::Error> {
-    // Safe, because `table` is one of `TABLES`.
+    // No SQL injection is possible, because `table` is one of `TABLES`.
     let sql = AssertSqlSafe(format!(
         "DELETE FROM {table} WHERE rowid IN \
          (SELECT rowid FROM {table} WHERE recorded_ms < $1 ORDER BY recorded_ms LIMIT $2)"

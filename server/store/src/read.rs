@@ -1,7 +1,7 @@
 //! Reads the history in pages, newest first.
 //!
-//! A page ends with a cursor, the position of its last row. Rows added in the meantime come before it, so they do not
-//! shift the following pages. Readers cannot write, and never block the writer (WAL mode).
+//! Each page includes a cursor, which is the position of its last row. Rows added later sort before the cursor, so they
+//! do not shift the following pages. Readers cannot write, and never block the writer (WAL mode).
 
 use std::sync::atomic::Ordering;
 
@@ -26,12 +26,12 @@ pub struct PageQuery {
 }
 
 impl PageQuery {
-    fn limit(&self) -> u32 {
+    pub(crate) fn limit(&self) -> u32 {
         self.limit.unwrap_or(DEFAULT_LIMIT).clamp(1, MAX_LIMIT)
     }
 
     /// The position in the cursor, as two numbers.
-    fn numbers(&self) -> Result<(i64, i64), ReadError> {
+    pub(crate) fn numbers(&self) -> Result<(i64, i64), ReadError> {
         let Some(cursor) = &self.cursor else { return Ok((i64::MAX, i64::MAX)) };
         let bad = || ReadError::Cursor(cursor.clone());
         let (epoch, sequence) = cursor.split_once('-').ok_or_else(bad)?;
@@ -107,16 +107,16 @@ pub enum ReadError {
     /// The cursor does not come from a page of this list.
     #[error("`{0}` is not a valid cursor for this list")]
     Cursor(String),
-    /// The file is not open.
+    /// The database file is not open.
     #[error("the history cannot be read at the moment")]
     Closed,
-    /// SQLite could not read.
+    /// SQLite reported an error.
     #[error("the history cannot be read")]
     Sql(#[source] sqlx::Error),
 }
 
 impl History {
-    /// Tasks that ended, ordered by position.
+    /// Reads one page of ended tasks, newest first.
     ///
     /// # Errors
     /// If the cursor is invalid or the file cannot be read.
@@ -147,6 +147,32 @@ impl History {
         .fetch_all(&self.readers()?)
         .await;
         self.page(rows, page, |last| format!("{}-{}", last.epoch, last.sequence))
+    }
+
+    /// The newest failed tasks of `framework`, meaning those that neither finished nor were killed. Matches only task
+    /// ids that start with `prefix` followed by a letter or a digit.
+    ///
+    /// # Errors
+    /// If the file cannot be read.
+    pub async fn failed_tasks(
+        &self,
+        framework: &str,
+        prefix: &str,
+        limit: u32,
+    ) -> Result<Vec<TaskRecord>, ReadError> {
+        // Unlike LIKE, a range uses the index and gives no special meaning to underscores.
+        sqlx::query_as::<_, TaskRecord>(
+            "SELECT * FROM completed_tasks WHERE framework_id = $1 \
+             AND task_id >= $2 AND task_id < $2 || '~' \
+             AND state NOT IN ('TASK_FINISHED', 'TASK_KILLED') \
+             ORDER BY ended_ms DESC LIMIT $3",
+        )
+        .bind(framework)
+        .bind(prefix)
+        .bind(limit.min(MAX_LIMIT))
+        .fetch_all(&self.readers()?)
+        .await
+        .map_err(|error| self.failed(error))
     }
 
     /// App definitions, ordered by version.
@@ -229,7 +255,7 @@ impl History {
     }
 
     /// Removes the extra row, which was only requested to see whether there is a next page.
-    fn page<T>(
+    pub(crate) fn page<T>(
         &self,
         rows: Result<Vec<T>, sqlx::Error>,
         query: &PageQuery,

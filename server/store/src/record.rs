@@ -1,7 +1,6 @@
 //! The records of the history.
 //!
-//! Every record has a position that orders it within the history and makes it unique. Times are milliseconds since the
-//! Unix epoch.
+//! Every record has a unique sort key that orders it within the history. Times are milliseconds since the Unix epoch.
 
 use serde::{Deserialize, Serialize};
 use sqlx::FromRow;
@@ -15,20 +14,22 @@ pub enum Record {
     Version(Box<VersionRecord>),
     /// A deployment has started or ended.
     Deployment(Box<DeploymentRecord>),
-    /// A new leader has taken over and is running these deployments. Any others that are recorded as running ended
-    /// without being observed.
+    /// A new leader has taken over and resumed the listed deployments. Any other deployment that is recorded as running
+    /// must have ended unobserved.
     Resumed {
         /// The ids of the running deployments.
         running: Vec<String>,
         /// When the leader took over.
         at_ms: i64,
     },
+    /// A request has changed something, or has tried to.
+    Audit(Box<crate::AuditRecord>),
 }
 
-/// A task that ended, as the leading master recorded it. Its position is (`epoch`, `sequence`).
+/// An ended task, as recorded by the leading master. Records are ordered by (`epoch`, `sequence`).
 #[derive(Debug, Clone, Default, PartialEq, Eq, FromRow, Serialize, Deserialize)]
 pub struct TaskRecord {
-    /// Epoch of the leader that recorded it.
+    /// Leadership epoch of the master that recorded the task.
     pub epoch: i64,
     /// Number of the record within the epoch.
     pub sequence: i64,
@@ -48,7 +49,7 @@ pub struct TaskRecord {
     pub host: Option<String>,
     /// Id of its executor.
     pub executor_id: String,
-    /// Name of its container in the engine, if known.
+    /// Name of its Docker container, if known.
     pub container: Option<String>,
     /// Its final state: `TASK_FINISHED` and so on.
     pub state: String,
@@ -56,13 +57,13 @@ pub struct TaskRecord {
     pub reason: Option<String>,
     /// Message of the last update.
     pub message: Option<String>,
-    /// Time of its first status that was not terminal.
+    /// Time of its first non-terminal status update.
     pub started_ms: Option<i64>,
     /// When it ended.
     pub ended_ms: i64,
     /// The resources that it held: `cpus:0.2; mem:32`.
     pub resources: String,
-    /// When this was recorded; the maximum age counts from here.
+    /// When this was recorded. The retention period starts at this time.
     pub recorded_ms: i64,
 }
 
@@ -75,7 +76,7 @@ pub struct Caller {
     pub uri: Option<String>,
 }
 
-/// A definition of an app. Its position is (`version_ms`, `app_id`).
+/// One version of an app's definition. Records are ordered by (`version_ms`, `app_id`).
 #[derive(Debug, Clone, Default, PartialEq, Eq, FromRow, Serialize, Deserialize)]
 pub struct VersionRecord {
     /// The version, which is the time of the change. Versions never decrease.
@@ -87,11 +88,11 @@ pub struct VersionRecord {
     /// Who requested it.
     #[sqlx(flatten)]
     pub caller: Caller,
-    /// When this was recorded; the maximum age counts from here.
+    /// When this was recorded. The retention period starts at this time.
     pub recorded_ms: i64,
 }
 
-/// A deployment. Its position is (`version_ms`, `deployment_id`).
+/// A deployment. Records are ordered by (`version_ms`, `deployment_id`).
 #[derive(Debug, Clone, Default, PartialEq, Eq, FromRow, Serialize, Deserialize)]
 pub struct DeploymentRecord {
     /// The root group version that the deployment creates, which is also the time of the request.
@@ -112,7 +113,7 @@ pub struct DeploymentRecord {
     /// Who requested it.
     #[sqlx(flatten)]
     pub caller: Caller,
-    /// When this was recorded; the maximum age counts from here.
+    /// When this was recorded. The retention period starts at this time.
     pub recorded_ms: i64,
 }
 

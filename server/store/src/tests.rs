@@ -1,3 +1,5 @@
+mod audit_trail;
+
 use std::future::pending;
 use std::path::Path;
 use std::sync::atomic::AtomicI64;
@@ -403,8 +405,8 @@ async fn whoever_waits_for_room_takes_none_of_it() {
     for sequence in 0..6 {
         history.record(task(1, sequence, "early"));
     }
-    let room = history.clone();
-    let mut waiting = Box::pin(async move { room.has_room().await });
+    let waiter = history.clone();
+    let mut waiting = Box::pin(async move { waiter.wait_for_capacity().await });
     let is_early = tokio::time::timeout(std::time::Duration::ZERO, &mut waiting).await;
     assert!(is_early.is_err(), "more than half of the queue is in use");
     for sequence in 6..8 {
@@ -418,7 +420,7 @@ async fn whoever_waits_for_room_takes_none_of_it() {
     waiting.await;
     Running { history: history.clone(), stop, writer }.stop().await;
     // Without a writer there is nothing to wait for.
-    history.has_room().await;
+    history.wait_for_capacity().await;
 }
 
 #[tokio::test]

@@ -1,4 +1,4 @@
-//! The single writer, and the handle that everybody else uses.
+//! The history database's single writer, and the handle that all other code uses.
 
 use std::future::Future;
 use std::path::PathBuf;
@@ -40,7 +40,7 @@ pub struct Settings {
     pub max_bytes: u64,
     /// How many records can wait for the writer; any more are skipped.
     pub queue: usize,
-    /// How long a statement waits for a lock held by somebody else.
+    /// How long a statement waits for a lock held by another connection.
     pub busy_timeout: Duration,
     /// How often the file is checked and pruned while nothing is recorded.
     pub tend_every: Duration,
@@ -88,7 +88,7 @@ pub(crate) struct Shared {
     readers: watch::Sender<Option<SqlitePool>>,
     /// Set when a reader has found the file damaged.
     pub(crate) is_damaged: AtomicBool,
-    /// When the writer last drained the queue into a batch that it then stored. Initially the writer's creation time.
+    /// The last time that a successfully stored batch left the queue empty. Initially the writer's creation time.
     pub(crate) stored_ms: AtomicI64,
     status: watch::Sender<Status>,
     /// Notified whenever the writer has taken records from the queue, and when it has ended.
@@ -101,7 +101,7 @@ impl Shared {
         self.readers.borrow().clone()
     }
 
-    /// Counts lost records. Logs only one warning until the problem is resolved.
+    /// Counts skipped records. Logs a warning once, and not again until the problem has been resolved.
     fn skip(&self, records: usize, problem: &str) {
         self.status.send_modify(|status| {
             status.skipped += records as u64;
@@ -146,9 +146,9 @@ impl History {
         }
     }
 
-    /// Waits until at least half of the queue is free, so that records that are not urgent can be added.
-    pub async fn has_room(&self) {
-        // Do not reserve queue slots, because urgent records could not use them.
+    /// Waits until at least half of the queue is free. Call this before adding records that are not urgent.
+    pub async fn wait_for_capacity(&self) {
+        // Do not reserve queue slots, because reserved slots would be unavailable to urgent records.
         let wanted = self.queue.max_capacity().div_ceil(2);
         loop {
             let taken = self.shared.taken.notified();
@@ -189,7 +189,7 @@ pub struct Writer {
     shared: Arc<Shared>,
     open: Option<Open>,
     next_try: Option<Instant>,
-    /// Whether the last batch could not be stored. The problem is over only once a batch has been stored.
+    /// Whether storing the last batch failed. If so, the reported problem is cleared only after a batch succeeds.
     is_refused: bool,
 }
 
@@ -241,12 +241,13 @@ impl Writer {
         let caught_up_ms = self.queue.is_empty().then(|| (self.settings.now_ms)());
         let mut outcome = self.try_store(batch).await;
         if outcome.as_ref().is_err_and(is_damage) {
-            // The damaged file was set aside; the new one takes the batch.
+            // The damaged file was set aside, so retry the batch with a new file.
             outcome = self.try_store(batch).await;
         }
         match outcome {
             Ok(()) => {
-                // The value must change with every batch, because an export that finds it unchanged reads nothing.
+                // `stored_ms` must change with every batch, because an export takes an unchanged value to mean that
+                // there are no new records.
                 let before = self.shared.stored_ms.load(Ordering::Relaxed);
                 self.shared.stored_ms.store(
                     caught_up_ms.filter(|ms| *ms != before).unwrap_or(before + 1),
@@ -284,15 +285,15 @@ impl Writer {
         Err(error.into())
     }
 
-    /// The open file. If it was deleted or found damaged in the meantime, a new one is created.
+    /// Returns the open database. If its file has been deleted or found to be damaged, a new one is created.
     async fn opened(&mut self) -> Result<&mut Open, FileError> {
         let (path, now) = (self.settings.path.clone(), (self.settings.now_ms)());
         if let Some(open) = &self.open {
             let is_damaged = self.shared.is_damaged.swap(false, Ordering::Relaxed);
             if is_damaged {
                 self.close().await;
-                file::set_aside(&path, now, "a reader found it damaged").await?;
-            } else if !open.stands_at(&path).await {
+                file::set_aside(&path, now, "a query found it damaged").await?;
+            } else if !open.is_still_at(&path).await {
                 warn!("the history file {} was deleted; creating a new one", path.display());
                 self.close().await;
             }

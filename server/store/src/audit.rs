@@ -1,0 +1,134 @@
+//! The database table that holds the audit trail.
+
+use serde::{Deserialize, Serialize};
+use sqlx::{FromRow, SqliteConnection};
+
+use crate::{History, Page, PageQuery, ReadError};
+
+pub(crate) const SCHEMA: &str = include_str!("../../../migrations/sqlite/additions/audit.sql");
+/// Caps the number of audit records for failed anonymous requests, so that they cannot fill the database. The cap is
+/// the database size limit divided by this value.
+const BYTES_PER_ANONYMOUS_FAILURE: i64 = 32 << 10;
+
+/// A request that made or attempted a change. Records are ordered by (`recorded_ms`, `id`).
+#[derive(Debug, Clone, Default, PartialEq, Eq, FromRow, Serialize, Deserialize)]
+pub struct AuditRecord {
+    /// The request's id, which is the same on every master that handled it.
+    pub id: i64,
+    /// When the request ended.
+    pub recorded_ms: i64,
+    /// The authenticated user, if any.
+    pub user: Option<String>,
+    /// Address of the client.
+    pub client_ip: Option<String>,
+    /// Method and path.
+    pub request: String,
+    /// The requested action, such as `SCALE_APP`.
+    pub action: Option<String>,
+    /// Names of the objects that the request targeted.
+    #[sqlx(json)]
+    pub subjects: Vec<String>,
+    /// Versions of the change records that it created.
+    #[sqlx(json)]
+    pub changes: Vec<String>,
+    /// How many subjects were left out of this record or, in a summary record, how many requests went unrecorded.
+    pub omitted: u32,
+    /// `done`, `refused`, `failed` or `unknown`.
+    pub outcome: String,
+    /// The HTTP status, if there was an answer.
+    pub status: Option<u16>,
+    /// Whether the leader recorded this for a forwarded request. Such a record replaces the forwarding master's record.
+    pub is_relayed: bool,
+}
+
+/// Selects audit records; absent fields match everything.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct AuditFilter {
+    /// Requests of this user.
+    pub user: Option<String>,
+    /// Requests from this address.
+    pub client_ip: Option<String>,
+    /// Records with this text in their request, action or subjects, ignoring ASCII case.
+    pub text: Option<String>,
+    /// Requests with this outcome.
+    pub outcome: Option<String>,
+    /// Requests that ended at this time or later.
+    pub since_ms: Option<i64>,
+    /// Requests that ended before this time.
+    pub until_ms: Option<i64>,
+}
+
+impl History {
+    /// Reads one page of the audit trail, newest first.
+    ///
+    /// # Errors
+    /// If the cursor is invalid or the file cannot be read.
+    pub async fn audit(
+        &self,
+        filter: &AuditFilter,
+        page: &PageQuery,
+    ) -> Result<Page<AuditRecord>, ReadError> {
+        let (recorded_ms, id) = page.numbers()?;
+        let rows = sqlx::query_as::<_, AuditRecord>(
+            "SELECT * FROM audit WHERE (recorded_ms, id) < ($1, $2) \
+             AND ($3 IS NULL OR user = $3) AND ($4 IS NULL OR client_ip = $4) \
+             AND ($5 IS NULL OR instr(lower(request || ' ' || coalesce(action, '') || subjects), lower($5))) \
+             AND ($6 IS NULL OR outcome = $6) \
+             AND ($7 IS NULL OR recorded_ms >= $7) AND ($8 IS NULL OR recorded_ms < $8) \
+             ORDER BY recorded_ms DESC, id DESC LIMIT $9",
+        )
+        .bind(recorded_ms)
+        .bind(id)
+        .bind(&filter.user)
+        .bind(&filter.client_ip)
+        .bind(&filter.text)
+        .bind(&filter.outcome)
+        .bind(filter.since_ms)
+        .bind(filter.until_ms)
+        .bind(page.limit() + 1)
+        .fetch_all(&self.readers()?)
+        .await;
+        self.page(rows, page, |last| format!("{}-{}", last.recorded_ms, last.id))
+    }
+}
+
+pub(crate) async fn insert(
+    connection: &mut SqliteConnection,
+    record: &AuditRecord,
+) -> sqlx::Result<()> {
+    sqlx::query(
+        "INSERT OR REPLACE INTO audit (id, recorded_ms, user, client_ip, request, action, subjects, changes, \
+         omitted, outcome, status, is_relayed) SELECT $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12 \
+         WHERE NOT EXISTS (SELECT 1 FROM audit WHERE id = $1 AND is_relayed >= $12)",
+    )
+    .bind(record.id)
+    .bind(record.recorded_ms)
+    .bind(&record.user)
+    .bind(&record.client_ip)
+    .bind(&record.request)
+    .bind(&record.action)
+    .bind(serde_json::Value::from(record.subjects.clone()).to_string())
+    .bind(serde_json::Value::from(record.changes.clone()).to_string())
+    .bind(record.omitted)
+    .bind(&record.outcome)
+    .bind(record.status)
+    .bind(record.is_relayed)
+    .execute(connection)
+    .await?;
+    Ok(())
+}
+
+/// Deletes up to `most` records of failed anonymous requests, if their number exceeds the cap derived from `max_bytes`.
+pub(crate) async fn trim(
+    connection: &mut SqliteConnection,
+    max_bytes: i64,
+    most: i64,
+) -> sqlx::Result<u64> {
+    let query = sqlx::query(
+        "DELETE FROM audit WHERE id IN (SELECT id FROM audit WHERE user IS NULL AND outcome != 'done' \
+         ORDER BY recorded_ms DESC LIMIT $1 OFFSET $2)",
+    );
+    let done =
+        query.bind(most).bind(max_bytes / BYTES_PER_ANONYMOUS_FAILURE).execute(connection).await?;
+    Ok(done.rows_affected())
+}

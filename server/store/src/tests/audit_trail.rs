@@ -1,0 +1,60 @@
+//! The audit trail in the file and in exports.
+
+use super::*;
+
+fn entry(id: i64, outcome: &str, is_relayed: bool) -> Record {
+    let (outcome, request) = (outcome.to_owned(), "x".repeat(300));
+    Record::Audit(Box::new(AuditRecord {
+        id,
+        recorded_ms: id,
+        request,
+        outcome,
+        is_relayed,
+        ..AuditRecord::default()
+    }))
+}
+
+/// Waits until there are `count` entries, of which `newest` is the first.
+async fn entries(running: &Running, newest: i64, count: usize) -> Vec<AuditRecord> {
+    running
+        .until(async || {
+            let page = running.history.audit(&AuditFilter::default(), &PageQuery::default()).await;
+            Some(page.ok()?.rows).filter(|rows| rows.len() == count && rows[0].id == newest)
+        })
+        .await
+}
+
+#[tokio::test]
+async fn anonymous_failures_push_out_only_each_other() {
+    let folder = tempfile::tempdir().unwrap();
+    let running = start(Settings { max_bytes: 256 << 10, ..settings(folder.path()) });
+    running.history.record(entry(1, "done", false));
+    (2..=2_000).for_each(|id| running.history.record(entry(id, "refused", false)));
+    assert_eq!(entries(&running, 2_000, 9).await[8].id, 1);
+}
+
+#[tokio::test]
+async fn the_leaders_entry_wins_in_either_order() {
+    let folder = tempfile::tempdir().unwrap();
+    let running = start(settings(folder.path()));
+    for (id, is_relayed) in [(1, false), (1, true), (2, true), (2, false), (3, true)] {
+        running.history.record(entry(id, "done", is_relayed));
+    }
+    assert!(entries(&running, 3, 3).await.iter().all(|row| row.is_relayed));
+}
+
+#[tokio::test]
+async fn an_older_master_is_sent_no_entries() {
+    let folder = tempfile::tempdir().unwrap();
+    let running = start(settings(folder.path()));
+    running.history.record(entry(1, "done", false));
+    entries(&running, 1, 1).await;
+    let older: Bookmark = serde_json::from_str(r#"{"read_ms":0,"round":null}"#).unwrap();
+    for (from, count) in [(older, 0), (older.with_audit(), 1)] {
+        let mut export = running.history.export(from).await.unwrap();
+        while export.next.has_more() {
+            export = running.history.export(export.next).await.unwrap();
+        }
+        assert_eq!(export.records.len(), count);
+    }
+}
