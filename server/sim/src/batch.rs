@@ -1,8 +1,8 @@
-//! A second framework: a small scheduler that keeps a few short tasks running beside Marathon's apps.
+//! A second framework: a small scheduler that keeps a few short tasks running alongside Marathon's apps.
 //!
-//! It runs outside the simulated nodes and never crashes, but its event stream breaks, and so does the
-//! master it talks to. It resubscribes with the same id, reconciles tasks it has not heard of for a while,
-//! and treats a task as over once it has received a terminal update.
+//! It runs outside the simulated nodes and never crashes, but its event stream can break and the master can fail. It
+//! resubscribes with the same id, reconciles tasks that have had no update for a while, and treats a task as ended once
+//! it has received a terminal update.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -27,9 +27,9 @@ use crate::event::{Event, Message, Place, Side};
 use crate::network::Kind as ConnectionKind;
 use crate::world::World;
 
-/// Interval at which it checks its tasks.
+/// Interval at which the scheduler checks its tasks.
 const TURN: Duration = Duration::from_secs(1);
-/// Time without an update after which it reconciles a task.
+/// The scheduler reconciles a task after this long without a status update.
 const SILENCE: Duration = Duration::from_secs(10);
 /// Resources of each task. Agents reserve some for this framework's role.
 const RESOURCES: &str = "cpus:0.1;mem:32";
@@ -51,7 +51,7 @@ pub(crate) struct Batch {
     subscription: Option<Subscription>,
     launched: u64,
     wanted: usize,
-    /// When its latest call arrives. Calls never overtake one another.
+    /// When the scheduler's latest call reaches the master. Used to deliver calls in order.
     last_call: Instant,
 }
 
@@ -70,12 +70,12 @@ impl Batch {
         Self { wanted, ..Self::default() }
     }
 
-    /// Returns the connection of its event stream.
+    /// Returns the connection that carries the scheduler's event stream.
     pub(crate) fn stream(&self) -> Option<u64> {
         self.subscription.as_ref().map(|subscription| subscription.connection)
     }
 
-    /// Checks that it has the tasks it wants.
+    /// Checks that the scheduler has the desired number of tasks, and that all of them are running.
     pub(crate) fn at_rest(&self) -> Result<(), String> {
         let mut tasks = self.tasks.iter();
         if let Some((id, task)) = tasks.find(|(_, t)| t.state != TaskState::Running || t.is_killed)
@@ -263,7 +263,8 @@ impl World {
             (subscription.node, subscription.lead, subscription.stream.clone());
         let connection = subscription.connection;
         if self.faults.loses_calls && self.random.percent(10) {
-            // A client that gets no answer drops its subscription, and its offers with it.
+            // The call is lost. A real client would get no response and drop its subscription, which also discards its
+            // offers.
             self.batch.subscription = None;
             return self.send(connection, Side::Master, Message::Fin);
         }
@@ -286,7 +287,10 @@ impl World {
         }
         if self.lead_of(node, Election::Mesos) == Some(lead) {
             let request = RequestId(u64::MAX);
-            self.tell_master(node, Command::Call { request, stream: Some(stream), call });
+            self.tell_master(
+                node,
+                Command::Call { request, stream: Some(stream), call, allowed_users: None },
+            );
         }
     }
 }

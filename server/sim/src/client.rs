@@ -1,7 +1,7 @@
 //! The users of the platform: they create, scale, restart and delete apps, and remember the answers.
 //!
-//! An answer is binding. A request whose answer was lost may or may not have been carried out: the next
-//! leader's state decides which, and it must not change after that.
+//! The cluster must honour every response it sends. If a response is lost, the request may or may not have been
+//! applied. The next leader's state shows whether it was, and that outcome must not change afterwards.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use crate::event::{Event, Place};
 use crate::world::World;
 
-/// What a client knows about an app: its instances and its mark, or `None` if the app does not exist.
+/// What a client knows about an app: its instance count and version marker, or `None` if the app does not exist.
 pub(crate) type Known = Option<(u32, String)>;
 
 /// A request that has not been answered.
@@ -25,15 +25,15 @@ struct Pending {
     node: usize,
     lead: u64,
     app: AppId,
-    /// State of the app if the request is carried out; the outer `None` if the request does not change the
+    /// The app's state if the request is applied. The outer `Option` is `None` if the request does not change the
     /// definition.
     outcome: Option<Known>,
 }
 
-/// All clients together.
+/// The combined state of all simulated clients.
 #[derive(Debug, Default)]
 pub(crate) struct Client {
-    /// Possible states of each app: one, or several while an answer is missing.
+    /// Possible states of each app. There are several if the outcome of a request is unknown.
     pub(crate) apps: BTreeMap<AppId, Vec<Known>>,
     pending: BTreeMap<RequestId, Pending>,
     requests: u64,
@@ -81,7 +81,7 @@ fn definition(
     RunSpec::parse(posted).expect("the JSON above is a valid app")
 }
 
-/// Returns a health check, made by the agent or by Marathon, that fails a task after a few seconds.
+/// Returns a health check, run by the agent or by Marathon, that fails an unresponsive task within a few seconds.
 fn health_check(protocol: &str) -> Value {
     json!([{"protocol": protocol, "portIndex": 0, "delaySeconds": 0, "gracePeriodSeconds": 10,
         "intervalSeconds": 2, "timeoutSeconds": 1, "maxConsecutiveFailures": 2}])
@@ -103,7 +103,7 @@ impl World {
         let name = self.random.pick(&["/web", "/group/api", "/batch"]).unwrap_or("/web");
         let Ok(app) = AppId::parse(name) else { return };
         if let [_, _, ..] = leading.as_slice() {
-            // All but one of these nodes have been deposed without knowing it.
+            // Several nodes believe that they lead, but all except one have been deposed.
             for node in &leading {
                 self.client_reads(*node, &app);
             }
@@ -124,7 +124,7 @@ impl World {
         self.request(node, app, known);
     }
 
-    /// Reads an app. A process without a lease does not answer from its state.
+    /// Reads an app from a node. The node answers only if it holds the leader's lease.
     fn client_reads(&mut self, node: usize, app: &AppId) {
         if self.holds_lease(node, Election::Marathon) {
             self.trace.note(self.now, || format!("client: reads {app} from node {node}"));
@@ -188,8 +188,8 @@ impl World {
     }
 
     fn change(&mut self, request: RequestId, change: AppChange) -> Command {
-        // Compat: a scaling that interrupts an upgrade leaves the old version running, as in the original
-        // Marathon, so scalings are never forced here.
+        // Compat: as in the original Marathon, a scale request that interrupts an upgrade leaves the old version
+        // running, so scale requests are never forced here.
         let may_force = !matches!(change, AppChange::Scale { .. });
         let force = may_force && self.random.percent(50);
         Command::ChangeApps(ChangeApps { request, changes: vec![change], force, caller: None })
@@ -222,12 +222,21 @@ impl World {
                 let tasks = TaskSelection::OfApp { app: app.clone(), host: None };
                 let after =
                     if self.random.percent(50) { AfterKill::Relaunch } else { AfterKill::Wipe };
-                (Command::KillTasks(KillTasks { request, tasks, after, force: false }), None)
+                (
+                    Command::KillTasks(KillTasks {
+                        request,
+                        tasks,
+                        after,
+                        force: false,
+                        caller: None,
+                    }),
+                    None,
+                )
             }
         }
     }
 
-    /// Handles an answer, which is binding from now on.
+    /// Handles a response. From now on, the cluster's state must be consistent with it.
     pub(crate) fn client_answered(&mut self, request: RequestId, reply: &Reply) {
         let Some(Pending { app, outcome, .. }) = self.client.pending.remove(&request) else {
             return;

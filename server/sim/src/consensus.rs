@@ -28,7 +28,7 @@ const FAULTS: usize = 12;
 /// How long the masters may take to recover from all faults.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// Simulates the masters of one seed.
+/// Runs the masters-only simulation with the given seed.
 ///
 /// # Errors
 /// When an invariant is violated.
@@ -57,7 +57,7 @@ struct Scene {
     clients: Clients,
     operator: Operator,
     masters: Masters,
-    /// When each host's process is started, if it is not running.
+    /// For each host, when to start its process if it is not running.
     starts_at: Vec<Instant>,
     random: Random,
     trace: Trace,
@@ -99,7 +99,7 @@ impl Scene {
 
     fn play_with_clients(&mut self, bug: Option<Bug>) -> Result<Duration, Violation> {
         self.clients = Clients::new(self.starts_at.len(), bug);
-        // One series of faults is hardly longer than a session time-out.
+        // Run two series of faults, because a single series lasts barely longer than a session time-out.
         let healing = self.play()?.max(self.play()?);
         self.clients.are_restless = false;
         self.serve_clients()?;
@@ -115,7 +115,7 @@ impl Scene {
         Ok(healing)
     }
 
-    /// Runs until each ZooKeeper client has counted further than its writes in flight could take it.
+    /// Runs until each ZooKeeper client has made new progress, beyond the writes that were already in flight.
     fn serve_clients(&mut self) -> Result<(), Violation> {
         let goals = self.clients.counts().map(|count| count + 21);
         self.run_until("all ZooKeeper clients write", |scene| {
@@ -149,7 +149,7 @@ impl Scene {
             }
             3 => {
                 (0..self.starts_at.len()).for_each(|host| self.crash(host, length));
-                "crashes with all others"
+                "crashes along with all other hosts"
             }
             4..6 => {
                 self.stop(host, length);
@@ -213,14 +213,14 @@ impl Scene {
                 })?;
             }
             Violation::unless(self.masters.now < end, "convergence", || {
-                format!("waited in vain until {what}: {}", self.describe())
+                format!("timed out waiting until {what}: {}", self.describe())
             })?;
             self.step()?;
         }
         Ok(())
     }
 
-    /// Runs until all masters vote, and both counters advance.
+    /// Runs until all masters are healthy members and the counters of both elections advance.
     fn converge(&mut self) -> Result<(), Violation> {
         self.run_until("all masters vote", |scene| {
             matches!(scene.operator, Operator::Idle) && scene.masters.is_whole()
@@ -235,7 +235,7 @@ impl Scene {
         })
     }
 
-    /// Runs until this many more writes of each counter are acknowledged.
+    /// Runs until each counter has had `writes` more writes acknowledged.
     fn count_on(&mut self, writes: u64) -> Result<(), Violation> {
         let goals = self.counters.each_ref().map(|counter| counter.acknowledged + writes);
         self.run_until("both leaders write", |scene| {

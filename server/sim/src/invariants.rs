@@ -1,6 +1,6 @@
-//! Invariants that must hold after every step, one file for each, with its source.
+//! Invariants that must hold after every simulation step. Each has its own file.
 
-mod books;
+mod accounting;
 mod capacity;
 mod convergence;
 mod definitions;
@@ -39,7 +39,7 @@ pub(crate) struct Checks {
 }
 
 impl World {
-    /// Whether this process really leads Marathon, and does not just believe that it does.
+    /// Whether this node really is the Marathon leader, rather than a deposed leader that has not noticed yet.
     fn truly_leads_marathon(&self, node: usize) -> bool {
         self.nodes[node].seat(Election::Marathon).holds_lease()
     }

@@ -12,6 +12,7 @@ mod batch;
 mod bug;
 mod client;
 pub mod consensus;
+mod drains;
 mod driver;
 mod event;
 mod faults;
@@ -28,13 +29,14 @@ mod world;
 use std::time::Duration;
 
 pub use crate::bug::Bug;
+pub use crate::drains::run_with_drains;
 pub use crate::world::{Options, Violation};
 
 use crate::world::World;
 
 /// How long everything may take to settle after the faults have been healed.
 const PATIENCE: Duration = Duration::from_secs(900);
-/// How long recent requests and faults may still have effects; a lost kill is sent again after 30 s.
+/// How long a request or fault can keep having effects. For example, a lost kill is resent after 30 s.
 const SHOCK: Duration = Duration::from_secs(40);
 /// How long everything must stay settled.
 const REST: Duration = Duration::from_secs(20);
@@ -68,14 +70,19 @@ impl std::fmt::Display for Failure {
 
 impl std::error::Error for Failure {}
 
-/// Simulates the world of one seed.
+/// Runs the full simulation with the given seed.
 ///
 /// # Errors
 /// When an invariant is violated.
 pub fn run(seed: u64, options: Options) -> Result<Report, Box<Failure>> {
     let mut world = World::new(seed, options);
-    let healed = world.faults.ends_at;
-    world.run_until(healed);
+    world.run_until(world.faults.ends_at);
+    settle(seed, world)
+}
+
+/// Runs the world, without further faults, until it has converged.
+fn settle(seed: u64, mut world: World) -> Result<Report, Box<Failure>> {
+    let healed = world.now;
     let mut rested_at = None;
     let mut unrest = String::new();
     while world.violation.is_none() {

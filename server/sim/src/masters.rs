@@ -1,7 +1,7 @@
 //! Real coordination nodes, with openraft, log and snapshots, on simulated machines.
 //!
-//! Each process has a tokio runtime with one thread and a paused clock. All of them advance in lockstep, one tick at a
-//! time. A crash drops the runtime, and with it every write that the disk has not taken yet.
+//! Each process has a single-threaded tokio runtime with a paused clock. All runtimes advance in lockstep, one tick at
+//! a time. A crash drops the runtime, and with it every write that has not reached the disk yet.
 
 mod network;
 mod process;
@@ -40,28 +40,28 @@ pub(crate) struct Masters {
 /// One machine.
 #[derive(Debug)]
 pub(crate) struct Host {
-    /// The configuration for its next process.
+    /// The configuration to use the next time this host's process starts.
     pub(crate) config: Config,
-    /// Speed of its clocks, in thousandths.
+    /// Speed of this host's clocks in thousandths; 1000 means no drift.
     pub(crate) rate: u32,
-    /// Its boot-time clock.
+    /// The host's boot-time clock.
     pub(crate) clock: Instant,
     pub(crate) paused_until: Instant,
     pub(crate) disk_stalled_until: Instant,
-    /// A planted bug: a new process does not assume that its predecessor has just acknowledged a leader.
+    /// Injected bug: after a restart, the process ignores any leader lease that it may have granted before.
     pub(crate) forgets_lease: bool,
     process: Option<Process>,
 }
 
-/// The number of the master on a host.
+/// The node id of the master on `host`.
 pub(crate) fn number(host: usize) -> NodeId {
     NodeId(host as u64 + 1)
 }
 
 impl Masters {
-    /// Creates `count` empty machines that are configured to found one cluster. Their clocks drift by up to 10 %.
+    /// Creates `count` empty machines configured to bootstrap one cluster. Their clocks drift by up to 10 %.
     pub(crate) fn new(seed: u64, count: usize, timing: Timing, now: Instant) -> Self {
-        // Syncs cost nothing in memory.
+        // Prefer an in-memory file system, where fsync is free.
         let folder = TempDir::new_in("/dev/shm")
             .or_else(|_| TempDir::new())
             .expect("the simulation needs a temporary folder");
@@ -114,7 +114,7 @@ impl Masters {
         self.hosts[host].process = None;
     }
 
-    /// Begins a planned stop.
+    /// Starts a graceful shutdown.
     pub(crate) fn stop(&mut self, host: usize) {
         if let Some(process) = &mut self.hosts[host].process {
             process.stop();
@@ -175,7 +175,7 @@ impl Masters {
             }
             _ => {
                 self.hosts[host].process.iter_mut().for_each(|process| process.sleep(until));
-                "is suspended, so that its boot-time clock jumps against raft's"
+                "is suspended, so that its boot-time clock jumps ahead of raft's clock"
             }
         };
         format!("host {host} {what} for {length:?}")
@@ -209,7 +209,7 @@ impl Masters {
         self.leases.check(&newest)
     }
 
-    /// The host's node, once it has opened its first session.
+    /// The host's coordination node; `None` until it has opened its first session.
     fn node(&self, host: usize) -> Option<&Node> {
         self.hosts[host].process.as_ref()?.node()
     }
@@ -236,7 +236,7 @@ impl Masters {
         Some(self.hosts[host].process.as_ref()?.spawn(work))
     }
 
-    /// Connects to the host's ZooKeeper server, if its node runs. Cuts between masters do not affect the connection.
+    /// Connects to the host's ZooKeeper server, if it is running. Partitions between masters do not affect clients.
     pub(crate) fn connect(&mut self, host: usize) -> Option<DuplexStream> {
         self.hosts[host].process.as_mut()?.connect()
     }
@@ -250,7 +250,7 @@ impl Masters {
         self.session(self.clusters().max_by_key(|(_, cluster)| cluster.applied().index)?.0)
     }
 
-    /// The leader of an election in the newest state.
+    /// The winner of `election`, according to the most up-to-date master.
     pub(crate) fn winner(&self, election: Election) -> Option<Leader> {
         self.newest()?.election(election).borrow().clone()
     }
@@ -268,7 +268,7 @@ impl Masters {
             .ok()
     }
 
-    /// Whether every host votes or observes, and sees all others healthy.
+    /// Whether every host sees all hosts as healthy voters or observers.
     pub(crate) fn is_whole(&self) -> bool {
         let sees_all = |cluster: Cluster| {
             cluster

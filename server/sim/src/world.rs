@@ -1,10 +1,10 @@
 //! The simulated world and its event loop: take the next event, handle it, check the invariants.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use coordination::Timing;
-use model::{Instant, Timestamp};
+use model::{AgentId, Instant, Timestamp};
 use runtime::Now;
 
 use crate::batch::Batch;
@@ -25,7 +25,7 @@ const BEGINNING: i64 = 1_700_000_000_000;
 /// Maximum number of events. No run needs that many, so reaching it means an endless loop.
 const MOST_EVENTS: u64 = 3_000_000;
 
-/// Slower than in production, because simulating minutes of heartbeats would dominate the run time.
+/// Raft timing, slower than in production because simulating minutes of heartbeats would dominate the run time.
 const TIMING: Timing = Timing { election_timeout: Duration::from_secs(2) };
 
 /// Options of a run.
@@ -67,7 +67,7 @@ pub(crate) struct World {
     pub(crate) random: Random,
     /// How far the wall clock is off, in milliseconds.
     pub(crate) wall_offset: i64,
-    /// Last number given to a connection or a leadership.
+    /// The last id assigned to a connection or a leadership.
     pub(crate) minted: u64,
     pub(crate) masters: Masters,
     pub(crate) nodes: Vec<Node>,
@@ -75,6 +75,8 @@ pub(crate) struct World {
     pub(crate) connections: BTreeMap<u64, Connection>,
     pub(crate) client: Client,
     pub(crate) batch: Batch,
+    /// Agents that the operator has drained at some point.
+    pub(crate) drained: BTreeSet<AgentId>,
     pub(crate) faults: Faults,
     pub(crate) check: Checks,
     pub(crate) trace: Trace,
@@ -102,6 +104,7 @@ impl World {
             connections: BTreeMap::new(),
             client: Client::default(),
             batch: Batch::default(),
+            drained: BTreeSet::new(),
             faults: Faults::default(),
             check: Checks::default(),
             trace: Trace::new(options.traces),
@@ -120,7 +123,7 @@ impl World {
         Now { instant: self.now, wall: self.wall() }
     }
 
-    /// The first world that has a single node.
+    /// Creates a single-node world, using the lowest seed that produces one.
     #[cfg(test)]
     pub(crate) fn with_one_node() -> Self {
         (0..100)
@@ -153,7 +156,7 @@ impl World {
         }
     }
 
-    /// Lets a process take one step; returns false if it crashes there.
+    /// Counts one step towards a process's planned crash; returns false if the process crashes at this step.
     pub(crate) fn burn(&mut self, place: Place) -> bool {
         let fuse = match place {
             Place::Node(node) => &mut self.nodes[node].fuse,

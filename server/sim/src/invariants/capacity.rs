@@ -1,4 +1,4 @@
-//! An app never has more instances than allowed: the wanted number, plus the over-capacity during an upgrade.
+//! An app never has more instances than allowed: the desired count, plus the over-capacity during an upgrade.
 //!
 //! The over-capacity is `maximumOverCapacity`, or one instance if the upgrade could not proceed otherwise.
 
@@ -10,10 +10,11 @@ use model::AppId;
 
 use crate::world::World;
 
-/// Maximum number of instances during an upgrade. For simplicity the extra instance is always allowed.
+/// Maximum number of instances during an upgrade. For simplicity, at least one extra instance is always allowed, even
+/// if the upgrade could proceed without it.
 fn cap(spec: &RunSpec) -> usize {
     let wanted = spec.instances() as usize;
-    // The numbers are small, so counting up is exact and needs no conversion from floating point.
+    // Round `over` down by counting up to it, which avoids a float-to-integer cast. The numbers are small.
     let over = f64::from(spec.instances()) * spec.upgrade_strategy().maximum_over_capacity + 1e-9;
     let over = (0..=spec.instances()).take_while(|more| f64::from(*more) <= over).count() - 1;
     wanted + over.max(usize::from(over == 0))
@@ -37,7 +38,7 @@ fn live_all_along(now: &Snapshot, before: &Snapshot, app: &AppId) -> usize {
     now.instances_of(app).filter(|instance| is_live(instance) && !was_lost(instance)).count()
 }
 
-/// Whether the running step of the app's deployment restarts it.
+/// Whether the current step of the app's deployment restarts the app.
 fn is_restarting(snapshot: &Snapshot, app: &AppId) -> bool {
     let deployment = snapshot.locks.get(app).and_then(|id| snapshot.deployments.get(id));
     let step = deployment.and_then(|deployment| deployment.step());
@@ -63,7 +64,9 @@ impl World {
                     ));
                 }
             } else if !now.locks.contains_key(id) {
+                // Do not count instances on drained agents: they run alongside their replacements for a while.
                 let kept = now.instances_of(id);
+                let kept = kept.filter(|i| i.agent().is_none_or(|it| !self.drained.contains(it)));
                 let kept = kept.filter(|i| is_live(i) && i.goal == Goal::Running).count();
                 let wanted = spec.instances() as usize;
                 if kept > wanted {

@@ -91,12 +91,12 @@ impl World {
         Ok(owned)
     }
 
-    /// A health-checked container that has become sick must have been replaced.
+    /// Checks the task's health: a container that fails its health checks must have been replaced by now.
     fn is_well(&self, task: &TaskId) -> Result<(), String> {
         let mut containers =
             self.machines.iter().flat_map(|machine| machine.engine.containers.values());
         match containers.find(|it| it.is_sick && it.is_running() && it.task() == *task) {
-            Some(sick) => Err(format!("{} of {task} is sick", sick.spec.name)),
+            Some(sick) => Err(format!("{} of {task} is unhealthy", sick.spec.name)),
             None => Ok(()),
         }
     }

@@ -18,7 +18,7 @@ impl LogMatching {
     pub(crate) fn check(&mut self, host: usize, cluster: &Cluster) -> Result<(), Violation> {
         let is_same_cluster = *self.cluster.get_or_insert(cluster.id()) == cluster.id();
         Violation::unless(is_same_cluster, "log matching", || {
-            format!("host {host} works in a second cluster")
+            format!("host {host} belongs to a different cluster")
         })?;
         let entry = cluster.applied();
         if self.checked.insert(host, entry) == Some(entry) {
@@ -27,7 +27,7 @@ impl LogMatching {
         let found = (entry, cluster.digest());
         let known = *self.by_index.entry(entry.index).or_insert(found);
         Violation::unless(known == found, "log matching", || {
-            format!("host {host} has {found:?}, but another had {known:?}")
+            format!("host {host} has {found:?}, but another host had {known:?}")
         })
     }
 }

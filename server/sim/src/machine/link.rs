@@ -15,7 +15,7 @@ const LAST_RETRY: Duration = Duration::from_secs(2);
 /// State of the agent's link task.
 #[derive(Debug, Default)]
 pub(crate) struct LinkClient {
-    /// The agent's number for the current connection, and the connection itself.
+    /// The two ids of the current connection: the agent's own number, and the simulated network's id.
     present: Option<(u64, u64)>,
     last: u64,
     failures: u32,
@@ -85,7 +85,8 @@ impl World {
             return;
         }
         agent.link.present = None;
-        // A refusal is a single frame, so only a link that carried more than one has worked.
+        // A master that rejects the agent sends exactly one frame, so the link has worked only if more than one frame
+        // arrived.
         let has_worked = agent.link.heard > 1;
         agent.link.failures = if has_worked { 0 } else { agent.link.failures.saturating_add(1) };
         self.tell_agent(machine, Command::LinkClosed(ConnectionId(number)));
@@ -106,20 +107,21 @@ impl World {
             frame.epoch = self.epoch_behind(connection, &frame);
         }
         if self.options.bug == Some(Bug::IncompleteReregistration)
-            && let Some(agent_frame::Body::Reregister(told)) = &mut frame.body
+            && let Some(agent_frame::Body::Reregister(reported)) = &mut frame.body
         {
-            told.tasks.pop();
+            reported.tasks.pop();
         }
         if self.options.bug == Some(Bug::ResourcesNotReported)
-            && let Some(agent_frame::Body::Reregister(told)) = &mut frame.body
+            && let Some(agent_frame::Body::Reregister(reported)) = &mut frame.body
         {
-            told.tasks.iter_mut().for_each(|held| held.task.resources.clear());
+            reported.tasks.iter_mut().for_each(|held| held.task.resources.clear());
         }
         self.trace.note(self.now, || format!("agent {machine}: sends {}", brief(&frame)));
         self.send(connection, Side::Master, Message::Agent(frame));
     }
 
-    /// Returns the epoch that the master at the other end expects, whichever master the agent follows.
+    /// Injected bug: returns the epoch that the connected master expects in `frame`, so that its epoch check passes
+    /// even if the agent follows a different master.
     fn epoch_behind(&self, connection: u64, frame: &AgentFrame) -> u64 {
         match frame.body {
             Some(
@@ -162,12 +164,12 @@ impl World {
 fn brief(frame: &AgentFrame) -> String {
     match &frame.body {
         Some(agent_frame::Body::Register(_)) => "a registration".to_owned(),
-        Some(agent_frame::Body::Reregister(told)) => {
+        Some(agent_frame::Body::Reregister(reported)) => {
             let held = |held: &wire::link::HeldTask| {
                 format!("{} in state {}", held.task.task_id.value, held.task.state)
             };
-            let tasks: Vec<_> = told.tasks.iter().map(held).collect();
-            format!("a re-registration of {} with {tasks:?}", told.agent_id.value)
+            let tasks: Vec<_> = reported.tasks.iter().map(held).collect();
+            format!("a re-registration of {} with {tasks:?}", reported.agent_id.value)
         }
         Some(agent_frame::Body::UpdateStatus(update)) => format!(
             "an update: {} in state {}, {} {:?}",

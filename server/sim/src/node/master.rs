@@ -1,4 +1,4 @@
-//! The leading Mesos master with its surroundings: links, streams, replies and timers.
+//! The leading Mesos master and its simulated I/O: links, streams, replies and timers.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +16,7 @@ use crate::event::{Caller, Event, Message, NodeEvent, Place, Side};
 use crate::network::Kind;
 use crate::world::World;
 
-/// One leadership of the Mesos master.
+/// The state of the Mesos master during one term as leader.
 #[derive(Debug)]
 pub(crate) struct MasterLead {
     pub(crate) lead: u64,
@@ -29,8 +29,8 @@ pub(crate) struct MasterLead {
     requests: u64,
     /// Latest committed state.
     pub(crate) published: Snapshot,
-    /// Whether the core has been told that nothing can be stored.
-    is_told_full: bool,
+    /// Whether the core has been told that the disk is full.
+    was_full: bool,
 }
 
 impl World {
@@ -41,7 +41,8 @@ impl World {
         self.check.epochs.elected(id.as_str(), fence.epoch);
         let info = MasterInfo { id: id.to_string(), port: 5_050, ..MasterInfo::default() };
         let config = Config::new(info, fence.epoch);
-        let records = state.iter().filter(|(path, _)| path.starts_with(record::PREFIX));
+        let is_own = |path: &str| record::PREFIXES.iter().any(|prefix| path.starts_with(*prefix));
+        let records = state.iter().filter(|(path, _)| is_own(path));
         let records = records.map(|(path, value)| (path, value.as_ref()));
         let recovery = match Master::recover(config, self.now, self.wall(), records) {
             Ok(recovery) => recovery,
@@ -60,7 +61,7 @@ impl World {
             replies: BTreeMap::new(),
             requests: 0,
             published,
-            is_told_full: false,
+            was_full: false,
         });
         self.disk_changed(node);
     }
@@ -69,7 +70,7 @@ impl World {
     pub(crate) fn tell_storage(&mut self, node: usize) {
         let is_full = self.nodes[node].disk.is_full;
         let Some(master) = &mut self.nodes[node].master else { return };
-        if std::mem::replace(&mut master.is_told_full, is_full) != is_full {
+        if std::mem::replace(&mut master.was_full, is_full) != is_full {
             self.tell_master(node, Command::Storage { is_full });
         }
     }
@@ -86,7 +87,7 @@ impl World {
         let Some(master) = &mut self.nodes[node].master else { return };
         if master.driver.turn(now) {
             let snapshot = master.driver.pipeline.core().snapshot();
-            self.check_books(&snapshot);
+            self.check_accounting(&snapshot);
         }
         self.go_on(node, Election::Mesos);
     }
@@ -116,7 +117,7 @@ impl World {
     fn perform_master(&mut self, node: usize, effect: Effect) {
         let Some(master) = &mut self.nodes[node].master else { return };
         match effect {
-            Effect::Persist(_) | Effect::ArmTimer { .. } => {}
+            Effect::Persist(_) | Effect::ArmTimer { .. } | Effect::Publish { .. } => {}
             Effect::Reply { to, reply } => {
                 if let Some(caller) = master.replies.remove(&to) {
                     let is_ok = matches!(reply, Reply::Accepted | Reply::Done);
@@ -151,7 +152,7 @@ impl World {
         }
     }
 
-    /// Opens a link to an agent, if the node's master leads.
+    /// Opens a link between an agent and this node's master, if that master is the leader.
     pub(crate) fn open_link(&mut self, node: usize, machine: usize, number: u64) -> Option<u64> {
         let incarnation = self.machines[machine].incarnation;
         let master = self.nodes[node].master.as_mut()?;
@@ -184,7 +185,12 @@ impl World {
         master.replies.insert(request, caller);
         self.trace
             .note(self.now, || format!("node {node}: call {:?} {}", call.r#type(), brief(&call)));
-        let command = Command::Call { request, stream: Some(stream), call: Box::new(call) };
+        let command = Command::Call {
+            request,
+            stream: Some(stream),
+            call: Box::new(call),
+            allowed_users: None,
+        };
         self.tell_master(node, command);
     }
 
@@ -195,7 +201,7 @@ impl World {
         self.schedule(self.now + delay, Event::Node { node, incarnation, what });
     }
 
-    /// Closes every connection of a leadership that has ended.
+    /// Closes all connections of a master that is no longer the leader.
     pub(crate) fn close_all_of_master(&mut self, node: usize) {
         let Some(master) = &self.nodes[node].master else { return };
         let connections: Vec<u64> =
@@ -219,6 +225,7 @@ fn brief_frame(frame: &MasterFrame) -> String {
         Some(Body::Ping(ping)) => format!("ping {}", ping.sequence),
         Some(Body::UpdateFramework(_)) => "update the framework".to_owned(),
         Some(Body::ShutdownFramework(_)) => "shut down the framework".to_owned(),
+        Some(Body::UpdateDrain(_)) => "update the drain".to_owned(),
         Some(Body::Shutdown(_)) => "shut down".to_owned(),
         None => "nothing".to_owned(),
     }

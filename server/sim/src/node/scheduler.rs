@@ -1,7 +1,7 @@
-//! Marathon's client of the scheduler API, modelled on `server/src/marathon/scheduler.rs`.
+//! Marathon's scheduler API client, modelled on `server/src/marathon/scheduler.rs`.
 //!
-//! It has one event stream and makes its calls one after the other. Any failure ends the subscription.
-//! Waiting calls are then sent on the next one; a call in flight may or may not have been carried out.
+//! It has one event stream and makes its calls sequentially. Any failure ends the subscription. Queued calls are then
+//! sent on the next subscription; a call in flight may or may not have been carried out.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -9,7 +9,9 @@ use std::time::Duration;
 use coordination::Election;
 use marathon_core::Command;
 use marathon_core::effect::Call;
-use marathon_core::scheduler_api::{call_to_v1, offer_from_v1, status_from_v1};
+use marathon_core::scheduler_api::{
+    call_to_v1, inverse_offers_from_v1, offer_from_v1, status_from_v1,
+};
 use master_core::StreamId;
 use model::{FrameworkId, OfferId};
 use wire::mesos::v1;
@@ -68,7 +70,7 @@ impl World {
         marathon.scheduler.waits_for_master = false;
         let framework = marathon.published.framework.clone();
         let is_open = self.is_responsive(Place::Node(master));
-        // A subscription is stored before it is answered, which a full disk prevents.
+        // The master must store a subscription before it responds, so subscribing fails on a full disk.
         let is_open = is_open && !self.nodes[master].disk.is_full;
         let Some(master_lead) = self.lead_of(master, Election::Mesos).filter(|_| is_open) else {
             return self.subscription_failed(node, lead);
@@ -122,7 +124,8 @@ impl World {
         let Some(marathon) = &self.nodes[node].marathon else { return };
         let lead = marathon.lead;
         match &marathon.scheduler.subscription {
-            // Only addresses are compared, so a master that is elected again looks the same.
+            // Masters are compared only by address, so Marathon does not resubscribe here if the same master is
+            // re-elected.
             Some(subscription) => {
                 let is_same = leader == Some(subscription.node);
                 if !is_same {
@@ -223,7 +226,7 @@ impl World {
     }
 }
 
-/// Converts an event to a command, if there is one for it; the error is the message of an ERROR event.
+/// Converts a scheduler event to the matching core command, if any. An ERROR event becomes `Err` with its message.
 fn command_of(event: &v1::scheduler::Event) -> Result<Option<Command>, String> {
     let kind = event.r#type.and_then(|kind| Type::try_from(kind).ok()).unwrap_or(Type::Unknown);
     Ok(match kind {
@@ -239,6 +242,12 @@ fn command_of(event: &v1::scheduler::Event) -> Result<Option<Command>, String> {
             .rescind
             .as_ref()
             .map(|rescind| Command::Rescinded(OfferId::new(rescind.offer_id.value.as_str()))),
+        Type::InverseOffers => {
+            event.inverse_offers.as_ref().map(inverse_offers_from_v1).map(Command::InverseOffers)
+        }
+        Type::RescindInverseOffer => event.rescind_inverse_offer.as_ref().map(|rescind| {
+            Command::InverseOfferRescinded(OfferId::new(rescind.inverse_offer_id.value.as_str()))
+        }),
         Type::Update => event
             .update
             .as_ref()
@@ -250,8 +259,6 @@ fn command_of(event: &v1::scheduler::Event) -> Result<Option<Command>, String> {
         Type::Heartbeat
         | Type::Failure
         | Type::Message
-        | Type::InverseOffers
-        | Type::RescindInverseOffer
         | Type::UpdateOperationStatus
         | Type::Unknown => None,
     })
@@ -270,6 +277,12 @@ fn subscribe_call(framework: Option<&FrameworkId>) -> Subscribe {
             capabilities: [Kind::PartitionAware, Kind::RegionAware, Kind::MultiRole]
                 .map(capability)
                 .into(),
+            labels: Some(v1::Labels {
+                labels: vec![v1::Label {
+                    key: wire::mesos::MOVES_TASKS_LABEL.to_owned(),
+                    value: Some("true".to_owned()),
+                }],
+            }),
             ..v1::FrameworkInfo::default()
         },
         ..Subscribe::default()

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use sim::{Options, Report, run};
+use sim::{Options, Report, run, run_with_drains};
 
 fn hold(seeds: Range<u64>) -> Vec<Report> {
     let mut failures = Vec::new();
@@ -44,4 +44,14 @@ fn a_seed_decides_everything() {
     }
     let traces = Options { traces: true, ..Options::default() };
     assert_eq!(run(3, traces), run(3, Options::default()), "recording a trace changes the run");
+}
+
+#[test]
+fn seeds_hold_while_an_operator_drains_agents() {
+    let options = Options { traces: true, ..Options::default() };
+    let finished = (0..8).map(|seed| {
+        run_with_drains(seed, options)
+            .unwrap_or_else(|failure| panic!("{}\n{failure}", failure.trace.join("\n")))
+    });
+    assert!(finished.sum::<usize>() > 0, "no drain has finished");
 }

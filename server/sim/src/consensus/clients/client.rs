@@ -14,7 +14,7 @@ use crate::invariants::watch_order::WatchOrder;
 use crate::masters::Masters;
 use crate::random::Random;
 
-/// No new burst starts while this many requests are unanswered.
+/// The client starts no new burst of requests while this many are unanswered.
 const IN_FLIGHT: usize = 16;
 
 #[derive(Default)]
@@ -23,7 +23,7 @@ pub(super) struct Client {
     pub(super) bug: Option<Bug>,
     pub(super) session: Option<Session>,
     pub(super) connection: Option<Connection>,
-    /// A connection that the client has left. Its last requests are still on their way, and race with the move.
+    /// The client's previous connection. Its last requests are still in flight, and race with the reconnection.
     pub(super) abandoned: Option<Connection>,
     pub(super) silent_until: Instant,
     pub(super) order: SessionOrder,
@@ -34,7 +34,7 @@ pub(super) struct Client {
 pub(super) struct Session {
     pub(super) id: SessionId,
     pub(super) password: [u8; 16],
-    /// The host that last accepted it.
+    /// The host that most recently accepted this client's session.
     pub(super) host: usize,
 }
 
@@ -56,7 +56,7 @@ impl Client {
         if self.bug == Some(Bug::WriteRepeated) && self.order.sent > self.order.stored {
             self.queue(Request::Set { owner, count: self.order.stored + 1 });
         }
-        // The read comes first, because a write would bring a stale server up to date.
+        // Read before writing. A write would force a lagging server to catch up, which would hide a stale read.
         self.queue(Request::Get { owner, watch: false });
         self.queue(Request::Create(counter_path(owner)));
         self.queue(Request::Create(MEMBERS.to_owned()));
@@ -65,8 +65,8 @@ impl Client {
 
     /// Sometimes queues a burst of requests, and returns whether it did.
     pub(super) fn ask(&mut self, shared: &Shared, random: &mut Random) -> bool {
-        let has_room = self.connection.as_ref().is_some_and(|it| it.waiting.len() < IN_FLIGHT);
-        if !(has_room && self.order.is_certain && random.percent(5)) {
+        let has_capacity = self.connection.as_ref().is_some_and(|it| it.waiting.len() < IN_FLIGHT);
+        if !(has_capacity && self.order.is_certain && random.percent(5)) {
             return false;
         }
         for _ in 0..random.between(1, 5) {

@@ -13,7 +13,7 @@ fn sum<'a>(mut all: impl Iterator<Item = &'a Resources>) -> Option<Resources> {
 
 impl World {
     /// Runs after each batch of the master.
-    pub(crate) fn check_books(&mut self, snapshot: &Snapshot) {
+    pub(crate) fn check_accounting(&mut self, snapshot: &Snapshot) {
         for agent in snapshot.agents.values() {
             let tasks = snapshot.tasks().filter(|t| t.agent == agent.id && !t.state.is_terminal());
             let used = sum(tasks.map(|task| &task.resources));
@@ -26,10 +26,10 @@ impl World {
                 });
             if !is_right {
                 let found = format!(
-                    "agent {}: total {}, used {}, offered {}; but its tasks use {used:?}, its offers {offered:?}",
+                    "agent {}: total {}, used {}, offered {}; but its tasks use {used:?}, its offers hold {offered:?}",
                     agent.id, agent.total, agent.used, agent.offered
                 );
-                return self.fail("books", found);
+                return self.fail("accounting", found);
             }
         }
     }
@@ -48,12 +48,12 @@ mod tests {
             world.run_until(world.now + std::time::Duration::from_millis(100));
         }
         let mut snapshot = world.nodes[0].master.as_ref().unwrap().published.clone();
-        world.check_books(&snapshot);
+        world.check_accounting(&snapshot);
         assert_eq!(world.violation, None);
         let id = snapshot.agents.keys().next().unwrap().clone();
         let agent = snapshot.agents.get_mut(&id).unwrap();
         Arc::make_mut(agent).used = Resources::parse("cpus:0.1").unwrap();
-        world.check_books(&snapshot);
-        assert_eq!(world.violation.unwrap().invariant, "books");
+        world.check_accounting(&snapshot);
+        assert_eq!(world.violation.unwrap().invariant, "accounting");
     }
 }

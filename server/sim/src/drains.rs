@@ -1,0 +1,58 @@
+//! A simulated operator who drains and reactivates agents while faults occur, and sometimes cancels a drain.
+//!
+//! The operator acts between events and has a separate random number generator, so it does not change what a seed does
+//! in runs that have no operator.
+
+use std::time::Duration;
+
+use master_core::{Command, Snapshot, Switch};
+use model::RequestId;
+use wire::mesos::v1::{DrainConfig, DurationInfo};
+
+use crate::event::Place;
+use crate::random::Random;
+use crate::world::World;
+use crate::{Failure, Options, PATIENCE, SHOCK, settle};
+
+/// Like [`run`](crate::run), with the operator. Returns how often the operator found an agent fully drained.
+///
+/// # Errors
+/// When an invariant is violated.
+pub fn run_with_drains(seed: u64, options: Options) -> Result<usize, Box<Failure>> {
+    let (mut world, mut random, mut finished) = (World::new(seed, options), Random::new(!seed), 0);
+    let healed = world.faults.ends_at;
+    while world.violation.is_none() {
+        world.run_until(world.now + Duration::from_secs(2));
+        if world.now > healed + PATIENCE {
+            world.fail("convergence", "the operator cannot reactivate all agents".to_owned());
+        }
+        let Some((node, state)) = reachable_leader(&world) else { continue };
+        let switch = match state.switches.deactivated.iter().next() {
+            Some((agent, Some(drain))) if drain.is_drained => {
+                finished += 1;
+                Switch::Reactivate(agent.clone())
+            }
+            Some((agent, _)) if random.percent(10) => Switch::CancelDrain(agent.clone()),
+            None if world.now > healed + SHOCK => break,
+            None if world.now < healed && random.percent(30) => {
+                let agents: Vec<_> = state.agents.keys().cloned().collect();
+                let Some(agent) = random.pick(&agents) else { continue };
+                world.drained.insert(agent.clone());
+                let max_grace_period = Some(DurationInfo { nanoseconds: 1_000_000_000 });
+                Switch::Drain(agent, DrainConfig { max_grace_period, mark_gone: None })
+            }
+            _ => continue,
+        };
+        world.trace.note(world.now, || format!("operator: {switch:?}"));
+        // No pending call has this request id, so the master's reply is dropped.
+        world.tell_master(node, Command::Operate { request: RequestId(u64::MAX), switch });
+    }
+    settle(seed, world).map(|_| finished)
+}
+
+/// The node whose master can accept a drain or a reactivation now, and that master's published state.
+fn reachable_leader(world: &World) -> Option<(usize, Snapshot)> {
+    let node = world.leading_master().filter(|node| world.is_responsive(Place::Node(*node)))?;
+    let master = world.nodes[node].master.as_ref().filter(|_| !world.nodes[node].disk.is_full)?;
+    Some((node, master.published.clone()))
+}
