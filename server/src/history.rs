@@ -1,7 +1,8 @@
-//! Fills the history from the states and events that the leaders publish, and serves queries about it.
+//! Records the history from the snapshots and events that the leading master and Marathon publish, and serves queries
+//! about it.
 //!
-//! This is off the command path: background tasks watch what the drivers publish and pass records to `store`, which
-//! never blocks. The master and Marathon also work without a history.
+//! Recording does not delay commands: background tasks watch what the drivers publish and pass records to `store`,
+//! which never blocks. The master and Marathon also work without a history.
 //!
 //! Invariant: only committed changes are recorded, because only those are published.
 
@@ -19,6 +20,7 @@ use std::time::Duration;
 use store::{History, Settings, Writer};
 
 pub(crate) use self::changes::follow as follow_changes;
+pub(crate) use self::http::audit::{backend as audit_backend, routes as audit_routes};
 pub(crate) use self::http::{apps_routes, cluster_routes};
 pub(crate) use self::sharing::share;
 pub(crate) use self::tasks::{Earlier, follow as follow_tasks};

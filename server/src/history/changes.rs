@@ -1,17 +1,17 @@
-//! Records versions of apps and deployments, from the states and events of the leading Marathon.
+//! Records app versions and deployments, from the snapshots and events of the leading Marathon.
 //!
-//! States contain the versions; events tell who requested a change and how its deployment ended. Both can arrive in any
-//! order and more than once. Records that belong together have the same position, the version of the root group.
+//! Snapshots contain the versions; events say who requested a change and how its deployment ended. Both can arrive in
+//! any order and more than once. Records that belong to the same change are linked by the root group's version.
 //!
 //! One change can create thousands of versions, more than the store accepts at once. They are queued here rather than
-//! dropped. This needs no extra memory, because they are shared with the state.
+//! dropped. The queue needs little memory, because it shares the app definitions with the snapshot.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use imbl::OrdMap;
-use marathon_core::deployment::CANCELLED;
+use marathon_core::effect::Refusal;
 use marathon_core::run_spec::VersionedRunSpec;
 use marathon_core::{Snapshot, render};
 use model::{AppId, Timestamp};
@@ -24,17 +24,19 @@ use crate::marathon::Handle;
 
 /// How long a new leader waits for the history file before starting without it.
 const OPENING: Duration = Duration::from_secs(5);
-/// Maximum number of callers remembered. Each is needed only until its deployment starts, in the same batch.
+/// Maximum number of callers (clients that requested a change) to remember. A caller is needed only until its
+/// deployment starts, which happens in the same batch as the request.
 const CALLERS: usize = 64;
 
 type Versions = OrdMap<AppId, OrdMap<Timestamp, Arc<VersionedRunSpec>>>;
 
-/// Records the changes that `marathon` makes in each of its leaderships.
+/// Records the changes that `marathon` makes whenever it is the leader.
 pub(crate) async fn follow(marathon: Handle, history: History, clock: Clock) {
     let mut leading = marathon.leading();
     let mut events = marathon.follow_events();
     loop {
-        // Keep only the states and not the handle, because a driver ends when all its handles are dropped.
+        // Keep only the snapshot receiver. Holding the handle would keep the driver alive, because it exits only when
+        // all its handles are dropped.
         let states = leading.borrow_and_update().as_ref().map(|core| core.subscribe());
         let Some(mut states) = states else {
             if leading.changed().await.is_err() {
@@ -53,7 +55,7 @@ pub(crate) async fn follow(marathon: Handle, history: History, clock: Clock) {
                             history.record(record);
                         }
                     }
-                    // The reader fell behind, or the leadership is over. The states contain what was missed.
+                    // The event reader fell behind, or the leadership ended. Missed changes are still in the snapshots.
                     None => {
                         events = marathon.follow_events();
                         history.record(resumed(&states.borrow(), clock.wall()));
@@ -72,7 +74,7 @@ pub(crate) async fn follow(marathon: Handle, history: History, clock: Clock) {
                     }
                     break;
                 }
-                () = history.has_room(), if !changes.waiting.is_empty() => {
+                () = history.wait_for_capacity(), if !changes.waiting.is_empty() => {
                     if let Some(record) = changes.next_version(clock.wall()) {
                         history.record(record);
                     }
@@ -93,20 +95,21 @@ async fn newest(history: &History) -> Option<i64> {
     })
 }
 
-/// What has been recorded in one leadership, and what is still waiting.
+/// Recording progress during one leadership term: what has been recorded, and what is still queued.
 #[derive(Debug, Default)]
 struct Changes {
     versions: Versions,
     callers: BTreeMap<Timestamp, Caller>,
-    /// Definitions to be recorded, oldest first.
+    /// Definitions waiting to be recorded, oldest first.
     waiting: BTreeMap<(Timestamp, AppId), Arc<VersionedRunSpec>>,
-    /// Definitions that were recorded before their caller was known.
-    nameless: BTreeMap<Timestamp, Vec<Arc<VersionedRunSpec>>>,
+    /// App definitions that were recorded before it was known who requested the change.
+    unattributed: BTreeMap<Timestamp, Vec<Arc<VersionedRunSpec>>>,
 }
 
 impl Changes {
-    /// Starts a leadership by queuing the definitions the history may lack: those at version `newest` or later. An
-    /// earlier leader may have recorded only part of the change that created `newest`.
+    /// Creates the state for a new leadership term, and queues the definitions that the history may lack: those at
+    /// version `newest` or later. `newest` itself is included, because an earlier leader may have recorded only part of
+    /// that change.
     fn resume(state: &Snapshot, newest: Option<i64>) -> Self {
         let is_new = |definition: &&Arc<VersionedRunSpec>| {
             newest.is_none_or(|newest| definition.version.as_millis() >= newest)
@@ -127,9 +130,9 @@ impl Changes {
         let ((made, app), definition) = self.waiting.pop_first()?;
         let caller = self.callers.get(&made).cloned();
         if caller.is_none() {
-            self.nameless.entry(made).or_default().push(Arc::clone(&definition));
-            while self.nameless.len() > CALLERS {
-                self.nameless.pop_first();
+            self.unattributed.entry(made).or_default().push(Arc::clone(&definition));
+            while self.unattributed.len() > CALLERS {
+                self.unattributed.pop_first();
             }
         }
         Some(Record::Version(Box::new(VersionRecord {
@@ -163,7 +166,7 @@ impl Changes {
     fn asked(&mut self, post: &ApiPost) {
         let version = post.app_definition.version.as_deref();
         let Some(made) = version.and_then(|text| Timestamp::parse(text).ok()) else { return };
-        for definition in self.nameless.remove(&made).unwrap_or_default() {
+        for definition in self.unattributed.remove(&made).unwrap_or_default() {
             self.wait(&definition);
         }
         self.callers.entry(made).or_insert_with(|| Caller {
@@ -190,8 +193,11 @@ impl Changes {
                 let ended = at(&done.timestamp);
                 self.deployment(&done.plan, Outcome::Succeeded, None, ended, now)
             }
-            // Any other reason means that the change was rejected and its deployment never started.
-            Event::DeploymentFailed(failed) if failed.reason == CANCELLED => {
+            // Skip changes that were refused because of a deployment lock: they publish this event too, but their
+            // deployment never started.
+            Event::DeploymentFailed(failed)
+                if failed.reason != Refusal::Locked(Vec::new()).to_string() =>
+            {
                 let (reason, ended) = (Some(failed.reason.clone()), at(&failed.timestamp));
                 self.deployment(&failed.plan, Outcome::Failed, reason, ended, now)
             }
@@ -232,13 +238,13 @@ impl Changes {
     }
 }
 
-/// Lists the running deployments, so that the history can close all others.
+/// A record of the running deployments, so that the history can mark all other deployments as ended.
 fn resumed(state: &Snapshot, now: Timestamp) -> Record {
     let running = state.deployments.keys().map(ToString::to_string).collect();
     Record::Resumed { running, at_ms: now.as_millis() }
 }
 
-/// Only our own types are serialised, and their maps have string keys.
+/// Serializes a value to JSON. This should never fail, because all maps in our types have string keys.
 fn json(value: &impl serde::Serialize) -> String {
     serde_json::to_string(value).unwrap_or_else(|error| {
         error!("cannot serialise a history record: {error}");

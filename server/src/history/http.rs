@@ -1,14 +1,17 @@
 //! `/ekiden/v1/history/…`: pages of the history as JSON. The types are in `wire::history`.
 //!
-//! Every node answers from its own file, whichever node leads. Unknown parameters are refused, because a misspelt
-//! filter would otherwise match everything.
+//! Each node answers from its local history database, whether or not it is the leader. Unknown parameters are refused,
+//! because a misspelt filter would otherwise match everything.
+
+pub(super) mod audit;
 
 use axum::Json;
 use axum::Router;
 use axum::extract::{RawQuery, State};
-use axum::http::StatusCode;
+use axum::http::{Extensions, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use marathon_core::access::Scope;
 use model::Timestamp;
 use serde_json::json;
 use store::{
@@ -18,6 +21,8 @@ use store::{
 use tracing::warn;
 use wire::console::query_pairs;
 use wire::history::{AppVersion, EndedTask, HistoryPage, PastDeployment};
+
+use crate::auth::Caller;
 
 /// Routes on the port of the Mesos master.
 pub(crate) fn cluster_routes(history: History) -> Router {
@@ -72,7 +77,7 @@ fn parse(
         match name.as_str() {
             "limit" => page.limit = Some(number(&name, &value)?),
             "cursor" => page.cursor = Some(value),
-            // A middleware on Marathon's port indents answers on request.
+            // Accepted but not handled here: a middleware on Marathon's port does the pretty-printing.
             "pretty" => {}
             _ if take(&name, &value)? => {}
             _ => return Err(Refusal::Parameter(name)),
@@ -88,6 +93,7 @@ fn number<T: std::str::FromStr>(name: &str, value: &str) -> Result<T, Refusal> {
 
 async fn tasks(
     State(history): State<History>,
+    extensions: Extensions,
     RawQuery(query): RawQuery,
 ) -> Result<Response, Refusal> {
     let mut filter = TaskFilter::default();
@@ -104,10 +110,14 @@ async fn tasks(
         }
         Ok(true)
     })?;
-    Ok(answer(&history, history.tasks(&filter, &page).await?, task))
+    let mut page = history.tasks(&filter, &page).await?;
+    let caller = Caller::of(&extensions);
+    page.rows.retain(|task| caller.may_see_recorded_task(&task.task_id));
+    Ok(answer(&history, page, task))
 }
 
 async fn versions(
+    scope: Option<axum::Extension<Scope>>,
     State(history): State<History>,
     RawQuery(query): RawQuery,
 ) -> Result<Response, Refusal> {
@@ -121,10 +131,13 @@ async fn versions(
         }
         Ok(true)
     })?;
-    Ok(answer(&history, history.versions(&filter, &page).await?, version))
+    let mut found = history.versions(&filter, &page).await?;
+    found.rows.retain(|row| scope.as_ref().is_none_or(|scope| scope.shows(&row.app_id)));
+    Ok(answer(&history, found, version))
 }
 
 async fn deployments(
+    scope: Option<axum::Extension<Scope>>,
     State(history): State<History>,
     RawQuery(query): RawQuery,
 ) -> Result<Response, Refusal> {
@@ -143,7 +156,9 @@ async fn deployments(
         }
         Ok(true)
     })?;
-    Ok(answer(&history, history.deployments(&filter, &page).await?, deployment))
+    let mut found = history.deployments(&filter, &page).await?;
+    found.rows.retain(|row| scope.as_ref().is_none_or(|scope| scope.shows_all(&row.apps)));
+    Ok(answer(&history, found, deployment))
 }
 
 fn answer<T, R: serde::Serialize>(

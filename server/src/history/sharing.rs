@@ -1,6 +1,7 @@
-//! Keeps the history on every master: each one copies from the others, over the peer port and never through raft.
+//! Replicates the history to every master: each master pulls records from the others over the peer port, bypassing
+//! raft.
 //!
-//! If a leader goes down, the other masters lack its last second of records until it returns.
+//! If the leader goes down, the other masters lack its last second of records until it returns.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,7 +14,7 @@ use tracing::debug;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 
-/// Answers the other masters and copies from them, until the future is dropped.
+/// Serves history records to the other masters and copies theirs, until the future is dropped.
 pub(crate) async fn share(cluster: Cluster, history: History) {
     let (runtime, source) = (tokio::runtime::Handle::current(), history.clone());
     cluster.answer_queries(Arc::new(move |request| {
@@ -48,8 +49,14 @@ async fn copy(
     history: &History,
 ) -> anyhow::Result<()> {
     loop {
-        history.has_room().await;
-        let answer = cluster.query(from, serde_json::to_vec(bookmark)?.into()).await?;
+        history.wait_for_capacity().await;
+        let answer =
+            cluster.query(from, serde_json::to_vec(&bookmark.with_audit())?.into()).await?;
+        if answer.is_empty() {
+            // The other master may have been downgraded, so fall back to a cursor (`Bookmark`) that older versions can
+            // parse.
+            *bookmark = bookmark.for_any_version();
+        }
         let Export { records, next } = serde_json::from_slice(&answer)?;
         records.into_iter().for_each(|record| history.record(record));
         *bookmark = next;

@@ -29,7 +29,7 @@ mod deployments;
 const PATIENCE: Duration = Duration::from_secs(20);
 /// When nginx ended, in seconds since the Unix epoch.
 const ENDED: f64 = 1_795_356_090.0;
-/// UUID of the status update that reports it (version 4).
+/// Version 4 UUID of the status update that reports the end of the nginx task.
 const UPDATE: [u8; 16] = [0x40; 16];
 
 /// The history of one process.
@@ -58,7 +58,7 @@ impl Process {
         tokio::time::timeout(PATIENCE, self.tracker.wait()).await.unwrap();
     }
 
-    /// A console of `master` whose tasks are recorded.
+    /// Creates a console for `master`, and records the master's tasks in this history.
     fn console(
         &self,
         master: &Master,
@@ -91,7 +91,7 @@ async fn until<T>(probe: impl AsyncFn() -> Option<T>) -> T {
     tokio::time::timeout(PATIENCE, found).await.expect("timed out while waiting for a value")
 }
 
-/// Ends nginx and acknowledges the update for its framework.
+/// Terminates the nginx task and acknowledges the status update on behalf of its framework.
 fn end_nginx(master: &mut Master) {
     tell_end(master);
     let acknowledge = call::Acknowledge {
@@ -106,7 +106,10 @@ fn end_nginx(master: &mut Master) {
         ..Call::default()
     };
     let stream = Some(StreamId::new("s"));
-    apply(master, Command::Call { request: RequestId(1), stream, call: Box::new(call) });
+    apply(
+        master,
+        Command::Call { request: RequestId(1), stream, call: Box::new(call), allowed_users: None },
+    );
 }
 
 fn tell_end(master: &mut Master) {
@@ -121,7 +124,8 @@ fn tell_end(master: &mut Master) {
         latest_state: ended.state,
         status: ended,
     };
-    // Use the agent's latest link. Its first frame, the registration, carried no epoch or link number.
+    // Use link 7, on which the test cluster's agent re-registered. Unlike a registration, this frame must carry the
+    // epoch and the link number.
     let (epoch, link) = (master.snapshot().config.epoch.0, 7);
     let body = Some(agent_frame::Body::UpdateStatus(update));
     let frame = Box::new(AgentFrame { epoch, link, body });
@@ -136,7 +140,7 @@ async fn get(router: &Router, path: &str) -> (StatusCode, Value) {
     (status, serde_json::from_slice(&body).unwrap())
 }
 
-/// The recorded tasks, as soon as there are `count`.
+/// Waits until `count` tasks have been recorded, and returns them.
 async fn recorded(process: &Process, count: usize) -> Vec<Value> {
     let router = cluster_routes(process.history.clone());
     until(async || {
@@ -168,7 +172,7 @@ async fn after_a_restart_the_console_still_shows_the_tasks_of_before() {
 
     let second = Process::start(folder.path());
     let mut later = master_of(Epoch(8));
-    // If this master had seen the task end, the task would not be marked as history.
+    // This master never sees the task end, so the completed task that the console lists must come from the history.
     apply(&mut later, Command::StreamClosed { stream: StreamId::new("s") });
     let (console, _publish) = second.console(&later);
     let completed =
@@ -180,7 +184,7 @@ async fn after_a_restart_the_console_still_shows_the_tasks_of_before() {
     assert_eq!(row.resources.cpus.to_string(), "0.2");
     let active = console.tasks(TaskScope::Active, ListQuery::default()).await.unwrap();
     assert_eq!((active.total, active.rows[0].is_earlier), (1, false));
-    // The classic endpoints only return what the master remembers, as in the original.
+    // As in Mesos, the classic endpoints return only the tasks in the master's memory, not those in the history.
     let classic =
         master_core::view::tasks(&later.snapshot(), &master_core::view::TaskQuery::default());
     let classic = serde_json::to_value(&classic).unwrap();

@@ -26,7 +26,10 @@ impl Platform {
         config.segment_bytes = 1 << 20;
         let node = Node::start(config).await.unwrap();
         let (stop, past) = (process.stop.clone(), process.history.clone());
-        let config = MarathonConfig::new("127.0.0.1", 8080);
+        let mut config = MarathonConfig::new("127.0.0.1", 8080);
+        // Keep few change records: they pin app versions in the state, and these tests need versions that exist only in
+        // the history.
+        config.core.kept_changes = 5;
         let service = marathon::start(
             node.session(),
             config,
@@ -66,7 +69,7 @@ impl Platform {
         (status, serde_json::from_slice(&body).unwrap_or(Value::Null))
     }
 
-    /// Rows of a list, as soon as `is_wanted` accepts them.
+    /// Polls a history list until its rows satisfy `is_wanted`, and returns them.
     async fn rows(&self, list: &str, is_wanted: impl Fn(&[Value]) -> bool) -> Vec<Value> {
         until(async || {
             let (status, page) = get(&self.router, &format!("/ekiden/v1/history/{list}")).await;
@@ -119,7 +122,7 @@ async fn a_change_is_kept_with_who_asked_for_it_and_how_it_ended() {
     );
     assert_eq!((&created["reason"], &created["uri"]), (&Value::Null, &"/v2/apps".into()));
     assert!(created["ended_ms"].as_u64() >= created["started_ms"].as_u64());
-    // The caller is added when it becomes known.
+    // The caller is added to the row later, once it is known.
     let are_whole =
         |rows: &[Value]| rows.len() == 2 && rows.iter().all(|row| row["uri"].is_string());
     let versions = platform.rows("versions?app_id=/web", are_whole).await;

@@ -1,0 +1,20 @@
+//! The audit trail: one entry in the history for each request that changes something, or tries to.
+//!
+//! [`record`] opens a draft entry. The authentication layer adds the caller, and handlers add a [`Note`]. The draft is
+//! stored on drop, so a client cannot evade auditing by disconnecting. New routes are recorded automatically.
+//!
+//! Invariant: no text from a body, header or query gets into an entry, except the names in a note.
+
+mod draft;
+mod layer;
+pub(crate) mod marathon;
+pub(crate) mod mesos;
+mod note;
+#[cfg(test)]
+pub(crate) mod tests;
+mod trail;
+
+pub(crate) use self::draft::{admitted, arrived, carry, note};
+pub(crate) use self::layer::record;
+pub(crate) use self::note::Note;
+pub(crate) use self::trail::Trail;

@@ -1,0 +1,39 @@
+//! Details that a handler adds to an audit entry.
+
+use wire::audit::Outcome;
+
+/// What a request has changed, or has tried to change. A note contains only names, never values.
+///
+/// Attach it to the response, as in `(Extension(Note::new("DRAIN_AGENT").about(host)), response)`, or pass it to
+/// [`super::note()`] before making the change, so that it is recorded even if the client disconnects. Multiple notes
+/// are merged.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Note {
+    pub(super) action: Option<String>,
+    pub(super) subjects: Vec<String>,
+    /// The version that identifies Marathon's change record for this request.
+    pub(super) change: Option<String>,
+    pub(super) outcome: Option<Outcome>,
+}
+
+impl Note {
+    /// `action` follows the naming of operator API calls, such as `DRAIN_AGENT`.
+    pub(crate) fn new(action: impl Into<String>) -> Self {
+        Self { action: Some(action.into()), ..Self::default() }
+    }
+
+    /// Adds an app, agent, role or anything else that the request concerns.
+    pub(crate) fn about(self, subject: impl ToString) -> Self {
+        self.about_all([subject])
+    }
+
+    pub(crate) fn about_all(mut self, subjects: impl IntoIterator<Item = impl ToString>) -> Self {
+        self.subjects.extend(subjects.into_iter().map(|subject| subject.to_string()));
+        self
+    }
+
+    /// Sets the outcome when the HTTP status does not show it, as with a redirect back to a form.
+    pub(crate) fn ended(self, outcome: Outcome) -> Self {
+        Self { outcome: Some(outcome), ..self }
+    }
+}

@@ -1,0 +1,115 @@
+//! Credentials as they arrive in flags and headers.
+
+use std::fmt;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
+use http::HeaderMap;
+use http::header::AUTHORIZATION;
+use serde::{Deserialize, Serialize};
+use sha2::{Digest as _, Sha256};
+use subtle::ConstantTimeEq as _;
+
+/// A password or token, which `Debug` does not show.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub(crate) struct Hidden(pub(crate) String);
+
+impl fmt::Debug for Hidden {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("***")
+    }
+}
+
+impl Hidden {
+    pub(super) fn random() -> Self {
+        Self(URL_SAFE_NO_PAD.encode(rand::random::<[u8; 32]>()))
+    }
+
+    /// A fast hash of the secret. It is safe to store only for random secrets such as tokens, not for passwords.
+    pub(super) fn digest(&self) -> String {
+        URL_SAFE_NO_PAD.encode(Sha256::digest(self.0.as_bytes()))
+    }
+
+    /// Compares in constant time.
+    pub(super) fn is(&self, other: &Self) -> bool {
+        self.digest().as_bytes().ct_eq(other.digest().as_bytes()).into()
+    }
+}
+
+/// A name and its password.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct Credential {
+    pub(crate) principal: String,
+    pub(crate) secret: Hidden,
+}
+
+impl Credential {
+    /// Parses Mesos' JSON, `NAME PASSWORD` or `NAME:PASSWORD`.
+    pub(crate) fn parse(text: &str) -> Option<Self> {
+        let credential = if text.starts_with('{') {
+            serde_json::from_str(text).ok()?
+        } else {
+            let (name, password) = text.split_once([':', ' ', '\t'])?;
+            Self::new(name, password.trim_start())
+        };
+        credential.is_usable().then_some(credential)
+    }
+
+    pub(super) fn new(name: &str, password: &str) -> Self {
+        Self { principal: name.to_owned(), secret: Hidden(password.to_owned()) }
+    }
+
+    fn is_usable(&self) -> bool {
+        !self.principal.is_empty() && !self.principal.contains(':') && !self.secret.0.is_empty()
+    }
+}
+
+/// The principals and passwords given in a credentials flag.
+#[derive(Debug, Clone, Default, Deserialize)]
+pub(crate) struct Credentials {
+    pub(crate) credentials: Vec<Credential>,
+}
+
+impl Credentials {
+    /// Parses Mesos' JSON, or one credential per line.
+    pub(crate) fn parse(text: &str) -> Option<Self> {
+        if text.starts_with('{') {
+            let all: Self = serde_json::from_str(text).ok()?;
+            return all.credentials.iter().all(Credential::is_usable).then_some(all);
+        }
+        let lines =
+            text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
+        Some(Self { credentials: lines.map(Credential::parse).collect::<Option<_>>()? })
+    }
+
+    pub(super) fn contains(&self, given: &Credential) -> bool {
+        self.credentials
+            .iter()
+            .any(|known| known.principal == given.principal && known.secret.is(&given.secret))
+    }
+}
+
+/// The credentials that a request presents.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) enum Presented {
+    Password(Credential),
+    Token(Hidden),
+    Session(Hidden),
+}
+
+impl Presented {
+    /// Reads the `Authorization` header.
+    pub(super) fn of(headers: &HeaderMap) -> Option<Self> {
+        let (scheme, value) = headers.get(AUTHORIZATION)?.to_str().ok()?.split_once([' ', '='])?;
+        match scheme.to_ascii_lowercase().as_str() {
+            // Compat: clients of DC/OS send `token=…`.
+            "bearer" | "token" => Some(Self::Token(Hidden(value.trim().to_owned()))),
+            "basic" => {
+                let pair = String::from_utf8(STANDARD.decode(value.trim()).ok()?).ok()?;
+                let (name, password) = pair.split_once(':')?;
+                Some(Self::Password(Credential::new(name, password)))
+            }
+            _ => None,
+        }
+    }
+}

@@ -1,0 +1,66 @@
+//! Sample callers for permission tests.
+
+use std::sync::Arc;
+
+use serde_json::{Value, json};
+
+use super::{Action, Caller, Identity, Role};
+
+/// Ids of tasks of the apps `/shop/web` and `/shopping`.
+pub(crate) const SHOP: &str = "shop_web.instance-1._app.1";
+pub(crate) const OTHER: &str = "shopping.instance-2._app.1";
+
+pub(crate) fn user(role: Role) -> Caller {
+    Caller { identity: Identity::User { name: "ada".to_owned(), role }, acls: None }
+}
+
+/// A deployer of `/shop`.
+pub(crate) fn deployer() -> Caller {
+    user(Role::Deployer { groups: vec!["/shop".to_owned()] })
+}
+
+/// An operator who is subject to these ACLs.
+pub(crate) fn under(acls: &Value) -> Caller {
+    Caller { acls: Some(Arc::new(acls.to_string().parse().unwrap())), ..user(Role::Operator) }
+}
+
+/// An operator whose ACLs forbid `action` on `object`, or on all objects if it is `None`.
+pub(crate) fn denied(action: Action, object: Option<&str>) -> Caller {
+    let objects = object.map_or_else(|| json!({"type": "ANY"}), |name| json!({"values": [name]}));
+    let (key, objects_key) = (action.key(), action.objects_key());
+    under(&json!({key: [{"principals": {"type": "NONE"}, objects_key: objects}]}))
+}
+
+/// Returns test callers: one per role, and one per action with an ACL that denies it. Each is paired with whether it
+/// should get 403 for a request that requires the actions in `needs`.
+pub(crate) fn matrix(is_for_operators: bool, needs: &[Action]) -> Vec<(Caller, bool)> {
+    let cluster = Caller { identity: Identity::Cluster, ..under(&json!({"permissive": false})) };
+    let mut all = vec![
+        (Caller::default(), false),
+        (cluster, false),
+        (user(Role::Operator), false),
+        (user(Role::Viewer), is_for_operators),
+        (deployer(), is_for_operators),
+    ];
+    all.extend(Action::ALL.iter().map(|action| (denied(*action, None), needs.contains(action))));
+    all
+}
+
+/// Builds a request. `target` is `PATH`, `METHOD PATH`, or a JSON call to post to the operator API.
+pub(crate) fn request(caller: &Caller, target: &str) -> axum::extract::Request {
+    let (line, body) =
+        if target.starts_with('{') { ("POST /api/v1", target) } else { (target, "") };
+    let (method, path) = line.split_once(' ').unwrap_or(("GET", line));
+    let request = http::Request::builder().method(method).uri(path).extension(caller.clone());
+    let json = "application/json";
+    request
+        .header("content-type", json)
+        .header("accept", json)
+        .body(body.to_owned().into())
+        .unwrap()
+}
+
+/// A call of the operator API without arguments.
+pub(crate) fn bare_call(name: &str) -> String {
+    json!({"type": name}).to_string()
+}

@@ -1,0 +1,113 @@
+//! Tests of roles and ACLs.
+
+use serde_json::{Value, json};
+
+use super::*;
+
+fn under(acls: &Value, identity: Identity) -> Caller {
+    Caller { identity, acls: Some(Arc::new(acls.to_string().parse().unwrap())) }
+}
+
+fn principal(name: &str) -> Identity {
+    Identity::Principal(name.to_owned())
+}
+
+fn user(role: Role) -> Identity {
+    Identity::User { name: "ada".to_owned(), role }
+}
+
+#[test]
+fn the_first_matching_rule_decides() {
+    let acls = json!({"run_tasks": [
+        {"principals": {"values": ["ops"]}, "users": {"type": "ANY"}},
+        {"principals": {"values": ["web"]}, "users": {"values": ["www"]}},
+        {"principals": {"values": ["web"]}, "users": {"type": "NONE"}},
+        {"principals": {"type": "NONE"}, "users": {"values": ["root"]}},
+    ]});
+    for (identity, expected) in [
+        (principal("ops"), [true, true, true]),
+        (principal("web"), [false, true, false]),
+        (principal("other"), [false, true, true]),
+        (Identity::Anonymous, [false, true, true]),
+        (user(Role::Operator), [false, true, true]),
+        (user(Role::Viewer), [false, false, false]),
+        (Identity::Cluster, [true, true, true]),
+    ] {
+        let caller = under(&acls, identity);
+        let allowed =
+            ["root", "www", "guest"].map(|name| caller.check(Action::RunTask, Some(name)).is_ok());
+        assert_eq!(allowed, expected, "{:?}", caller.identity);
+        assert_eq!(caller.may_always(Action::RunTask), expected == [true; 3]);
+    }
+}
+
+#[test]
+fn a_percent_sign_covers_the_roles_below() {
+    let acls = json!({"permissive": false, "view_roles": [{"principals": {"type": "ANY"}, "roles": {"values": ["a/%"]}}]});
+    let caller = under(&acls, Identity::Anonymous);
+    let allowed =
+        ["a", "ab", "a/b", "a/b/c"].map(|role| caller.check(Action::ViewRole, Some(role)).is_ok());
+    assert_eq!(allowed, [false, false, true, true]);
+}
+
+#[test]
+fn under_acls_a_principal_administers_only_with_a_rule() {
+    let acls = json!({"administer_clusters": [{"principals": {"values": ["ops"]}, "clusters": {"type": "ANY"}}]});
+    let allowed = [principal("ops"), principal("web"), user(Role::Operator)]
+        .map(|identity| under(&acls, identity).check(Action::Administer, None).is_ok());
+    assert_eq!(allowed, [true, false, true]);
+}
+
+#[test]
+fn a_deployer_is_confined_to_its_groups() {
+    let caller =
+        Caller { identity: user(Role::Deployer { groups: vec!["/shop".to_owned()] }), acls: None };
+    for (id, is_allowed) in
+        [("/shop", true), ("/shop/eu/web", true), ("/shopping", false), ("/", false)]
+    {
+        let id = PathId::parse(id).unwrap();
+        assert_eq!(caller.may_see(&id), is_allowed, "{id}");
+    }
+}
+
+#[test]
+fn mistakes_in_acls_are_named() {
+    let any = json!({"type": "ANY"});
+    for (acls, expected) in [
+        (json!({"run_task": []}), "did you mean `run_tasks`?"),
+        (json!({"permissive": 0}), "must be true or false"),
+        (json!({"run_tasks": [{"principals": any, "roles": any}]}), "`principals` and `users`"),
+        (
+            json!({"run_tasks": [{"principals": {"value": ["a"]}, "users": any}]}),
+            "`run_tasks[0]`: `principals` must be",
+        ),
+        (
+            json!({"drain_agents": [{"principals": any, "agents": {"values": ["a"]}}]}),
+            "cannot be listed by name",
+        ),
+    ] {
+        let problem = acls.to_string().parse::<Acls>().unwrap_err();
+        assert!(problem.contains(expected), "{problem}");
+    }
+}
+
+#[test]
+fn no_page_can_change_the_log_level_with_a_get() {
+    for (method, name, value, is_allowed) in [
+        ("GET", "user-agent", "curl/8.5.0", true),
+        ("GET", "sec-fetch-site", "none", true),
+        ("GET", "sec-fetch-site", "same-site", false),
+        ("GET", "sec-fetch-site", "cross-site", false),
+        ("GET", "referer", "http://other.example/", false),
+        ("HEAD", "user-agent", "Mozilla/5.0", false),
+        ("POST", "user-agent", "Mozilla/5.0", true),
+    ] {
+        let request = http::Request::builder().uri("/logging/toggle?level=1&duration=1secs");
+        let request = request.method(method).header(name, value).body(()).unwrap();
+        assert_eq!(
+            Caller::default().check_toggle(&request).is_ok(),
+            is_allowed,
+            "{method} {value}"
+        );
+    }
+}

@@ -1,0 +1,187 @@
+//! Signing in and out, and the session cookie.
+//!
+//! Browsers send a cookie to every port of its host, and `SameSite` ignores ports, so a page served from another port
+//! could send requests with the user's cookie. When a request comes from another origin, the cookie is therefore
+//! accepted only for reads whose response the browser hides from the requesting page.
+
+use axum::extract::{Request, State};
+use axum::response::{IntoResponse as _, Redirect, Response};
+use axum::routing::{get, post};
+use axum::{Extension, Json, Router};
+use coordination::Election;
+use http::header::{COOKIE, ORIGIN, SET_COOKIE};
+use http::request::Parts;
+use http::{HeaderMap, HeaderValue};
+use serde_json::{Value, json};
+use wire::audit::Outcome;
+use wire::console::escape;
+
+use super::credentials::Presented;
+use super::gate::{Denied, client};
+use super::realms::Realm;
+use super::records::{Basis, SESSION_SECONDS};
+use super::{Accounts, Caller, Credential, Credentials, Failure, Hidden, Identity, failure};
+use crate::audit::{self, Note};
+use crate::clock::Clock;
+use crate::web::listen::Encrypted;
+use crate::web::query::Query;
+use crate::web::relay::Relayed;
+use crate::web::{self, is_from_own_page};
+
+pub(super) const PAGE: &str = app::session::SIGN_IN_PAGE;
+pub(super) const SIGN_IN: &str = "/ui/do/sign-in";
+pub(super) const SIGN_OUT: &str = "/ui/do/sign-out";
+const HOME: &str = "/ui/";
+const COOKIE_START: &str = "ekiden_session=";
+const MAX_FORM: usize = 16 << 10;
+
+/// The accounts, and the election whose leader stores the changes.
+pub(super) type Server = State<(Accounts, Election)>;
+
+/// Routes for both consoles. They must be forwarded to the leader of `election`.
+pub(crate) fn routes(accounts: Accounts, election: Election) -> Router {
+    Router::new()
+        .route(SIGN_IN, post(sign_in))
+        .route(SIGN_OUT, post(sign_out))
+        .route("/ekiden/v1/whoami", get(whoami))
+        .with_state((accounts, election))
+}
+
+async fn whoami(Extension(caller): Extension<Caller>) -> Json<Value> {
+    let mut answer = caller.role().map_or_else(|| json!({}), |role| json!(role));
+    answer["name"] = json!(caller.name());
+    answer["kind"] = Value::from(match caller.identity {
+        Identity::Anonymous => "anonymous",
+        Identity::Principal(_) => "principal",
+        Identity::User { .. } => "user",
+        Identity::Cluster => "cluster",
+    });
+    Json(answer)
+}
+
+async fn sign_in(
+    State((accounts, election)): Server,
+    request: Request,
+) -> Result<Response, Failure> {
+    let (head, body) = request.into_parts();
+    let body = web::read(body, MAX_FORM)
+        .await
+        .map_err(|error| failure(error.status(), error.to_string()))?;
+    let form = Query::parse(&String::from_utf8_lossy(&body));
+    let next = form.get("next").filter(|next| is_local(next)).unwrap_or(HOME);
+    let again = |problem: &str| {
+        let outcome = if problem == "unavailable" { Outcome::Failed } else { Outcome::Refused };
+        audit::note(Note::default().ended(outcome));
+        Redirect::to(&format!("{PAGE}?next={}&problem={problem}", escape(next))).into_response()
+    };
+    let given = Credential::new(
+        form.get("name").unwrap_or_default(),
+        form.get("password").unwrap_or_default(),
+    );
+    // Audit the name only if it is a known user: an unknown name may be a password typed into the wrong field.
+    let known = accounts.records().users.contains_key(&given.principal).then_some(&given.principal);
+    audit::note(Note::new("SIGN_IN").about_all(known));
+    let password = match accounts
+        .check(&Presented::Password(given), &Credentials::default(), client(&head))
+        .await
+    {
+        Ok((identity, Basis::Password(password))) => {
+            audit::admitted(&identity);
+            password
+        }
+        Ok(_) | Err(Denied::Missing | Denied::Wrong) => return Ok(again("wrong")),
+        Err(Denied::Throttled) => return Ok(again("throttled")),
+        Err(Denied::Unavailable) => return Ok(again("unavailable")),
+    };
+    let (cookie, now_ms) = (Hidden::random(), Clock.wall().as_millis());
+    let stored =
+        accounts.change(election, |records| Ok(records.sign_in(password, &cookie, now_ms))).await;
+    let Ok(stored) = stored else { return Ok(again("unavailable")) };
+    Ok((stored, [(SET_COOKIE, set_cookie(&cookie.0, SESSION_SECONDS))], Redirect::to(next))
+        .into_response())
+}
+
+async fn sign_out(State((accounts, election)): Server, head: Parts) -> Result<Response, Failure> {
+    let digest = sent_cookie(&head.headers).unwrap_or_default().digest();
+    let owner = accounts.identity(&Basis::Session(digest.clone()));
+    match &owner {
+        Some(owner) => audit::admitted(owner),
+        None => audit::note(Note::default().ended(Outcome::Failed)),
+    }
+    audit::note(Note::new("SIGN_OUT"));
+    let stored =
+        accounts.change(election, |records| Ok(Vec::from_iter(records.sign_out(&digest)))).await?;
+    Ok((stored, [(SET_COOKIE, set_cookie("", 0))], Redirect::to(PAGE)).into_response())
+}
+
+/// Whether a redirect to `target` keeps the browser on this server.
+fn is_local(target: &str) -> bool {
+    target.starts_with('/')
+        && !target.starts_with("//")
+        && target.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'\\')
+}
+
+fn set_cookie(value: &str, seconds: i64) -> String {
+    format!("{COOKIE_START}{value}; Path=/; Max-Age={seconds}; HttpOnly; SameSite=Lax")
+}
+
+/// Redirects a browser to the sign-in page, which later redirects back to the requested page.
+pub(super) fn ask_to_sign_in(head: &Parts) -> Response {
+    let wanted = head.uri.path_and_query().filter(|_| head.method.is_safe());
+    let next = wanted.map_or(HOME, |wanted| wanted.as_str());
+    let problem = if head.method.is_safe() { "" } else { "&problem=unsaved" };
+    Redirect::to(&format!("{PAGE}?next={}{problem}", escape(next))).into_response()
+}
+
+/// The session cookie, if it may be used to authenticate this request.
+pub(super) fn cookie(head: &Parts, realm: Realm) -> Option<Hidden> {
+    let cookie = sent_cookie(&head.headers)?;
+    let is_hidden_read = head.method.is_safe()
+        && realm != Realm::Write
+        && !head.headers.contains_key(ORIGIN)
+        && Query::of(&head.uri).get("jsonp").is_none();
+    (is_hidden_read || is_from_own_page(&head.headers)).then_some(cookie)
+}
+
+fn sent_cookie(headers: &HeaderMap) -> Option<Hidden> {
+    // Parse bytes, because cookies set by other programs on this host may not be valid text.
+    let mut pairs = headers
+        .get_all(COOKIE)
+        .into_iter()
+        .flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
+    let value = pairs.find_map(|pair| pair.trim_ascii().strip_prefix(COOKIE_START.as_bytes()))?;
+    Some(Hidden(String::from_utf8_lossy(value).into_owned()))
+}
+
+/// The properties of a request that determine which session-related security headers its response needs.
+pub(super) struct Protection {
+    has_cookie: bool,
+    /// Whether the browser uses HTTPS, directly or through a proxy. Always false if another master relayed the request,
+    /// because that master marks the cookie `Secure` itself.
+    is_encrypted: bool,
+}
+
+impl Protection {
+    pub(super) fn of(head: &Parts) -> Self {
+        let is_https = head.extensions.get::<Encrypted>().is_some()
+            || web::forwarded(&head.headers).0 == "https";
+        Self {
+            has_cookie: sent_cookie(&head.headers).is_some(),
+            is_encrypted: is_https && head.extensions.get::<Relayed>().is_none(),
+        }
+    }
+
+    pub(super) fn apply(self, headers: &mut HeaderMap) {
+        if self.has_cookie {
+            // Prevents other origins from loading the response as a script or an image.
+            headers.insert("cross-origin-resource-policy", HeaderValue::from_static("same-origin"));
+        }
+        if self.is_encrypted
+            && let Some(cookie) = headers.get_mut(SET_COOKIE)
+            && cookie.as_bytes().starts_with(COOKIE_START.as_bytes())
+            && let Ok(secure) = HeaderValue::from_bytes(&[cookie.as_bytes(), b"; Secure"].concat())
+        {
+            *cookie = secure;
+        }
+    }
+}

@@ -1,0 +1,402 @@
+//! Requests through the gate of a master with a real replicated log.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Router;
+use axum::body::{Body, to_bytes};
+use axum::middleware::from_fn_with_state;
+use axum::response::Response;
+use axum::routing::get;
+use bytes::Bytes;
+use coordination::{Config, Election, Leadership, Node, NodeId};
+use http::Request;
+use serde_json::{Value, json};
+use tempfile::TempDir;
+use tower::ServiceExt as _;
+
+use super::records::{Basis, Records, SESSION_SECONDS};
+use super::*;
+use crate::audit::tests::Recorder;
+use crate::clock::Clock;
+use crate::cluster_secret::ClusterSecret;
+
+const PASSWORD: &str = "long enough";
+static NOBODY: Login = Login::None;
+
+struct Master {
+    router: Router,
+    accounts: Accounts,
+    /// Credentials that use the master's operator token.
+    own: Login,
+    _running: (Leadership, Node, TempDir),
+}
+
+impl Master {
+    async fn start(rules: Rules) -> Self {
+        let (folder, election) = (tempfile::tempdir().unwrap(), Election::Mesos);
+        let node = Box::pin(Node::start(Config::new(NodeId(1), folder.path(), || Clock.wall())))
+            .await
+            .unwrap();
+        let leadership = node.session().campaign(election, Bytes::new()).await.unwrap();
+        let accounts = Accounts::new(node.session(), Arc::new(ClusterSecret::of_masters(None, 1)));
+        tokio::spawn(accounts.clone().run(election, folder.path().to_owned()));
+        accounts.until(|records| records.key.is_some()).await;
+        let endless = || async {
+            Body::from_stream(futures_util::stream::pending::<Result<Bytes, Infallible>>())
+        };
+        let gate = Arc::new(Gate { rules, source: Source::Replica(accounts.clone()) });
+        let router = user_routes(accounts.clone(), election)
+            .merge(session_routes(accounts.clone(), election))
+            .route("/events", get(endless))
+            .fallback(|| async {})
+            .layer(from_fn_with_state(Some(gate), identify));
+        Self {
+            router,
+            own: Login::Master(accounts.clone()),
+            accounts,
+            _running: (leadership, node, folder),
+        }
+    }
+
+    /// A master with the operator `ann` and the viewer `bob`.
+    async fn with_users() -> Self {
+        let master = Self::start(Rules::default()).await;
+        assert_eq!(master.add("ann", "operator").await, 201);
+        assert_eq!(master.add("bob", "viewer").await, 201);
+        master
+    }
+
+    async fn send(
+        &self,
+        login: &Login,
+        line: &str,
+        headers: &[(&str, &str)],
+        body: &str,
+    ) -> Response {
+        let (method, path) = line.split_once(' ').unwrap();
+        let request = Request::builder()
+            .method(method)
+            .uri(path)
+            .header("host", "master:5050")
+            .header("content-type", "application/json");
+        let request =
+            headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
+        let request = login.sign(request.body(Body::from(body.to_owned())).unwrap());
+        self.router.clone().oneshot(request).await.unwrap()
+    }
+
+    async fn status(&self, login: &Login, line: &str) -> StatusCode {
+        self.send(login, line, &[], "").await.status()
+    }
+
+    async fn add(&self, name: &str, role: &str) -> StatusCode {
+        let user = json!({"name": name, "role": role, "password": PASSWORD}).to_string();
+        self.send(&self.own, "POST /ekiden/v1/users", &[], &user).await.status()
+    }
+
+    async fn sign_in(&self) -> String {
+        let form = "name=bob&password=long+enough&next=//elsewhere.example";
+        let answer = self
+            .send(&NOBODY, "POST /ui/do/sign-in", &[("x-forwarded-proto", "https")], form)
+            .await;
+        assert_eq!(answer.headers()["location"], "/ui/");
+        let (cookie, attributes) =
+            answer.headers()["set-cookie"].to_str().unwrap().split_once(';').unwrap();
+        assert!(attributes.ends_with("HttpOnly; SameSite=Lax; Secure"));
+        cookie.to_owned()
+    }
+}
+
+async fn whole(answer: Response) -> Bytes {
+    assert!(answer.status().is_success());
+    tokio::time::timeout(Duration::from_secs(20), to_bytes(answer.into_body(), 1 << 20))
+        .await
+        .unwrap()
+        .unwrap()
+}
+
+#[tokio::test]
+async fn the_first_account_locks_all_but_the_public_paths() {
+    let master = Master::start(Rules::default()).await;
+    let stream = master.send(&Login::password("", ""), "GET /events", &[], "").await;
+    for (name, role, status) in [
+        ("ann", "viewer", 409),
+        ("a/b", "operator", 422),
+        ("ann", "deployer", 422),
+        ("ann", "operator", 201),
+    ] {
+        assert_eq!(master.add(name, role).await, status, "{name} {role}");
+    }
+    whole(stream).await;
+    for line in
+        ["GET /state", "POST /api/v1/scheduler", "GET /health/../state", "GET /ui/assets/a/b"]
+    {
+        assert_eq!(master.status(&NOBODY, line).await, 401, "{line}");
+        assert_eq!(master.status(&Login::password("ann", "wrong"), line).await, 401, "{line}");
+        assert_eq!(master.status(&Login::password("ann", PASSWORD), line).await, 200, "{line}");
+    }
+    assert_eq!(master.status(&NOBODY, "GET /health").await, 200);
+    assert_eq!(master.status(&Login::Ticket(master.accounts.clone()), "GET /state").await, 401);
+    let page = master.send(&NOBODY, "GET /ui/agents", &[("accept", "text/html")], "").await;
+    assert!(page.headers()["location"].to_str().unwrap().starts_with("/ui/sign-in?next="));
+}
+
+#[tokio::test]
+async fn the_warning_covers_every_open_port_until_the_first_account() {
+    let master = Master::start(Rules::default()).await;
+    let port = |address: &str, is_locked: bool| {
+        let rules = Rules { locks_writes: is_locked, locks_frameworks: true, ..Rules::default() };
+        let gate = Gate { rules, source: Source::Replica(master.accounts.clone()) };
+        (address.parse().unwrap(), Arc::new(gate))
+    };
+    let local = Exposure::new(&[port("0.0.0.0:5050", true), port("127.0.0.1:8080", false)], false);
+    assert_eq!(local.cure(), None);
+    let open = Exposure::new(&[port("10.0.0.1:5050", true), port("0.0.0.0:8080", false)], false);
+    assert_eq!(open.cure(), Some("ekiden user add admin --role operator --master=10.0.0.1:5050"));
+    master.add("ann", "operator").await;
+    assert_eq!(open.cure(), None);
+}
+
+#[tokio::test]
+async fn guessed_passwords_get_429_and_stored_ones_are_argon2_hashes() {
+    let master = Master::with_users().await;
+    assert!(master.accounts.records().users["ann"].hash.0.starts_with("$argon2id$"));
+    for guess in 0..10 {
+        let login = Login::password("ann", &format!("guess {guess}"));
+        assert_eq!(master.status(&login, "GET /state").await, 401);
+    }
+    let answer = master.send(&Login::password("ann", PASSWORD), "GET /state", &[], "").await;
+    assert_eq!(answer.status(), 429);
+    assert_eq!(answer.headers()["retry-after"], "60");
+    let form = "name=ann&password=long+enough";
+    let answer = master.send(&NOBODY, "POST /ui/do/sign-in", &[], form).await;
+    assert!(answer.headers()["location"].to_str().unwrap().contains("problem=throttled"));
+    assert_eq!(master.status(&master.own, "GET /state").await, 200);
+}
+
+#[tokio::test]
+async fn only_operators_manage_accounts_and_the_last_one_leaves_only_on_purpose() {
+    let master = Master::with_users().await;
+    assert_eq!(master.status(&Login::password("bob", PASSWORD), "GET /ekiden/v1/users").await, 403);
+    let ann = Login::password("ann", PASSWORD);
+    for (user, status) in
+        [("ann?open_cluster=true", 409), ("bob", 204), ("ann", 409), ("ann?open_cluster=true", 204)]
+    {
+        assert_eq!(
+            master.status(&ann, &format!("DELETE /ekiden/v1/users/{user}")).await,
+            status,
+            "{user}"
+        );
+    }
+    assert_eq!(master.status(&NOBODY, "GET /state").await, 200);
+}
+
+#[tokio::test]
+async fn a_revoked_token_loses_its_open_streams() {
+    let master = Master::with_users().await;
+    let created = master.send(&master.own, "POST /ekiden/v1/users/bob/tokens/ci", &[], "").await;
+    let created: Value = serde_json::from_slice(&whole(created).await).unwrap();
+    let token = created["token"].as_str().unwrap();
+    let header = format!("token={token}");
+    let stream = master.send(&NOBODY, "GET /events", &[("authorization", &*header)], "").await;
+    assert_eq!(master.status(&master.own, "DELETE /ekiden/v1/users/bob/tokens/ci").await, 204);
+    whole(stream).await;
+    assert_eq!(master.status(&Login::token(token).unwrap(), "GET /state").await, 401);
+}
+
+#[tokio::test]
+async fn pages_on_other_ports_cannot_use_the_cookie() {
+    let master = Master::with_users().await;
+    let cookie = master.sign_in().await;
+    for (line, header, status) in [
+        ("POST /teardown", ("origin", "http://master:5050"), 200),
+        ("GET /ui/", ("referer", "http://master:8080/"), 200),
+        ("POST /teardown", ("origin", "http://master:31000"), 401),
+        ("GET /events", ("origin", "http://master:31000"), 401),
+        ("GET /state?jsonp=f", ("referer", "http://master:31000/"), 401),
+        ("GET /logging/toggle", ("sec-fetch-site", "same-site"), 401),
+    ] {
+        let answer = master.send(&NOBODY, line, &[("cookie", &*cookie), header], "").await;
+        assert_eq!(answer.status(), status, "{line} {header:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_session_ends_with_time_sign_out_a_new_password_or_its_user() {
+    let master = Master::with_users().await;
+    for ending in
+        ["POST /ui/do/sign-out", "PUT /ekiden/v1/users/bob/password", "DELETE /ekiden/v1/users/bob"]
+    {
+        let cookie = master.sign_in().await;
+        let headers = [("cookie", cookie.as_str())];
+        assert_eq!(master.send(&NOBODY, "GET /state", &headers, "").await.status(), 200);
+        let session = Basis::Session(Hidden(cookie.split_once('=').unwrap().1.to_owned()).digest());
+        let later = Clock.wall().as_millis() + SESSION_SECONDS * 1_000;
+        assert_eq!(master.accounts.records().identity(&session, later), None);
+        master
+            .send(&master.own, ending, &headers, &json!({"password": PASSWORD}).to_string())
+            .await;
+        assert_eq!(
+            master.send(&NOBODY, "GET /state", &headers, "").await.status(),
+            401,
+            "{ending}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn without_accounts_the_flags_decide_by_realm() {
+    let principals =
+        Credentials::parse(r#"{"credentials":[{"principal":"p","secret":"s"}]}"#).unwrap();
+    let master = Master::start(Rules {
+        principals,
+        locks_writes: true,
+        locks_agents: true,
+        ..Rules::default()
+    })
+    .await;
+    for line in ["GET /state", "POST /master/api/v1/scheduler/"] {
+        assert_eq!(master.status(&NOBODY, line).await, 200, "{line}");
+    }
+    for line in ["POST /api/v1/schedulers", "GET /ekiden/v1/backup", "GET /ekiden/v1/agent-link"] {
+        let refused = master.send(&NOBODY, line, &[], "").await;
+        assert_eq!(
+            refused.headers()["www-authenticate"],
+            r#"Basic realm="mesos-master-readwrite""#
+        );
+        assert_eq!(master.status(&Login::password("p", "s"), line).await, 200, "{line}");
+    }
+}
+
+#[tokio::test]
+async fn an_agent_remembers_that_accounts_exist() {
+    let master = Master::with_users().await;
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::create_dir(folder.path().join("meta")).unwrap();
+    let agent = MasterCheck::new(folder.path());
+    assert!(!agent.has_accounts());
+    let record = Notices::new(Some(master.accounts.clone())).changed().await;
+    agent.learn("master:5050", Notice::decode(&record).unwrap()).await;
+    assert!(MasterCheck::new(folder.path()).has_accounts());
+}
+
+#[test]
+fn an_unreadable_record_keeps_the_cluster_locked() {
+    let value = Bytes::from_static(b"{}");
+    assert!(Records::read(1, std::iter::once(("/accounts/users/ann", &value))).has_accounts());
+}
+
+#[tokio::test]
+async fn every_spelling_of_the_scheduler_path_is_locked() {
+    let master = Master::start(Rules { locks_frameworks: true, ..Rules::default() }).await;
+    for path in ["/api/v1/%73cheduler", "/master%2Fapi/v1/scheduler", "/api/v1/scheduler%2Fa"] {
+        assert_eq!(master.status(&NOBODY, &format!("POST {path}")).await, 401, "{path}");
+    }
+}
+
+#[tokio::test]
+async fn a_new_role_counts_at_once_and_one_operator_remains() {
+    let master = Master::with_users().await;
+    let (ann, bob) = (Login::password("ann", PASSWORD), Login::password("bob", PASSWORD));
+    let stream = master.send(&ann, "GET /events", &[], "").await;
+    for (login, name, role, status) in [
+        (&bob, "bob", "operator", 403),
+        (&ann, "ann", "viewer", 409),
+        (&ann, "eve", "viewer", 404),
+        (&ann, "bob", "deployer", 422),
+        (&ann, "bob", "operator", 204),
+        (&bob, "ann", "viewer", 204),
+        (&ann, "ann", "operator", 403),
+    ] {
+        let (line, body) = (format!("PUT /ekiden/v1/users/{name}/role"), json!({"role": role}));
+        assert_eq!(
+            master.send(login, &line, &[], &body.to_string()).await.status(),
+            status,
+            "{name} {role}"
+        );
+    }
+    whole(stream).await;
+}
+
+#[tokio::test]
+async fn users_manage_only_their_own_password_and_tokens() {
+    let master = Master::with_users().await;
+    let bob = Login::password("bob", PASSWORD);
+    for (method, path, old, status) in [
+        ("POST", "bob/tokens/ci", None, 201),
+        ("GET", "bob", None, 200),
+        ("DELETE", "bob/tokens/ci", None, 204),
+        ("POST", "ann/tokens/bob", None, 403),
+        ("GET", "ann", None, 403),
+        ("DELETE", "bob", None, 403),
+        ("PUT", "ann/password", Some(PASSWORD), 403),
+        ("PUT", "bob/password", None, 422),
+        ("PUT", "bob/password", Some("a guess"), 403),
+        ("PUT", "bob/password", Some(PASSWORD), 204),
+        ("GET", "bob", None, 401),
+    ] {
+        let line = format!("{method} /ekiden/v1/users/{path}");
+        let body = json!({"password": "another one", "old_password": old}).to_string();
+        assert_eq!(master.send(&bob, &line, &[], &body).await.status(), status, "{line}");
+    }
+    assert_eq!(master.status(&Login::password("bob", "another one"), "GET /state").await, 200);
+}
+
+#[tokio::test]
+async fn sign_ins_refusals_and_account_changes_are_audited() {
+    let (mut master, recorder) = (Master::with_users().await, Recorder::start());
+    master.router = recorder.around(master.router);
+    let cookie = master.sign_in().await;
+    for form in ["name=bob&password=wrong", "name=long+enough&password="] {
+        master.send(&NOBODY, "POST /ui/do/sign-in", &[], form).await;
+    }
+    for _ in 0..2 {
+        master.send(&NOBODY, "POST /ui/do/sign-out", &[("cookie", &*cookie)], "").await;
+    }
+    master.send(&NOBODY, "POST /ui/do/scale", &[("accept", "text/html")], "").await;
+    master.status(&Login::password("bob", PASSWORD), "DELETE /ekiden/v1/users/ann").await;
+    master.add("eve", "viewer").await;
+    let wanted = [
+        "bob POST /ui/do/sign-in SIGN_IN bob done",
+        "POST /ui/do/sign-in SIGN_IN bob refused",
+        "POST /ui/do/sign-in SIGN_IN refused",
+        "bob POST /ui/do/sign-out SIGN_OUT done",
+        "POST /ui/do/sign-out SIGN_OUT failed",
+        "POST /ui/do/scale refused",
+        "bob DELETE /ekiden/v1/users/ann refused",
+        "(cluster) POST /ekiden/v1/users ADD_USER eve (viewer) done",
+    ];
+    assert_eq!(recorder.lines(wanted.len()).await, wanted);
+}
+
+#[tokio::test]
+async fn changes_of_masters_are_locked_like_backups() {
+    let master = Master::start(Rules { locks_administration: true, ..Rules::default() }).await;
+    for (line, status) in [
+        ("GET /ekiden/v1/members", 200),
+        ("POST /ekiden/v1/members", 401),
+        ("POST /ekiden/v1/members/2/replace", 401),
+        ("DELETE /ekiden/v1/members/2", 401),
+    ] {
+        assert_eq!(master.status(&NOBODY, line).await, status, "{line}");
+    }
+}
+
+#[tokio::test]
+async fn after_the_first_account_a_principal_administers_only_with_an_acl() {
+    let rule = json!({"principals": {"values": ["p"]}, "clusters": {"type": "ANY"}});
+    let granted: Acls = json!({"administer_clusters": [rule]}).to_string().parse().unwrap();
+    for (acls, status) in [(None, 403), (Some(Arc::new(granted)), 200)] {
+        let principals = Credentials::parse("p s").unwrap();
+        let rules = Rules { principals, acls, locks_administration: true, ..Rules::default() };
+        let (master, login) = (Master::start(rules).await, Login::password("p", "s"));
+        let ann = json!({"name": "ann", "role": "operator", "password": PASSWORD}).to_string();
+        assert_eq!(master.send(&login, "POST /ekiden/v1/users", &[], &ann).await.status(), 201);
+        for line in ["GET /ekiden/v1/users", "GET /ekiden/v1/backup", "POST /ekiden/v1/members"] {
+            assert_eq!(master.status(&login, line).await, status, "{line}");
+        }
+        assert_eq!(master.status(&login, "POST /api/v1/scheduler").await, 200);
+    }
+}
