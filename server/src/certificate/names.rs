@@ -1,0 +1,63 @@
+//! Names of the records in the certificate store. A prefix identifies the kind of record. Uploaded certificates have no
+//! prefix, so they cannot overwrite other kinds.
+
+use wire::certificates::{Certificate, Source};
+
+use super::digest;
+
+const FILE: &str = "file:";
+const ACME: &str = "acme:";
+const ORDER: &str = "order:";
+const ACCOUNT: &str = "account:";
+
+/// Maximum length of an upload's name; the same as for a host name.
+pub(crate) const MAX_LENGTH: usize = 253;
+
+/// Whether `name` is valid for an uploaded certificate.
+pub(crate) fn fits_upload(name: &str) -> bool {
+    name.len() <= MAX_LENGTH
+        && name.starts_with(|first: char| first.is_ascii_alphanumeric())
+        && name.chars().all(is_plain)
+}
+
+fn is_plain(letter: char) -> bool {
+    letter.is_ascii_alphanumeric() || matches!(letter, '.' | '-' | '_')
+}
+
+/// Record name for a certificate loaded from a file. It is derived from the certificate's host names, because file
+/// paths differ between machines.
+pub(crate) fn of_file(certificate: &Certificate) -> String {
+    let first = certificate.hosts.first().map_or("", String::as_str);
+    let first = first.replace(|letter| !is_plain(letter), "_");
+    format!("{FILE}{first:.MAX_LENGTH$}:{:.8}", digest(certificate.hosts.join(" ").as_bytes()))
+}
+
+/// Record name for the ACME-issued certificate of `host`.
+pub(crate) fn of_issued(host: &str) -> String {
+    format!("{ACME}{host}")
+}
+
+/// Record name for the ACME order of `host`.
+pub(crate) fn of_order(host: &str) -> String {
+    format!("{ORDER}{host}")
+}
+
+/// Record name for the ACME account at a certificate authority.
+pub(crate) fn of_account(directory: &str, contact: Option<&str>) -> String {
+    format!("{ACCOUNT}{directory} {}", contact.unwrap_or_default())
+}
+
+/// Extracts the host from the record name of an ACME order or an ACME-issued certificate.
+pub(crate) fn acme_host(name: &str) -> Option<&str> {
+    name.strip_prefix(ACME).or_else(|| name.strip_prefix(ORDER))
+}
+
+/// Where the certificate of this name came from; `None` for orders and accounts.
+pub(crate) fn source(name: &str) -> Option<Source> {
+    match name.find(':').map(|colon| &name[..=colon]) {
+        None => Some(Source::Upload),
+        Some(FILE) => Some(Source::File),
+        Some(ACME) => Some(Source::Acme),
+        Some(_) => None,
+    }
+}
