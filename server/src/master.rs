@@ -1,8 +1,9 @@
 //! The Mesos master of this process (port 5050): election, driver, scheduler streams, agent links, HTTP.
 //!
-//! [`start`] campaigns for leadership and serves at once: while this process does not lead, endpoints that
-//! need the leader redirect to it or answer that there is none. Each leadership recovers a new
-//! `master_core::Master` from the stored records and drops it at the end; then the process campaigns again.
+//! [`start`] campaigns for leadership and starts serving immediately. While this process is not the leader, endpoints
+//! that need the leader redirect to it or report that there is none. In each leadership term, a new
+//! `master_core::Master` is recovered from the stored records. It is dropped when the term ends, and the process
+//! campaigns again.
 
 mod address;
 mod config;
@@ -10,9 +11,12 @@ mod election;
 mod http;
 mod leading;
 mod links;
+mod meters;
 mod ports;
 mod replies;
+mod state_cache;
 mod streams;
+pub(crate) mod switches;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,12 +32,13 @@ use crate::clock::Clock;
 
 pub(crate) use self::address::address;
 pub(crate) use self::config::MasterConfig;
+pub(crate) use self::http::visible;
 use self::leading::Leading;
 
 /// How long a request waits for a suspended leader to regain its lease.
 const LEASE_WAIT: Duration = Duration::from_secs(1);
 
-/// How often such a request checks whether a new leader has loaded its records.
+/// How often a waiting request checks whether a new leader has loaded its records.
 const RECOVERY_POLL: Duration = Duration::from_millis(2);
 
 /// What a running master provides to the rest of the process.
@@ -44,9 +49,10 @@ pub(crate) struct Service {
     pub(crate) handle: MasterHandle,
 }
 
-/// Reads the master's state; cheap to clone.
+/// Reads the master's state and performs operator actions such as draining an agent; cheap to clone.
 #[derive(Debug, Clone)]
 pub(crate) struct MasterHandle {
+    shared: std::sync::Weak<Shared>,
     published: watch::Receiver<Option<Arc<Snapshot>>>,
 }
 
@@ -68,7 +74,8 @@ pub(crate) struct Shared {
     pub(crate) started_at: model::Timestamp,
     /// `MasterInfo` of the leading master as JSON, whichever process leads.
     pub(crate) leader: watch::Receiver<Option<bytes::Bytes>>,
-    /// Whether there is room to store changes.
+    pub(crate) meters: Arc<meters::Meters>,
+    /// Reports whether there is enough disk space to store changes.
     pub(crate) storage: Storage,
     /// Leadership of this process, while it has one.
     pub(crate) leading: ArcSwapOption<Leading>,
@@ -80,7 +87,7 @@ impl Shared {
         self.leading.load_full().filter(|leading| leading.handle.lease().is_held())
     }
 
-    /// Whether this process leads but must stay silent, because it does not hold its lease.
+    /// Whether this process leads but must not respond, because it does not hold its lease.
     pub(crate) fn is_suspended(&self) -> bool {
         self.leading.load().as_ref().is_some_and(|leading| !leading.handle.lease().is_held())
     }
@@ -102,6 +109,7 @@ impl Shared {
 /// Starts the master, which runs until `stop` is cancelled. The routes in `ours` are served on the same port.
 pub(crate) fn start(
     session: Session,
+    members: watch::Receiver<Vec<coordination::Member>>,
     config: MasterConfig,
     clock: Clock,
     tracker: TaskTracker,
@@ -112,6 +120,7 @@ pub(crate) fn start(
     let shared = Arc::new(Shared {
         started_at: clock.wall(),
         leader: session.leader(Election::Mesos),
+        meters: Arc::new(meters::Meters::new(session.clone(), members)),
         storage: session.storage().clone(),
         leading: ArcSwapOption::empty(),
         clock,
@@ -127,5 +136,6 @@ pub(crate) fn start(
         id: election::new_id(),
     };
     tracker.spawn(crate::leader::campaign(candidate, session, shared.stop.clone()));
-    Service { router: http::router(shared, ours), handle: MasterHandle { published } }
+    let handle = MasterHandle { shared: Arc::downgrade(&shared), published };
+    Service { router: http::router(shared, ours), handle }
 }

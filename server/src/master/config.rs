@@ -7,6 +7,7 @@ use std::sync::Arc;
 use model::{Epoch, MasterId};
 use wire::mesos::v1::{self as pb, MasterInfo, master_info};
 
+use crate::auth::Accounts;
 use crate::build_info::{Build, MESOS_VERSION};
 use crate::cluster_secret::ClusterSecret;
 
@@ -27,6 +28,8 @@ pub(crate) struct MasterConfig {
     pub(crate) build: Build,
     /// Secret shared with agents on other machines; optional for a master that listens on loopback only.
     pub(crate) cluster_secret: Option<Arc<ClusterSecret>>,
+    /// The user accounts that this master distributes to agents.
+    pub(crate) accounts: Option<Accounts>,
     /// Settings of the core that come from flags; `MasterInfo` and epoch are set for each leadership.
     pub(crate) core: master_core::Config,
 }
@@ -42,6 +45,7 @@ impl MasterConfig {
             flags: BTreeMap::new(),
             build,
             cluster_secret: None,
+            accounts: None,
             core: master_core::Config::new(MasterInfo::default(), Epoch::default()),
         }
     }
@@ -54,7 +58,7 @@ impl MasterConfig {
     /// Returns the `MasterInfo` that this master announces during one leadership.
     pub(crate) fn info(&self, id: &MasterId) -> MasterInfo {
         let ip = match self.ip {
-            // Compat: network byte order read on a little-endian host, 127.0.0.1 is 16777343.
+            // Compat: Mesos reads the network-order bytes as a little-endian integer, so 127.0.0.1 is 16777343.
             IpAddr::V4(ip) => u32::from_le_bytes(ip.octets()),
             IpAddr::V6(_) => 0,
         };
@@ -73,8 +77,11 @@ impl MasterConfig {
                 ip: Some(self.ip.to_string()),
                 port: self.port.into(),
             }),
-            // List only what is implemented, since frameworks and tools act on it.
-            capabilities: vec![capability(master_info::capability::Type::AgentUpdate)],
+            // List only implemented capabilities, because frameworks and tools rely on this list.
+            capabilities: vec![
+                capability(master_info::capability::Type::AgentUpdate),
+                capability(master_info::capability::Type::AgentDraining),
+            ],
             ..MasterInfo::default()
         }
     }
@@ -97,6 +104,9 @@ mod tests {
         assert_eq!((info.ip, info.pid()), (16_777_343, "master@127.0.0.1:5050"));
         let json = serde_json::to_value(&info).unwrap();
         assert_eq!(json["address"]["ip"], "127.0.0.1");
-        assert_eq!(json["capabilities"], serde_json::json!([{"type": "AGENT_UPDATE"}]));
+        assert_eq!(
+            json["capabilities"],
+            serde_json::json!([{"type": "AGENT_UPDATE"}, {"type": "AGENT_DRAINING"}])
+        );
     }
 }

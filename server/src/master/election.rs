@@ -12,6 +12,7 @@ use tracing::{debug, error, info};
 
 use super::Shared;
 use super::leading::Leading;
+use super::meters::{FETCH, TimedJournal, TimedMaster};
 use super::ports::MasterPorts;
 use crate::driver::{self, Ended, Fenced, Journal};
 use crate::leader;
@@ -30,7 +31,7 @@ pub(super) struct Candidate {
     pub(super) id: MasterId,
 }
 
-/// Each leadership gets a new master id, so that ids minted in different terms never collide.
+/// Creates a master id. Each leadership term gets a new one, so ids generated in different terms never collide.
 pub(super) fn new_id() -> MasterId {
     MasterId::new(uuid::Uuid::new_v4().to_string())
 }
@@ -48,15 +49,19 @@ impl leader::Candidate for Candidate {
     }
 
     fn recover(&self, leadership: &Leadership) -> anyhow::Result<Recovery> {
+        let start = self.shared.clock.now();
         let Shared { config, clock, .. } = &*self.shared;
-        let loaded = self.session.load(record::PREFIX);
-        let records = loaded.iter().map(|(path, value)| (path, value.as_ref()));
-        Ok(Master::recover(
+        let loaded = record::PREFIXES.map(|prefix| self.session.load(prefix));
+        let records = loaded.iter().flat_map(|folder| folder.iter());
+        let records = records.map(|(path, value)| (path, value.as_ref()));
+        let recovery = Master::recover(
             config.core(&self.id, leadership.epoch),
             clock.now(),
             clock.wall(),
             records,
-        )?)
+        )?;
+        self.shared.meters.record(FETCH, start, clock.now());
+        Ok(recovery)
     }
 
     async fn lead(&self, recovery: Recovery, leadership: &Leadership) {
@@ -70,7 +75,7 @@ impl leader::Candidate for Candidate {
     }
 }
 
-/// Cancels the token of a leadership when dropped, however the leadership ends.
+/// A drop guard that cancels the leadership's token, regardless of how the leadership ends.
 struct Over(CancellationToken);
 
 impl Drop for Over {
@@ -87,6 +92,8 @@ pub(crate) async fn serve<J: Journal>(
     publish: &Publish,
 ) {
     let Recovery { master, effects } = recovery;
+    let master = TimedMaster::new(master, Arc::clone(&shared.meters));
+    let journal = TimedJournal(journal, Arc::clone(&shared.meters));
     let (handle, inbox) = driver::channel(&master, INBOX, journal.lease());
     let over = Over(shared.stop.child_token());
     let leading = Leading::new(handle, shared.tracker.clone(), over.0.clone());
@@ -102,11 +109,12 @@ pub(crate) async fn serve<J: Journal>(
             Ended::WriteFailed(error) => error!("the master could not store its state: {error}"),
         },
         () = leading.tell_storage(storage) => {}
+        () = leading.state_cache.drop_when_idle() => {}
         () = republish(&leading, publish) => {}
     }
 }
 
-/// Forwards this leadership's states to longer-lived readers. Publishes `None` while the leader is suspended.
+/// Forwards state snapshots to readers that outlive this leadership. Publishes `None` while the leader is suspended.
 async fn republish(leading: &Leading, publish: &Publish) {
     let mut states = leading.handle.subscribe();
     let lease = leading.handle.lease();

@@ -4,14 +4,21 @@
 //! and not by the router: `/master/X` is the same as `/X`, and a trailing slash or anything below a known
 //! path is ignored. `/` and `/ui` belong to the console.
 
+mod access;
 mod answer;
 mod classic;
+mod directory;
+mod files;
 mod leader;
 mod link;
 mod metrics;
+mod operator;
 mod paths;
 mod scheduler;
+mod stream;
+mod switches;
 mod teardown;
+mod visibility;
 
 use std::sync::Arc;
 
@@ -20,7 +27,7 @@ use axum::extract::{Request, State};
 use axum::http::header::{self, HeaderValue};
 use axum::http::request::Parts;
 use axum::http::{Method, StatusCode};
-use axum::middleware::from_fn_with_state;
+use axum::middleware::{from_fn, from_fn_with_state};
 use axum::response::Response;
 use axum::routing::{any, get};
 use bytes::Bytes;
@@ -29,8 +36,13 @@ use tower_http::set_header::SetResponseHeaderLayer;
 
 pub(super) use self::leader::route as leader_route;
 use self::paths::Endpoint;
+pub(crate) use self::visibility::visible;
 use super::Shared;
 use crate::web::full_disk::{self, StoringApi};
+
+/// The catch-all route for the endpoints that the `paths` module resolves.
+const MESOS_PATHS: &str = "/{*path}";
+const VERSION_PATH: &str = "/ekiden/v1/version";
 
 type Server = State<Arc<Shared>>;
 
@@ -38,11 +50,13 @@ type Server = State<Arc<Shared>>;
 pub(crate) fn router(shared: Arc<Shared>, ours: Router) -> Router {
     let server = HeaderValue::from_static(concat!("ekiden/", env!("CARGO_PKG_VERSION")));
     Router::new()
-        .route("/{*path}", any(dispatch))
+        .route(MESOS_PATHS, any(dispatch))
         .route_layer(from_fn_with_state(Arc::clone(&shared), full_disk::refuse::<Arc<Shared>>))
-        .route("/ekiden/v1/version", get(classic::own_version))
+        .route(VERSION_PATH, get(classic::own_version))
+        .route(wire::directory::PATH, get(directory::stream))
         .route(wire::link::PATH, get(link::open))
         .merge(ours.with_state(()))
+        .route_layer(from_fn(access::admit))
         .layer(SetResponseHeaderLayer::if_not_present(header::SERVER, server))
         .with_state(shared)
 }
@@ -56,16 +70,19 @@ impl StoringApi for Arc<Shared> {
     const MAX_BODY: usize = scheduler::MAX_CALL;
 
     fn no_space(&self) -> Option<NoSpace> {
-        // A follower redirects to the leader, whose disk may have room.
+        // Only the leader reports a full disk. A follower redirects to the leader, which may have free space.
         self.storage.no_space().filter(|_| self.leading.load().is_some() || is_recovering(self))
     }
 
     fn is_stored(head: &Parts, body: &Bytes) -> bool {
         head.method == Method::POST
             && match paths::endpoint(head.uri.path()) {
+                Some(Endpoint::Operator) => operator::is_stored(&head.headers, body),
                 Some(Endpoint::Scheduler) => scheduler::is_stored(&head.headers, body),
                 Some(Endpoint::Teardown) => true,
-                Some(Endpoint::Classic(_)) | None => false,
+                // Operator actions such as draining an agent (`Switch`) check the disk space themselves, because the
+                // console can also trigger them without passing through this check.
+                Some(Endpoint::Control(_) | Endpoint::Classic(_)) | None => false,
             }
     }
 
@@ -82,11 +99,13 @@ async fn dispatch(State(shared): Server, request: Request) -> Response {
         shared.settled().await;
     }
     match endpoint {
+        Endpoint::Operator => operator::call(shared, request).await,
         Endpoint::Scheduler => scheduler::call(shared, request).await,
         Endpoint::Teardown => teardown::teardown(shared, request).await,
+        Endpoint::Control(endpoint) => Box::pin(switches::serve(shared, endpoint, request)).await,
         Endpoint::Classic(endpoint) => {
             let (parts, _) = request.into_parts();
-            classic::answer(&shared, endpoint, &parts.method, &parts.uri).await
+            classic::answer(&shared, endpoint, &parts).await
         }
     }
 }

@@ -1,29 +1,32 @@
-//! One leadership: the driver's handle and everything that ends with it.
+//! The state of one leadership term: the driver's handle and everything else that lasts only for that term.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use coordination::Storage;
-use master_core::{Command, Master, Reply, Snapshot};
+use master_core::{Command, Reply, Snapshot};
 use model::RequestId;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::links::Links;
+use super::meters::TimedMaster;
 use super::replies::Replies;
+use super::state_cache::StateCache;
 use super::streams::Streams;
 use crate::driver::{Busy, Handle};
 
-/// How long a call waits for room in the core's inbox.
-const ROOM_WAIT: Duration = Duration::from_secs(5);
+/// How long a call waits for space in the core's inbox.
+const INBOX_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// What HTTP handlers and agent links use while this process leads.
+/// State that HTTP handlers and agent links share while this process is the leader.
 #[derive(Debug)]
 pub(crate) struct Leading {
-    pub(crate) handle: Handle<Master>,
+    pub(crate) handle: Handle<TimedMaster>,
     pub(crate) streams: Streams,
     pub(crate) links: Links,
     pub(crate) replies: Replies,
+    pub(crate) state_cache: Arc<StateCache>,
     pub(crate) tracker: TaskTracker,
     /// Cancelled when the leadership ends.
     pub(crate) over: CancellationToken,
@@ -31,7 +34,7 @@ pub(crate) struct Leading {
 
 impl Leading {
     pub(crate) fn new(
-        handle: Handle<Master>,
+        handle: Handle<TimedMaster>,
         tracker: TaskTracker,
         over: CancellationToken,
     ) -> Arc<Self> {
@@ -40,6 +43,7 @@ impl Leading {
             streams: Streams::default(),
             links: Links::default(),
             replies: Replies::default(),
+            state_cache: Arc::default(),
             tracker,
             over,
         })
@@ -62,37 +66,37 @@ impl Leading {
     pub(crate) fn send_soon(self: &Arc<Self>, command: Command) {
         let leading = Arc::clone(self);
         self.tracker.spawn(async move {
-            // Sending fails only after the leadership has ended, and then nobody needs the command.
+            // Sending fails only after leadership has ended, when the command no longer matters.
             let _ = leading.send(command).await;
         });
     }
 
-    /// Makes a call and waits for its reply.
+    /// Sends a call to the core and waits for the reply.
     ///
     /// # Errors
-    /// When the inbox stays full for [`ROOM_WAIT`], or the leadership is over.
+    /// When the inbox stays full for [`INBOX_TIMEOUT`], or leadership has ended.
     pub(crate) async fn call(
         &self,
         command: impl FnOnce(RequestId) -> Command,
     ) -> Result<Reply, Busy> {
         let mut expected = self.replies.expect();
         let sending = self.send(command(expected.id));
-        tokio::time::timeout(ROOM_WAIT, sending).await.unwrap_or(Err(Busy::Full))?;
+        tokio::time::timeout(INBOX_TIMEOUT, sending).await.unwrap_or(Err(Busy::Full))?;
         tokio::select! {
             reply = expected.reply() => reply.ok_or(Busy::Stopped),
             () = self.over.cancelled() => Err(Busy::Stopped),
         }
     }
 
-    /// Notifies the core when the log runs out of room, and when there is room again.
+    /// Notifies the core when the replicated log runs out of disk space, and when space is available again.
     pub(crate) async fn tell_storage(&self, mut storage: Storage) {
-        let mut told = false;
+        let mut was_full = false;
         loop {
             let is_full = storage.is_full();
-            if is_full != told && self.send(Command::Storage { is_full }).await.is_err() {
+            if is_full != was_full && self.send(Command::Storage { is_full }).await.is_err() {
                 return;
             }
-            told = is_full;
+            was_full = is_full;
             storage.changed().await;
         }
     }

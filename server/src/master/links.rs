@@ -1,7 +1,9 @@
-//! Links to agents: one upgraded connection each, with frames in both directions.
+//! Links to agents. Each link is an upgraded HTTP connection that carries frames in both directions.
 //!
-//! While the core's inbox is full, the readers wait, so an agent that floods the master is slowed down. The
-//! writer's queue is bounded; an agent that does not read loses its link.
+//! Reading pauses while the core's inbox is full, which slows down an agent that floods the master. The outgoing queue
+//! is bounded; an agent that stops reading is disconnected.
+//!
+//! After a failover all agents register at once. Registrations are throttled so that they do not starve other commands.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -13,41 +15,73 @@ use coordination::Lease;
 use master_core::{Command, LinkId};
 use prost::Message as _;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
-use tokio::sync::mpsc;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::time::{Instant, timeout_at};
 use tracing::{debug, warn};
+use wire::link::agent_frame::Body;
 use wire::link::{AgentFrame, Disjointed, Joiner, MAX_FRAME, MasterFrame};
 use wire::recordio;
 
 use super::leading::Leading;
 use super::streams::Sent;
+use crate::auth::Notices;
 
-/// Maximum number of frames that wait for a slow agent.
+/// Maximum number of outgoing frames queued for a slow agent.
 const QUEUE: usize = 8_192;
 /// How long an agent may take to send its first frame.
-const INTRODUCTION: Duration = Duration::from_secs(30);
+const FIRST_FRAME_TIMEOUT: Duration = Duration::from_secs(30);
+/// Maximum number of agent registrations that may be awaiting a reply from the core.
+const REGISTERING: usize = 256;
+/// Initial size of the read buffer. It is small because most of the thousands of links carry little more than pings.
+const MIN_BUFFER: usize = 2 << 10;
+const MAX_BUFFER: usize = 64 << 10;
 
-/// The open links of one leadership.
-#[derive(Debug, Default)]
+/// The open agent links of one leadership term.
+#[derive(Debug)]
 pub(crate) struct Links {
-    open: Mutex<BTreeMap<LinkId, mpsc::Sender<Box<MasterFrame>>>>,
+    open: Mutex<BTreeMap<LinkId, Link>>,
     /// Number of links opened so far. Ids start at 1, since 0 means "no link" on the wire.
     opened: AtomicU64,
+    turns: Arc<Semaphore>,
+}
+
+#[derive(Debug)]
+struct Link {
+    frames: mpsc::Sender<Box<MasterFrame>>,
+    /// The registration permit, held until the core answers the registration or the link is closed.
+    turn: Option<OwnedSemaphorePermit>,
+}
+
+impl Default for Links {
+    fn default() -> Self {
+        let turns = Arc::new(Semaphore::new(REGISTERING));
+        Self { open: Mutex::default(), opened: AtomicU64::new(0), turns }
+    }
 }
 
 impl Links {
     fn open(&self) -> (LinkId, mpsc::Receiver<Box<MasterFrame>>) {
         let id = LinkId(self.opened.fetch_add(1, Ordering::Relaxed) + 1);
-        let (sender, receiver) = mpsc::channel(QUEUE);
-        self.open.lock().unwrap_or_else(PoisonError::into_inner).insert(id, sender);
+        let (frames, receiver) = mpsc::channel(QUEUE);
+        let link = Link { frames, turn: None };
+        self.open.lock().unwrap_or_else(PoisonError::into_inner).insert(id, link);
         (id, receiver)
+    }
+
+    /// Waits until the agent on this link may register.
+    async fn wait_for_turn(&self, id: LinkId) {
+        let turn = Arc::clone(&self.turns).acquire_owned().await.ok();
+        if let Some(link) = self.open.lock().unwrap_or_else(PoisonError::into_inner).get_mut(&id) {
+            link.turn = turn;
+        }
     }
 
     /// Queues a frame.
     pub(crate) fn send(&self, id: LinkId, frame: Box<MasterFrame>) -> Sent {
         let mut open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
-        let Some(sender) = open.get(&id) else { return Sent::NotOpen };
-        if sender.try_send(frame).is_ok() {
+        let Some(link) = open.get_mut(&id) else { return Sent::NotOpen };
+        link.turn = None;
+        if link.frames.try_send(frame).is_ok() {
             return Sent::Queued;
         }
         open.remove(&id);
@@ -65,17 +99,17 @@ impl Links {
 enum LinkError {
     #[error("the connection failed")]
     Io(#[from] std::io::Error),
-    #[error("the agent sent data that is not a frame")]
+    #[error("the agent sent malformed RecordIO data")]
     Framing(#[from] recordio::Malformed),
     #[error("the agent sent a frame that cannot be decoded")]
     Frame(#[from] prost::DecodeError),
-    #[error("the agent mixed the parts of different messages")]
+    #[error("the agent interleaved the parts of different multi-part messages")]
     Parts(#[from] Disjointed),
     #[error("the agent did not send its first frame in time")]
     Silent,
 }
 
-/// What an agent sends.
+/// Reads the frames that an agent sends.
 struct Incoming<R> {
     reader: R,
     buffer: BytesMut,
@@ -90,7 +124,7 @@ impl<R: AsyncRead + Unpin> Incoming<R> {
     fn new(reader: R, introduction: Duration) -> Self {
         Self {
             reader,
-            buffer: BytesMut::with_capacity(64 * 1024),
+            buffer: BytesMut::with_capacity(MIN_BUFFER),
             decoder: recordio::Decoder::new(MAX_FRAME),
             joiner: Joiner::default(),
             introduction: Some(Instant::now() + introduction),
@@ -117,12 +151,15 @@ impl<R: AsyncRead + Unpin> Incoming<R> {
                 return Ok(None);
             }
             self.decoder.feed(&self.buffer);
+            if read == self.buffer.capacity() && read < MAX_BUFFER {
+                self.buffer = BytesMut::with_capacity(2 * read);
+            }
         }
     }
 }
 
 /// Serves one connection until either side closes it or the leadership is over.
-pub(crate) async fn serve<C>(leading: Arc<Leading>, connection: C)
+pub(crate) async fn serve<C>(leading: Arc<Leading>, connection: C, notices: Notices)
 where
     C: AsyncRead + AsyncWrite + Send + Unpin,
 {
@@ -130,7 +167,7 @@ where
     let (reader, writer) = tokio::io::split(connection);
     let ended = tokio::select! {
         () = leading.over.cancelled() => Ok(()),
-        ended = write(leading.handle.lease(), writer, frames) => ended,
+        ended = write(leading.handle.lease(), writer, frames, notices) => ended,
         ended = read(&leading, link, reader) => ended,
     };
     if let Err(error) = ended {
@@ -139,7 +176,7 @@ where
         debug!(link = link.0, "agent link {} ended", link.0);
     }
     leading.links.close(link);
-    // Sending fails only after the leadership has ended, and then nobody needs the command.
+    // Sending fails only after leadership has ended, when the command no longer matters.
     let _ = leading.send(Command::LinkClosed { link }).await;
 }
 
@@ -148,9 +185,12 @@ async fn read(
     link: LinkId,
     reader: impl AsyncRead + Unpin,
 ) -> Result<(), LinkError> {
-    let mut incoming = Incoming::new(reader, INTRODUCTION);
+    let mut incoming = Incoming::new(reader, FIRST_FRAME_TIMEOUT);
     while let Some(frame) = incoming.next().await? {
         let frame = Box::new(frame);
+        if matches!(frame.body, Some(Body::Register(_) | Body::Reregister(_))) {
+            leading.links.wait_for_turn(link).await;
+        }
         if leading.send(Command::AgentFrame { link, frame }).await.is_err() {
             break;
         }
@@ -162,14 +202,25 @@ async fn write(
     lease: &Lease,
     mut writer: impl AsyncWrite + Unpin,
     mut frames: mpsc::Receiver<Box<MasterFrame>>,
+    mut notices: Notices,
 ) -> Result<(), LinkError> {
     let mut waiting = Vec::new();
     let mut buffer = BytesMut::new();
-    while frames.recv_many(&mut waiting, 256).await > 0 {
+    loop {
+        tokio::select! {
+            // Send user account updates first, because a new agent must have the accounts before its first task.
+            biased;
+            notice = notices.changed() => recordio::encode_into(&notice, &mut buffer),
+            count = frames.recv_many(&mut waiting, 256) => {
+                if count == 0 {
+                    break;
+                }
+            }
+        }
         for frame in waiting.drain(..) {
             recordio::encode_into(&frame.encode_to_vec(), &mut buffer);
         }
-        // Even released frames may be sent only while the leader holds its lease.
+        // Frames may be sent only while the leader holds its lease, even if they are already queued.
         lease.held().await;
         writer.write_all_buf(&mut buffer).await?;
         writer.flush().await?;
@@ -180,7 +231,23 @@ async fn write(
 
 #[cfg(test)]
 mod tests {
+    use futures_util::FutureExt as _;
+
     use super::*;
+
+    #[test]
+    fn a_registration_waits_until_an_earlier_one_is_answered_or_closed() {
+        let links = Links::default();
+        let register = || {
+            let (id, frames) = links.open();
+            links.wait_for_turn(id).now_or_never().map(|()| (id, frames))
+        };
+        let earlier: Vec<_> = std::iter::from_fn(register).collect();
+        assert_eq!(earlier.len(), REGISTERING);
+        assert_eq!(links.send(earlier[0].0, Box::default()), Sent::Queued);
+        links.close(earlier[1].0);
+        assert_eq!(std::iter::from_fn(register).count(), 2);
+    }
 
     #[tokio::test]
     async fn an_agent_that_sends_its_first_frame_byte_by_byte_runs_out_of_time() {

@@ -3,12 +3,13 @@
 use std::sync::Arc;
 
 use master_core::{Command, Effect};
+use prost::Message as _;
 
 use super::leading::Leading;
 use super::streams::Sent;
 use crate::driver::EffectHandlers;
 
-/// Performs the effects of one leadership.
+/// Performs the core's effects during one leadership term.
 pub(crate) struct MasterPorts {
     leading: Arc<Leading>,
 }
@@ -27,10 +28,19 @@ impl EffectHandlers for MasterPorts {
         match effect {
             Effect::Reply { to, reply } => leading.replies.deliver(to, reply),
             Effect::SendEvent { stream, event } => {
-                // `Overrun` is returned once per stream or link, so the core gets one command however many
-                // events follow. Streams and links that end for other reasons report it themselves.
-                if leading.streams.send(&stream, event) == Sent::Overrun {
+                // A queue returns `Overrun` only once, so later events for the same stream or link do not notify the
+                // core again. If a stream or link ends for another reason, the code that serves it notifies the core.
+                let size = event.encoded_len();
+                if leading.streams.frameworks.send(&stream, event, size) == Sent::Overrun {
                     leading.send_soon(Command::StreamClosed { stream });
+                }
+            }
+            Effect::Publish { streams, change } => {
+                let (queues, size) = (&leading.streams.operators, change.size());
+                for stream in streams.iter() {
+                    if queues.send(stream, Arc::clone(&change), size) == Sent::Overrun {
+                        leading.send_soon(Command::StreamClosed { stream: stream.clone() });
+                    }
                 }
             }
             Effect::CloseStream { stream } => leading.streams.close(&stream),

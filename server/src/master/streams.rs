@@ -1,58 +1,78 @@
-//! Event streams of frameworks, with one bounded queue each.
+//! Event streams of frameworks and operators, with one bounded queue each.
 //!
-//! A framework that does not read its events loses its stream and never delays the master: a full queue
-//! closes the stream. Queues are limited by bytes and not by events, since reconciling all tasks of a large
-//! framework sends many small events at once.
+//! A client that does not read its events never delays the master: its stream is closed when the queue is full. Queues
+//! are limited in bytes rather than in events, since reconciling all tasks of a large framework sends many small events
+//! at once.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use master_core::StreamId;
-use prost::Message as _;
+use master_core::{Change, StreamId};
 use tokio::sync::mpsc;
 use wire::mesos::v1::scheduler::Event;
 
-/// Maximum total size of the events queued for a slow framework; enough for several updates each for 50,000 tasks.
+/// Maximum total size of the events queued for a slow reader; enough for 50,000 tasks with several updates each.
 const QUEUE_BYTES: usize = 64 << 20;
 /// Approximate memory that a waiting event takes in addition to its encoded size.
 const EVENT_OVERHEAD: usize = 512;
 
-/// The open streams of one leadership.
+/// The open event streams of one leadership term.
 #[derive(Debug, Default)]
 pub(crate) struct Streams {
-    open: Mutex<BTreeMap<StreamId, Queue>>,
+    pub(crate) frameworks: Queues<Event>,
+    pub(crate) operators: Queues<Change>,
+}
+
+impl Streams {
+    /// Closes a framework or operator stream once the queued events have been sent.
+    pub(crate) fn close(&self, id: &StreamId) {
+        self.frameworks.close(id);
+        self.operators.close(id);
+    }
+}
+
+/// The open streams that carry events of one type.
+#[derive(Debug)]
+pub(crate) struct Queues<T> {
+    open: Mutex<BTreeMap<StreamId, Queue<T>>>,
+}
+
+impl<T> Default for Queues<T> {
+    fn default() -> Self {
+        Self { open: Mutex::default() }
+    }
 }
 
 /// The sending side of a stream.
 #[derive(Debug)]
-struct Queue {
-    events: mpsc::UnboundedSender<Waiting>,
+struct Queue<T> {
+    events: mpsc::UnboundedSender<Waiting<T>>,
     bytes: Arc<AtomicUsize>,
 }
 
 #[derive(Debug)]
-struct Waiting {
-    event: Arc<Event>,
+struct Waiting<T> {
+    event: Arc<T>,
     bytes: usize,
 }
 
 /// The reading side of a stream.
 #[derive(Debug)]
-pub(crate) struct Events {
-    waiting: mpsc::UnboundedReceiver<Waiting>,
-    taken: Vec<Waiting>,
+pub(crate) struct Events<T> {
+    waiting: mpsc::UnboundedReceiver<Waiting<T>>,
+    taken: Vec<Waiting<T>>,
     bytes: Arc<AtomicUsize>,
 }
 
-impl Events {
+impl<T> Events<T> {
     /// Takes up to `limit` events, waiting for the first; returns none once the stream has ended. Dropping
     /// the future loses no events.
-    pub(crate) async fn next(&mut self, limit: usize) -> impl Iterator<Item = Arc<Event>> + '_ {
+    pub(crate) async fn next(&mut self, limit: usize) -> Vec<Arc<T>> {
         self.waiting.recv_many(&mut self.taken, limit).await;
         let bytes = self.taken.iter().map(|waiting| waiting.bytes).sum();
         self.bytes.fetch_sub(bytes, Ordering::Relaxed);
-        self.taken.drain(..).map(|waiting| waiting.event)
+        self.taken.drain(..).map(|waiting| waiting.event).collect()
     }
 }
 
@@ -67,9 +87,9 @@ pub(crate) enum Sent {
     NotOpen,
 }
 
-impl Streams {
+impl<T> Queues<T> {
     /// Opens a stream.
-    pub(crate) fn open(&self, id: StreamId) -> Events {
+    pub(crate) fn open(&self, id: StreamId) -> Events<T> {
         let (events, waiting) = mpsc::unbounded_channel();
         let bytes = Arc::new(AtomicUsize::new(0));
         let queue = Queue { events, bytes: Arc::clone(&bytes) };
@@ -77,52 +97,48 @@ impl Streams {
         Events { waiting, taken: Vec::new(), bytes }
     }
 
-    /// Queues an event.
-    pub(crate) fn send(&self, id: &StreamId, event: Arc<Event>) -> Sent {
-        let bytes = event.encoded_len() + EVENT_OVERHEAD;
+    /// Queues an event whose encoding has about `size` bytes.
+    pub(crate) fn send(&self, id: &StreamId, event: Arc<T>, size: usize) -> Sent {
+        let bytes = size + EVENT_OVERHEAD;
         let mut open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
         let Some(queue) = open.get(id) else { return Sent::NotOpen };
-        // An empty queue takes a single event of any size.
+        // An empty queue always accepts an event, even one that exceeds the size limit.
         let before = queue.bytes.fetch_add(bytes, Ordering::Relaxed);
-        let has_room = before == 0 || before + bytes <= QUEUE_BYTES;
-        if has_room && queue.events.send(Waiting { event, bytes }).is_ok() {
+        let has_capacity = before == 0 || before + bytes <= QUEUE_BYTES;
+        if has_capacity && queue.events.send(Waiting { event, bytes }).is_ok() {
             return Sent::Queued;
         }
         open.remove(id);
         Sent::Overrun
     }
 
-    /// Closes a stream once the queued events have been sent.
-    pub(crate) fn close(&self, id: &StreamId) {
+    fn close(&self, id: &StreamId) {
         self.open.lock().unwrap_or_else(PoisonError::into_inner).remove(id);
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use wire::mesos::v1::scheduler::event;
-
     use super::*;
-
-    fn failure(bytes: usize) -> Arc<Event> {
-        let error = Some(event::Error { message: "x".repeat(bytes) });
-        Arc::new(Event { error, ..Event::default() })
-    }
 
     #[tokio::test]
     async fn a_stream_that_is_not_read_is_closed_once() {
-        let streams = Streams::default();
+        let streams = Queues::<()>::default();
         let id = StreamId::new("s");
         let mut events = streams.open(id.clone());
         let mut queued = 0;
-        while streams.send(&id, failure(1 << 20)) == Sent::Queued {
+        while streams.send(&id, Arc::new(()), 1 << 20) == Sent::Queued {
             queued += 1;
             assert!(queued <= QUEUE_BYTES >> 20, "the queue is not bounded");
         }
-        assert_eq!(streams.send(&id, failure(1)), Sent::NotOpen, "the overrun is reported once");
+        assert_eq!(
+            streams.send(&id, Arc::new(()), 1),
+            Sent::NotOpen,
+            "the overrun is reported once"
+        );
         let mut read = 0;
         loop {
-            let taken = events.next(10).await.count();
+            let taken = events.next(10).await.len();
             if taken == 0 {
                 break;
             }
@@ -133,20 +149,20 @@ mod tests {
 
     #[tokio::test]
     async fn a_large_framework_is_told_of_all_its_tasks_at_once() {
-        let streams = Streams::default();
+        let streams = Queues::<()>::default();
         let id = StreamId::new("s");
         let mut events = streams.open(id.clone());
         for _ in 0..2 {
             for _ in 0..50_000 {
-                assert_eq!(streams.send(&id, failure(100)), Sent::Queued);
+                assert_eq!(streams.send(&id, Arc::new(()), 100), Sent::Queued);
             }
             let mut read = 0;
             while read < 50_000 {
-                read += events.next(256).await.count();
+                read += events.next(256).await.len();
             }
         }
         assert_eq!(
-            streams.send(&id, failure(QUEUE_BYTES + 1)),
+            streams.send(&id, Arc::new(()), QUEUE_BYTES + 1),
             Sent::Queued,
             "an empty queue takes an event of any size"
         );

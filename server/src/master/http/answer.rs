@@ -22,8 +22,9 @@ pub(super) fn unknown(path: &str) -> Response {
 
 /// Returns 405 with the message that Mesos sends.
 pub(super) fn method_not_allowed(expected: &'static str, received: &Method) -> Response {
+    let list = expected.replace(", ", "', '");
     let message = format!(
-        "405 Method Not Allowed. Expecting one of {{ '{expected}' }}, but received '{received}'."
+        "405 Method Not Allowed. Expecting one of {{ '{list}' }}, but received '{received}'."
     );
     let mut response = text(StatusCode::METHOD_NOT_ALLOWED, message);
     response.headers_mut().insert(header::ALLOW, HeaderValue::from_static(expected));
@@ -41,7 +42,7 @@ pub(super) fn unavailable(busy: Busy) -> Response {
 
 /// Where to find the leading master.
 pub(super) enum Leader {
-    /// There is none at the moment.
+    /// There is currently no leader.
     None,
     /// This process leads but has not finished recovery.
     Recovering,
@@ -66,7 +67,7 @@ pub(super) fn leader(shared: &Shared) -> Leader {
     }
 }
 
-/// Answers a request that only the leader can serve.
+/// Builds a non-leader's response to a request that only the leader can serve.
 pub(super) fn not_leading(shared: &Shared, path_and_query: &str) -> Response {
     match leader(shared) {
         Leader::None => text(StatusCode::SERVICE_UNAVAILABLE, "No leader elected"),

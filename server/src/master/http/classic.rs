@@ -3,28 +3,31 @@
 use std::sync::Arc;
 
 use axum::extract::State;
-use axum::http::{Method, StatusCode, Uri};
+use axum::http::request::Parts;
+use axum::http::{Method, StatusCode};
 use axum::response::{IntoResponse as _, Response};
 use master_core::Snapshot;
 use master_core::view::{self, Facts, TaskQuery};
+use percent_encoding::percent_decode_str;
 
 use super::super::Shared;
+use super::super::state_cache::Document;
 use super::answer::{self, Leader, Query};
-use super::metrics;
 use super::paths::Classic;
+use super::{files, metrics, visible};
+use crate::auth::Caller;
 use crate::build_info::MESOS_VERSION;
+use crate::operator::{help, logging, prometheus, system};
+use crate::web::fragments;
 
-/// Answers a read-only request.
-pub(super) async fn answer(
-    shared: &Arc<Shared>,
-    endpoint: Classic,
-    method: &Method,
-    uri: &Uri,
-) -> Response {
-    if method != Method::GET && method != Method::HEAD {
-        return answer::method_not_allowed("GET", method);
+/// Answers a request that changes nothing in the cluster.
+pub(super) async fn answer(shared: &Arc<Shared>, endpoint: Classic, request: &Parts) -> Response {
+    let Parts { method, uri, headers, .. } = request;
+    if let Some(refusal) = wrong_method(endpoint, method) {
+        return refusal;
     }
     let query = Query::of(uri);
+    let caller = Caller::of(&request.extensions);
     match endpoint {
         Classic::Health => StatusCode::OK.into_response(),
         Classic::Version => answer::json(&query, &shared.config.build.classic()),
@@ -32,24 +35,46 @@ pub(super) async fn answer(
             let flags = wire::mesos::v0::Flags { flags: shared.config.flags.clone() };
             answer::json(&query, &flags)
         }
-        Classic::Metrics => metrics::snapshot(shared, &query),
+        Classic::Metrics => {
+            blocking(shared, move |shared| metrics::snapshot(shared, &caller, &query)).await
+        }
+        Classic::Prometheus => {
+            blocking(shared, move |shared| {
+                prometheus::exposition(&metrics::all(shared, &caller)).into_response()
+            })
+            .await
+        }
+        Classic::System => answer::json(&query, &system::stats()),
+        Classic::Logging => logging::toggle(&query),
+        Classic::Help => {
+            let path = percent_decode_str(uri.path()).decode_utf8_lossy();
+            let (_, topic) = path.split_once("/help").unwrap_or_default();
+            help::MASTER.answer(topic, &query, headers)
+        }
+        Classic::Files(endpoint) => files::answer(&shared.config, endpoint, &query, headers).await,
         Classic::Redirect => redirect(shared),
         Classic::State
         | Classic::StateSummary
         | Classic::Slaves
         | Classic::Frameworks
         | Classic::Tasks
+        | Classic::Quota
+        | Classic::Registry
         | Classic::Roles => match shared.leading() {
             Some(leading) => {
-                let (snapshot, shared) = (leading.snapshot(), Arc::clone(shared));
-                // Writing megabytes of JSON takes a while, so keep it off the threads that serve the agent
-                // links.
-                let body = tokio::task::spawn_blocking(move || {
-                    of_leader(&shared, endpoint, &snapshot, &query)
-                });
-                body.await.unwrap_or_else(|_| {
-                    answer::text(StatusCode::INTERNAL_SERVER_ERROR, "failed to build the response")
+                let (snapshot, headers) = (leading.snapshot(), headers.clone());
+                blocking(shared, move |shared| {
+                    let shown = visible(&caller, &snapshot);
+                    match cacheable(shared, endpoint, &query) {
+                        // All callers share the cache, so use it only if the ACLs hide nothing from this caller.
+                        Some(document) if Arc::ptr_eq(&shown, &snapshot) => {
+                            let body = leading.state_cache.render(document, &snapshot);
+                            fragments::json(&query, &headers, body)
+                        }
+                        _ => of_leader(shared, endpoint, &shown, &query),
+                    }
                 })
+                .await
             }
             None => {
                 let path = uri.path_and_query().map_or(uri.path(), |path| path.as_str());
@@ -57,6 +82,29 @@ pub(super) async fn answer(
             }
         },
     }
+}
+
+fn wrong_method(endpoint: Classic, method: &Method) -> Option<Response> {
+    match (endpoint, method.as_str()) {
+        (_, "GET" | "HEAD") | (Classic::Logging, "POST") => None,
+        (Classic::Logging, _) => Some(answer::method_not_allowed("GET, POST", method)),
+        (Classic::Quota, "POST" | "DELETE") => {
+            let problem = "Quotas are not supported. Use weights or static reservations instead.";
+            Some(answer::text(StatusCode::NOT_IMPLEMENTED, problem))
+        }
+        _ => Some(answer::method_not_allowed("GET", method)),
+    }
+}
+
+/// Runs on a blocking thread, so that scanning a large cluster's state does not stall the agent links.
+async fn blocking(
+    shared: &Arc<Shared>,
+    build: impl FnOnce(&Shared) -> Response + Send + 'static,
+) -> Response {
+    let shared = Arc::clone(shared);
+    tokio::task::spawn_blocking(move || build(&shared)).await.unwrap_or_else(|_| {
+        answer::text(StatusCode::INTERNAL_SERVER_ERROR, "failed to build the response")
+    })
 }
 
 fn redirect(shared: &Shared) -> Response {
@@ -71,6 +119,14 @@ fn redirect(shared: &Shared) -> Response {
             answer::redirect(&format!("//{host}:{port}"))
         }
         Leader::None => answer::text(StatusCode::SERVICE_UNAVAILABLE, "No leader elected"),
+    }
+}
+
+fn cacheable(shared: &Shared, endpoint: Classic, query: &Query) -> Option<Document> {
+    match endpoint {
+        Classic::State => Some(Document::State(Box::new(facts(shared)))),
+        Classic::Frameworks if query.get("framework_id").is_none() => Some(Document::Frameworks),
+        _ => None,
     }
 }
 
@@ -89,7 +145,15 @@ fn of_leader(shared: &Shared, endpoint: Classic, snapshot: &Snapshot, query: &Qu
             Err(problem) => answer::text(StatusCode::BAD_REQUEST, problem),
         },
         Classic::Roles => answer::json(query, &view::roles(snapshot)),
+        Classic::Registry => answer::json(query, &view::registry(snapshot)),
+        // No role can have a quota, and Mesos leaves out empty lists.
+        Classic::Quota => answer::json(query, &serde_json::json!({})),
         Classic::Flags
+        | Classic::Prometheus
+        | Classic::System
+        | Classic::Logging
+        | Classic::Help
+        | Classic::Files(_)
         | Classic::Health
         | Classic::Version
         | Classic::Redirect

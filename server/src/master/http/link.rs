@@ -1,7 +1,7 @@
 //! `GET /ekiden/v1/agent-link`: upgrades a connection to an agent link.
 //!
-//! An agent on another machine must prove that it knows the cluster's secret. So must any agent that asks
-//! the master for the same proof.
+//! An agent on another machine must prove that it knows the cluster secret. For a local agent this is optional: if it
+//! sends a nonce, both the agent and the master must prove that they know the secret.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -18,10 +18,11 @@ use tracing::{debug, warn};
 
 use super::super::{Shared, links};
 use super::answer;
+use crate::auth::{Notices, WANTS_NOTICES};
 use crate::cluster_secret::{ClusterSecret, Nonce, Nonces, PROOF_BYTES, Proof, Side};
 
 /// How long an agent may take to send its proof.
-const PROOF_WITHIN: Duration = Duration::from_secs(10);
+const PROOF_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Upgrades the connection if this process leads and the agent may connect.
 pub(super) async fn open(State(shared): State<Arc<Shared>>, mut request: Request) -> Response {
@@ -51,6 +52,8 @@ pub(super) async fn open(State(shared): State<Arc<Shared>>, mut request: Request
     if let Some(challenge) = &challenge {
         challenge.say(response.headers_mut());
     }
+    let wants_notices = request.headers().contains_key(WANTS_NOTICES);
+    let notices = Notices::new(shared.config.accounts.clone().filter(|_| wants_notices));
     let upgrade = hyper::upgrade::on(&mut request);
     let tracker = leading.tracker.clone();
     tracker.spawn(async move {
@@ -67,12 +70,12 @@ pub(super) async fn open(State(shared): State<Arc<Shared>>, mut request: Request
             warn!("an agent at {peer:?} did not prove that it knows the cluster's secret");
             return;
         }
-        links::serve(leading, connection).await;
+        links::serve(leading, connection, notices).await;
     });
     response
 }
 
-/// Proof that an agent must send before its first frame.
+/// The challenge that an agent must answer before it sends its first frame.
 struct Challenge {
     secret: Arc<ClusterSecret>,
     nonces: Nonces,
@@ -93,7 +96,7 @@ impl Challenge {
 
     async fn is_met(&self, connection: &mut (impl AsyncRead + Unpin)) -> bool {
         let mut proof = [0; PROOF_BYTES];
-        let read = tokio::time::timeout(PROOF_WITHIN, connection.read_exact(&mut proof)).await;
+        let read = tokio::time::timeout(PROOF_TIMEOUT, connection.read_exact(&mut proof)).await;
         matches!(read, Ok(Ok(_))) && self.secret.accepts(Side::Agent, self.nonces, Proof(proof))
     }
 }

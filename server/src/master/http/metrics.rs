@@ -1,6 +1,7 @@
-//! `/metrics/snapshot`.
+//! Collects metrics for the master itself, for its process and for the host.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use axum::http::StatusCode;
 use axum::response::Response;
@@ -8,62 +9,44 @@ use master_core::view;
 
 use super::super::Shared;
 use super::answer::{self, Query};
+use super::visible;
+use crate::auth::Caller;
+use crate::flags::FlagDuration;
+use crate::operator::system;
 
-/// Returns the metrics of the master and of its machine.
-pub(super) fn snapshot(shared: &Shared, query: &Query) -> Response {
+/// Answers `/metrics/snapshot`.
+pub(super) fn snapshot(shared: &Shared, caller: &Caller, query: &Query) -> Response {
     if let Some(timeout) = query.get("timeout")
-        && !is_duration(timeout)
+        && timeout.parse::<FlagDuration>().is_err()
     {
         let problem = format!("Failed to parse 'timeout={timeout}' in query: Invalid duration");
         return answer::text(StatusCode::BAD_REQUEST, problem);
     }
-    let snapshot = shared.leading().map(|leading| leading.snapshot());
+    answer::json(query, &all(shared, caller))
+}
+
+/// The metrics that the caller may see. This scans every task, so call it from a thread that may block.
+pub(super) fn all(shared: &Shared, caller: &Caller) -> BTreeMap<String, f64> {
+    let leading = shared.leading();
+    let snapshot = leading.as_ref().map(|leading| leading.snapshot());
     let mut metrics = view::metrics(snapshot.as_deref());
+    if let Some(whole) = &snapshot {
+        let part = visible(caller, whole);
+        if !Arc::ptr_eq(&part, whole) {
+            // Totals still cover the whole cluster; only the metrics of hidden frameworks and roles are dropped.
+            let shown = view::metrics(Some(part.as_ref()));
+            metrics.retain(|name, _| shown.contains_key(name));
+        }
+    }
     let uptime = shared.clock.wall().as_secs_f64() - shared.started_at.as_secs_f64();
     metrics.insert("master/uptime_secs".to_owned(), uptime.max(0.0));
-    machine(&mut metrics);
-    answer::json(query, &metrics)
-}
-
-/// Whether `text` is a duration as Mesos writes it, such as `5secs` or `1mins`.
-fn is_duration(text: &str) -> bool {
-    let at = text.find(|c: char| c.is_ascii_alphabetic()).unwrap_or(text.len());
-    let (number, unit) = text.split_at(at);
-    let units = ["ns", "us", "ms", "secs", "mins", "hrs", "days", "weeks"];
-    number.parse::<f64>().is_ok() && units.contains(&unit)
-}
-
-/// Adds the metrics of the machine that can be read.
-fn machine(metrics: &mut BTreeMap<String, f64>) {
-    if let Ok(cpus) = std::thread::available_parallelism() {
-        let cpus = u32::try_from(cpus.get()).unwrap_or(u32::MAX);
-        metrics.insert("system/cpus_total".to_owned(), f64::from(cpus));
-    }
-    let load = std::fs::read_to_string("/proc/loadavg").unwrap_or_default();
-    for (name, value) in ["1min", "5min", "15min"].iter().zip(load.split_whitespace()) {
-        if let Ok(value) = value.parse() {
-            metrics.insert(format!("system/load_{name}"), value);
-        }
-    }
-    let memory = std::fs::read_to_string("/proc/meminfo").unwrap_or_default();
-    for (key, name) in [("MemTotal:", "total"), ("MemFree:", "free")] {
-        let line = memory.lines().find_map(|line| line.strip_prefix(key));
-        let kib = line.and_then(|line| line.split_whitespace().next()?.parse::<f64>().ok());
-        if let Some(kib) = kib {
-            metrics.insert(format!("system/mem_{name}_bytes"), kib * 1_024.0);
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn durations_have_a_number_and_a_unit() {
-        assert!(is_duration("5secs") && is_duration("0.5mins"));
-        for bad in ["", "5", "secs", "5 apples", "-"] {
-            assert!(!is_duration(bad), "{bad}");
-        }
-    }
+    let waiting = leading.as_ref().map_or(0, |leading| leading.handle.waiting());
+    metrics.insert("master/event_queue_messages".to_owned(), waiting as f64);
+    let hits = leading.as_ref().map_or(0, |leading| leading.state_cache.hits());
+    metrics.insert("master/http_cache_hits".to_owned(), hits as f64);
+    let subscribers = snapshot.map_or(0, |snapshot| snapshot.subscribers);
+    metrics.insert("master/operator_event_stream_subscribers".to_owned(), subscribers as f64);
+    metrics.extend(shared.meters.read());
+    metrics.extend(system::metrics());
+    metrics
 }

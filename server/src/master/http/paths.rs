@@ -1,21 +1,28 @@
 //! Maps request paths to endpoints.
 
+use percent_encoding::percent_decode_str;
+
 /// The endpoint that handles a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Endpoint {
+    /// `/api/v1`.
+    Operator,
     /// `/api/v1/scheduler`.
     Scheduler,
     /// `/teardown`.
     Teardown,
+    /// An endpoint for operator controls: weights, maintenance and drains.
+    Control(Control),
     /// One of the classic endpoints.
     Classic(Classic),
 }
 
 impl Endpoint {
-    /// Whether the response depends on who leads. If so, a suspended leader may wait for its lease before responding.
+    /// Whether the response depends on which master is the leader. If so, a leader whose lease has expired may delay
+    /// the response while it waits for a renewal.
     pub(super) fn asks_the_leader(self) -> bool {
         match self {
-            Self::Scheduler | Self::Teardown => true,
+            Self::Operator | Self::Scheduler | Self::Teardown | Self::Control(_) => true,
             Self::Classic(endpoint) => match endpoint {
                 Classic::State
                 | Classic::StateSummary
@@ -23,14 +30,38 @@ impl Endpoint {
                 | Classic::Frameworks
                 | Classic::Tasks
                 | Classic::Roles
+                | Classic::Quota
+                | Classic::Registry
                 | Classic::Redirect => true,
-                Classic::Flags | Classic::Health | Classic::Version | Classic::Metrics => false,
+                Classic::Flags
+                | Classic::Health
+                | Classic::Version
+                | Classic::Metrics
+                | Classic::Prometheus
+                | Classic::System
+                | Classic::Logging
+                | Classic::Help
+                | Classic::Files(_) => false,
             },
         }
     }
 }
 
-/// The classic endpoints.
+/// The endpoints for operator controls: weights, maintenance and drains.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Control {
+    Weights,
+    Schedule,
+    Status,
+    Down,
+    Up,
+    AddWindow,
+    CancelMaintenance,
+    Agents,
+    CancelDrain,
+}
+
+/// The classic Mesos endpoints outside the v1 API, such as `/state`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Classic {
     State,
@@ -44,12 +75,29 @@ pub(super) enum Classic {
     Version,
     Redirect,
     Metrics,
+    Prometheus,
+    Quota,
+    Registry,
+    System,
+    Logging,
+    Help,
+    Files(Files),
 }
 
-/// Returns the endpoint with the longest known prefix of `path`, with or without `/master` in front.
+/// The endpoints below `/files`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Files {
+    Browse,
+    Read,
+    Download,
+    Debug,
+}
+
+/// Returns the endpoint whose path is the longest prefix of `path`. A leading `/master` is optional.
 ///
-/// Compat: Mesos dropped the `.json` names in 1.8, but old tools still use them.
+/// Compat: Mesos 1.8 removed the aliases that end in `.json`, but old tools still use them.
 pub(super) fn endpoint(path: &str) -> Option<Endpoint> {
+    let path = percent_decode_str(path).decode_utf8_lossy();
     if path.split('/').any(|part| part == "..") {
         return None;
     }
@@ -69,6 +117,7 @@ pub(super) fn endpoint(path: &str) -> Option<Endpoint> {
 
 fn exact(path: &str) -> Option<Endpoint> {
     let classic = match path {
+        "api/v1" => return Some(Endpoint::Operator),
         "api/v1/scheduler" => return Some(Endpoint::Scheduler),
         "teardown" => return Some(Endpoint::Teardown),
         "state" | "state.json" => Classic::State,
@@ -82,9 +131,34 @@ fn exact(path: &str) -> Option<Endpoint> {
         "version" => Classic::Version,
         "redirect" => Classic::Redirect,
         "metrics/snapshot" => Classic::Metrics,
-        _ => return None,
+        "metrics" => Classic::Prometheus,
+        "quota" => Classic::Quota,
+        "registrar(1)/registry" => Classic::Registry,
+        "system/stats.json" => Classic::System,
+        "logging/toggle" => Classic::Logging,
+        "help" => Classic::Help,
+        "files/browse" | "files/browse.json" => Classic::Files(Files::Browse),
+        "files/read" | "files/read.json" => Classic::Files(Files::Read),
+        "files/download" | "files/download.json" => Classic::Files(Files::Download),
+        "files/debug" | "files/debug.json" => Classic::Files(Files::Debug),
+        _ => return control(path).map(Endpoint::Control),
     };
     Some(Endpoint::Classic(classic))
+}
+
+fn control(path: &str) -> Option<Control> {
+    Some(match path {
+        "weights" => Control::Weights,
+        "maintenance/schedule" => Control::Schedule,
+        "maintenance/status" => Control::Status,
+        "machine/down" => Control::Down,
+        "machine/up" => Control::Up,
+        "ekiden/v1/maintenance/add" => Control::AddWindow,
+        "ekiden/v1/maintenance/cancel" => Control::CancelMaintenance,
+        "ekiden/v1/agents" => Control::Agents,
+        "ekiden/v1/drain/cancel" => Control::CancelDrain,
+        _ => return None,
+    })
 }
 
 #[cfg(test)]
@@ -104,7 +178,7 @@ mod tests {
     fn the_longest_prefix_answers() {
         assert_eq!(endpoint("/api/v1/scheduler/x"), Some(Endpoint::Scheduler));
         assert_eq!(endpoint("/master/api/v1/scheduler"), Some(Endpoint::Scheduler));
-        assert_eq!(endpoint("/api/v1"), None);
+        assert_eq!(endpoint("/api/v1/operator"), Some(Endpoint::Operator));
     }
 
     #[test]

@@ -1,27 +1,31 @@
-//! `POST /api/v1/scheduler`: calls of frameworks, and their event streams.
+//! `POST /api/v1/scheduler`: handles calls from frameworks and serves their event streams.
 //!
 //! The checks run in the same order as in Mesos. Checks that need the master's state run in the core.
 
-mod media;
-mod stream;
+mod acls;
+mod principal;
 
+use std::convert::Infallible;
 use std::sync::Arc;
 
+use axum::body::Body;
 use axum::extract::Request;
-use axum::http::{HeaderMap, HeaderName, Method, StatusCode};
+use axum::http::header::CONTENT_TYPE;
+use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use axum::response::{IntoResponse as _, Response};
-use bytes::Bytes;
+use bytes::{Bytes, BytesMut};
 use master_core::{Command, Refusal, Reply, StreamId, validation};
-use prost::Message as _;
-use wire::mesos::v1::scheduler::{self, Call, call};
+use wire::mesos::v1::scheduler::{self, Call, Event, call, event};
 
-use self::media::Media;
 use super::super::Shared;
 use super::super::leading::Leading;
 use super::answer;
-use crate::web;
+use super::stream::{self, Encoder};
+use crate::auth::Caller;
+use crate::master::streams::{Queues, Streams};
+use crate::operator::transport::{self, Media, Rejection};
 
-/// Header that names the stream of a call.
+/// Header that identifies the subscription stream to which a call belongs.
 pub(super) const STREAM_ID: HeaderName = HeaderName::from_static("mesos-stream-id");
 
 /// Maximum size of a call in bytes; enough for an ACCEPT with thousands of tasks.
@@ -35,24 +39,25 @@ pub(super) async fn call(shared: Arc<Shared>, request: Request) -> Response {
         return answer::not_leading(&shared, path);
     };
     let (parts, body) = request.into_parts();
-    if parts.method != Method::POST {
-        return answer::method_not_allowed("POST", &parts.method);
-    }
-    let media = match Media::of_content(&parts.headers) {
-        Ok(media) => media,
-        Err((status, problem)) => return answer::text(status, problem),
-    };
-    let body = match web::full_disk::read_once(&parts, body, MAX_CALL).await {
-        Ok(body) => body,
-        Err(error) => return answer::text(error.status(), error.to_string()),
-    };
-    let call = match parse(media, &body) {
+    let mut call: Call = match transport::read_call(&parts, body, MAX_CALL).await {
         Ok(call) => call,
-        Err(problem) => return answer::text(StatusCode::BAD_REQUEST, problem),
+        Err(rejection) => return rejection.into_response(),
     };
+    crate::audit::mesos::scheduler_call(&call);
     if let Err(problem) = validation::call(&call) {
         let problem = format!("Failed to validate scheduler::Call: {problem}");
         return answer::text(StatusCode::BAD_REQUEST, problem);
+    }
+    let caller = Caller::of(&parts.extensions);
+    if let Some(name) = caller.name()
+        && let Err(problem) = principal::bind(&mut call, name, &leading.snapshot())
+    {
+        return answer::text(StatusCode::BAD_REQUEST, problem);
+    }
+    if let Err(message) = acls::check_roles(&caller, &call)
+        .and_then(|()| acls::check_takeover(&caller, &call, &leading.snapshot()))
+    {
+        return not_authorized(call.r#type(), &parts.headers, message);
     }
     if call.r#type() == call::Type::Subscribe {
         return subscribe(leading, &parts.headers, call).await;
@@ -63,11 +68,13 @@ pub(super) async fn call(shared: Arc<Shared>, request: Request) -> Response {
     let Some(accepted) = Media::accepted(&parts.headers)
         .or_else(|| (call.r#type() != call::Type::ReconcileOperations).then_some(Media::Json))
     else {
-        return not_acceptable();
+        return Rejection::not_acceptable().into_response();
     };
     let stream = stream_id(&parts.headers);
+    let allowed_users = acls::allowed_users(&caller, &call, &leading.snapshot());
+    let call = Box::new(call);
     let reply =
-        leading.call(|request| Command::Call { request, stream, call: Box::new(call) }).await;
+        leading.call(|request| Command::Call { request, stream, call, allowed_users }).await;
     match reply {
         Ok(Reply::Accepted) => StatusCode::ACCEPTED.into_response(),
         Ok(Reply::Done) => StatusCode::OK.into_response(),
@@ -82,26 +89,27 @@ pub(super) async fn call(shared: Arc<Shared>, request: Request) -> Response {
     }
 }
 
-/// Whether this is a call that is stored before it is answered.
+/// Whether the call must be persisted before the response is sent.
 pub(super) fn is_stored(headers: &HeaderMap, body: &Bytes) -> bool {
-    let call = Media::of_content(headers).ok().and_then(|media| parse(media, body).ok());
+    let call = Media::of_content(headers).and_then(|media| media.decode::<Call>(body)).ok();
     matches!(
         call.as_ref().map(Call::r#type),
         Some(call::Type::Subscribe | call::Type::Teardown | call::Type::UpdateFramework)
     )
 }
 
-fn parse(media: Media, body: &Bytes) -> Result<Call, String> {
-    match media {
-        Media::Protobuf => Call::decode(body.clone())
-            .map_err(|_| "Failed to parse body into Call protobuf".to_owned()),
-        Media::Json => {
-            let value: serde_json::Value = serde_json::from_slice(body)
-                .map_err(|error| format!("Failed to parse body into JSON: {error}"))?;
-            serde_json::from_value(value)
-                .map_err(|error| format!("Failed to convert JSON into Call protobuf: {error}"))
-        }
-    }
+/// Compat: Mesos answers an unauthorized SUBSCRIBE with a stream containing one ERROR event, and other calls with 403.
+fn not_authorized(kind: call::Type, headers: &HeaderMap, message: String) -> Response {
+    let Some(media) = Media::accepted(headers).filter(|_| kind == call::Type::Subscribe) else {
+        return answer::text(StatusCode::FORBIDDEN, message);
+    };
+    let (r#type, error) = (Some(event::Type::Error.into()), Some(event::Error { message }));
+    let mut record = BytesMut::new();
+    media.write(&Event { r#type, error, ..Event::default() }, &mut record);
+    // Clients expect a stream id and a chunked body before they read any event.
+    let id = [(STREAM_ID, uuid::Uuid::new_v4().to_string())];
+    let chunks = futures_util::stream::iter([Ok::<_, Infallible>(record.freeze())]);
+    (id, [(CONTENT_TYPE, media.content_type())], Body::from_stream(chunks)).into_response()
 }
 
 fn stream_id(headers: &HeaderMap) -> Option<StreamId> {
@@ -109,31 +117,61 @@ fn stream_id(headers: &HeaderMap) -> Option<StreamId> {
 }
 
 async fn subscribe(leading: Arc<Leading>, headers: &HeaderMap, call: Call) -> Response {
-    let Some(media) = Media::accepted(headers) else { return not_acceptable() };
+    let Some(media) = Media::accepted(headers) else {
+        return Rejection::not_acceptable().into_response();
+    };
     if headers.contains_key(STREAM_ID) {
         let problem = "Subscribe calls should not include the 'Mesos-Stream-Id' header";
         return answer::text(StatusCode::BAD_REQUEST, problem);
     }
-    let id = StreamId::new(uuid::Uuid::new_v4().to_string());
-    let events = leading.streams.open(id.clone());
     let subscribe = Box::new(call.subscribe.unwrap_or_default());
-    let command = Command::Subscribe { stream: id.clone(), subscribe };
-    if let Err(busy) = leading.send(command).await {
-        leading.streams.close(&id);
-        return answer::unavailable(busy);
+    let command = |stream| Command::Subscribe { stream, subscribe };
+    match stream::open(leading, Framework(media), command).await {
+        Ok((id, mut response)) => {
+            if let Ok(id) = HeaderValue::try_from(id.as_str()) {
+                response.headers_mut().insert(STREAM_ID, id);
+            }
+            response
+        }
+        Err(busy) => answer::unavailable(busy),
     }
-    stream::response(leading, id, media, events)
 }
 
-fn not_acceptable() -> Response {
-    let problem = "Expecting 'Accept' to allow 'application/x-protobuf' or 'application/json'";
-    answer::text(StatusCode::NOT_ACCEPTABLE, problem)
+/// Encodes the event stream of a subscribed framework.
+#[derive(Clone)]
+struct Framework(Media);
+
+impl Encoder for Framework {
+    type Event = Event;
+
+    fn queues(streams: &Streams) -> &Queues<Event> {
+        &streams.frameworks
+    }
+
+    fn media(&self) -> Media {
+        self.0
+    }
+
+    fn is_subscribed(event: &Event) -> bool {
+        event.subscribed.is_some()
+    }
+
+    fn write(&self, event: &Event, chunk: &mut BytesMut) {
+        self.0.write(event, chunk);
+    }
+
+    fn write_heartbeat(&self, chunk: &mut BytesMut) {
+        let r#type = Some(event::Type::Heartbeat.into());
+        self.0.write(&Event { r#type, ..Event::default() }, chunk);
+    }
 }
 
 /// Returns the HTTP status for a refusal.
-fn status(refusal: &Refusal) -> StatusCode {
+pub(super) fn status(refusal: &Refusal) -> StatusCode {
     match refusal {
+        Refusal::Switch(master_core::InvalidSwitch::AgentNotFound(_)) => StatusCode::NOT_FOUND,
         Refusal::FrameworkUnknown
+        | Refusal::Switch(_)
         | Refusal::NoStream
         | Refusal::OtherStream { .. }
         | Refusal::Invalid(_)

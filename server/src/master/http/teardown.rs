@@ -8,7 +8,9 @@ use axum::response::{IntoResponse as _, Response};
 use master_core::{Command, Reply};
 
 use super::super::Shared;
+use super::access;
 use super::answer::{self, Query};
+use crate::auth::Caller;
 use crate::web;
 
 /// Maximum size of the body in bytes; it holds a single id.
@@ -24,6 +26,7 @@ pub(super) async fn teardown(shared: Arc<Shared>, request: Request) -> Response 
     if request.method() != Method::POST {
         return answer::method_not_allowed("POST", request.method());
     }
+    let caller = Caller::of(request.extensions());
     let body = match web::read(request.into_body(), MAX_BODY).await {
         Ok(body) => body,
         Err(error) => return answer::text(error.status(), error.to_string()),
@@ -33,6 +36,10 @@ pub(super) async fn teardown(shared: Arc<Shared>, request: Request) -> Response 
         let problem = "Missing 'frameworkId' query parameter in the request body";
         return answer::text(StatusCode::BAD_REQUEST, problem);
     };
+    crate::audit::note(crate::audit::Note::new("TEARDOWN").about(framework));
+    if let Err(why) = access::check_teardown(&caller, framework, &leading.snapshot()) {
+        return answer::text(StatusCode::FORBIDDEN, why.to_string());
+    }
     let framework = framework.into();
     match leading.call(|request| Command::Teardown { request, framework }).await {
         Ok(Reply::Accepted | Reply::Done | Reply::Operations(_)) => StatusCode::OK.into_response(),

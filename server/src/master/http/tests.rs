@@ -1,4 +1,4 @@
-//! Tests of the HTTP API without sockets: a master over a journal that always commits, called through
+//! Tests of the HTTP API without sockets. The master uses a journal that always commits, and requests are sent with
 //! `oneshot`.
 
 use std::time::Duration;
@@ -26,11 +26,16 @@ use crate::clock::Clock;
 use crate::driver::Journal;
 use crate::master::{MasterConfig, election, links};
 
+mod cached;
+mod endpoints;
 mod full;
 mod many_tasks;
+mod operator;
+mod permissions;
 mod suspended;
+mod switches;
 
-/// Time-out of every wait; ten thousand tasks take a while.
+/// Time-out for all waits. It is long because some tests use ten thousand tasks.
 const PATIENCE: Duration = Duration::from_secs(60);
 const JSON: &str = "application/json";
 const PROTOBUF: &str = "application/x-protobuf";
@@ -60,7 +65,7 @@ impl Drop for Cluster {
     }
 }
 
-/// A process with a master that does not lead.
+/// Creates a master that is not the leader.
 fn follower() -> Cluster {
     follower_on(coordination::Storage::endless())
 }
@@ -84,20 +89,38 @@ fn follower_on(storage: coordination::Storage) -> Cluster {
         tracker: TaskTracker::new(),
         stop: stop.clone(),
         started_at: Clock.wall(),
+        meters: Arc::default(),
         leader: seen,
         leading: arc_swap::ArcSwapOption::empty(),
     });
     Cluster { router: router(Arc::clone(&shared), Router::new()), shared, leader, snapshot, stop }
 }
 
-/// A process whose master leads.
+/// Creates a follower whose log is in `folder` and has one line.
+fn follower_with_log(folder: &std::path::Path) -> Cluster {
+    std::fs::write(folder.join("newest"), "elected\n").unwrap();
+    std::os::unix::fs::symlink("newest", folder.join("mesos-master.INFO")).unwrap();
+    let mut follower = follower();
+    // Drop the router, which holds the only other reference to `shared`, so that `Arc::get_mut` succeeds.
+    follower.router = Router::new();
+    let flags = &mut Arc::get_mut(&mut follower.shared).unwrap().config.flags;
+    flags.insert("log_dir".to_owned(), folder.display().to_string());
+    follower.router = router(Arc::clone(&follower.shared), Router::new());
+    follower
+}
+
+/// Creates a leading master.
 async fn cluster() -> Cluster {
     cluster_on(Immediately, coordination::Storage::endless()).await
 }
 
-/// A process whose master leads and writes to `journal`.
+/// Creates a leading master that writes to `journal`.
 async fn cluster_on(journal: impl Journal, storage: coordination::Storage) -> Cluster {
-    let mut cluster = follower_on(storage);
+    elect(follower_on(storage), journal).await
+}
+
+/// Makes a follower the leader.
+async fn elect(mut cluster: Cluster, journal: impl Journal) -> Cluster {
     let core = cluster.shared.config.core(&MasterId::new("m"), Epoch(7));
     let (now, wall) = (Clock.now(), Clock.wall());
     let recovery: Recovery = master_core::Master::recover(core, now, wall, []).unwrap();
@@ -179,11 +202,11 @@ impl Cluster {
         (id, Events { body: response.into_body(), decoder, is_json: media == JSON })
     }
 
-    /// Opens a link, as an agent does after the upgrade.
+    /// Opens an agent link, as an agent does after the HTTP upgrade.
     fn connect(&self) -> Agent {
         let (ours, theirs) = tokio::io::duplex(1 << 16);
         let leading = self.shared.leading().unwrap();
-        self.shared.tracker.spawn(links::serve(leading, theirs));
+        self.shared.tracker.spawn(links::serve(leading, theirs, Default::default()));
         Agent { connection: ours, decoder: Decoder::new(1 << 20), epoch: 0, link: 0 }
     }
 
@@ -229,12 +252,16 @@ struct Events {
 
 impl Events {
     async fn next(&mut self) -> Event {
+        self.record().await
+    }
+
+    async fn record<T: serde::de::DeserializeOwned + prost::Message + Default>(&mut self) -> T {
         loop {
             if let Some(record) = self.decoder.next_frame().unwrap() {
                 return if self.is_json {
                     serde_json::from_slice(&record).unwrap()
                 } else {
-                    Event::decode(record).unwrap()
+                    T::decode(record).unwrap()
                 };
             }
             let frame = tokio::time::timeout(PATIENCE, self.body.frame()).await;
@@ -383,7 +410,7 @@ async fn a_stream_begins_with_subscribed_and_a_heartbeat() {
     assert!(other.1.contains("'other' included in this request didn't match"), "{}", other.1);
     drop(events);
     cluster.until(|state| state.frameworks.values().all(|f| !f.is_connected())).await;
-    // The HTTP layer learns of the end of the stream a moment after the published state shows it.
+    // The published state shows the disconnect slightly before the HTTP layer notices it, so retry.
     let refused = loop {
         let answer = cluster.post(Some(&stream), &revive).await;
         if answer.0 != 202 {
@@ -516,7 +543,7 @@ async fn jsonp_calls_a_function_and_nothing_else() {
 #[tokio::test]
 async fn what_does_not_exist_is_json_and_never_html() {
     let cluster = cluster().await;
-    for path in ["/nothing", "/master/nothing", "/api/v1", "/state/../flags", "/redirect/x"] {
+    for path in ["/nothing", "/master/nothing", "/api/v2", "/state/../flags", "/redirect/x"] {
         let response = cluster.get(path).await;
         assert_eq!(response.status(), StatusCode::NOT_FOUND, "{path}");
         assert_eq!(response.headers()[header::CONTENT_TYPE], JSON, "{path}");

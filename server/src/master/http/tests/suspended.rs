@@ -1,4 +1,4 @@
-//! A master whose lease has expired: it answers nothing from its state until it holds the lease again.
+//! A master whose lease has expired must not serve its state until the lease is renewed.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
@@ -7,7 +7,7 @@ use futures_util::FutureExt as _;
 
 use super::*;
 
-/// Commits at once, under the lease of a real election.
+/// A journal that commits immediately, but uses the lease from a real election.
 struct Leased(Lease);
 
 impl Journal for Leased {
@@ -27,7 +27,7 @@ async fn a_suspended_master_answers_as_if_nobody_led_and_goes_on_with_its_state(
     let folder = tempfile::tempdir().unwrap();
     let races = Arc::new(AtomicBool::new(false));
     let (millis, racing) = (AtomicU64::new(0), Arc::clone(&races));
-    // In fast mode, the clock jumps ahead one second per read, so every lease expires.
+    // While `races` is set, the clock jumps ahead one second per read, so every lease expires.
     let boot_clock = Arc::new(move || {
         let step = if racing.load(Ordering::SeqCst) { 1_000 } else { 0 };
         model::Instant::from_millis(millis.fetch_add(step, Ordering::SeqCst) + step)
@@ -50,14 +50,17 @@ async fn a_suspended_master_answers_as_if_nobody_led_and_goes_on_with_its_state(
         assert_eq!(said(cluster.get(path).await).await, no_leader, "{path}");
     }
     assert_eq!(cluster.get_json("/metrics/snapshot").await["master/elected"], 0.0);
-    for path in ["/health", "/version", "/flags", "/metrics/snapshot"] {
+    for path in ["/health", "/version", "/flags"] {
         let answer = cluster.get(path).now_or_never();
         let status = answer.map(|answer| answer.status());
         assert_eq!(status, Some(StatusCode::OK), "{path} does not need the lease");
     }
+    // The loop above cannot check `/metrics/snapshot`: its response is built on another thread, so it is never ready at
+    // the first poll. Check directly that it does not wait for the lease.
+    assert!(!paths::endpoint("/metrics/snapshot").unwrap().asks_the_leader());
     let revive = json!({"type": "REVIVE", "framework_id": {"value": framework}});
     assert_eq!(cluster.post(Some(&stream), &revive).await, no_leader);
-    // Readers inside the process see it as well.
+    // In-process readers also see that there is no leader.
     let mut snapshot = cluster.snapshot.clone();
     snapshot.wait_for(Option::is_none).await.unwrap();
 

@@ -1,0 +1,60 @@
+//! `GET /ekiden/v1/directory`: streams the addresses of agents, frameworks and running tasks.
+//!
+//! Each line is generated only after the client has consumed the previous one, so slow clients cause no backlog.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::body::Body;
+use axum::extract::State;
+use axum::http::Extensions;
+use axum::http::header::CONTENT_TYPE;
+use axum::response::{IntoResponse as _, Response};
+use futures_util::stream::unfold;
+use master_core::{Snapshot, view};
+
+use super::super::Shared;
+use super::{answer, visible};
+use crate::auth::Caller;
+
+/// Interval between lines. A line without changes is a heartbeat, which shows that this master is still the leader.
+const INTERVAL: Duration = Duration::from_millis(500);
+
+pub(super) async fn stream(State(shared): State<Arc<Shared>>, extensions: Extensions) -> Response {
+    shared.settled().await;
+    if shared.leading().is_none() {
+        return answer::not_leading(&shared, wire::directory::PATH);
+    }
+    let caller = Caller::of(&extensions);
+    let lines = unfold((shared, caller, None), |(shared, caller, before)| async move {
+        let (line, now) = next_line(&shared, caller.clone(), before).await?;
+        Some((Ok::<_, Infallible>(line), (shared, caller, Some(now))))
+    });
+    ([(CONTENT_TYPE, "application/x-ndjson")], Body::from_stream(lines)).into_response()
+}
+
+/// Returns the next line of the stream and the snapshot it was rendered from; `None` once the leadership has ended.
+async fn next_line(
+    shared: &Shared,
+    caller: Caller,
+    before: Option<Arc<Snapshot>>,
+) -> Option<(Vec<u8>, Arc<Snapshot>)> {
+    if before.is_some() {
+        shared.stop.run_until_cancelled(tokio::time::sleep(INTERVAL)).await?;
+        shared.settled().await;
+    }
+    let now = shared.leading()?.snapshot();
+    if before.as_ref().is_some_and(|before| before.config.epoch != now.config.epoch) {
+        return None;
+    }
+    // In a large cluster the first line is megabytes long. Render it on a blocking thread to avoid
+    // stalling agent links.
+    let write = move || {
+        let now = visible(&caller, &now);
+        let mut line = serde_json::to_vec(&view::directory(before.as_deref(), &now)).ok()?;
+        line.push(b'\n');
+        Some((line, now))
+    };
+    tokio::task::spawn_blocking(write).await.ok()?
+}

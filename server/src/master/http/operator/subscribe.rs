@@ -1,0 +1,60 @@
+//! SUBSCRIBE: the state of the cluster, followed by every change.
+
+use std::sync::Arc;
+
+use axum::response::{IntoResponse as _, Response};
+use bytes::BytesMut;
+use master_core::{Change, Command, view};
+use wire::mesos::v1::master::{Event, event};
+
+use crate::auth::Caller;
+use crate::master::http::answer;
+use crate::master::http::stream::{self, Encoder};
+use crate::master::http::visibility::visible_change;
+use crate::master::leading::Leading;
+use crate::master::streams::{Queues, Streams};
+use crate::operator::transport::Media;
+
+/// Opens an event stream.
+pub(super) async fn subscribe(leading: Arc<Leading>, caller: Caller, media: Media) -> Response {
+    let command = |stream| Command::AddSubscriber { stream };
+    match stream::open(leading, Subscriber { caller, media }, command).await {
+        // The header stops nginx and similar proxies from buffering the stream.
+        Ok((_, response)) => ([("x-accel-buffering", "no")], response).into_response(),
+        Err(busy) => answer::unavailable(busy),
+    }
+}
+
+/// A subscriber to the operator event stream. Changes are shared between subscribers, but rendered separately for each.
+#[derive(Clone)]
+struct Subscriber {
+    caller: Caller,
+    media: Media,
+}
+
+impl Encoder for Subscriber {
+    type Event = Change;
+
+    fn queues(streams: &Streams) -> &Queues<Change> {
+        &streams.operators
+    }
+
+    fn media(&self) -> Media {
+        self.media
+    }
+
+    fn is_subscribed(change: &Change) -> bool {
+        matches!(change, Change::Subscribed(_))
+    }
+
+    fn write(&self, change: &Change, chunk: &mut BytesMut) {
+        if let Some(change) = visible_change(&self.caller, change) {
+            self.media.write(&view::v1::event(&change), chunk);
+        }
+    }
+
+    fn write_heartbeat(&self, chunk: &mut BytesMut) {
+        let r#type = Some(event::Type::Heartbeat.into());
+        self.media.write(&Event { r#type, ..Event::default() }, chunk);
+    }
+}

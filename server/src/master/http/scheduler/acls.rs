@@ -1,0 +1,79 @@
+//! Applies the ACLs to the calls of frameworks.
+
+use std::collections::BTreeSet;
+
+use master_core::{Snapshot, roles_of, validation};
+use model::FrameworkId;
+use wire::mesos::v1::FrameworkInfo;
+use wire::mesos::v1::scheduler::Call;
+
+use crate::auth::policy::Action;
+use crate::auth::{Caller, Identity};
+
+/// Checks the roles that a SUBSCRIBE or UPDATE_FRAMEWORK asks for.
+pub(super) fn check_roles(caller: &Caller, call: &Call) -> Result<(), String> {
+    if caller.identity == Identity::Cluster {
+        return Ok(());
+    }
+    let subscribed = call.subscribe.iter().map(|it| &it.framework_info);
+    for info in subscribed.chain(call.update_framework.iter().map(|it| &it.framework_info)) {
+        let (subject, roles) = (subject(caller, info), roles_of(info));
+        if roles.is_empty() {
+            let outcome = subject.check(Action::RegisterFramework, None);
+            outcome.map_err(|why| format!("Not authorized to register: {why}"))?;
+        }
+        for role in roles {
+            let outcome = subject.check(Action::RegisterFramework, Some(role.as_str()));
+            outcome.map_err(|why| format!("Not authorized to use role '{role}': {why}"))?;
+        }
+    }
+    Ok(())
+}
+
+/// Requires the teardown permission for taking over a framework that has no principal, because a takeover would let the
+/// caller tear that framework down.
+///
+/// A disconnected framework is exempt, because its own scheduler must be able to reconnect with new credentials.
+pub(super) fn check_takeover(
+    caller: &Caller,
+    call: &Call,
+    snapshot: &Snapshot,
+) -> Result<(), String> {
+    let id = call.subscribe.as_ref().and_then(|it| it.framework_info.id.as_ref());
+    let known = id.and_then(|id| snapshot.frameworks.get(&FrameworkId::from(id.value.as_str())));
+    let is_takeover = known.is_some_and(|it| it.is_connected() && it.info.principal().is_empty());
+    if !is_takeover || caller.name().is_none() {
+        return Ok(());
+    }
+    let outcome = caller.check(Action::TeardownFramework, None);
+    outcome.map_err(|why| format!("Not authorized to take over a connected framework: {why}"))
+}
+
+/// Returns the Unix users that the tasks in an ACCEPT call ask to run as, keeping only the users that the ACLs allow.
+/// Returns `None` if no ACLs apply to the call.
+pub(super) fn allowed_users(
+    caller: &Caller,
+    call: &Call,
+    snapshot: &Snapshot,
+) -> Option<BTreeSet<String>> {
+    let accept = call.accept.as_ref().filter(|_| caller.acls.is_some())?;
+    let id = call.framework_id.as_ref().map(|id| FrameworkId::from(id.value.as_str()));
+    let Some(framework) = id.and_then(|id| snapshot.frameworks.get(&id)) else {
+        return Some(BTreeSet::new());
+    };
+    let subject = subject(caller, &framework.info);
+    let launches = accept.operations.iter().flat_map(|operation| &operation.launch);
+    let users = launches
+        .flat_map(|launch| &launch.task_infos)
+        .flat_map(|task| validation::launch_users(task, &framework.info))
+        .filter(|&user| subject.check(Action::RunTask, Some(user)).is_ok());
+    Some(users.map(str::to_owned).collect())
+}
+
+/// The identity for ACL checks. As in Mesos, a caller without a name (such as the built-in Marathon) is checked under
+/// the framework's principal.
+fn subject(caller: &Caller, info: &FrameworkInfo) -> Caller {
+    let name = caller.name().or(info.principal.as_deref());
+    let identity = name.map_or(Identity::Anonymous, |name| Identity::Principal(name.to_owned()));
+    Caller { identity, acls: caller.acls.clone() }
+}
