@@ -5,6 +5,7 @@
 //! and serves the router. Containers outlive this process: they keep running when it stops, and the next start finds
 //! them again.
 
+mod activity;
 mod config;
 mod driver;
 mod engine;
@@ -21,13 +22,13 @@ mod sandboxes;
 mod work_dir;
 
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use agent_core::{Agent, Settings};
 use bytes::Bytes;
 use containerizer::{
-    ByKind, Containerizer, Docker, DockerConfig, Engines, Fetcher, FetcherConfig, Inside, NoOp,
-    Process, ProcessConfig,
+    ByKind, Containerizer, Docker, DockerConfig, Engines, Fetcher, FetcherConfig, Inside, Meter,
+    NoOp, Process, ProcessConfig,
 };
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
@@ -35,12 +36,15 @@ use tokio_util::task::TaskTracker;
 use tracing::{error, info, warn};
 
 pub(crate) use self::config::{AgentConfig, Commands, Engine, Fetching, ImageGc, Retention};
+pub(crate) use self::http::files;
+pub(crate) use self::link::Detector;
 pub(crate) use self::reconfiguration::{Policy, UnknownPolicy};
 pub(crate) use self::work_dir::admitted_ip;
 
+use self::activity::Activity;
 use self::driver::Driver;
 use self::engine::{Containers, Preparing};
-use self::http::Api;
+use self::http::{Api, Instruments};
 use self::images::Images;
 use self::link::Link;
 use self::ports::EffectRunner;
@@ -73,10 +77,17 @@ pub(crate) enum StartError {
     Fetcher { path: String, source: std::io::Error },
 }
 
+/// The master has shut this agent down, for example because an operator marked it gone.
+#[derive(Debug, Clone, thiserror::Error)]
+#[error("the master has shut this agent down: {0}")]
+pub(crate) struct Dismissed(String);
+
 /// A running agent.
 pub(crate) struct Service {
     /// Routes to serve on the agent's port.
     pub(crate) router: axum::Router,
+    /// Set before the agent stops, if the master ordered the shutdown.
+    pub(crate) dismissed: Arc<OnceLock<Dismissed>>,
 }
 
 /// Recovers the agent and starts its driver and its link to the master; both run until `stop` is cancelled.
@@ -90,6 +101,7 @@ pub(crate) async fn start(
     stop: CancellationToken,
 ) -> Result<Service, StartError> {
     let started = clock.wall();
+    let (activity, began) = (Activity::default(), tokio::time::Instant::now());
     let mut work_dir = WorkDir::open(&config)?;
     let records = work_dir.read_journal(&config).await?;
     let resources = machine::resources(&config.resources, work_dir.path())?;
@@ -102,7 +114,7 @@ pub(crate) async fn start(
         work_dir.reconcile(id.as_str(), config.reconfiguration)?;
     }
     let (journal, first_records) =
-        full_disk::begin_journal(&work_dir, &core, config.retention, clock).await?;
+        full_disk::begin_journal(&work_dir, &core, config.retention, clock, &activity).await?;
     match core.id() {
         Some(id) => {
             info!(agent.id = %id, "agent `{id}` recovered from {}", work_dir.path().display())
@@ -116,25 +128,39 @@ pub(crate) async fn start(
 
     let process = commands(&config, &work_dir)?;
     let inside = inside(&config, process.clone());
+    let docker = (config.engine == Engine::Docker).then(|| plain_docker(&config));
+    let meter = Meter::new(docker, process.clone());
     let engines = engines(&config, &work_dir, process, &tracker, stop.clone());
     let (inbox, commands) = mpsc::channel(INBOX);
     let (publisher, snapshot) = watch::channel(Arc::new(core.snapshot()));
     let link = Link::spawn(&config, inbox.clone(), &tracker, stop.clone());
     let prober = Prober::new(inside, inbox.clone(), tracker.clone(), stop.clone());
-    let fetcher = fetcher(&config, &work_dir)?;
+    let fetcher = Arc::new(fetcher(&config, &work_dir)?);
     let images = images(&config, &work_dir);
     if let Some((images, gc)) = images.clone().zip(config.image_gc.clone()) {
         tracker.spawn(until_stopped(async move { images.collect(gc).await }, stop.clone()));
     }
-    let preparing = Preparing { fetcher, images };
+    let secrets = engine::SecretFolder::open(work_dir.path(), &core.snapshot());
+    let preparing =
+        Preparing { fetcher: Arc::clone(&fetcher), images, activity: activity.clone(), secrets };
     let containers = Containers::new(engines, preparing, inbox, tracker.clone(), stop.clone());
     let label = ("ekiden.agent-dir", work_dir.identity().to_owned());
-    let ports = EffectRunner::new(link, containers, prober, label, stop.clone());
+    let dismissed = Arc::default();
+    let ports =
+        EffectRunner::new(link, containers, prober, label, Arc::clone(&dismissed), stop.clone());
     tracker.spawn(until_stopped(
-        sandboxes::collect(work_dir.path().to_owned(), config.retention, clock, snapshot.clone()),
+        sandboxes::collect(
+            work_dir.path().to_owned(),
+            config.retention,
+            clock,
+            snapshot.clone(),
+            activity.clone(),
+        ),
         stop.clone(),
     ));
-    let api = Api::new(&config, work_dir.path().to_owned(), started, clock, snapshot);
+    tracker.spawn(activity.clone().time_recovery(began, snapshot.clone()));
+    let instruments = Instruments { meter, fetcher, activity };
+    let api = Api::new(&config, work_dir.path().to_owned(), started, clock, snapshot, instruments);
     let mut driver = Driver {
         pipeline: runtime::Pipeline::new(core),
         clock,
@@ -145,7 +171,7 @@ pub(crate) async fn start(
         publisher,
         stop: stop.clone(),
         first_records,
-        has_room: true,
+        has_space: true,
     };
     tracker.spawn(async move {
         if let Err(error) = driver.run().await {
@@ -155,7 +181,7 @@ pub(crate) async fn start(
             driver.stop.cancel();
         }
     });
-    Ok(Service { router: http::router(api) })
+    Ok(Service { router: http::router(api), dismissed })
 }
 
 fn settings(config: &AgentConfig, work_dir: &WorkDir, resources: &model::Resources) -> Settings {
@@ -244,7 +270,7 @@ fn engines(
                 ..DockerConfig::default()
             });
             let probed = docker.clone();
-            // In the background: an engine that hangs must not delay the registration with the master.
+            // Probe the engine in the background, so that a hung engine cannot delay registration with the master.
             tracker.spawn(until_stopped(async move { probe(&probed).await }, stop));
             engines.docker = Some(Arc::new(docker));
         }
@@ -265,20 +291,21 @@ fn engines(
     engines
 }
 
-/// A Docker client with default settings, for images and checks. Only creating containers needs the agent's settings.
+/// A Docker client with default settings, for images, checks and usage. The agent's own settings matter only when
+/// creating containers.
 fn plain_docker(config: &AgentConfig) -> Docker {
     let socket = config.docker_socket.clone();
     Docker::new(DockerConfig { socket, ..DockerConfig::default() })
 }
 
-/// The images that this agent has pulled; none without a Docker Engine.
+/// Tracks the images that this agent has pulled; `None` if the agent does not use Docker.
 fn images(config: &AgentConfig, work_dir: &WorkDir) -> Option<Images> {
     let meta = work_dir.path().join("meta");
     (config.engine == Engine::Docker)
         .then(|| Images::open(plain_docker(config), meta.join("pulled-images.json")))
 }
 
-/// How checks reach the tasks of these containerizers.
+/// Creates the backend that checks use to run commands in a task and to reach its network.
 fn inside(config: &AgentConfig, process: Option<Process>) -> Arc<dyn Inside> {
     let process = process.map(|process| Arc::new(process) as Arc<dyn Inside>);
     match config.engine {

@@ -11,6 +11,7 @@ use model::{Attributes, Resources};
 use wire::mesos::v1::DomainInfo;
 
 use super::reconfiguration::Policy;
+use crate::auth::{Login, MasterCheck};
 use crate::cluster_secret::ClusterSecret;
 use crate::flags::ZkUrl;
 
@@ -27,10 +28,14 @@ pub(crate) struct AgentConfig {
     pub(crate) hostname: String,
     /// `HOST:PORT` of each master; never empty.
     pub(crate) masters: Vec<String>,
-    /// Where to look for masters while none of those answers.
+    /// The ZooKeeper ensemble used to discover masters when no address in `masters` responds.
     pub(crate) zk: Option<ZkUrl>,
-    /// Shared secret for mutual authentication with the master; without one the master must be on loopback.
+    /// Shared secret for mutual authentication with the master. Without a secret, the master must be on loopback.
     pub(crate) cluster_secret: Option<Arc<ClusterSecret>>,
+    /// Credentials for the master.
+    pub(crate) login: Login,
+    /// Receives account updates from the master.
+    pub(crate) callers: MasterCheck,
     /// Folder that holds the sandboxes and the journal.
     pub(crate) work_dir: PathBuf,
     /// Resources given by the operator; all others are detected.
@@ -53,7 +58,7 @@ pub(crate) struct AgentConfig {
     pub(crate) fetching: Fetching,
     /// Whether the CPU time of a task is capped at its `cpus`.
     pub(crate) bounds_cpu: bool,
-    /// Registry credentials, in addition to those in a sandbox.
+    /// Registry credential files, used in addition to any credentials in a task's sandbox.
     pub(crate) credentials: CredentialFiles,
     /// Size limits of `stdout` and `stderr` in a sandbox.
     pub(crate) output_limits: [Option<OutputLimit>; 2],
@@ -97,7 +102,7 @@ pub(crate) struct Fetching {
 /// How commands without a container are run.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct Commands {
-    /// Whether commands are enabled.
+    /// Whether the agent runs command tasks (tasks without a container).
     pub(crate) are_run: bool,
     /// Whether each command runs as the user of its task.
     pub(crate) switch_user: bool,
@@ -110,7 +115,7 @@ pub(crate) struct Commands {
 /// How long sandboxes of ended tasks are kept.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) struct Retention {
-    /// Retention time on an empty disk.
+    /// Retention time when the disk is empty; it shrinks as the disk fills up.
     pub(crate) delay: Duration,
     /// Fraction of the disk to keep free, in [0, 1]. The closer the disk gets to this limit, the sooner sandboxes are
     /// removed.

@@ -1,7 +1,7 @@
-//! The task that owns the agent's state: it takes commands, writes the journal and then carries out effects.
+//! The tokio task that owns the agent's state: it receives commands, writes the journal and then carries out effects.
 //!
-//! All records of a batch are journalled before any other effect of the batch begins. The driver makes no domain
-//! decisions. If the disk is too full to journal a batch, the driver pauses and retries until there is space.
+//! All records of a batch are journalled before any other effect of the batch begins. The driver contains no business
+//! logic. If the disk is too full to journal a batch, the driver pauses and retries until there is space.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -51,7 +51,7 @@ pub(super) struct Driver {
     /// Startup records that are not in the journal yet.
     pub(super) first_records: Vec<Record>,
     /// Whether there was disk space, as last reported to the core.
-    pub(super) has_room: bool,
+    pub(super) has_space: bool,
 }
 
 impl Driver {
@@ -62,9 +62,9 @@ impl Driver {
             self.pipeline.begin_with(records.chain(self.pipeline.core().start()).collect());
         let clock = self.clock;
         // If the agent is stopped before a batch is journalled, none of its effects may begin.
-        while self.written(&records).await? {
+        while self.write_records(&records).await? {
             self.pipeline.committed();
-            self.make_short().await?;
+            self.compact_journal().await?;
             if let Some(Released { snapshot, effects }) = self.pipeline.release() {
                 self.publisher.send_replace(Arc::new(snapshot));
                 effects.into_iter().for_each(|effect| self.ports.release(effect));
@@ -74,7 +74,7 @@ impl Driver {
             if self.stop.run_until_cancelled(received).await != Some(true) {
                 break;
             }
-            if let Some(command) = self.look_at_disk() {
+            if let Some(command) = self.check_disk_space() {
                 self.pipeline.push_front(command);
             }
             records = self.pipeline.apply_batch(|| clock.read());
@@ -82,24 +82,24 @@ impl Driver {
         Ok(())
     }
 
-    /// Returns a command for the core if the disk has become full or has space again. The core must see it before the
-    /// batch.
-    fn look_at_disk(&mut self) -> Option<Command> {
-        let has_room = self.journal.has_room();
-        if has_room == std::mem::replace(&mut self.has_room, has_room) {
+    /// Returns a command that notifies the core if the disk has become full or has space again. The core must handle
+    /// this command before the rest of the batch.
+    fn check_disk_space(&mut self) -> Option<Command> {
+        let has_space = self.journal.has_space();
+        if has_space == std::mem::replace(&mut self.has_space, has_space) {
             return None;
         }
         let disk = self.work_dir.path().display();
-        if has_room {
+        if has_space {
             info!("there is disk space for `{disk}` again; accepting new tasks");
         } else {
             warn!("the disk of `{disk}` is full; refusing new tasks while running ones continue");
         }
-        Some(Command::DiskChanged { is_full: !has_room })
+        Some(Command::DiskChanged { is_full: !has_space })
     }
 
     /// Writes the records, waiting for disk space if necessary. Returns false if `stop` was cancelled first.
-    async fn written(&mut self, records: &[Record]) -> Result<bool, Error> {
+    async fn write_records(&mut self, records: &[Record]) -> Result<bool, Error> {
         let mut is_told = false;
         loop {
             match self.write(records).await {
@@ -129,9 +129,9 @@ impl Driver {
         Ok(self.journal.append(records).await?)
     }
 
-    /// Compacts the journal if it has grown long. On a full disk it stays as it is.
-    async fn make_short(&mut self) -> Result<(), Error> {
-        if !self.journal.is_long() || !self.has_room {
+    /// Compacts the journal if it has grown too large. If the disk is full, the journal is left unchanged.
+    async fn compact_journal(&mut self) -> Result<(), Error> {
+        if !self.journal.is_long() || !self.has_space {
             return Ok(());
         }
         match self.journal.rewrite(&self.pipeline.core().checkpoint()).await {

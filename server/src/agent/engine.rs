@@ -1,10 +1,12 @@
-//! Container work. Each launch, watch and stop runs as a separate task and reports back with a command.
+//! Container operations. Each launch, watch and stop runs as a separate tokio task, and reports its result to the core
+//! as a command.
 //!
-//! A task that is interrupted by the shutdown of this process reports nothing; the next process recovers the state from
-//! the journal and the engine.
+//! An operation that is interrupted by the agent's shutdown reports nothing; the next agent process recovers the state
+//! from the journal and the engine.
 
 mod commands;
 mod fetching;
+mod secret_files;
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -23,6 +25,8 @@ use tokio_util::task::TaskTracker;
 use tracing::{debug, warn};
 
 use self::fetching::Fetching;
+pub(super) use self::secret_files::SecretFolder;
+use super::activity::Activity;
 use super::images::Images;
 use super::work_dir;
 
@@ -32,13 +36,13 @@ const STARTS_AT_ONCE: usize = 16;
 /// Maximum number of concurrent command starts. More would only compete for CPU.
 const PROCESS_STARTS_AT_ONCE: usize = 16;
 
-/// Maximum number of concurrent exit-time queries for containers that exited unobserved.
+/// Maximum number of concurrent exit-time queries, for containers whose exit the agent did not observe.
 const ENDS_AT_ONCE: usize = 4;
 
 /// Pause before retrying an engine call that got no answer.
 const RETRY: Duration = Duration::from_secs(2);
 
-/// Maximum number of pulls if the image keeps disappearing before the container is created.
+/// Maximum number of pull attempts when the image keeps being removed before the container is created.
 const PULLS: u32 = 3;
 
 /// How long to wait for the last output of an exited container before its end is reported.
@@ -48,7 +52,7 @@ const LAST_OUTPUT: Duration = Duration::from_secs(30);
 const PROGRESS: Duration = Duration::from_secs(3);
 
 /// Pause before retrying to copy output into a sandbox.
-const REWRITE: Duration = Duration::from_secs(5);
+const COPY_RETRY: Duration = Duration::from_secs(5);
 
 /// The containers of this agent.
 #[derive(Clone)]
@@ -56,6 +60,8 @@ pub(super) struct Containers {
     engine: Engines,
     fetcher: Arc<Fetcher>,
     images: Option<Images>,
+    activity: Activity,
+    secrets: SecretFolder,
     inbox: mpsc::Sender<Command>,
     starts: Arc<Semaphore>,
     process_starts: Arc<Semaphore>,
@@ -69,9 +75,13 @@ pub(super) struct Containers {
 /// Helpers that prepare a launch before the container is created.
 pub(super) struct Preparing {
     /// Downloads files into sandboxes.
-    pub(super) fetcher: Fetcher,
+    pub(super) fetcher: Arc<Fetcher>,
     /// Remembers which images were pulled.
     pub(super) images: Option<Images>,
+    /// Counts fetches, pulls and failures.
+    pub(super) activity: Activity,
+    /// Holds the files of secret volumes.
+    pub(super) secrets: SecretFolder,
 }
 
 impl Containers {
@@ -84,8 +94,10 @@ impl Containers {
     ) -> Self {
         Self {
             engine,
-            fetcher: Arc::new(preparing.fetcher),
+            fetcher: preparing.fetcher,
+            activity: preparing.activity,
             images: preparing.images,
+            secrets: preparing.secrets,
             inbox,
             starts: Arc::new(Semaphore::new(STARTS_AT_ONCE)),
             process_starts: Arc::new(Semaphore::new(PROCESS_STARTS_AT_ONCE)),
@@ -159,9 +171,10 @@ impl Containers {
             let copy =
                 this.spawn(async move { copied.copy_output(&name, Path::new(&sandbox)).await });
             let exit = this.engine.wait(&watched.name).await;
+            this.secrets.remove(&watched.name).await;
             if tokio::time::timeout(LAST_OUTPUT, copy).await.is_err() {
                 debug!(
-                    "reporting the end of `{}` before all of its output is copied",
+                    "reporting the exit of container `{}` although its output is not fully copied yet",
                     watched.name
                 );
             }
@@ -184,6 +197,7 @@ impl Containers {
                 Some(_) => this.engine.stop(&name, grace).await,
                 None => until_answered(|| this.engine.stop(&name, grace)).await,
             };
+            this.activity.counts().destroy_errors += u64::from(stopped.is_err());
             match (stopped, task) {
                 (Ok(()), _) => {}
                 (Err(error), Some((task, container))) => {
@@ -199,16 +213,19 @@ impl Containers {
         let this = self.clone();
         self.spawn(async move {
             if let Err(error) = until_answered(|| this.engine.remove(&name)).await {
+                this.activity.counts().destroy_errors += 1;
                 warn!("container `{name}` could not be removed: {error}");
             }
+            this.secrets.remove(&name).await;
         });
     }
 
-    /// Removes the container of a failed launch and reports that, retrying until the engine answers.
+    /// Removes the container of a failed launch, retrying until the engine answers, and then reports the removal.
     pub(super) fn discard(&self, task: TaskKey, container: ContainerId, name: String) {
         let this = self.clone();
         self.spawn(async move {
-            // By the time the engine answers this call, it has completed or rejected any earlier start request.
+            // A timed-out start request cannot bring the container back: by the time the engine answers the removal, it
+            // has completed or rejected any earlier start request.
             let mut removed = this.engine.remove(&name).await;
             if removed.as_ref().is_err_and(Error::is_retryable) {
                 this.report(Command::DiscardDelayed(task.clone(), container.clone())).await;
@@ -216,8 +233,10 @@ impl Containers {
                 removed = until_answered(|| this.engine.remove(&name)).await;
             }
             if let Err(error) = removed {
+                this.activity.counts().destroy_errors += 1;
                 warn!("container `{name}` could not be removed: {error}");
             }
+            this.secrets.remove(&name).await;
             this.report(Command::ContainerDiscarded(task, container)).await;
         });
     }
@@ -297,6 +316,7 @@ impl Containers {
             if cancel.is_cancelled() {
                 return Err(LaunchFailure::Cancelled);
             }
+            secret_files::write(&launch.secret_files).await?;
             match self.engine.create(&launch.spec).await {
                 Ok(()) => return Ok(turn),
                 // A user or another agent sharing this engine removed the image after the pull.
@@ -317,8 +337,8 @@ impl Containers {
         if spec.options.never_pulls {
             return Ok(());
         }
-        let (told, news) = watch::channel(String::new());
-        let progress = move |text| drop(told.send_replace(text));
+        let (sender, updates) = watch::channel(String::new());
+        let progress = move |text| drop(sender.send_replace(text));
         let order = Pull {
             image: &spec.image,
             force: spec.force_pull,
@@ -326,29 +346,31 @@ impl Containers {
             sandbox: Path::new(&spec.sandbox),
             progress: &progress,
         };
+        let began = tokio::time::Instant::now();
         let pulled = tokio::select! {
             biased;
             () = cancel.cancelled() => return Err(LaunchFailure::Cancelled),
             pulled = self.engine.pull(&order) => pulled,
-            never = self.tell_progress(launch, news) => match never {},
+            never = self.report_progress(launch, updates) => match never {},
         };
         let pulled = pulled.map_err(|error| self.failed(launch, &error))?;
         if let (Pulled::Image, Some(images)) = (pulled, &self.images) {
+            self.activity.record_pull(began.elapsed());
             images.note(&spec.image).await;
         }
         Ok(())
     }
 
     /// Reports the progress of a pull periodically; never returns.
-    async fn tell_progress(
+    async fn report_progress(
         &self,
         launch: &Launch,
-        mut news: watch::Receiver<String>,
+        mut updates: watch::Receiver<String>,
     ) -> Infallible {
         loop {
             tokio::time::sleep(PROGRESS).await;
-            if news.has_changed().unwrap_or(false) {
-                let text = news.borrow_and_update().clone();
+            if updates.has_changed().unwrap_or(false) {
+                let text = updates.borrow_and_update().clone();
                 let (task, container) = (launch.task.clone(), launch.container.clone());
                 self.report(Command::ImageProgress(task, container, text)).await;
             }
@@ -377,7 +399,7 @@ impl Containers {
         }
     }
 
-    /// The failure to report to the framework. Its message is also written to the sandbox, where people look first.
+    /// Builds the launch failure for the framework, and also writes its message to the sandbox, where users look first.
     fn failed(&self, launch: &Launch, error: &Error) -> LaunchFailure {
         let message = self.note_failure(&launch.task, &launch.spec.sandbox, error.to_string());
         if error.is_answer() {
@@ -406,7 +428,7 @@ impl Containers {
     async fn copy_output(&self, name: &str, sandbox: &Path) {
         while let Err(error) = self.engine.copy_output(name, sandbox).await {
             warn!("could not copy the output of `{name}`; will retry: {error}");
-            tokio::time::sleep(REWRITE).await;
+            tokio::time::sleep(COPY_RETRY).await;
         }
     }
 

@@ -1,11 +1,13 @@
 //! Opens the journal at startup, even if the disk is full.
 //!
-//! An agent must be able to restart on a full disk. It first removes old sandboxes. If that does not free enough space,
-//! it appends to the existing journal, using the file's reserved space.
+//! An agent must be able to restart on a full disk, although it normally writes a new, compacted journal at startup. To
+//! make room, it first removes old sandboxes. If that does not free enough space, it appends to the existing journal
+//! instead, using the space preallocated for that file.
 
 use agent_core::{Agent, Record};
 use tracing::{info, warn};
 
+use super::activity::Activity;
 use super::config::Retention;
 use super::journal::{Error, Journal};
 use super::sandboxes;
@@ -18,6 +20,7 @@ pub(super) async fn begin_journal(
     core: &Agent,
     retention: Retention,
     clock: Clock,
+    activity: &Activity,
 ) -> Result<(Journal, Vec<Record>), Error> {
     let path = work_dir.journal();
     let full = match Journal::begin(&path, &core.checkpoint()).await {
@@ -25,7 +28,14 @@ pub(super) async fn begin_journal(
         begun => return Ok((begun?, Vec::new())),
     };
     warn!("removing old sandboxes because the disk is full: {full}");
-    let removed = sandboxes::make_room(work_dir.path(), retention, clock, &core.snapshot()).await;
+    let removed = sandboxes::free_space(
+        work_dir.path(),
+        retention,
+        clock,
+        &core.snapshot(),
+        activity.clone(),
+    )
+    .await;
     info!("removed {removed} old sandboxes");
     let full = match Journal::begin(&path, &core.checkpoint()).await {
         Err(error) if error.is_disk_full() => error,

@@ -1,12 +1,16 @@
-//! The agent's HTTP API on port 5051, used by tools, consoles and the master's links to sandboxes.
+//! The agent's HTTP API on port 5051, used by tools, the consoles and the master's sandbox links.
 //!
 //! Every path is served under `/` and under `/slave(1)/`, with the parentheses percent-encoded or not, and with or
-//! without a trailing slash. The old `.json` names are aliases. All answers come from the latest snapshot; none waits
-//! for the driver.
+//! without a trailing slash. The old `.json` names are aliases. All responses are built from the latest snapshot,
+//! without waiting for the driver. Each view takes the snapshot as a parameter, and shows only the tasks in it.
 
-mod files;
+mod access;
+mod calls;
+mod endpoint;
+pub(crate) mod files;
 mod metrics;
 mod state;
+mod usage;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -15,24 +19,42 @@ use std::sync::Arc;
 use agent_core::Snapshot;
 use axum::Router;
 use axum::extract::{Request, State};
-use axum::http::{Method, StatusCode, header};
+use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use containerizer::{Fetcher, Meter};
 use model::Timestamp;
 use percent_encoding::percent_decode_str;
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::{Mutex, Semaphore, watch};
 use wire::mesos::v0;
 
-use super::config::AgentConfig;
+use self::endpoint::Endpoint;
+use self::usage::Sampler;
+use super::activity::Activity;
+use super::config::{AgentConfig, Retention};
+use crate::auth::Caller;
 use crate::build_info::Build;
 use crate::clock::Clock;
+use crate::flags::FlagDuration;
+use crate::operator::transport::Rejection;
+use crate::operator::{help, logging, system};
 use crate::web::json;
 use crate::web::query::Query;
 
-/// Maximum number of readers that wait for a file to grow; further ones are answered at once.
+/// Maximum number of requests that may wait for a file to grow; further requests are answered immediately.
 const MAX_WAITING: usize = 256;
 
 /// Maximum number of concurrent searches through files; further ones wait for a permit.
 const MAX_SEARCHING: usize = 2;
+
+/// Maximum number of clients that wait for a container or follow its output; further ones are refused.
+const MAX_FOLLOWING: usize = 256;
+
+/// Sources of the metrics that the core's snapshot does not contain.
+pub(super) struct Instruments {
+    pub(super) meter: Meter,
+    pub(super) fetcher: Arc<Fetcher>,
+    pub(super) activity: Activity,
+}
 
 /// The state that the handlers read.
 #[derive(Clone)]
@@ -52,6 +74,16 @@ struct Shared {
     waiting: Semaphore,
     /// Limits concurrent file searches.
     searching: Arc<Semaphore>,
+    /// Limits the clients that follow a container.
+    following: Arc<Semaphore>,
+    /// Locked while measuring usage. With a mutex instead of a background task, the measuring is done by the request
+    /// handlers, whose threads have a low priority.
+    sampler: Mutex<Sampler>,
+    activity: Activity,
+    fetcher: Arc<Fetcher>,
+    /// Capacity of the fetcher's cache in bytes.
+    cache_size: u64,
+    retention: Retention,
 }
 
 impl Api {
@@ -61,6 +93,7 @@ impl Api {
         started: Timestamp,
         clock: Clock,
         snapshot: watch::Receiver<Arc<Snapshot>>,
+        instruments: Instruments,
     ) -> Self {
         let shared = Shared {
             pid: format!("slave(1)@{}:{}", config.advertised_ip, config.port),
@@ -71,6 +104,12 @@ impl Api {
             clock,
             waiting: Semaphore::new(MAX_WAITING),
             searching: Arc::new(Semaphore::new(MAX_SEARCHING)),
+            following: Arc::new(Semaphore::new(MAX_FOLLOWING)),
+            sampler: Mutex::new(Sampler { meter: instruments.meter, latest: None }),
+            activity: instruments.activity,
+            fetcher: instruments.fetcher,
+            cache_size: config.fetching.cache_size,
+            retention: config.retention,
         };
         Self { shared: Arc::new(shared), snapshot }
     }
@@ -86,7 +125,13 @@ pub(super) fn router(api: Api) -> Router {
 }
 
 async fn answer(State(api): State<Api>, request: Request) -> Response {
-    if !matches!(*request.method(), Method::GET | Method::HEAD) {
+    let path = endpoint(request.uri().path());
+    let endpoint = Endpoint::at(&path);
+    let is_method_allowed = matches!(
+        (endpoint, request.method().as_str()),
+        (Endpoint::Calls, _) | (Endpoint::Logging, "POST") | (_, "GET" | "HEAD")
+    );
+    if !is_method_allowed {
         let text = format!(
             "405 Method Not Allowed. Expecting one of {{ 'GET' }}, but received '{}'.",
             request.method()
@@ -95,18 +140,48 @@ async fn answer(State(api): State<Api>, request: Request) -> Response {
     }
     // File names may not be valid UTF-8.
     let query = Query::read(request.uri().query().unwrap_or_default(), files::names::shown);
-    match endpoint(request.uri().path()).as_str() {
-        "/state" => json(&query, &state::state(&api)),
-        "/flags" => json(&query, &v0::Flags { flags: api.shared.flags.clone() }),
-        "/version" => json(&query, &Build::this().classic()),
-        "/health" => StatusCode::OK.into_response(),
-        "/metrics/snapshot" => json(&query, &metrics::snapshot(&api)),
-        "/files/browse" => files::browse(&api, &query).await,
-        "/files/list" => files::list(&api, &query, request.uri().query().unwrap_or_default()).await,
-        "/files/read" => files::read(&api, &query).await,
-        "/files/search" => files::search(&api, &query).await,
-        "/files/download" => files::download(&api, &query, request.headers()).await,
-        path => {
+    let caller = Caller::of(request.extensions());
+    let snapshot = match access::check_endpoint(&caller, endpoint, &request, &query, api.snapshot())
+    {
+        Ok(snapshot) => snapshot,
+        Err(why) => return Rejection::from(why).into_response(),
+    };
+    match endpoint {
+        Endpoint::Calls => Box::pin(calls::answer(&api, snapshot, request)).await.into_response(),
+        Endpoint::State => json(&query, &state::state(&api, &caller, &snapshot)),
+        Endpoint::Flags => json(&query, &v0::Flags { flags: api.shared.flags.clone() }),
+        Endpoint::Version => json(&query, &Build::this().classic()),
+        Endpoint::Health => StatusCode::OK.into_response(),
+        Endpoint::Metrics => match query.get("timeout").map(str::parse::<FlagDuration>) {
+            Some(Err(problem)) => {
+                (StatusCode::BAD_REQUEST, format!("Invalid timeout: {problem}")).into_response()
+            }
+            Some(Ok(_)) | None => json(&query, &metrics::snapshot(&api)),
+        },
+        Endpoint::Prometheus => {
+            let sample = usage::sample(&api).await;
+            metrics::exposition(&metrics::snapshot(&api), &snapshot, &sample).into_response()
+        }
+        Endpoint::Statistics => {
+            let sample = usage::sample(&api).await;
+            json(&query, &usage::statistics(&snapshot, &sample))
+        }
+        Endpoint::Containers => {
+            let sample = usage::sample(&api).await;
+            usage::containers(&snapshot, &sample, &query)
+        }
+        Endpoint::Logging => logging::toggle(&query),
+        Endpoint::System => json(&query, &system::stats()),
+        Endpoint::ServedFiles => json(&query, &files::served(&api, &snapshot)),
+        Endpoint::Browse => files::browse(&api, &query).await,
+        Endpoint::List => {
+            files::list(&api, &query, request.uri().query().unwrap_or_default()).await
+        }
+        Endpoint::Read => files::read(&api, &query).await,
+        Endpoint::Search => files::search(&api, &query).await,
+        Endpoint::Download => files::download(&api, &query, request.headers()).await,
+        Endpoint::Help => help::AGENT.answer(&path["/help".len()..], &query, request.headers()),
+        Endpoint::Unknown => {
             let body =
                 serde_json::json!({ "message": format!("this agent has no endpoint {path}") });
             (StatusCode::NOT_FOUND, axum::Json(body)).into_response()
@@ -119,8 +194,8 @@ fn endpoint(path: &str) -> String {
     let path = percent_decode_str(path).decode_utf8_lossy();
     let path = path.strip_prefix("/slave(1)").filter(|rest| rest.starts_with('/')).unwrap_or(&path);
     let path = path.trim_end_matches('/');
-    // Compat: Mesos had these names up to version 1.7.
-    path.strip_suffix(".json").unwrap_or(path).to_owned()
+    // Compat: Mesos served the `.json` names up to version 1.7.
+    path.strip_suffix(".json").filter(|_| !path.starts_with("/help/")).unwrap_or(path).to_owned()
 }
 
 #[cfg(test)]

@@ -1,5 +1,5 @@
-//! Garbage collection of the images that this agent has pulled: when the engine's disk fills up, the least recently
-//! used go first.
+//! Garbage collection of the images that this agent has pulled. When the engine's disk fills up, the least recently
+//! used images are removed first.
 //!
 //! An image is tracked only if this agent pulled it and it has no additional tags. Images that a user pulled, built or
 //! tagged are kept. The engine refuses to remove an image that another image or any container (even an exited one)
@@ -20,7 +20,7 @@ use crate::clock::Clock;
 use crate::durable;
 
 /// Maximum number of tracked images. Beyond this, the least recently used are forgotten and never removed.
-const MOST: usize = 10_000;
+const MAX_IMAGES: usize = 10_000;
 
 /// The images of this agent; cheap to clone.
 #[derive(Clone)]
@@ -30,7 +30,7 @@ struct Inner {
     docker: Docker,
     file: PathBuf,
     state: Mutex<State>,
-    /// Held while the list is written, so that the newest version is written last.
+    /// Held while the list of pulled images is saved, so that an older version cannot overwrite a newer one.
     writing: tokio::sync::Mutex<()>,
 }
 
@@ -44,16 +44,16 @@ struct State {
 /// A tracked image; the list is keyed by the engine's image id.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 struct Image {
-    /// Its name, as given in the task.
+    /// The image name, as given in the task.
     name: String,
-    /// Its tags in the engine right after the pull.
+    /// The image's tags in the engine right after the pull.
     tags: Vec<String>,
-    /// When it was last used for a container, in milliseconds since 1970. The stored value may be older than the one in
-    /// memory.
+    /// When the image was last used for a container, in milliseconds since 1970. The value on disk may lag behind the
+    /// one in memory.
     used_ms: i64,
 }
 
-/// The list, as stored in its file.
+/// The on-disk format of the list of pulled images.
 #[derive(Serialize, Deserialize)]
 #[serde(tag = "version")]
 enum Stored {
@@ -80,7 +80,7 @@ impl Drop for Held {
 }
 
 impl Images {
-    /// Reads the list. If it is missing or unreadable, no image counts as pulled by this agent.
+    /// Loads the list of pulled images from `file`. If the file is missing or unreadable, the list starts empty.
     pub(super) fn open(docker: Docker, file: PathBuf) -> Self {
         let pulled = read(&file);
         let state = Mutex::new(State { pulled, ..State::default() });
@@ -117,7 +117,7 @@ impl Images {
             let image = Image { name: name.to_owned(), tags, used_ms: Clock.wall().as_millis() };
             let mut state = self.state();
             state.pulled.insert(id, image);
-            while state.pulled.len() > MOST {
+            while state.pulled.len() > MAX_IMAGES {
                 forget_oldest(&mut state.pulled);
             }
         }
@@ -128,14 +128,14 @@ impl Images {
     pub(super) async fn collect(self, gc: ImageGc) {
         loop {
             tokio::time::sleep(gc.watch_interval).await;
-            if let Err(error) = self.make_room(&gc).await {
+            if let Err(error) = self.free_space(&gc).await {
                 debug!("could not remove old images: {error}");
             }
         }
     }
 
     /// Removes images until enough disk space is free or no removable image is left.
-    async fn make_room(&self, gc: &ImageGc) -> Result<(), Error> {
+    async fn free_space(&self, gc: &ImageGc) -> Result<(), Error> {
         if self.state().pulled.is_empty() {
             return Ok(());
         }
@@ -178,7 +178,7 @@ impl Images {
         self.state().held.contains_key(name)
     }
 
-    /// Whether the engine still has the image and no tags were added since the pull. If not, stops tracking it.
+    /// Whether the engine still has the image, with no tags added since the pull. If not, stops tracking the image.
     async fn is_still_ours(&self, id: &str, image: &Image) -> Result<bool, Error> {
         let found = self.0.docker.image(id).await?;
         let is_ours = found.is_some_and(|found| found.tags.is_empty() || found.tags == image.tags);
@@ -193,7 +193,7 @@ impl Images {
         self.write().await;
     }
 
-    /// Writes the list. If that fails, the next change writes it again.
+    /// Saves the list of pulled images. A failed write is retried on the next change.
     async fn write(&self) {
         let _turn = self.0.writing.lock().await;
         let (file, images) = (self.0.file.clone(), self.state().pulled.clone());
@@ -215,7 +215,7 @@ fn forget_oldest(pulled: &mut BTreeMap<String, Image>) {
     }
 }
 
-/// Fraction of the disk of `folder` that is in use; 0 if the engine is on another machine, whose disk is unknown.
+/// Used fraction of the disk that holds `folder`; 0 if the engine is remote, so that its disk cannot be measured.
 async fn disk_usage(folder: &Path) -> f64 {
     let folder = folder.to_owned();
     tokio::task::spawn_blocking(move || sandboxes::usage(&folder)).await.unwrap_or(0.0)

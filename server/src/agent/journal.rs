@@ -6,7 +6,7 @@
 //! is written and synced as a new file.
 //!
 //! The file reserves disk space after its last record, so that existing tasks can still be journalled on a full
-//! disk. New tasks are accepted only while the reserve is intact ([`Journal::has_room`]).
+//! disk. New tasks are accepted only while the reserve is intact ([`Journal::has_space`]).
 
 mod format;
 mod reserve;
@@ -111,13 +111,13 @@ impl Journal {
                 Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
                 read => read.map_err(failed("read", &place))?,
             };
-            if !format::is_of_this_form(&bytes) {
+            if !format::is_current_format(&bytes) {
                 return Ok(None);
             }
             let content = format::decode(&bytes).map_err(|refusal| refused(&place, refusal))?;
             let file = File::options().write(true).open(&place).map_err(failed("open", &place))?;
             if content.whole < bytes.len() {
-                // Otherwise, remnants of the torn record could remain after newly appended records.
+                // Truncate the torn record, so that none of its bytes remain after newly appended records.
                 file.set_len(content.whole as u64).map_err(failed("truncate", &place))?;
             }
             Ok(Some((Arc::new(file), content.whole as u64)))
@@ -140,8 +140,8 @@ impl Journal {
         let is_synced = records.iter().any(Record::is_synced);
         let (file, at, path) = (Arc::clone(&self.file), self.length, self.path.clone());
         blocking(&self.path, "write", move || {
-            // Write at the recorded length, not at the end of the file: an attempt that ran out of space may have left
-            // data there.
+            // Write at the end of the last complete record, not at the end of the file: an attempt that ran out of
+            // space may have left partial data, which must be overwritten.
             file.write_all_at(&bytes, at).map_err(failed("write", &path))?;
             if is_synced {
                 file.sync_data().map_err(failed("sync", &path))?;
@@ -154,7 +154,7 @@ impl Journal {
     }
 
     /// Whether there is disk space for new tasks and all their later records. Refills the reserve if possible.
-    pub(crate) fn has_room(&mut self) -> bool {
+    pub(crate) fn has_space(&mut self) -> bool {
         self.reserve.extend(&self.file, self.length) && reserve::is_free(&self.path)
     }
 
@@ -163,8 +163,8 @@ impl Journal {
         self.length > LONG.max(2 * self.base)
     }
 
-    /// Replaces the whole journal with `records` atomically. On a full disk it stays as it is, and is due for
-    /// compaction again when its length has doubled.
+    /// Atomically replaces the whole journal with `records`. If the disk is full, the journal is left unchanged, and
+    /// compaction is next due when its length has doubled.
     pub(crate) async fn rewrite(&mut self, records: &[Record]) -> Result<(), Error> {
         self.base = self.length;
         *self = Self::begin(&self.path, records).await?;

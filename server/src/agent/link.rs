@@ -1,9 +1,10 @@
-//! The agent's end of the link to the master: connects, upgrades, exchanges frames, and reconnects when the link
-//! breaks.
+//! The agent's end of the link to the master: connects, upgrades the HTTP connection, exchanges frames, and reconnects
+//! when the link breaks.
 //!
-//! There is one connection at a time. Connections are numbered, and frames for an older one are dropped. The state
-//! machine decides what to send and what a frame means. A link that has worked is reopened at once; failed attempts are
-//! retried after 100 ms, doubling to 2 s, with jitter. News of a newer leader ends a link, an attempt or a pause at once.
+//! There is one connection at a time. Connections are numbered, and frames for an older connection are dropped. The
+//! state machine decides what to send and what a frame means. If an established link breaks, it is reopened at once;
+//! failed attempts are retried after 100 ms, doubling to 2 s, with jitter. When a newer leader is reported, the current
+//! link, connection attempt or back-off is abandoned immediately.
 
 mod detector;
 
@@ -19,8 +20,7 @@ use hyper::upgrade::Upgraded;
 use hyper_util::rt::TokioIo;
 use prost::Message;
 use rand::RngExt;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
+use tokio::io::{AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -29,21 +29,23 @@ use tracing::{debug, info, warn};
 use wire::link::{AgentFrame, EPOCH, MAX_FRAME, MasterFrame, NONCE, PATH, PROOF, PROTOCOL, split};
 use wire::recordio;
 
-use self::detector::Detector;
+pub(crate) use self::detector::Detector;
 use super::AgentConfig;
+use crate::auth::{Login, MasterCheck, Notice, WANTS_NOTICES};
 use crate::cluster_secret::{ClusterSecret, Nonce, Nonces, Proof, Side};
+use crate::tls;
 
-/// Capacity of the link task's command queue and of the outgoing frame queue. If either overflows,
-/// the connection is dropped, and the next registration reports everything again.
+/// Capacity of the link task's command queue and of the outgoing frame queue. If either overflows, the connection is
+/// dropped, and the next registration reports everything again.
 ///
-/// When a link opens, all tasks send their unacknowledged updates in a single burst.
+/// The capacity is large because all tasks send their unacknowledged updates in a single burst when a link opens.
 const QUEUE: usize = 262_144;
 
-/// How many bytes are encoded ahead of writing. Further frames stay unencoded, since those share their data with the
-/// agent's state.
+/// How many bytes are encoded ahead of writing. Further frames stay unencoded to save memory: an unencoded frame shares
+/// its data with the agent's state.
 const READY: usize = 1 << 20;
 
-/// How long the master may go without reading anything that was sent.
+/// How long the master may stop reading from the link before the connection is dropped.
 const STALL: Duration = Duration::from_secs(10);
 
 /// Time limit for the master to accept a connection and upgrade it.
@@ -63,7 +65,7 @@ enum Order {
 enum Error {
     #[error("{0}")]
     Io(#[from] std::io::Error),
-    #[error("{0}")]
+    #[error("{}", tls::with_causes(.0))]
     Http(#[from] hyper::Error),
     #[error("no answer within {} s", CONNECT_TIMEOUT.as_secs())]
     TimedOut,
@@ -79,7 +81,7 @@ enum Error {
     Frame(#[from] recordio::Malformed),
     #[error("could not decode a frame: {0}")]
     Message(#[from] prost::DecodeError),
-    #[error("it is not the leader; the leader is at {0}")]
+    #[error("this master is not the leader; the leader is at {0}")]
     Redirected(String),
     #[error("another master has been elected")]
     Replaced,
@@ -92,7 +94,8 @@ enum Error {
 /// Handle of the link's task.
 pub(super) struct Link {
     orders: mpsc::Sender<Order>,
-    /// The newest connection that lost a command to a full queue. That connection must be dropped.
+    /// The newest connection for which a command was discarded because the queue was full. That connection must be
+    /// closed.
     lost: watch::Sender<ConnectionId>,
 }
 
@@ -109,6 +112,8 @@ impl Link {
         let mut client = Client {
             detector: Detector::start(config.masters.clone(), config.zk.clone(), tracker, &stop),
             secret: config.cluster_secret.clone(),
+            login: config.login.clone(),
+            callers: config.callers.clone(),
             inbox,
             orders: waiting,
             losses,
@@ -149,12 +154,12 @@ impl Link {
 /// Resolves once a command for this connection has been lost.
 async fn order_is_lost(losses: &mut watch::Receiver<ConnectionId>, connection: ConnectionId) {
     if losses.wait_for(|newest| *newest >= connection).await.is_err() {
-        // The driver has ended; the closed command queue signals that too.
+        // The driver has ended. Never resolve: its command queue has closed too, and that ends the connection.
         std::future::pending::<()>().await;
     }
 }
 
-/// A new connection to the leader of this epoch.
+/// A newly opened connection to the leading master, with that master's epoch.
 struct Opened {
     stream: TokioIo<Upgraded>,
     epoch: u64,
@@ -163,6 +168,8 @@ struct Opened {
 struct Client {
     detector: Detector,
     secret: Option<Arc<ClusterSecret>>,
+    login: Login,
+    callers: MasterCheck,
     inbox: mpsc::Sender<Command>,
     orders: mpsc::Receiver<Order>,
     losses: watch::Receiver<ConnectionId>,
@@ -199,7 +206,7 @@ impl Client {
             };
             tokio::select! {
                 () = tokio::time::sleep(retry_after.unwrap_or_else(|| pause(self.failures))) => {}
-                () = self.detector.has_news(), if retry_after.is_none() => self.failures = self.failures.min(1),
+                () = self.detector.leader_changed(), if retry_after.is_none() => self.failures = self.failures.min(1),
             }
         }
     }
@@ -218,9 +225,10 @@ impl Client {
         while self.orders.try_recv().is_ok() {}
         self.inbox.send(Command::LinkOpened(connection)).await.ok()?;
         let (frames, outcome) =
-            self.talk(connection, stream, self.detector.leader_after(epoch)).await;
+            self.talk(address, connection, stream, self.detector.leader_after(epoch)).await;
         self.inbox.send(Command::LinkClosed(connection)).await.ok()?;
-        // A refusal is a single frame, so more than one frame means the link worked. In that case, reconnect at once.
+        // A master that refuses the agent sends exactly one frame. If more arrived, the link has worked, so reconnect
+        // without a back-off.
         self.failures = if frames > 1 { 0 } else { self.failures.saturating_add(1) };
         match outcome {
             Ok(retry_after) => Some(retry_after),
@@ -238,10 +246,9 @@ impl Client {
     }
 
     async fn upgrade(&self, address: &str) -> Result<Opened, Error> {
-        let stream = TcpStream::connect(address).await?;
-        stream.set_nodelay(true)?;
+        let stream = tls::connect(address).await?;
         let nonce = match &self.secret {
-            None if !stream.peer_addr()?.ip().is_loopback() => return Err(Error::NeedsSecret),
+            None if !stream.peer.ip().is_loopback() => return Err(Error::NeedsSecret),
             None => None,
             Some(secret) => Some((secret, Nonce::random())),
         };
@@ -252,6 +259,7 @@ impl Client {
         let mut request = http::Request::get(PATH)
             .header(header::HOST, address)
             .header(header::CONNECTION, "upgrade")
+            .header(WANTS_NOTICES, "1")
             .header(header::UPGRADE, PROTOCOL);
         if let Some((_, nonce)) = nonce {
             request = request.header(NONCE, nonce.to_string());
@@ -259,14 +267,15 @@ impl Client {
         let request = request
             .body(Empty::<Bytes>::new())
             .map_err(|error| std::io::Error::new(std::io::ErrorKind::InvalidInput, error))?;
-        let response = sender.send_request(request).await?;
+        let response = sender.send_request(self.login.sign(request)).await?;
         let text = |name: &str| response.headers().get(name)?.to_str().ok();
         if let Some(leader) =
             text("location").and_then(|to| to.strip_prefix("//")?.strip_suffix(PATH))
         {
             return Err(Error::Redirected(leader.to_owned()));
         }
-        // A master that sends no epoch predates failover support.
+        // A master that sends no epoch predates failover support. Give it the highest epoch, so that the link is never
+        // abandoned for a newer leader.
         let epoch = text(EPOCH).and_then(|epoch| epoch.parse().ok()).unwrap_or(u64::MAX);
         if response.status() != StatusCode::SWITCHING_PROTOCOLS {
             let status = response.status();
@@ -283,6 +292,7 @@ impl Client {
         let mut stream = TokioIo::new(hyper::upgrade::on(response).await?);
         if let Some(Proof(proof)) = proof {
             stream.write_all(&proof).await?;
+            stream.flush().await?;
         }
         Ok(Opened { stream, epoch })
     }
@@ -290,6 +300,7 @@ impl Client {
     /// Exchanges frames until the connection ends or the agent closes it. Also returns the number of frames received.
     async fn talk(
         &mut self,
+        address: &str,
         connection: ConnectionId,
         stream: TokioIo<Upgraded>,
         replaced: impl Future<Output = ()>,
@@ -299,7 +310,7 @@ impl Client {
         let mut incoming = BytesMut::with_capacity(64 << 10);
         let mut outgoing = Outgoing::new(connection);
         let mut orders = Vec::new();
-        let mut heard = 0;
+        let (mut heard, mut is_flushed) = (0, true);
         let mut replaced = std::pin::pin!(replaced);
         loop {
             outgoing.make_ready();
@@ -316,16 +327,17 @@ impl Client {
                     }
                     decoder.feed(&incoming);
                     incoming.clear();
-                    match self.deliver(connection, &mut decoder).await {
+                    match self.deliver(address, connection, &mut decoder).await {
                         Ok(frames) => heard += frames,
                         Err(error) => return (heard, Err(error)),
                     }
                 }
                 // Writing is just one branch of the select, so a close command is seen even if the master stops
                 // reading.
-                written = writer.write_buf(&mut outgoing.ready), if outgoing.ready.has_remaining() => {
-                    if let Err(error) = written {
-                        return (heard, Err(error.into()));
+                written = write_or_flush(&mut writer, &mut outgoing.ready), if outgoing.ready.has_remaining() || !is_flushed => {
+                    match written {
+                        Ok(has_flushed) => is_flushed = has_flushed,
+                        Err(error) => return (heard, Err(error.into())),
                     }
                     outgoing.deadline = Instant::now() + STALL;
                 }
@@ -349,11 +361,16 @@ impl Client {
 
     async fn deliver(
         &self,
+        address: &str,
         connection: ConnectionId,
         decoder: &mut recordio::Decoder,
     ) -> Result<u64, Error> {
         let mut frames = 0;
         while let Some(bytes) = decoder.next_frame()? {
+            if let Some(notice) = Notice::decode(&bytes) {
+                self.callers.learn(address, notice).await;
+                continue;
+            }
             let frame = MasterFrame::decode(bytes)?;
             frames += 1;
             if self.inbox.send(Command::FrameArrived(connection, Box::new(frame))).await.is_err() {
@@ -364,7 +381,19 @@ impl Client {
     }
 }
 
-/// Checks the master's proof in the response headers, and returns this agent's proof if it is valid.
+/// Writes some bytes from `ready`. If `ready` is empty, flushes the TLS buffer instead and returns true.
+async fn write_or_flush(
+    writer: &mut (impl AsyncWrite + Unpin),
+    ready: &mut BytesMut,
+) -> std::io::Result<bool> {
+    if ready.is_empty() {
+        writer.flush().await.map(|()| true)
+    } else {
+        writer.write_buf(ready).await.map(|_| false)
+    }
+}
+
+/// Verifies the master's proof of the cluster secret in the response headers. On success, returns the agent's proof.
 fn answer(secret: &ClusterSecret, agent: Nonce, headers: &HeaderMap) -> Option<Proof> {
     let text = |name: &str| headers.get(name)?.to_str().ok();
     let nonces = Nonces { agent, master: Nonce::from_hex(text(NONCE)?)? };

@@ -18,7 +18,7 @@ const MIB: u64 = 1 << 20;
 /// Why the machine's resources could not be detected.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Error {
-    #[error("could not determine the size of the memory: {0}")]
+    #[error("could not determine the amount of memory: {0}")]
     Memory(#[from] sysinfo::Error),
     #[error("could not determine the size of the file system of `{path}`")]
     FileSystem {
@@ -28,10 +28,10 @@ pub(crate) enum Error {
     },
 }
 
-/// The resources to offer: those given by the operator, and detected ones for the rest.
+/// The resources to offer: those that the operator specified, plus auto-detected values for the rest.
 ///
-/// Compat: as in Mesos, the system keeps 1 GB of memory (half if there is less than 2 GB) and 5 GB of disk (half if
-/// there is less than 10 GB).
+/// Compat: as in Mesos, 1 GB of memory (half if there is less than 2 GB) and 5 GB of disk (half if there is less than
+/// 10 GB) are left for the operating system.
 pub(crate) fn resources(named: &Resources, work_dir: &Path) -> Result<Resources, Error> {
     let mut all = named.clone();
     if !named.has("cpus") {
@@ -96,6 +96,7 @@ pub(crate) fn description(config: &AgentConfig, resources: &Resources) -> AgentD
         capabilities: vec![
             capability(agent_info::capability::Type::MultiRole),
             capability(agent_info::capability::Type::HierarchicalRole),
+            capability(agent_info::capability::Type::AgentDraining),
             capability(agent_info::capability::Type::TaskResourceLimits),
         ],
         boot_id: boot_id(),

@@ -2,21 +2,25 @@
 //!
 //! Frames go to the link's queue, and container work runs in separate tasks.
 
+use std::sync::{Arc, OnceLock};
+
 use agent_core::Effect;
 use tokio_util::sync::CancellationToken;
 use tracing::info;
 
+use super::Dismissed;
 use super::engine::Containers;
 use super::link::Link;
 use super::prober::Prober;
 
-/// Everything outside the core that its effects act on.
+/// Holds the components that carry out the core's effects.
 pub(super) struct EffectRunner {
     link: Link,
     containers: Containers,
     prober: Prober,
     /// Name and value of the label that identifies this work directory's containers in the engine.
     label: (&'static str, String),
+    dismissed: Arc<OnceLock<Dismissed>>,
     stop: CancellationToken,
 }
 
@@ -26,9 +30,10 @@ impl EffectRunner {
         containers: Containers,
         prober: Prober,
         label: (&'static str, String),
+        dismissed: Arc<OnceLock<Dismissed>>,
         stop: CancellationToken,
     ) -> Self {
-        Self { link, containers, prober, label, stop }
+        Self { link, containers, prober, label, dismissed, stop }
     }
 
     /// Carries out an effect, or hands it to the component responsible.
@@ -56,7 +61,7 @@ impl EffectRunner {
             Effect::FindEnd(name) => self.containers.find_end(name),
             Effect::FindProcesses => self.containers.find_processes(),
             Effect::Exit(message) => {
-                info!("the agent is shutting down: {message}");
+                self.dismissed.get_or_init(|| Dismissed(message));
                 self.stop.cancel();
             }
         }

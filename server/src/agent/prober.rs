@@ -4,9 +4,12 @@
 //! prober connects to the container's address instead. A check that cannot run because the engine is unresponsive does
 //! not count against the task.
 //!
-//! Every probe reports exactly one result, because the core waits for it before sending the check's next probe. Each
-//! check therefore has at most one probe queued or running. The time limit starts when the probe gets its permit. After
-//! [`TURN`], a probe releases its permit and keeps running, so that unresponsive tasks do not block others.
+//! A probe is one run of a check. Every probe must report exactly one result, because the core waits for it before
+//! sending the check's next probe. Each check therefore has at most one probe queued or running.
+//!
+//! Semaphores limit the number of concurrent probes, and a probe's time limit starts only when it gets its permit.
+//! After [`TURN`], a probe releases its permit and keeps running, so that unresponsive tasks do not hold up the checks
+//! of other tasks.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -65,7 +68,7 @@ impl Prober {
         Self { inside, inbox, connections, commands, turn: TURN, tracker, stop }
     }
 
-    /// Runs a probe and reports the outcome. If the process stops first, the next process repeats the check.
+    /// Runs a probe and reports the outcome. If the agent stops first, the check is repeated after the restart.
     pub(super) fn ask(&self, probe: Probe) {
         let this = self.clone();
         self.tracker.spawn(async move {
@@ -82,7 +85,7 @@ impl Prober {
             Question::Http { .. } | Question::Tcp { .. } => &self.connections,
         };
         let Ok(turn) = turns.acquire().await else { return };
-        // A panic here must not end the check: the core would wait forever for the answer.
+        // Catch panics, or the core would wait forever for the probe's result.
         let asked = AssertUnwindSafe(answer(&*self.inside, probe)).catch_unwind();
         let mut asked = std::pin::pin!(asked);
         let soon = tokio::time::timeout(self.turn, &mut asked).await;
@@ -114,7 +117,7 @@ async fn answer(inside: &dyn Inside, probe: &Probe) -> Outcome {
         }
         Question::Http { port, is_v6, .. } | Question::Tcp { port, is_v6 } => (*port, *is_v6),
     };
-    // The time limit starts after this call, because a slow engine says nothing about the task.
+    // Start the time limit only after this call, so that a slow engine does not make the task fail its check.
     match inside.network(&probe.name).await {
         Ok(network) => within(probe.timeout, answer_in(&network, port, is_v6, probe)).await,
         Err(error) => not_asked(&error),
@@ -128,7 +131,7 @@ async fn within(limit: Option<Duration>, answered: impl Future<Output = Outcome>
     })
 }
 
-/// Connects to the task in its network, and sends the request if there is one.
+/// Connects to the task inside its network, and sends the HTTP request if this is an HTTP check.
 async fn answer_in(network: &TaskNetwork, port: u16, is_v6: bool, probe: &Probe) -> Outcome {
     let limit = probe.timeout.unwrap_or(CONNECT);
     let connected = connect(network, port, is_v6, limit).await;
@@ -156,9 +159,10 @@ fn not_asked(error: &containerizer::Error) -> Outcome {
     }
 }
 
-/// Follows redirects within the task. Any other redirect is returned as the final response.
+/// Follows HTTP redirects that point back to the same task. Any other redirect is returned as the final response.
 ///
-/// Compat: Mesos uses curl, which follows redirects to any host. Another host's response says nothing about this task.
+/// Compat: Mesos uses curl, which follows redirects to any host. We do not, because another host's response says
+/// nothing about this task.
 async fn follow(
     mut answer: HttpAnswer,
     is_tls: bool,
@@ -202,10 +206,10 @@ async fn connect(
     let Some(namespace) = network.namespace.clone() else {
         return TcpStream::connect(address).await;
     };
-    let (told, connected) = oneshot::channel();
+    let (sender, connected) = oneshot::channel();
     std::thread::Builder::new().name("enter-network".to_owned()).spawn(move || {
         // The receiver is gone if the check has timed out.
-        let _ = told.send(connect_within(&namespace, address, limit));
+        let _ = sender.send(connect_within(&namespace, address, limit));
     })?;
     let connected = connected.await.map_err(io::Error::other)?;
     match connected {

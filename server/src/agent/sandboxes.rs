@@ -1,9 +1,9 @@
 //! Garbage collection of the sandboxes of ended tasks. The fuller the disk, the sooner they are removed.
 //!
-//! No state is kept: every run looks at all sandboxes, so a restart forgets none. A sandbox is never removed while its
-//! task is alive or the framework has yet to acknowledge the task's end. Age is counted from the end of the task in the
-//! agent's records, which no task can change. If the task is no longer in the records, age is counted from the
-//! modification time of the sandbox folder, which the agent sets when the task ends.
+//! The collector is stateless: every run scans all sandboxes, so none is missed after a restart. A sandbox is never
+//! removed while its task is alive or the framework has yet to acknowledge the task's end. Age is counted from the end
+//! time in the agent's records, which a task cannot tamper with. If the task is no longer in the records, age is
+//! counted from the modification time of the sandbox folder, which the agent sets when the task ends.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -15,12 +15,13 @@ use model::Timestamp;
 use tokio::sync::watch;
 use tracing::{debug, info};
 
+use super::activity::Activity;
 use super::config::Retention;
 use super::work_dir;
 use crate::clock::Clock;
 
 /// Minimum age at which a sandbox may be removed, however full the disk is.
-const YOUNGEST: Duration = Duration::from_secs(60);
+const MIN_AGE: Duration = Duration::from_secs(60);
 
 /// Removes old sandboxes periodically.
 pub(super) async fn collect(
@@ -28,13 +29,15 @@ pub(super) async fn collect(
     retention: Retention,
     clock: Clock,
     snapshot: watch::Receiver<Arc<Snapshot>>,
+    activity: Activity,
 ) {
     loop {
         tokio::time::sleep(retention.watch_interval).await;
         let (work_dir, snapshot, now) = (work_dir.clone(), snapshot.clone(), clock.wall());
+        let activity = activity.clone();
         let swept = tokio::task::spawn_blocking(move || {
             let age = allowed_age(retention, usage(&work_dir));
-            sweep(&work_dir, || known(&snapshot.borrow()), age, now)
+            sweep(&work_dir, || known(&snapshot.borrow()), age, now, &activity)
         });
         match swept.await {
             Ok(0) => {}
@@ -45,15 +48,18 @@ pub(super) async fn collect(
 }
 
 /// Removes all sandboxes that are eligible when the disk is full, and returns their count.
-pub(super) async fn make_room(
+pub(super) async fn free_space(
     work_dir: &Path,
     retention: Retention,
     clock: Clock,
     snapshot: &Snapshot,
+    activity: Activity,
 ) -> usize {
     let (work_dir, known, now) = (work_dir.to_owned(), known(snapshot), clock.wall());
     let age = allowed_age(retention, 1.0);
-    tokio::task::spawn_blocking(move || sweep(&work_dir, || known, age, now)).await.unwrap_or(0)
+    tokio::task::spawn_blocking(move || sweep(&work_dir, || known, age, now, &activity))
+        .await
+        .unwrap_or(0)
 }
 
 /// What the agent's records say about the task of a sandbox.
@@ -75,10 +81,10 @@ fn known(snapshot: &Snapshot) -> BTreeMap<PathBuf, Known> {
 
 /// Maximum sandbox age at the given disk usage.
 ///
-/// Compat: as in Mesos, `gc_delay × max(0, 1 − gc_disk_headroom − usage)`, but not less than [`YOUNGEST`].
-fn allowed_age(retention: Retention, usage: f64) -> Duration {
+/// Compat: as in Mesos, `gc_delay × max(0, 1 − gc_disk_headroom − usage)`, but not less than [`MIN_AGE`].
+pub(super) fn allowed_age(retention: Retention, usage: f64) -> Duration {
     let age = retention.delay.mul_f64((1.0 - retention.disk_headroom - usage).clamp(0.0, 1.0));
-    age.max(YOUNGEST.min(retention.delay))
+    age.max(MIN_AGE.min(retention.delay))
 }
 
 /// Fraction of the file system that is in use; 0 if unknown.
@@ -91,25 +97,29 @@ pub(super) fn usage(work_dir: &Path) -> f64 {
 
 /// Removes the sandboxes of tasks that ended at least `age` ago, and returns how many there were.
 ///
-/// `known` is called after the sandboxes are listed. A task is recorded before its sandbox is created, so every listed
-/// sandbox of a live task is known by then.
+/// `known` reads the agent's task records, and is called only after the sandboxes are listed. A task is recorded before
+/// its sandbox is created, so this order ensures that a new task's sandbox is never mistaken for an abandoned one.
 fn sweep(
     work_dir: &Path,
     known: impl FnOnce() -> BTreeMap<PathBuf, Known>,
     age: Duration,
     now: Timestamp,
+    activity: &Activity,
 ) -> usize {
     let executors = executors(work_dir);
     let known = known();
-    let mut removed = 0;
+    let (mut removed, mut ended) = (0, 0);
     for Executor { framework, executor, runs } in executors {
+        ended += runs.iter().filter(|run| known.get(*run) != Some(&Known::Live)).count();
         let old = runs.into_iter().filter(|run| is_old(run, known.get(run), age, now));
-        let gone = old.filter(|run| remove(run)).count();
+        let gone = old.filter(|run| remove(run, activity)).count();
         if gone > 0 {
             removed += gone;
             remove_if_empty(&executor.join("runs"), &executor, &framework);
         }
     }
+    activity.counts().sandboxes_removed += removed as u64;
+    activity.counts().sandboxes_pending = (ended - removed) as u64;
     removed
 }
 
@@ -147,7 +157,8 @@ fn is_old(run: &Path, known: Option<&Known>, age: Duration, now: Timestamp) -> b
         None => {
             let Some(marked) = marked(run) else { return false };
             if marked > now {
-                // Only a task can have set a time in the future. Reset it, so that the age counts from now.
+                // A modification time in the future must have been set by the task. Reset it, so that the age counts
+                // from now.
                 if let Err(error) = work_dir::mark_end(run) {
                     debug!("could not set the modification time of `{}`: {error}", run.display());
                 }
@@ -164,10 +175,11 @@ fn marked(run: &Path) -> Option<f64> {
     Some(time.duration_since(UNIX_EPOCH).ok()?.as_secs_f64())
 }
 
-fn remove(run: &Path) -> bool {
+fn remove(run: &Path, activity: &Activity) -> bool {
     match std::fs::remove_dir_all(run) {
         Ok(()) => true,
         Err(error) => {
+            activity.counts().sandbox_removals_failed += 1;
             debug!("the old sandbox `{}` could not be removed: {error}", run.display());
             false
         }
@@ -219,6 +231,19 @@ mod tests {
         assert_eq!([age(0.0), age(0.5), age(0.9), age(1.0)], [900, 400, 60, 60]);
     }
 
+    /// Sweeps, and checks that the metrics agree with the result.
+    fn sweep(
+        work_dir: &Path,
+        known: impl FnOnce() -> BTreeMap<PathBuf, Known>,
+        age: Duration,
+        now: Timestamp,
+    ) -> usize {
+        let activity = Activity::default();
+        let removed = super::sweep(work_dir, known, age, now, &activity);
+        assert_eq!(activity.counts().sandboxes_removed, removed as u64);
+        removed
+    }
+
     fn nothing_known() -> BTreeMap<PathBuf, Known> {
         BTreeMap::new()
     }
@@ -256,7 +281,7 @@ mod tests {
             touch(path, YEAR_2099);
         }
         std::fs::remove_file(run.join("stdout")).unwrap();
-        // The modification time of this file is always the current time.
+        // `/proc/uptime` always has the current time as its modification time.
         std::os::unix::fs::symlink("/proc/uptime", run.join("stdout")).unwrap();
         touch(&run, YEAR_2099);
         let ended = in_seconds(0).as_secs_f64();

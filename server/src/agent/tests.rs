@@ -1,5 +1,6 @@
 //! Tests of the whole agent against a fake master.
 
+mod calls;
 mod checks;
 mod collecting;
 mod commands;
@@ -8,8 +9,10 @@ mod files;
 mod full_disk;
 mod many_tasks;
 mod master;
+mod permissions;
 mod registration;
 pub(super) mod small_disk;
+mod usage;
 
 use std::net::IpAddr;
 use std::path::Path;
@@ -98,6 +101,8 @@ fn config(folder: &TempDir, master: &Master, engine: Engine) -> AgentConfig {
         },
         bounds_cpu: false,
         credentials: Default::default(),
+        login: Default::default(),
+        callers: crate::auth::MasterCheck::new(folder.path()),
         output_limits: [None; 2],
         remove_delay: Settings::REMOVE_DELAY,
         kill_grace: Settings::KILL_GRACE,

@@ -72,10 +72,10 @@ impl Address {
         serde_json::from_slice(&fs::read(agent.join("address.json")).ok()?).ok()
     }
 
-    /// Whether an agent admitted at address `self` keeps its identity at address `now`.
+    /// Whether an agent that was admitted at address `self` keeps its identity if its address is now `now`.
     fn is_still(&self, now: &Self) -> bool {
-        // Compat: earlier versions registered 0.0.0.0 when they listened on all addresses, and listened on loopback
-        // whatever `--hostname` said.
+        // Compat: earlier versions registered 0.0.0.0 when listening on all addresses. They also listened on loopback
+        // regardless of `--hostname`. An agent admitted with either address keeps its identity when it gets a real one.
         let is_loopback = |address: &Self| address.ip().is_some_and(|ip| ip.is_loopback());
         let was_unspecified = self.ip().is_some_and(|ip| ip.is_unspecified());
         let had_no_address = was_unspecified || (is_loopback(self) && !is_loopback(now));
@@ -135,7 +135,7 @@ impl WorkDir {
         &self.path
     }
 
-    /// The random identity that was created with the folder.
+    /// The random id that was generated when the work directory was created.
     pub(crate) fn identity(&self) -> &str {
         &self.identity
     }
@@ -176,7 +176,7 @@ impl WorkDir {
         let latest = fs::read_link(slaves.join("latest")).unwrap_or_default();
         if latest.as_os_str() != agent.as_str() {
             return Some(format!(
-                "`{}` no longer names agent `{agent}`",
+                "`{}` no longer points to agent `{agent}`",
                 slaves.join("latest").display()
             ));
         }
@@ -234,7 +234,8 @@ pub(crate) fn make_sandbox(sandbox: &Path) -> Result<(), Error> {
     fs::create_dir_all(sandbox).map_err(failed("create", sandbox))?;
     for stream in ["stdout", "stderr"] {
         let path = sandbox.join(stream);
-        // An archive fetched in an earlier attempt may have put anything here, even a link.
+        // An archive fetched in an earlier attempt may have left a symlink or a pipe here. `append` replaces either
+        // with a regular file.
         containerizer::sandbox::append(&path).map_err(failed("create", &path))?;
     }
     match (sandbox.parent(), sandbox.file_name().and_then(|name| name.to_str())) {
@@ -261,8 +262,8 @@ pub(crate) async fn ids(name: &str) -> Result<(u32, u32), Error> {
     }
 }
 
-/// Sets a sandbox's modification time to now. Its age counts from the end of its task, even if the task wrote nothing
-/// for a long time before.
+/// Sets a sandbox's modification time to now, so that its age counts from the end of its task, even if the task had
+/// written nothing for a long time.
 ///
 /// Source: apache/mesos: src/slave/slave.cpp, `removeExecutor` (`os::utime` before the collection is scheduled).
 pub(crate) fn mark_end(sandbox: &Path) -> std::io::Result<()> {
@@ -285,7 +286,7 @@ fn point_latest(folder: &Path, name: &str) -> Result<(), Error> {
     durable::remove_if_there(&new).map_err(failed("remove", &new))?;
     symlink(name, &new).map_err(failed("create", &new))?;
     fs::rename(&new, folder.join("latest")).map_err(failed("rename", &new))?;
-    // After a power loss the journal must not refer to an agent whose folder is gone.
+    // Sync the folder, or after a power loss the journal could refer to an agent whose folder is gone.
     durable::sync_folder(folder).map_err(failed("sync", folder))
 }
 

@@ -8,7 +8,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::debug;
 
 use super::fetching::Fetching;
-use super::{Containers, RETRY};
+use super::{Containers, RETRY, secret_files};
 
 impl Containers {
     /// Creates the sandbox and starts the command in it.
@@ -31,7 +31,7 @@ impl Containers {
         });
     }
 
-    /// Lists the commands of this agent.
+    /// Lists the processes of this agent's command tasks.
     pub(in crate::agent) fn find_processes(&self) {
         let this = self.clone();
         self.spawn(async move {
@@ -55,7 +55,7 @@ impl Containers {
         let failed = |error: &dyn std::fmt::Display| {
             self.failed_in(&launch.task, &spec.sandbox, error.to_string())
         };
-        // Its executor will make the task's user the owner.
+        // The executor will later make the task's user the owner of the sandbox.
         super::make_sandbox(&spec.sandbox, None).await?;
         let fetching = Fetching {
             task: &launch.task,
@@ -73,6 +73,7 @@ impl Containers {
         if cancel.is_cancelled() {
             return Err(LaunchFailure::Cancelled);
         }
+        secret_files::write(&launch.secret_files).await?;
         self.engine.create_process(spec).await.map_err(|error| failed(&error))?;
         if cancel.is_cancelled() {
             return Err(LaunchFailure::Cancelled);

@@ -46,13 +46,17 @@ impl Containers {
         tokio::select! {
             biased;
             () = cancel.cancelled() => Err(LaunchFailure::Cancelled),
-            fetched = fetched => fetched.map_err(|error| failed(error.to_string())),
-            never = self.tell_of_fetch(task, container, items.len()) => match never {},
+            fetched = fetched => {
+                self.activity.counts().fetches_succeeded += u64::from(fetched.is_ok());
+                self.activity.counts().fetches_failed += u64::from(fetched.is_err());
+                fetched.map_err(|error| failed(error.to_string()))
+            }
+            never = self.report_fetch(task, container, items.len()) => match never {},
         }
     }
 
     /// Reports a fetch that takes a while, so that the launch does not look stuck.
-    async fn tell_of_fetch(
+    async fn report_fetch(
         &self,
         task: &TaskKey,
         container: &ContainerId,

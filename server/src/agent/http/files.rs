@@ -1,5 +1,5 @@
-//! `/files/browse`, `/files/list`, `/files/read`, `/files/search` and `/files/download`. They serve sandboxes, and no
-//! other files of this machine.
+//! `/files/browse`, `/files/list`, `/files/read`, `/files/search` and `/files/download`. They serve sandboxes and the
+//! agent's log, and no other files of this machine.
 //!
 //! `place` validates and opens paths; all reads use the handles it returns.
 
@@ -9,25 +9,54 @@ pub(super) mod names;
 mod place;
 mod search;
 
+use std::collections::BTreeMap;
 use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
 
+use agent_core::Snapshot;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use tokio::fs::File;
 use tokio::io::{AsyncReadExt, AsyncSeekExt, SeekFrom};
 use wire::console::ListQuery;
 use wire::mesos::v0::FileChunk;
+use wire::mesos::v1::agent::response::ListFiles;
 
 use self::listing::Wanted;
 use self::place::Place;
 use super::{Api, Query, json};
+use crate::operator::transport::Rejection;
 
-/// Maximum number of bytes in the answer to one `/files/read`: sixteen pages.
-const MAX_READ: u64 = 16 * 4_096;
+/// The path under which the agent's log is served.
+const LOG: &str = "/slave/log";
+
+/// Maximum number of bytes that one `/files/read` returns: sixteen 4 KiB pages.
+pub(super) const MAX_READ: u64 = 16 * 4_096;
+
+/// The files that a process serves. The master uses these endpoints too, for its log.
+pub(crate) trait Source: Sync {
+    /// The path on disk of the non-sandbox file (the log) that is served as `path`, if there is one.
+    fn file(&self, path: &str) -> Option<String>;
+
+    /// The work directory and the id of the agent whose sandboxes are served.
+    fn sandboxes(&self) -> Option<(PathBuf, Option<String>)> {
+        None
+    }
+}
+
+impl Source for Api {
+    fn file(&self, path: &str) -> Option<String> {
+        log_file(self).filter(|_| path == LOG)
+    }
+
+    fn sandboxes(&self) -> Option<(PathBuf, Option<String>)> {
+        Some((self.shared.work_dir.clone(), self.snapshot().id.as_ref().map(ToString::to_string)))
+    }
+}
 
 /// Why a file is not served.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
-enum Refusal {
+pub(crate) enum Refusal {
     #[error("{0}")]
     Invalid(String),
     #[error("{0}")]
@@ -42,14 +71,20 @@ enum Refusal {
 
 impl IntoResponse for Refusal {
     fn into_response(self) -> Response {
-        let status = match self {
+        Rejection::from(self).into_response()
+    }
+}
+
+impl From<Refusal> for Rejection {
+    fn from(refusal: Refusal) -> Self {
+        let status = match refusal {
             Refusal::Invalid(_) => StatusCode::BAD_REQUEST,
             Refusal::Forbidden(_) => StatusCode::FORBIDDEN,
             Refusal::NotFound(_) => StatusCode::NOT_FOUND,
             Refusal::Broken(_) => StatusCode::INTERNAL_SERVER_ERROR,
             Refusal::Busy(_) => StatusCode::SERVICE_UNAVAILABLE,
         };
-        (status, self.to_string()).into_response()
+        Self::new(status, refusal.to_string())
     }
 }
 
@@ -61,8 +96,8 @@ fn refused(path: &str, error: &std::io::Error) -> Refusal {
     }
 }
 
-pub(super) async fn browse(api: &Api, query: &Query) -> Response {
-    match blocking(api, query, |path, place| listing::entries(path, &place)).await {
+pub(crate) async fn browse(api: &impl Source, query: &Query) -> Response {
+    match blocking(api, path_in(query), |path, place| listing::entries(path, &place)).await {
         Ok(entries) => json(query, &entries),
         Err(refusal) => refusal.into_response(),
     }
@@ -84,7 +119,7 @@ pub(super) async fn list(api: &Api, query: &Query, text: &str) -> Response {
         if let Some(limit) = count("limit")? {
             wanted.list.size = u32::try_from(limit).unwrap_or(u32::MAX);
         }
-        blocking(api, query, move |path, place| listing::page(path, &place, &wanted)).await
+        blocking(api, path_in(query), move |path, place| listing::page(path, &place, &wanted)).await
     };
     match page.await {
         Ok(page) => json(query, &page),
@@ -92,7 +127,7 @@ pub(super) async fn list(api: &Api, query: &Query, text: &str) -> Response {
     }
 }
 
-pub(super) async fn read(api: &Api, query: &Query) -> Response {
+pub(crate) async fn read(api: &impl Source, query: &Query) -> Response {
     match chunk(api, query).await {
         Ok(chunk) => json(query, &chunk),
         Err(refusal) => refusal.into_response(),
@@ -113,28 +148,58 @@ pub(super) async fn download(api: &Api, query: &Query, headers: &HeaderMap) -> R
     }
 }
 
+/// Like [`download()`], but never waits for the file to grow.
+pub(crate) async fn download_now(
+    api: &impl Source,
+    query: &Query,
+    headers: &HeaderMap,
+) -> Result<Response, Refusal> {
+    let opened = open(api, path_in(query), "Cannot download a directory.").await?;
+    download::send(opened, query, headers).await
+}
+
+/// LIST_FILES.
+pub(crate) async fn list_v1(api: &impl Source, path: &str) -> Result<ListFiles, Refusal> {
+    let file_infos = blocking(api, path, |path, place| listing::infos(path, &place)).await?;
+    Ok(ListFiles { file_infos })
+}
+
+/// `/files/debug`: maps the served paths of the log and of all known sandboxes to their paths on disk.
+pub(super) fn served(api: &Api, snapshot: &Snapshot) -> BTreeMap<String, String> {
+    let sandboxes = snapshot.tasks.iter().flat_map(|(key, task)| {
+        let short = format!("/frameworks/{}/executors/{}/runs/latest", key.framework, key.task);
+        let latest = Path::new(&task.sandbox).with_file_name("latest").display().to_string();
+        [short, latest, task.sandbox.clone()].map(|name| (name, task.sandbox.clone()))
+    });
+    sandboxes.chain(log_file(api).map(|file| (LOG.to_owned(), file))).collect()
+}
+
+fn log_file(api: &Api) -> Option<String> {
+    Some(format!("{}/mesos-slave.INFO", api.shared.flags.get("log_dir")?))
+}
+
 /// Resolves the requested path and runs `work` on it, on a thread where it may block.
 async fn blocking<T: Send + 'static>(
-    api: &Api,
-    query: &Query,
+    api: &impl Source,
+    path: &str,
     work: impl FnOnce(&str, Place) -> Result<T, Refusal> + Send + 'static,
 ) -> Result<T, Refusal> {
-    let path = match query.get("path") {
-        Some(path) if !path.is_empty() => path.to_owned(),
-        Some(_) | None => {
-            return Err(Refusal::Invalid("Expecting 'path=value' in query.".to_owned()));
-        }
-    };
-    let work_dir = api.shared.work_dir.clone();
-    let agent = api.snapshot().id.as_ref().map(ToString::to_string);
+    if path.is_empty() {
+        return Err(Refusal::Invalid("Expecting 'path=value' in query.".to_owned()));
+    }
+    let (file, sandboxes, path) = (api.file(path), api.sandboxes(), path.to_owned());
     let done = tokio::task::spawn_blocking(move || {
-        let place = Place::find(&work_dir, agent.as_deref(), &path)?;
+        let place = match (file, sandboxes) {
+            (Some(file), _) => Place::of_file(Path::new(&file), &path)?,
+            (None, Some((work_dir, agent))) => Place::find(&work_dir, agent.as_deref(), &path)?,
+            (None, None) => return Err(Refusal::NotFound(path)),
+        };
         work(&path, place)
     });
     done.await.map_err(|error| Refusal::Broken(error.to_string()))?
 }
 
-async fn chunk(api: &Api, query: &Query) -> Result<FileChunk, Refusal> {
+async fn chunk(api: &impl Source, query: &Query) -> Result<FileChunk, Refusal> {
     let offset = number(query, "offset")?.unwrap_or(-1);
     let length = number(query, "length")?.unwrap_or(-1);
     let negative =
@@ -145,17 +210,40 @@ async fn chunk(api: &Api, query: &Query) -> Result<FileChunk, Refusal> {
     if length < -1 {
         return Err(negative("length", length));
     }
-    let (mut file, size) = open(api, query, "Cannot read a directory.").await?;
-    let Ok(offset) = u64::try_from(offset) else {
-        return Ok(FileChunk { offset: size, data: String::new() });
-    };
-    let wanted =
-        u64::try_from(length).unwrap_or(u64::MAX).min(MAX_READ).min(size.saturating_sub(offset));
+    let (offset, length) = (u64::try_from(offset).ok(), u64::try_from(length).ok());
+    let (size, data) = part(api, path_in(query), offset.unwrap_or(u64::MAX), length).await?;
+    Ok(FileChunk {
+        offset: offset.unwrap_or(size),
+        data: String::from_utf8_lossy(&data).into_owned(),
+    })
+}
+
+/// Returns a file's size, and up to [`MAX_READ`] bytes of its content.
+pub(crate) async fn part(
+    api: &impl Source,
+    path: &str,
+    offset: u64,
+    length: Option<u64>,
+) -> Result<(u64, Vec<u8>), Refusal> {
+    let (mut file, size) = open(api, path, "Cannot read a directory.").await?;
+    let offset = offset.min(size);
+    let wanted = length.unwrap_or(u64::MAX).min(MAX_READ).min(size - offset);
     let mut data = Vec::with_capacity(usize::try_from(wanted).unwrap_or(0));
-    let path = query.get("path").unwrap_or_default();
     file.seek(SeekFrom::Start(offset)).await.map_err(|error| refused(path, &error))?;
     file.take(wanted).read_to_end(&mut data).await.map_err(|error| refused(path, &error))?;
-    Ok(FileChunk { offset, data: String::from_utf8_lossy(&data).into_owned() })
+    Ok((size, data))
+}
+
+/// A file and its size; `None` if it does not exist.
+pub(super) async fn open_if_present(api: &Api, path: &str) -> Result<Option<(File, u64)>, Refusal> {
+    match open(api, path, "Cannot read a directory.").await {
+        Err(Refusal::NotFound(_)) => Ok(None),
+        opened => opened.map(Some),
+    }
+}
+
+pub(super) fn path_in(query: &Query) -> &str {
+    query.get("path").unwrap_or_default()
 }
 
 fn number(query: &Query, name: &str) -> Result<Option<i64>, Refusal> {
@@ -166,11 +254,11 @@ fn number(query: &Query, name: &str) -> Result<Option<i64>, Refusal> {
 }
 
 async fn open(
-    api: &Api,
-    query: &Query,
+    api: &impl Source,
+    path: &str,
     of_directory: &'static str,
 ) -> Result<(File, u64), Refusal> {
-    let found = blocking(api, query, move |path, place| {
+    let found = blocking(api, path, move |path, place| {
         let metadata = place.look(path)?.metadata().map_err(|error| refused(path, &error))?;
         if metadata.is_dir() {
             return Err(Refusal::Invalid(of_directory.to_owned()));

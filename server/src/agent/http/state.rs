@@ -15,6 +15,8 @@ use wire::mesos::v0::{
 use wire::mesos::{v0, v1};
 
 use super::Api;
+use crate::auth::Caller;
+use crate::auth::policy::Action;
 use crate::build_info::Build;
 
 /// Resources of an executor, in addition to those of its tasks: 0.1 CPUs and 32 MB.
@@ -24,19 +26,25 @@ const EXECUTOR_MEM_THOUSANDTHS: i64 = 32_000;
 /// Longest command text that is shown in full.
 const COMMAND_SHOWN: usize = 15;
 
-pub(super) fn state(api: &Api) -> AgentState {
-    let (shared, snapshot) = (&api.shared, api.snapshot());
+pub(super) fn state(api: &Api, caller: &Caller, snapshot: &Snapshot) -> AgentState {
+    let shared = &api.shared;
     let info = &snapshot.settings.description.info;
-    let (live, ended) = frameworks(&snapshot);
+    let (live, ended) = frameworks(snapshot);
     let total = resources_from_v1(&info.resources).unwrap_or_default();
-    let allocated = sum(live_tasks(&snapshot).map(resources_of));
+    let allocated = sum(live_tasks(snapshot).map(resources_of));
+    let flags =
+        if caller.may_always(Action::ViewFlags) { shared.flags.clone() } else { BTreeMap::new() };
     AgentState {
         version: Build::this().classic(),
         start_time: shared.started.as_secs_f64(),
         id: snapshot.id.as_ref().map(ToString::to_string).unwrap_or_default(),
         pid: shared.pid.clone(),
         hostname: shared.hostname.clone(),
-        capabilities: capabilities(&snapshot),
+        capabilities: capabilities(snapshot),
+        drain_config: snapshot.drain_config.and_then(|config| serde_json::to_value(config).ok()),
+        estimated_drain_start_time_seconds: snapshot
+            .drain_started_at
+            .map(|time| time.nanoseconds as f64 / 1e9),
         resources: summary_of(&total),
         reserved_resources: reserved(&total, summary_of),
         unreserved_resources: summary_of(&total.unreserved()),
@@ -46,14 +54,15 @@ pub(super) fn state(api: &Api) -> AgentState {
         unreserved_resources_allocated: summary_of(&allocated.unreserved()),
         attributes: info.attributes.iter().map(attribute).collect(),
         master_hostname: snapshot.master.as_ref().and_then(|master| master.hostname.clone()),
-        flags: shared.flags.clone(),
+        log_dir: flags.get("log_dir").cloned(),
+        flags,
         frameworks: live,
         completed_frameworks: ended,
         ..AgentState::default()
     }
 }
 
-/// The reserved resources by role, converted by `write`.
+/// The reserved resources by role, each formatted by `write`.
 fn reserved<T>(resources: &Resources, write: impl Fn(&Resources) -> T) -> BTreeMap<String, T> {
     let by_role = resources.by_reservation().into_iter();
     by_role.map(|(role, resources)| (role.to_string(), write(&resources))).collect()
@@ -135,8 +144,8 @@ fn role_of(info: &v1::FrameworkInfo) -> &str {
     info.role.as_deref().unwrap_or("*")
 }
 
-fn executor(snapshot: &Snapshot, task: &Task) -> AgentExecutor {
-    let allowance = Resources::new()
+pub(super) fn executor_allowance() -> Resources {
+    Resources::new()
         .with(
             "cpus",
             Quantity::Scalar(
@@ -148,15 +157,19 @@ fn executor(snapshot: &Snapshot, task: &Task) -> AgentExecutor {
             Quantity::Scalar(
                 Scalar::from_thousandths(EXECUTOR_MEM_THOUSANDTHS).unwrap_or(Scalar::ZERO),
             ),
-        );
+        )
+}
+
+pub(super) fn executor_name(task: &Task) -> String {
+    format!("Command Executor (Task: {}) (Command: {})", task.key.task, command(&task.info))
+}
+
+fn executor(snapshot: &Snapshot, task: &Task) -> AgentExecutor {
+    let allowance = executor_allowance();
     let is_ended = task.phase == Phase::Ended;
     let mut executor = AgentExecutor {
         id: task.key.task.to_string(),
-        name: format!(
-            "Command Executor (Task: {}) (Command: {})",
-            task.key.task,
-            command(&task.info)
-        ),
+        name: executor_name(task),
         source: task.key.task.to_string(),
         container: task.container.to_string(),
         directory: task.sandbox.clone(),

@@ -7,15 +7,16 @@
 //! Header checksums distinguish an interrupted write from corruption. A record is *torn* if it runs past the end of the
 //! file, or if the file ends in the zeros that a power loss leaves behind. Only appended records can be torn, because
 //! the initial ones were synced when the file was created. Any other invalid data counts as damage. A torn record was
-//! never acknowledged, so it is dropped. A damaged one may describe a running container, so it is never skipped.
+//! never acknowledged, so it is dropped. A damaged record may describe a running container, so the whole file is
+//! rejected instead.
 //!
-//! The first version of the format ("first form") has no file header and no header checksums. Such files are read as
+//! The legacy format ("first form" in identifiers) has no file header and no header checksums. Such files are read as
 //! strictly as their format allows, and are no longer written.
 
 use agent_core::Record;
 
-/// The first bytes of every file. First-form files start with a record length instead. The two cannot be confused,
-/// because these bytes far exceed any valid length.
+/// The first bytes of a file in the current format. Legacy files start with a record length instead. The two cannot be
+/// confused: read as a length, these bytes far exceed the maximum record size.
 pub(super) const MAGIC: &[u8; 8] = b"EkidenJ\x02";
 
 /// Size of the file header: magic, length of the initial records, checksum.
@@ -24,7 +25,7 @@ const FILE_HEAD: usize = MAGIC.len() + 8 + 4;
 /// Size of a record header: length of the body, its checksum, and the checksum of these two.
 const HEAD: usize = 12;
 
-/// Size of a record header in the first form, which lacks the last checksum.
+/// Size of a record header in the legacy format, which has no header checksum.
 const FIRST_HEAD: usize = 8;
 
 /// The longest valid record; a greater length means damage.
@@ -33,7 +34,7 @@ const MAX_RECORD: usize = 32 << 20;
 /// Disk sector size. After a power loss, unwritten data reads as zeros starting at a sector boundary.
 const SECTOR: usize = 512;
 
-/// No record ends in this many zeros.
+/// This many trailing zeros indicate unwritten data, because no valid record ends that way.
 const UNWRITTEN: usize = 64;
 
 /// The contents of a file.
@@ -81,11 +82,11 @@ pub(super) fn encode(records: &[Record]) -> Vec<u8> {
 }
 
 /// Whether the file has a complete header in the current format, so that records can be appended.
-pub(super) fn is_of_this_form(bytes: &[u8]) -> bool {
+pub(super) fn is_current_format(bytes: &[u8]) -> bool {
     bytes.starts_with(MAGIC) && bytes.len() >= FILE_HEAD
 }
 
-/// Reads a file of either form. An empty file has no records.
+/// Decodes a journal in the current or the legacy format. An empty file has no records.
 pub(super) fn decode(bytes: &[u8]) -> Result<Content, Refusal> {
     if bytes.is_empty() {
         return Ok(Content { records: Vec::new(), whole: 0 });
@@ -139,7 +140,7 @@ fn decode_first_form(bytes: &[u8]) -> Result<Content, Refusal> {
     let is_end = at == bytes.len() || is_unwritten(bytes, at);
     let ends_within = announced_end(bytes, at)
         .is_none_or(|end| end > bytes.len() && end <= at + FIRST_HEAD + MAX_RECORD);
-    // A corrupt length makes a record look torn, but then valid records follow.
+    // A record with a corrupt length can look torn. If valid records follow it, it is damaged rather than torn.
     let goes_on = || (at + 1..bytes.len()).any(|next| first_form_record(bytes, next).is_some());
     if is_end || (ends_within && !goes_on()) {
         Ok(Content { records, whole: at })
@@ -164,8 +165,8 @@ fn read(body: &[u8], offset: usize) -> Result<Record, Refusal> {
     Record::from_bytes(body).map_err(|error| Refusal::Unknown { offset, reason: error.to_string() })
 }
 
-/// Whether the data at `at` clearly never reached the disk: the file ends in zeros that start at `at` or at a later
-/// sector.
+/// Whether the data at `at` clearly never reached the disk: the file ends in a run of zeros that starts at `at` or at a
+/// later sector boundary.
 fn is_unwritten(bytes: &[u8], at: usize) -> bool {
     let zeros = bytes.iter().rev().take_while(|byte| **byte == 0).count();
     let first = (bytes.len() - zeros).max(at);

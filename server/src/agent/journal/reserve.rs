@@ -23,21 +23,21 @@ const FREE: u64 = 1 << 20;
 pub(super) struct Reserve {
     /// File offset at which the reserved space ends.
     end: u64,
-    /// Whether the file system does not support reserving space.
-    is_unknown: bool,
+    /// True if the file system does not support preallocation.
+    is_unsupported: bool,
 }
 
 impl Reserve {
     /// Preallocates space past the end of a file of `length` bytes, if the disk has room.
     pub(super) fn behind(file: &File, length: u64) -> Self {
-        let mut reserve = Self { end: length, is_unknown: false };
+        let mut reserve = Self { end: length, is_unsupported: false };
         reserve.extend(file, length);
         reserve
     }
 
     /// Refills the reserve if it is low. Returns false if there is not enough disk space.
     pub(super) fn extend(&mut self, file: &File, length: u64) -> bool {
-        if self.is_unknown || self.end >= length + LOW {
+        if self.is_unsupported || self.end >= length + LOW {
             return true;
         }
         match fallocate(file, FallocateFlags::KEEP_SIZE, length, WHOLE) {
@@ -50,7 +50,7 @@ impl Reserve {
                 tracing::warn!(
                     "this file system cannot reserve disk space for the journal: {error}"
                 );
-                self.is_unknown = true;
+                self.is_unsupported = true;
                 true
             }
         }
@@ -59,11 +59,11 @@ impl Reserve {
 
 /// Whether the disk that holds `path` has space and inodes for a new sandbox; true if that is unknown.
 pub(super) fn is_free(path: &Path) -> bool {
-    statvfs(path).map_or(true, |space| has_room(&space))
+    statvfs(path).map_or(true, |space| has_space(&space))
 }
 
 /// Blocks that are reserved for root do not count: the tasks of other users cannot write there.
-fn has_room(space: &StatVfs) -> bool {
+fn has_space(space: &StatVfs) -> bool {
     let has_inodes = space.f_files == 0 || space.f_ffree > 16;
     has_inodes && space.f_bavail.saturating_mul(space.f_frsize) >= FREE
 }
@@ -81,7 +81,7 @@ mod tests {
             f_files: 0,
             ..statvfs("/").unwrap()
         };
-        assert!(has_room(&space(50_000)));
-        assert!(!has_room(&space(10)));
+        assert!(has_space(&space(50_000)));
+        assert!(!has_space(&space(10)));
     }
 }

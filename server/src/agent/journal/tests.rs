@@ -81,7 +81,7 @@ async fn what_found_no_space_is_written_later_as_if_nothing_had_been_tried() {
     let disk = SmallDisk::of_mebibytes(16);
     let path = disk.path().join("journal");
     let mut journal = Journal::begin(&path, &[admitted()]).await.unwrap();
-    assert!(journal.has_room());
+    assert!(journal.has_space());
     disk.fill();
     let many = vec![acknowledged("a", 1); 10_000];
     let mut written = vec![admitted()];
@@ -93,7 +93,7 @@ async fn what_found_no_space_is_written_later_as_if_nothing_had_been_tried() {
     };
     assert!(full.is_disk_full(), "{full}");
     assert!(written.len() > 50_000, "only {} records fit into the reserve", written.len());
-    assert!(!journal.has_room());
+    assert!(!journal.has_space());
     assert!(journal.append(&many).await.unwrap_err().is_disk_full());
     assert!(journal.rewrite(&[admitted()]).await.unwrap_err().is_disk_full());
     assert!(!disk.path().join("journal.new").exists());
@@ -101,7 +101,7 @@ async fn what_found_no_space_is_written_later_as_if_nothing_had_been_tried() {
     journal.append(&many).await.unwrap();
     written.extend(many);
     assert_eq!(Journal::read(&path).await.unwrap(), written);
-    assert!(journal.has_room());
+    assert!(journal.has_space());
 }
 
 #[tokio::test]

@@ -3,8 +3,8 @@
 //! With several masters, the agent long-polls each of them for a new leader. Until one is reported, it tries the
 //! masters in turn and follows their redirects.
 //!
-//! While no host of a `zk://` URL answers as a master, the agent also polls the masters that are announced in that
-//! ZooKeeper. Epochs always come from the masters, because the zxids of another ZooKeeper say nothing about them.
+//! If no host in a `zk://` URL responds as a master, the agent also polls the masters announced in that ZooKeeper.
+//! Epochs always come from the masters, because an external ZooKeeper's zxids are unrelated to our epochs.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,7 +14,6 @@ use futures_util::StreamExt as _;
 use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
 use http::{Method, StatusCode};
-use tokio::net::TcpStream;
 use tokio::sync::{Notify, watch};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
@@ -24,15 +23,16 @@ use wire::members::{LEADER_PATH, LEADER_WAIT, Leader};
 use super::CONNECT_TIMEOUT;
 use crate::discovery::ZooKeeper;
 use crate::flags::ZkUrl;
+use crate::tls;
 use crate::web::client;
 
 /// Pause before a master that did not answer is asked again.
 const RETRY: Duration = Duration::from_millis(500);
-/// How often an agent that uses ZooKeeper checks whether it still has to.
+/// How often an agent that has fallen back to ZooKeeper checks whether the fallback is still needed.
 const RECHECK: Duration = Duration::from_secs(5);
 
 /// Chooses the master to connect to.
-pub(super) struct Detector {
+pub(crate) struct Detector {
     masters: std::iter::Cycle<std::vec::IntoIter<String>>,
     /// The newest leader that any master has reported.
     newest: watch::Receiver<Option<Leader>>,
@@ -44,7 +44,7 @@ pub(super) struct Detector {
 }
 
 impl Detector {
-    pub(super) fn start(
+    pub(crate) fn start(
         masters: Vec<String>,
         zk: Option<ZkUrl>,
         tracker: &TaskTracker,
@@ -74,7 +74,7 @@ impl Detector {
     }
 
     /// The next address to try. Every second attempt uses the configured list, in case the reported leader is stale.
-    pub(super) fn next_address(&mut self) -> String {
+    pub(crate) fn next_address(&mut self) -> String {
         let newest = self.newest.borrow_and_update();
         let redirect = self.redirect.take().filter(|_| !newest.has_changed());
         let leader = newest.as_ref().filter(|_| newest.has_changed() || !self.has_tried_leader);
@@ -84,36 +84,39 @@ impl Detector {
         known.or_else(|| self.masters.next()).unwrap_or_default()
     }
 
-    /// Sends the next attempt to `leader`. Refuses a second redirect in a row, because masters may point at each other
-    /// during an election.
-    pub(super) fn redirect(&mut self, leader: &str) -> bool {
+    /// Directs the next connection attempt to `leader`. Refuses a second consecutive redirect, because masters may
+    /// redirect to each other during an election.
+    pub(crate) fn redirect(&mut self, leader: &str) -> bool {
         self.redirect = (!self.is_following_redirect).then(|| leader.to_owned());
         self.redirect.is_some()
     }
 
-    /// Notes that an attempt has failed, which may mean that the masters are not on the listed hosts.
-    pub(super) fn note_failure(&self) {
+    /// Records a failed connection attempt, which may mean that no master runs on the configured hosts.
+    pub(crate) fn note_failure(&self) {
         self.failed.notify_one();
     }
 
-    /// Resolves once a leader was reported since the last attempt began.
-    pub(super) fn has_news(&self) -> impl Future<Output = ()> + use<> {
-        news(self.newest.clone(), |_| true)
+    /// Resolves once a leader has been reported since the start of the last connection attempt.
+    pub(crate) fn leader_changed(&self) -> impl Future<Output = ()> + use<> {
+        next_leader(self.newest.clone(), |_| true)
     }
 
-    /// Like [`Self::has_news`], for a leader at another address.
-    pub(super) fn leader_other_than(&self, address: &str) -> impl Future<Output = ()> + use<> {
+    /// Like [`Self::leader_changed`], for a leader at another address.
+    pub(crate) fn leader_other_than(&self, address: &str) -> impl Future<Output = ()> + use<> {
         let address = address.to_owned();
-        news(self.newest.clone(), move |leader| leader.address != address)
+        next_leader(self.newest.clone(), move |leader| leader.address != address)
     }
 
-    /// Like [`Self::has_news`], for a leader with a higher epoch.
-    pub(super) fn leader_after(&self, epoch: u64) -> impl Future<Output = ()> + use<> {
-        news(self.newest.clone(), move |leader| leader.epoch > epoch)
+    /// Like [`Self::leader_changed`], for a leader with a higher epoch.
+    pub(crate) fn leader_after(&self, epoch: u64) -> impl Future<Output = ()> + use<> {
+        next_leader(self.newest.clone(), move |leader| leader.epoch > epoch)
     }
 }
 
-async fn news(mut newest: watch::Receiver<Option<Leader>>, matters: impl Fn(&Leader) -> bool) {
+async fn next_leader(
+    mut newest: watch::Receiver<Option<Leader>>,
+    matters: impl Fn(&Leader) -> bool,
+) {
     while newest.changed().await.is_ok() {
         if newest.borrow_and_update().as_ref().is_some_and(&matters) {
             return;
@@ -122,7 +125,8 @@ async fn news(mut newest: watch::Receiver<Option<Leader>>, matters: impl Fn(&Lea
     std::future::pending().await
 }
 
-/// Uses ZooKeeper only while none of the `listed` masters answers, so that a failover causes no flood of sessions.
+/// Looks up masters in ZooKeeper, but only while no `listed` master responds. Otherwise every failover would flood
+/// ZooKeeper with agent sessions.
 async fn fall_back(
     zookeeper: ZooKeeper,
     listed: Vec<String>,
@@ -163,7 +167,8 @@ async fn any_answers(masters: &[String]) -> bool {
     false
 }
 
-/// Follows all announced masters, because a crashed leader's node stays the oldest until its session expires.
+/// Polls every master announced in ZooKeeper. The oldest znode alone is not enough, because it may belong to a crashed
+/// leader whose session has not expired yet.
 async fn follow_announced(
     mut announced: watch::Receiver<Vec<String>>,
     report: &watch::Sender<Option<Leader>>,
@@ -172,7 +177,8 @@ async fn follow_announced(
         let masters = announced.borrow_and_update().clone();
         let has_masters = !masters.is_empty();
         if has_masters {
-            // A cluster that was founded anew starts with lower epochs, which the old report would hide.
+            // Forget the last reported leader. If the cluster has been recreated, its epochs start low again, and its
+            // leaders would otherwise be ignored as outdated.
             report.send_replace(None);
         }
         let following = join_all(masters.into_iter().map(|master| follow(master, report.clone())));
@@ -184,7 +190,7 @@ async fn follow_announced(
     }
 }
 
-/// Reports every leader that `master` learns of.
+/// Long-polls `master`, and publishes every leader that it reports.
 async fn follow(master: String, report: watch::Sender<Option<Leader>>) {
     let mut known = 0;
     loop {
@@ -192,16 +198,18 @@ async fn follow(master: String, report: watch::Sender<Option<Leader>>) {
             Ok(Some(mut leader)) if leader.epoch > known => {
                 known = leader.epoch;
                 if leader.is_here {
-                    // This address is known to work from here, even behind NAT.
+                    // The polled master is itself the leader. Use the address that we polled rather than the one it
+                    // reports, which may be unreachable behind NAT.
                     leader.address.clone_from(&master);
                 }
                 report.send_if_modified(|newest| {
                     let rank = |leader: &Leader| (leader.epoch, leader.is_here);
-                    let is_news = newest.as_ref().is_none_or(|newest| rank(&leader) > rank(newest));
-                    if is_news {
+                    let is_newer =
+                        newest.as_ref().is_none_or(|newest| rank(&leader) > rank(newest));
+                    if is_newer {
                         *newest = Some(leader);
                     }
-                    is_news
+                    is_newer
                 });
             }
             Ok(None) => {}
@@ -211,7 +219,7 @@ async fn follow(master: String, report: watch::Sender<Option<Leader>>) {
 }
 
 async fn ask(master: &str, known: u64) -> std::io::Result<Option<Leader>> {
-    let stream = timeout(CONNECT_TIMEOUT, TcpStream::connect(master)).await??;
+    let stream = timeout(CONNECT_TIMEOUT, tls::connect(master)).await??;
     let path = format!("{LEADER_PATH}?after={known}");
     match timeout(
         LEADER_WAIT + CONNECT_TIMEOUT,

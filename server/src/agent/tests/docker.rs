@@ -11,11 +11,11 @@ use super::master::{Master, docker_task};
 use super::{Engine, Running, config};
 use crate::probe::tests::Closed;
 
-/// An image of static busybox for one test; removed with its containers when dropped.
-struct Image(String);
+/// A static busybox image for one test. Dropping it removes the image and its containers.
+pub(super) struct Image(pub(super) String);
 
 impl Image {
-    fn busybox(test: &str) -> Self {
+    pub(super) fn busybox(test: &str) -> Self {
         let name = format!("ekiden-test/agent:{test}-{}", std::process::id());
         let root = TempDir::new().unwrap();
         let bin = root.path().join("bin");

@@ -95,7 +95,7 @@ async fn errors_have_the_originals_codes_and_texts() {
     assert_eq!(text("/files/read?path=/etc/passwd".to_owned()).await.0, StatusCode::NOT_FOUND);
     let binary = agent.json(&format!("/files/read?path={directory}/stdout&offset=0")).await;
     assert_eq!(binary["data"], "\u{fffd}a");
-    let (status, body) = text("/monitor/statistics".to_owned()).await;
+    let (status, body) = text("/nothing".to_owned()).await;
     assert_eq!(status, StatusCode::NOT_FOUND);
     assert!(body.starts_with('{'), "{body}");
     agent.stop().await;
@@ -162,7 +162,7 @@ async fn a_reader_at_the_end_of_a_file_is_answered_when_it_grows() {
     };
     let (divided, ()) = tokio::join!(part(&agent, &waiting, "bytes=8-"), divide);
     assert_eq!(divided, (outside, "bytes */3".to_owned(), empty.clone()));
-    // A reader who comes too late does not have to wait.
+    // A request that arrives after the rotation is answered without waiting.
     let late =
         tokio::time::timeout(std::time::Duration::from_secs(4), part(&agent, &waiting, "bytes=8-"));
     assert_eq!(late.await.unwrap(), (outside, "bytes */3".to_owned(), empty));

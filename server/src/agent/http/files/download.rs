@@ -1,7 +1,7 @@
 //! `/files/download`: streams a file or a part of it, without buffering it in memory.
 //!
-//! Not in Mesos: with `wait=<seconds>` and a range that starts at the end of the file, the answer waits until the file
-//! grows. A reader who follows the file thus gets every new line at once.
+//! Not in Mesos: with `wait=<seconds>` and a range that starts at the end of the file, the response is delayed until
+//! the file grows. A client that tails the file therefore gets each new line immediately.
 
 use std::time::Duration;
 
@@ -13,22 +13,29 @@ use tokio::io::{AsyncReadExt, AsyncSeekExt, SeekFrom};
 use tokio::time::{Instant, sleep};
 use tokio_util::io::ReaderStream;
 
-use super::{Refusal, number, open, refused};
+use super::{Refusal, number, open, path_in, refused};
 use crate::agent::http::{Api, Query};
 
 /// Upper limit of `wait`.
 const MAX_WAIT: Duration = Duration::from_secs(5);
 /// Polling interval while waiting.
-const LOOK: Duration = Duration::from_millis(20);
+const POLL: Duration = Duration::from_millis(20);
 /// Reopen the path after this many polls, in case the log was rotated.
-const FOLLOW: u32 = 10;
+const REOPEN_EVERY: u32 = 10;
 
 pub(super) async fn whole(
     api: &Api,
     query: &Query,
     headers: &HeaderMap,
 ) -> Result<Response, Refusal> {
-    let (mut file, size) = opened(api, query, headers).await?;
+    send(opened(api, query, headers).await?, query, headers).await
+}
+
+pub(super) async fn send(
+    (mut file, size): (File, u64),
+    query: &Query,
+    headers: &HeaderMap,
+) -> Result<Response, Refusal> {
     let path = query.get("path").unwrap_or_default();
     let base = path.trim_end_matches('/').rsplit('/').next().unwrap_or_default();
     let (status, first, length) = match range(headers, size) {
@@ -60,11 +67,12 @@ pub(super) async fn whole(
 
 /// Opens the file and returns it with its size. If the request asks for it, waits until the file has grown.
 async fn opened(api: &Api, query: &Query, headers: &HeaderMap) -> Result<(File, u64), Refusal> {
-    let again = || open(api, query, "Cannot download a directory.");
+    let again = || open(api, path_in(query), "Cannot download a directory.");
     let wait = number(query, "wait")?.and_then(|wait| u64::try_from(wait).ok()).unwrap_or(0);
     let end = Instant::now() + Duration::from_secs(wait).min(MAX_WAIT);
     let (mut file, mut size) = again().await?;
-    // A file shorter than the reader's offset was truncated or rotated; tell the reader immediately.
+    // Wait only if the reader is exactly at the end of the file. A shorter file was truncated or rotated, and the
+    // reader must learn that immediately.
     let is_at_end = wait > 0 && begin(headers) == Some(size);
     // If too many readers are waiting already, answer at once.
     let Some(_permit) = is_at_end.then(|| api.shared.waiting.try_acquire().ok()).flatten() else {
@@ -72,12 +80,12 @@ async fn opened(api: &Api, query: &Query, headers: &HeaderMap) -> Result<(File, 
     };
     let begin = size;
     let mut looks: u32 = 0;
-    // The driver has ended, so the agent is about to stop.
+    // The snapshot channel closes when the driver ends, which means that the agent is about to stop.
     let ends = || api.snapshot.has_changed().is_err();
     while size == begin && Instant::now() < end && !ends() {
-        sleep(LOOK).await;
+        sleep(POLL).await;
         looks += 1;
-        if looks.is_multiple_of(FOLLOW) {
+        if looks.is_multiple_of(REOPEN_EVERY) {
             (file, size) = again().await?;
         } else {
             let path = query.get("path").unwrap_or_default();
@@ -104,9 +112,9 @@ pub(super) enum Range {
     Outside,
 }
 
-/// The start and the end of the requested range, as written.
+/// The start and end of the requested range, as unparsed strings.
 fn ends(headers: &HeaderMap) -> Option<(&str, &str)> {
-    // Answers carry no entity tag and no date, so the condition of `If-Range` never holds.
+    // Responses have no `ETag` or `Last-Modified` header, so an `If-Range` condition never matches.
     if headers.contains_key(header::IF_RANGE) {
         return None;
     }

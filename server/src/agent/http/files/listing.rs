@@ -1,4 +1,4 @@
-//! The entries of a folder, as `ls` describes them.
+//! Folder listings, with the same details as `ls -l`.
 
 use std::ffi::{OsStr, OsString};
 use std::fs::{self, Metadata};
@@ -9,6 +9,7 @@ use std::path::Path;
 use rustix::fs::{Dir, FileType, Mode, OFlags, openat};
 use wire::console::{Direction, ListQuery, Page};
 use wire::mesos::v0::FileEntry;
+use wire::mesos::v1::{FileInfo, TimeInfo};
 
 use super::place::Place;
 use super::{Refusal, names, refused};
@@ -28,11 +29,29 @@ pub(super) fn entries(path: &str, place: &Place) -> Result<Vec<FileEntry>, Refus
     Ok(entries)
 }
 
+/// Like [`entries`], in the format of the operator API.
+pub(super) fn infos(path: &str, place: &Place) -> Result<Vec<FileInfo>, Refusal> {
+    let Some(folder) = Folder::open(path, place)? else { return Ok(Vec::new()) };
+    let mut names = folder.names(MAX_ENTRIES)?;
+    names.sort_by(|a, b| a.name.cmp(&b.name));
+    let found = names.iter().filter_map(|named| folder.inspect(&named.name));
+    let infos = found.map(|(path, metadata)| FileInfo {
+        path,
+        nlink: i32::try_from(metadata.nlink()).ok(),
+        size: Some(metadata.len()),
+        mtime: Some(TimeInfo { nanoseconds: metadata.mtime().saturating_mul(1_000_000_000) }),
+        mode: Some(metadata.mode()),
+        uid: Some(name_of(&folder.names.users, metadata.uid())),
+        gid: Some(name_of(&folder.names.groups, metadata.gid())),
+    });
+    Ok(infos.collect())
+}
+
 /// Which entries to list, and in which order.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Wanted {
     pub(super) list: ListQuery,
-    /// Number of entries to skip, in place of the page number.
+    /// Number of entries to skip. If set, it overrides the page number.
     pub(super) offset: Option<usize>,
 }
 
@@ -90,7 +109,7 @@ struct Folder<'a> {
     names: Names,
 }
 
-/// An entry that has not been inspected yet.
+/// A directory entry whose metadata has not been read yet.
 struct Named {
     name: OsString,
     is_folder: bool,
@@ -103,7 +122,7 @@ impl Named {
 }
 
 impl<'a> Folder<'a> {
-    /// Opens the folder; `None` if it is not one.
+    /// Opens the folder; `None` if `place` is not a folder.
     fn open(path: &'a str, place: &'a Place) -> Result<Option<Self>, Refusal> {
         let found = place.look(path)?.metadata().map_err(|error| refused(path, &error))?;
         if !found.is_dir() {
@@ -139,8 +158,13 @@ impl<'a> Folder<'a> {
         Ok(names)
     }
 
-    /// An entry as `ls` describes it; `None` if it has disappeared in the meantime.
+    /// An entry with its `ls -l` details; `None` if it has disappeared in the meantime.
     fn entry(&self, name: &OsStr) -> Option<FileEntry> {
+        self.inspect(name).map(|(path, metadata)| self.names.described(path, &metadata))
+    }
+
+    /// Returns the entry's path as the client sees it, and its metadata.
+    fn inspect(&self, name: &OsStr) -> Option<(String, Metadata)> {
         let how = OFlags::PATH | OFlags::NOFOLLOW | OFlags::CLOEXEC;
         let own = openat(&self.folder, name, how, Mode::empty()).ok()?;
         let metadata = fs::File::from(own).metadata().ok()?;
@@ -148,7 +172,7 @@ impl<'a> Folder<'a> {
         let behind = || self.place.entry(Path::new(name))?.look("").ok()?.metadata().ok();
         let followed = metadata.is_symlink().then(behind).flatten();
         let full = format!("{}/{}", self.path.trim_end_matches('/'), names::shown(name.as_bytes()));
-        Some(self.names.described(full, &followed.unwrap_or(metadata)))
+        Some((full, followed.unwrap_or(metadata)))
     }
 }
 
@@ -178,7 +202,7 @@ impl Names {
     }
 }
 
-/// The mode as `ls` writes it.
+/// The file mode in `ls -l` notation.
 fn mode(metadata: &Metadata) -> String {
     let kind = metadata.file_type();
     let first = if kind.is_dir() {

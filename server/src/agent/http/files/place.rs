@@ -1,9 +1,9 @@
 //! Resolves a path to a file in a sandbox, and opens it.
 //!
-//! A sandbox has three names: its run directory, the `runs/latest` beside it, and
-//! `/frameworks/<f>/executors/<e>/runs/latest`. All links in a path are resolved first, and the result must still be
-//! inside the sandbox. The file is then opened one component at a time without following links, so a task gains nothing
-//! by inserting a link in the meantime.
+//! A sandbox is reachable by three paths: its run directory, the `runs/latest` symlink, and
+//! `/frameworks/<f>/executors/<e>/runs/latest`. All symlinks in a path are resolved first, and the result must still be
+//! inside the sandbox. The file is then opened one component at a time without following symlinks, so a task cannot
+//! escape by inserting a symlink in the meantime.
 
 use std::fs::{self, File};
 use std::os::fd::OwnedFd;
@@ -15,14 +15,14 @@ use rustix::io::Errno;
 use super::{Refusal, names, refused};
 
 /// Flags for opening each path component: never follow a symlink.
-const UNLINKED: OFlags = OFlags::NOFOLLOW.union(OFlags::CLOEXEC);
+const NO_SYMLINKS: OFlags = OFlags::NOFOLLOW.union(OFlags::CLOEXEC);
 
 /// A file or folder in a sandbox.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Place {
     /// The sandbox's real path.
     pub(super) sandbox: PathBuf,
-    /// The path below the sandbox, without links.
+    /// The path relative to the sandbox, with all symlinks resolved.
     pub(super) below: PathBuf,
 }
 
@@ -45,6 +45,12 @@ impl Place {
         Ok(Self { sandbox, below })
     }
 
+    /// A file outside the sandboxes, such as the log, that the agent serves under `path`.
+    pub(super) fn of_file(file: &Path, path: &str) -> Result<Self, Refusal> {
+        let real = fs::canonicalize(file).map_err(|error| refused(path, &error))?;
+        Ok(Self { sandbox: real, below: PathBuf::new() })
+    }
+
     /// Resolves an entry of this folder; `None` if it leads out of the sandbox.
     pub(super) fn entry(&self, name: &Path) -> Option<Self> {
         let real = fs::canonicalize(self.sandbox.join(&self.below).join(name)).ok()?;
@@ -52,12 +58,12 @@ impl Place {
         Some(Self { sandbox: self.sandbox.clone(), below })
     }
 
-    /// Opens it for reading. Never blocks, even on a pipe or a device.
+    /// Opens the file or folder for reading. Never blocks, even on a pipe or a device.
     pub(super) fn open(&self, path: &str) -> Result<File, Refusal> {
         self.walk(path, OFlags::RDONLY | OFlags::NONBLOCK)
     }
 
-    /// Opens it only to read its metadata.
+    /// Opens the file or folder only to read its metadata.
     pub(super) fn look(&self, path: &str) -> Result<File, Refusal> {
         self.walk(path, OFlags::PATH)
     }
@@ -67,10 +73,10 @@ impl Place {
         let walked = || -> Result<OwnedFd, Errno> {
             let mut names = self.below.components().peekable();
             let first = if names.peek().is_some() { step } else { how };
-            let mut here = openat(CWD, &self.sandbox, first | UNLINKED, Mode::empty())?;
+            let mut here = openat(CWD, &self.sandbox, first | NO_SYMLINKS, Mode::empty())?;
             while let Some(name) = names.next() {
                 let how = if names.peek().is_some() { step } else { how };
-                here = openat(&here, name.as_os_str(), how | UNLINKED, Mode::empty())?;
+                here = openat(&here, name.as_os_str(), how | NO_SYMLINKS, Mode::empty())?;
             }
             Ok(here)
         };

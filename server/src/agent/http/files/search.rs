@@ -14,13 +14,13 @@ use tokio::time::{Instant, timeout};
 use wire::console::Found;
 use wire::console::search::{Needle, Search};
 
-use super::{Refusal, number, open, refused};
+use super::{Refusal, number, open, path_in, refused};
 use crate::agent::http::{Api, Query};
 
 /// Maximum number of bytes that one request searches.
-const MOST: u64 = 32 << 20;
+const MAX_BYTES: u64 = 32 << 20;
 /// Time limit of one request, checked between blocks.
-const LONGEST: Duration = Duration::from_millis(300);
+const TIME_LIMIT: Duration = Duration::from_millis(300);
 /// How long a search waits for a permit.
 const TURN: Duration = Duration::from_secs(4);
 
@@ -31,13 +31,13 @@ pub(super) async fn piece(api: &Api, query: &Query) -> Result<Found, Refusal> {
     let Ok(Ok(turn)) = turn else {
         return Err(Refusal::Busy("Too many files are being searched; try again.".to_owned()));
     };
-    let (file, size) = open(api, query, "Cannot search a directory.").await?;
+    let (file, size) = open(api, path_in(query), "Cannot search a directory.").await?;
     let file = file.into_std().await;
     let done = tokio::task::spawn_blocking(move || {
         // Hold the permit until the search ends, even if the client has gone away.
         let _turn = turn;
-        let end = Instant::now() + LONGEST;
-        let may_go_on = |searched| searched < MOST && Instant::now() < end;
+        let end = Instant::now() + TIME_LIMIT;
+        let may_go_on = |searched| searched < MAX_BYTES && Instant::now() < end;
         search.run(size, |at, buffer| read(&file, at, buffer), may_go_on)
     });
     let found = done.await.map_err(|error| Refusal::Broken(error.to_string()))?;

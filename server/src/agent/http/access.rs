@@ -1,0 +1,162 @@
+//! The permissions that the agent's endpoints and calls need.
+//!
+//! Each check returns a snapshot filtered down to what the caller may see. A new endpoint or call does not compile
+//! until it is listed here.
+
+use std::sync::Arc;
+
+use agent_core::{Snapshot, Task, TaskKey};
+use axum::extract::Request;
+use master_core::validation::user_of;
+use wire::mesos::v1::ContainerId;
+use wire::mesos::v1::agent::Call;
+use wire::mesos::v1::agent::call::Type;
+
+use super::{Endpoint, Query, files};
+use crate::auth::Caller;
+use crate::auth::policy::{Action, Forbidden};
+
+/// Permissions needed to see a task in the agent's state, which nests tasks under their executor and framework.
+const STATE: &[Action] = &[Action::ViewFramework, Action::ViewExecutor, Action::ViewTask];
+
+pub(super) fn check_endpoint(
+    caller: &Caller,
+    endpoint: Endpoint,
+    request: &Request,
+    query: &Query,
+    all: Arc<Snapshot>,
+) -> Result<Arc<Snapshot>, Forbidden> {
+    let listing = |path: &str, action: Action| {
+        caller.check_endpoint(path).map(|()| visible(caller, &[action], &all))
+    };
+    match endpoint {
+        // See `check_call`.
+        Endpoint::Calls => {}
+        Endpoint::Version
+        | Endpoint::Health
+        | Endpoint::System
+        | Endpoint::Help
+        | Endpoint::Unknown => {}
+        Endpoint::Flags => caller.check(Action::ViewFlags, None)?,
+        Endpoint::Metrics => caller.check_endpoint("/metrics/snapshot")?,
+        Endpoint::Logging => caller.check_toggle(request)?,
+        Endpoint::Browse
+        | Endpoint::List
+        | Endpoint::Read
+        | Endpoint::Search
+        | Endpoint::Download => check_file(caller, files::path_in(query), &all)?,
+        Endpoint::State => return Ok(visible(caller, STATE, &all)),
+        Endpoint::Prometheus => return listing("/metrics/snapshot", Action::ViewContainer),
+        Endpoint::Statistics => return listing("/monitor/statistics", Action::ViewContainer),
+        Endpoint::Containers => return listing("/containers", Action::ViewContainer),
+        Endpoint::ServedFiles => return listing("/files/debug", Action::AccessSandbox),
+    }
+    Ok(all)
+}
+
+pub(super) fn check_call(
+    caller: &Caller,
+    call: &Call,
+    all: Arc<Snapshot>,
+) -> Result<Arc<Snapshot>, Forbidden> {
+    let listing = |actions: &[Action]| visible(caller, actions, &all);
+    match call.r#type() {
+        Type::GetHealth
+        | Type::GetVersion
+        | Type::GetLoggingLevel
+        | Type::GetAgent
+        | Type::GetOperations
+        | Type::GetResourceProviders => {}
+        Type::GetFlags => caller.check(Action::ViewFlags, None)?,
+        Type::GetMetrics => caller.check_endpoint("/metrics/snapshot")?,
+        Type::SetLoggingLevel => caller.check(Action::SetLogLevel, None)?,
+        Type::ListFiles => {
+            call.list_files.iter().try_for_each(|it| check_file(caller, &it.path, &all))?
+        }
+        Type::ReadFile => {
+            call.read_file.iter().try_for_each(|it| check_file(caller, &it.path, &all))?
+        }
+        Type::WaitContainer => {
+            let id = call.wait_container.as_ref().map(|it| &it.container_id);
+            check_container(caller, Action::WaitContainer, id, &all)?;
+        }
+        Type::AttachContainerOutput => {
+            let id = call.attach_container_output.as_ref().map(|it| &it.container_id);
+            check_container(caller, Action::AttachContainerOutput, id, &all)?;
+        }
+        Type::GetState => return Ok(listing(STATE)),
+        Type::GetFrameworks => return Ok(listing(&[Action::ViewFramework])),
+        Type::GetExecutors => return Ok(listing(&[Action::ViewFramework, Action::ViewExecutor])),
+        Type::GetTasks => return Ok(listing(&[Action::ViewFramework, Action::ViewTask])),
+        Type::GetContainers => return Ok(listing(&[Action::ViewContainer])),
+        // These are not supported.
+        Type::Unknown
+        | Type::LaunchNestedContainer
+        | Type::LaunchNestedContainerSession
+        | Type::WaitNestedContainer
+        | Type::KillNestedContainer
+        | Type::RemoveNestedContainer
+        | Type::LaunchContainer
+        | Type::KillContainer
+        | Type::RemoveContainer
+        | Type::AttachContainerInput
+        | Type::AddResourceProviderConfig
+        | Type::UpdateResourceProviderConfig
+        | Type::RemoveResourceProviderConfig
+        | Type::MarkResourceProviderGone
+        | Type::PruneImages => caller.check_operator()?,
+    }
+    Ok(all)
+}
+
+/// Keeps the tasks on which all `actions` are allowed. Views leave out frameworks that have no tasks.
+fn visible(caller: &Caller, actions: &[Action], all: &Arc<Snapshot>) -> Arc<Snapshot> {
+    let mut shown = Arc::clone(all);
+    for &action in actions.iter().filter(|&&action| !caller.may_on_all_tasks(action)) {
+        for task in all.tasks.values() {
+            if check_task(caller, action, task, all).is_err() {
+                Arc::make_mut(&mut shown).tasks.remove(&task.key);
+            }
+        }
+    }
+    shown
+}
+
+/// Checks `action` on the container's task. An unknown container passes the check, so that the call returns 404.
+fn check_container(
+    caller: &Caller,
+    action: Action,
+    id: Option<&ContainerId>,
+    all: &Snapshot,
+) -> Result<(), Forbidden> {
+    let task =
+        id.and_then(|id| all.tasks.values().find(|task| task.container.as_str() == id.value));
+    task.map_or(Ok(()), |task| check_task(caller, action, task, all))
+}
+
+fn check_task(
+    caller: &Caller,
+    action: Action,
+    task: &Task,
+    all: &Snapshot,
+) -> Result<(), Forbidden> {
+    caller.check_task(action, task.key.task.as_str(), user(action, task, all))
+}
+
+fn check_file(caller: &Caller, path: &str, all: &Snapshot) -> Result<(), Forbidden> {
+    caller.check_file(path, |sandbox| {
+        let key = TaskKey { framework: sandbox.framework.into(), task: sandbox.task.into() };
+        let task = all.tasks.get(&key)?;
+        // The sandbox may belong to an earlier task with the same id, which may have run as a different user. In that
+        // case, treat the user as unknown.
+        let is_this_run = sandbox.container.is_none_or(|id| id == task.container.as_str());
+        user(Action::AccessSandbox, task, all).filter(|_| is_this_run)
+    })
+}
+
+/// The OS user that the ACL rules for `action` are matched against.
+fn user<'a>(action: Action, task: &'a Task, all: &'a Snapshot) -> Option<&'a str> {
+    let framework = all.frameworks.get(&task.key.framework)?;
+    let own = task.info.command.as_ref().and_then(|command| command.user.as_deref());
+    Some(user_of(own.filter(|_| action != Action::ViewFramework), framework))
+}

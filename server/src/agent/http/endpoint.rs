@@ -1,0 +1,70 @@
+//! Maps request paths to endpoints.
+
+/// The endpoint that handles a request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Endpoint {
+    Calls,
+    State,
+    Flags,
+    Version,
+    Health,
+    Metrics,
+    Prometheus,
+    Statistics,
+    Containers,
+    Logging,
+    System,
+    ServedFiles,
+    Browse,
+    List,
+    Read,
+    Search,
+    Download,
+    Help,
+    Unknown,
+}
+
+impl Endpoint {
+    /// The endpoint with this canonical path.
+    pub(super) fn at(path: &str) -> Self {
+        match path {
+            "/api/v1" => Self::Calls,
+            "/api/v1/executor" | "/api/v1/resource_provider" => Self::Unknown,
+            "/state" => Self::State,
+            "/flags" => Self::Flags,
+            "/version" => Self::Version,
+            "/health" => Self::Health,
+            "/metrics/snapshot" => Self::Metrics,
+            "/metrics" => Self::Prometheus,
+            "/monitor/statistics" => Self::Statistics,
+            "/containers" => Self::Containers,
+            "/logging/toggle" => Self::Logging,
+            "/system/stats" => Self::System,
+            "/files/debug" => Self::ServedFiles,
+            "/files/browse" => Self::Browse,
+            "/files/list" => Self::List,
+            "/files/read" => Self::Read,
+            "/files/search" => Self::Search,
+            "/files/download" => Self::Download,
+            _ if path == "/help" || path.starts_with("/help/") => Self::Help,
+            // Compat: Mesos matches the longest prefix. pymesos posts to `/api/v1/operator`, others to `/api/v1/state`.
+            _ if path.starts_with("/api/v1/") => Self::Calls,
+            _ => Self::Unknown,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn paths_below_the_operator_api_belong_to_it_unless_mesos_has_another_api_there() {
+        for path in ["/api/v1", "/api/v1/operator", "/api/v1/state"] {
+            assert_eq!(Endpoint::at(path), Endpoint::Calls, "{path}");
+        }
+        for path in ["/api/v1/executor", "/api/v1/resource_provider", "/api/v10"] {
+            assert_eq!(Endpoint::at(path), Endpoint::Unknown, "{path}");
+        }
+    }
+}
