@@ -11,8 +11,11 @@ mod handle;
 pub(crate) mod http;
 mod leading;
 mod log;
+mod metrics;
 mod prober;
 mod scheduler;
+mod secrets;
+mod webhooks;
 
 use std::sync::Arc;
 
@@ -27,6 +30,7 @@ pub(crate) use config::MarathonConfig;
 pub(crate) use detector::detect;
 pub(crate) use event_stream::{EventStream, Events};
 pub(crate) use handle::{AskError, Handle};
+pub(crate) use webhooks::{CallbackUrl, WebhookConfig};
 
 use crate::clock::Clock;
 use crate::history::apps_routes;
@@ -39,7 +43,7 @@ use leading::Candidate;
 pub(crate) struct Service {
     /// Routes to serve on port 8080.
     pub(crate) router: axum::Router,
-    /// Access for the console.
+    /// The handle through which the console accesses Marathon.
     pub(crate) handle: Handle,
 }
 
@@ -71,8 +75,10 @@ pub(crate) fn start(
     let api = http::Api::new(Arc::new(handle.clone()), stop.clone())
         .with_history(history.clone())
         .with_abdication(Arc::clone(&abdication), backups);
-    let candidate = Candidate { session, config, clock, core, replies, events, abdication, stop };
-    // If this task dies, no part of Marathon works. It only ends when `stop` is cancelled.
+    let metrics = api.metrics.clone();
+    let candidate =
+        Candidate { session, config, clock, core, replies, events, metrics, abdication, stop };
+    // Marathon cannot work without this task, which only ends when `stop` is cancelled.
     tracker.spawn(candidate.campaign().instrument(tracing::info_span!("marathon")));
     Service { router: http::router(api, apps_routes(history)), handle }
 }

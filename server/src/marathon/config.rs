@@ -5,6 +5,9 @@ use std::time::Duration;
 use bytes::Bytes;
 use tokio::sync::watch;
 
+use super::WebhookConfig;
+use crate::auth::Login;
+use crate::certificate::seal::Seal;
 use crate::discovery::Latch;
 use crate::web::AllowedOrigin;
 
@@ -13,8 +16,12 @@ use crate::web::AllowedOrigin;
 pub(crate) struct MarathonConfig {
     /// `--hostname`: the name by which others reach this process.
     pub(crate) hostname: String,
-    /// `--http_port`.
+    /// The advertised port: `--http_port`, or `--https_port` if HTTP is disabled.
+    pub(crate) port: u16,
+    /// `--http_port`, which `/v2/info` shows even if it is closed.
     pub(crate) http_port: u16,
+    /// `--https_port`, if it is open.
+    pub(crate) https_port: Option<u16>,
     /// `--master`, as shown in `/v2/info`.
     pub(crate) master: String,
     /// `--zk`, as shown in `/v2/info`.
@@ -25,16 +32,24 @@ pub(crate) struct MarathonConfig {
     pub(crate) framework_name: String,
     /// `--mesos_user`.
     pub(crate) mesos_user: String,
+    /// Credentials for the Mesos master.
+    pub(crate) login: Login,
+    /// The principal of `--mesos_authentication`.
+    pub(crate) principal: Option<String>,
     /// `--failover_timeout`.
     pub(crate) failover_timeout: Duration,
     /// `--access_control_allow_origin`, as shown in `/v2/info`.
     pub(crate) allowed_origins: Vec<AllowedOrigin>,
     /// `--event_stream_max_outstanding_messages`.
     pub(crate) event_stream_capacity: usize,
-    /// `MasterInfo` of the leading master, if that does not belong to this process's cluster.
+    /// Where events are posted.
+    pub(crate) webhooks: WebhookConfig,
+    /// `MasterInfo` of the leading Mesos master; set only if that master is outside this process's cluster.
     pub(crate) leading_master: Option<watch::Receiver<Option<Bytes>>>,
     /// The latch that this Marathon must hold to lead.
     pub(crate) latch: Option<Latch>,
+    /// Protects secrets and private keys; `None` without a cluster secret.
+    pub(crate) seal: Option<Seal>,
     /// Settings of the core.
     pub(crate) core: marathon_core::Settings,
 }
@@ -44,28 +59,36 @@ impl MarathonConfig {
     pub(crate) fn new(hostname: impl Into<String>, http_port: u16) -> Self {
         Self {
             hostname: hostname.into(),
+            port: http_port,
             http_port,
+            https_port: None,
             master: "zk://localhost:2181/mesos".to_owned(),
             zk: "zk://localhost:2181/marathon".to_owned(),
             webui_url: None,
             framework_name: "marathon".to_owned(),
             mesos_user: "root".to_owned(),
+            login: Login::None,
+            principal: None,
             failover_timeout: Duration::from_secs(604_800),
             allowed_origins: Vec::new(),
             event_stream_capacity: 1_024,
+            webhooks: WebhookConfig::default(),
             leading_master: None,
             latch: None,
+            seal: None,
             core: marathon_core::Settings::default(),
         }
     }
 
     /// `host:port`: the content of this process's election node, and the value of `/v2/leader`.
     pub(crate) fn address(&self) -> String {
-        format!("{}:{}", self.hostname, self.http_port)
+        format!("{}:{}", self.hostname, self.port)
     }
 
     /// URL to which the Mesos console links.
     pub(crate) fn webui_url(&self) -> String {
-        self.webui_url.clone().unwrap_or_else(|| format!("http://{}", self.address()))
+        self.webui_url
+            .clone()
+            .unwrap_or_else(|| format!("{}://{}", crate::tls::marathon_scheme(), self.address()))
     }
 }

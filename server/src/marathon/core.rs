@@ -1,13 +1,16 @@
 //! Carries out the effects of Marathon's core.
 
-use marathon_core::Effect;
+use std::sync::Arc;
+
 use marathon_core::health::ProbeOrder;
-use tokio::sync::mpsc;
+use marathon_core::{Effect, Snapshot};
+use tokio::sync::{mpsc, watch};
 use tracing::debug;
 
 use super::event_stream::Events;
 use super::handle::Replies;
 use super::log::log;
+use super::metrics::Metrics;
 use super::scheduler::Calls;
 use crate::driver;
 
@@ -16,6 +19,9 @@ use crate::driver;
 pub(super) struct EffectHandlers {
     pub(super) replies: Replies,
     pub(super) events: Events,
+    pub(super) metrics: Metrics,
+    /// The committed snapshot that corresponds to the effects being released.
+    pub(super) stored: watch::Receiver<Arc<Snapshot>>,
     pub(super) calls: Calls,
     pub(super) probes: mpsc::UnboundedSender<ProbeOrder>,
 }
@@ -24,11 +30,12 @@ impl driver::EffectHandlers for EffectHandlers {
     type Effect = Effect;
 
     fn release(&mut self, effect: Effect) {
+        self.metrics.count_effect(&effect);
         match effect {
             Effect::Reply { to, reply } => self.replies.answer(to, reply),
             Effect::Publish(event) => {
                 log(&event);
-                self.events.publish(*event);
+                self.events.publish_from(*event, &self.stored.borrow());
             }
             Effect::Call(call) => self.calls.push(call),
             Effect::Probe(order) => {

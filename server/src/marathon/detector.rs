@@ -1,43 +1,45 @@
-//! Finds the leading Mesos master for a Marathon that runs alone. It asks only what the original master answers too.
+//! Finds the leading Mesos master for a standalone Marathon, using only requests that Apache Mesos also supports.
 
 use std::time::Duration;
 
 use bytes::Bytes;
 use http::uri::Authority;
 use http::{Request, StatusCode, header};
-use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 use tokio_util::task::TaskTracker;
 use tracing::warn;
 
+use crate::auth::Login;
 use crate::discovery::ZooKeeper;
 use crate::flags::MasterAddress;
+use crate::tls;
 use crate::web::client;
 
-/// A cheap request that the leader answers and the other masters redirect. Unlike `/redirect`, it lets us keep an
-/// address that is known to work from here.
+/// A cheap request that the leader answers and the other masters redirect. `/redirect` is not used because even the
+/// leader redirects it, which would replace an address that we know is reachable with one that may not be.
 const PROBE: &str = "/slaves?slave_id=none";
 const POLL: Duration = Duration::from_secs(1);
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Reports the leader in the form of its election node; never returns.
+/// Keeps publishing the leading master as `MasterInfo` JSON, the format of its election znode. Never returns.
 pub(crate) async fn detect(
     masters: MasterAddress,
+    login: Login,
     tracker: TaskTracker,
     report: watch::Sender<Option<Bytes>>,
 ) {
-    let Some(url) = masters.url() else { return poll(&masters.addresses(), &report).await };
+    let Some(url) = masters.url() else { return poll(&masters.addresses(), &login, &report).await };
     let oldest = |all: Vec<Bytes>| {
         report.send_replace(all.into_iter().next());
     };
     ZooKeeper::new(url.clone(), &tracker).follow_masters(&oldest).await;
 }
 
-async fn poll(masters: &[String], report: &watch::Sender<Option<Bytes>>) {
+async fn poll(masters: &[String], login: &Login, report: &watch::Sender<Option<Bytes>>) {
     let (mut known, mut has_warned) = (None::<String>, false);
     loop {
-        let leader = first_answer(known.iter().chain(masters).cloned().collect()).await;
+        let leader = first_answer(known.iter().chain(masters).cloned().collect(), login).await;
         if let Some(leader) = &leader {
             let info = serde_json::json!({ "hostname": leader.host(), "port": leader.port_u16() });
             report.send_replace(Some(info.to_string().into()));
@@ -50,20 +52,22 @@ async fn poll(masters: &[String], report: &watch::Sender<Option<Bytes>>) {
     }
 }
 
-async fn first_answer(masters: Vec<String>) -> Option<Authority> {
+async fn first_answer(masters: Vec<String>, login: &Login) -> Option<Authority> {
     for master in masters {
-        if let Ok(Some(leader)) = timeout(ANSWER_TIMEOUT, ask(&master)).await {
+        if let Ok(Some(leader)) = timeout(ANSWER_TIMEOUT, ask(&master, login)).await {
             return Some(leader);
         }
     }
     None
 }
 
-async fn ask(master: &str) -> Option<Authority> {
-    let stream = TcpStream::connect(master).await.ok()?;
+async fn ask(master: &str, login: &Login) -> Option<Authority> {
+    let stream = tls::connect(master).await.ok()?;
     let request = Request::get(PROBE).body(Bytes::new()).ok()?;
-    let response = client::send(stream, request).await.ok()?;
-    if response.status() == StatusCode::OK {
+    let response = client::send(stream, login.sign(request)).await.ok()?;
+    // On 401, assume that this master is the leader. Subscribing to it will then fail with the same error, which gets
+    // logged.
+    if matches!(response.status(), StatusCode::OK | StatusCode::UNAUTHORIZED) {
         return master.parse().ok();
     }
     let location = response.headers().get(header::LOCATION)?.to_str().ok()?;

@@ -1,14 +1,22 @@
-//! Delivers events to the readers of `/v2/events` and to the console.
+//! Delivers events to the readers of `/v2/events`, to webhooks and to the console.
 //!
-//! Each reader has a bounded buffer. A reader that does not keep up gets `None` and must be disconnected. Events are
+//! Each reader has a bounded buffer. A reader that falls behind receives `None` and must be disconnected. Events are
 //! never replayed.
 
-use std::sync::Arc;
+mod published;
+mod trees;
 
-use tokio::sync::broadcast;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use marathon_core::Snapshot;
+use tokio::sync::{broadcast, mpsc};
 use wire::marathon::Event;
 
-type Sender = broadcast::Sender<Option<Arc<Event>>>;
+pub(super) use self::published::{Form, Published};
+use self::trees::Trees;
+
+type Sender = broadcast::Sender<Option<Arc<Published>>>;
 
 /// The sending side; cheap to clone.
 #[derive(Debug, Clone)]
@@ -17,39 +25,82 @@ pub(crate) struct Events {
     readers: Sender,
     /// Components of this process, which are not counted as readers.
     followers: Sender,
+    term: Arc<Mutex<Term>>,
 }
 
-/// One reader.
+/// State that lasts for one leadership.
+#[derive(Debug, Default)]
+struct Term {
+    /// The group trees before and after each running deployment, by deployment id. All events of a deployment share
+    /// them.
+    trees: BTreeMap<String, Arc<Trees>>,
+    tap: Option<mpsc::UnboundedSender<Arc<Published>>>,
+}
+
+/// One reader's subscription to the events.
 #[derive(Debug)]
-pub(crate) struct EventStream(broadcast::Receiver<Option<Arc<Event>>>);
+pub(crate) struct EventStream(broadcast::Receiver<Option<Arc<Published>>>);
 
 impl Events {
     /// Creates a stream whose readers may lag behind by `capacity` events.
     pub(crate) fn new(capacity: usize) -> Self {
         let channel = || broadcast::channel(capacity.max(1)).0;
-        Self { readers: channel(), followers: channel() }
+        Self { readers: channel(), followers: channel(), term: Arc::default() }
     }
 
     /// Sends an event to all readers; without readers it is dropped.
     pub(crate) fn publish(&self, event: Event) {
+        self.send(Published::new(event, None));
+    }
+
+    /// Publishes an event that the core emitted. `snapshot` is the state that was committed together with the event.
+    pub(super) fn publish_from(&self, event: Event, snapshot: &Snapshot) {
+        let trees = event.plan().map(|plan| {
+            let known = self.term().trees.remove(&plan.id);
+            let trees = known.unwrap_or_else(|| Arc::new(Trees::of(plan, snapshot)));
+            if !matches!(event, Event::DeploymentSuccess(_) | Event::DeploymentFailed(_)) {
+                self.term().trees.insert(plan.id.clone(), Arc::clone(&trees));
+            }
+            trees
+        });
+        self.send(Published::new(event, trees));
+    }
+
+    /// Subscribes to all events until leadership ends. The queue is unbounded, so its reader must never block on a
+    /// client.
+    pub(super) fn tap(&self) -> mpsc::UnboundedReceiver<Arc<Published>> {
+        let (sender, receiver) = mpsc::unbounded_channel();
+        self.term().tap = Some(sender);
+        receiver
+    }
+
+    fn term(&self) -> MutexGuard<'_, Term> {
+        self.term.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn send(&self, event: Published) {
         let event = Arc::new(event);
-        // Sending fails only if there are no readers.
+        // Ignore send errors, which only mean that there are no receivers.
+        if let Some(tap) = &self.term().tap {
+            let _ = tap.send(Arc::clone(&event));
+        }
         let _ = self.followers.send(Some(Arc::clone(&event)));
         let _ = self.readers.send(Some(event));
     }
 
     /// Ends the streams of all current readers, because this process no longer leads.
     pub(super) fn end_all(&self) {
+        *self.term() = Term::default();
         let _ = self.followers.send(None);
         let _ = self.readers.send(None);
     }
 
-    /// Starts reading.
+    /// Subscribes to future events.
     pub(crate) fn subscribe(&self) -> EventStream {
         EventStream(self.readers.subscribe())
     }
 
-    /// Starts reading without being counted.
+    /// Subscribes to future events without being included in the reader count.
     pub(crate) fn follow(&self) -> EventStream {
         EventStream(self.followers.subscribe())
     }
@@ -64,6 +115,11 @@ impl EventStream {
     /// The next event; `None` if the reader fell behind, leadership was lost or the process is stopping. The reader
     /// must then be disconnected.
     pub(crate) async fn next(&mut self) -> Option<Arc<Event>> {
+        self.next_published().await.map(|published| Arc::clone(&published.event))
+    }
+
+    /// Like [`Self::next`], for readers that pass the event on as JSON.
+    pub(super) async fn next_published(&mut self) -> Option<Arc<Published>> {
         self.0.recv().await.ok().flatten()
     }
 }

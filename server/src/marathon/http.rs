@@ -7,22 +7,32 @@
 //! Invariant: handlers have no state of their own, so two processes would give the same answer.
 
 mod abdication;
+mod access;
 mod app_form;
 mod apps;
 mod backend;
 mod body;
+mod certificates;
 mod change;
+mod change_records;
 mod deployments;
+mod description;
 mod error;
 mod events;
 mod groups;
 mod headers;
 mod info;
 mod label_selector;
+mod logging;
 mod member;
 mod metrics;
 mod negotiate;
+mod progress;
 mod queue;
+mod routes;
+mod secrets;
+mod strategies;
+mod subscriptions;
 mod tasks;
 mod versions;
 
@@ -39,22 +49,28 @@ use axum::routing::any;
 use bytes::Bytes;
 use coordination::NoSpace;
 use marathon_core::Snapshot;
+use marathon_core::access::Scope;
+use marathon_core::command::Control;
 use marathon_core::run_spec::name_networks;
 use store::History;
 use tokio_util::sync::CancellationToken;
 use tower_http::normalize_path::NormalizePath;
 use wire::marathon::PostedApp;
 
+pub(crate) use access::scope_of;
 pub(crate) use backend::Backend;
 
 use self::abdication::Abdication;
 use self::error::ApiError;
+use super::metrics::Metrics;
+use crate::certificate::seal::Seal;
+use crate::log::{self, Levels};
 use crate::web::full_disk::{self, StoringApi};
 use crate::web::query;
 
 /// How long a request waits for this process to become ready.
 const LEADER_WAIT: Duration = Duration::from_millis(2_500);
-/// Polling interval during that wait.
+/// Polling interval while a request waits for this process to become ready.
 const LEADER_POLL: Duration = Duration::from_millis(50);
 
 /// State that every handler gets.
@@ -63,11 +79,15 @@ pub(crate) struct Api {
     backend: Arc<dyn Backend>,
     stop: CancellationToken,
     leader_wait: Duration,
-    /// How long an event stream may be silent.
+    /// Idle time after which an event stream sends a keep-alive.
     heartbeat: Duration,
+    pub(super) metrics: Metrics,
+    levels: Option<Arc<Levels>>,
     /// Source of older app versions.
     history: Option<History>,
     abdication: Option<Abdication>,
+    /// The groups that the caller is restricted to; set only for the deployer role.
+    scope: Option<Scope>,
 }
 
 impl std::fmt::Debug for Api {
@@ -80,7 +100,18 @@ impl Api {
     /// Creates an API on top of `backend`; event streams end when `stop` is cancelled.
     pub(crate) fn new(backend: Arc<dyn Backend>, stop: CancellationToken) -> Self {
         let (leader_wait, heartbeat) = (LEADER_WAIT, events::HEARTBEAT);
-        Self { backend, stop, leader_wait, heartbeat, history: None, abdication: None }
+        let (metrics, levels) = (Metrics::new(backend.now()), log::levels());
+        Self {
+            backend,
+            stop,
+            leader_wait,
+            heartbeat,
+            metrics,
+            levels,
+            history: None,
+            abdication: None,
+            scope: None,
+        }
     }
 
     /// Reads older versions of apps from `history`.
@@ -95,8 +126,18 @@ impl Api {
         }
     }
 
-    /// Latest stored state. Waits briefly while no leader is known, as the original does.
-    async fn snapshot(&self) -> Result<Arc<Snapshot>, ApiError> {
+    /// The key that encrypts secrets and private keys.
+    fn seal(&self) -> Result<&Seal, ApiError> {
+        let message = "secrets and private keys are encrypted with the cluster secret, and this Marathon has none; give all masters the same --cluster_secret_file";
+        self.backend
+            .config()
+            .seal
+            .as_ref()
+            .ok_or_else(|| ApiError::new(StatusCode::FORBIDDEN, message))
+    }
+
+    /// Latest stored state, not filtered for the caller. Waits briefly while no leader is known, as the original does.
+    async fn whole_snapshot(&self) -> Result<Arc<Snapshot>, ApiError> {
         let mut waited = Duration::ZERO;
         loop {
             if let Some(snapshot) = self.backend.snapshot() {
@@ -127,41 +168,67 @@ impl StoringApi for Api {
     }
 }
 
-/// All routes of the API; every other path gets a JSON error. The routes in `ours` are served with them.
+/// All routes of the API, merged with the additional routes in `ours`. Any other path gets a JSON error.
 ///
 /// Trailing slashes are ignored.
 pub(crate) fn router(api: Api, ours: Router) -> Router {
-    let routes = Router::new()
+    Router::new().fallback_service(NormalizePath::trim_trailing_slash(all_routes(api, ours)))
+}
+
+/// A new route also needs an entry in `description/openapi.json`, and one in `access.rs` unless it is for operators.
+fn all_routes(api: Api, ours: Router) -> Router {
+    Router::new()
         .route("/v2/apps", any(apps::collection))
         .route("/v2/apps/{*rest}", any(member::dispatch))
+        .route(wire::certificates::PATH, any(certificates::collection))
+        .route("/ekiden/v1/certificates/{name}", any(certificates::member))
+        .route(wire::certificates::STORE_PATH, any(certificates::store))
+        .route(wire::secrets::PATH, any(secrets::collection))
+        .route("/ekiden/v1/secrets/{*path}", any(secrets::member))
+        .route("/v2/eventSubscriptions", any(subscriptions::dispatch))
         .route("/v2/tasks/delete", any(tasks::delete_named))
         .route("/v2/deployments/{id}", any(deployments::member))
         .route("/v2/queue/{*rest}", any(queue::delay))
-        // Every route that stores changes belongs above this layer.
-        .route_layer(middleware::from_fn_with_state(api.clone(), full_disk::refuse::<Api>))
         .route("/v2/groups", any(groups::dispatch))
         .route("/v2/groups/{*rest}", any(groups::dispatch))
+        .route("/ekiden/v1/changes/{version}/rollback", any(change_records::rollback))
+        .route("/ekiden/v1/deployments/{id}/pause", progress::control(Control::Pause))
+        .route("/ekiden/v1/deployments/{id}/resume", progress::control(Control::Resume))
+        .route("/ekiden/v1/deployments/{id}/promote", progress::control(Control::Promote))
+        .route("/ekiden/v1/strategies/{*rest}", any(strategies::member))
+        // Add every route that stores changes above this line, so that the full-disk check covers it.
+        .route_layer(middleware::from_fn_with_state(api.clone(), full_disk::refuse::<Api>))
+        .route("/ekiden/v1/changes", any(change_records::collection))
+        .route("/ekiden/v1/changes/{version}", any(change_records::member))
+        .route("/ekiden/v1/deployments", any(progress::collection))
+        .route("/ekiden/v1/deployments/{id}", any(progress::member))
         .route("/v2/tasks", any(tasks::collection))
         .route("/v2/deployments", any(deployments::collection))
         .route("/ekiden/v1/deployments/{id}/rollback", any(deployments::rollback))
+        .route(wire::routes::ROUTES_PATH, any(routes::feed))
+        .route("/ekiden/v1/balancers/{name}", any(routes::balancer))
         .route("/v2/queue", any(queue::collection))
         .route("/v2/events", any(events::stream))
         .route("/v2/info", any(info::info))
         .route("/v2/leader", any(info::leader))
         .route("/ping", any(info::ping))
+        .merge(description::routes())
+        .route("/logging", any(logging::dispatch))
+        .route("/metrics/prometheus", any(metrics::prometheus))
         .route("/metrics", any(metrics::snapshot))
         .merge(ours.with_state(()))
+        // Add every route above this line, so that the access check covers it.
+        .route_layer(middleware::from_fn(access::check))
         .fallback(unknown)
         .layer(middleware::from_fn_with_state(api.clone(), headers::add))
         .layer(middleware::from_fn(body::pretty))
         .layer(DefaultBodyLimit::disable())
-        .with_state(api);
-    Router::new().fallback_service(NormalizePath::trim_trailing_slash(routes))
+        .layer(middleware::from_fn_with_state(api.clone(), metrics::measure))
+        .with_state(api)
 }
 
 /// First path segments below `/v2` that the original serves and this API does not serve yet.
-const NOT_BUILT: [&str; 6] =
-    ["pods", "plugins", "schemas", "artifacts", "eventSubscriptions", "apps"];
+const NOT_BUILT: [&str; 3] = ["pods", "artifacts", "apps"];
 
 /// Answers any other path.
 async fn unknown(State(_): State<Api>, method: Method, uri: Uri) -> Response {

@@ -1,7 +1,8 @@
 //! Marathon's part in leader election: announcing itself, loading its records and running the core.
 //!
-//! The core starts with what was stored when the election was won. If leadership is lost or a write fails, the core is
-//! dropped with all its speculative state. While the lease has lapsed, the core is kept but releases nothing.
+//! The core starts from the records that were committed when the election was won. If leadership is lost or a write
+//! fails, the core is dropped with all its uncommitted state. While the leader lease is not held, the core is kept but
+//! none of its effects are carried out.
 
 use std::sync::Arc;
 
@@ -16,13 +17,14 @@ use super::config::MarathonConfig;
 use super::core::EffectHandlers;
 use super::event_stream::Events;
 use super::handle::Replies;
-use super::prober;
+use super::metrics::Metrics;
 use super::scheduler::{self, Scheduler};
+use super::{prober, webhooks};
 use crate::clock::Clock;
 use crate::driver::{self, Fenced};
 use crate::leader;
 
-/// Number of commands that can wait for the core; further senders wait.
+/// Capacity of the core's command queue. Senders wait while it is full.
 const INBOX: usize = 4_096;
 
 /// What a candidate for leadership needs.
@@ -34,6 +36,7 @@ pub(super) struct Candidate {
     pub(super) core: watch::Sender<Option<driver::Handle<Marathon>>>,
     pub(super) replies: Replies,
     pub(super) events: Events,
+    pub(super) metrics: Metrics,
     /// Ends the current leadership.
     pub(super) abdication: Arc<Notify>,
     pub(super) stop: CancellationToken,
@@ -55,7 +58,9 @@ impl leader::Candidate for Candidate {
             now: self.clock.now(),
             wall: self.clock.wall(),
         };
-        Ok(Marathon::recover(start, self.session.load(records::PREFIX).iter())?)
+        // Only the leader writes these records, so they cannot change between the two loads.
+        let loaded = [records::PREFIX, records::extensions::PREFIX].map(|it| self.session.load(it));
+        Ok(Marathon::recover(start, loaded.iter().flat_map(|records| records.iter()))?)
     }
 
     async fn lead(&self, core: Marathon, leadership: &Leadership) {
@@ -68,7 +73,7 @@ impl leader::Candidate for Candidate {
 }
 
 impl Candidate {
-    /// Campaigns until the process stops. If there is a latch, it does so only while it holds that.
+    /// Campaigns until the process stops. If a latch is configured, campaigns only while holding it.
     pub(super) async fn campaign(self) {
         let until = |stop: CancellationToken| {
             let candidate = Self { stop: stop.clone(), ..self.clone() };
@@ -94,9 +99,13 @@ impl Candidate {
         let ports = EffectHandlers {
             replies: self.replies.clone(),
             events: self.events.clone(),
+            metrics: self.metrics.clone(),
+            stored: handle.subscribe(),
             calls,
             probes,
         };
+        let tap = self.events.tap();
+        self.metrics.elected(self.clock.now());
         let scheduler = Scheduler {
             config: self.config.clone(),
             core: handle.clone(),
@@ -106,6 +115,8 @@ impl Candidate {
                 .clone()
                 .unwrap_or_else(|| self.session.leader(Election::Mesos)),
             calls: outgoing,
+            events: self.events.clone(),
+            metrics: self.metrics.clone(),
         };
         let journal = Fenced::new(self.session.clone(), leadership);
         let clock = self.clock;
@@ -118,7 +129,8 @@ impl Candidate {
             &self.stop,
         );
         let abdicated = self.abdication.notified();
-        // Resume unfinished work from the stored records, which may come from a master whose clock is ahead.
+        // Send the wall-clock time as the first command, which makes the core resume the unfinished work in the stored
+        // records. The core also uses it to correct timestamps that were written by a master whose clock is ahead.
         if handle.send(Command::WallClockRead(clock.wall())).await.is_err() {
             return;
         }
@@ -128,9 +140,10 @@ impl Candidate {
             () = leadership.lost() => {}
             () = abdicated => {}
             () = scheduler.run() => {}
+            () = webhooks::run(&self.config, tap, handle.subscribe(), leadership.lease()) => {}
             () = prober::run(questions, self.config.core.max_concurrent_probes, handle.clone()) => {}
         }
-        // Wait for the driver to stop, because the next core answers the same clients.
+        // Wait for the driver to stop, so that it cannot reply to clients once the next core has started.
         driver.stop().await;
     }
 }

@@ -11,18 +11,25 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use coordination::Lease;
-use marathon_core::scheduler_api::{call_to_v1, offer_from_v1, status_from_v1};
+use marathon_core::scheduler_api::{
+    call_to_v1, inverse_offers_from_v1, offer_from_v1, status_from_v1,
+};
 use marathon_core::{Command, Marathon};
 use model::{FrameworkId, OfferId};
 use tokio::sync::watch;
 use tracing::{debug, info, warn};
+use wire::marathon::{Event, FrameworkMessage};
 use wire::mesos::v1::scheduler::event::Type;
-use wire::mesos::{PROGRESS_LABEL, v1};
+use wire::mesos::{MOVES_TASKS_LABEL, PROGRESS_LABEL, v1};
 
 use self::calls::Backlog;
 pub(super) use self::calls::{Calls, Outgoing, calls};
 use self::connection::{Connection, ConnectionError, Subscription};
 use super::config::MarathonConfig;
+use super::event_stream::Events;
+use super::metrics::Metrics;
+use super::secrets;
+use crate::clock::Clock;
 use crate::{driver, master};
 
 /// Pause after a failed subscription, doubling up to [`LONGEST_PAUSE`].
@@ -45,6 +52,8 @@ pub(super) struct Scheduler {
     /// Content of the leading master's election node.
     pub(super) master: watch::Receiver<Option<Bytes>>,
     pub(super) calls: Outgoing,
+    pub(super) events: Events,
+    pub(super) metrics: Metrics,
 }
 
 /// Why a subscription ended.
@@ -61,7 +70,7 @@ enum Ended {
 }
 
 impl Scheduler {
-    /// Keeps a subscription to the leading master. Ends with the core.
+    /// Stays subscribed to the leading master, reconnecting as needed, until the core stops.
     pub(super) async fn run(mut self) {
         let mut pause = FIRST_PAUSE;
         loop {
@@ -95,12 +104,12 @@ impl Scheduler {
         }
     }
 
-    /// Subscribes and stays subscribed as long as possible. Returns whether the master ever accepted, and why the
-    /// subscription ended.
+    /// Subscribes and stays subscribed as long as possible. Returns whether the master accepted the subscription, and
+    /// why it ended.
     async fn subscribe(&mut self, address: &str) -> (bool, Ended) {
         let framework = self.core.snapshot().framework.clone();
         let call = subscribe_call(&self.config, framework.as_ref());
-        let connection = Connection::new(address);
+        let connection = Connection::new(address, self.config.login.clone());
         let subscribed = tokio::select! {
             subscribed = connection.subscribe(&call) => subscribed,
             () = changed(&mut self.master, address) => return (false, Ended::MasterChanged),
@@ -113,11 +122,22 @@ impl Scheduler {
         let stream_id = subscription.stream_id.clone();
         let (core, calls) = (self.core.clone(), &mut self.calls);
         let lease = core.lease().clone();
-        let reading = read(subscription, connection.address(), core, accepted, calls.backlog());
+        let (state, seal) = (core.clone(), self.config.seal.as_ref());
+        let fill_in =
+            move |call: &mut v1::scheduler::Call| secrets::fill_in(call, seal, &state.snapshot());
+        let reading = read(
+            subscription,
+            connection.address(),
+            core,
+            accepted,
+            calls.backlog(),
+            &self.events,
+            &self.metrics,
+        );
         let sending = async {
             let id = accepted_id.wait_for(Option::is_some).await.ok().and_then(|id| id.clone());
             let Some(id) = id else { return std::future::pending().await };
-            send(&lease, &connection, &stream_id, &id, calls).await
+            send(&lease, &connection, &stream_id, &id, calls, fill_in).await
         };
         let ended = tokio::select! {
             ended = reading => ended,
@@ -145,6 +165,8 @@ async fn read(
     core: driver::Handle<Marathon>,
     accepted: watch::Sender<Option<FrameworkId>>,
     mut backlog: Backlog,
+    events: &Events,
+    metrics: &Metrics,
 ) -> Ended {
     let mut silence = Duration::from_secs_f64(HEARTBEATS * HEARTBEAT_SECONDS);
     loop {
@@ -156,6 +178,9 @@ async fn read(
         if let Some(seconds) = subscribed.and_then(|s| s.heartbeat_interval_seconds) {
             silence = Duration::try_from_secs_f64(HEARTBEATS * seconds).unwrap_or(silence);
         }
+        if let Some(message) = &event.message {
+            events.publish(framework_message(message));
+        }
         let command = match command(event, address) {
             Ok(command) => command,
             Err(message) => {
@@ -166,6 +191,7 @@ async fn read(
             }
         };
         let Some(command) = command else { continue };
+        metrics.count_command(&command);
         let framework = match &command {
             Command::Subscribed { framework, .. } => Some(framework.clone()),
             _ => None,
@@ -177,10 +203,20 @@ async fn read(
             info!(framework.id = %framework, master = %address, "subscribed to the Mesos master `{address}`");
             accepted.send_replace(Some(framework));
         }
-        // Read no further events while many calls are waiting. This cannot deadlock: calls are sent from the first
-        // event on.
+        // Pause reading events while many calls are queued. This cannot deadlock: sending calls waits only for the
+        // first event (SUBSCRIBED), which has already been handled at this point.
         backlog.is_short().await;
     }
+}
+
+/// Converts an executor's message to an event. It changes no state, so it is published without going through the core.
+fn framework_message(message: &v1::scheduler::event::Message) -> Event {
+    Event::FrameworkMessage(FrameworkMessage {
+        slave_id: message.agent_id.value.clone(),
+        executor_id: message.executor_id.value.clone(),
+        message: message.data.iter().map(|byte| byte.cast_signed()).collect(),
+        timestamp: Clock.wall().to_rfc3339_millis(),
+    })
 }
 
 /// The command that results from an event, if any. An ERROR event returns its message as the error.
@@ -197,6 +233,12 @@ fn command(event: v1::scheduler::Event, address: &str) -> Result<Option<Command>
         Type::Rescind => {
             event.rescind.map(|rescind| Command::Rescinded(OfferId::new(rescind.offer_id.value)))
         }
+        Type::InverseOffers => {
+            event.inverse_offers.as_ref().map(inverse_offers_from_v1).map(Command::InverseOffers)
+        }
+        Type::RescindInverseOffer => event.rescind_inverse_offer.as_ref().map(|rescind| {
+            Command::InverseOfferRescinded(OfferId::new(rescind.inverse_offer_id.value.as_str()))
+        }),
         Type::Update => event
             .update
             .and_then(|update| status_from_v1(&update.status))
@@ -207,8 +249,6 @@ fn command(event: v1::scheduler::Event, address: &str) -> Result<Option<Command>
         Type::Heartbeat
         | Type::Failure
         | Type::Message
-        | Type::InverseOffers
-        | Type::RescindInverseOffer
         | Type::UpdateOperationStatus
         | Type::Unknown => None,
     })
@@ -221,9 +261,11 @@ async fn send(
     stream_id: &str,
     framework: &FrameworkId,
     calls: &mut Outgoing,
+    fill_in_secrets: impl Fn(&mut v1::scheduler::Call),
 ) -> Ended {
     while let Some(call) = calls.next().await {
-        let message = call_to_v1(&call, framework);
+        let mut message = call_to_v1(&call, framework);
+        fill_in_secrets(&mut message);
         debug!(?call, "calling the Mesos master");
         if let Err(error) = send_one(lease, connection, stream_id, &message).await {
             return error.into();
@@ -241,7 +283,7 @@ async fn send_one(
 ) -> Result<(), ConnectionError> {
     let mut pause = FIRST_PAUSE;
     loop {
-        // Calls that the core released earlier may only be sent while it holds its lease.
+        // Send calls only while the leader lease is held, even if they were queued before it expired.
         lease.held().await;
         match connection.call(stream_id, call).await {
             // The master has not accepted the call. If the master is gone for good, the event reader notices.
@@ -261,6 +303,7 @@ fn subscribe_call(config: &MarathonConfig, framework: Option<&FrameworkId>) -> v
     use v1::framework_info::capability::Type as Kind;
     let id = framework.map(|id| v1::FrameworkId { value: id.to_string() });
     let capabilities = [Kind::PartitionAware, Kind::RegionAware, Kind::MultiRole];
+    let label = |key: &str| v1::Label { key: key.to_owned(), value: Some("true".to_owned()) };
     let capability = |kind: Kind| Capability { r#type: Some(kind.into()) };
     v1::scheduler::Call {
         framework_id: id.clone(),
@@ -268,6 +311,7 @@ fn subscribe_call(config: &MarathonConfig, framework: Option<&FrameworkId>) -> v
         subscribe: Some(v1::scheduler::call::Subscribe {
             framework_info: v1::FrameworkInfo {
                 user: config.mesos_user.clone(),
+                principal: config.principal.clone(),
                 name: config.framework_name.clone(),
                 id,
                 failover_timeout: Some(config.failover_timeout.as_secs_f64()),
@@ -277,10 +321,7 @@ fn subscribe_call(config: &MarathonConfig, framework: Option<&FrameworkId>) -> v
                 webui_url: Some(config.webui_url()),
                 capabilities: capabilities.map(capability).into(),
                 labels: Some(v1::Labels {
-                    labels: vec![v1::Label {
-                        key: PROGRESS_LABEL.to_owned(),
-                        value: Some("true".to_owned()),
-                    }],
+                    labels: [PROGRESS_LABEL, MOVES_TASKS_LABEL].map(label).into(),
                 }),
                 ..v1::FrameworkInfo::default()
             },

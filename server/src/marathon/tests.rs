@@ -172,7 +172,7 @@ impl Cluster {
         self.service.handle.ask(command).await.unwrap()
     }
 
-    /// Waits until `is_so` accepts the stored state.
+    /// Waits until the stored state satisfies the predicate `is_so`.
     async fn until(&self, what: &str, is_so: impl Fn(&Snapshot) -> bool) -> Arc<Snapshot> {
         found(what, || self.service.handle.snapshot().filter(|s| is_so(s))).await
     }
@@ -186,12 +186,15 @@ impl Cluster {
     fn stored(&self) -> Snapshot {
         let settings = MarathonConfig::new("127.0.0.1", 8080).core;
         let start = Start { settings, seed: 0, now: Clock.now(), wall: Clock.wall() };
-        let stored = self.node.session().load(records::PREFIX);
-        Marathon::recover(start, stored.iter()).unwrap().snapshot()
+        let stored =
+            [records::PREFIX, records::extensions::PREFIX].map(|it| self.node.session().load(it));
+        Marathon::recover(start, stored.iter().flat_map(|records| records.iter()))
+            .unwrap()
+            .snapshot()
     }
 }
 
-/// Polls until there is a value.
+/// Polls `look` until it returns a value.
 async fn found<T>(what: &str, look: impl Fn() -> Option<T>) -> T {
     let found = async {
         loop {
@@ -316,5 +319,22 @@ async fn a_master_that_is_too_busy_is_asked_again_and_the_subscription_stays() {
     assert!(!calls.contains(&CallType::Subscribe), "{calls:?}");
     assert_eq!(cluster.master.is_busy_for.load(Ordering::Relaxed), 0);
     assert!(cluster.snapshot().await.master.is_some());
+    cluster.stop().await;
+}
+
+#[tokio::test]
+async fn a_message_from_an_executor_becomes_an_event() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut cluster = Cluster::start(folder.path()).await;
+    cluster.subscribed().await;
+    let mut events = cluster.service.handle.events();
+    let message =
+        json!({"agent_id": {"value": "M-S0"}, "executor_id": {"value": "e"}, "data": "Af8="});
+    cluster.event(json!({"type": "MESSAGE", "message": message})).await;
+    let mut event = Value::Null;
+    while event["eventType"] != "framework_message_event" {
+        event = json!(tokio::time::timeout(PATIENCE, events.next()).await.unwrap().unwrap());
+    }
+    assert_eq!((&event["slaveId"], &event["message"]), (&json!("M-S0"), &json!([1, -1])));
     cluster.stop().await;
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use axum::Json;
-use axum::extract::{Request, State};
+use axum::extract::Request;
 use axum::http::{Method, StatusCode};
 use axum::response::{IntoResponse as _, Response};
 use marathon_core::command::AppChange;
@@ -25,10 +25,7 @@ use super::query::Query;
 pub(super) const ATTEMPTS: usize = 5;
 
 /// `/v2/apps`.
-pub(super) async fn collection(
-    State(api): State<Api>,
-    request: Request,
-) -> Result<Response, ApiError> {
+pub(super) async fn collection(api: Api, request: Request) -> Result<Response, ApiError> {
     match *request.method() {
         Method::GET | Method::HEAD => list(&api, &Query::of(request.uri())).await,
         Method::POST => create(&api, request).await,
@@ -85,9 +82,9 @@ async fn create(api: &Api, request: Request) -> Result<Response, ApiError> {
     let mut posted: PostedApp = body::json(request).await?;
     api.name_networks(&mut posted);
     let spec = RunSpec::parse(posted)?;
-    // Wait for a leader before the change, not after it.
-    api.snapshot().await?;
-    let deploying = api.deploy(AppChange::Create(spec.clone()), force, Some(caller)).await?;
+    // Wait briefly for a leader if there is none yet; the snapshot itself is not needed.
+    api.whole_snapshot().await?;
+    let deploying = api.deploy(AppChange::Create(spec.clone()), force, caller).await?;
     let app = api.in_form(render::created_app(&spec, &deploying));
     let mut response = (StatusCode::CREATED, Json(app)).into_response();
     add_deployment_id(response.headers_mut(), &deploying);
@@ -113,7 +110,7 @@ async fn update_all(api: &Api, request: Request, existing: Existing) -> Result<R
         let change =
             |(id, wanted): &(AppId, Wanted)| wanted.change(&snapshot, id, partial, existing);
         let changes = all.iter().map(change).collect::<Result<_, _>>()?;
-        match api.change(changes, force, Some(caller.clone())).await? {
+        match api.change(changes, force, caller.clone()).await? {
             Outcome::Deploying(deploying) => return Ok(deployment_result(&deploying)),
             Outcome::Outdated => {}
         }

@@ -45,7 +45,7 @@ impl Backend for Handle {
     }
 
     fn ask(&self, command: MakeCommand) -> BoxFuture<'_, Result<Reply, AskError>> {
-        Self::ask(self, command).boxed()
+        crate::audit::marathon::ask(self, command).boxed()
     }
 
     fn no_space(&self) -> Option<NoSpace> {

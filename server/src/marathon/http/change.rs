@@ -5,15 +5,20 @@ use axum::extract::ConnectInfo;
 use axum::http::header::{self, HeaderMap, HeaderValue};
 use axum::http::{Extensions, StatusCode, Uri};
 use axum::response::{IntoResponse as _, Response};
-use marathon_core::command::{AppChange, Caller, ChangeApps, Command};
+use marathon_core::command::{AppChange, Caller, ChangeApps, ChangeGroup, Command, GroupChange};
 use marathon_core::effect::{Deploying, Refusal, Reply};
 use marathon_core::render;
-use model::AppId;
+use model::{AppId, PathId};
 use std::net::SocketAddr;
 
 use super::Api;
+use super::backend::MakeCommand;
 use super::error::ApiError;
+use crate::auth;
 use crate::web::forwarded;
+
+/// Maximum number of characters of the request path that are stored with a change.
+const MAX_URI: usize = 1_000;
 
 /// Outcome of a change that the core did not reject.
 pub(super) enum Outcome {
@@ -29,11 +34,12 @@ impl Api {
         &self,
         changes: Vec<AppChange>,
         force: bool,
-        caller: Option<Caller>,
+        caller: Caller,
     ) -> Result<Outcome, ApiError> {
+        let caller = Some(caller);
         let command =
             move |request| Command::ChangeApps(ChangeApps { request, changes, force, caller });
-        match self.backend.ask(Box::new(command)).await? {
+        match self.ask(Box::new(command)).await? {
             Reply::Deploying(deploying) => Ok(Outcome::Deploying(deploying)),
             Reply::Refused(Refusal::Outdated(_)) => Ok(Outcome::Outdated),
             Reply::Refused(refusal) => Err(refusal.into()),
@@ -47,12 +53,46 @@ impl Api {
         &self,
         change: AppChange,
         force: bool,
-        caller: Option<Caller>,
+        caller: Caller,
     ) -> Result<Deploying, ApiError> {
         let id = change.app().clone();
         match self.change(vec![change], force, caller).await? {
             Outcome::Deploying(deploying) => Ok(deploying),
             Outcome::Outdated => Err(Refusal::Outdated(id).into()),
+        }
+    }
+
+    /// Changes a group, or rolls something back, in one deployment.
+    pub(super) async fn change_group(
+        &self,
+        id: PathId,
+        change: GroupChange,
+        force: bool,
+        caller: Caller,
+    ) -> Result<Deploying, ApiError> {
+        self.whole_snapshot().await?;
+        let caller = Some(caller);
+        let command =
+            move |request| Command::ChangeGroup(ChangeGroup { request, id, change, force, caller });
+        match self.ask(Box::new(command)).await? {
+            Reply::Deploying(deploying) => Ok(deploying),
+            // Compat: the original Marathon uses a different error message for group requests.
+            Reply::Refused(Refusal::AppExists(id)) => Err(ApiError::new(
+                StatusCode::CONFLICT,
+                format!("An app with the path {id} already exists."),
+            )),
+            Reply::Refused(refusal) => Err(refusal.into()),
+            Reply::Killing { .. } | Reply::Done => Err(unexpected()),
+        }
+    }
+
+    /// Sends a command that has no result.
+    pub(super) async fn perform(&self, command: MakeCommand) -> Result<(), ApiError> {
+        self.whole_snapshot().await?;
+        match self.ask(command).await? {
+            Reply::Done => Ok(()),
+            Reply::Refused(refusal) => Err(refusal.into()),
+            Reply::Deploying(_) | Reply::Killing { .. } => Err(unexpected()),
         }
     }
 }
@@ -85,7 +125,7 @@ pub(super) fn add_location(headers: &mut HeaderMap, base: &str, app: &AppId) {
     }
 }
 
-/// `http://host:port` as the client addressed this server.
+/// The base URL (`http://host:port`) that the client used to reach this server.
 pub(super) fn base(headers: &HeaderMap, api: &Api) -> String {
     match forwarded(headers) {
         (scheme, "") => format!("{scheme}://{}", api.backend.config().address()),
@@ -95,11 +135,12 @@ pub(super) fn base(headers: &HeaderMap, api: &Api) -> String {
 
 /// The caller of a request.
 pub(super) fn caller(extensions: &Extensions, uri: &Uri) -> Caller {
-    Caller { ip: remote_ip(extensions), uri: uri.path().to_owned() }
+    let user = extensions.get::<auth::Caller>().and_then(auth::Caller::name).map(str::to_owned);
+    Caller { ip: remote_ip(extensions), uri: uri.path().chars().take(MAX_URI).collect(), user }
 }
 
 /// The client's IP address; empty if the listener did not provide it.
 pub(super) fn remote_ip(extensions: &Extensions) -> String {
     let remote = extensions.get::<ConnectInfo<SocketAddr>>();
-    remote.map(|ConnectInfo(address)| address.ip().to_string()).unwrap_or_default()
+    remote.map(|ConnectInfo(address)| address.ip().to_canonical().to_string()).unwrap_or_default()
 }

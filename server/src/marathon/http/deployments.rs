@@ -1,7 +1,7 @@
 //! Running deployments: lists and cancels them, and previews a rollback.
 
 use axum::Json;
-use axum::extract::{Path, Request, State};
+use axum::extract::{Path, Request};
 use axum::http::{Method, StatusCode};
 use axum::response::{IntoResponse as _, Response};
 use marathon_core::effect::{Refusal, Reply};
@@ -10,15 +10,12 @@ use model::AppId;
 use wire::marathon::Rollback;
 
 use super::Api;
-use super::change::{deployment_result, unexpected};
+use super::change::{caller, deployment_result, unexpected};
 use super::error::ApiError;
 use super::query::Query;
 
 /// `/v2/deployments`.
-pub(super) async fn collection(
-    State(api): State<Api>,
-    method: Method,
-) -> Result<Response, ApiError> {
+pub(super) async fn collection(api: Api, method: Method) -> Result<Response, ApiError> {
     if !matches!(method, Method::GET | Method::HEAD) {
         return Err(ApiError::method_not_allowed());
     }
@@ -29,7 +26,7 @@ pub(super) async fn collection(
 /// `/v2/deployments/{id}`: `DELETE` rolls the deployment back with a new one; with `force`, it only stops the
 /// deployment.
 pub(super) async fn member(
-    State(api): State<Api>,
+    api: Api,
     Path(id): Path<String>,
     request: Request,
 ) -> Result<Response, ApiError> {
@@ -37,10 +34,11 @@ pub(super) async fn member(
         return Err(ApiError::method_not_allowed());
     }
     let force = Query::of(request.uri()).bool("force", false)?;
-    api.snapshot().await?;
+    api.whole_snapshot().await?;
     let deployment = DeploymentId::new(id);
-    let command = move |request| Command::CancelDeployment { request, deployment, force };
-    match api.backend.ask(Box::new(command)).await? {
+    let caller = Some(caller(request.extensions(), request.uri()));
+    let command = move |request| Command::CancelDeployment { request, deployment, force, caller };
+    match api.ask(Box::new(command)).await? {
         Reply::Deploying(deploying) => Ok(deployment_result(&deploying)),
         Reply::Done => Ok(StatusCode::ACCEPTED.into_response()),
         Reply::Refused(refusal) => Err(refusal.into()),
@@ -48,9 +46,9 @@ pub(super) async fn member(
     }
 }
 
-/// `/ekiden/v1/deployments/{id}/rollback`: what a `DELETE` of the deployment would do now.
+/// `/ekiden/v1/deployments/{id}/rollback`: previews the rollback that a `DELETE` of the deployment would perform.
 pub(super) async fn rollback(
-    State(api): State<Api>,
+    api: Api,
     method: Method,
     Path(id): Path<String>,
 ) -> Result<Response, ApiError> {

@@ -1,4 +1,4 @@
-//! Errors with the status and body that the original uses.
+//! API errors, with the same status codes and bodies as in the original Marathon.
 
 use axum::Json;
 use axum::http::{Method, StatusCode, Uri};
@@ -11,7 +11,7 @@ use crate::marathon::AskError;
 use crate::web::BodyError;
 use crate::web::query::NotBoolean;
 
-/// An error that answers a request.
+/// An error that is returned to the client as an HTTP response.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct ApiError {
     status: StatusCode,
@@ -21,6 +21,12 @@ pub(super) struct ApiError {
 impl ApiError {
     pub(super) fn new(status: StatusCode, message: impl Into<String>) -> Self {
         Self { status, body: ErrorBody { message: message.into(), ..ErrorBody::default() } }
+    }
+
+    /// Puts `context` in front of the message.
+    pub(super) fn context(mut self, context: &str) -> Self {
+        self.body.message = format!("{context}: {}", self.body.message);
+        self
     }
 
     /// 400.
@@ -33,12 +39,12 @@ impl ApiError {
         Self::new(StatusCode::UNPROCESSABLE_ENTITY, message)
     }
 
-    /// 404 for a change.
+    /// 404 for a write request.
     pub(super) fn not_found(message: impl Into<String>) -> Self {
         Self::new(StatusCode::NOT_FOUND, message)
     }
 
-    /// 404 for a read, which has an empty list of details.
+    /// 404 for a read request. The response body includes an empty `details` list.
     pub(super) fn missing(message: impl Into<String>) -> Self {
         let mut error = Self::not_found(message);
         error.body.details = Some(ErrorDetails::Violations(Vec::new()));
@@ -55,7 +61,7 @@ impl ApiError {
         Self::missing(format!("Task '{id}' does not exist"))
     }
 
-    /// The message is the reason phrase of the status, as for 405 and 415.
+    /// An error whose message is the status code's reason phrase, as used for 405 and 415.
     pub(super) fn plain(status: StatusCode) -> Self {
         Self::new(status, status.canonical_reason().unwrap_or("Error"))
     }
@@ -71,7 +77,7 @@ impl ApiError {
         Self::new(StatusCode::NOT_IMPLEMENTED, message)
     }
 
-    /// 404 for a path that the original does not have either.
+    /// 404 for a path that is unknown to both Ekiden and the original Marathon.
     pub(super) fn unknown_uri(uri: &Uri) -> Self {
         Self::not_found(format!("URI not found: {}", uri.path()))
     }
@@ -124,8 +130,15 @@ impl From<effect::Refusal> for ApiError {
         use effect::Refusal as R;
         let (message, told) = (refusal.to_string(), refusal.message());
         match refusal {
-            R::AppExists(_) | R::Outdated(_) => Self::new(StatusCode::CONFLICT, message),
-            R::AppUnknown(_) | R::NotQueued(_) => Self::not_found(message),
+            R::AppExists(_)
+            | R::Outdated(_)
+            | R::GroupCreated(_)
+            | R::NothingToPromote(_)
+            | R::SecretInUse(..)
+            | R::DocumentChanged(_) => Self::new(StatusCode::CONFLICT, message),
+            R::AppUnknown(_) | R::NotQueued(_) | R::GroupUnknown(_) | R::ChangeUnknown(_) => {
+                Self::not_found(message)
+            }
             R::TaskUnknown(_) | R::DeploymentUnknown(_) => Self::missing(message),
             R::Locked(deployments) => {
                 let mut error = Self::new(StatusCode::CONFLICT, message);
@@ -134,8 +147,14 @@ impl From<effect::Refusal> for ApiError {
                 error.body.deployments = Some(deployments.into_iter().map(reference).collect());
                 error
             }
-            R::TooManyDeployments(_) => Self::new(StatusCode::FORBIDDEN, message),
+            R::TooManyDeployments(_) | R::Forbidden(_) => Self::new(StatusCode::FORBIDDEN, message),
+            R::GroupVersionUnknown(..) | R::TooManyDocuments(_) => Self::unprocessable(message),
+            R::SecretUnknown(..) => run_spec::Refusal::rule("/secrets", told).into(),
+            R::TooManyInstances(_) | R::SingleInstance(_) => {
+                run_spec::Refusal::rule("/scaleBy", told).into()
+            }
             R::GroupExists(_)
+            | R::GroupIsApp(_)
             | R::BelowApp(_)
             | R::CyclicDependencies
             | R::ServicePortsExhausted { .. }

@@ -3,17 +3,17 @@
 //! Each reader has a bounded buffer; a reader that falls behind is disconnected, as in the original since 1.8. Streams
 //! end when the process stops. Events are never replayed.
 
-use std::borrow::Cow;
 use std::convert::Infallible;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use axum::body::{Body, Bytes};
-use axum::extract::{Request, State};
+use axum::extract::Request;
 use axum::http::{Method, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
 use futures_util::stream;
+use marathon_core::access::Scope;
 use tokio_util::sync::CancellationToken;
 use wire::marathon::{Event, EventStreamAttached};
 
@@ -23,6 +23,8 @@ use super::error::ApiError;
 use super::query::Query;
 use super::{Api, negotiate};
 use crate::marathon::EventStream;
+use crate::marathon::event_stream::Form;
+use crate::marathon::metrics::{self, Metrics};
 
 /// Idle time after which a reader is sent a blank line as a keep-alive.
 pub(super) const HEARTBEAT: Duration = Duration::from_secs(10);
@@ -31,11 +33,11 @@ pub(super) const HEARTBEAT: Duration = Duration::from_secs(10);
 struct Reader {
     events: EventStream,
     wanted: Vec<String>,
-    /// Leaves the group trees out of deployment plans.
-    is_light: bool,
+    scope: Option<Scope>,
+    form: Form,
+    metrics: Metrics,
     heartbeat: Duration,
-    /// Held only for its `Drop`, which announces the end of this stream.
-    _attached: Attached,
+    attached: Attached,
     stop: CancellationToken,
 }
 
@@ -61,21 +63,33 @@ impl Drop for Attached {
 impl Reader {
     /// The next bytes for the client; `None` ends the stream.
     async fn next(&mut self) -> Option<Bytes> {
-        // Filtered-out events must not reset this timer, or a reader on a busy cluster might receive nothing.
+        // Filtered-out events must not reset this timer. Otherwise, on a busy cluster, a reader that filters out most
+        // events might receive neither events nor keep-alives.
         let mut heartbeat = pin!(tokio::time::sleep(self.heartbeat));
         loop {
             tokio::select! {
                 biased;
                 () = self.stop.cancelled() => return None,
                 () = &mut heartbeat => return Some(Bytes::from_static(b"\r\n")),
-                event = self.events.next() => {
-                    let event = event?;
-                    if self.wants(&event) {
-                        return frame(&event, self.is_light);
+                published = self.events.next_published() => {
+                    let published = published?;
+                    if self.wants(&published.event) && self.may_see(&published.event) {
+                        let data = published.json(self.form).await;
+                        let name = published.event.event_type();
+                        return Some(format!("event: {name}\r\ndata: {data}\r\n\r\n").into());
                     }
                 }
             }
         }
+    }
+
+    fn may_see(&self, event: &Event) -> bool {
+        self.scope.as_ref().is_none_or(|scope| match event {
+            // A deployer may see the event for their own connection, because clients wait for it to know that their
+            // stream is open.
+            Event::EventStreamAttached(it) => it.remote_address == self.attached.remote,
+            _ => scope.shows_event(event),
+        })
     }
 
     fn wants(&self, event: &Event) -> bool {
@@ -83,17 +97,8 @@ impl Reader {
     }
 }
 
-fn frame(event: &Event, is_light: bool) -> Option<Bytes> {
-    let mut event = Cow::Borrowed(event);
-    if !is_light && event.has_plan() {
-        event.to_mut().add_trees();
-    }
-    let data = serde_json::to_string(&*event).ok()?;
-    Some(format!("event: {}\r\ndata: {data}\r\n\r\n", event.event_type()).into())
-}
-
 /// `/v2/events`.
-pub(super) async fn stream(State(api): State<Api>, request: Request) -> Result<Response, ApiError> {
+pub(super) async fn stream(api: Api, request: Request) -> Result<Response, ApiError> {
     if request.method() != Method::GET {
         return Err(ApiError::method_not_allowed());
     }
@@ -113,10 +118,13 @@ pub(super) async fn stream(State(api): State<Api>, request: Request) -> Result<R
     let remote = remote_ip(request.extensions());
     let attached = Attached { backend: Arc::clone(&api.backend), remote };
     api.backend.publish(Event::EventStreamAttached(attached.event()));
-    let (heartbeat, stop) = (api.heartbeat, api.stop);
-    let reader = Reader { events, wanted, is_light, heartbeat, _attached: attached, stop };
+    let form = Form { is_light, has_old_apps: api.has_old_form() };
+    let (heartbeat, stop, metrics) = (api.heartbeat, api.stop, api.metrics);
+    let reader =
+        Reader { events, wanted, scope: api.scope, form, metrics, heartbeat, attached, stop };
     let frames = stream::unfold(reader, |mut reader| async move {
         let bytes = reader.next().await?;
+        reader.metrics.add(metrics::STREAM_BYTES, bytes.len() as u64);
         Some((Ok::<_, Infallible>(bytes), reader))
     });
     let headers = [(header::CONTENT_TYPE, "text/event-stream;charset=utf-8")];
@@ -131,6 +139,6 @@ fn redirect(api: &Api, request: &Request) -> Result<Response, ApiError> {
     let leader = api.backend.leader().filter(|leader| *leader != own);
     let leader = leader.ok_or_else(ApiError::not_leading)?;
     let path = request.uri().path_and_query().map_or("/v2/events", |path| path.as_str());
-    let location = format!("http://{leader}{path}");
+    let location = format!("{}://{leader}{path}", crate::tls::marathon_scheme());
     Ok((StatusCode::FOUND, [(header::LOCATION, location)]).into_response())
 }

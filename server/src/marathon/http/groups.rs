@@ -1,49 +1,157 @@
-//! `/v2/groups`: reads the tree formed by app ids. Changing whole groups is not supported yet.
+//! `/v2/groups`: reads and changes whole groups, and their versions.
+//!
+//! Ids contain slashes, so the path is parsed by hand: its last segments identify the resource.
 
 use axum::Json;
-use axum::extract::{Request, State};
-use axum::http::Method;
+use axum::extract::Request;
+use axum::http::{Method, StatusCode};
 use axum::response::{IntoResponse as _, Response};
+use marathon_core::command::GroupChange;
+use marathon_core::effect::Refusal;
 use marathon_core::render::{self, Embed, GroupEmbed};
-use model::PathId;
+use marathon_core::run_spec::{self, invalid_id, parse_group};
+use model::{PathId, Timestamp};
 use percent_encoding::percent_decode_str;
+use wire::marathon::PostedGroup;
 
-use super::Api;
+use super::change::{add_location, base, caller, deployment_result};
 use super::error::ApiError;
 use super::query::Query;
+use super::versions::timestamp;
+use super::{Api, body};
 
 /// `/v2/groups` and `/v2/groups/{id…}`.
-pub(super) async fn dispatch(
-    State(api): State<Api>,
-    request: Request,
-) -> Result<Response, ApiError> {
-    let (method, uri) = (request.method(), request.uri());
-    let path = uri.path().strip_prefix("/v2/groups").unwrap_or_default();
-    let path = percent_decode_str(path).decode_utf8_lossy();
-    let path = path.trim_end_matches('/');
-    let is_read = matches!(*method, Method::GET | Method::HEAD);
-    if !is_read || path.split('/').any(|segment| segment == "versions") {
-        return Err(ApiError::not_built(method, uri));
+pub(super) async fn dispatch(api: Api, request: Request) -> Result<Response, ApiError> {
+    let path = request.uri().path().strip_prefix("/v2/groups").unwrap_or_default();
+    let path = percent_decode_str(path).decode_utf8_lossy().into_owned();
+    let words: Vec<&str> = path.split('/').filter(|word| !word.is_empty()).collect();
+    match *request.method() {
+        Method::GET | Method::HEAD => read(&api, &words, &Query::of(request.uri())).await,
+        Method::POST | Method::PUT | Method::DELETE => change(&api, &words, request).await,
+        Method::PATCH => patch(&api, &words, request).await,
+        _ => Err(ApiError::method_not_allowed()),
     }
-    let (id, only_apps) = match path.strip_suffix("/apps") {
-        Some(id) => (id, true),
-        None => (path, false),
-    };
-    let missing = || ApiError::missing(format!("Group '/{}' does not exist", id.trim_matches('/')));
-    let id = PathId::parse(&format!("/{id}")).map_err(|_| missing())?;
-    let query = Query::of(uri);
-    let of_apps = query.all("embed").fold(Embed::default(), Embed::with);
-    let is_given = query.all("embed").next().is_some();
-    let of_groups = if is_given && !only_apps {
-        query.all("embed").fold(GroupEmbed::NONE, GroupEmbed::with)
-    } else {
-        GroupEmbed::ALL
-    };
+}
+
+async fn read(api: &Api, words: &[&str], query: &Query) -> Result<Response, ApiError> {
     let snapshot = api.snapshot().await?;
+    let of_apps = query.all("embed").fold(Embed::default(), Embed::with);
+    let embed = match query.get("embed") {
+        Some(_) => query.all("embed").fold(GroupEmbed::NONE, GroupEmbed::with),
+        None => GroupEmbed::ALL,
+    };
     let show = |app: &_| api.show_app(&snapshot, app, of_apps);
-    let group = render::group(&snapshot, &id, of_groups, &show).ok_or_else(missing)?;
-    if only_apps {
-        return Ok(Json(group.apps).into_response());
+    let current = |group: &[&str], embed| {
+        id_of(group)
+            .and_then(|id| render::group(&snapshot, &id, embed, &show))
+            .ok_or_else(|| missing(group))
+    };
+    Ok(match words {
+        [group @ .., "apps"] => {
+            Json(current(group, GroupEmbed { apps: true, ..GroupEmbed::NONE })?.apps)
+                .into_response()
+        }
+        [group @ .., "versions"] => {
+            let id = id_of(group).filter(|id| snapshot.tree.group(id).is_some());
+            let versions = snapshot.group_versions(&id.ok_or_else(|| missing(group))?);
+            let versions: Vec<_> = versions.into_iter().map(Timestamp::to_rfc3339_millis).collect();
+            Json(versions).into_response()
+        }
+        [group @ .., "versions", version] => {
+            let (id, version) = (id_of(group).ok_or_else(|| missing(group))?, timestamp(version)?);
+            let past = snapshot.group_at(&id, version).ok();
+            let shown = past.and_then(|past| {
+                render::subtree(&past, &id, embed, &|app| api.in_form(render::app(app)))
+            });
+            let message = format!("Group '{id}' does not exist in version {version}");
+            Json(shown.ok_or_else(|| ApiError::missing(message))?).into_response()
+        }
+        group => Json(current(group, embed)?).into_response(),
+    })
+}
+
+async fn change(api: &Api, words: &[&str], request: Request) -> Result<Response, ApiError> {
+    let query = Query::of(request.uri());
+    let (force, is_dry_run) = (query.bool("force", false)?, query.bool("dryRun", false)?);
+    let caller = caller(request.extensions(), request.uri());
+    let base = base(request.headers(), api);
+    let is_creation = request.method() == Method::POST;
+    let (id, change) = wanted(api, words, request).await?;
+    // Compat: the original Marathon honours `dryRun` only for PUT; with other methods it applies the change anyway.
+    if is_dry_run {
+        let preview = api.preview(&id, change).await?;
+        return Ok(Json(render::dry_run(&preview)).into_response());
     }
-    Ok(Json(group).into_response())
+    let mut response =
+        deployment_result(&api.change_group(id.clone(), change, force, caller).await?);
+    if is_creation {
+        *response.status_mut() = StatusCode::CREATED;
+        add_location(response.headers_mut(), &base, &id);
+    }
+    Ok(response)
+}
+
+/// Parses a POST, PUT or DELETE into the target group and the requested change.
+async fn wanted(
+    api: &Api,
+    words: &[&str],
+    request: Request,
+) -> Result<(PathId, GroupChange), ApiError> {
+    let method = request.method().clone();
+    if method == Method::DELETE {
+        return Ok((id_of(words).ok_or_else(|| missing(words))?, GroupChange::Delete));
+    }
+    // Compat: this is how `rollback_group` of the Python library restores a version.
+    if let [group @ .., "versions", version] = words
+        && method == Method::PUT
+    {
+        body::none(request).await?;
+        return Ok((
+            id_of(group).ok_or_else(invalid_id)?,
+            GroupChange::Version(timestamp(version)?),
+        ));
+    }
+    let posted: PostedGroup = body::json(request).await?;
+    let base = id_of(words).ok_or_else(invalid_id)?;
+    let snapshot = api.snapshot().await?;
+    let network = api.backend.config().core.default_network_name.as_deref();
+    match parse_group(posted, &base, &snapshot.tree, network)? {
+        parsed if method == Method::PUT => Ok(parsed),
+        (id, GroupChange::Update(update)) => Ok((id, GroupChange::Create(update))),
+        _ => {
+            let error = "POST creates a group; use PUT for `scaleBy` and `version`";
+            Err(run_spec::Refusal::rule("/", error).into())
+        }
+    }
+}
+
+/// PATCH sets `enforceRole`. Only its default is supported, so there is nothing to store.
+async fn patch(api: &Api, words: &[&str], request: Request) -> Result<Response, ApiError> {
+    let posted: PostedGroup = body::json(request).await?;
+    let id = id_of(words).ok_or_else(|| missing(words))?;
+    api.check_id(&id)?;
+    let snapshot = api.snapshot().await?;
+    if snapshot.tree.group(&id).is_none() {
+        return Err(Refusal::GroupUnknown(id).into());
+    }
+    let allowed = PostedGroup { enforce_role: posted.enforce_role, ..PostedGroup::default() };
+    if posted != allowed {
+        let error = "PATCH takes only `enforceRole`; use PUT for everything else";
+        return Err(run_spec::Refusal::rule("/", error).into());
+    }
+    if id.segments().count() != 1 {
+        let error =
+            format!("enforceRole can only be set for top-level groups, and {id} is not top-level");
+        return Err(run_spec::Refusal::rule("/enforceRole", error).into());
+    }
+    parse_group(posted, &id, &snapshot.tree, None)?;
+    Ok(StatusCode::OK.into_response())
+}
+
+fn id_of(words: &[&str]) -> Option<PathId> {
+    PathId::parse(&format!("/{}", words.join("/"))).ok()
+}
+
+fn missing(words: &[&str]) -> ApiError {
+    ApiError::missing(format!("Group '/{}' does not exist", words.join("/")))
 }

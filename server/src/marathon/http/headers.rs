@@ -1,4 +1,4 @@
-//! Headers that the original adds to every answer.
+//! Headers that the original Marathon adds to every response.
 
 use axum::extract::{Request, State};
 use axum::http::header::{self, HeaderValue};
@@ -11,7 +11,8 @@ use super::Api;
 pub(super) async fn add(State(api): State<Api>, request: Request, next: Next) -> Response {
     let mut response = next.run(request).await;
     let headers = response.headers_mut();
-    let leader = api.backend.leader().map(|leader| format!("http://{leader}"));
+    let leader =
+        api.backend.leader().map(|leader| format!("{}://{leader}", crate::tls::marathon_scheme()));
     if let Some(value) = leader.and_then(|leader| HeaderValue::try_from(leader).ok()) {
         headers.insert("x-marathon-leader", value);
     }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use axum::Json;
-use axum::extract::{Request, State};
+use axum::extract::Request;
 use axum::http::{Method, StatusCode, Uri, header};
 use axum::response::{IntoResponse as _, Response};
 use serde_json::{Value, json};
@@ -19,7 +19,7 @@ use crate::marathon::MarathonConfig;
 const MARATHON_VERSION: &str = "1.11.24";
 
 /// `/v2/info`.
-pub(super) async fn info(State(api): State<Api>, method: Method) -> Result<Response, ApiError> {
+pub(super) async fn info(api: Api, method: Method) -> Result<Response, ApiError> {
     if !matches!(method, Method::GET | Method::HEAD) {
         return Err(ApiError::method_not_allowed());
     }
@@ -36,7 +36,7 @@ pub(super) async fn info(State(api): State<Api>, method: Method) -> Result<Respo
         framework_id: framework.map(ToString::to_string),
         marathon_config: marathon_config(config, master.as_deref()),
         zookeeper_config: zookeeper_config(config),
-        http_config: json!({"http_port": config.http_port, "https_port": null}),
+        http_config: json!({"http_port": config.http_port, "https_port": config.https_port}),
     };
     Ok(Json(info).into_response())
 }
@@ -69,7 +69,7 @@ fn marathon_config(config: &MarathonConfig, master: Option<&str>) -> Value {
         "mesos_bridge_name": "mesos-bridge",
         "mesos_heartbeat_failure_threshold": 5,
         "mesos_heartbeat_interval": 15_000,
-        "mesos_leader_ui_url": master.map(|master| format!("http://{master}/")),
+        "mesos_leader_ui_url": master.map(|master| format!("{}://{master}/", crate::tls::scheme())),
         "mesos_role": "*",
         "mesos_user": config.mesos_user,
         "new_group_enforce_role": "Off",
@@ -87,7 +87,7 @@ fn marathon_config(config: &MarathonConfig, master: Option<&str>) -> Value {
         "task_lost_expunge_interval": 30_000,
         "task_reservation_timeout": 20_000,
         "webui_url": config.webui_url,
-        "maintenance_mode": true,
+        "maintenance_mode": core.maintenance_lead.is_some(),
     })
 }
 
@@ -116,11 +116,7 @@ fn without_credentials(url: &str) -> String {
 }
 
 /// `/v2/leader`.
-pub(super) async fn leader(
-    State(api): State<Api>,
-    method: Method,
-    uri: Uri,
-) -> Result<Response, ApiError> {
+pub(super) async fn leader(api: Api, method: Method, uri: Uri) -> Result<Response, ApiError> {
     match method {
         Method::GET | Method::HEAD => {
             let leader = api.backend.leader();

@@ -5,13 +5,14 @@
 use std::collections::BTreeMap;
 
 use axum::Json;
-use axum::extract::{Request, State};
+use axum::extract::Request;
 use axum::http::{Method, StatusCode, Uri};
 use axum::response::{IntoResponse as _, Response};
 use marathon_core::Snapshot;
-use marathon_core::command::AppChange;
+use marathon_core::command::{AppChange, Caller};
 use marathon_core::render::Embed;
 use marathon_core::run_spec::{Refusal, RunSpec, invalid_id};
+use marathon_core::tree::within;
 use model::{AppId, PathId};
 use percent_encoding::percent_decode_str;
 use wire::marathon::PostedApp;
@@ -46,9 +47,10 @@ enum Target {
 }
 
 impl Target {
-    /// Parses the path. An escaped slash is a slash like any other; doubled and trailing slashes are ignored.
+    /// Parses the path. A percent-encoded slash is treated as a separator; doubled and trailing slashes are ignored.
     ///
-    /// Compat: an old app whose id ends in `restart` can still be deleted.
+    /// Compat: a trailing `restart` is an action only for POST, so an existing app whose id ends in `restart` can still
+    /// be deleted.
     fn of(method: &Method, uri: &Uri) -> Self {
         let rest = uri.path().strip_prefix("/v2/apps").unwrap_or_default();
         let rest = percent_decode_str(rest).decode_utf8_lossy();
@@ -72,26 +74,26 @@ impl Target {
 }
 
 /// `/v2/apps/{…}`.
-pub(super) async fn dispatch(
-    State(api): State<Api>,
-    request: Request,
-) -> Result<Response, ApiError> {
+pub(super) async fn dispatch(api: Api, request: Request) -> Result<Response, ApiError> {
     let target = Target::of(request.method(), request.uri());
     let is_read = matches!(*request.method(), Method::GET | Method::HEAD);
+    let caller = caller(request.extensions(), request.uri());
     match (target, request.method().clone()) {
         (Target::App(id), _) if is_read => show(&api, &id, request.uri()).await,
         (Target::App(id), Method::PUT) => update(&api, &id, request, Existing::Optional).await,
         (Target::App(id), Method::PATCH) => update(&api, &id, request, Existing::Required).await,
-        (Target::App(id), Method::DELETE) => delete(&api, &id, request.uri()).await,
+        (Target::App(id), Method::DELETE) => delete(&api, &id, request.uri(), caller).await,
         (Target::Below(group), _) if is_read => show_below(&api, &group, request.uri()).await,
-        (Target::Restart(id), Method::POST) => restart(&api, &id, request).await,
+        (Target::Restart(id), Method::POST) => restart(&api, &id, request, caller).await,
         (Target::Tasks(id), _) if is_read => tasks::of_app(&api, &id, request.headers()).await,
         (Target::TasksBelow(group), _) if is_read => {
             tasks::below(&api, &group, request.headers()).await
         }
-        (Target::Tasks(id), Method::DELETE) => tasks::kill_all(&api, &id, request.uri()).await,
+        (Target::Tasks(id), Method::DELETE) => {
+            tasks::kill_all(&api, &id, request.uri(), caller).await
+        }
         (Target::Task(id, task), Method::DELETE) => {
-            tasks::kill_one(&api, &id, &task, request.uri()).await
+            tasks::kill_one(&api, &id, &task, request.uri(), caller).await
         }
         (Target::Versions(id), _) if is_read => versions::list(&api, &id).await,
         (Target::Version(id, version), _) if is_read => versions::show(&api, &id, &version).await,
@@ -122,9 +124,8 @@ pub(super) fn find_below<'a>(
 ) -> Result<Vec<(&'a AppId, &'a std::sync::Arc<marathon_core::snapshot::App>)>, ApiError> {
     let missing = || ApiError::missing(format!("Group '{group}' does not exist"));
     let group = PathId::parse(group).map_err(|_| missing())?;
-    let found: Vec<_> =
-        snapshot.apps.iter().filter(|(id, _)| id.is_within(&group) && **id != group).collect();
-    if found.is_empty() && !group.is_root() { Err(missing()) } else { Ok(found) }
+    snapshot.tree.group(&group).ok_or_else(missing)?;
+    Ok(within(&snapshot.apps, &group).collect())
 }
 
 async fn show_below(api: &Api, group: &str, uri: &Uri) -> Result<Response, ApiError> {
@@ -152,6 +153,7 @@ impl Wanted {
         update: PostedApp,
         partial: bool,
     ) -> Result<Self, ApiError> {
+        api.check_id(id)?;
         let Some(text) = update.version.clone().filter(|_| partial) else {
             return Ok(Self::Update(Box::new(update)));
         };
@@ -214,7 +216,7 @@ async fn update(
         let snapshot = api.snapshot().await?;
         let is_new = !snapshot.apps.contains_key(&id);
         let change = wanted.change(&snapshot, &id, partial, existing)?;
-        let outcome = api.change(vec![change], force, Some(caller.clone())).await?;
+        let outcome = api.change(vec![change], force, caller.clone()).await?;
         let Outcome::Deploying(deploying) = outcome else { continue };
         let mut response = deployment_result(&deploying);
         if is_new {
@@ -230,20 +232,25 @@ async fn update(
     ))
 }
 
-async fn delete(api: &Api, id: &str, uri: &Uri) -> Result<Response, ApiError> {
+async fn delete(api: &Api, id: &str, uri: &Uri, caller: Caller) -> Result<Response, ApiError> {
     // Compat: this is the only change where `force` defaults to true.
     let force = Query::of(uri).bool("force", true)?;
     let id = change_id(id)?;
-    api.snapshot().await?;
-    Ok(deployment_result(&api.deploy(AppChange::Delete(id), force, None).await?))
+    api.whole_snapshot().await?;
+    Ok(deployment_result(&api.deploy(AppChange::Delete(id), force, caller).await?))
 }
 
-async fn restart(api: &Api, id: &str, request: Request) -> Result<Response, ApiError> {
+async fn restart(
+    api: &Api,
+    id: &str,
+    request: Request,
+    caller: Caller,
+) -> Result<Response, ApiError> {
     let force = Query::of(request.uri()).bool("force", false)?;
     let id = change_id(id)?;
     body::none(request).await?;
-    api.snapshot().await?;
-    Ok(deployment_result(&api.deploy(AppChange::Restart(id), force, None).await?))
+    api.whole_snapshot().await?;
+    Ok(deployment_result(&api.deploy(AppChange::Restart(id), force, caller).await?))
 }
 
 /// Parses the id of an app to change. An invalid id gets the same response as a missing app.

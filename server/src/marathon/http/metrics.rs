@@ -1,52 +1,57 @@
-//! `/metrics`: gauges named as existing Marathon dashboards expect.
+//! `/metrics` and `/metrics/prometheus`, and the middleware that records request metrics.
 
 use axum::Json;
-use axum::extract::State;
-use axum::http::Method;
+use axum::body::HttpBody as _;
+use axum::extract::{Request, State};
+use axum::http::{HeaderMap, Method, header};
+use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
-use marathon_core::Snapshot;
-use marathon_core::instance::Counts;
-use serde_json::{Map, Value, json};
 
 use super::Api;
+use super::description::only_reads;
 use super::error::ApiError;
+use crate::marathon::metrics::{REQUEST_BYTES, RESPONSE_BYTES, Report};
 
-/// Number of apps in the group tree.
-const APPS: &str = "marathon.apps.active.gauge";
-/// Number of running deployments.
-const DEPLOYMENTS: &str = "marathon.deployments.active.gauge";
-/// Number of instances whose task is running.
-const RUNNING: &str = "marathon.instances.running.gauge";
-/// Number of instances whose task has been accepted but is not running yet.
-const STAGED: &str = "marathon.instances.staged.gauge";
-/// Number of readers of the event stream.
-const EVENT_STREAMS: &str = "marathon.http.event-streams.active.gauge";
-
-/// `/metrics`.
-pub(super) async fn snapshot(State(api): State<Api>, method: Method) -> Result<Response, ApiError> {
-    if !matches!(method, Method::GET | Method::HEAD) {
-        return Err(ApiError::method_not_allowed());
+/// `/metrics`: JSON, unless the client accepts the versioned text format, as Prometheus does.
+pub(super) async fn snapshot(
+    State(api): State<Api>,
+    method: Method,
+    headers: HeaderMap,
+) -> Result<Response, ApiError> {
+    let accepted = headers.get(header::ACCEPT).and_then(|value| value.to_str().ok());
+    if accepted.is_some_and(|types| types.contains("version=0.0.4")) {
+        return prometheus(State(api), method).await;
     }
-    let snapshot = api.snapshot().await?;
-    let body = json!({
-        "version": "4.0.0",
-        "gauges": gauges(&snapshot, api.backend.readers()),
-        "counters": {}, "histograms": {}, "meters": {}, "timers": {},
-    });
-    Ok(Json(body).into_response())
+    Ok(Json(report(&api, &method).await?.json()).into_response())
 }
 
-fn gauges(snapshot: &Snapshot, readers: usize) -> Map<String, Value> {
-    let counts = snapshot.apps.values().map(|app| app.counts);
-    let (running, staged) = counts.fold((0, 0), |(running, staged), counts: Counts| {
-        (running + counts.running, staged + counts.staged)
-    });
-    let gauge = |name: &str, value: Value| (name.to_owned(), json!({"value": value}));
-    Map::from_iter([
-        gauge(APPS, snapshot.apps.len().into()),
-        gauge(DEPLOYMENTS, snapshot.deployments.len().into()),
-        gauge(RUNNING, running.into()),
-        gauge(STAGED, staged.into()),
-        gauge(EVENT_STREAMS, readers.into()),
-    ])
+/// `/metrics/prometheus`.
+pub(super) async fn prometheus(
+    State(api): State<Api>,
+    method: Method,
+) -> Result<Response, ApiError> {
+    Ok(report(&api, &method).await?.prometheus().into_response())
+}
+
+async fn report(api: &Api, method: &Method) -> Result<Report, ApiError> {
+    only_reads(method)?;
+    let snapshot = api.snapshot().await?;
+    Ok(api.metrics.report(&snapshot, api.backend.readers(), api.backend.now()))
+}
+
+/// Records metrics for a request, timing it until the response headers are ready.
+pub(super) async fn measure(State(api): State<Api>, request: Request, next: Next) -> Response {
+    // Exclude the long polls of load balancers, which would dominate the timings.
+    if request.uri().path() == "/ekiden/v1/routes" {
+        return next.run(request).await;
+    }
+    let _active = api.metrics.begin_request();
+    let (method, begun) = (request.method().clone(), api.backend.now());
+    // Cap the declared length: a client can claim any size, but at most `MAX_BODY` bytes are read.
+    let length = request.body().size_hint().lower().min(super::body::MAX_BODY as u64);
+    api.metrics.add(REQUEST_BYTES, length);
+    let response = next.run(request).await;
+    api.metrics.add(RESPONSE_BYTES, response.body().size_hint().lower());
+    api.metrics.answered(&method, response.status(), begun, api.backend.now());
+    response
 }

@@ -1,7 +1,7 @@
 //! The launch queue: lists what is waiting and why, and resets a back-off.
 
 use axum::Json;
-use axum::extract::{Request, State};
+use axum::extract::Request;
 use axum::http::{Method, StatusCode};
 use axum::response::{IntoResponse as _, Response};
 use marathon_core::effect::Reply;
@@ -15,10 +15,7 @@ use super::member::change_id;
 use super::query::Query;
 
 /// `/v2/queue`.
-pub(super) async fn collection(
-    State(api): State<Api>,
-    request: Request,
-) -> Result<Response, ApiError> {
+pub(super) async fn collection(api: Api, request: Request) -> Result<Response, ApiError> {
     if !matches!(*request.method(), Method::GET | Method::HEAD) {
         return Err(ApiError::method_not_allowed());
     }
@@ -37,7 +34,7 @@ pub(super) async fn collection(
 }
 
 /// `/v2/queue/{id…}/delay`.
-pub(super) async fn delay(State(api): State<Api>, request: Request) -> Result<Response, ApiError> {
+pub(super) async fn delay(api: Api, request: Request) -> Result<Response, ApiError> {
     let path = request.uri().path().strip_prefix("/v2/queue").unwrap_or_default();
     let path = percent_decode_str(path).decode_utf8_lossy();
     let Some(id) = path.trim_end_matches('/').strip_suffix("/delay") else {
@@ -47,9 +44,9 @@ pub(super) async fn delay(State(api): State<Api>, request: Request) -> Result<Re
         return Err(ApiError::method_not_allowed());
     }
     let app = change_id(id)?;
-    api.snapshot().await?;
+    api.whole_snapshot().await?;
     let command = move |request| Command::ResetDelay { request, app };
-    match api.backend.ask(Box::new(command)).await? {
+    match api.ask(Box::new(command)).await? {
         Reply::Done => Ok(StatusCode::NO_CONTENT.into_response()),
         Reply::Refused(refusal) => Err(refusal.into()),
         Reply::Deploying(_) | Reply::Killing { .. } => Err(unexpected()),

@@ -1,12 +1,12 @@
-//! Tasks: lists as JSON, lists as text for old load balancers, and kills.
+//! Endpoints that list tasks (as JSON, or as text for old load balancers) and kill tasks.
 
 use axum::Json;
-use axum::extract::{Request, State};
+use axum::extract::Request;
 use axum::http::header::{self, HeaderMap};
 use axum::http::{Method, Uri};
 use axum::response::{IntoResponse as _, Response};
 use marathon_core::Snapshot;
-use marathon_core::command::{AfterKill, Command, KillTasks, TaskSelection};
+use marathon_core::command::{AfterKill, Caller, Command, KillTasks, TaskSelection};
 use marathon_core::effect::Reply;
 use marathon_core::identity::{TaskIdForm, form_of};
 use marathon_core::instance::Condition;
@@ -15,17 +15,14 @@ use model::{AppId, TaskId};
 use serde::Deserialize;
 use wire::marathon::{Task, TaskResponse, Tasks};
 
-use super::change::{deployment_result, unexpected};
+use super::change::{caller, deployment_result, unexpected};
 use super::error::ApiError;
 use super::member::{change_id, find, find_below};
 use super::query::Query;
 use super::{Api, body, negotiate};
 
 /// `/v2/tasks`.
-pub(super) async fn collection(
-    State(api): State<Api>,
-    request: Request,
-) -> Result<Response, ApiError> {
+pub(super) async fn collection(api: Api, request: Request) -> Result<Response, ApiError> {
     if !matches!(*request.method(), Method::GET | Method::HEAD) {
         return Err(ApiError::method_not_allowed());
     }
@@ -81,11 +78,17 @@ fn text(lines: String) -> Response {
 }
 
 /// `DELETE /v2/apps/{id}/tasks`.
-pub(super) async fn kill_all(api: &Api, id: &str, uri: &Uri) -> Result<Response, ApiError> {
+pub(super) async fn kill_all(
+    api: &Api,
+    id: &str,
+    uri: &Uri,
+    caller: Caller,
+) -> Result<Response, ApiError> {
     let query = Query::of(uri);
     let host = query.get("host").filter(|host| *host != "*").map(ToOwned::to_owned);
     let app = change_id(id)?;
-    let (instances, deployment) = kill(api, TaskSelection::OfApp { app, host }, uri).await?;
+    let (instances, deployment) =
+        kill(api, TaskSelection::OfApp { app, host }, uri, caller).await?;
     Ok(deployment.unwrap_or_else(|| Json(Tasks { tasks: instances }).into_response()))
 }
 
@@ -95,13 +98,14 @@ pub(super) async fn kill_one(
     id: &str,
     task: &str,
     uri: &Uri,
+    caller: Caller,
 ) -> Result<Response, ApiError> {
     let app = change_id(id)?;
     if let TaskIdForm::NoUuid(part) = form_of(task) {
         return Err(no_uuid(part));
     }
     let selection = TaskSelection::One { app, task: TaskId::new(task) };
-    let (instances, deployment) = kill(api, selection, uri).await?;
+    let (instances, deployment) = kill(api, selection, uri, caller).await?;
     if let Some(deployment) = deployment {
         return Ok(deployment);
     }
@@ -116,14 +120,12 @@ struct TaskIds {
 }
 
 /// `POST /v2/tasks/delete`.
-pub(super) async fn delete_named(
-    State(api): State<Api>,
-    request: Request,
-) -> Result<Response, ApiError> {
+pub(super) async fn delete_named(api: Api, request: Request) -> Result<Response, ApiError> {
     if request.method() != Method::POST {
         return Err(ApiError::method_not_allowed());
     }
     let uri = request.uri().clone();
+    let caller = caller(request.extensions(), &uri);
     after_kill(&Query::of(&uri))?;
     let TaskIds { ids } = body::json(request).await?;
     for id in &ids {
@@ -132,7 +134,7 @@ pub(super) async fn delete_named(
             TaskIdForm::NoUuid(part) => {
                 return Err(no_uuid(part));
             }
-            // Compat: the message of the original, including the class name.
+            // Compat: same error message as in the original Marathon, including the class name.
             TaskIdForm::Invalid => {
                 return Err(ApiError::bad_request(format!(
                     "Invalid task id '{id}'. [taskId {id} no valid identifier (of class java.lang.String)]"
@@ -141,7 +143,7 @@ pub(super) async fn delete_named(
         }
     }
     let tasks = ids.iter().map(|id| TaskId::new(id.as_str())).collect();
-    let (instances, deployment) = kill(&api, TaskSelection::Named(tasks), &uri).await?;
+    let (instances, deployment) = kill(&api, TaskSelection::Named(tasks), &uri, caller).await?;
     Ok(deployment.unwrap_or_else(|| Json(Tasks { tasks: instances }).into_response()))
 }
 
@@ -165,12 +167,15 @@ async fn kill(
     api: &Api,
     tasks: TaskSelection,
     uri: &Uri,
+    caller: Caller,
 ) -> Result<(Vec<Task>, Option<Response>), ApiError> {
     let query = Query::of(uri);
     let (after, force) = (after_kill(&query)?, query.bool("force", false)?);
-    api.snapshot().await?;
-    let command = move |request| Command::KillTasks(KillTasks { request, tasks, after, force });
-    match api.backend.ask(Box::new(command)).await? {
+    api.whole_snapshot().await?;
+    let command = move |request| {
+        Command::KillTasks(KillTasks { request, tasks, after, force, caller: Some(caller) })
+    };
+    match api.ask(Box::new(command)).await? {
         Reply::Killing { instances, deployment } => {
             let tasks = instances.iter().filter_map(|instance| render::task(instance)).collect();
             Ok((tasks, deployment.as_ref().map(deployment_result)))

@@ -1,9 +1,19 @@
-//! Requests to the API over the bare core: checks what clients get and what the core receives.
+//! API tests against a core without a driver or store. They check the responses and the commands that the core
+//! receives.
 
+mod certificates;
+mod change_records;
 mod changes;
 mod cluster;
+mod description;
+mod groups;
 mod reads;
+mod roles;
+mod secrets;
+mod strategies;
 mod streams;
+mod subscriptions;
+mod system;
 
 use axum::Router;
 use axum::body::{Body, to_bytes};
@@ -63,7 +73,19 @@ pub(super) async fn get(router: &Router, path: &str) -> Answer {
     send(router, "GET", path, None).await
 }
 
-/// The guide's nginx.json.
+/// Sends a request that must succeed, and returns the answer's JSON.
+async fn accepted(router: &Router, method: &str, path: &str, body: Option<Value>) -> Value {
+    let answer = send(router, method, path, body).await;
+    assert!(answer.status.is_success(), "{method} {path}: {answer:?}");
+    answer.json()
+}
+
+/// Extracts the field `member` from every object in a JSON array.
+fn column(list: &Value, member: &str) -> Value {
+    list.as_array().unwrap().iter().map(|item| item[member].clone()).collect()
+}
+
+/// The app `nginx.json` from the deployment guide.
 pub(super) fn nginx() -> Value {
     json!({
         "id": "nginx", "cpus": 0.2, "mem": 32.0, "instances": 1,

@@ -1,4 +1,4 @@
-//! Versions of apps: the newest are part of Marathon's state, older ones are in the history of this node.
+//! App versions: the newest are in Marathon's state, and older ones are in this node's history database.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -60,8 +60,7 @@ impl Api {
         app: &AppId,
         version: Timestamp,
     ) -> Result<Version, ApiError> {
-        let stored = snapshot.versions.get(app).and_then(|versions| versions.get(&version));
-        if let Some(stored) = stored {
+        if let Some(stored) = snapshot.own_versions(app).find(|it| it.version == version) {
             return Ok(Version::Stored(Arc::clone(stored)));
         }
         let filter = VersionFilter {
@@ -84,12 +83,16 @@ impl Api {
         filter: VersionFilter,
     ) -> Vec<VersionRecord> {
         let kept = self.backend.config().core.kept_versions;
-        // If the app has fewer than `kept` versions, none were evicted. Any others in the history belong to a deleted
-        // app with the same id.
-        let is_complete = snapshot.versions.get(app).is_none_or(|versions| versions.len() < kept);
-        let Some(history) = self.history.as_ref().filter(|_| !is_complete) else {
+        // If the state holds fewer than `kept` versions of the app, none have been evicted. Any further versions in the
+        // history then belong to a deleted app with the same id.
+        let is_complete = snapshot.own_versions(app).count() < kept;
+        let Some(history) =
+            self.history.as_ref().filter(|_| !is_complete && snapshot.apps.contains_key(app))
+        else {
             return Vec::new();
         };
+        let created = snapshot.created_at(app).map(Timestamp::as_millis);
+        let filter = VersionFilter { since_ms: filter.since_ms.max(created), ..filter };
         let page = PageQuery { limit: Some(FROM_HISTORY), cursor: None };
         match history.versions(&filter, &page).await {
             Ok(page) => page.rows,
@@ -106,9 +109,8 @@ pub(super) async fn list(api: &Api, id: &str) -> Result<Response, ApiError> {
     let snapshot = api.snapshot().await?;
     let definition = &find(&snapshot, id)?.definition;
     let id = definition.spec.id();
-    let stored = snapshot.versions.get(id);
     let mut versions: BTreeSet<Timestamp> =
-        stored.into_iter().flat_map(|versions| versions.keys().copied()).collect();
+        snapshot.own_versions(id).map(|stored| stored.version).collect();
     versions.insert(definition.version);
     let filter = VersionFilter { app: Some(id.to_string()), ..VersionFilter::default() };
     let past = api.past_versions(&snapshot, id, filter).await;

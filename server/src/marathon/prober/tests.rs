@@ -9,7 +9,7 @@ fn order(question: Question, port: u16) -> ProbeOrder {
 }
 
 /// Like [`order`], but with a short time-out, for a server that will not answer.
-fn in_vain(question: Question, port: u16) -> ProbeOrder {
+fn short_order(question: Question, port: u16) -> ProbeOrder {
     ProbeOrder { timeout: Duration::from_millis(300), ..order(question, port) }
 }
 
@@ -46,7 +46,7 @@ async fn marathon_waits_for_the_answer_behind_informational_ones() {
 async fn nobody_who_listens_and_nobody_who_answers_are_failures() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
-    let (_, silent) = ask(in_vain(http(), port)).await;
+    let (_, silent) = ask(short_order(http(), port)).await;
     assert_eq!(silent, Outcome::Failed("no answer within 0.3 s".to_owned()));
     let closed = Closed::on_loopback();
     let (_, outcome) = ask(order(Question::Tcp, closed.port)).await;
@@ -85,7 +85,7 @@ async fn silent_tasks_are_counted_and_keep_nobody_waiting_for_ever() {
     let (orders, questions) = mpsc::unbounded_channel();
     for (number, listener) in (0..).zip(&silent) {
         let port = listener.local_addr().unwrap().port();
-        orders.send(ProbeOrder { id: ProbeId(number), ..in_vain(http(), port) }).unwrap();
+        orders.send(ProbeOrder { id: ProbeId(number), ..short_order(http(), port) }).unwrap();
     }
     orders.send(ProbeOrder { id: ProbeId(100), ..order(http(), server.port) }).unwrap();
     drop(orders);

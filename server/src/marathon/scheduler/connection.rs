@@ -8,11 +8,13 @@ use http::{Method, Request, Response, StatusCode};
 use http_body_util::{BodyExt as _, Full};
 use hyper::body::Incoming;
 use hyper_util::client::legacy::Client;
-use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::rt::TokioExecutor;
 use prost::Message as _;
 use wire::mesos::v1::scheduler::{Call, Event};
 use wire::recordio;
+
+use crate::auth::Login;
+use crate::tls::{self, Connector, Role};
 
 /// Media type of the messages.
 const PROTOBUF: &str = "application/x-protobuf";
@@ -22,7 +24,7 @@ const STREAM_ID: &str = "mesos-stream-id";
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Longest wait for an answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
-/// Largest accepted event, in bytes: offers of many agents, or one status update with its data.
+/// Maximum size of an event in bytes; enough for offers from many agents, or a status update with its data.
 const MAX_EVENT: usize = 64 << 20;
 /// Longest part of an error's body that is kept, in bytes.
 const MAX_MESSAGE: usize = 512;
@@ -30,7 +32,7 @@ const MAX_MESSAGE: usize = 512;
 /// Why a subscription or a call failed.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum ConnectionError {
-    #[error("the master cannot be reached: {0}")]
+    #[error("the master cannot be reached: {}", tls::with_causes(.0))]
     Unreachable(#[source] hyper_util::client::legacy::Error),
     #[error("the master did not answer within {} s", ANSWER_TIMEOUT.as_secs())]
     NoAnswer,
@@ -61,17 +63,16 @@ impl ConnectionError {
 
 /// Connection to one master; all calls share its kept-alive connections.
 pub(super) struct Connection {
-    client: Client<HttpConnector, Full<Bytes>>,
+    client: Client<Connector, Full<Bytes>>,
     address: String,
+    login: Login,
 }
 
 impl Connection {
-    pub(super) fn new(address: &str) -> Self {
-        let mut connector = HttpConnector::new();
-        connector.set_nodelay(true);
-        connector.set_connect_timeout(Some(CONNECT_TIMEOUT));
+    pub(super) fn new(address: &str, login: Login) -> Self {
+        let connector = Connector { role: Role::Master, timeout: CONNECT_TIMEOUT };
         let client = Client::builder(TokioExecutor::new()).build(connector);
-        Self { client, address: address.to_owned() }
+        Self { client, address: address.to_owned(), login }
     }
 
     /// `host:port` of the master.
@@ -109,7 +110,7 @@ impl Connection {
     ) -> Result<Response<Incoming>, ConnectionError> {
         let mut request = Request::builder()
             .method(Method::POST)
-            .uri(format!("http://{}/api/v1/scheduler", self.address))
+            .uri(format!("{}://{}/api/v1/scheduler", tls::scheme(), self.address))
             .header(CONTENT_TYPE, PROTOBUF)
             .header(ACCEPT, PROTOBUF);
         if let Some(stream_id) = stream_id {
@@ -120,6 +121,7 @@ impl Connection {
             status: StatusCode::BAD_REQUEST,
             message: format!("`{}` is not a valid address: {error}", self.address),
         })?;
+        let request = self.login.sign(request);
         match tokio::time::timeout(ANSWER_TIMEOUT, self.client.request(request)).await {
             Ok(answer) => answer.map_err(ConnectionError::Unreachable),
             Err(_) => Err(ConnectionError::NoAnswer),
@@ -147,7 +149,7 @@ pub(super) struct Subscription {
 }
 
 impl Subscription {
-    /// The next event, which must arrive within `silence`.
+    /// Waits for the next event. Fails if the master sends nothing for the duration `silence`.
     pub(super) async fn next(&mut self, silence: Duration) -> Result<Event, ConnectionError> {
         loop {
             if let Some(frame) = self.decoder.next_frame()? {

@@ -350,6 +350,11 @@ async fn on_a_full_disk_changes_answer_503_with_the_reason_and_reads_go_on() {
             ("POST", "/v2/apps", Some(nginx())),
             ("POST", "/v2/tasks/delete", Some(json!({"ids": []}))),
             ("DELETE", "/v2/deployments/some", None),
+            ("DELETE", "/v2/groups", None),
+            ("PUT", "/v2/groups/shop", Some(json!({}))),
+            ("POST", "/ekiden/v1/changes/some/rollback", None),
+            ("POST", "/ekiden/v1/deployments/some/pause", None),
+            ("DELETE", "/ekiden/v1/strategies/nginx", None),
             ("DELETE", "/v2/queue/nginx/delay", None),
         ] {
             assert_eq!(send(&api, method, path, body).await.error(), refused, "{method} {path}");

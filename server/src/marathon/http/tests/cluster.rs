@@ -43,7 +43,7 @@ struct State {
 }
 
 impl Cluster {
-    /// A leader with a subscription, and its API.
+    /// Creates a leading core that is subscribed to Mesos, and its API router.
     pub(super) fn leading() -> (Arc<Self>, Router) {
         Self::start(true, CancellationToken::new())
     }
@@ -64,7 +64,17 @@ impl Cluster {
         stop: CancellationToken,
     ) -> (Arc<Self>, Router) {
         let mut config = MarathonConfig::new("10.0.0.1", 8080);
-        config.core = settings.clone();
+        config.seal = Some(crate::certificate::fixtures::seal(1));
+        config.core = settings;
+        Self::configured(config, leads, stop)
+    }
+
+    pub(super) fn configured(
+        config: MarathonConfig,
+        leads: bool,
+        stop: CancellationToken,
+    ) -> (Arc<Self>, Router) {
+        let settings = config.core.clone();
         let core = Marathon::new(Start {
             settings,
             seed: 7,
@@ -88,7 +98,7 @@ impl Cluster {
         (cluster, router(api, Router::new()))
     }
 
-    /// Applies a command one second after the previous one. Returns the reply and keeps the calls.
+    /// Advances the clock by one second and applies a command. Returns the reply and records the calls to Mesos.
     pub(super) fn apply(&self, command: Command) -> Option<Reply> {
         let mut state = self.core.lock().unwrap();
         state.now = state.now + std::time::Duration::from_secs(1);
@@ -98,7 +108,7 @@ impl Cluster {
             match effect {
                 Effect::Reply { reply, .. } => answer = Some(reply),
                 Effect::Call(call) => state.calls.push(call),
-                Effect::Publish(event) => self.events.publish(*event),
+                Effect::Publish(event) => self.events.publish_from(*event, &state.core.snapshot()),
                 Effect::Persist(_) | Effect::Probe(_) | Effect::WakeAt(_) => {}
             }
         }
@@ -120,6 +130,7 @@ impl Cluster {
             resources: Resources::parse("cpus:4;mem:4096;disk:1000;ports:[31000-32000]").unwrap(),
             attributes: Arc::default(),
             role: Role::any(),
+            unavailability: None,
         }]));
         let state = self.core.lock().unwrap();
         let launches = state.calls.iter().filter_map(|call| match call {

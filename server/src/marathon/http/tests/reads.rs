@@ -129,7 +129,7 @@ async fn the_members_of_marathon_1_4_come_where_the_server_is_told_so() {
         assert_eq!((&app["healthChecks"], &app["cmd"]), (&json!([]), &json!(null)));
         assert_eq!(app["networks"][0]["mode"], "container/bridge", "the current members are kept");
     }
-    // Clients can send back what they have read.
+    // A client can send the app back exactly as it was returned.
     let mut back = single.clone();
     back.as_object_mut().unwrap().remove("version");
     let put = send(&api, "PUT", "/v2/apps/nginx?force=true", Some(back)).await;
@@ -181,7 +181,7 @@ async fn no_path_answers_html() {
     for (method, path, status, message) in [
         ("GET", "/v2/nope", 404, "URI not found: /v2/nope"),
         ("GET", "/nope", 404, "URI not found: /nope"),
-        ("PUT", "/v2/groups", 501, "PUT /v2/groups is not supported yet"),
+        ("PUT", "/v2/groups", 400, "Please specify data in JSON format"),
         ("GET", "/v2/groups/none", 404, "Group '/none' does not exist"),
         ("POST", "/v2/pods", 501, "POST /v2/pods is not supported yet"),
         ("DELETE", "/v2/apps", 405, "Method Not Allowed"),

@@ -16,7 +16,7 @@ use super::{Cluster, nginx, send};
 use crate::marathon::http::{Api, Backend, router};
 
 /// Opens the event stream.
-async fn open(api: &Router, path: &str) -> Events {
+pub(super) async fn open(api: &Router, path: &str) -> Events {
     let request = Request::get(path)
         .header("host", "10.0.0.1:8080")
         .header("accept", "text/event-stream")
@@ -27,11 +27,11 @@ async fn open(api: &Router, path: &str) -> Events {
     Events(response.into_body().into_data_stream())
 }
 
-struct Events(axum::body::BodyDataStream);
+pub(super) struct Events(axum::body::BodyDataStream);
 
 impl Events {
     /// Name and data of the next event; `None` at the end.
-    async fn next(&mut self) -> Option<(String, Value)> {
+    pub(super) async fn next(&mut self) -> Option<(String, Value)> {
         let wait = tokio::time::timeout(Duration::from_secs(5), self.0.next());
         let bytes = wait.await.expect("timed out while waiting for an event")?.unwrap();
         let text = String::from_utf8(bytes.to_vec()).unwrap();
@@ -109,10 +109,8 @@ async fn plans_have_the_members_that_old_clients_insist_on_unless_they_are_light
     send(&api, "POST", "/v2/apps", Some(nginx())).await;
     let (_, mut data) = heavy.next().await.unwrap();
     let plan = data["plan"].as_object_mut().unwrap();
-    assert_eq!(
-        (plan.remove("original"), plan.remove("target")),
-        (Some(json!({})), Some(json!({})))
-    );
+    assert_eq!(plan.remove("original").unwrap()["apps"], json!([]));
+    assert_eq!(plan.remove("target").unwrap()["apps"][0]["id"], "/nginx");
     assert_eq!(light.next().await.unwrap().1, data, "the other members are the same");
 }
 
@@ -129,4 +127,40 @@ async fn streams_end_when_the_process_stops_and_others_are_told() {
     assert_eq!(second.next().await, None);
     drop(second);
     assert_eq!(cluster.readers(), 0);
+}
+
+#[tokio::test]
+async fn a_full_plan_nests_the_apps_that_change_and_no_others() {
+    let (_cluster, api) = Cluster::leading();
+    let app = |cmd: &str| Some(json!({"cmd": cmd, "instances": 0}));
+    send(&api, "PUT", "/v2/apps/shop/db", app("db")).await;
+    let before = send(&api, "PUT", "/v2/apps/shop/front/web", app("old")).await.json();
+    let mut events = open(&api, "/v2/events?event_type=deployment_success").await;
+    let after = send(&api, "PUT", "/v2/apps/shop/front/web", app("new")).await.json();
+    send(&api, "DELETE", "/v2/apps/shop/db", None).await;
+    let (_, event) = events.next().await.unwrap();
+    for (name, cmd, result) in [("original", "old", before), ("target", "new", after)] {
+        let root = &event["plan"][name];
+        assert_eq!((&root["id"], &root["version"]), (&json!("/"), &result["version"]));
+        let shop = &root["groups"][0];
+        assert_eq!(shop["apps"], json!([]), "{event}");
+        assert_eq!(shop["groups"][0]["id"], "/shop/front", "{event}");
+        assert_eq!(shop["groups"][0]["apps"][0]["cmd"], cmd, "{event}");
+    }
+    let (_, event) = events.next().await.unwrap();
+    assert_eq!(event["plan"]["original"]["groups"][0]["apps"][0]["cmd"], "db", "{event}");
+    assert_eq!(event["plan"]["target"]["groups"][0]["apps"], json!([]), "{event}");
+}
+
+#[tokio::test]
+async fn apps_in_events_have_the_members_of_marathon_1_4_if_answers_do() {
+    let settings = marathon_core::Settings { old_app_form: true, ..Default::default() };
+    let (_cluster, api) = Cluster::start_with(settings, true, CancellationToken::new());
+    let mut posts = open(&api, "/v2/events?event_type=api_post_event").await;
+    let mut plans = open(&api, "/v2/events?event_type=deployment_info").await;
+    send(&api, "POST", "/v2/apps", Some(nginx())).await;
+    let (post, info) = (posts.next().await.unwrap().1, plans.next().await.unwrap().1);
+    for app in [&post["appDefinition"], &info["plan"]["target"]["apps"][0]] {
+        assert_eq!(app["container"]["docker"]["network"], "BRIDGE", "{app}");
+    }
 }

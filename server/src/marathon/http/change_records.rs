@@ -1,0 +1,95 @@
+//! `/ekiden/v1/changes`: lists recorded changes, shows the diff of each, and rolls back to the state before or after
+//! one.
+
+use axum::Json;
+use axum::extract::{Path, Request};
+use axum::http::{Method, Uri};
+use axum::response::{IntoResponse as _, Response};
+use marathon_core::change::Moment;
+use marathon_core::command::GroupChange;
+use marathon_core::effect::Refusal;
+use marathon_core::render;
+use model::PathId;
+
+use super::change::{caller, deployment_result};
+use super::error::ApiError;
+use super::query::Query;
+use super::versions::timestamp;
+use super::{Api, body};
+
+/// `/ekiden/v1/changes`.
+pub(super) async fn collection(api: Api, method: Method, uri: Uri) -> Result<Response, ApiError> {
+    let scope = scope_to_read(&method, &uri)?;
+    let snapshot = api.snapshot().await?;
+    Ok(Json(render::changes(&snapshot, &scope)).into_response())
+}
+
+/// `/ekiden/v1/changes/{version}`.
+pub(super) async fn member(
+    api: Api,
+    Path(version): Path<String>,
+    method: Method,
+    uri: Uri,
+) -> Result<Response, ApiError> {
+    let (scope, version) = (scope_to_read(&method, &uri)?, timestamp(&version)?);
+    let snapshot = api.snapshot().await?;
+    let change = snapshot.changes.get(&version).ok_or(Refusal::ChangeUnknown(version))?;
+    Ok(Json(render::change(&snapshot, change, &scope)).into_response())
+}
+
+/// `/ekiden/v1/changes/{version}/rollback`: `POST` rolls back, and `GET` previews the rollback.
+pub(super) async fn rollback(
+    api: Api,
+    Path(version): Path<String>,
+    request: Request,
+) -> Result<Response, ApiError> {
+    if !matches!(*request.method(), Method::GET | Method::HEAD | Method::POST) {
+        return Err(ApiError::method_not_allowed());
+    }
+    let query = strict_query(request.uri(), &["scope", "to", "force"])?;
+    let (version, force) = (timestamp(&version)?, query.bool("force", false)?);
+    let scope = parse_scope(query.get("scope").unwrap_or_default())?;
+    let change = GroupChange::Rollback(match query.get("to") {
+        None | Some("after") => Moment::After(version),
+        Some("before") => Moment::Before(version),
+        Some(other) => {
+            return Err(ApiError::unprocessable(format!(
+                "'to' must be before or after, got '{other}'"
+            )));
+        }
+    });
+    if request.method() != Method::POST {
+        let preview = api.preview(&scope, change).await?;
+        return Ok(Json(render::preview(&preview)).into_response());
+    }
+    let caller = caller(request.extensions(), request.uri());
+    body::none(request).await?;
+    Ok(deployment_result(&api.change_group(scope, change, force, caller).await?))
+}
+
+fn scope_to_read(method: &Method, uri: &Uri) -> Result<PathId, ApiError> {
+    if !matches!(*method, Method::GET | Method::HEAD) {
+        return Err(ApiError::method_not_allowed());
+    }
+    parse_scope(strict_query(uri, &["scope"])?.get("scope").unwrap_or("/"))
+}
+
+fn parse_scope(text: &str) -> Result<PathId, ApiError> {
+    PathId::parse(text).map_err(|_| {
+        ApiError::unprocessable(format!(
+            "'scope' must be the id of an app or a group, or / for everything, got '{text}'"
+        ))
+    })
+}
+
+/// Refuses unknown parameters, so that a client that guesses `dryRun=true` does not get a real rollback.
+fn strict_query(uri: &Uri, known: &[&str]) -> Result<Query, ApiError> {
+    let query = Query::of(uri);
+    if let Some(name) = query.names().find(|name| *name != "pretty" && !known.contains(name)) {
+        let known = known.join(", ");
+        return Err(ApiError::unprocessable(format!(
+            "unknown parameter '{name}'; this endpoint takes {known}"
+        )));
+    }
+    Ok(query)
+}

@@ -1,0 +1,77 @@
+//! Endpoints for load balancers, which long-poll the routes and submit reports.
+
+use std::time::Duration;
+
+use axum::Json;
+use axum::extract::Request;
+use axum::http::{Method, StatusCode};
+use axum::response::{IntoResponse as _, Response};
+use marathon_core::command::BalancerReport;
+use marathon_core::effect::Reply;
+use marathon_core::{Command, render};
+use model::TaskId;
+use tokio::time::{Instant, sleep};
+use wire::routes::Report;
+
+use super::error::ApiError;
+use super::query::Query;
+use super::{Api, body};
+
+/// Maximum duration of a long poll for new routes. Kept short, so that a balancer soon detects an unresponsive master.
+const LONGEST_WAIT: Duration = Duration::from_secs(4);
+/// How often a long poll checks for new routes. The delay also merges a burst of changes into one response.
+const POLL: Duration = Duration::from_millis(25);
+const LONGEST_NAME: usize = 128;
+
+/// `/ekiden/v1/routes`.
+pub(super) async fn feed(api: Api, request: Request) -> Result<Response, ApiError> {
+    if !matches!(*request.method(), Method::GET | Method::HEAD) {
+        return Err(ApiError::method_not_allowed());
+    }
+    let known = Query::of(request.uri()).get("after").map(revision).transpose()?;
+    let deadline = Instant::now() + LONGEST_WAIT;
+    loop {
+        if known != Some(api.whole_snapshot().await?.traffic_revision) {
+            let snapshot = api.snapshot().await?;
+            return Ok(Json(render::routes(&snapshot)).into_response());
+        }
+        if Instant::now() >= deadline || api.stop.is_cancelled() {
+            return Ok(StatusCode::NO_CONTENT.into_response());
+        }
+        sleep(POLL).await;
+    }
+}
+
+fn revision(text: &str) -> Result<u64, ApiError> {
+    text.parse().map_err(|_| {
+        ApiError::bad_request(format!(
+            "'after' must be the revision of an earlier answer, not '{text}'"
+        ))
+    })
+}
+
+/// `/ekiden/v1/balancers/{name}`.
+pub(super) async fn balancer(api: Api, request: Request) -> Result<Response, ApiError> {
+    let name = request.uri().path().rsplit('/').next().unwrap_or_default().to_owned();
+    let is_plain = name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.:".contains(c));
+    if !is_plain || name.len() > LONGEST_NAME {
+        return Err(ApiError::bad_request(format!(
+            "a balancer's name must be at most {LONGEST_NAME} letters, digits and '-_.:', not '{name}'"
+        )));
+    }
+    let method = request.method().clone();
+    let report = match method {
+        Method::PUT => {
+            let Report { drained } = body::json(request).await?;
+            BalancerReport::Alive { drained: drained.into_iter().map(TaskId::new).collect() }
+        }
+        Method::DELETE => BalancerReport::Leaving,
+        _ => return Err(ApiError::method_not_allowed()),
+    };
+    api.whole_snapshot().await?;
+    let command = move |request| Command::Balancer { request, name, report };
+    if let Reply::Refused(refusal) = api.ask(Box::new(command)).await? {
+        return Err(refusal.into());
+    }
+    Ok(StatusCode::NO_CONTENT.into_response())
+}

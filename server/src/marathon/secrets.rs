@@ -1,0 +1,50 @@
+//! Encrypts secrets for storage, and inserts their values into tasks just before these are sent to the Mesos master.
+
+use base64::prelude::{BASE64_STANDARD, Engine as _};
+use bytes::Bytes;
+use marathon_core::Snapshot;
+use marathon_core::secret::SecretPath;
+use model::Timestamp;
+use serde::{Deserialize, Serialize};
+use wire::mesos::v1;
+
+use crate::certificate::seal::{Purpose, Seal};
+
+/// The content of a secret's document. It has no `Debug`, so that it cannot be logged.
+#[derive(Serialize, Deserialize)]
+pub(super) struct StoredSecret {
+    pub(super) changed_ms: i64,
+    base64: String,
+}
+
+impl StoredSecret {
+    /// Encrypts a secret's value into a document that can be decrypted only with the same `path`.
+    pub(super) fn close(seal: &Seal, path: &SecretPath, value: &[u8], now: Timestamp) -> Bytes {
+        let stored = Self { changed_ms: now.as_millis(), base64: BASE64_STANDARD.encode(value) };
+        seal.close(Purpose::Secret(&path.to_string()), &stored).into()
+    }
+
+    /// Decrypts the secret at `path`; `None` if it does not exist or cannot be decrypted.
+    pub(super) fn open(seal: Option<&Seal>, state: &Snapshot, path: &str) -> Option<Self> {
+        let key = SecretPath::parse(path).ok()?.key();
+        seal?.open(Purpose::Secret(&key.name), &state.documents.get(&key)?.value)
+    }
+}
+
+/// Replaces the secret references in the tasks of `call` with the current values. If a secret has no value, the
+/// reference is left in place, and the agent refuses the task with a message that names the secret.
+pub(super) fn fill_in(call: &mut v1::scheduler::Call, seal: Option<&Seal>, state: &Snapshot) {
+    let operations = call.accept.iter_mut().flat_map(|accept| &mut accept.operations);
+    let launches = operations.filter_map(|operation| operation.launch.as_mut());
+    for task in launches.flat_map(|launch| &mut launch.task_infos) {
+        for secret in task.secrets_mut() {
+            let stored =
+                secret.reference.as_ref().and_then(|it| StoredSecret::open(seal, state, &it.name));
+            if let Some(value) = stored.and_then(|it| BASE64_STANDARD.decode(it.base64).ok()) {
+                *secret = v1::Secret::of_value(value.into());
+            }
+        }
+        // Mark the task as requiring secret support. Current masters do this themselves, but older versions do not.
+        task.require_secret_support();
+    }
+}
