@@ -1,0 +1,213 @@
+//! The loop that applies the latest routes to HAProxy and detects which tasks have drained.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context as _, Result};
+use tokio::sync::{Notify, watch};
+use tokio::time::{Instant, sleep};
+use tracing::{debug, error, info, warn};
+use wire::routes::{Report, Routes};
+
+use super::admin::Status;
+use super::certificates::Certificates;
+use super::control::Control;
+use super::feed::Latest;
+use super::haproxy::Haproxy;
+use super::machine::{self, Machine};
+use super::plan::{Plan, Settings, identifier};
+use super::servers::Loaded;
+use crate::readiness;
+
+/// Retry interval for ports that are in use and for failed changes.
+const RETRY: Duration = Duration::from_secs(2);
+/// Interval at which host names are resolved again, and labels that HAProxy rejected are rechecked.
+const REFRESH: Duration = Duration::from_secs(30);
+const DRAIN_POLL: Duration = Duration::from_millis(100);
+/// Pause before restarting HAProxy, so that the workers of the dead master process can release their ports.
+const RESTART_PAUSE: Duration = Duration::from_millis(200);
+
+pub(super) struct Channels {
+    pub(super) routes: watch::Receiver<Latest>,
+    pub(super) drained: watch::Sender<Report>,
+    pub(super) status: watch::Sender<Status>,
+    pub(super) reload: Arc<Notify>,
+}
+
+pub(super) struct Balancer {
+    settings: Arc<Settings>,
+    haproxy: Haproxy,
+    certificates: Certificates,
+    machine: Machine,
+    loaded: Loaded,
+    /// Set while the configuration of the running HAProxy worker may differ from `loaded`.
+    must_reload: bool,
+}
+
+impl Balancer {
+    pub(super) fn new(
+        settings: Arc<Settings>,
+        haproxy: Haproxy,
+        certificates: Certificates,
+    ) -> Self {
+        let (machine, loaded) = (Machine::default(), Loaded::default());
+        Self { settings, haproxy, certificates, machine, loaded, must_reload: true }
+    }
+
+    /// Runs the balancer loop. Returns only if the initial start of HAProxy fails.
+    pub(super) async fn run(&mut self, channels: Channels) -> Result<()> {
+        let Channels { mut routes, drained, status, reload } = channels;
+        routes.changed().await.context("the feed of routes has ended")?;
+        let (mut files, control) = (self.certificates.files(), self.haproxy.control.clone());
+        let (mut is_ready, mut refreshed) = (false, Instant::now());
+        loop {
+            if refreshed.elapsed() >= REFRESH {
+                self.machine.refresh();
+                refreshed = Instant::now();
+            }
+            let latest = routes.borrow_and_update().clone();
+            let revision = latest.as_ref().map(|routes| routes.revision);
+            let (latest, certificates) =
+                (latest.unwrap_or_default(), files.borrow_and_update().clone());
+            let draining: &[String] = match self.apply(&latest, &certificates).await {
+                Ok(()) => {
+                    self.publish(revision, &status);
+                    &latest.draining
+                }
+                Err(error) if !is_ready => return Err(error),
+                Err(error) => {
+                    error!("could not apply the routes: {error:#}");
+                    status
+                        .send_modify(|status| status.haproxy_problem = Some(format!("{error:#}")));
+                    &[]
+                }
+            };
+            if !is_ready {
+                info!(
+                    "the load balancer is ready on {:?}",
+                    self.settings.addresses(self.settings.http_port)
+                );
+                readiness::report();
+                is_ready = true;
+            }
+            // Report once before waiting, because a steady flow of changes would always interrupt the wait below.
+            let mut is_drained = report_drained(&control, draining, &drained).await;
+            let wait = async {
+                let started = Instant::now();
+                while !is_drained && started.elapsed() < RETRY {
+                    sleep(DRAIN_POLL).await;
+                    is_drained = report_drained(&control, draining, &drained).await;
+                }
+                tokio::time::sleep_until(started + RETRY).await;
+            };
+            tokio::select! {
+                () = wait => {}
+                Ok(()) = routes.changed() => {}
+                Ok(()) = files.changed() => {}
+                () = reload.notified() => {
+                    self.machine.refresh();
+                    self.must_reload = true;
+                }
+                exit = self.haproxy.ended() => {
+                    warn!("HAProxy ended with {exit}; starting it again");
+                    sleep(RESTART_PAUSE).await;
+                }
+            }
+        }
+    }
+
+    pub(super) async fn stop(&mut self) {
+        self.haproxy.stop().await;
+    }
+
+    async fn apply(&mut self, routes: &Routes, certificates: &[PathBuf]) -> Result<()> {
+        if !self.haproxy.is_running() {
+            (self.loaded, self.must_reload) = (Loaded::default(), true);
+        }
+        let mut plan =
+            Plan::new(&self.settings, routes, self.machine.resolve(&self.settings, routes).await);
+        plan.certificates = certificates.iter().map(|file| self.haproxy.name_of(file)).collect();
+        machine::remove_special_files(&mut plan).await;
+        machine::close_taken_ports(&self.settings, &mut plan, &self.loaded.plan).await;
+        self.machine.remove_refused(&mut plan);
+        if self.change_servers(&plan).await {
+            return Ok(());
+        }
+        let outcome = self.reload(plan.clone()).await;
+        // If the reload fails (on a full disk, say), still update the running worker's servers. Marathon waits only a
+        // limited time before it kills a draining task, and the worker must stop using the task by then.
+        if outcome.is_err()
+            && let Some((commands, after)) = self.loaded.change_towards(&plan)
+        {
+            match self.haproxy.control.change(&commands).await {
+                Ok(()) => self.loaded = after,
+                Err(_) => self.must_reload = true,
+            }
+        }
+        outcome
+    }
+
+    async fn reload(&mut self, mut plan: Plan) -> Result<()> {
+        self.machine.find_refused(&self.haproxy, &self.settings, &plan).await?;
+        self.machine.remove_refused(&mut plan);
+        if self.change_servers(&plan).await {
+            return Ok(());
+        }
+        self.must_reload = true;
+        self.haproxy.load(&self.settings, &plan).await?;
+        info!("HAProxy has loaded a configuration with {} backends", plan.services.len());
+        (self.loaded, self.must_reload) = (Loaded::new(plan), false);
+        Ok(())
+    }
+
+    /// Tries to apply `plan` without a reload, and returns whether that worked.
+    async fn change_servers(&mut self, plan: &Plan) -> bool {
+        let change = self.loaded.change_to(plan).filter(|_| !self.must_reload);
+        let Some((commands, after)) = change else { return false };
+        match self.haproxy.control.change(&commands).await {
+            Ok(()) => self.loaded = after,
+            Err(error) => {
+                warn!("could not change the servers in place, so HAProxy is reloaded: {error:#}");
+                self.must_reload = true;
+            }
+        }
+        !self.must_reload
+    }
+
+    fn publish(&self, revision: Option<u64>, status: &watch::Sender<Status>) {
+        let (plan, before) = (&self.loaded.plan, status.borrow().clone());
+        for warning in plan.warnings.difference(&before.plan.warnings) {
+            warn!("{}: {}", warning.subject, warning.message);
+        }
+        if revision != before.revision || plan.services != before.plan.services {
+            let vhosts = plan.services.iter().flat_map(|service| &service.options.vhosts);
+            self.certificates.routes_changed(vhosts.cloned().collect());
+        }
+        let plan = Arc::new(plan.clone());
+        status.send_modify(|status| {
+            (status.revision, status.plan, status.haproxy_problem) = (revision, plan, None);
+        });
+    }
+}
+
+/// Reports the tasks in `draining` that no HAProxy worker still uses. Returns whether all of them have drained.
+async fn report_drained(
+    control: &Control,
+    draining: &[String],
+    report: &watch::Sender<Report>,
+) -> bool {
+    let mut drained = Vec::new();
+    if !draining.is_empty() {
+        match control.busy_servers().await {
+            Ok(busy) => drained
+                .extend(draining.iter().filter(|task| !busy.contains(&identifier(task))).cloned()),
+            Err(error) => debug!("could not count the connections: {error:#}"),
+        }
+    }
+    let is_all = drained.len() == draining.len();
+    if report.borrow().drained != drained {
+        report.send_replace(Report { drained });
+    }
+    is_all
+}

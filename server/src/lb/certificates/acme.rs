@@ -1,0 +1,262 @@
+//! Orders certificates via ACME with HTTP-01 challenges, one host at a time.
+//!
+//! A balancer first takes a lease on the host, with a compare-and-swap on the host's order record. If the lease holder
+//! dies, the lease expires. The record is kept after a successful order, so a balancer that has not yet seen the new
+//! certificate fails the swap instead of ordering a duplicate.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context as _, Result, anyhow, bail, ensure};
+use http::Uri;
+use instant_acme::{
+    Account, AccountBuilder, AuthorizationStatus, ChallengeType, Identifier, NewAccount, NewOrder,
+    OrderStatus, RetryPolicy,
+};
+use tokio::sync::watch;
+use tracing::{info, warn};
+use wire::certificates::{Certificate, Confidential, Order, Record, State};
+
+use super::store::{self, Store};
+use super::{Config, policy};
+use crate::certificate::{names, pem, renewal_ms};
+use crate::clock::Clock;
+
+/// Time limit for the whole exchange with the authority.
+const ORDER_LIMIT: Duration = Duration::from_secs(70);
+/// Duration of an order's lease: enough for the ACME exchange and for storing the certificate and the outcome.
+const LEASE: Duration = ORDER_LIMIT.saturating_add(store::PATIENCE.saturating_mul(2));
+const POLLING: RetryPolicy = RetryPolicy::new().backoff(1.5).timeout(ORDER_LIMIT);
+const UNKNOWN_ACCOUNT: &str = "urn:ietf:params:acme:error:accountDoesNotExist";
+
+/// An ACME certificate authority, and the operator's contact address for the account.
+#[derive(Debug)]
+pub(super) struct Authority {
+    directory: String,
+    contact: Option<String>,
+    ca_file: Option<PathBuf>,
+}
+
+impl Authority {
+    /// Validates the ACME flags without network access; `None` if ACME is off.
+    pub(super) fn of(config: &Config) -> Result<Option<Self>> {
+        let Some(directory) = config.acme_directory.clone() else {
+            ensure!(
+                config.acme_email.is_none() && config.acme_ca_file.is_none(),
+                "--acme_email and --acme_ca_file need --acme_directory, the URL of the authority"
+            );
+            return Ok(None);
+        };
+        ensure!(
+            directory.parse::<Uri>().is_ok_and(|uri| uri.scheme_str() == Some("https")),
+            "--acme_directory must be an https:// URL, not `{directory}`"
+        );
+        if let Some(email) = &config.acme_email {
+            ensure!(
+                email.contains('@') && !email.contains([' ', ',', ':']),
+                "--acme_email must be one address such as ops@example.com, not `{email}`"
+            );
+        }
+        let contact = config.acme_email.as_ref().map(|email| format!("mailto:{email}"));
+        let authority = Self { directory, contact, ca_file: config.acme_ca_file.clone() };
+        authority.client()?;
+        Ok(Some(authority))
+    }
+
+    fn client(&self) -> Result<AccountBuilder> {
+        match &self.ca_file {
+            Some(path) => Account::builder_with_root(path)
+                .with_context(|| format!("cannot use {} as --acme_ca_file", path.display())),
+            None => Account::builder().context(
+                "cannot load this machine's trusted certificates; install ca-certificates or give --acme_ca_file",
+            ),
+        }
+    }
+
+    fn account_name(&self) -> String {
+        names::of_account(&self.directory, self.contact.as_deref())
+    }
+}
+
+/// The task that orders certificates.
+#[derive(Debug)]
+pub(super) struct Orderer {
+    pub(super) authority: Authority,
+    pub(super) store: Store,
+}
+
+impl Orderer {
+    /// Checks for due certificates after each successful read of the shared state from Marathon. Nothing is therefore
+    /// ordered while Marathon is down.
+    pub(super) async fn run(
+        self,
+        mut states: watch::Receiver<Arc<State>>,
+        hosts: watch::Receiver<BTreeSet<String>>,
+    ) {
+        while states.changed().await.is_ok() {
+            let state = Arc::clone(&states.borrow_and_update());
+            let due = policy::due(&hosts.borrow(), &state, Clock.wall()).cloned();
+            if let Some(host) = due
+                && let Err(error) = self.attempt(&host, &state).await
+            {
+                warn!(host, "cannot get a certificate for `{host}`: {error:#}");
+            }
+        }
+    }
+
+    /// Acquires the lease for `host`, orders its certificate, and stores the outcome.
+    async fn attempt(&self, host: &str, state: &State) -> Result<()> {
+        let name = names::of_order(host);
+        let before = state.orders.get(&name).cloned().unwrap_or_default();
+        let lease = policy::blocked(before, Clock.wall(), LEASE);
+        if !self.store.swap(state, &name, Record::Order(lease.clone())).await? {
+            return Ok(());
+        }
+        let ordering = Box::pin(self.order(host, state, lease.clone()));
+        let outcome = match tokio::time::timeout(ORDER_LIMIT, ordering).await {
+            Ok(Ok(issued)) => {
+                self.store
+                    .overwrite(names::of_issued(host), Some(Record::Certificate(issued)))
+                    .await
+            }
+            Ok(Err(error)) => Err(error),
+            Err(_) => Err(anyhow!("the authority took more than {} s", ORDER_LIMIT.as_secs())),
+        };
+        let after = match &outcome {
+            Ok(()) => {
+                info!(host, "got a certificate for `{host}` from {}", self.authority.directory);
+                Order::default()
+            }
+            Err(error) => policy::failed(lease, &format!("{error:#}"), Clock.wall()),
+        };
+        let stored = self.store.overwrite(name, Some(Record::Order(after))).await;
+        outcome.and(stored)
+    }
+
+    async fn order(&self, host: &str, state: &State, lease: Order) -> Result<Certificate> {
+        ensure!(
+            policy::is_orderable(host),
+            "only plain DNS names are ordered, not wildcards or addresses; upload a certificate"
+        );
+        let account = Box::pin(self.account(state)).await;
+        let account = account.with_context(|| {
+            format!("cannot load or register the ACME account at {}", self.authority.directory)
+        })?;
+        let order = account.new_order(&NewOrder::new(&[Identifier::Dns(host.to_owned())])).await;
+        if let Err(instant_acme::Error::Api(problem)) = &order
+            && problem.r#type.as_deref() == Some(UNKNOWN_ACCOUNT)
+        {
+            // Forget the account, so that the next attempt registers a new one.
+            self.store.overwrite(self.authority.account_name(), None).await?;
+        }
+        let mut order = order.context("the authority refused the order")?;
+        self.prove(host, &mut order, lease).await?;
+        let key = order.finalize().await?;
+        let chain = order.poll_certificate(&POLLING).await?;
+        let issued =
+            pem::parse((chain + &key).as_bytes()).context("the authority's answer is unusable")?;
+        // Accepting a certificate that is for another host or already due for renewal would cause endless orders.
+        ensure!(
+            issued.hosts.iter().any(|name| name == host),
+            "the certificate is for {:?}",
+            issued.hosts
+        );
+        ensure!(
+            Clock.wall().as_millis() < renewal_ms(&issued),
+            "the new certificate is already due for renewal; check this machine's clock"
+        );
+        Ok(issued)
+    }
+
+    /// Returns the ACME account that all balancers share, registering it if there is none yet.
+    async fn account(&self, state: &State) -> Result<Account> {
+        let (client, name) = (self.authority.client()?, self.authority.account_name());
+        if let Some(Confidential(stored)) = state.accounts.get(&name) {
+            // Discard the parser's error, because it could contain the account's private key.
+            let stored =
+                serde_json::from_str(stored).ok().context("the stored account is malformed")?;
+            return Ok(client.from_credentials(stored).await?);
+        }
+        let contact = self.authority.contact.as_deref();
+        let new = NewAccount {
+            contact: contact.as_slice(),
+            terms_of_service_agreed: true,
+            only_return_existing: false,
+        };
+        let (account, credentials) =
+            client.create(&new, self.authority.directory.clone(), None).await?;
+        let record = Record::Account(Confidential(serde_json::to_string(&credentials)?));
+        // If another balancer stored its account first, ours still works for this order.
+        self.store.swap(state, &name, record).await?;
+        Ok(account)
+    }
+
+    /// Shares the challenge with all balancers, and waits for the CA to validate it.
+    async fn prove(
+        &self,
+        host: &str,
+        order: &mut instant_acme::Order,
+        mut lease: Order,
+    ) -> Result<()> {
+        let mut authorizations = order.authorizations();
+        while let Some(authorization) = authorizations.next().await {
+            let mut authorization = authorization?;
+            if authorization.status == AuthorizationStatus::Valid {
+                continue;
+            }
+            let challenge = authorization.challenge(ChallengeType::Http01);
+            let mut challenge = challenge.context("the authority offers no HTTP-01 challenge")?;
+            let answer = challenge.key_authorization().as_str().to_owned();
+            lease.challenges.insert(challenge.token.clone(), answer);
+            self.store.overwrite(names::of_order(host), Some(Record::Order(lease.clone()))).await?;
+            challenge.set_ready().await?;
+        }
+        let verdict = order.poll_ready(&POLLING).await;
+        if matches!(verdict, Ok(OrderStatus::Ready)) {
+            return Ok(());
+        }
+        // The order often says only that it is invalid; the reason is in the challenge.
+        let mut authorizations = order.authorizations();
+        while let Some(authorization) = authorizations.next().await {
+            let mut authorization = authorization?;
+            let challenges = &authorization.refresh().await?.challenges;
+            if let Some(problem) = challenges.iter().find_map(|challenge| challenge.error.as_ref())
+            {
+                bail!("validation failed; port 80 of `{host}` must lead to a balancer: {problem}");
+            }
+        }
+        verdict?;
+        bail!("the authority rejected the order without giving a reason")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn acme_is_off_without_a_directory() {
+        assert!(Authority::of(&Config::default()).unwrap().is_none());
+    }
+
+    #[test]
+    fn unusable_flags_are_refused_by_name() {
+        for (directory, email, words) in [
+            (None, "ops@shop.test", "need --acme_directory"),
+            (Some("http://ca.test/dir"), "ops@shop.test", "https://"),
+            (Some("https://ca.test/dir"), "ops", "--acme_email"),
+            (Some("https://ca.test/dir"), "ops@shop.test", "/nowhere/ca.pem as --acme_ca_file"),
+        ] {
+            let config = Config {
+                acme_directory: directory.map(str::to_owned),
+                acme_email: Some(email.to_owned()),
+                acme_ca_file: Some("/nowhere/ca.pem".into()),
+                ..Config::default()
+            };
+            let error = Authority::of(&config).unwrap_err().to_string();
+            assert!(error.contains(words), "{error}");
+        }
+    }
+}

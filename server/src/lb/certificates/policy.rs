@@ -1,0 +1,204 @@
+//! Decides which certificates are served, shared and ordered. It has no I/O and no clock.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+use std::time::Duration;
+
+use http::uri::Authority;
+use model::Timestamp;
+use wire::certificates::{Certificate, Order, Source, State};
+
+use crate::certificate::{names, renewal_ms};
+
+/// Back-off after the first failure. It triples with each further failure, which stays within Let's Encrypt's limit of
+/// five failures an hour.
+const FIRST_BACKOFF: Duration = Duration::from_secs(30);
+const MAX_BACKOFF: Duration = Duration::from_secs(6 * 3_600);
+
+/// The name that a certificate for this virtual host must cover.
+pub(super) fn host_of(vhost: &str) -> String {
+    let authority = vhost.parse::<Authority>();
+    authority.as_ref().map_or(vhost, Authority::host).trim_end_matches('.').to_ascii_lowercase()
+}
+
+/// Whether an HTTP-01 challenge can prove control of this host name.
+pub(super) fn is_orderable(host: &str) -> bool {
+    host.parse::<IpAddr>().is_err()
+        && host.chars().all(|letter| letter.is_ascii_alphanumeric() || matches!(letter, '.' | '-'))
+}
+
+fn wildcard_for(host: &str) -> Option<String> {
+    host.split_once('.').map(|(_, parent)| format!("*.{parent}"))
+}
+
+fn is_valid(certificate: &Certificate, now: Timestamp) -> bool {
+    (certificate.not_before_ms..certificate.not_after_ms).contains(&now.as_millis())
+}
+
+fn is_issued(name: &str) -> bool {
+    names::source(name) == Some(Source::Acme)
+}
+
+/// Whether the certificate in a local file should replace the stored certificate for the same hosts. It does if the
+/// file was edited since startup, or if its certificate is newer. Without this condition, two balancers with different
+/// files would keep overwriting each other's certificate.
+pub(super) fn replaces(own: &Certificate, is_edited: bool, stored: Option<&Certificate>) -> bool {
+    stored.is_none_or(|stored| {
+        own != stored && (is_edited || own.not_before_ms > stored.not_before_ms)
+    })
+}
+
+/// Selects the best certificate for each host, preferring valid to invalid, operator-supplied to ACME, exact name to
+/// wildcard, and then the newest. The rest are omitted, because HAProxy ignores validity dates when it picks one.
+pub(super) fn served<'a>(
+    own: &[&'a Certificate],
+    state: &'a State,
+    now: Timestamp,
+) -> Vec<&'a Certificate> {
+    let stored =
+        state.certificates.iter().map(|(name, certificate)| (is_issued(name), certificate));
+    let mut ranked: Vec<_> = stored
+        .chain(own.iter().map(|certificate| (false, *certificate)))
+        .map(|(is_issued, certificate)| ((!is_valid(certificate, now), is_issued), certificate))
+        .collect();
+    ranked.sort_by_key(|(rank, certificate)| (*rank, Reverse(certificate.not_before_ms)));
+    let (mut covered, mut served) = (BTreeMap::new(), Vec::new());
+    for (rank, certificate) in ranked {
+        let has_better = |host: &String| {
+            let wildcard = wildcard_for(host).and_then(|name| covered.get(&name).copied());
+            covered.contains_key(host) || wildcard.is_some_and(|other| other < rank)
+        };
+        if !certificate.hosts.iter().all(has_better) {
+            served.push(certificate);
+            for host in &certificate.hosts {
+                covered.entry(host.clone()).or_insert(rank);
+            }
+        }
+    }
+    // Compat: as in marathon-lb, the first of `--ssl_certs` is the default.
+    served.sort_by_key(|certificate| {
+        own.first().is_none_or(|first| first.hosts != certificate.hosts)
+    });
+    served
+}
+
+/// The host to order a certificate for now. Hosts that keep failing come last.
+pub(super) fn due<'a>(
+    hosts: &'a BTreeSet<String>,
+    state: &State,
+    now: Timestamp,
+) -> Option<&'a String> {
+    let mut covered = BTreeSet::new();
+    for (name, certificate) in &state.certificates {
+        let lasts = if is_issued(name) {
+            now.as_millis() < renewal_ms(certificate)
+        } else {
+            is_valid(certificate, now)
+        };
+        if lasts {
+            covered.extend(&certificate.hosts);
+        }
+    }
+    let order = |host: &str| state.orders.get(&names::of_order(host));
+    hosts
+        .iter()
+        .filter(|host| !covered.contains(host))
+        .filter(|host| wildcard_for(host).is_none_or(|name| !covered.contains(&name)))
+        .filter(|host| order(host).is_none_or(|order| order.blocked_until_ms <= now.as_millis()))
+        .min_by_key(|host| order(host).map_or(0, |order| order.failures))
+}
+
+/// Clears the order's challenges, and prevents any balancer from taking the order's lease for `time`.
+pub(super) fn blocked(order: Order, now: Timestamp, time: Duration) -> Order {
+    let millis = i64::try_from(time.as_millis()).unwrap_or(i64::MAX);
+    let blocked_until_ms = now.as_millis().saturating_add(millis);
+    Order { blocked_until_ms, challenges: BTreeMap::new(), ..order }
+}
+
+/// Returns the order updated with one more failed attempt.
+pub(super) fn failed(order: Order, error: &str, now: Timestamp) -> Order {
+    let backoff = FIRST_BACKOFF.saturating_mul(3_u32.saturating_pow(order.failures));
+    let (failures, error) = (order.failures.saturating_add(1), Some(format!("{error:.1000}")));
+    blocked(Order { failures, error, ..order }, now, backoff.min(MAX_BACKOFF))
+}
+
+#[cfg(test)]
+mod tests {
+    use wire::certificates::Confidential;
+
+    use super::*;
+
+    fn at(millis: i64) -> Timestamp {
+        Timestamp::from_millis(millis)
+    }
+
+    fn certificate(host: &str, not_before_ms: i64, not_after_ms: i64) -> Certificate {
+        let (hosts, pem) = (vec![host.to_owned()], Confidential(String::new()));
+        Certificate { hosts, not_before_ms, not_after_ms, pem }
+    }
+
+    fn state(all: &[(&str, &Certificate)]) -> State {
+        let named = all.iter().map(|&(name, certificate)| (name.to_owned(), certificate.clone()));
+        State { certificates: named.collect(), ..State::default() }
+    }
+
+    fn is_due(host: &str, state: &State, millis: i64) -> bool {
+        due(&BTreeSet::from([host.to_owned()]), state, at(millis)).is_some()
+    }
+
+    #[test]
+    fn a_certificate_is_renewed_at_two_thirds_of_its_lifetime() {
+        let state = state(&[("acme:a.test", &certificate("a.test", 100, 190))]);
+        assert_eq!([99, 159, 160].map(|now| is_due("a.test", &state, now)), [false, false, true]);
+    }
+
+    #[test]
+    fn nothing_is_ordered_while_the_operators_certificate_covers_the_host() {
+        let state = state(&[("all", &certificate("*.test", 0, 90))]);
+        assert!(!is_due("a.test", &state, 89) && is_due("a.test", &state, 90));
+        assert!(is_due("b.a.test", &state, 1) && is_due("test", &state, 1));
+    }
+
+    #[test]
+    fn an_order_is_taken_over_when_its_lease_ends() {
+        let mut state = state(&[]);
+        let order = blocked(Order::default(), at(0), Duration::from_secs(1));
+        state.orders.insert(names::of_order("a.test"), order);
+        assert!(!is_due("a.test", &state, 999) && is_due("a.test", &state, 1_000));
+    }
+
+    #[test]
+    fn the_wait_after_failures_triples_up_to_six_hours() {
+        let wait = |failures| {
+            failed(Order { failures, ..Order::default() }, "no", at(0)).blocked_until_ms / 1_000
+        };
+        assert_eq!([0, 1, 2, 6, u32::MAX].map(wait), [30, 90, 270, 21_600, 21_600]);
+    }
+
+    #[test]
+    fn each_host_gets_its_best_certificate() {
+        let (exact, all) = (certificate("a.test", 0, 50), certificate("*.test", 1, 70));
+        let issued = certificate("a.test", 2, 90);
+        let state = state(&[("exact", &exact), ("all", &all), ("acme:a.test", &issued)]);
+        assert_eq!(served(&[], &state, at(10)), [&all, &exact]);
+        assert_eq!(served(&[&exact], &state, at(10)), [&exact, &all]);
+        assert_eq!(served(&[], &state, at(60)), [&all]);
+        assert_eq!(served(&[], &state, at(80)), [&issued, &all]);
+    }
+
+    #[test]
+    fn balancers_with_different_files_agree_on_the_newer_one() {
+        let (old, new) = (certificate("a.test", 0, 90), certificate("a.test", 5, 90));
+        assert!(replaces(&new, false, Some(&old)) && !replaces(&old, false, Some(&new)));
+        assert!(replaces(&old, true, Some(&new)) && !replaces(&old, true, Some(&old)));
+        assert_eq!(served(&[&old], &state(&[("file:a", &new)]), at(10)), [&new]);
+    }
+
+    #[test]
+    fn only_plain_names_are_ordered() {
+        assert_eq!(host_of("Shop.Test.:8443"), "shop.test");
+        assert!(is_orderable("shop-1.test"));
+        assert!(!["*.test", "192.0.2.1", "[::1]"].into_iter().any(is_orderable));
+    }
+}

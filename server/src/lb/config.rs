@@ -1,0 +1,248 @@
+//! Renders HAProxy's configuration for a plan, without any I/O. Paths are relative to the work directory.
+//!
+//! After a reload, the old worker keeps its idle connections, because closing one could lose a request that is in
+//! flight. However, the old worker's server list can no longer be changed. It therefore forwards any further request to
+//! the current worker through `handover.sock`, and closes the connection after the response.
+
+use std::fmt::{self, Formatter};
+use std::net::SocketAddr;
+
+use super::plan::{Plan, Server, Service, Settings};
+
+const HEAD: &str = "\
+global
+  # Otherwise a second HAProxy on the same port would silently get a share of the connections.
+  noreuseport
+  fd-hard-limit 100000
+  hard-stop-after 1h
+  set-var proc.leaving int(0)
+  stats socket unix@worker.sock mode 600 level admin
+  ssl-default-bind-options ssl-min-ver TLSv1.2
+
+defaults
+  mode http
+  retries 5
+  option redispatch 1
+  option http-server-close
+  hash-type consistent
+  timeout connect 3s
+  timeout client 30s
+  timeout server 30s
+  timeout queue 30s
+  timeout tunnel 1h
+  timeout http-request 15s
+  timeout http-keep-alive 120s
+
+frontend stats
+  bind unix@stats.sock mode 600
+  http-request use-service prometheus-exporter if { path /metrics }
+  stats enable
+
+frontend from_old_workers
+  bind unix@handover.sock mode 600 accept-proxy
+  option idle-close-on-response
+  http-request set-var(txn.backend) req.hdr(x-ekiden-backend)
+  http-request del-header x-ekiden-backend
+  use_backend %[var(txn.backend)]
+
+backend current_worker
+  timeout server 1h
+  http-request set-header x-ekiden-backend %[var(txn.backend)]
+  server current unix@handover.sock send-proxy-v2
+";
+
+/// The last lines of every public HTTP frontend. They replace any forwarding headers that the client sent.
+const FORWARD: &str = "  option idle-close-on-response
+  http-request del-header '^(forwarded|x.real.ip|x.forwarded.(for|host|port|proto))$' -m reg
+  http-request set-header X-Forwarded-For %[src]
+  http-request set-header X-Forwarded-Port %[dst_port]
+  http-request set-header X-Forwarded-Proto %[ssl_fc,iif(https,http)]
+  use_backend current_worker if { stopping } { var(proc.leaving) -m int 0 }
+  use_backend %[var(txn.backend)]
+";
+/// Health check options of a backend server. Connection failures in live traffic also mark the server down, so that
+/// retries do not alternate between dead servers.
+const CHECK: &str =
+    " check inter 2s downinter 500ms fall 2 rise 1 observe layer4 error-limit 2 on-error mark-down";
+const CHOOSE: &str = "  http-request set-var(txn.backend)";
+const UNDECIDED: &str = "!{ var(txn.backend) -m found }";
+
+/// Renders HAProxy's configuration. `list` is the name of the file that lists the plan's certificates.
+pub(super) fn text(settings: &Settings, plan: &Plan, list: &str) -> String {
+    let text = fmt::from_fn(|f| {
+        f.write_str(HEAD)?;
+        http(f, settings, plan)?;
+        if !plan.certificates.is_empty() {
+            let tls = format!(" ssl crt-list {list}");
+            frontend(f, "marathon_https_in", &settings.addresses(settings.https_port), &tls)?;
+            virtual_hosts(f, plan)?;
+            f.write_str(FORWARD)?;
+        }
+        frontend(f, "marathon_http_appid_in", &settings.addresses(settings.app_id_port), "")?;
+        for (app, backend) in plan.by_app_id() {
+            writeln!(
+                f,
+                "{CHOOSE} str({backend}) if {{ req.hdr(x-marathon-app-id) -m str {app} }}"
+            )?;
+        }
+        f.write_str(FORWARD)?;
+        for service in &plan.services {
+            service_port(f, service)?;
+            backend(f, service)?;
+            for (name, to) in plan.servers.get(&service.backend).into_iter().flatten() {
+                writeln!(f, "  server {name} {}", server(service, to))?;
+            }
+        }
+        Ok(())
+    });
+    text.to_string()
+}
+
+/// The text after a server's name, both in the configuration and in the command that adds the server.
+pub(super) fn server(service: &Service, Server { address, weight }: &Server) -> String {
+    // Marathon decides which tasks are healthy. This check just detects dead servers sooner, even while Marathon is
+    // unreachable.
+    let check = if service.is_checked { CHECK } else { "" };
+    let proxy = service.options.send_proxy.map(|word| format!(" {word}")).unwrap_or_default();
+    format!("{address} weight {weight}{check}{proxy}")
+}
+
+fn frontend(f: &mut Formatter<'_>, name: &str, binds: &[SocketAddr], options: &str) -> fmt::Result {
+    writeln!(f, "\nfrontend {name}")?;
+    binds.iter().try_for_each(|bind| {
+        // Make IPv6 sockets IPv6-only. On a dual-stack socket, IPv4 clients would appear with addresses such as
+        // `::ffff:10.0.0.1`.
+        let family = if bind.is_ipv6() { " v6only" } else { "" };
+        writeln!(f, "  bind {bind}{family}{options}")
+    })
+}
+
+fn http(f: &mut Formatter<'_>, settings: &Settings, plan: &Plan) -> fmt::Result {
+    if let Some(address) = settings.challenges {
+        writeln!(
+            f,
+            "\nbackend acme_challenges\n  http-request set-header Host {address}\n  server ekiden {address}"
+        )?;
+    }
+    frontend(f, "marathon_http_in", &settings.addresses(settings.http_port), "")?;
+    if settings.challenges.is_some() {
+        writeln!(
+            f,
+            "{CHOOSE} str(acme_challenges) if {{ path_beg /.well-known/acme-challenge/ }}"
+        )?;
+    }
+    virtual_hosts(f, plan)?;
+    let port = if settings.https_port == 443 {
+        String::new()
+    } else {
+        format!(":{}", settings.https_port)
+    };
+    for Service { backend, .. } in
+        plan.services.iter().filter(|service| service.options.redirects_to_https)
+    {
+        writeln!(
+            f,
+            "  http-request redirect prefix https://%[var(txn.host)]{port} code 301 if {{ var(txn.backend) -m str {backend} }}"
+        )?;
+    }
+    f.write_str(FORWARD)
+}
+
+fn virtual_hosts(f: &mut Formatter<'_>, plan: &Plan) -> fmt::Result {
+    writeln!(f, "  http-request set-var(txn.host) req.fhdr(host),field(1,:),lower")?;
+    for (host, path, Service { backend, .. }) in plan.rules() {
+        write!(f, "{CHOOSE} str({backend}) if {{ var(txn.host) -m str {host} }} {UNDECIDED}")?;
+        if !path.is_empty() {
+            write!(f, " {{ path_beg {path} }}")?;
+        }
+        writeln!(f)?;
+    }
+    Ok(())
+}
+
+fn service_port(f: &mut Formatter<'_>, service: &Service) -> fmt::Result {
+    let Service { backend, binds, options, .. } = service;
+    if binds.is_empty() {
+        return Ok(());
+    }
+    let tls = options.certificate.iter().map(|file| format!(" ssl crt {file}"));
+    let words: String =
+        tls.chain(raw(service, "BIND_OPTIONS").map(|words| format!(" {words}"))).collect();
+    frontend(f, backend, binds, &words)?;
+    if service.is_http {
+        write!(f, "{CHOOSE} str({backend})\n{FORWARD}")
+    } else {
+        writeln!(f, "  mode tcp\n  default_backend {backend}")
+    }
+}
+
+fn backend(f: &mut Formatter<'_>, service: &Service) -> fmt::Result {
+    let Service { backend, options, .. } = service;
+    if let Some([_, user, hash]) = &options.auth {
+        writeln!(f, "\nuserlist user_{backend}\n  user {user} password '{hash}'")?;
+    }
+    let head = raw(service, "BACKEND_HEAD").unwrap_or_else(|| {
+        format!("backend {backend}\n  balance {}\n  mode {}", balance(service), mode(service))
+    });
+    writeln!(f, "\n{head}")?;
+    for network in &options.allowed_networks {
+        writeln!(f, "  acl network_allowed src {network}")?;
+    }
+    if !options.allowed_networks.is_empty() {
+        let refusal =
+            if service.is_http { "http-request deny" } else { "tcp-request content reject" };
+        writeln!(f, "  {refusal} unless network_allowed")?;
+    }
+    if let Some([realm, ..]) = &options.auth {
+        writeln!(f, "  http-request auth realm {realm} unless {{ http_auth(user_{backend}) }}")?;
+    }
+    if options.is_sticky {
+        // The cookie is derived from the server's address, so it is valid at every balancer.
+        let own = raw(service, "BACKEND_STICKY_OPTIONS");
+        let cookie =
+            own.as_deref().unwrap_or("cookie mesosphere_server_id insert indirect nocache");
+        for line in cookie.lines().map(str::trim) {
+            writeln!(f, "  {line}{}", if line.starts_with("cookie ") { " dynamic" } else { "" })?;
+        }
+        writeln!(f, "  dynamic-cookie-key {backend}")?;
+    }
+    rewrites(f, service)
+}
+
+fn rewrites(f: &mut Formatter<'_>, service: &Service) -> fmt::Result {
+    let options = &service.options;
+    if let Some(path) = &options.root_redirect {
+        writeln!(f, "  http-request redirect location {path} code 301 if {{ path / }}")?;
+    }
+    if let Some(path) = &options.stripped_path {
+        let prefix = path.trim_end_matches('/').replace('.', "[.]");
+        writeln!(f, r"  http-request replace-path '^{prefix}/?(.*)' '/\1'")?;
+    }
+    if let Some(path) = &options.location_path {
+        let prefix = path.trim_end_matches('/');
+        let hosts = options.vhosts.join("|").replace('.', "[.]");
+        writeln!(
+            f,
+            r"  http-response replace-header Location '^(https?://({hosts})(:[0-9]+)?)?(/([^/].*)?)$' '{prefix}\4'"
+        )?;
+    }
+    if options.uses_hsts {
+        writeln!(f, "  http-response set-header Strict-Transport-Security max-age=15768000")?;
+    }
+    raw(service, "BACKEND_HTTP_OPTIONS").map_or(Ok(()), |lines| writeln!(f, "  {lines}"))
+}
+
+fn balance(service: &Service) -> &str {
+    service.options.balance.as_deref().unwrap_or("roundrobin")
+}
+
+fn mode(service: &Service) -> &'static str {
+    if service.is_http { "http" } else { "tcp" }
+}
+
+/// The value of a label that contains raw HAProxy configuration, with its placeholders filled in.
+fn raw(service: &Service, name: &str) -> Option<String> {
+    let text = service.options.raw.get(name)?.replace("{backend}", &service.backend);
+    let text = text.replace("{balance}", balance(service)).replace("{mode}", mode(service));
+    Some(text.replace("{{", "{").replace("}}", "}"))
+}

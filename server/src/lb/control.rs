@@ -1,0 +1,140 @@
+//! Talks to HAProxy's master and workers through the sockets in the work directory.
+
+use std::collections::BTreeSet;
+use std::fs::{DirBuilder, File};
+use std::os::fd::AsRawFd as _;
+use std::os::unix::fs::DirBuilderExt as _;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context as _, Result, ensure};
+use http::header::HOST;
+use http::{Request, Response};
+use hyper::body::Incoming;
+use hyper::client::conn::http1;
+use hyper_util::rt::TokioIo;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::UnixStream;
+use tokio::time::timeout;
+
+const PATIENCE: Duration = Duration::from_secs(10);
+/// Maximum number of commands per line, so that a line fits into HAProxy's 16 KiB buffer.
+const COMMANDS_PER_LINE: usize = 24;
+
+/// The open and locked work directory; cheap to clone.
+#[derive(Debug, Clone)]
+pub(super) struct Control(Arc<File>);
+
+/// The processes that HAProxy's master reports.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Processes {
+    /// Number of reloads, including failed ones.
+    pub(super) reloads: u64,
+    pub(super) current: u32,
+    pub(super) old: Vec<u32>,
+}
+
+impl Processes {
+    /// Reads the answer to `show proc`; `None` while there is no current worker.
+    pub(super) fn parse(text: &str) -> Option<Self> {
+        let (mut reloads, mut current, mut old, mut is_old) = (None, None, Vec::new(), false);
+        for line in text.lines() {
+            match line.split_whitespace().collect::<Vec<_>>()[..] {
+                ["#", "old", ..] => is_old = true,
+                [_, "master", count, ..] => reloads = count.parse().ok(),
+                [pid, "worker", ..] if is_old => old.push(pid.parse().ok()?),
+                [pid, "worker", ..] => current = pid.parse().ok(),
+                _ => {}
+            }
+        }
+        Some(Self { reloads: reloads?, current: current?, old })
+    }
+
+    pub(super) fn workers(self) -> impl Iterator<Item = u32> {
+        // List the current worker last. Old workers hand requests over to it, so a caller that checked it first could
+        // miss a request that is handed over between two checks.
+        self.old.into_iter().chain([self.current])
+    }
+}
+
+impl Control {
+    /// Creates and locks the work directory.
+    pub(super) fn open(folder: &Path) -> Result<Self> {
+        let created = DirBuilder::new().recursive(true).mode(0o700).create(folder);
+        let file = created.and_then(|()| File::open(folder)).with_context(|| {
+            format!("cannot open {}; choose another `--work_dir`", folder.display())
+        })?;
+        file.try_lock().with_context(|| {
+            format!("another balancer uses {}; choose another `--work_dir`", folder.display())
+        })?;
+        Ok(Self(Arc::new(file)))
+    }
+
+    pub(super) async fn master(&self, command: &str) -> Result<String> {
+        self.exchange("master.sock", &format!("{command}\n"), true).await
+    }
+
+    pub(super) async fn processes(&self) -> Result<Processes> {
+        Processes::parse(&self.master("show proc").await?).context("HAProxy has no worker")
+    }
+
+    /// Runs commands on the current worker.
+    pub(super) async fn change(&self, commands: &[String]) -> Result<()> {
+        for line in commands.chunks(COMMANDS_PER_LINE) {
+            let answer =
+                self.exchange("worker.sock", &format!("{}\n", line.join(";")), false).await?;
+            let is_done = answer.lines().all(|line| matches!(line, "" | "New server registered."));
+            ensure!(is_done && !answer.is_empty(), "HAProxy answered {:?}", answer.trim());
+        }
+        Ok(())
+    }
+
+    /// Names of the servers for which any worker has an open connection or a queued request.
+    pub(super) async fn busy_servers(&self) -> Result<BTreeSet<String>> {
+        let mut busy = BTreeSet::new();
+        for pid in self.processes().await?.workers() {
+            let table = self.master(&format!("@!{pid} show stat -1 4 -1")).await?;
+            let is_whole =
+                table.starts_with("# pxname,svname,qcur,qmax,scur,") && table.ends_with("\n\n");
+            ensure!(is_whole, "worker {pid} did not list its servers");
+            for line in table.lines().skip(1) {
+                if let [_, name, queued, _, open] = line.split(',').take(5).collect::<Vec<_>>()[..]
+                    && (queued, open) != ("0", "0")
+                {
+                    busy.insert(name.to_owned());
+                }
+            }
+        }
+        Ok(busy)
+    }
+
+    /// Fetches a page of HAProxy's statistics.
+    pub(super) async fn statistics(&self, target: &str) -> Result<Response<Incoming>> {
+        let request = Request::get(target).header(HOST, "localhost").body(String::new())?;
+        let stream = self.connect("stats.sock").await.context("HAProxy does not answer")?;
+        let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
+        // The task ends when the response has been read or dropped.
+        tokio::spawn(connection);
+        Ok(timeout(PATIENCE, sender.send_request(request)).await??)
+    }
+
+    async fn connect(&self, socket: &str) -> std::io::Result<UnixStream> {
+        // Connect through `/proc`: socket paths are limited to 107 bytes, which the work directory could exceed.
+        UnixStream::connect(format!("/proc/self/fd/{}/{socket}", self.0.as_raw_fd())).await
+    }
+
+    async fn exchange(&self, socket: &str, request: &str, half_closes: bool) -> Result<String> {
+        let answer = timeout(PATIENCE, async {
+            let mut stream = self.connect(socket).await?;
+            stream.write_all(request.as_bytes()).await?;
+            if half_closes {
+                stream.shutdown().await?;
+            }
+            let mut answer = String::new();
+            stream.read_to_string(&mut answer).await.map(|_| answer)
+        });
+        let answer = answer.await.unwrap_or_else(|late| Err(late.into()));
+        answer.with_context(|| format!("HAProxy does not answer on {socket}"))
+    }
+}

@@ -1,0 +1,146 @@
+//! Fetches routes from Marathon and sends it reports.
+//!
+//! The latest routes are cached in a file, so that a balancer can start serving while Marathon is unreachable.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context as _, Result, ensure};
+use bytes::Bytes;
+use http::{HeaderMap, Method};
+use tokio::sync::watch;
+use tokio::time::{sleep, timeout};
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+use tracing::{debug, info, warn};
+use wire::routes::{BALANCERS_PATH, ROUTES_PATH, Report, Routes};
+
+use super::admin::Status;
+use super::client::Client;
+use crate::durable;
+
+/// Interval between reports to Marathon. A new leader does not know this balancer until its next report.
+const HEARTBEAT: Duration = Duration::from_secs(1);
+const RETRY: Duration = Duration::from_millis(250);
+/// Shortest pause between two requests for routes.
+const PAUSE: Duration = Duration::from_millis(20);
+
+/// The latest routes; `None` while none are known. The first value is published when the first request to Marathon
+/// completes; if that request fails, the value comes from the cache file.
+pub(super) type Latest = Option<Arc<Routes>>;
+
+pub(super) struct Feed {
+    client: Client,
+    /// API path for this balancer's reports. It contains a name that is regenerated at each start, so that balancers on
+    /// cloned machines never collide.
+    own_path: String,
+    file: PathBuf,
+    status: watch::Sender<Status>,
+}
+
+impl Feed {
+    pub(super) fn new(client: Client, folder: &Path, status: watch::Sender<Status>) -> Self {
+        let own_path = format!("{BALANCERS_PATH}/lb-{}", uuid::Uuid::new_v4());
+        Self { client, own_path, file: folder.join("routes.json"), status }
+    }
+
+    /// Follows the routes and sends reports until `stop` is cancelled, and then deregisters.
+    pub(super) fn start(
+        self,
+        tracker: &TaskTracker,
+        stop: &CancellationToken,
+    ) -> (watch::Receiver<Latest>, watch::Sender<Report>) {
+        let (publish, routes) = watch::channel(None);
+        let (drained, reports) = watch::channel(Report::default());
+        let stop = stop.clone();
+        tracker.spawn(async move {
+            tokio::select! {
+                () = stop.cancelled() => {}
+                () = self.follow(publish) => {}
+                () = self.keep_reporting(reports) => {}
+            }
+            // If deregistering fails, Marathon expires this balancer shortly afterwards.
+            let _ = timeout(HEARTBEAT, self.ask(Method::DELETE, &self.own_path, None)).await;
+        });
+        (routes, drained)
+    }
+
+    async fn follow(&self, publish: watch::Sender<Latest>) {
+        let mut known = None;
+        loop {
+            let problem =
+                self.poll(&mut known, &publish).await.err().map(|error| format!("{error:#}"));
+            let was_failing = self.status.borrow().marathon_problem.is_some();
+            match &problem {
+                Some(problem) if !was_failing => {
+                    warn!("the last known routes stay in use: {problem}");
+                    if publish.borrow().is_none() {
+                        let stored = tokio::fs::read(&self.file).await.unwrap_or_default();
+                        publish.send_replace(serde_json::from_slice(&stored).ok().map(Arc::new));
+                    }
+                }
+                None if was_failing => info!("Marathon is reachable again"),
+                Some(_) | None => {}
+            }
+            let pause = if problem.is_some() { RETRY } else { PAUSE };
+            self.status.send_modify(|status| status.marathon_problem = problem);
+            sleep(pause).await;
+        }
+    }
+
+    /// Waits for a revision other than `known`, and publishes it. A failure resets `known` to `None`.
+    async fn poll(&self, known: &mut Option<u64>, publish: &watch::Sender<Latest>) -> Result<()> {
+        let after = known.take();
+        if after.is_none() {
+            // Register with Marathon (by sending an empty report) before fetching routes. Otherwise Marathon could kill
+            // a task in those routes without waiting for this balancer to drain it.
+            self.report(&Report::default()).await?;
+        }
+        let query = after.map(|revision| format!("?after={revision}")).unwrap_or_default();
+        let body = self.ask(Method::GET, &format!("{ROUTES_PATH}{query}"), None).await?;
+        if body.is_empty() && after.is_some() {
+            *known = after;
+            return Ok(());
+        }
+        let routes: Routes =
+            serde_json::from_slice(&body).context("Marathon's routes cannot be read")?;
+        *known = Some(routes.revision);
+        publish.send_replace(Some(Arc::new(routes)));
+        let file = self.file.clone();
+        let store = move || durable::replace(&file, &body, durable::PRIVATE);
+        if let Err(error) = tokio::task::spawn_blocking(store).await? {
+            warn!("could not cache the routes in {}: {error}", self.file.display());
+        }
+        Ok(())
+    }
+
+    async fn keep_reporting(&self, mut reports: watch::Receiver<Report>) {
+        loop {
+            tokio::select! {
+                Ok(()) = reports.changed() => {}
+                () = sleep(HEARTBEAT) => {}
+            }
+            let report = reports.borrow_and_update().clone();
+            if let Err(error) = self.report(&report).await {
+                debug!("could not report to Marathon: {error:#}");
+            }
+        }
+    }
+
+    async fn report(&self, report: &Report) -> Result<()> {
+        let json = serde_json::to_vec(report)?;
+        self.ask(Method::PUT, &self.own_path, Some(json.into())).await.map(drop)
+    }
+
+    async fn ask(&self, method: Method, path: &str, json: Option<Bytes>) -> Result<Bytes> {
+        let (status, body) =
+            Box::pin(self.client.send(method, path, HeaderMap::new(), json)).await?;
+        ensure!(
+            status.is_success(),
+            "Marathon answered {path} with {status}: {:.200}",
+            String::from_utf8_lossy(&body)
+        );
+        Ok(body)
+    }
+}

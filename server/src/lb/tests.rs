@@ -1,0 +1,210 @@
+//! Tests how routes are turned into plans, HAProxy configurations and runtime commands.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+
+use wire::routes::{App, Port, Routes, Target};
+
+use super::config;
+use super::control::Processes;
+use super::machine::remove_special_files;
+use super::plan::{Plan, Settings, without_overlap};
+use super::servers::Loaded;
+
+fn ips(text: &str) -> Vec<IpAddr> {
+    text.split(' ').map(|ip| ip.parse().unwrap()).collect()
+}
+
+fn settings() -> Settings {
+    Settings {
+        groups: vec!["external".to_owned()],
+        ips: ips("127.0.0.1 ::1"),
+        http_port: 80,
+        https_port: 443,
+        admin_port: 9090,
+        app_id_port: 9091,
+        allows_raw_labels: false,
+        challenges: Some("127.0.0.1:4000".parse().unwrap()),
+    }
+}
+
+fn target(task: &str, weight: u16) -> Target {
+    Target { task: task.to_owned(), host: "agent".to_owned(), port: 31000, weight }
+}
+
+fn app(id: &str, service_port: u16, labels: &[(&str, &str)]) -> App {
+    let labels = [("GROUP", "external")].iter().chain(labels);
+    App {
+        id: id.to_owned(),
+        labels: labels
+            .map(|(name, value)| (format!("HAPROXY_{name}"), (*value).to_owned()))
+            .collect(),
+        ports: vec![Port {
+            service_port,
+            is_tcp: true,
+            health_check: None,
+            targets: vec![target("t1", 1)],
+        }],
+    }
+}
+
+fn plan_with(settings: &Settings, apps: Vec<App>) -> Plan {
+    let hosts = BTreeMap::from([("agent".to_owned(), "fd00::7".parse().unwrap())]);
+    Plan::new(settings, &Routes { apps, ..Routes::default() }, &hosts)
+}
+
+fn plan(apps: Vec<App>) -> Plan {
+    plan_with(&settings(), apps)
+}
+
+fn backends(plan: &Plan) -> Vec<&str> {
+    plan.services.iter().map(|service| service.backend.as_str()).collect()
+}
+
+fn warnings(plan: &Plan) -> Vec<String> {
+    plan.warnings
+        .iter()
+        .map(|warning| format!("{}: {}", warning.subject, warning.message))
+        .collect()
+}
+
+#[test]
+fn groups_choose_the_ports_and_backends_have_marathon_lbs_names() {
+    let apps = vec![
+        app("/shop/web", 1, &[]),
+        app("/b", 2, &[("0_GROUP", "internal")]),
+        app("/c", 3, &[("GROUP", "internal, external"), ("0_PORT", "7")]),
+        app("/d", 4, &[("0_ENABLED", "false")]),
+    ];
+    assert_eq!(backends(&plan(apps.clone())), ["shop_web_1", "c_7"]);
+    let all = Settings { groups: vec!["*".to_owned()], ..settings() };
+    assert_eq!(backends(&plan_with(&all, apps)), ["shop_web_1", "b_2", "c_7"]);
+}
+
+#[test]
+fn a_bad_label_hurts_only_its_app_and_is_named() {
+    let names = "VHOST PATH PORT MODE BALANCE STICKY AUTH SSL_CERT BIND_ADDR BACKEND_WEIGHT BACKEND_HEAD \
+                 BACKEND_NETWORK_ALLOWED_ACL HTTP_BACKEND_REDIR PROXY_PROTOCOL";
+    for name in names.split(' ') {
+        for value in ["", "/a\nglobal", "a'b", "/%[src]", "/a }", "-f", "a#b"] {
+            let plan =
+                plan(vec![app("/bad", 1, &[(&format!("0_{name}"), value)]), app("/good", 2, &[])]);
+            assert_eq!(backends(&plan), ["good_2"], "{name}={value:?}");
+            let warning = warnings(&plan).concat();
+            assert!(
+                warning.starts_with(&format!("/bad: port 0 is not served: HAPROXY_0_{name} ")),
+                "{warning}"
+            );
+            assert!(!warning.contains('\n'), "{warning}");
+        }
+    }
+}
+
+#[test]
+fn no_label_is_ignored_silently() {
+    for name in ["0_VHOTS", "1_VHOST", "0_PATH", "00_GROUP", "DEPLOYMENT_GROUP"] {
+        let plan = plan(vec![app("/a", 1, &[(name, "/x")])]);
+        assert_eq!(backends(&plan), ["a_1"]);
+        assert!(
+            warnings(&plan).concat().starts_with(&format!("/a: HAPROXY_{name} has no effect")),
+            "{plan:?}"
+        );
+    }
+}
+
+#[test]
+fn a_label_cannot_take_the_port_of_another_app_or_of_the_balancer() {
+    let plan = plan(vec![app("/a", 1, &[("0_PORT", "2")]), app("/b", 2, &[]), app("/c", 80, &[])]);
+    assert_eq!(
+        plan.services.iter().map(|service| service.binds.len()).collect::<Vec<_>>(),
+        [0, 2, 0]
+    );
+    assert_eq!(
+        warnings(&plan)[0],
+        "/a: service port 2 is not open: /b uses it; choose another port"
+    );
+}
+
+#[test]
+fn rules_are_tried_by_weight_and_then_by_the_length_of_the_path() {
+    let host = ("0_VHOST", "Shop.example");
+    let plan = plan(vec![
+        app("/a", 1, &[host]),
+        app("/b", 2, &[host, ("0_PATH", "/api")]),
+        app("/c", 3, &[host, ("0_PATH", "/api/v2")]),
+        app("/d", 4, &[host, ("0_PATH", "/api"), ("0_BACKEND_WEIGHT", "5")]),
+    ]);
+    assert_eq!(plan.rules().iter().map(|rule| rule.2.port).collect::<Vec<_>>(), [4, 3, 2, 1]);
+    assert_eq!(
+        warnings(&plan),
+        ["/b: requests for shop.example/api go to /d, which claims the same route"]
+    );
+}
+
+#[test]
+fn raw_labels_are_filled_in_where_they_are_allowed() {
+    let settings = Settings { allows_raw_labels: true, ..settings() };
+    let plan = plan_with(
+        &settings,
+        vec![app("/a", 1, &[("0_BACKEND_HEAD", "backend {backend}\n  mode {mode}\n")])],
+    );
+    let text = config::text(&settings, &plan, "list");
+    assert!(
+        text.ends_with("backend a_1\n  mode tcp\n  server t1 [fd00::7]:31000 weight 1\n"),
+        "{text}"
+    );
+}
+
+#[test]
+fn servers_change_without_a_reload_and_arrive_before_others_leave() {
+    let with = |target| {
+        let mut app = app("/a", 1, &[("0_PROXY_PROTOCOL", "v2")]);
+        app.ports[0].targets = vec![target];
+        plan(vec![app])
+    };
+    let (commands, loaded) =
+        Loaded::new(with(target("t1", 1))).change_to(&with(target("t2", 1))).unwrap();
+    let added = "add server a_1/t2 [fd00::7]:31000 weight 1 send-proxy-v2";
+    assert_eq!(commands, [added, "enable server a_1/t2", "disable server a_1/t1"]);
+    let (commands, loaded) = loaded.change_to(&with(target("t1", 9))).unwrap();
+    assert_eq!(commands, ["set weight a_1/t1 9", "enable server a_1/t1", "disable server a_1/t2"]);
+    assert!(loaded.change_to(&loaded.plan).unwrap().0.is_empty());
+    assert!(loaded.change_to(&with(Target { port: 5, ..target("t1", 9) })).is_none());
+    assert!(loaded.change_to(&plan(vec![app("/a", 1, &[])])).is_none());
+}
+
+#[test]
+fn a_wildcard_replaces_the_addresses_that_it_covers() {
+    assert_eq!(without_overlap(&ips(":: 10.0.0.1 ::1")), ips("0.0.0.0 ::"));
+    assert_eq!(without_overlap(&ips("::1 0.0.0.0 10.0.0.1 ::1")), ips("0.0.0.0 ::1"));
+}
+
+#[test]
+fn old_workers_are_told_from_the_current_one() {
+    let text =
+        "7 master 2 [failed: 1] 3s\n# workers\n9 worker 1 1s\n# old workers\n8 worker 2 3s\n";
+    assert_eq!(Processes::parse(text), Some(Processes { reloads: 2, current: 9, old: vec![8] }));
+    assert_eq!(Processes::parse("7 master 0\n# workers\n"), None);
+}
+
+#[test]
+fn unchanged_services_follow_their_tasks_while_a_reload_is_impossible() {
+    let loaded = Loaded::new(plan(vec![app("/a", 1, &[]), app("/b", 2, &[])]));
+    let mut apps = vec![app("/a", 1, &[]), app("/b", 2, &[("0_MODE", "http")]), app("/c", 3, &[])];
+    for app in &mut apps {
+        app.ports[0].targets.clear();
+    }
+    let (commands, loaded) = loaded.change_towards(&plan(apps)).unwrap();
+    assert_eq!(commands, ["disable server a_1/t1"]);
+    assert_eq!(backends(&loaded.plan), ["a_1", "b_2"]);
+}
+
+#[tokio::test]
+async fn a_certificate_must_be_a_regular_file() {
+    let folder = tempfile::tempdir().unwrap();
+    let label = ("0_SSL_CERT", folder.path().to_str().unwrap());
+    let mut plan = plan(vec![app("/a", 1, &[label]), app("/b", 2, &[])]);
+    remove_special_files(&mut plan).await;
+    assert_eq!(backends(&plan), ["b_2"]);
+    assert!(warnings(&plan).concat().ends_with("must be a regular file"), "{plan:?}");
+}
