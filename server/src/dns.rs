@@ -1,0 +1,42 @@
+//! `ekiden dns`: serves the same names as Mesos-DNS, over UDP, TCP and HTTP.
+//!
+//! `names` derives a task's records, `zone` stores them, and `answer` builds the response to a query; these three
+//! modules do no I/O. `follow` keeps the zone up to date, and `sockets`, `forward` and `http` serve it.
+//!
+//! Invariant: a query never waits for a master, and is forwarded only to resolvers that the operator has configured.
+
+mod answer;
+pub(crate) mod follow;
+mod forward;
+pub(crate) mod http;
+mod names;
+mod settings;
+pub(crate) mod sockets;
+#[cfg(test)]
+mod tests;
+mod zone;
+
+use arc_swap::ArcSwap;
+use tokio::sync::Semaphore;
+
+pub(crate) use self::names::app_name;
+pub(crate) use self::settings::{Domain, Resolver, Settings};
+use self::zone::Zone;
+
+/// Maximum number of concurrent queries to upstream resolvers. Each query holds a socket.
+const MAX_FORWARDED: usize = 256;
+
+/// State shared by the parts of the server.
+#[derive(Debug)]
+pub(crate) struct Server {
+    settings: Settings,
+    zone: ArcSwap<Zone>,
+    forwarded: Semaphore,
+}
+
+impl Server {
+    pub(crate) fn new(settings: Settings) -> Self {
+        let zone = ArcSwap::from_pointee(Zone::new(settings.domain.clone(), settings.own_ip));
+        Self { settings, zone, forwarded: Semaphore::new(MAX_FORWARDED) }
+    }
+}
