@@ -4,8 +4,10 @@
 //! In the browser it goes to `/ui/api/v1/…` on the same origin. Callers use the same function in both cases.
 
 pub mod apps;
+pub mod audit;
 pub mod cluster;
 pub mod files;
+pub mod secrets;
 
 #[cfg(feature = "hydrate")]
 mod fetch;
@@ -17,10 +19,10 @@ use wire::console::Places;
 
 use crate::backend::ConsoleError;
 
-/// A pending response that borrows nothing.
+/// A boxed `'static` future that resolves to the requested data or an error.
 pub type Pending<T> = BoxFuture<'static, Result<T, ConsoleError>>;
 
-/// Apps and agents whose names contain `text`.
+/// Searches for apps and agents whose names contain `text`.
 pub fn find(text: &str) -> Pending<Places> {
     #[cfg(feature = "hydrate")]
     return fetch::json(format!("/ui/api/v1/find?q={}", wire::console::escape(text)));
@@ -30,6 +32,14 @@ pub fn find(text: &str) -> Pending<Places> {
         let _ = text;
         Box::pin(std::future::ready(Ok(Places::default())))
     }
+}
+
+/// Sends a request only to find out whether the session has ended.
+#[cfg(feature = "hydrate")]
+pub(crate) fn check_session() {
+    leptos::task::spawn_local(async {
+        let _ = fetch::send("GET", "/ekiden/v1/whoami", None).await;
+    });
 }
 
 /// Calls the backend in the leptos context, and gives up at the page's deadline.

@@ -1,4 +1,4 @@
-//! Root component: context for every page, and the routes of both consoles.
+//! The root component, which provides the leptos context for every page and defines the routes of both consoles.
 
 use leptos::prelude::*;
 use leptos_meta::{Title, provide_meta_context};
@@ -12,7 +12,7 @@ use crate::pages::refused::RefusedPage;
 use crate::pages::sandbox::SandboxPage;
 use crate::pages::{NotFound, apps, cluster};
 
-/// Everything inside the page's body.
+/// Renders the contents of the `<body>` element.
 #[component]
 pub fn App(
     /// Data that the server embedded in the page.
@@ -59,7 +59,11 @@ fn ClusterRoutes() -> impl IntoView {
             <Route path=path!("/ui/agents/:id") view=cluster::AgentPage/>
             <Route path=path!("/ui/agents/:id/browse") view=SandboxPage/>
             <Route path=path!("/ui/frameworks") view=cluster::FrameworksPage/>
+            <Route path=path!("/ui/roles") view=cluster::RolesPage/>
+            <Route path=path!("/ui/maintenance") view=cluster::MaintenancePage/>
+            <Route path=path!("/ui/do/:action") view=RefusedPage/>
             <Route path=path!("/ui/zookeeper") view=cluster::ZooKeeperPage/>
+            <Route path=path!("/ui/audit") view=cluster::AuditPage/>
         </Routes>
     }
 }
@@ -76,6 +80,9 @@ fn AppsRoutes() -> impl IntoView {
             <Route path=path!("/ui/group/*id") view=apps::AppsPage/>
             <Route path=path!("/ui/deployments") view=apps::DeploymentsPage/>
             <Route path=path!("/ui/deployments/:id") view=apps::DeploymentsPage/>
+            <Route path=path!("/ui/secrets") view=apps::SecretsPage/>
+            <Route path=path!("/ui/changes") view=apps::ChangesPage/>
+            <Route path=path!("/ui/changes/:version") view=apps::ChangePage/>
             <Route path=path!("/ui/do/:action") view=RefusedPage/>
             <Route path=path!("/ui/agents/:id/browse") view=SandboxPage/>
         </Routes>

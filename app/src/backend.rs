@@ -6,14 +6,14 @@ use std::sync::Arc;
 use futures_util::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 use wire::console::{
-    AgentDetail, AgentRow, AppDetail, AppList, AppQuery, AppsQuery, DeploymentList,
-    DeploymentsQuery, FileEntry, FilePart, Folder, Found, Frameworks, Home, ListQuery, Overview,
-    Page, PartQuery, Places, Review, SandboxPath, SearchQuery, TaskRow, TaskScope, ZnodeLookup,
-    ZnodeQuery,
+    AgentDetail, AgentRow, AppDetail, AppList, AppQuery, AppsQuery, ChangeList, ChangesQuery,
+    DeploymentList, DeploymentsQuery, FileEntry, FilePart, Folder, Found, Frameworks, Home,
+    ListQuery, MaintenancePlan, Overview, Page, PartQuery, Places, Review, RoleList, SandboxPath,
+    SearchQuery, TaskRow, TaskScope, ZnodeLookup, ZnodeQuery,
 };
 use wire::marathon::ErrorBody;
 
-/// Why a page has no data.
+/// The reason why a page's data could not be loaded.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub enum ConsoleError {
@@ -38,6 +38,12 @@ pub enum ConsoleError {
         /// A message for the user.
         message: String,
     },
+    /// The caller lacks permission.
+    #[error("{message}")]
+    Forbidden {
+        /// A message for the user.
+        message: String,
+    },
     /// The browser could not reach the server.
     #[error("no connection: {reason}")]
     Offline {
@@ -51,15 +57,15 @@ impl ConsoleError {
     pub fn may_pass(&self) -> bool {
         match self {
             Self::Unavailable { .. } | Self::Late | Self::Offline { .. } => true,
-            Self::NotFound { .. } | Self::Refused { .. } => false,
+            Self::NotFound { .. } | Self::Refused { .. } | Self::Forbidden { .. } => false,
         }
     }
 }
 
-/// A response that is still being computed.
+/// A future that resolves to a backend's response.
 pub type Answer<'a, T> = BoxFuture<'a, Result<T, ConsoleError>>;
 
-/// Sandbox files. Both consoles access them through their own server, never directly from the agent.
+/// Access to sandbox files. Browsers always request them through the console's server, never directly from the agent.
 pub trait FilesBackend: Send + Sync + 'static {
     /// Lists all entries of a folder on an agent.
     fn browse(&self, agent: String, path: String) -> Answer<'_, Vec<FileEntry>>;
@@ -67,7 +73,8 @@ pub trait FilesBackend: Send + Sync + 'static {
     fn folder(&self, agent: String, path: String, query: ListQuery) -> Answer<'_, Folder>;
     /// Reads a part of a file on an agent.
     fn read(&self, query: PartQuery) -> Answer<'_, FilePart>;
-    /// Finds the next match in a file on an agent, or the offset from which to continue the search.
+    /// Finds the next match in a file on an agent. If only part of the file was searched, returns the offset from which
+    /// to continue.
     fn search(&self, query: SearchQuery) -> Answer<'_, Found>;
     /// Returns the path of a task's sandbox on its agent.
     fn sandbox(
@@ -78,7 +85,7 @@ pub trait FilesBackend: Send + Sync + 'static {
     ) -> Answer<'_, SandboxPath>;
 }
 
-/// Data of the cluster console (port 5050).
+/// Provides the data for the cluster console (port 5050).
 pub trait ClusterBackend: FilesBackend {
     /// Finds apps and agents whose names contain `text`.
     fn find(&self, text: String) -> Answer<'_, Places>;
@@ -99,11 +106,15 @@ pub trait ClusterBackend: FilesBackend {
     fn agent(&self, id: String) -> Answer<'_, AgentDetail>;
     /// Lists frameworks.
     fn frameworks(&self, query: ListQuery) -> Answer<'_, Frameworks>;
+    /// Lists the machines whose host name or address contains `filter`, with their maintenance windows.
+    fn maintenance(&self, filter: String) -> Answer<'_, MaintenancePlan>;
+    /// Lists roles.
+    fn roles(&self) -> Answer<'_, RoleList>;
     /// Looks up a node of the ZooKeeper tree.
     fn znode(&self, query: ZnodeQuery) -> Answer<'_, ZnodeLookup>;
 }
 
-/// Data of the application console (port 8080).
+/// Provides the data for the application console (port 8080).
 pub trait AppsBackend: FilesBackend {
     /// Finds apps and agents whose names contain `text`.
     fn find(&self, text: String) -> Answer<'_, Places>;
@@ -113,6 +124,8 @@ pub trait AppsBackend: FilesBackend {
     fn app(&self, query: AppQuery) -> Answer<'_, Option<AppDetail>>;
     /// Lists deployments.
     fn deployments(&self, query: DeploymentsQuery) -> Answer<'_, DeploymentList>;
+    /// Lists change records, or returns one with its diffs.
+    fn changes(&self, query: ChangesQuery) -> Answer<'_, ChangeList>;
     /// Previews an app update without applying it. If Marathon would reject the update, the error carries the HTTP
     /// status Marathon would return.
     fn review(
@@ -133,9 +146,10 @@ pub struct LogPlace {
     pub executor: String,
 }
 
-/// Limits how long server-side rendering waits for data. Called once per request to start a new timer.
+/// Limits how long server-side rendering waits for data. The function is called once per request and returns a new
+/// timer.
 ///
-/// After the deadline the page is sent without the data and with a notice, which is better than no page at all.
+/// After the deadline the page is sent with a notice in place of the data, which is better than no page at all.
 #[derive(Clone)]
 pub struct Deadline(pub Arc<dyn Fn() -> BoxFuture<'static, ()> + Send + Sync>);
 

@@ -5,6 +5,8 @@
 use leptos::prelude::*;
 use serde::{Deserialize, Serialize};
 
+use crate::viewer::User;
+
 /// Which of the two consoles a page belongs to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -28,7 +30,7 @@ pub enum Lang {
 }
 
 impl Lang {
-    /// Value of `<html lang>` and of the cookie.
+    /// The language tag, as used in `<html lang>` and in the language cookie.
     pub fn tag(self) -> &'static str {
         match self {
             Self::En => "en",
@@ -75,7 +77,7 @@ impl Lang {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Theme {
-    /// `prefers-color-scheme` decides.
+    /// Follows the browser's `prefers-color-scheme` setting.
     #[default]
     System,
     /// Always light.
@@ -85,7 +87,7 @@ pub enum Theme {
 }
 
 impl Theme {
-    /// Value of `<html data-theme>` and of the cookie.
+    /// The theme's name, as used in `<html data-theme>` and in the theme cookie.
     pub fn name(self) -> &'static str {
         match self {
             Self::System => "system",
@@ -94,7 +96,7 @@ impl Theme {
         }
     }
 
-    /// Parses the cookie's value.
+    /// Parses the value of the theme cookie.
     pub fn from_name(name: &str) -> Option<Self> {
         [Self::System, Self::Light, Self::Dark].into_iter().find(|theme| theme.name() == name)
     }
@@ -132,14 +134,19 @@ pub struct Boot {
     pub form_token: String,
     /// Why the form just submitted was rejected, if it was.
     pub refused: Option<Refused>,
+    /// The signed-in user; `None` for a caller without an account.
+    pub user: Option<User>,
+    /// The shell command that creates the first user account, after which users must sign in. Set only while remote
+    /// clients can change the cluster without signing in.
+    pub lock_command: Option<String>,
 }
 
-/// A rejected form.
+/// A form submission that the server rejected.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Refused {
     /// The server's message.
     pub message: String,
-    /// The form's fields, if it can be sent again to force the change.
+    /// The submitted fields, present if the form can be resubmitted to force the change.
     pub again: Option<Vec<(String, String)>>,
 }
 
@@ -164,11 +171,13 @@ impl Boot {
             has_script: true,
             form_token: String::new(),
             refused: None,
+            user: None,
+            lock_command: None,
         }
     }
 }
 
-/// The page's clock: the server's at first, then the browser's once the scripts run.
+/// The current time used for rendering. It comes from the server until hydration, then from the browser's clock.
 #[derive(Debug, Clone, Copy)]
 pub struct Now(pub RwSignal<u64>);
 
@@ -186,7 +195,7 @@ impl Now {
 }
 
 #[cfg(feature = "hydrate")]
-pub use browser::{read, take_over};
+pub use browser::{browser_clock, read, take_over};
 
 #[cfg(feature = "hydrate")]
 mod browser {
@@ -217,12 +226,13 @@ mod browser {
         });
     }
 
+    /// The browser's time in milliseconds since the Unix epoch.
     #[expect(
         clippy::cast_possible_truncation,
         clippy::cast_sign_loss,
         reason = "a time after 1970, in whole milliseconds"
     )]
-    fn browser_clock() -> u64 {
+    pub fn browser_clock() -> u64 {
         js_sys::Date::now() as u64
     }
 }

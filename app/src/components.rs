@@ -1,5 +1,6 @@
 //! Components that more than one page uses. They take plain props and never load data.
 
+mod account;
 mod app_status;
 mod bars;
 mod command;
@@ -23,6 +24,7 @@ mod time;
 mod title;
 mod toast;
 
+pub use account::OpenNotice;
 pub use app_status::{tone_of_app, word_of_app};
 pub use bars::ResourceBar;
 pub use command::Command;
@@ -38,6 +40,7 @@ pub use list::{Find, ListLinks, Pager, SortHead, StateChips};
 pub use masters::Masters;
 pub use notice::{NoData, Skeleton, StaleNotice};
 pub(crate) use notice::{WayBack, reason};
+pub(crate) use preferences::{LangToggle, ThemeToggle};
 pub use status::{Health, Status, TaskStatus, Tone, tone_of_task};
 pub use time::{TimeAgo, Times};
 pub use title::PageTitle;

@@ -1,7 +1,8 @@
 //! Editing of app definitions, as a form or as JSON.
 //!
-//! The JSON text is authoritative. [`Form`] reads it and writes back only what was changed, so that members without a
-//! form field and the layout of the text are preserved. Everything here is pure; the pages only render it.
+//! The JSON text is authoritative. [`Form`] reads it and writes back only the changed values. This preserves the text's
+//! formatting and any JSON members that have no form field. All functions here are pure; rendering is left to the
+//! pages.
 
 mod compare;
 mod constraints;
@@ -10,6 +11,7 @@ mod form;
 mod lists;
 mod network;
 mod problem;
+mod secrets;
 mod summary;
 mod template;
 #[cfg(test)]

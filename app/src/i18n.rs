@@ -4,16 +4,21 @@
 //! containing numbers or names are functions in [`phrases`], and are never assembled from fragments. API terms and JSON
 //! keys stay in English.
 
+pub mod account;
 pub mod apps;
+pub mod audit;
 pub mod cluster;
 pub mod definition;
 pub mod phrases;
+pub mod secrets;
 pub mod shell;
 pub mod zookeeper;
 
+pub use account::AccountWords;
 pub use apps::{AppWords, DeploymentWords, InstanceWords};
 pub use cluster::ClusterWords;
 pub use definition::FormWords;
+pub use secrets::SecretWords;
 pub use shell::ShellWords;
 pub use zookeeper::ZnodeWords;
 
@@ -59,6 +64,12 @@ mod tests {
     /// Every string from every set.
     fn all() -> impl Iterator<Item = &'static (&'static str, &'static str, &'static str)> {
         let pages = AppWords::ALL.iter().chain(InstanceWords::ALL).chain(DeploymentWords::ALL);
+        let pages = pages.chain(apps::traffic::TrafficWords::ALL);
+        let pages = pages.chain(AccountWords::ALL).chain(SecretWords::ALL);
+        let pages = pages.chain(apps::folders::FolderWords::ALL);
+        let pages = pages.chain(apps::timeline::TimelineWords::ALL);
+        let pages = pages.chain(audit::AuditWords::ALL);
+        let pages = pages.chain(cluster::switches::SwitchWords::ALL);
         let consoles = ShellWords::ALL.iter().chain(ClusterWords::ALL).chain(pages);
         consoles.chain(FormWords::ALL).chain(ZnodeWords::ALL)
     }

@@ -1,8 +1,8 @@
 //! The two web consoles: the cluster console (port 5050) and the application console (port 8080).
 //!
-//! Both are one Leptos app. The server renders complete pages (feature `ssr`); the browser then takes over (feature
-//! `hydrate`) and keeps them up to date. Pages are in [`pages`] and shared parts in [`components`]; only [`api`] loads
-//! data. Rendering never reads the clock, because server and browser must produce the same first page.
+//! Both are served by a single Leptos app. The server renders complete pages (feature `ssr`); the browser then hydrates
+//! them (feature `hydrate`) and keeps them up to date. Pages are in [`pages`] and shared parts in [`components`]; only
+//! [`api`] loads data. Rendering never reads the clock, because the browser's initial render must match the server's.
 //!
 //! **Invariant.** This crate depends on the data types in `wire`, but not on the server that provides the data.
 
@@ -26,7 +26,10 @@ pub mod i18n;
 pub mod json;
 pub mod live;
 pub mod pages;
+pub mod session;
 pub mod shell;
+pub mod strategy_form;
+pub mod viewer;
 
 pub use app::App;
 pub use backend::{AppsBackend, ClusterBackend, ConsoleError, Deadline, FilesBackend};

@@ -1,8 +1,8 @@
 //! Data that is kept up to date while a page is open.
 //!
-//! The server loads a page's data for the first rendering. After that, the browser loads it again whenever the page's
-//! query changes or the event stream reports a change of one of the page's topics. The old data stays visible while new
-//! data is being loaded, and also if that fails.
+//! The server loads a page's data for the initial render. After that, the browser reloads it whenever the page's query
+//! changes or the event stream reports a change in a topic that the page subscribes to. The old data stays visible
+//! during a reload, and remains if the reload fails.
 
 #[cfg(feature = "hydrate")]
 mod browser;
@@ -22,12 +22,12 @@ use crate::backend::ConsoleError;
 use crate::boot::Now;
 use crate::components::{NoData, Skeleton, StaleNotice};
 
-/// Pause before another attempt after a failure.
+/// Delay before retrying a failed request.
 const RETRY: Duration = Duration::from_secs(2);
 /// Minimum time between two requests that are triggered by events. A busy cluster sends many events per second.
-const REST: Duration = Duration::from_secs(1);
+const THROTTLE: Duration = Duration::from_secs(1);
 
-/// The data of a page, and the error of the last attempt to update it.
+/// A page's data, plus the error from the last refresh if it failed.
 #[derive(Debug)]
 pub struct Live<T: Send + Sync + 'static> {
     data: RwSignal<Option<T>>,
@@ -51,7 +51,7 @@ impl<T: Send + Sync + 'static> Live<T> {
         Self { data: RwSignal::new(data), error: RwSignal::new(error) }
     }
 
-    /// Derives a part of the data. Only parts that have changed update the page.
+    /// Creates a memo for part of the data, so that its view re-renders only when that part changes.
     pub fn pick<U>(self, part: impl Fn(&T) -> U + Send + Sync + 'static) -> Memo<U>
     where
         U: Clone + PartialEq + Send + Sync + 'static,
@@ -64,7 +64,7 @@ impl<T: Send + Sync + 'static> Live<T> {
         })
     }
 
-    /// The error of the last attempt, if it failed.
+    /// The error from the last refresh, if it failed.
     pub fn error(self) -> Signal<Option<ConsoleError>> {
         self.error.into()
     }
@@ -89,9 +89,9 @@ impl<T: Send + Sync + 'static> Live<T> {
 
 /// Reloads the data, one request at a time.
 ///
-/// A changed query is sent immediately. An event also triggers an immediate request, but further events are then
-/// deferred for a short time. This keeps an open page cheap, however busy the cluster is.
-struct Asking<Q: Send + Sync + 'static, T: Send + Sync + 'static> {
+/// A change of query triggers a request immediately. So does an event, unless a request has just completed, in which
+/// case the reload is delayed briefly. This limits the load that an open page causes, however busy the cluster is.
+struct Reloader<Q: Send + Sync + 'static, T: Send + Sync + 'static> {
     live: Live<T>,
     query: Memo<Q>,
     load: fn(Q) -> Pending<T>,
@@ -100,21 +100,21 @@ struct Asking<Q: Send + Sync + 'static, T: Send + Sync + 'static> {
     is_wanted: StoredValue<bool>,
 }
 
-impl<Q: Send + Sync + 'static, T: Send + Sync + 'static> Clone for Asking<Q, T> {
+impl<Q: Send + Sync + 'static, T: Send + Sync + 'static> Clone for Reloader<Q, T> {
     fn clone(&self) -> Self {
         *self
     }
 }
 
-impl<Q: Send + Sync + 'static, T: Send + Sync + 'static> Copy for Asking<Q, T> {}
+impl<Q: Send + Sync + 'static, T: Send + Sync + 'static> Copy for Reloader<Q, T> {}
 
-impl<Q, T> Asking<Q, T>
+impl<Q, T> Reloader<Q, T>
 where
     Q: Clone + PartialEq + Send + Sync + 'static,
     T: Send + Sync + 'static,
 {
     /// Called when the data may have changed.
-    fn hear(self) {
+    fn on_change(self) {
         if self.is_resting.try_get_value() == Some(true) {
             self.is_wanted.try_set_value(true);
         } else {
@@ -158,7 +158,7 @@ where
                 self.ask();
             }
         };
-        set_timeout(wake, REST);
+        set_timeout(wake, THROTTLE);
     }
 }
 
@@ -200,7 +200,7 @@ where
     Q: Clone + PartialEq + Send + Sync + 'static,
     T: Send + Sync + 'static,
 {
-    let asking = Asking {
+    let reloader = Reloader {
         live,
         query,
         load,
@@ -211,9 +211,9 @@ where
     Effect::new(move |seen: Option<(Q, u64)>| {
         let (query, count) = (query.get(), changes.get());
         match seen {
-            None if live.error.get_untracked().is_some() => asking.ask(),
-            Some((asked, _)) if asked != query => asking.ask(),
-            Some((_, seen)) if seen != count => asking.hear(),
+            None if live.error.get_untracked().is_some() => reloader.ask(),
+            Some((asked, _)) if asked != query => reloader.ask(),
+            Some((_, seen)) if seen != count => reloader.on_change(),
             None | Some(_) => {}
         }
         (query, count)

@@ -4,6 +4,7 @@ pub mod apps;
 pub mod cluster;
 pub mod refused;
 pub mod sandbox;
+pub mod sign_in;
 
 use leptos::prelude::*;
 
@@ -36,7 +37,8 @@ pub(crate) fn answer_with(error: &crate::backend::ConsoleError) {
     let status = match error {
         ConsoleError::NotFound { .. } => 404_u16,
         ConsoleError::Refused { .. } => 400,
-        // These errors may be temporary. The page says so and tries again, so its status stays 200.
+        ConsoleError::Forbidden { .. } => 403,
+        // These errors may be temporary. The page shows a notice and retries, so its HTTP status stays 200.
         ConsoleError::Unavailable { .. } | ConsoleError::Late | ConsoleError::Offline { .. } => {
             return;
         }

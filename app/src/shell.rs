@@ -6,12 +6,13 @@ use leptos_meta::MetaTags;
 
 use crate::App;
 use crate::boot::Boot;
+use crate::pages::sign_in::SignInPage;
 
 /// All icons, embedded once in every page.
 const SPRITE: &str = include_str!("../public/icons.svg");
 
-/// Redirects URLs of the original consoles (`/#/agents`). This has to happen in the browser, because fragments are not
-/// sent to the server.
+/// A script that redirects URLs of the original Mesos and Marathon UIs (`/#/agents`). This has to happen in the
+/// browser, because fragments are not sent to the server.
 const OLD_ADDRESSES: &str = include_str!("../public/old-addresses.js");
 
 /// URLs of the files that a page loads.
@@ -32,6 +33,8 @@ pub fn Document(
     bundle: Bundle,
     /// Whether browsers without JavaScript reload the page periodically. Must be off on pages that take typed input.
     refreshes: bool,
+    /// Whether to render the sign-in page instead of the app.
+    is_sign_in: bool,
 ) -> impl IntoView {
     let data = serde_json::to_string(&boot).unwrap_or_default();
     let script = if boot.has_script { "any" } else { "none" };
@@ -43,6 +46,7 @@ pub fn Document(
         .collect_view();
     let refresh = r#"<meta http-equiv="refresh" content="30">"#;
     let refresh = refreshes.then(|| view! { <noscript inner_html=refresh></noscript> });
+    let program = bundle.program.filter(|_| !is_sign_in);
     view! {
         <!DOCTYPE html>
         <html lang=lang data-theme=theme data-boot=data data-script=script>
@@ -54,11 +58,13 @@ pub fn Document(
                 {styles}
                 {refresh}
                 <MetaTags/>
-                <Scripts program=bundle.program/>
+                <Scripts program=program/>
             </head>
             <body>
                 <div class="sprite" aria-hidden="true" inner_html=SPRITE></div>
-                <div id="console"><App boot=boot/></div>
+                <div id="console">
+                    {if is_sign_in { view! { <SignInPage boot=boot/> }.into_any() } else { view! { <App boot=boot/> }.into_any() }}
+                </div>
             </body>
         </html>
     }

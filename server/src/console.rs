@@ -1,11 +1,12 @@
 //! Server side of the two web consoles: pages, assets, `/ui/api/v1` and the event stream.
 //!
-//! This module builds the routers; the owner of each port serves them. Pages get their data through the backend traits
-//! of `app`, and nothing here makes decisions about the cluster.
+//! This module builds the routers, which the master and Marathon serve on their own ports. Pages get their data through
+//! the backend traits of the `app` crate, and nothing here makes decisions about the cluster.
 
 mod api;
 pub(crate) mod apps;
 mod assets;
+mod caller;
 pub(crate) mod cluster;
 mod events;
 pub(crate) mod files;
@@ -32,6 +33,7 @@ use axum::routing::get;
 use tokio_util::sync::CancellationToken;
 use tower_http::catch_panic::CatchPanicLayer;
 
+pub(crate) use caller::ForCaller;
 pub(crate) use events::{ChangeFeed, Changes};
 use files::Download;
 
@@ -52,6 +54,10 @@ pub(crate) struct ConsoleConfig {
     pub(crate) form_token: Arc<str>,
     /// Marathon's public API, which the forms of the application console call; `None` on the cluster console.
     pub(crate) marathon: Option<Router>,
+    /// The master to which the cluster console's forms send operator actions; `None` on the application console.
+    pub(crate) master: Option<crate::master::MasterHandle>,
+    /// Decides whether the start pages warn that the cluster is open to everybody.
+    pub(crate) exposure: crate::auth::Exposure,
 }
 
 impl std::fmt::Debug for ConsoleConfig {
@@ -65,7 +71,7 @@ impl std::fmt::Debug for ConsoleConfig {
 }
 
 /// Describes a storage problem for display: either a full disk or another log error.
-fn told(no_space: Option<coordination::NoSpace>) -> (bool, Option<String>) {
+fn storage_problem(no_space: Option<coordination::NoSpace>) -> (bool, Option<String>) {
     match no_space {
         None => (false, None),
         Some(coordination::NoSpace::DiskFull) => (true, None),
@@ -86,13 +92,6 @@ enum Backend {
 }
 
 impl Backend {
-    fn kind(&self) -> ConsoleKind {
-        match self {
-            Self::Cluster(_) => ConsoleKind::Cluster,
-            Self::Apps(_) => ConsoleKind::Apps,
-        }
-    }
-
     fn files(&self) -> Arc<dyn FilesBackend> {
         match self {
             Self::Cluster(backend) => Arc::clone(backend) as Arc<dyn FilesBackend>,
@@ -104,7 +103,7 @@ impl Backend {
 /// Everything that the pages of one console need.
 #[derive(Clone)]
 struct Site {
-    backend: Backend,
+    kind: ConsoleKind,
     config: ConsoleConfig,
     bundle: Bundle,
 }
@@ -112,28 +111,28 @@ struct Site {
 /// The cluster console, `/` and `/ui/…`, for port 5050.
 pub(crate) fn cluster_router<B>(backend: Arc<B>, changes: Changes, config: ConsoleConfig) -> Router
 where
-    B: ClusterBackend + Download,
+    B: ClusterBackend + Download + ForCaller,
 {
-    let api = api::cluster_routes(Arc::clone(&backend) as Arc<dyn ClusterBackend>);
-    let api = api.merge(api::download_routes(Arc::clone(&backend) as Arc<dyn Download>));
+    let api = api::cluster_routes();
     let pages = Router::new().route("/", get(pages::page));
-    router(Backend::Cluster(backend), pages, api, changes, config)
+    let router = router(ConsoleKind::Cluster, pages, api, changes, config);
+    caller::provide(router, backend, |backend| Backend::Cluster(backend))
 }
 
 /// The application console, `/` (a redirect) and `/ui/…`, for port 8080.
 pub(crate) fn apps_router<B>(backend: Arc<B>, changes: Changes, config: ConsoleConfig) -> Router
 where
-    B: AppsBackend + Download,
+    B: AppsBackend + Download + ForCaller,
 {
-    let api = api::apps_routes(Arc::clone(&backend) as Arc<dyn AppsBackend>);
-    let api = api.merge(api::download_routes(Arc::clone(&backend) as Arc<dyn Download>));
-    let logs = apps::log_routes(Arc::clone(&backend) as Arc<dyn AppsBackend>);
+    let api = api::apps_routes();
+    let logs = apps::log_routes();
     let pages = Router::new().route("/", get(|| async { Redirect::to("/ui/") }));
-    router(Backend::Apps(backend), pages, api, changes, config).merge(logs)
+    let router = router(ConsoleKind::Apps, pages, api, changes, config).merge(logs);
+    caller::provide(router, backend, |backend| Backend::Apps(backend))
 }
 
 fn router(
-    backend: Backend,
+    kind: ConsoleKind,
     root: Router<Site>,
     api: Router,
     changes: Changes,
@@ -143,8 +142,8 @@ fn router(
     // harmless.
     let _ = any_spawner::Executor::init_tokio();
     let stop = config.stop.clone();
-    let files = api::files_routes(backend.files());
-    let site = Site { backend, config, bundle: assets::bundle() };
+    let files = api::files_routes().merge(api::download_routes());
+    let site = Site { kind, config, bundle: assets::bundle() };
     root.route("/ui", get(pages::page))
         .route("/ui/", get(pages::page))
         .route("/ui/{*path}", get(pages::page))

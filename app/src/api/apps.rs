@@ -1,15 +1,19 @@
-//! The application console's requests, which load data and send changes to Marathon.
+//! Requests made by the application console. They load data from Marathon and send changes to it.
 
 mod actions;
+pub mod batch;
 mod review;
 
-use wire::console::{AppDetail, AppList, AppQuery, AppsQuery, DeploymentList, DeploymentsQuery};
+use wire::console::{
+    AppDetail, AppList, AppQuery, AppsQuery, ChangeList, ChangesQuery, DeploymentList,
+    DeploymentsQuery,
+};
 
 use super::Pending;
 #[cfg(not(feature = "hydrate"))]
 use crate::backend::AppsBackend;
 
-pub use actions::{Change, Outcome, Refusal, curl, send};
+pub use actions::{Change, Control, Outcome, Refusal, curl, send};
 pub use review::review;
 
 /// Lists the apps in the query's group, or in the root group by default.
@@ -27,6 +31,14 @@ pub fn app(query: AppQuery) -> Pending<Option<AppDetail>> {
     return super::fetch::json(format!("/ui/api/v1/app?{}", query.to_query()));
     #[cfg(not(feature = "hydrate"))]
     super::ask::<dyn AppsBackend, _, _>(move |backend| backend.app(query))
+}
+
+/// Lists change records, or loads a single record with its diffs.
+pub fn changes(query: ChangesQuery) -> Pending<ChangeList> {
+    #[cfg(feature = "hydrate")]
+    return super::fetch::json(format!("/ui/api/v1/changes?{}", query.to_query()));
+    #[cfg(not(feature = "hydrate"))]
+    super::ask::<dyn AppsBackend, _, _>(move |backend| backend.changes(query))
 }
 
 /// Lists the deployments that are in progress.

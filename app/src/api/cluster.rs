@@ -1,14 +1,19 @@
-//! The cluster console's requests.
+//! Requests made by the cluster console.
 
+use leptos::ev::SubmitEvent;
 use wire::console::{
-    AgentDetail, AgentRow, Frameworks, Home, ListQuery, Overview, Page, ZnodeLookup, ZnodeQuery,
+    AgentDetail, AgentRow, Frameworks, Home, ListQuery, MaintenancePlan, Overview, Page, RoleList,
+    ZnodeLookup, ZnodeQuery,
 };
 
 use super::Pending;
 #[cfg(not(feature = "hydrate"))]
 use crate::backend::ClusterBackend;
+use crate::backend::ConsoleError;
+use crate::boot::Lang;
+use crate::i18n::cluster::switches::SwitchWords;
 
-/// Queries of the three lists on the home page.
+/// The queries for the three task lists on the home page.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct HomeQuery {
     /// "Active Tasks"; its query parameters have no prefix.
@@ -43,8 +48,8 @@ impl HomeQuery {
 #[cfg(not(feature = "hydrate"))]
 mod side {
     use super::{
-        AgentDetail, AgentRow, ClusterBackend, Frameworks, Home, HomeQuery, ListQuery, Overview,
-        Page, Pending, ZnodeLookup, ZnodeQuery,
+        AgentDetail, AgentRow, ClusterBackend, Frameworks, Home, HomeQuery, ListQuery,
+        MaintenancePlan, Overview, Page, Pending, RoleList, SubmitEvent, ZnodeLookup, ZnodeQuery,
     };
     use crate::api::ask;
 
@@ -68,6 +73,16 @@ mod side {
     pub(super) fn znode(query: ZnodeQuery) -> Pending<ZnodeLookup> {
         ask::<dyn ClusterBackend, _, _>(move |backend| backend.znode(query))
     }
+    pub(super) fn maintenance(filter: String) -> Pending<MaintenancePlan> {
+        ask::<dyn ClusterBackend, _, _>(move |backend| backend.maintenance(filter))
+    }
+    pub(super) fn roles() -> Pending<RoleList> {
+        ask::<dyn ClusterBackend, _, _>(|backend| backend.roles())
+    }
+    /// Does nothing: submit events occur only in the browser.
+    pub(super) fn submit(_event: &SubmitEvent) -> Option<Pending<(u16, String)>> {
+        None
+    }
 }
 
 #[cfg(feature = "hydrate")]
@@ -75,8 +90,8 @@ mod side {
     use wire::console::escape;
 
     use super::{
-        AgentDetail, AgentRow, Frameworks, Home, HomeQuery, ListQuery, Overview, Page, Pending,
-        ZnodeLookup, ZnodeQuery,
+        AgentDetail, AgentRow, Frameworks, Home, HomeQuery, ListQuery, MaintenancePlan, Overview,
+        Page, Pending, RoleList, SubmitEvent, ZnodeLookup, ZnodeQuery,
     };
     use crate::api::fetch;
 
@@ -97,6 +112,23 @@ mod side {
     }
     pub(super) fn znode(query: ZnodeQuery) -> Pending<ZnodeLookup> {
         fetch::json(format!("/ui/api/v1/zookeeper?{}", query.to_query()))
+    }
+    pub(super) fn maintenance(filter: String) -> Pending<MaintenancePlan> {
+        fetch::json(format!("/ui/api/v1/maintenance?q={}", escape(&filter)))
+    }
+    pub(super) fn roles() -> Pending<RoleList> {
+        fetch::json("/ui/api/v1/roles".to_owned())
+    }
+    pub(super) fn submit(event: &SubmitEvent) -> Option<Pending<(u16, String)>> {
+        let form = leptos::prelude::event_target::<web_sys::HtmlFormElement>(event);
+        let data = web_sys::FormData::new_with_form(&form).ok()?;
+        let fields = web_sys::UrlSearchParams::new_with_str_sequence_sequence(&data).ok()?;
+        let (path, body) = (form.action(), fields.to_string().as_string()?);
+        Some(Box::pin(async move {
+            let sent =
+                fetch::send_as("application/x-www-form-urlencoded", "POST", &path, Some(&body));
+            sent.await.map_err(|reason| super::ConsoleError::Unavailable { reason })
+        }))
     }
 }
 
@@ -128,4 +160,30 @@ pub fn frameworks(query: ListQuery) -> Pending<Frameworks> {
 /// Looks up a node of the ZooKeeper tree.
 pub fn znode(query: ZnodeQuery) -> Pending<ZnodeLookup> {
     side::znode(query)
+}
+
+/// Loads the maintenance schedule of the machines that match `filter`.
+pub fn maintenance(filter: String) -> Pending<MaintenancePlan> {
+    side::maintenance(filter)
+}
+
+/// Lists roles.
+pub fn roles() -> Pending<RoleList> {
+    side::roles()
+}
+
+/// Submits the form that fired `event` without leaving the page.
+pub fn submit(event: &SubmitEvent, lang: Lang) -> Pending<()> {
+    let (sent, reload) = (side::submit(event), SwitchWords::of(lang).reload);
+    let refused = |message: &str| ConsoleError::Refused { message: message.to_owned() };
+    Box::pin(async move {
+        let (status, body) = sent.ok_or_else(|| refused(reload))?.await?;
+        // A non-JSON response is an HTML page, such as the sign-in page.
+        let answer: serde_json::Value = serde_json::from_str(&body).map_err(|_| refused(reload))?;
+        if status == 200 {
+            Ok(())
+        } else {
+            Err(refused(answer["message"].as_str().unwrap_or(reload)))
+        }
+    })
 }

@@ -1,4 +1,4 @@
-//! JSON requests to the same origin with the browser's `fetch`.
+//! Sends same-origin JSON requests through the browser's `fetch` API.
 
 use std::cell::RefCell;
 
@@ -9,10 +9,12 @@ use wasm_bindgen_futures::JsFuture;
 use web_sys::Response;
 
 use super::Pending;
+use super::apps::Refusal;
 use super::known::Known;
 use crate::backend::ConsoleError;
 use crate::boot::Lang;
-use crate::i18n::ShellWords;
+use crate::i18n::{AccountWords, ShellWords};
+use crate::session;
 
 thread_local! {
     static KNOWN: RefCell<Known> = RefCell::default();
@@ -28,7 +30,7 @@ pub(super) fn json<T: DeserializeOwned + Send + 'static>(path: String) -> Pendin
             });
         }
         Err(serde_json::from_str(&body)
-            .unwrap_or_else(|_| ConsoleError::Unavailable { reason: format!("HTTP {status}") }))
+            .unwrap_or_else(|_| Refusal::from_body(status, &body).into()))
     }))
 }
 
@@ -43,6 +45,9 @@ async fn text(path: &str) -> Result<(u16, String), JsValue> {
     options.set_headers(&headers);
     let answered = JsFuture::from(window.fetch_with_str_and_init(path, &options)).await?;
     let response: Response = answered.dyn_into()?;
+    if session::observe(&response) {
+        return Ok(signed_out());
+    }
     if let Some(known) = known.filter(|_| response.status() == 304) {
         return Ok((200, known.body.to_string()));
     }
@@ -53,18 +58,35 @@ async fn text(path: &str) -> Result<(u16, String), JsValue> {
     Ok((response.status(), body))
 }
 
+/// Builds a 401 response that tells the user their session has ended. It replaces the server's message, which is
+/// written for API clients.
+fn signed_out() -> (u16, String) {
+    (401, serde_json::json!({"message": AccountWords::of(page_language()).ended}).to_string())
+}
+
 fn offline(reason: &JsValue) -> ConsoleError {
     let words = reason.dyn_ref::<js_sys::Error>().map(|error| String::from(error.message()));
     ConsoleError::Offline { reason: words.unwrap_or_default() }
 }
 
-/// Sends a request that changes something. Returns status and body, or a message for the user if there was no response.
+/// Sends a write request. Returns the status and body, or a message for the user if there was no response.
 pub(super) async fn send(
     method: &str,
     path: &str,
     body: Option<&str>,
 ) -> Result<(u16, String), String> {
-    let answered = SendWrapper::new(async move { send_request(method, path, body).await }).await;
+    send_as("application/json", method, path, body).await
+}
+
+/// Like [`send`], for a body of any media type.
+pub(super) async fn send_as(
+    media_type: &str,
+    method: &str,
+    path: &str,
+    body: Option<&str>,
+) -> Result<(u16, String), String> {
+    let answered =
+        SendWrapper::new(async move { send_request(media_type, method, path, body).await }).await;
     // The browser's own message, "Failed to fetch", would not help the user.
     answered.map_err(|_| ShellWords::of(page_language()).unreachable.to_owned())
 }
@@ -76,6 +98,7 @@ fn page_language() -> Lang {
 }
 
 async fn send_request(
+    media_type: &str,
     method: &str,
     path: &str,
     body: Option<&str>,
@@ -86,12 +109,15 @@ async fn send_request(
     let headers = web_sys::Headers::new()?;
     headers.set("Accept", "application/json")?;
     if let Some(body) = body {
-        headers.set("Content-Type", "application/json")?;
+        headers.set("Content-Type", media_type)?;
         options.set_body(&JsValue::from_str(body));
     }
     options.set_headers(&headers);
     let response: Response =
         JsFuture::from(window.fetch_with_str_and_init(path, &options)).await?.dyn_into()?;
+    if session::observe(&response) {
+        return Ok(signed_out());
+    }
     let text = JsFuture::from(response.text()?).await?;
     Ok((response.status(), text.as_string().unwrap_or_default()))
 }

@@ -1,7 +1,7 @@
 //! Caches responses by their `ETag`, so that the server need not send unchanged data again.
 //!
-//! The cache is kept in memory. The server disables the browser's disk cache for these responses, because app
-//! definitions may contain passwords.
+//! The browser's own cache cannot be used: the server disables it for these responses, because it is stored on disk and
+//! app definitions may contain passwords. This cache is kept in memory only.
 
 use std::collections::VecDeque;
 use std::rc::Rc;
@@ -21,7 +21,7 @@ pub(super) struct Known(VecDeque<(String, Answer)>);
 
 impl Known {
     /// Maximum number of entries. A page polls only two or three paths.
-    const MOST: usize = 4;
+    const MAX_ENTRIES: usize = 4;
 
     pub(super) fn get(&self, path: &str) -> Option<Answer> {
         self.0.iter().find(|(known, _)| known == path).map(|(_, answer)| answer.clone())
@@ -29,7 +29,7 @@ impl Known {
 
     pub(super) fn keep(&mut self, path: &str, tag: &str, body: &str) {
         self.0.retain(|(known, _)| known != path);
-        if self.0.len() == Self::MOST {
+        if self.0.len() == Self::MAX_ENTRIES {
             self.0.pop_front();
         }
         self.0.push_back((path.to_owned(), Answer { tag: tag.into(), body: body.into() }));
@@ -46,7 +46,7 @@ mod tests {
         known.keep("/apps", "1", "old");
         known.keep("/apps", "2", "new");
         assert_eq!(known.get("/apps"), Some(Answer { tag: "2".into(), body: "new".into() }));
-        for number in 0..Known::MOST {
+        for number in 0..Known::MAX_ENTRIES {
             known.keep(&format!("/app?id={number}"), "1", "");
         }
         assert_eq!(known.get("/apps"), None, "the oldest response is dropped");

@@ -9,13 +9,14 @@ use leptos::prelude::*;
 use leptos_router::hooks::use_location;
 
 use crate::components::Icon;
+use crate::components::account::SessionNotice;
 use crate::i18n::AppWords;
 use crate::pages::apps::without_dialog;
 
 pub use focus::{focus_on, return_focus};
 pub use unsaved::keep_unsaved;
 
-/// A dialog that is open as long as it is rendered. `on_close` is called when the user wants to close it.
+/// A dialog that is open as long as it is rendered. `on_close` is called when the user asks to close it.
 ///
 /// Ctrl+Enter or ⌘+Enter submits the dialog's form. On close, focus returns to the previously focused element.
 #[component]
@@ -23,7 +24,7 @@ pub fn Dialog(
     #[prop(into)] title: Signal<String>,
     /// CSS class for the width: `small` or `wide`.
     size: &'static str,
-    /// Called for Esc and for the close button.
+    /// Called when the user presses Esc or clicks the close button.
     on_close: Callback<()>,
     /// Additional content of the header, next to the title.
     #[prop(optional, into)]
@@ -39,14 +40,14 @@ pub fn Dialog(
     #[cfg(feature = "hydrate")]
     Effect::new(move |_| {
         if let Some(dialog) = place.get() {
-            // The server renders the dialog with `open` for browsers without JavaScript. `showModal` works only without
-            // that attribute.
+            // The server renders the dialog with the `open` attribute, so that it is visible without JavaScript. Remove
+            // the attribute, because `showModal` fails on a dialog that is already open.
             let _ = dialog.remove_attribute("open");
             let _ = dialog.show_modal();
         }
     });
     let press = move |event: KeyboardEvent| match event.key().as_str() {
-        // During IME composition (for Chinese, say), Esc and Enter belong to the input method.
+        // During IME composition (for example, of Chinese text), let the input method handle Esc and Enter.
         _ if event.is_composing() => {}
         "Escape" => {
             event.prevent_default();
@@ -81,6 +82,7 @@ pub fn Dialog(
                     <Icon name="x"/>
                 </button>
             </header>
+            <SessionNotice/>
             {children()}
         </dialog>
     }

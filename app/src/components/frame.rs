@@ -8,6 +8,7 @@ use wire::console::Topic;
 use crate::api;
 use crate::boot::{Boot, ConsoleKind};
 use crate::components::Icon;
+use crate::components::account::{AccountMenu, SessionNotice};
 use crate::components::keys::Keys;
 use crate::components::menus;
 use crate::components::notice::ScriptNotice;
@@ -16,7 +17,7 @@ use crate::components::preferences::{LangToggle, ThemeToggle};
 use crate::i18n::{ShellWords, phrases};
 use crate::live::{Stream, StreamState};
 
-/// The logo: a sash across a hexagon.
+/// The logo: a relay runner's sash across a hexagon.
 #[component]
 pub fn Mark() -> impl IntoView {
     view! {
@@ -52,17 +53,28 @@ impl Tab {
 fn tabs(kind: ConsoleKind) -> Vec<Tab> {
     let words = ShellWords::here();
     match kind {
-        ConsoleKind::Cluster => vec![
-            Tab::new("/ui/frameworks", "nav-frameworks", words.frameworks, "framework"),
-            Tab::new("/ui/agents", "nav-agents", words.agents, "agent"),
-            Tab::new("/ui/zookeeper", "nav-zookeeper", words.zookeeper, "tree"),
-        ],
+        ConsoleKind::Cluster => {
+            let mut tabs = vec![
+                Tab::new("/ui/frameworks", "nav-frameworks", words.frameworks, "framework"),
+                Tab::new("/ui/agents", "nav-agents", words.agents, "agent"),
+                Tab::new("/ui/roles", "nav-roles", words.roles, "role"),
+                Tab::new("/ui/maintenance", "nav-maintenance", words.maintenance, "wrench"),
+            ];
+            if crate::viewer::may_operate() {
+                let audit = crate::i18n::audit::AuditWords::here().tab;
+                tabs.push(Tab::new("/ui/zookeeper", "nav-zookeeper", words.zookeeper, "tree"));
+                tabs.push(Tab::new("/ui/audit", "nav-audit", audit, "clock"));
+            }
+            tabs
+        }
         ConsoleKind::Apps => vec![
             Tab::new("/ui/apps", "nav-apps", words.applications, "app"),
             Tab {
                 is_counted: true,
                 ..Tab::new("/ui/deployments", "nav-deployments", words.deployments, "deploy")
             },
+            Tab::new("/ui/changes", "nav-changes", words.changes, "clock"),
+            Tab::new("/ui/secrets", "nav-secrets", words.secrets, "role"),
         ],
     }
 }
@@ -70,7 +82,7 @@ fn tabs(kind: ConsoleKind) -> Vec<Tab> {
 /// Whether the page at `path` belongs to this navigation entry.
 fn is_at(href: &str, path: &str) -> bool {
     let path = path.trim_end_matches('/');
-    // The app list is the application console's home page, and sandbox pages there also count as app pages.
+    // On the application console, the home page and the sandbox pages also belong to the app list's entry.
     let is_of_apps =
         href == "/ui/apps" && (matches!(path, "" | "/ui") || path.starts_with("/ui/agents/"));
     is_of_apps
@@ -80,7 +92,7 @@ fn is_at(href: &str, path: &str) -> bool {
 /// Where the navigation is shown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Place {
-    /// In the top bar. Only these entries have the test hooks.
+    /// In the top bar. Only this copy of the navigation has `data-testid` attributes.
     Bar,
     /// In the menu that the menu button opens.
     Menu,
@@ -94,6 +106,8 @@ fn Tabs(place: Place) -> impl IntoView {
     let count = Running::here();
     tabs(Boot::here().kind)
         .into_iter()
+        // A phone's bottom bar has no room for more entries; the menu lists them all.
+        .take(if place == Place::Bottom { 3 } else { usize::MAX })
         .map(|tab| {
             let is_current = move || path.with(|path| is_at(tab.href, path)).then_some("page");
             let icon = (place != Place::Bar).then(|| view! { <Icon name=tab.icon/> });
@@ -114,7 +128,7 @@ fn Tabs(place: Place) -> impl IntoView {
 struct Running(RwSignal<u64>);
 
 impl Running {
-    /// Provides the number in the leptos context and, in a browser, keeps it up to date.
+    /// Provides the deployment count in the leptos context and, in a browser, keeps it up to date.
     fn provide() {
         let boot = Boot::here();
         let count = RwSignal::new(boot.deployments);
@@ -218,9 +232,10 @@ pub fn Frame(children: Children) -> impl IntoView {
             <span class="grow"></span>
             <SearchButton/>
             <LiveDot/>
-            <div class="nav-end"><LangToggle/><ThemeToggle/><Keys kind=boot.kind/></div>
+            <div class="nav-end"><LangToggle/><ThemeToggle/><Keys kind=boot.kind/><AccountMenu/></div>
         </header>
         <ScriptNotice/>
+        <SessionNotice/>
         {children()}
         <PaletteHost/>
         <nav class="bottom" aria-label=words.main_navigation>{first}<Tabs place=Place::Bottom/>{other}</nav>
@@ -241,7 +256,7 @@ impl Crumb {
         Self { text: text.into(), href: Some(href.into()) }
     }
 
-    /// The current page.
+    /// The breadcrumb for the current page, which has no link.
     pub fn here(text: impl Into<String>) -> Self {
         Self { text: text.into(), href: None }
     }

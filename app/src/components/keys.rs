@@ -7,6 +7,10 @@ use crate::components::Icon;
 #[cfg(feature = "hydrate")]
 use crate::components::{palette::Palette, time::Times};
 use crate::i18n::ShellWords;
+use crate::viewer;
+
+/// URL that the `c` shortcut opens on pages without a button for creating an app.
+pub(super) const NEW_APP: &str = "/ui/apps?modal=new-app";
 
 /// The action of a shortcut.
 #[cfg(any(feature = "hydrate", test))]
@@ -28,7 +32,7 @@ enum Act {
     Prefix,
 }
 
-/// Action of a key pressed with Ctrl or ⌘, which works even in a field.
+/// The action for a key pressed with Ctrl or ⌘. These shortcuts work even while an input field has focus.
 #[cfg(any(feature = "hydrate", test))]
 fn chord(key: &str) -> Option<Act> {
     key.eq_ignore_ascii_case("k").then_some(Act::Search)
@@ -46,9 +50,11 @@ fn act(kind: ConsoleKind, key: &str, is_after_g: bool, is_in_field: bool) -> Opt
         (ConsoleKind::Cluster, "h", true) => Some(Act::Go("/")),
         (ConsoleKind::Cluster, "a", true) => Some(Act::Go("/ui/agents")),
         (ConsoleKind::Cluster, "f", true) => Some(Act::Go("/ui/frameworks")),
+        (ConsoleKind::Cluster, "r", true) => Some(Act::Go("/ui/roles")),
+        (ConsoleKind::Cluster, "m", true) => Some(Act::Go("/ui/maintenance")),
         (ConsoleKind::Cluster, "z", true) => Some(Act::Go("/ui/zookeeper")),
         (_, _, true) => None,
-        (ConsoleKind::Apps, "c", false) => Some(Act::Go("/ui/apps?modal=new-app")),
+        (ConsoleKind::Apps, "c", false) => Some(Act::Go(NEW_APP)),
         (_, "/" | "s", false) => Some(Act::Find),
         (_, "t", false) => Some(Act::Times),
         (_, "?", false) => Some(Act::Help),
@@ -68,6 +74,8 @@ fn shortcuts(kind: ConsoleKind, words: &ShellWords) -> Vec<(&'static str, &'stat
                 ("g h", words.key_home),
                 ("g a", words.key_agents),
                 ("g f", words.key_frameworks),
+                ("g r", words.roles),
+                ("g m", words.maintenance),
                 ("g z", words.zookeeper),
             ]
         }
@@ -92,7 +100,9 @@ pub(super) fn Keys(kind: ConsoleKind) -> impl IntoView {
     let words = ShellWords::here();
     #[cfg(feature = "hydrate")]
     listen(kind);
-    let rows = shortcuts(kind, words).into_iter().map(|(keys, meaning)| {
+    let mut offered = shortcuts(kind, words);
+    offered.retain(|(keys, _)| *keys != "c" || viewer::may_deploy_any());
+    let rows = offered.into_iter().map(|(keys, meaning)| {
         let keys = keys.split(' ').map(|key| view! { <kbd>{key}</kbd>" " }).collect_view();
         view! { <dt>{keys}</dt><dd>{meaning}</dd> }
     });
@@ -120,6 +130,7 @@ fn listen(kind: ConsoleKind) {
 
     let navigate = use_navigate();
     let (palette, times) = (Palette::here(), Times::here());
+    let may_create = viewer::may_deploy_any();
     let is_after_g = StoredValue::new(false);
     let handle = window_event_listener(leptos::ev::keydown, move |event| {
         if event.default_prevented() || event.alt_key() {
@@ -129,7 +140,7 @@ fn listen(kind: ConsoleKind) {
         if is_chord && chord(&event.key()) == Some(Act::Search) {
             event.prevent_default();
             match element("dialog[open]").and_then(|it| it.dyn_into::<HtmlDialogElement>().ok()) {
-                // The browser then returns focus to the previously focused element.
+                // Closing the search dialog makes the browser return focus to the previously focused element.
                 Some(dialog) if dialog.class_list().contains("palette") => dialog.close(),
                 Some(_) => {}
                 None => palette.open(),
@@ -154,9 +165,15 @@ fn listen(kind: ConsoleKind) {
                     let _ = field.focus();
                 }
             }
+            Some(Act::Go(NEW_APP)) if !may_create => {}
             Some(Act::Go(place)) => {
                 event.prevent_default();
-                navigate(place, NavigateOptions::default());
+                // Prefer the page's create button if there is one, because it creates the app in the group being
+                // viewed.
+                match element("[data-testid='btn-create-app']").filter(|_| place == NEW_APP) {
+                    Some(button) => button.click(),
+                    None => navigate(place, NavigateOptions::default()),
+                }
             }
             Some(Act::Help) => {
                 if let Some(button) = element("[popovertarget='keys']") {

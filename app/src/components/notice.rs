@@ -5,9 +5,10 @@ use leptos::prelude::*;
 use crate::backend::ConsoleError;
 use crate::boot::{Boot, ConsoleKind};
 use crate::components::{Icon, PageTitle};
-use crate::i18n::{ShellWords, phrases};
+use crate::i18n::{AccountWords, ShellWords, phrases};
 
-/// Placeholder during the very first load in a browser. It looks like a table and appears only after a short delay.
+/// A table-shaped placeholder, shown while the browser loads a page's data for the first time. It appears only after a
+/// short delay.
 #[component]
 pub fn Skeleton() -> impl IntoView {
     let words = ShellWords::here();
@@ -34,7 +35,7 @@ pub(crate) fn reason(error: &ConsoleError) -> String {
     }
 }
 
-/// Link from an empty page to the start page of this console.
+/// A link to the console's home page, shown on pages that have no content.
 #[component]
 pub(crate) fn WayBack() -> impl IntoView {
     let words = ShellWords::here();
@@ -48,7 +49,7 @@ pub(crate) fn WayBack() -> impl IntoView {
 /// Shown in place of a page whose data failed to load. Gives the reason and says that the page will retry.
 #[component]
 pub fn NoData(
-    /// The error of the last attempt.
+    /// The error from the last attempt to load the data.
     error: Signal<Option<ConsoleError>>,
 ) -> impl IntoView {
     let words = ShellWords::here();
@@ -59,7 +60,12 @@ pub fn NoData(
     let text = move || error.with(|error| error.as_ref().map(reason).unwrap_or_default());
     let may_pass =
         Memo::new(move |_| error.with(|error| error.as_ref().is_some_and(ConsoleError::may_pass)));
-    let title = move || if may_pass.get() { words.no_data_title } else { words.not_found_title };
+    let refused = AccountWords::here().refused;
+    let title = move || match error.get() {
+        Some(ConsoleError::NotFound { .. }) | None => words.not_found_title,
+        _ if may_pass.get() => words.no_data_title,
+        _ => refused,
+    };
     let way_back = move || (!may_pass.get()).then(|| view! { <WayBack/> });
     view! {
         <PageTitle text=title/>
@@ -75,10 +81,10 @@ pub fn NoData(
     }
 }
 
-/// Notice above outdated data, with the reason.
+/// Warns that the data below is stale, and explains why it could not be refreshed.
 #[component]
 pub fn StaleNotice(
-    /// The error of the last attempt, if it failed.
+    /// The error from the last attempt to refresh the data, if it failed.
     error: Signal<Option<ConsoleError>>,
 ) -> impl IntoView {
     let words = ShellWords::here();
@@ -93,7 +99,7 @@ pub fn StaleNotice(
     }
 }
 
-/// Says what does not work without JavaScript.
+/// Tells the user which features are unavailable without JavaScript.
 #[component]
 pub(super) fn ScriptNotice() -> impl IntoView {
     let words = ShellWords::here();

@@ -1,15 +1,17 @@
-//! Search by name over apps, agents and the pages of both consoles. Ctrl+K opens it on every page.
+//! The search dialog, which finds apps, agents and console pages by name. Ctrl+K opens it on every page.
 
 use leptos::html;
 use leptos::prelude::*;
+use wire::accounts::Role;
 use wire::console::{Places, escape};
 
 use crate::api;
 use crate::boot::{Boot, ConsoleKind, Lang};
 use crate::components::Icon;
+use crate::components::keys::NEW_APP;
 use crate::i18n::ShellWords;
 
-/// Whether the search is open.
+/// Whether the search dialog is open.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Palette(RwSignal<bool>);
 
@@ -21,7 +23,7 @@ impl Palette {
         palette
     }
 
-    /// The page's search, from the leptos context.
+    /// Returns the search dialog's state from the leptos context.
     pub(super) fn here() -> Self {
         expect_context::<Self>()
     }
@@ -47,12 +49,15 @@ const CLUSTER_PAGES: &[PageOf] = &[
     (|words| words.key_home, "cluster", "/"),
     (|words| words.frameworks, "framework", "/ui/frameworks"),
     (|words| words.agents, "agent", "/ui/agents"),
+    (|words| words.roles, "role", "/ui/roles"),
+    (|words| words.maintenance, "wrench", "/ui/maintenance"),
     (|words| words.zookeeper, "tree", "/ui/zookeeper"),
 ];
 const APPS_PAGES: &[PageOf] = &[
     (|words| words.applications, "app", "/ui/apps"),
     (|words| words.deployments, "deploy", "/ui/deployments"),
-    (|words| words.key_create, "plus", "/ui/apps?modal=new-app"),
+    (|words| words.secrets, "role", "/ui/secrets"),
+    (|words| words.key_create, "plus", NEW_APP),
 ];
 
 /// Pages whose name in either language contains `text`. This console's pages come first.
@@ -78,10 +83,13 @@ fn pages(boot: &Boot, text: &str) -> Vec<Entry> {
         ConsoleKind::Apps => (of(APPS_PAGES, apps), of(CLUSTER_PAGES, cluster)),
     };
     first.extend(second);
+    if boot.user.as_ref().is_some_and(|user| user.role == Role::Viewer) {
+        first.retain(|entry| !entry.href.ends_with(NEW_APP));
+    }
     first
 }
 
-/// Origins of both consoles; empty for the console that the page belongs to.
+/// URL origins for links to the two consoles. The current console's origin is empty, so its links are relative.
 fn origins(boot: &Boot) -> (&str, &str) {
     let apps = boot.apps_url.strip_suffix("/ui/apps").unwrap_or(&boot.apps_url);
     (boot.cluster_url.trim_end_matches('/'), apps)
@@ -120,7 +128,7 @@ pub(super) fn SearchButton() -> impl IntoView {
     }
 }
 
-/// Renders the search while it is open.
+/// Renders the search dialog while it is open.
 #[component]
 pub(super) fn PaletteHost() -> impl IntoView {
     let Palette(is_open) = Palette::here();
@@ -219,7 +227,7 @@ mod tests {
         let boot = Boot { cluster_url: "//h:5050/".to_owned(), ..Boot::sample(ConsoleKind::Apps) };
         assert_eq!(hrefs(pages(&boot, "FRAME")), ["//h:5050/ui/frameworks"]);
         assert_eq!(hrefs(pages(&boot, "部署")), ["/ui/deployments"]);
-        assert_eq!(pages(&boot, "").len(), 7);
+        assert_eq!(pages(&boot, "").len(), 10);
         assert_eq!(pages(&boot, "")[0].href, "/ui/apps");
     }
 

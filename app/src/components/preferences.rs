@@ -9,7 +9,7 @@ use crate::boot::{Boot, Theme};
 use crate::components::Icon;
 use crate::i18n::ShellWords;
 
-/// Path of the current page, to return to after the switch.
+/// Path of the current page, to return to after changing the theme or language.
 fn here() -> Signal<String> {
     let location = use_location();
     Signal::derive(move || {
@@ -21,7 +21,7 @@ fn here() -> Signal<String> {
 
 /// Switches to the other language.
 #[component]
-pub(super) fn LangToggle() -> impl IntoView {
+pub(crate) fn LangToggle() -> impl IntoView {
     let words = ShellWords::here();
     let other = Boot::here().lang.other();
     let back = here();
@@ -35,7 +35,7 @@ pub(super) fn LangToggle() -> impl IntoView {
 
 /// Switches to the next theme: system, light, dark.
 #[component]
-pub(super) fn ThemeToggle() -> impl IntoView {
+pub(crate) fn ThemeToggle() -> impl IntoView {
     let words = ShellWords::here();
     let theme = RwSignal::new(Boot::here().theme);
     let back = here();

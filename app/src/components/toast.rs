@@ -8,9 +8,9 @@ use crate::components::Icon;
 use crate::i18n::AppWords;
 
 /// How long a notification is shown.
-const STAY: Duration = Duration::from_secs(6);
+const DISPLAY_TIME: Duration = Duration::from_secs(6);
 /// Maximum number of notifications shown at once.
-const MOST: usize = 3;
+const MAX_SHOWN: usize = 3;
 
 /// A notification.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -35,16 +35,16 @@ impl Toasts {
         expect_context::<Self>()
     }
 
-    /// Shows a text for a while, optionally with a link (URL and text).
+    /// Shows a temporary notification, optionally with a link given as (URL, label).
     pub fn show(self, text: String, link: Option<(String, String)>) {
         let number = self.0.with_untracked(|(number, _)| number + 1);
         self.0.update(|(last, toasts)| {
             *last = number;
             toasts.push(Toast { number, text, link });
-            let excess = toasts.len().saturating_sub(MOST);
+            let excess = toasts.len().saturating_sub(MAX_SHOWN);
             toasts.drain(..excess);
         });
-        set_timeout(move || self.close(number), STAY);
+        set_timeout(move || self.close(number), DISPLAY_TIME);
     }
 
     fn close(self, number: u64) {

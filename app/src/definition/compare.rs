@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 /// Number of unchanged lines to show around a change.
-const AROUND: usize = 3;
-/// Maximum number of line pairs to compare. Larger diffs are shown as one block.
-const MOST_PAIRS: usize = 4_000_000;
+const CONTEXT_LINES: usize = 3;
+/// Maximum number of line pairs to compare. Beyond this limit, the differing lines are shown as a single changed block.
+const MAX_PAIRS: usize = 4_000_000;
 
 /// A line with its number, starting at 1.
 type Numbered = (usize, String);
@@ -59,7 +59,7 @@ pub fn lines(before: &str, after: &str) -> Vec<Line> {
 /// The longest common subsequence of lines, as pairs of indices.
 fn common(old: &[&str], new: &[&str]) -> Vec<(usize, usize)> {
     let (rows, columns) = (old.len(), new.len());
-    if rows * columns > MOST_PAIRS {
+    if rows * columns > MAX_PAIRS {
         return Vec::new();
     }
     // `longest[i][j]` is the length of the longest common subsequence of `old[i..]` and `new[j..]`.
@@ -90,8 +90,8 @@ fn common(old: &[&str], new: &[&str]) -> Vec<(usize, usize)> {
 fn folded(all: Vec<Line>) -> Vec<Line> {
     let is_change = |line: &Line| matches!(line, Line::Changed(..));
     let is_near = |at: usize| {
-        let from = at.saturating_sub(AROUND);
-        all[from..(at + AROUND + 1).min(all.len())].iter().any(is_change)
+        let from = at.saturating_sub(CONTEXT_LINES);
+        all[from..(at + CONTEXT_LINES + 1).min(all.len())].iter().any(is_change)
     };
     let near: Vec<bool> = (0..all.len()).map(is_near).collect();
     let mut out = Vec::new();
@@ -134,7 +134,7 @@ fn collect(path: String, before: Option<&Value>, after: Option<&Value>, found: &
     }
 }
 
-/// Whether two values mean the same, such as 32 and 32.0.
+/// Whether two JSON values are equivalent. For example, 32 equals 32.0.
 pub(super) fn is_same(one: &Value, other: &Value) -> bool {
     match (one, other) {
         (Value::Number(one), Value::Number(other)) => {

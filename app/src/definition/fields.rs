@@ -42,10 +42,10 @@ pub(super) const fn whole(least: u32, most: u32) -> Kind {
 
 /// Port numbers; 0 means any port.
 pub(super) const PORT: Kind = whole(0, 65_535);
-/// Marathon stores counts as signed 32-bit integers.
-pub(super) const MOST: u32 = 2_147_483_647;
-/// Seconds and other counts.
-pub(super) const COUNT: Kind = whole(0, MOST);
+/// The largest allowed count, because Marathon stores counts as signed 32-bit integers.
+pub(super) const MAX_COUNT: u32 = 2_147_483_647;
+/// A non-negative integer, such as a count or a number of seconds.
+pub(super) const COUNT: Kind = whole(0, MAX_COUNT);
 /// A fraction of the instances.
 const SHARE: Kind = Kind::Number { least: 0.0, most: 1.0, is_whole: false };
 
@@ -54,7 +54,8 @@ const fn at_least(least: f64) -> Kind {
 }
 
 impl Kind {
-    /// Formats a JSON value as field text. If the value is missing, fields that cannot be empty show `default`.
+    /// Formats a JSON value as field text. A missing value gives `default` for checkboxes and drop-down lists, and an
+    /// empty string for other fields.
     pub(super) fn show(self, value: Option<&str>, default: &str) -> String {
         let Some(value) = value.filter(|value| *value != "null") else {
             let is_never_empty = matches!(self, Self::Flag | Self::Choice(_));
@@ -71,13 +72,13 @@ impl Kind {
             (Self::Constraints, Ok(Value::Array(all))) => constraints::show(&all),
             // Arrays and objects are shown on one line, however they are laid out in the JSON text.
             (_, Ok(value @ (Value::Array(_) | Value::Object(_)))) => value.to_string(),
-            // Marathon returns 32 as 32.0.
+            // Marathon returns whole numbers as floats (`32.0`), so strip the `.0`.
             _ => value.strip_suffix(".0").unwrap_or(value).to_owned(),
         }
     }
 
-    /// Converts the typed text to JSON; `None` removes the member. Invalid input becomes a JSON string, which preserves
-    /// it and still fails validation.
+    /// Converts the user's input to JSON; `None` means that the member should be removed. Invalid input is stored as a
+    /// JSON string, so it is not lost and validation still rejects it.
     pub(super) fn read(self, typed: &str) -> Option<String> {
         let quoted = |text: &str| Some(Value::from(text).to_string());
         if typed.is_empty() {
@@ -91,7 +92,7 @@ impl Kind {
             Self::Flag => Some(typed.to_owned()),
             Self::Number { .. } => number(typed).or_else(|| quoted(typed)),
             Self::Words => {
-                // Chinese input methods type a full-width comma.
+                // Also accept the full-width comma that Chinese input methods produce.
                 let words = typed.split([',', '，']).map(str::trim);
                 let words = words.filter(|word| !word.is_empty());
                 Some(Value::from_iter(words).to_string())
@@ -105,7 +106,7 @@ impl Kind {
     }
 }
 
-/// A number in JSON syntax, as typed if possible, otherwise converted (`.5` becomes `0.5`).
+/// Converts input to a JSON number. Valid JSON is kept verbatim; other forms are normalised (`.5` becomes `0.5`).
 fn number(typed: &str) -> Option<String> {
     let typed = typed.trim();
     let number: f64 = typed.parse().ok().filter(|number: &f64| number.is_finite())?;
@@ -201,8 +202,8 @@ impl Field {
         }
     }
 
-    /// The field's JSON path in the definition. The network mode is read from several paths; its errors are reported at
-    /// this one.
+    /// The field's JSON path in the definition. The network mode has no single path, because its location depends on
+    /// the definition's format. For that field, this is the path under which errors are reported.
     pub fn keys(self) -> &'static [&'static str] {
         match self {
             Self::Id => &["id"],

@@ -1,4 +1,4 @@
-//! The form: the text of every field, as read from the JSON of a definition.
+//! The app form's state: the text of every field, read from a JSON app definition.
 
 use std::collections::BTreeSet;
 
@@ -6,6 +6,7 @@ use super::fields::{Field, Kind};
 use super::lists::List;
 use super::network;
 use super::problem::{Problem, problem};
+use super::secrets::{self, FILE, KIND, SOURCE, TARGET};
 use crate::json::{parse, remove, set};
 
 /// A field of the form.
@@ -52,19 +53,21 @@ pub(super) struct Row {
     pub(super) key: u32,
     /// The JSON that the row was read from; `None` for a new row.
     pub(super) raw: Option<String>,
-    /// The text of its fields.
+    /// The text of each field in the row.
     pub(super) cells: Vec<String>,
 }
 
-/// The text of all fields.
+/// The current text of every field in the form.
 ///
-/// Rows that do not apply to the selected network are kept but left out of the definition. They reappear when the
-/// previous network is selected again.
+/// Rows that do not apply to the selected network mode are kept but left out of the definition. They reappear when the
+/// user switches back to the previous mode.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Form {
     values: Vec<String>,
     lists: Vec<Vec<Row>>,
     next_key: u32,
+    /// One flag per volume in the original JSON: whether that volume is a secret file.
+    file_flags: Vec<bool>,
 }
 
 impl Form {
@@ -81,7 +84,8 @@ impl Form {
             }
         };
         let values = Field::ALL.into_iter().map(value).collect();
-        let mut form = Self { values, lists: Vec::new(), next_key: 0 };
+        let mut form =
+            Self { values, lists: Vec::new(), next_key: 0, file_flags: secrets::file_flags(text) };
         for list in List::ALL {
             let mut rows = list.rows(text, &root);
             for row in &mut rows {
@@ -191,7 +195,7 @@ impl Form {
         self.list(list).iter().filter(|row| !is_blank(row)).collect()
     }
 
-    /// The list as JSON; `None` if it does not apply to the selected network.
+    /// The list as JSON; `None` if it does not apply to the selected network mode.
     fn list_text(&self, list: List) -> Option<String> {
         self.has(list).then(|| list.text(&self.sent(list)))
     }
@@ -211,15 +215,19 @@ impl Form {
             };
             out = changed.unwrap_or(out);
         }
-        for list in List::ALL {
+        for list in List::ALL.into_iter().filter(|list| *list != List::Secrets) {
             let (now, before) = (self.list_text(list), read.list_text(list));
             let was_never_there = read.list(list).is_empty() && self.sent(list).is_empty();
             if now != before && !(now.is_some() && was_never_there) {
                 out = list.write(&out, now.as_deref()).unwrap_or(out);
             }
         }
-        let is_container_new =
-            differs(Field::Image) || self.list_text(List::Volumes) != read.list_text(List::Volumes);
+        // Write the secrets last. Rewriting the environment variables or volumes above drops those that refer to
+        // secrets, and this step adds them back.
+        let out = secrets::write(out, read.list(List::Secrets), &self.sent(List::Secrets));
+        let is_container_new = self.secret_files().len() != read.secret_files().len()
+            || differs(Field::Image)
+            || self.list_text(List::Volumes) != read.list_text(List::Volumes);
         if is_container_new { self.with_type(out) } else { out }
     }
 
@@ -229,7 +237,10 @@ impl Form {
     fn with_type(&self, text: String) -> String {
         let changed = if !self.value(Field::Image).is_empty() {
             set(&text, &["container", "type"], "\"DOCKER\"")
-        } else if !self.sent(List::Volumes).is_empty() || has_hidden_members(&text) {
+        } else if !self.sent(List::Volumes).is_empty()
+            || !self.secret_files().is_empty()
+            || has_hidden_members(&text)
+        {
             let without = remove(&text, &["container", "docker"]);
             set(without.as_deref().unwrap_or(&text), &["container", "type"], "\"MESOS\"")
         } else {
@@ -242,18 +253,50 @@ impl Form {
     pub fn path(&self, place: Place) -> String {
         match place {
             Place::Field(field) => format!("/{}", field.keys().join("/")),
+            Place::Cell(List::Secrets, key, SOURCE) => {
+                let name = self.row(List::Secrets, key).and_then(secrets::name_of);
+                format!("/secrets/{}/source", name.unwrap_or_default())
+            }
+            Place::Cell(List::Secrets, key, TARGET) => {
+                match self.secret_files().iter().position(|row| row.key == key) {
+                    Some(at) => format!("/container/volumes({})", self.volume_index(at, true)),
+                    None => format!("/env/{}", self.text(place)),
+                }
+            }
             Place::Cell(list, key, column) => {
                 let path = format!("/{}", list.keys().join("/"));
                 if list.is_map() {
                     return format!("{path}/{}", self.text(Place::Cell(list, key, 0)));
                 }
                 let at = self.sent(list).iter().position(|row| row.key == key).unwrap_or(0);
+                let at = if list == List::Volumes { self.volume_index(at, false) } else { at };
                 format!("{path}({at})/{}", list.columns()[column].keys.join("/"))
             }
         }
     }
 
-    /// All fields that currently apply.
+    fn secret_files(&self) -> Vec<&Row> {
+        self.sent(List::Secrets).into_iter().filter(|row| row.cells[KIND] == FILE).collect()
+    }
+
+    /// Maps a row index in the form to an index in the JSON `volumes` array. The form lists secret files and ordinary
+    /// volumes separately, while the array holds both.
+    fn volume_index(&self, at: usize, is_secret: bool) -> usize {
+        let mut indices =
+            (0..self.file_flags.len()).filter(|index| self.file_flags[*index] == is_secret);
+        indices.nth(at).unwrap_or(at)
+    }
+
+    /// Whether another row sets the same environment variable or file as the row `secret`.
+    fn is_target_taken(&self, secret: &Row) -> bool {
+        let ordinary = if secret.cells[KIND] == FILE { List::Volumes } else { List::Env };
+        let is_same =
+            |row: &Row| row.key != secret.key && row.cells[KIND..] == secret.cells[KIND..];
+        self.list(List::Secrets).iter().any(is_same)
+            || self.list(ordinary).iter().any(|row| row.cells[0] == secret.cells[TARGET])
+    }
+
+    /// All fields that are relevant, given the form's current values.
     fn places(&self) -> Vec<Place> {
         let fields = Field::ALL.into_iter().map(Place::Field);
         let lists = List::ALL.into_iter().filter(|list| self.has(*list));
@@ -267,7 +310,7 @@ impl Form {
 
     /// The field that an error path refers to, or else the nearest enclosing field.
     pub fn place_of(&self, path: &str) -> Option<Place> {
-        // Marathon may use old paths in the errors for definitions in the old format.
+        // For an old-format definition, Marathon may report errors under the old JSON paths.
         let path = path.replace("/container/docker/portMappings", "/container/portMappings");
         let fits = |place: &Place| {
             let rest = path.strip_prefix(&self.path(*place))?;
@@ -277,7 +320,7 @@ impl Form {
         places.min_by_key(|place| fits(place))
     }
 
-    /// Errors that can be found without asking Marathon, in field order.
+    /// Errors that can be detected locally, without a request to Marathon, in field order.
     pub fn problems(&self) -> Vec<(Place, Problem)> {
         let found = self.places().into_iter().filter_map(|place| {
             let text = self.text(place);
@@ -300,6 +343,9 @@ impl Form {
         let is_command = list == List::Checks && column.name == "command";
         if (column.is_needed || is_command) && text.is_empty() {
             return sent.iter().any(|row| row.key == key).then_some(Problem::Missing);
+        }
+        if place == Place::Cell(List::Secrets, key, TARGET) {
+            return self.is_target_taken(self.row(list, key)?).then_some(Problem::Twice);
         }
         let names: BTreeSet<&str> = sent.iter().map(|row| row.cells[0].as_str()).collect();
         let is_twice = list.is_map()

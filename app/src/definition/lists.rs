@@ -1,10 +1,11 @@
-//! Form fields that come in rows: ports, volumes, environment variables and so on.
+//! The repeatable parts of the app form, where each item is a row: ports, volumes, environment variables and so on.
 
-use super::fields::{COUNT, Kind, MOST, PORT, whole};
+use super::fields::{COUNT, Kind, MAX_COUNT, PORT, whole};
 use super::form::Row;
+use super::secrets::{self, Declared, FILE, VARIABLE};
 use crate::json::{Node, parse, remove, set};
 
-/// A field that every row of a list has.
+/// A column of a list in the form, that is, a field present in every row.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Column {
     /// Name of the column in HTML ids and error paths.
@@ -55,8 +56,8 @@ const CHECK: &[Column] = &[
     column("portIndex", &["portIndex"], COUNT, "0"),
     column("port", &["port"], whole(1, 65_535), ""),
     column("gracePeriodSeconds", &["gracePeriodSeconds"], COUNT, "300"),
-    column("intervalSeconds", &["intervalSeconds"], whole(1, MOST), "60"),
-    column("timeoutSeconds", &["timeoutSeconds"], whole(1, MOST), "20"),
+    column("intervalSeconds", &["intervalSeconds"], whole(1, MAX_COUNT), "60"),
+    column("timeoutSeconds", &["timeoutSeconds"], whole(1, MAX_COUNT), "20"),
     column("maxConsecutiveFailures", &["maxConsecutiveFailures"], COUNT, "3"),
     column("delaySeconds", &["delaySeconds"], COUNT, "15"),
     column("ignoreHttp1xx", &["ignoreHttp1xx"], Kind::Flag, "false"),
@@ -65,6 +66,11 @@ const VOLUME: &[Column] = &[
     needed("containerPath", &["containerPath"], Kind::Text),
     needed("hostPath", &["hostPath"], Kind::Text),
     column("mode", &["mode"], Kind::Choice(&["RW", "RO"]), "RW"),
+];
+const SECRET: &[Column] = &[
+    needed("source", &["source"], Kind::Text),
+    column("kind", &["kind"], Kind::Choice(&[VARIABLE, FILE]), VARIABLE),
+    needed("target", &["target"], Kind::Text),
 ];
 const FETCH: &[Column] = &[
     needed("uri", &["uri"], Kind::Text),
@@ -79,7 +85,7 @@ pub enum List {
     Parameters,
     /// Port mappings of containers with their own network.
     Mappings,
-    /// Ports of apps in the host network.
+    /// Port definitions, for apps that use host networking.
     Definitions,
     /// Environment variables.
     Env,
@@ -91,11 +97,13 @@ pub enum List {
     Volumes,
     /// Files to fetch into the sandbox.
     Fetch,
+    /// Environment variables and files whose value comes from a secret.
+    Secrets,
 }
 
 impl List {
     /// All lists, in the order of the enum.
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 9] = [
         Self::Parameters,
         Self::Mappings,
         Self::Definitions,
@@ -104,6 +112,7 @@ impl List {
         Self::Checks,
         Self::Volumes,
         Self::Fetch,
+        Self::Secrets,
     ];
 
     /// Name of the list in HTML ids.
@@ -117,6 +126,7 @@ impl List {
             Self::Checks => "healthChecks",
             Self::Volumes => "containerVolumes",
             Self::Fetch => "fetch",
+            Self::Secrets => "secrets",
         }
     }
 
@@ -128,6 +138,7 @@ impl List {
             Self::Checks => CHECK,
             Self::Volumes => VOLUME,
             Self::Fetch => FETCH,
+            Self::Secrets => SECRET,
         }
     }
 
@@ -142,21 +153,27 @@ impl List {
             Self::Checks => &["healthChecks"],
             Self::Volumes => &["container", "volumes"],
             Self::Fetch => &["fetch"],
+            Self::Secrets => &["secrets"],
         }
     }
 
-    /// Path to the list before Marathon 1.5, if it was different. Items at that path are either plain values or in the
-    /// current format.
+    /// The list's JSON path before Marathon 1.5; `None` if the path has not changed. Items at the old path may be plain
+    /// values, or objects in the current format.
     fn old_keys(self) -> Option<&'static [&'static str]> {
         match self {
             Self::Mappings => Some(&["container", "docker", "portMappings"]),
             Self::Definitions => Some(&["ports"]),
             Self::Fetch => Some(&["uris"]),
-            Self::Parameters | Self::Env | Self::Labels | Self::Checks | Self::Volumes => None,
+            Self::Parameters
+            | Self::Env
+            | Self::Labels
+            | Self::Checks
+            | Self::Volumes
+            | Self::Secrets => None,
         }
     }
 
-    /// Path to the list in this particular definition.
+    /// The list's JSON path in the given definition, which may use the old or the current format.
     fn keys_in(self, root: &Node) -> &'static [&'static str] {
         let old = self.old_keys().filter(|keys| root.at(keys).is_some());
         old.filter(|_| root.at(self.keys()).is_none()).unwrap_or(self.keys())
@@ -167,8 +184,22 @@ impl List {
         matches!(self, Self::Env | Self::Labels)
     }
 
-    /// Reads the rows of a definition. Their keys are not set yet.
+    /// Reads this list's rows from a definition. The caller must assign the row keys.
     pub(super) fn rows(self, text: &str, root: &Node) -> Vec<Row> {
+        if self == Self::Secrets {
+            return secrets::rows(text);
+        }
+        let mut rows = self.all_rows(text, root);
+        if matches!(self, Self::Env | Self::Volumes) {
+            let declared = Declared::read(text);
+            rows.retain(|row| row.raw.as_ref().is_none_or(|raw| declared.source_of(raw).is_none()));
+        }
+        rows
+    }
+
+    /// Returns one row per entry in the list's JSON, including entries that the form shows in its secrets section
+    /// instead.
+    fn all_rows(self, text: &str, root: &Node) -> Vec<Row> {
         let Some(list) = root.at(self.keys_in(root)) else { return Vec::new() };
         let slice = |node: &Node| text[node.span.clone()].to_owned();
         if self.is_map() {
@@ -184,7 +215,7 @@ impl List {
             if raw.starts_with('{') {
                 return Row { key: 0, cells: self.cells(&raw), raw: Some(raw) };
             }
-            // A plain value of the old format is written in the new format when the list changes.
+            // Old-format items are plain values. They are converted to the new format when the list is edited.
             let mut cells = self.cells("{}");
             cells[0] = self.columns()[0].kind.show(Some(&raw), "");
             Row { key: 0, raw: None, cells }
@@ -212,7 +243,8 @@ impl List {
             "path" => protocol.contains("HTTP"),
             "command" => protocol == "COMMAND",
             "portIndex" | "port" => protocol != "COMMAND",
-            // Only checks run by the agent have a delay. Only checks run by Marathon can ignore 1xx responses.
+            // `delaySeconds` applies only to health checks that the agent runs. Ignoring 1xx responses applies only to
+            // those that Marathon runs.
             "delaySeconds" => protocol == "COMMAND" || protocol.starts_with("MESOS_"),
             "ignoreHttp1xx" => matches!(protocol, "HTTP" | "HTTPS"),
             _ => true,
@@ -226,7 +258,8 @@ impl List {
         self.is_map() && self.columns()[column].name == "value" && !is_text
     }
 
-    /// Whether the field becomes part of the definition. Marathon accepts a port or a port index, but not both.
+    /// Whether the field is written to the definition. A health check's port index is left out if its port is set,
+    /// because Marathon does not accept both.
     fn is_sent(self, cells: &[String], column: usize) -> bool {
         let is_index = self == Self::Checks && self.columns()[column].name == "portIndex";
         let has_port = is_index && !cells[column + 1].is_empty();
@@ -265,11 +298,16 @@ impl List {
     /// All rows as JSON.
     pub(super) fn text(self, rows: &[&Row]) -> String {
         let rows: Vec<String> = rows.iter().map(|row| self.row_text(row)).collect();
+        self.enclose(&rows)
+    }
+
+    /// Joins the JSON of rows into an object or an array.
+    pub(super) fn enclose(self, rows: &[String]) -> String {
         let rows = rows.join(", ");
         if self.is_map() { format!("{{{rows}}}") } else { format!("[{rows}]") }
     }
 
-    /// The definition with these rows; `None` removes the list.
+    /// Returns the definition with this list set to `rows`, or with the list removed if `rows` is `None`.
     pub(super) fn write(self, text: &str, rows: Option<&str>) -> Option<String> {
         let root = parse(text)?;
         let keys = self.keys_in(&root);

@@ -1,9 +1,12 @@
 //! Strings for the application console.
 
 pub mod deployments;
+pub mod folders;
 pub mod instances;
 pub mod phrases;
 pub mod reasons;
+pub mod timeline;
+pub mod traffic;
 
 pub use deployments::DeploymentWords;
 pub use instances::InstanceWords;

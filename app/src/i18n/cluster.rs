@@ -1,5 +1,7 @@
 //! Strings for the cluster console.
 
+pub mod switches;
+
 use super::words;
 
 words! {
@@ -97,6 +99,7 @@ words! {
         disk_allocated_total: "Disk (Allocated / Total)", "磁盘（已分配 / 总量）";
         agent_active: "Active", "正常";
         agent_deactivated: "Deactivated", "已停用";
+        agent_disconnected: "Disconnected", "连接中断";
         agent_draining: "Draining", "排空中";
         agent_drained: "Drained", "已排空";
         agent_unreachable: "Unreachable", "失联";
@@ -130,8 +133,8 @@ words! {
         retrying: "The file cannot be read. Retrying…", "无法读取文件，正在重试";
         binary: "Binary", "二进制";
         search_log: "Search the file", "搜索文件";
-        search_log_hint: "Searches the whole file. Enter goes to the next match, Shift+Enter to the previous one. Letters A to Z match in either case.", "搜索整个文件。按回车跳到下一处，按 Shift+回车跳到上一处。字母 A 到 Z 不区分大小写。";
-        loaded_matches: "Matches found so far. The arrows search the rest of the file.", "目前找到的匹配数；点击箭头会继续搜索文件的其余部分。";
+        search_log_hint: "Searches the whole file. Enter goes to the next match, Shift+Enter to the previous one. Case is ignored for the letters A to Z.", "搜索整个文件。按回车跳到下一处，按 Shift+回车跳到上一处。字母 A 到 Z 不区分大小写。";
+        loaded_matches: "Matches found so far. Use the arrows to search the rest of the file.", "目前找到的匹配数；点击箭头会继续搜索文件的其余部分。";
         stop_search: "Stop", "停止";
         no_match_in_file: "No match in this file.", "整个文件中没有匹配。";
         from_the_end: "Continued from the end of the file.", "已从文件末尾继续搜索。";

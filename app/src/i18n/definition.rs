@@ -43,6 +43,7 @@ words! {
         labels: "Labels", "标签";
         health_checks: "Health Checks", "健康检查";
         volumes: "Volumes", "卷";
+        secrets: "Secrets", "密钥";
         optional: "Optional", "可选";
 
         id: "ID", "ID";
@@ -76,7 +77,12 @@ words! {
 
         key: "Key", "键";
         value: "Value", "值";
-        secret_help: "Refers to a secret; can be changed in JSON Mode", "引用了 Secret，可在 JSON 模式中更改";
+        secret_help: "Refers to a secret; can be changed in JSON Mode", "引用了密钥，可在 JSON 模式中更改";
+        secret_source: "Secret Path", "密钥路径";
+        secret_kind: "Provide As", "提供方式";
+        secret_target: "Variable or File Name", "变量名或文件名";
+        variable: "Variable", "环境变量";
+        file: "File", "文件";
         container_port: "Container Port", "容器端口";
         host_port: "Host Port", "主机端口";
         service_port: "Service Port", "服务端口";
@@ -86,7 +92,7 @@ words! {
         path: "Path", "路径";
         port_index: "Port Index", "端口索引";
         port_number: "Port Number", "端口号";
-        port_number_help: "Replaces the index", "填写后忽略索引";
+        port_number_help: "If set, Port Index is ignored", "填写后忽略索引";
         grace_period: "Grace Period (s)", "宽限期（秒）";
         interval: "Interval (s)", "间隔（秒）";
         timeout: "Timeout (s)", "超时（秒）";
@@ -105,7 +111,7 @@ words! {
 
         parameters: "Parameters", "参数";
         parameters_help: "Options of docker run, without dashes", "docker run 的选项，不带短横线";
-        ports_help: "Host port 0 takes a free port of the agent, given to the task as $PORT0, $PORT1 …", "主机端口 0 表示使用代理节点的空闲端口，以 $PORT0、$PORT1 … 传给任务";
+        ports_help: "Host port 0 picks a free port on the agent and passes it to the task as $PORT0, $PORT1 …", "主机端口 0 表示使用代理节点的空闲端口，以 $PORT0、$PORT1 … 传给任务";
         fetch: "URIs", "URI";
         remove: "Remove", "移除";
         add_parameter: "Add Parameter", "添加参数";
@@ -114,6 +120,8 @@ words! {
         add_label: "Add Label", "添加标签";
         add_check: "Add Health Check", "添加健康检查";
         add_volume: "Add Volume", "添加卷";
+        add_secret: "Add Secret", "添加密钥";
+        secrets_help: "Set the value on the Secrets page first, and enter its path here, such as /shop/db", "请先在“密钥”页面设置值，再在此填写其路径，例如 /shop/db";
         add_uri: "Add URI", "添加 URI";
         json_only: "Everything else can be edited in JSON Mode and stays as it is.", "其余内容可在 JSON 模式中编辑，否则保持不变。";
     }
@@ -178,6 +186,9 @@ impl FormWords {
             "extract" => self.extract,
             "executable" => self.executable,
             "cache" => self.cache,
+            "source" => self.secret_source,
+            "kind" => self.secret_kind,
+            "target" => self.secret_target,
             other => other,
         }
     }
@@ -204,6 +215,8 @@ impl FormWords {
             "user" => self.user_network,
             "RW" => self.read_write,
             "RO" => self.read_only,
+            "variable" => self.variable,
+            "file" => self.file,
             other => other,
         }
     }
@@ -218,6 +231,7 @@ impl FormWords {
             List::Checks => ("", "", self.add_check),
             List::Volumes => ("", "", self.add_volume),
             List::Fetch => (self.fetch, "", self.add_uri),
+            List::Secrets => ("", self.secrets_help, self.add_secret),
         }
     }
 }

@@ -17,6 +17,8 @@ words! {
         key_create: "Create Application", "创建应用";
         key_apps: "Applications", "应用";
         key_deployments: "Deployments", "部署";
+        changes: "Changes", "变更";
+        secrets: "Secrets", "密钥";
         key_home: "Master", "主节点 Master";
         key_agents: "Agents", "节点 Agents";
         key_frameworks: "Frameworks", "框架 Frameworks";
@@ -31,6 +33,8 @@ words! {
         agent: "Agent", "节点 Agent";
         frameworks: "Frameworks", "框架 Frameworks";
         agents: "Agents", "节点 Agents";
+        roles: "Roles", "角色";
+        maintenance: "Maintenance", "维护";
         zookeeper: "ZooKeeper", "ZooKeeper";
         applications: "Applications", "应用";
         deployments: "Deployments", "部署";
@@ -62,8 +66,8 @@ words! {
         stale: "Showing the last data received.", "显示的是最近一次收到的数据。";
         no_script: "JavaScript is off. This page reloads every 30 seconds.", "JavaScript 已关闭，本页每 30 秒自动刷新。";
         no_bundle: "This build has no live updates. Reload to see changes.", "此版本不含实时页面，请刷新以查看变化。";
-        open_without_credentials: "Anyone who can reach this address can change the cluster: it accepts connections from other machines and has no accounts.", "任何能访问此地址的人都可以更改本集群：它接受来自其他机器的连接，并且没有设置账户。";
-        disk_full: "The master's disk is full. Changes are refused until there is room; stored data is safe and can still be read.", "主节点磁盘已满。腾出空间之前无法进行更改；已保存的数据是安全的，仍可读取。";
+        open_without_credentials: "Anyone who can reach this address can change the cluster: it accepts connections from other machines and requires no login. To require one, run this on a master:", "任何能访问此地址的人都可以更改本集群：它接受来自其他机器的连接，并且没有设置账户。要启用登录，请在主节点上运行：";
+        disk_full: "The master's disk is full. Changes are refused until space is freed; stored data is safe and can still be read.", "主节点磁盘已满。腾出空间之前无法进行更改；已保存的数据是安全的，仍可读取。";
         log_problem: "The master cannot store changes right now, so they are refused. Stored data is safe and can still be read.", "主节点目前无法保存更改，因此更改会被拒绝。已保存的数据是安全的，仍可读取。";
         loading: "Loading…", "加载中…";
     }

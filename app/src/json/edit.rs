@@ -1,9 +1,9 @@
-//! Changes single values in a JSON text and keeps the rest as typed.
+//! Edits individual values in a JSON document without reformatting the rest.
 
 use super::tree::{Kind, Node, parse};
 
 /// Maximum width of an array that is written on one line.
-const NARROW: usize = 60;
+const MAX_INLINE_WIDTH: usize = 60;
 
 /// Sets the value at `keys` to `value` (JSON) and creates missing objects on the way. `None` if `text` is not a JSON
 /// object.
@@ -77,7 +77,7 @@ fn inserted(text: &str, object: &Node, keys: &[&str], value: &str, depth: usize)
     }
 }
 
-/// Wraps `value` in one object for each key.
+/// Wraps `value` in nested objects, one level per key.
 fn nested(keys: &[&str], value: &str, depth: usize) -> String {
     match keys.split_first() {
         None => value.to_owned(),
@@ -121,7 +121,7 @@ fn write(text: &str, node: &Node, depth: usize, out: &mut String) {
             out.push('}');
         }
         Kind::Array(items) => {
-            if let Some(line) = one_line(text, node).filter(|line| line.len() <= NARROW) {
+            if let Some(line) = one_line(text, node).filter(|line| line.len() <= MAX_INLINE_WIDTH) {
                 out.push_str(&line);
                 return;
             }
@@ -137,7 +137,7 @@ fn write(text: &str, node: &Node, depth: usize, out: &mut String) {
     }
 }
 
-/// Writes an array of scalars, or of such arrays, on one line.
+/// Formats an array on one line, provided that it contains only scalars and nested arrays of scalars.
 fn one_line(text: &str, node: &Node) -> Option<String> {
     match &node.kind {
         Kind::Scalar => Some(text[node.span.clone()].to_owned()),

@@ -1,9 +1,9 @@
-//! Parses a JSON text into a tree that knows the position of every value.
+//! Parses JSON into a tree that records the byte range of every value.
 
 use std::ops::Range;
 
 /// Maximum nesting depth, close to the limit of other JSON parsers.
-const DEEPEST: usize = 120;
+const MAX_DEPTH: usize = 120;
 
 /// A value with its position.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -21,7 +21,7 @@ pub enum Kind {
     Object(Vec<Member>),
     /// `[…]`.
     Array(Vec<Node>),
-    /// Anything else.
+    /// A string, number, boolean or null.
     Scalar,
 }
 
@@ -101,7 +101,7 @@ impl Reader<'_> {
         self.blanks();
         let start = self.at;
         let kind = match self.peek()? {
-            _ if depth > DEEPEST => return None,
+            _ if depth > MAX_DEPTH => return None,
             b'{' => self.object(depth)?,
             b'[' => self.array(depth)?,
             b'"' => {

@@ -21,13 +21,16 @@ use super::stream::{Stream, StreamState, pause};
 const URL: &str = "/ui/api/v1/events";
 /// Name of the lock and the channel. Both are scoped to the origin, so each console has its own.
 const NAME: &str = "ekiden-events";
-/// Control messages sent between tabs alongside topic names. The first two match the browser's own event names.
+/// Control messages that tabs exchange in addition to topic names. `OPEN` and `BROKEN` match the names of the
+/// corresponding `EventSource` events.
 const OPEN: &str = "open";
 const BROKEN: &str = "error";
 const WHO: &str = "who";
+/// Message indicating that the server rejected the event stream request. Browsers do not expose the HTTP status.
+const REFUSED: &str = "refused";
 
 impl Stream {
-    /// Starts to receive changes, through this tab's stream or another tab's.
+    /// Starts receiving change events, either from this tab's own stream or from the tab that holds the lock.
     pub fn connect(self) {
         self.turned(document().hidden());
         let shared = locks().zip(BroadcastChannel::new(NAME).ok());
@@ -62,13 +65,14 @@ impl Stream {
     fn hear(self, name: &str) {
         match name {
             OPEN => {
-                // Events from before the stream was open were missed, so load everything again.
+                // Any events sent before the stream opened were missed, so reload all data.
                 if self.state.get_untracked() != StreamState::Live {
                     self.resync();
                 }
                 self.state.set(StreamState::Live);
             }
             BROKEN => self.state.set(StreamState::Reconnecting),
+            REFUSED => crate::api::check_session(),
             RESYNC => self.resync(),
             name => {
                 if let Some(topic) = Topic::ALL.into_iter().find(|topic| topic.name() == name) {
@@ -94,7 +98,7 @@ impl Stream {
         };
         channel.set_onmessage(Some(heard.as_ref().unchecked_ref()));
         heard.forget();
-        // The tab that owns the stream replies with the stream's state.
+        // Ask for the stream's current state. The tab that owns the stream replies.
         say(&channel, WHO);
         let granted = Closure::<dyn FnMut() -> Promise>::new(move || {
             leads.set(true);
@@ -104,7 +108,8 @@ impl Stream {
                 say(&channel, name);
             });
             line.open();
-            // The lock is held until the tab closes.
+            // The browser holds the lock until this promise resolves. It never does, so the lock is held until the tab
+            // closes.
             Promise::new(&mut |_, _| {})
         });
         let request = Reflect::get(locks, &"request".into()).and_then(JsCast::dyn_into::<Function>);
@@ -175,6 +180,7 @@ impl Line {
         if name == OPEN {
             self.failures.set(0);
         } else if name == BROKEN && has_given_up {
+            (self.tell)(REFUSED);
             let failures = self.failures.get();
             self.failures.set(failures.saturating_add(1));
             let line = Rc::clone(self);

@@ -1,7 +1,9 @@
 //! Pages of the application console (port 8080).
 
 mod actions;
+mod addresses;
 mod app;
+mod changes;
 mod configuration;
 mod debug;
 mod deployments;
@@ -13,11 +15,16 @@ mod modal;
 mod new;
 mod place;
 mod review;
+mod secrets;
 mod state;
+mod strategy;
+mod timeline;
 mod waiting;
 
 pub use app::AppPage;
+pub use changes::{ChangePage, ChangesPage};
 pub use deployments::DeploymentsPage;
 pub use list::AppsPage;
-pub(crate) use modal::without_dialog;
+pub(crate) use modal::{Modal, without_dialog};
+pub use secrets::SecretsPage;
 pub(crate) use waiting::Help;

@@ -1,14 +1,17 @@
-//! The page after a rejected form, `/ui/do/:action`. With JavaScript, the dialogs show the same message instead.
+//! The page shown when the server rejects a form posted to `/ui/do/:action`. With JavaScript, the dialog shows the
+//! error instead.
 
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
 
 use super::NotFound;
+use crate::api::apps::batch::Operation;
 use crate::boot::{Boot, Refused};
 use crate::components::{FormFields, Icon, PageTitle, WayBack};
+use crate::i18n::apps::folders::FolderWords;
 use crate::i18n::{AppWords, ShellWords};
 
-/// The page. It is only reached by submitting a form, never by a link.
+/// The error page for a rejected form. It is only reached by submitting a form, never by a link.
 #[component]
 pub fn RefusedPage() -> impl IntoView {
     let words = ShellWords::here();
@@ -16,9 +19,15 @@ pub fn RefusedPage() -> impl IntoView {
         return view! { <NotFound/> }.into_any();
     };
     let action = use_location().pathname;
+    // A bulk action may have partly succeeded, so it gets a different title. For actions on groups or on several apps,
+    // the general notice about a blocking deployment is left out, because the error message already says what is
+    // blocked.
+    let operation = action.with_untracked(|path| Operation::from_name(path.rsplit('/').next()?));
+    let is_bulk = operation.is_some_and(Operation::is_bulk);
+    let title = if is_bulk { FolderWords::here().incomplete } else { words.refused };
     let again = again.map(|fields| {
         view! {
-            <p>{AppWords::here().locked}</p>
+            {operation.is_none().then(|| view! { <p>{AppWords::here().locked}</p> })}
             <form method="post" action=action>
                 <FormFields fields=fields/>
                 <input type="hidden" name="force" value="true"/>
@@ -27,11 +36,11 @@ pub fn RefusedPage() -> impl IntoView {
         }
     });
     view! {
-        <PageTitle text=words.refused/>
+        <PageTitle text=title/>
         <div class="shell solo">
             <main class="main" id="main">
                 <section class="panel empty" data-testid="refused">
-                    <h1>{words.refused}</h1>
+                    <h1>{title}</h1>
                     <p class="banner danger lines" role="alert"><Icon name="warn"/><span>{message}</span></p>
                     {again}
                     <WayBack/>

@@ -1,12 +1,12 @@
-//! The page of a sandbox in both consoles: `/ui/agents/:id/browse?path=&file=&offset=`.
+//! The sandbox page of both consoles: `/ui/agents/:id/browse?path=&file=&offset=`.
 //!
-//! The folder is on the left, the open file on the right. With JavaScript, the file is followed as it grows. Without
-//! it, the page shows the end of the file, with links to older and newer parts.
+//! The folder is on the left, the open file on the right. With JavaScript, the page follows the file as it grows, like
+//! `tail -f`. Without JavaScript, it shows the end of the file, with links to older and newer parts.
 
 mod ansi;
+mod file_scan;
 mod files;
 mod follow;
-mod hunt;
 mod log;
 mod search;
 mod view;
@@ -36,8 +36,8 @@ pub fn file_address(agent: &str, folder: &str, name: &str) -> String {
     format!("{}&file={}", folder_address(agent, folder), escape(name))
 }
 
-/// The query for a URL.
-fn question(agent: String, search: &str) -> SandboxQuery {
+/// Parses the sandbox query from a URL's query string.
+fn parse_query(agent: String, search: &str) -> SandboxQuery {
     let search = search.trim_start_matches('?');
     let list = ListQuery::from_query(search, "");
     let mut query = SandboxQuery { agent, list, ..SandboxQuery::default() };
@@ -59,7 +59,7 @@ pub fn SandboxPage() -> impl IntoView {
     let search = use_location().search;
     let query = Memo::new(move |_| {
         let agent = params.with(|params| params.get("id").unwrap_or_default());
-        search.with(|search| question(agent, search))
+        search.with(|search| parse_query(agent, search))
     });
     live_page(query, &[], api::files::sandbox, move |live| sandbox(query, live))
 }
@@ -72,8 +72,8 @@ fn sandbox(query: Memo<SandboxQuery>, live: Live<Sandbox>) -> impl IntoView {
     let place = live.pick(|sandbox| sandbox.opened.as_ref().map(|opened| opened.path.clone()));
     let asked = Memo::new(move |_| query.with(|query| query.offset));
     let viewer = move || {
-        // Reading the value here is necessary. A memo that was never read counts as changed on first use, which would
-        // replace the viewer and lose the user's search.
+        // Read `asked` now, although its value is not needed here. Otherwise leptos would treat the memo's first
+        // evaluation as a change, which would recreate the viewer and lose the user's search.
         asked.with(|_| ());
         if place.with(Option::is_none) {
             return view! { <section class="panel empty"><p>{words.pick_file}</p></section> }
@@ -151,11 +151,11 @@ mod tests {
 
     #[test]
     fn the_address_says_which_file_and_where() {
-        let query = question("S1".to_owned(), "?path=%2Fa%20b&file=stdout&offset=7&page=3");
+        let query = parse_query("S1".to_owned(), "?path=%2Fa%20b&file=stdout&offset=7&page=3");
         assert_eq!(query.list.page_number(), 3);
         assert_eq!(query.path, "/a b");
         assert_eq!((query.file.as_deref(), query.offset), (Some("stdout"), Some(7)));
-        assert_eq!(question("S1".to_owned(), "path=/x&file=&offset=no").file, None);
+        assert_eq!(parse_query("S1".to_owned(), "path=/x&file=&offset=no").file, None);
     }
 
     #[test]

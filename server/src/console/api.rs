@@ -3,24 +3,23 @@
 use std::sync::Arc;
 
 use app::{AppsBackend, ClusterBackend, ConsoleError, FilesBackend};
-use axum::Json;
-use axum::Router;
 use axum::body::Bytes;
 use axum::extract::{Path, RawQuery};
 use axum::http::{HeaderMap, StatusCode, Uri};
 use axum::middleware;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
+use axum::{Extension, Json, Router};
 use serde::Serialize;
 use wire::console::{
-    AppQuery, AppsQuery, DeploymentsQuery, ListQuery, PartQuery, SearchQuery, TaskScope,
-    ZnodeQuery, query_pairs,
+    AppQuery, AppsQuery, ChangesQuery, DeploymentsQuery, ListQuery, PartQuery, SearchQuery,
+    TaskScope, ZnodeQuery, query_pairs,
 };
 
 use super::files::{Asked, Download, MAX_READ};
 use super::unchanged;
 
-/// Responds with the answer as JSON, or with the error.
+/// Converts a backend result into a JSON response or an error response.
 fn reply<T: Serialize>(answer: Result<T, ConsoleError>) -> Response {
     match answer {
         Ok(body) => Json(body).into_response(),
@@ -33,6 +32,7 @@ pub(super) fn refusal(error: &ConsoleError) -> Response {
     let status = match error {
         ConsoleError::NotFound { .. } => StatusCode::NOT_FOUND,
         ConsoleError::Refused { .. } => StatusCode::BAD_REQUEST,
+        ConsoleError::Forbidden { .. } => StatusCode::FORBIDDEN,
         ConsoleError::Unavailable { .. } | ConsoleError::Offline { .. } => {
             StatusCode::SERVICE_UNAVAILABLE
         }
@@ -41,7 +41,7 @@ pub(super) fn refusal(error: &ConsoleError) -> Response {
     (status, Json(error)).into_response()
 }
 
-/// Answers every path under `/ui/api` that does not exist.
+/// Fallback handler for unknown paths under `/ui/api`.
 pub(super) async fn unknown(uri: Uri) -> Response {
     refusal(&ConsoleError::NotFound { what: format!("`{}`", uri.path()) })
 }
@@ -59,8 +59,8 @@ fn list(query: Option<&str>, prefix: &str) -> ListQuery {
 }
 
 /// Endpoints that the cluster console reads.
-pub(super) fn cluster_routes(backend: Arc<dyn ClusterBackend>) -> Router {
-    type Shared = axum::extract::State<Arc<dyn ClusterBackend>>;
+pub(super) fn cluster_routes() -> Router {
+    type Shared = Extension<Arc<dyn ClusterBackend>>;
     let home = |backend: Shared, RawQuery(query): RawQuery| async move {
         let query = query.as_deref();
         reply(backend.home(list(query, ""), list(query, "u-"), list(query, "c-")).await)
@@ -91,6 +91,13 @@ pub(super) fn cluster_routes(backend: Arc<dyn ClusterBackend>) -> Router {
         .route("/home", get(home))
         .route("/tasks", get(tasks))
         .route("/zookeeper", get(znode))
+        .route("/roles", get(|backend: Shared| async move { reply(backend.roles().await) }))
+        .route(
+            "/maintenance",
+            get(|backend: Shared, RawQuery(query): RawQuery| async move {
+                reply(backend.maintenance(value(query.as_deref(), "q")).await)
+            }),
+        )
         .route(
             "/agents",
             get(|backend: Shared, RawQuery(query): RawQuery| async move {
@@ -108,17 +115,19 @@ pub(super) fn cluster_routes(backend: Arc<dyn ClusterBackend>) -> Router {
             }),
         )
         .layer(middleware::from_fn(unchanged::tag))
-        .with_state(backend)
 }
 
 /// Endpoints that the application console reads.
-pub(super) fn apps_routes(backend: Arc<dyn AppsBackend>) -> Router {
-    type Shared = axum::extract::State<Arc<dyn AppsBackend>>;
+pub(super) fn apps_routes() -> Router {
+    type Shared = Extension<Arc<dyn AppsBackend>>;
     let apps = |backend: Shared, RawQuery(query): RawQuery| async move {
         reply(backend.apps(AppsQuery::from_query(query.as_deref().unwrap_or_default())).await)
     };
     let app = |backend: Shared, RawQuery(query): RawQuery| async move {
         reply(backend.app(AppQuery::from_query(query.as_deref().unwrap_or_default())).await)
+    };
+    let changes = |backend: Shared, RawQuery(query): RawQuery| async move {
+        reply(backend.changes(ChangesQuery::from_query(query.as_deref().unwrap_or_default())).await)
     };
     let deployments = |backend: Shared, RawQuery(query): RawQuery| async move {
         let query = DeploymentsQuery::from_query(query.as_deref().unwrap_or_default());
@@ -144,14 +153,14 @@ pub(super) fn apps_routes(backend: Arc<dyn AppsBackend>) -> Router {
         .route("/apps", get(apps))
         .route("/app", get(app))
         .route("/deployments", get(deployments))
+        .route("/changes", get(changes))
         .layer(middleware::from_fn(unchanged::tag))
         .route("/app/review", post(review))
-        .with_state(backend)
 }
 
 /// Downloads of whole files or byte ranges, on both consoles.
-pub(super) fn download_routes(backend: Arc<dyn Download>) -> Router {
-    type Shared = axum::extract::State<Arc<dyn Download>>;
+pub(super) fn download_routes() -> Router {
+    type Shared = Extension<Arc<dyn Download>>;
     let download = |backend: Shared,
                     Path(agent): Path<String>,
                     RawQuery(query): RawQuery,
@@ -162,12 +171,12 @@ pub(super) fn download_routes(backend: Arc<dyn Download>) -> Router {
             Err(error) => refusal(&error),
         }
     };
-    Router::new().route("/agents/{id}/files/download", get(download)).with_state(backend)
+    Router::new().route("/agents/{id}/files/download", get(download))
 }
 
 /// Sandbox browsing, on both consoles.
-pub(super) fn files_routes(backend: Arc<dyn FilesBackend>) -> Router {
-    type Shared = axum::extract::State<Arc<dyn FilesBackend>>;
+pub(super) fn files_routes() -> Router {
+    type Shared = Extension<Arc<dyn FilesBackend>>;
     let browse = |backend: Shared, Path(agent): Path<String>, RawQuery(query): RawQuery| async move {
         reply(backend.browse(agent, value(query.as_deref(), "path")).await)
     };
@@ -208,10 +217,9 @@ pub(super) fn files_routes(backend: Arc<dyn FilesBackend>) -> Router {
         .route("/agents/{id}/files/read", get(read))
         .route("/agents/{id}/files/search", get(search))
         .route("/agents/{id}/sandbox", get(sandbox))
-        .with_state(backend)
 }
 
-/// Parses the parameters of a search. The agent validates the search text, because it owns the rules.
+/// Parses the parameters of a search. The search text is not validated here; the agent does that.
 fn search_query(agent: String, query: Option<&str>) -> Result<SearchQuery, ConsoleError> {
     let refused = |name: &str, wanted: &str, found: &str| ConsoleError::Refused {
         message: format!("{name} is `{found}`, but must be {wanted}"),

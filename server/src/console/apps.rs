@@ -1,5 +1,7 @@
 //! Data of the application console: rows built from Marathon's snapshot, and sandboxes read through the leading master.
 
+mod access;
+mod addresses;
 mod changes;
 mod deployments;
 mod detail;
@@ -8,12 +10,16 @@ mod instances;
 mod list;
 mod logs;
 mod output;
+mod preview;
+mod records;
 mod review;
 mod rows;
 mod sandbox;
 #[cfg(test)]
 mod tests;
+mod timeline;
 mod trouble;
+mod waits;
 
 use std::sync::Arc;
 
@@ -21,13 +27,14 @@ use app::backend::{Answer, LogPlace};
 use app::{AppsBackend, ConsoleError, FilesBackend};
 use axum::response::Response;
 use coordination::NoSpace;
+use marathon_core::access::Scope;
 use marathon_core::{Settings, Snapshot};
 use model::{AppId, Instant, TaskId};
 use store::{History, PageQuery, TaskFilter, TaskRecord};
 use wire::console::{
-    AppDetail, AppList, AppPart, AppQuery, AppRow, AppsQuery, DeploymentList, DeploymentsQuery,
-    FileEntry, FilePart, Folder, Found, ListQuery, MOST_FOUND, PartQuery, Places, Review,
-    SandboxPath, SearchQuery, TaskDetail, TroubleKind,
+    AppDetail, AppList, AppPart, AppQuery, AppRow, AppsQuery, ChangeList, ChangesQuery,
+    DeploymentList, DeploymentsQuery, FileEntry, FilePart, Folder, Found, ListQuery, MOST_FOUND,
+    PartQuery, Places, Review, SandboxPath, SearchQuery, TaskDetail, TroubleKind,
 };
 use wire::marathon::ErrorBody;
 
@@ -48,6 +55,10 @@ pub(crate) trait Marathon: Send + Sync + 'static {
     fn settings(&self) -> Settings {
         Settings::default()
     }
+    /// `--framework_name`, which is part of DNS names.
+    fn framework_name(&self) -> String {
+        "marathon".to_owned()
+    }
     /// Why changes cannot be stored; `None` while they can.
     fn no_space(&self) -> Option<NoSpace> {
         None
@@ -67,18 +78,26 @@ impl Marathon for Handle {
         self.config().core.clone()
     }
 
+    fn framework_name(&self) -> String {
+        self.config().framework_name.clone()
+    }
+
     fn no_space(&self) -> Option<NoSpace> {
         Self::no_space(self)
     }
 }
 
 /// Backend of the application console; it has data only while this process leads.
+#[derive(Clone)]
 pub(crate) struct AppsConsole {
     marathon: Arc<dyn Marathon>,
     files: MasterFiles,
     history: Option<History>,
     masters: Option<coordination::Cluster>,
     output: output::LastLines,
+    /// Set if the caller is a deployer.
+    scope: Option<Scope>,
+    caller: crate::auth::Caller,
 }
 
 impl std::fmt::Debug for AppsConsole {
@@ -90,7 +109,15 @@ impl std::fmt::Debug for AppsConsole {
 impl AppsConsole {
     /// Creates a console over `marathon`; `files` reads sandboxes through the leading master.
     pub(crate) fn new(marathon: Arc<dyn Marathon>, files: MasterFiles) -> Self {
-        Self { marathon, files, history: None, masters: None, output: output::LastLines::default() }
+        Self {
+            marathon,
+            files,
+            history: None,
+            masters: None,
+            output: output::LastLines::default(),
+            scope: None,
+            caller: Default::default(),
+        }
     }
 
     /// Adds the history, so that the console also shows deployments and tasks that have ended.
@@ -98,17 +125,18 @@ impl AppsConsole {
         Self { history: Some(history), ..self }
     }
 
-    /// Adds the cluster, so that the console also shows its masters.
+    /// Adds the coordination cluster, so that the console also lists the masters.
     pub(crate) fn with_masters(self, cluster: coordination::Cluster) -> Self {
         Self { masters: Some(cluster), ..self }
     }
 
-    /// Latest state and the current time.
+    /// Returns the latest snapshot, filtered by the caller's permissions, and the current time.
     fn state(&self) -> Result<(Arc<Snapshot>, Instant), ConsoleError> {
         let snapshot = self.marathon.snapshot().ok_or_else(|| ConsoleError::Unavailable {
             reason: "Could not determine the current leader".to_owned(),
         })?;
-        Ok((snapshot, self.marathon.now()))
+        let view = self.scope.as_ref().map(|scope| Arc::new(scope.view(&snapshot)));
+        Ok((view.unwrap_or(snapshot), self.marathon.now()))
     }
 
     /// Adds the last output of failed tasks to the problems shown for their applications.
@@ -133,6 +161,9 @@ impl AppsConsole {
 
     /// Looks up the history record of a task that has ended.
     async fn remembered(&self, snapshot: &Snapshot, task: &TaskId) -> Option<TaskRecord> {
+        if self.scope.as_ref().is_some_and(|scope| !scope.shows_task(task)) {
+            return None;
+        }
         let filter = TaskFilter {
             framework: Some(snapshot.framework.as_ref()?.to_string()),
             task: Some(task.to_string()),
@@ -177,7 +208,7 @@ impl AppsBackend for AppsConsole {
     }
 
     fn apps(&self, query: AppsQuery) -> Answer<'_, AppList> {
-        let (disk_full, log_problem) = super::told(self.marathon.no_space());
+        let (disk_full, log_problem) = super::storage_problem(self.marathon.no_space());
         Box::pin(async move {
             let (snapshot, now) = self.state()?;
             let mut list = list::apps(&snapshot, now, &query);
@@ -198,7 +229,13 @@ impl AppsBackend for AppsConsole {
             let Some(mut detail) = detail::app(&snapshot, now, &id, &query) else {
                 return Ok(None);
             };
+            if matches!(query.part, AppPart::All | AppPart::Instances) {
+                detail.addresses = addresses::of(&snapshot, &id, &self.marathon.framework_name());
+            }
             self.add_output(&snapshot, std::slice::from_mut(&mut detail.row)).await;
+            if query.part == AppPart::Timeline {
+                detail.timeline = timeline::of_app(&snapshot, self.history.as_ref(), &id).await;
+            }
             if let AppPart::Task(task) = &query.part {
                 detail.task = self.task(&snapshot, &id, &TaskId::new(task.as_str())).await;
             }
@@ -212,10 +249,15 @@ impl AppsBackend for AppsConsole {
             let mut list = deployments::running(&snapshot, now, &query);
             let wants_ended = query.with_ended || !query.id.is_empty();
             if let Some(history) = self.history.as_ref().filter(|_| wants_ended) {
-                deployments::add_ended(&mut list, &snapshot, history, &query).await;
+                deployments::add_ended(&mut list, &snapshot, history, &query, self.scope.as_ref())
+                    .await;
             }
             Ok(list)
         })
+    }
+
+    fn changes(&self, query: ChangesQuery) -> Answer<'_, ChangeList> {
+        Box::pin(async move { records::changes(&self.state()?.0, &query) })
     }
 
     fn review(
@@ -251,25 +293,25 @@ impl AppsBackend for AppsConsole {
 
 impl Download for AppsConsole {
     fn download(&self, asked: Asked) -> Answer<'_, Response> {
-        self.files.download(asked)
+        self.files_if(self.may_read(&asked.path), |files| files.download(asked))
     }
 }
 
 impl FilesBackend for AppsConsole {
     fn browse(&self, agent: String, path: String) -> Answer<'_, Vec<FileEntry>> {
-        self.files.browse(agent, path)
+        self.files_if(self.may_read(&path), |files| files.browse(agent, path))
     }
 
     fn folder(&self, agent: String, path: String, query: ListQuery) -> Answer<'_, Folder> {
-        self.files.folder(agent, path, query)
+        self.files_if(self.may_read(&path), |files| files.folder(agent, path, query))
     }
 
     fn read(&self, query: PartQuery) -> Answer<'_, FilePart> {
-        self.files.read(query)
+        self.files_if(self.may_read(&query.path), |files| files.read(query))
     }
 
     fn search(&self, query: SearchQuery) -> Answer<'_, Found> {
-        self.files.search(query)
+        self.files_if(self.may_read(&query.path), |files| files.search(query))
     }
 
     fn sandbox(
@@ -278,6 +320,8 @@ impl FilesBackend for AppsConsole {
         framework: String,
         executor: String,
     ) -> Answer<'_, SandboxPath> {
-        self.files.sandbox(agent, framework, executor)
+        self.files_if(self.may_open(&framework, &executor), |files| {
+            files.sandbox(agent, framework, executor)
+        })
     }
 }

@@ -1,5 +1,5 @@
-//! Files that pages load: styles, icons and the program for the browser. They are embedded in the binary; names that
-//! contain a hash are cached forever.
+//! Static assets embedded in the binary: styles, icons and the client-side code. Files with a hash in their name are
+//! cached forever.
 
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
@@ -12,13 +12,16 @@ use axum::response::{IntoResponse, Response};
 use serde::Deserialize;
 use sha2::{Digest, Sha256};
 
+use crate::web::accepts;
+
 include!(concat!(env!("OUT_DIR"), "/bundle.rs"));
 
 /// The style sheets, in cascade order.
-const STYLES: [&str; 6] = [
+const STYLES: [&str; 7] = [
     include_str!("../../../style/tokens.css"),
     include_str!("../../../style/components.css"),
     include_str!("../../../style/pages.css"),
+    include_str!("../../../style/maintenance.css"),
     include_str!("../../../style/apps.css"),
     include_str!("../../../style/running.css"),
     include_str!("../../../style/edit.css"),
@@ -162,15 +165,6 @@ fn answer(asset: &Asset, request: &HeaderMap) -> Response {
         headers.insert(CONTENT_ENCODING, HeaderValue::from_static(encoding));
     }
     response
-}
-
-/// Whether an `Accept-Encoding` header lists `coding` with a quality above zero.
-fn accepts(header: &str, coding: &str) -> bool {
-    header.split(',').any(|part| {
-        let mut fields = part.split(';').map(str::trim);
-        let is_named = fields.next().is_some_and(|name| name.eq_ignore_ascii_case(coding));
-        is_named && !fields.any(|field| matches!(field, "q=0" | "q=0.0" | "q=0.00" | "q=0.000"))
-    })
 }
 
 #[cfg(test)]

@@ -3,8 +3,10 @@
 //! Reads never block: every answer is built from one immutable snapshot. While this process is not the leader, there is
 //! nothing to show.
 
+mod access;
 mod places;
 mod rows;
+mod switches;
 #[cfg(test)]
 pub(crate) mod tests;
 
@@ -17,14 +19,17 @@ use model::AgentId;
 use tokio::sync::watch;
 use wire::console::{
     AgentDetail, AgentRow, FileEntry, FilePart, Folder, Found, Frameworks, Home, ListQuery,
-    Overview, Page, PartQuery, Places, SandboxPath, SearchQuery, TaskRow, TaskScope, Topic,
-    ZnodeLookup, ZnodeQuery,
+    MaintenancePlan, Overview, Page, PartQuery, Places, RoleList, SandboxPath, SearchQuery,
+    TaskRow, TaskScope, Topic, ZnodeLookup, ZnodeQuery,
 };
 
 pub(crate) use self::rows::{amount_of, task_row};
+use super::ForCaller;
 use super::events::ChangeFeed;
 use super::files::{AgentHttp, Asked, Download};
 use super::lists::page_of;
+use crate::auth::policy::Action;
+use crate::auth::{Caller, Exposure, Login};
 use crate::history::Earlier;
 
 /// Snapshots that the master publishes; `None` while this process does not lead.
@@ -41,21 +46,24 @@ pub(crate) struct ProcessFacts {
     pub(crate) version: String,
     /// Build time, in milliseconds since the Unix epoch.
     pub(crate) built_ms: Option<u64>,
-    /// Who built it.
+    /// The user who built the binary.
     pub(crate) built_by: Option<String>,
     /// Start time, in milliseconds since the Unix epoch.
     pub(crate) started_ms: u64,
-    /// Whether it listens on a non-loopback address without asking for credentials.
-    pub(crate) open_without_credentials: bool,
-    /// Tells whether there is room to store changes.
+    /// The ports of this process that other machines can reach.
+    pub(crate) exposure: Exposure,
+    /// Credentials that this process sends to agents.
+    pub(crate) login: Login,
+    /// Reports whether there is enough disk space to store changes.
     pub(crate) storage: coordination::Storage,
-    /// The cluster of masters that it belongs to.
+    /// The cluster of masters that this process belongs to.
     pub(crate) masters: Option<coordination::Cluster>,
 }
 
 /// Backend of the cluster console, in a process that runs a master.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct ClusterConsole {
+    caller: Caller,
     published: Published,
     facts: ProcessFacts,
     past: Option<Past>,
@@ -74,7 +82,8 @@ pub(crate) struct Past {
 impl ClusterConsole {
     /// Creates a console over the snapshots in `published`.
     pub(crate) fn new(published: Published, facts: ProcessFacts) -> Self {
-        Self { published, facts, past: None, http: AgentHttp::new() }
+        let http = AgentHttp::new().with_login(facts.login.clone());
+        Self { caller: Caller::default(), published, facts, past: None, http }
     }
 
     /// Adds the history, so that the console also shows tasks from before this master was elected.
@@ -92,7 +101,8 @@ impl ClusterConsole {
         let mut tasks = rows::tasks(snapshot, TaskScope::Completed);
         if let Some(past) = &self.past {
             let earlier = Arc::clone(&past.earlier.borrow());
-            tasks.extend(rows::earlier(snapshot, &earlier, &tasks));
+            let earlier = rows::earlier(snapshot, &earlier, &tasks).into_iter();
+            tasks.extend(earlier.filter(|task| self.caller.may_see_recorded_task(&task.id)));
         }
         tasks
     }
@@ -111,17 +121,22 @@ impl ClusterConsole {
         // Hold the borrow only while cloning: it blocks the sender.
         let snapshot = self.published.borrow().clone();
         let answer = match snapshot {
-            Some(snapshot) => build(&snapshot),
+            Some(snapshot) => build(&access::visible(&self.caller, &snapshot)),
             None => Err(no_leader()),
         };
         Box::pin(std::future::ready(answer))
     }
 
-    /// Base URL of an agent's file API.
-    fn files_of(&self, agent: &str) -> Result<String, ConsoleError> {
+    /// Base URL of an agent's file API, if the caller may read `path` there.
+    fn files_of(&self, agent: &str, path: &str) -> Result<String, ConsoleError> {
         let snapshot = self.published.borrow().clone().ok_or_else(no_leader)?;
+        access::check_file(&self.caller, &snapshot, agent, path).map_err(access::refusal)?;
         let known = snapshot.agents.get(&AgentId::from(agent)).ok_or_else(|| no_agent(agent))?;
-        Ok(format!("http://{}/files", crate::web::authority(known.ip(), known.port())))
+        Ok(format!(
+            "{}://{}/files",
+            crate::tls::scheme(),
+            crate::web::authority(known.ip(), known.port())
+        ))
     }
 }
 
@@ -141,21 +156,33 @@ fn no_agent(id: &str) -> ConsoleError {
     ConsoleError::NotFound { what: format!("agent `{id}`") }
 }
 
+impl ForCaller for ClusterConsole {
+    fn for_caller(self: Arc<Self>, caller: &Caller) -> Arc<Self> {
+        Arc::new(Self { caller: caller.clone(), ..Self::clone(&self) })
+    }
+}
+
 impl FilesBackend for ClusterConsole {
     fn browse(&self, agent: String, path: String) -> Answer<'_, Vec<FileEntry>> {
-        Box::pin(async move { self.http.browse(&self.files_of(&agent)?, &path).await })
+        Box::pin(async move { self.http.browse(&self.files_of(&agent, &path)?, &path).await })
     }
 
     fn folder(&self, agent: String, path: String, query: ListQuery) -> Answer<'_, Folder> {
-        Box::pin(async move { self.http.folder(&self.files_of(&agent)?, &path, &query).await })
+        Box::pin(
+            async move { self.http.folder(&self.files_of(&agent, &path)?, &path, &query).await },
+        )
     }
 
     fn read(&self, query: PartQuery) -> Answer<'_, FilePart> {
-        Box::pin(async move { self.http.read(&self.files_of(&query.agent)?, &query).await })
+        Box::pin(
+            async move { self.http.read(&self.files_of(&query.agent, &query.path)?, &query).await },
+        )
     }
 
     fn search(&self, query: SearchQuery) -> Answer<'_, Found> {
-        Box::pin(async move { self.http.search(&self.files_of(&query.agent)?, &query).await })
+        Box::pin(async move {
+            self.http.search(&self.files_of(&query.agent, &query.path)?, &query).await
+        })
     }
 
     fn sandbox(
@@ -166,7 +193,7 @@ impl FilesBackend for ClusterConsole {
     ) -> Answer<'_, SandboxPath> {
         self.read(|snapshot| {
             snapshot.agents.get(&AgentId::from(agent.as_str())).ok_or_else(|| no_agent(&agent))?;
-            // The agent provides this short path for every sandbox in addition to the full one.
+            // Agents serve every sandbox under this short path as well as under its full path.
             Ok(SandboxPath {
                 path: format!("/frameworks/{framework}/executors/{executor}/runs/latest"),
             })
@@ -176,7 +203,9 @@ impl FilesBackend for ClusterConsole {
 
 impl Download for ClusterConsole {
     fn download(&self, asked: Asked) -> Answer<'_, axum::response::Response> {
-        Box::pin(async move { self.http.download(&self.files_of(&asked.agent)?, &asked).await })
+        Box::pin(async move {
+            self.http.download(&self.files_of(&asked.agent, &asked.path)?, &asked).await
+        })
     }
 }
 
@@ -220,8 +249,19 @@ impl ClusterBackend for ClusterConsole {
         self.read(|snapshot| rows::agent(snapshot, &self.facts, &id).ok_or_else(|| no_agent(&id)))
     }
 
+    fn maintenance(&self, filter: String) -> Answer<'_, MaintenancePlan> {
+        self.read(|snapshot| Ok(switches::maintenance(snapshot, &filter)))
+    }
+
+    fn roles(&self) -> Answer<'_, RoleList> {
+        self.read(|snapshot| Ok(switches::roles(snapshot)))
+    }
+
     fn znode(&self, query: ZnodeQuery) -> Answer<'_, ZnodeLookup> {
-        Box::pin(super::zookeeper::answer(self.facts.masters.as_ref(), query))
+        Box::pin(async move {
+            self.caller.check(Action::Administer, None).map_err(access::refusal)?;
+            super::zookeeper::answer(self.facts.masters.as_ref(), query).await
+        })
     }
 
     fn frameworks(&self, query: ListQuery) -> Answer<'_, Frameworks> {
@@ -237,7 +277,7 @@ impl ClusterBackend for ClusterConsole {
     }
 }
 
-/// Marks the topics that differ between successive snapshots, until the master stops publishing.
+/// Compares successive snapshots and reports changed topics to `feed`, until the master stops publishing.
 pub(crate) async fn mark_changes(mut published: Published, feed: ChangeFeed) {
     let mut last = published.borrow_and_update().clone();
     while published.changed().await.is_ok() {
@@ -272,7 +312,12 @@ fn differences(old: Option<&Snapshot>, new: Option<&Snapshot>) -> Vec<Topic> {
     let has_same_agents = old.agents.ptr_eq(&new.agents)
         && old.unreachable_agents.ptr_eq(&new.unreachable_agents)
         && old.recovered_agents.ptr_eq(&new.recovered_agents);
-    if !has_same_agents {
+    let has_same_switches = old.switches.deactivated.ptr_eq(&new.switches.deactivated)
+        && old.switches.weights.ptr_eq(&new.switches.weights)
+        && Arc::ptr_eq(&old.switches.maintenance, &new.switches.maintenance)
+        && old.inverse_offers.ptr_eq(&new.inverse_offers)
+        && old.inverse_offer_answers.ptr_eq(&new.inverse_offer_answers);
+    if !has_same_agents || !has_same_switches {
         topics.push(Topic::Agent);
     }
     if !old.frameworks.ptr_eq(&new.frameworks) {

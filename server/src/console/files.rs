@@ -1,9 +1,11 @@
 //! Proxies sandbox requests to agents, so that browsers never need direct access to an agent.
 //!
-//! `browse`, `search` and `download` take the same parameters and give the same answers at an agent (`/files/…`) and at
-//! a master (`/ui/api/v1/agents/{id}/files/…`), so one client serves both consoles; only the base URL differs. Parts of
-//! files are read with a range request to `download`, because the text returned by `read` does not preserve byte
-//! offsets.
+//! `browse`, `search` and `download` take the same parameters and give the same responses on an agent (`/files/…`) and
+//! on a master (`/ui/api/v1/agents/{id}/files/…`). The same client therefore works for the cluster console, which calls
+//! agents, and for the application console, which calls the master; only the base URL differs.
+//!
+//! Parts of files are read with a range request to `download`, because the text returned by `read` does not preserve
+//! byte offsets.
 
 pub(crate) mod folder;
 
@@ -22,7 +24,6 @@ use bytes::Bytes;
 use http_body_util::{BodyExt, Empty, Limited};
 use hyper::body::Incoming;
 use hyper_util::client::legacy::Client;
-use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::rt::TokioExecutor;
 use serde::de::DeserializeOwned;
 use wire::console::{
@@ -30,13 +31,16 @@ use wire::console::{
     query_pairs,
 };
 
-/// How long an agent may take to start its answer.
+use crate::auth::Login;
+use crate::tls::{Connector, Role, with_causes};
+
+/// How long an agent may take to start responding.
 const PATIENCE: Duration = Duration::from_secs(10);
 /// Largest JSON answer that is accepted, in bytes.
 const MAX_BODY: usize = 16 << 20;
 /// Largest part of a file that one read returns, in bytes.
 pub(super) const MAX_READ: u64 = 65_536;
-/// Smallest part requested from an agent, in bytes: the length of the longest character.
+/// Minimum number of bytes requested from an agent: the maximum length of a UTF-8 character.
 const LEAST_READ: u64 = 4;
 /// Headers that a download forwards from the client's request and from the agent's response.
 const ASKED: [HeaderName; 2] = [RANGE, IF_RANGE];
@@ -48,7 +52,7 @@ pub(crate) struct Asked {
     /// Id of the agent.
     pub(crate) agent: String,
     /// Path of the file on the agent.
-    path: String,
+    pub(crate) path: String,
     /// Seconds to wait for the file to grow to the start of the range; see `/files/download` of the agent.
     wait: u64,
     /// Headers that select the requested range.
@@ -66,7 +70,7 @@ impl Asked {
     }
 }
 
-/// Serves files. This is separate from the backend traits because `app` does not know HTTP responses.
+/// Serves file downloads. Separate from the backend traits, because the `app` crate has no HTTP response type.
 pub(crate) trait Download: Send + Sync + 'static {
     /// Returns the file as a response.
     fn download(&self, asked: Asked) -> Answer<'_, Response>;
@@ -75,16 +79,25 @@ pub(crate) trait Download: Send + Sync + 'static {
 /// HTTP client for the sandboxes of agents.
 #[derive(Debug, Clone)]
 pub(crate) struct AgentHttp {
-    client: Client<HttpConnector, Empty<Bytes>>,
+    client: Client<Connector, Empty<Bytes>>,
+    login: Login,
 }
 
 impl AgentHttp {
     /// Creates a client with its own connection pool.
     pub(crate) fn new() -> Self {
-        let mut connector = HttpConnector::new();
-        connector.set_connect_timeout(Some(Duration::from_secs(2)));
-        connector.set_nodelay(true);
-        Self { client: Client::builder(TokioExecutor::new()).build(connector) }
+        Self::for_role(Role::Agent)
+    }
+
+    /// Like [`Self::new`], but requires the server's TLS certificate to have the given role.
+    pub(crate) fn for_role(role: Role) -> Self {
+        let connector = Connector { role, timeout: Duration::from_secs(2) };
+        Self { client: Client::builder(TokioExecutor::new()).build(connector), login: Login::None }
+    }
+
+    /// Sends these credentials with every request.
+    pub(crate) fn with_login(self, login: Login) -> Self {
+        Self { login, ..self }
     }
 
     /// Entries of a folder; `base` is the URL up to `/browse`.
@@ -145,7 +158,10 @@ impl AgentHttp {
         let headers = HeaderMap::from_iter([(RANGE, header(&range)?)]);
         let answer = self.ask(&address, headers).await?;
         let (first, size) = content_range(&answer).ok_or_else(|| {
-            unavailable(format!("{address} answered {} without a range", answer.status()))
+            unavailable(format!(
+                "{address} answered {} without a valid Content-Range header",
+                answer.status()
+            ))
         })?;
         let Some(first) = first else {
             return Ok(FilePart::of(begin.unwrap_or(size), &[], size));
@@ -157,7 +173,7 @@ impl AgentHttp {
         Ok(FilePart::of(first, &body, size))
     }
 
-    /// Nearest match in a file, or the offset at which to continue.
+    /// Searches a file. Returns the nearest match, or the offset at which to continue searching.
     pub(crate) async fn search(
         &self,
         base: &str,
@@ -201,7 +217,7 @@ impl AgentHttp {
         self.ask(address, HeaderMap::new()).await
     }
 
-    /// Sends a request. A range that starts beyond the end of the file counts as an answer, not as an error.
+    /// Sends a request. A 416 response (the range starts beyond the end of the file) is not treated as an error.
     async fn ask(
         &self,
         address: &str,
@@ -212,15 +228,17 @@ impl AgentHttp {
         let uri: Uri = address.parse().map_err(|error| refused(&error))?;
         let mut request = Request::get(uri).body(Empty::new()).map_err(|error| refused(&error))?;
         request.headers_mut().extend(headers);
+        let request = self.login.sign(request);
         let answer = tokio::time::timeout(PATIENCE, self.client.request(request)).await;
-        let answer =
-            answer.map_err(|_| refused(&"no answer in time"))?.map_err(|error| refused(&error))?;
+        let answer = answer
+            .map_err(|_| refused(&"the request timed out"))?
+            .map_err(|error| refused(&with_causes(&error)))?;
         let status = answer.status();
         if status.is_success() || status == StatusCode::RANGE_NOT_SATISFIABLE {
             return Ok(answer);
         }
         let said = String::from_utf8_lossy(&body_of(answer).await?).into_owned();
-        // A master already answers with a `ConsoleError`.
+        // If the server is a master, the error body is already a serialized `ConsoleError`.
         Err(serde_json::from_str(&said).unwrap_or_else(|_| match status {
             StatusCode::NOT_FOUND => {
                 ConsoleError::NotFound { what: said.trim_end_matches(" not found").to_owned() }
@@ -266,7 +284,7 @@ fn unavailable(reason: String) -> ConsoleError {
 async fn body_of(answer: Response<Incoming>) -> Result<Bytes, ConsoleError> {
     let body = Limited::new(answer.into_body(), MAX_BODY).collect().await;
     body.map(http_body_util::Collected::to_bytes)
-        .map_err(|error| unavailable(format!("the answer was cut off: {error}")))
+        .map_err(|error| unavailable(format!("the response was truncated: {error}")))
 }
 
 #[cfg(test)]

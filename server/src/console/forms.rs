@@ -1,11 +1,18 @@
 //! `POST /ui/do/{action}`: handles the application console's dialog forms when JavaScript is unavailable.
 //!
 //! A form is accepted only from a page of this server: the browser must report the same origin, and the form must
-//! contain a token that only such a page knows. The form becomes one request to Marathon's public API, so it gets the
-//! same checks and the same answers.
+//! contain the CSRF token. Each form is translated into requests to Marathon's public API, so it gets the same checks
+//! and the same responses. The cluster console's forms are in [`switches`].
 
-use app::api::apps::{Change, Outcome, Refusal};
+mod batch;
+pub(super) mod secrets;
+mod switches;
+
+use app::api::apps::batch::{Operation, parent_of};
+use app::api::apps::{Change, Control, Outcome, Refusal};
+use app::api::secrets::{DELETE, SET};
 use app::boot::Refused;
+use app::strategy_form::StrategyForm;
 use app::{Boot, ConsoleError};
 use axum::Router;
 use axum::body::{Body, Bytes};
@@ -15,18 +22,19 @@ use axum::http::request::Parts;
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Redirect, Response};
 use http_body_util::{BodyExt, Limited};
-use model::AppId;
+use model::{AppId, Timestamp};
 use subtle::ConstantTimeEq;
 use tower::ServiceExt as _;
-use wire::console::query_pairs;
+use wire::console::{Side, query_pairs};
 
 use super::{Site, api, pages, request};
+use crate::audit::{self, Note};
 
 const SEC_FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
-/// Largest accepted form: an app definition with its URL escapes.
+/// Maximum size of a form body, large enough for a URL-encoded app definition.
 const MAX_FORM: usize = 4 << 20;
-/// Maximum size of a response from Marathon.
-const MAX_ANSWER: usize = 1 << 20;
+/// Maximum size of a response from Marathon. The longest is the list of secrets.
+const MAX_ANSWER: usize = 16 << 20;
 
 /// Fields of a form, in order.
 struct Fields(Vec<(String, String)>);
@@ -48,6 +56,12 @@ impl Fields {
             "suspend" => Ok(Change::Scale { app: self.app()?, instances: 0 }),
             "restart" => Ok(Change::Restart { app: self.app()? }),
             "reset-delay" => Ok(Change::ResetDelay { app: self.app()? }),
+            "strategy" => match StrategyForm::from_pairs(&self.0).map(|form| form.parse()) {
+                Some(Ok(strategy)) => Ok(Change::set_strategy(self.app()?, &strategy)),
+                Some(Err(_)) | None => {
+                    Err(refused("the form contains no valid strategy".to_owned()))
+                }
+            },
             "destroy" => {
                 let (app, typed) = (self.app()?, self.get("typed").trim());
                 let name = app.rsplit('/').next().unwrap_or_default();
@@ -58,6 +72,11 @@ impl Fields {
                 }
             }
             "rollback" => Ok(Change::Rollback { deployment: self.deployment()? }),
+            "restore-before" => self.restore(Side::Before),
+            "restore-after" => self.restore(Side::After),
+            "pause" => self.control(Control::Pause),
+            "resume" => self.control(Control::Resume),
+            "promote" => self.control(Control::Promote),
             "kill" => Ok(Change::Kill { app: self.app()?, tasks: self.tasks()?, scales: false }),
             "kill-scale" => {
                 Ok(Change::Kill { app: self.app()?, tasks: self.tasks()?, scales: true })
@@ -76,6 +95,12 @@ impl Fields {
         }
     }
 
+    /// URL of the page that redisplays a strategy form with the user's input and an error beside each invalid field.
+    fn strategy_page(&self) -> Option<String> {
+        let typed = StrategyForm::from_pairs(&self.0)?.to_query();
+        Some(format!("/ui/apps{}/-/strategy?{typed}", self.app().ok()?))
+    }
+
     fn instances(&self) -> Result<u32, ConsoleError> {
         let text = self.get("typed");
         text.trim().parse().map_err(|_| {
@@ -92,6 +117,18 @@ impl Fields {
         Ok(tasks)
     }
 
+    fn restore(&self, side: Side) -> Result<Change, ConsoleError> {
+        let scope = if self.get("subject") == "/" { "/".to_owned() } else { self.app()? };
+        let text = self.get("version");
+        let version = Timestamp::parse(text)
+            .map_err(|_| refused(format!("`{text}` is not the version of a change")))?;
+        Ok(Change::Restore { scope, version: version.to_rfc3339_millis(), side })
+    }
+
+    fn control(&self, control: Control) -> Result<Change, ConsoleError> {
+        Ok(Change::Control { deployment: self.deployment()?, control })
+    }
+
     fn deployment(&self) -> Result<String, ConsoleError> {
         let text = self.get("subject");
         let is_id = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-';
@@ -106,7 +143,7 @@ fn refused(message: String) -> ConsoleError {
     ConsoleError::Refused { message }
 }
 
-/// Page that shows the effect of a change.
+/// URL of the page to redirect to after a change, where its effect is visible.
 fn afterwards(change: &Change, outcome: &Outcome) -> String {
     match change {
         Change::Scale { app, .. }
@@ -114,9 +151,19 @@ fn afterwards(change: &Change, outcome: &Outcome) -> String {
         | Change::ResetDelay { app }
         | Change::Apply { app, .. }
         | Change::Kill { app, .. } => format!("/ui/apps{app}"),
+        Change::SetStrategy { app, .. } => format!("/ui/apps{app}/-/strategy"),
+        Change::CreateGroup { group: id }
+        | Change::ScaleGroup { group: id, .. }
+        | Change::DestroyGroup { group: id }
+        | Change::Destroy { app: id } => match parent_of(id) {
+            "/" => "/ui/apps".to_owned(),
+            group => format!("/ui/apps?group={group}"),
+        },
         Change::Create { .. } => format!("/ui/apps{}", outcome.app.as_deref().unwrap_or_default()),
-        Change::Destroy { .. } => "/ui/apps".to_owned(),
+        Change::SetSecret { .. } | Change::DeleteSecret { .. } => "/ui/secrets".to_owned(),
         Change::Rollback { .. } => "/ui/deployments".to_owned(),
+        Change::Control { deployment, .. } => format!("/ui/deployments/{deployment}"),
+        Change::Restore { scope, .. } => format!("/ui/changes?scope={scope}"),
     }
 }
 
@@ -137,9 +184,6 @@ pub(super) async fn post(
     request: Request,
 ) -> Response {
     let (head, body) = request.into_parts();
-    let Some(marathon) = site.config.marathon.clone() else {
-        return api::refusal(&ConsoleError::NotFound { what: format!("`{}`", head.uri.path()) });
-    };
     let boot = request::boot(&site, &head.headers);
     let Ok(body) = Limited::new(body, MAX_FORM).collect().await else {
         return StatusCode::PAYLOAD_TOO_LARGE.into_response();
@@ -152,9 +196,34 @@ pub(super) async fn post(
         return refuse(site, boot, head, StatusCode::FORBIDDEN, Refused { message, again: None })
             .await;
     }
+    audit::note(
+        Note::default().about_all(fields.app().ok().filter(|id| id == fields.get("subject"))),
+    );
+    if let Some(master) = site.config.master.clone() {
+        return Box::pin(switches::post(&master, site, boot, head, &action, &fields)).await;
+    }
+    let Some(marathon) = site.config.marathon.clone() else {
+        return api::refusal(&ConsoleError::NotFound { what: format!("`{}`", head.uri.path()) });
+    };
+    if let Some(operation) = Operation::from_name(&action) {
+        return match batch::run(&marathon, operation, &fields, &head, boot.lang).await {
+            Ok(address) => Redirect::to(&address).into_response(),
+            Err((status, refused)) => refuse(site, boot, head, status, refused).await,
+        };
+    }
+    if matches!(action.as_str(), SET | DELETE) {
+        return match secrets::run(marathon, &action, &fields, &head, boot.lang).await {
+            Ok(address) => Redirect::to(&address).into_response(),
+            Err((status, refused)) => refuse(site, boot, head, status, refused).await,
+        };
+    }
     let change = match fields.change(&action) {
         Ok(change) => change,
         Err(error) => {
+            if let Some(page) = fields.strategy_page().filter(|_| action == "strategy") {
+                audit::note(Note::default().ended(wire::audit::Outcome::Failed));
+                return Redirect::to(&page).into_response();
+            }
             let refused = Refused { message: error.to_string(), again: None };
             return refuse(site, boot, head, StatusCode::UNPROCESSABLE_ENTITY, refused).await;
         }
@@ -166,7 +235,7 @@ pub(super) async fn post(
             let status = StatusCode::from_u16(refusal.status).unwrap_or(StatusCode::BAD_GATEWAY);
             // If a deployment blocks the change, the user can resubmit with force, which stops that deployment.
             let is_locked = !refusal.locked_by.is_empty();
-            let message = told(refusal);
+            let message = refusal_text(refusal);
             refuse(
                 site,
                 boot,
@@ -179,8 +248,8 @@ pub(super) async fn post(
     }
 }
 
-/// Message of a refusal, followed by all violations.
-fn told(refusal: Refusal) -> String {
+/// Formats Marathon's error message, followed by all validation errors.
+fn refusal_text(refusal: Refusal) -> String {
     let wrong = refusal
         .violations
         .into_iter()
@@ -196,6 +265,17 @@ async fn ask(
     head: &Parts,
 ) -> Result<Outcome, Refusal> {
     let (method, path, body) = change.request(is_forced);
+    exchange(marathon, method, path, body, head).await.map(|body| Outcome::from_body(&body))
+}
+
+/// Sends a request to Marathon on behalf of the user who sent `head`, and returns the response body.
+async fn exchange(
+    marathon: Router,
+    method: &str,
+    path: String,
+    body: Option<String>,
+    head: &Parts,
+) -> Result<String, Refusal> {
     let failed = |message: String| Refusal { message, ..Refusal::default() };
     let mut request = Request::builder()
         .method(method)
@@ -213,19 +293,22 @@ async fn ask(
     if let Some(peer) = head.extensions.get::<ConnectInfo<std::net::SocketAddr>>() {
         request.extensions_mut().insert(*peer);
     }
+    if let Some(caller) = head.extensions.get::<crate::auth::Caller>() {
+        request.extensions_mut().insert(caller.clone());
+    }
     let answer = marathon.oneshot(request).await.unwrap_or_else(|never| match never {});
     let status = answer.status();
     let body = Limited::new(answer.into_body(), MAX_ANSWER).collect().await;
     let body: Bytes = body.map_err(|error| failed(error.to_string()))?.to_bytes();
     let body = String::from_utf8_lossy(&body);
     if status.is_success() {
-        Ok(Outcome::from_body(&body))
+        Ok(body.into_owned())
     } else {
         Err(Refusal::from_body(status.as_u16(), &body))
     }
 }
 
-/// Renders the page with the reason why nothing was changed.
+/// Renders a page that explains why the change was rejected.
 async fn refuse(
     site: Site,
     boot: Boot,
@@ -275,6 +358,9 @@ mod tests {
             ("restart", "subject=%2F"),
             ("restart", "subject=%2Fa%3Fforce=true"),
             ("rollback", "subject=..%2Fapps"),
+            ("pause", "subject="),
+            ("restore-before", "subject=&version=2026-01-31T08:00:00.000Z"),
+            ("restore-after", "subject=%2F&version=yesterday"),
             ("destroy", "subject=%2Fa"),
             ("kill", "subject=%2Fa"),
             ("explode", "subject=%2Fa"),

@@ -6,14 +6,14 @@ use wire::console::{
     AgentRow, Amount, Direction, FrameworkRow, ListQuery, Page, StateCount, TaskRow,
 };
 
-/// A list row, as filtering and sorting see it.
+/// A list row that can be filtered and sorted.
 pub(crate) trait Listed {
     /// Column that sorts the list when the query names none.
     const DEFAULT_COLUMN: &'static str;
-    /// States in the order of their filter chips; others follow.
+    /// Row states in the order of their filter chips. Unlisted states come last.
     const STATES: &'static [&'static str];
 
-    /// Texts that the filter searches.
+    /// The strings that the filter searches.
     fn texts(&self) -> Vec<&str>;
     /// The state of the row; empty when the list has no states.
     fn state(&self) -> &str;
@@ -49,7 +49,7 @@ pub(crate) fn page_of<T: Listed>(rows: Vec<T>, query: &ListQuery) -> Page<T> {
     Page { rows, total, matching, page, size, states }
 }
 
-/// The number of the page to show, which is at most the last one, and how many rows come before it.
+/// Returns the requested page number, clamped to the last page, and the number of rows before that page.
 pub(super) fn page_start(matching: u64, query: &ListQuery) -> (u32, usize) {
     let (size, page) = (query.page_size(), query.page_number());
     let pages = u32::try_from(matching.div_ceil(u64::from(size)).max(1)).unwrap_or(u32::MAX);
@@ -82,8 +82,7 @@ fn by_amount(a: Amount, b: Amount, column: &str) -> Ordering {
     }
 }
 
-/// Start time for sorting. A task that never ran is sorted by its end, and one that is still being staged counts as the
-/// newest.
+/// Start time for sorting. A task that never ran is sorted by its end time, and a staging task counts as the newest.
 fn began(task: &TaskRow) -> u64 {
     task.started_ms.or(task.stopped_ms).unwrap_or(u64::MAX)
 }
@@ -140,7 +139,7 @@ impl Listed for TaskRow {
 impl Listed for AgentRow {
     const DEFAULT_COLUMN: &'static str = "id";
     const STATES: &'static [&'static str] =
-        &["active", "draining", "drained", "deactivated", "unreachable"];
+        &["active", "draining", "drained", "deactivated", "disconnected", "unreachable"];
 
     fn texts(&self) -> Vec<&str> {
         let mut texts = vec![self.id.as_str(), &self.host, &self.address, self.state.name()];

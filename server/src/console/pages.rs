@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use app::{AppsBackend, Boot, ClusterBackend, Deadline, Document, FilesBackend};
-use axum::extract::{Path, Request, State};
+use axum::extract::{Extension, Path, Request, State};
 use axum::http::header::CONTENT_SECURITY_POLICY;
 use axum::http::{HeaderValue, Method};
 use axum::response::{IntoResponse, Redirect, Response};
@@ -11,7 +11,7 @@ use leptos::nonce::Nonce;
 use leptos::prelude::*;
 use wire::console::{DeploymentsQuery, escape, query_pairs};
 
-use super::{Backend, Site, api, request, security};
+use super::{Backend, Site, api, forms, request, security};
 
 /// Serves any page of the console.
 pub(super) async fn page(State(site): State<Site>, request: Request) -> Response {
@@ -21,24 +21,41 @@ pub(super) async fn page(State(site): State<Site>, request: Request) -> Response
 
 /// Renders the page at the request's path.
 pub(super) async fn render(site: Site, boot: Boot, request: Request) -> Response {
-    let boot = Boot { deployments: running_deployments(&site).await, ..boot };
+    let backend = request.extensions().get::<Backend>().cloned();
+    let backend = backend.expect("`caller::provide` wraps every route of a console");
+    let is_sign_in = request.uri().path() == app::session::SIGN_IN_PAGE;
+    let boot = if is_sign_in {
+        // The sign-in page is public, so it must not reveal the form token or the warning about unauthenticated ports.
+        Boot { form_token: String::new(), lock_command: None, ..boot }
+    } else {
+        let user = request::user(&request);
+        Boot { deployments: running_deployments(&site, &backend).await, user, ..boot }
+    };
     let nonce = security::nonce();
     let policy = security::page_policy(&nonce);
     let (bundle, deadline) = (site.bundle.clone(), site.config.deadline);
+    let audit = crate::history::audit_backend(request.extensions());
+    let secrets = forms::secrets::backend(&site, &request);
     let context = move || {
+        if let Some(audit) = &audit {
+            provide_context(Arc::clone(audit));
+        }
+        if let Some(secrets) = &secrets {
+            provide_context(Arc::clone(secrets));
+        }
         provide_context(Nonce::from_value(nonce.as_str()));
         provide_context(Deadline(Arc::new(move || Box::pin(tokio::time::sleep(deadline)))));
-        provide_context::<Arc<dyn FilesBackend>>(site.backend.files());
-        match &site.backend {
+        provide_context::<Arc<dyn FilesBackend>>(backend.files());
+        match &backend {
             Backend::Cluster(backend) => {
                 provide_context::<Arc<dyn ClusterBackend>>(Arc::clone(backend))
             }
             Backend::Apps(backend) => provide_context::<Arc<dyn AppsBackend>>(Arc::clone(backend)),
         }
     };
-    let refreshes = has_no_form(&request);
+    let refreshes = !is_sign_in && has_no_form(&request);
     let document = move || {
-        view! { <Document boot=boot.clone() bundle=bundle.clone() refreshes=refreshes/> }
+        view! { <Document boot=boot.clone() bundle=bundle.clone() refreshes=refreshes is_sign_in=is_sign_in/> }
     };
     let mut response = leptos_axum::render_app_async_with_context(context, document)(request).await;
     if let Ok(policy) = HeaderValue::from_str(&policy) {
@@ -47,15 +64,17 @@ pub(super) async fn render(site: Site, boot: Boot, request: Request) -> Response
     response
 }
 
-/// Whether the page can be refreshed without losing input: it was opened by a link and shows no dialog.
+/// Whether the page can be refreshed without losing input: it was opened by a link and shows no form.
 fn has_no_form(request: &Request) -> bool {
     let query = request.uri().query().unwrap_or_default();
-    request.method() == Method::GET && !query_pairs(query).any(|(name, _)| name == "modal")
+    request.method() == Method::GET
+        && !request.uri().path().trim_end_matches('/').ends_with("/-/strategy")
+        && !query_pairs(query).any(|(name, _)| name == "modal")
 }
 
 /// Number of running deployments; 0 if the backend does not answer in time, because a badge must not delay the page.
-async fn running_deployments(site: &Site) -> u64 {
-    let Backend::Apps(backend) = &site.backend else { return 0 };
+async fn running_deployments(site: &Site, backend: &Backend) -> u64 {
+    let Backend::Apps(backend) = backend else { return 0 };
     match tokio::time::timeout(
         site.config.deadline,
         backend.deployments(DeploymentsQuery::default()),
@@ -69,22 +88,27 @@ async fn running_deployments(site: &Site) -> u64 {
 
 /// `…/executors/{executor}/browse`: looks up the sandbox and redirects to it.
 pub(super) async fn executor_sandbox(
-    State(site): State<Site>,
+    Extension(backend): Extension<Backend>,
     Path((agent, framework, executor)): Path<(String, String, String)>,
 ) -> Response {
-    to_sandbox(&site, agent, framework, executor).await
+    to_sandbox(&backend, agent, framework, executor).await
 }
 
-/// `…/executors/{executor}/tasks/{task}/browse`: the same, because a command task uses the sandbox of its executor.
+/// `…/executors/{executor}/tasks/{task}/browse`: redirects to the executor's sandbox, which a command task shares.
 pub(super) async fn task_sandbox(
-    State(site): State<Site>,
+    Extension(backend): Extension<Backend>,
     Path((agent, framework, executor, _task)): Path<(String, String, String, String)>,
 ) -> Response {
-    to_sandbox(&site, agent, framework, executor).await
+    to_sandbox(&backend, agent, framework, executor).await
 }
 
-async fn to_sandbox(site: &Site, agent: String, framework: String, executor: String) -> Response {
-    match site.backend.files().sandbox(agent.clone(), framework, executor).await {
+async fn to_sandbox(
+    backend: &Backend,
+    agent: String,
+    framework: String,
+    executor: String,
+) -> Response {
+    match backend.files().sandbox(agent.clone(), framework, executor).await {
         Ok(found) => {
             let target =
                 format!("/ui/agents/{}/browse?path={}", escape(&agent), escape(&found.path));

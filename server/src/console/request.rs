@@ -1,37 +1,46 @@
 //! Reads the language, theme and requested host name from a request.
 
+use app::viewer::User;
 use app::{Boot, ConsoleKind, Lang, Theme};
-use axum::extract::RawQuery;
+use axum::extract::{RawQuery, Request};
 use axum::http::header::{ACCEPT_LANGUAGE, COOKIE, SET_COOKIE};
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Redirect, Response};
 use wire::console::query_pairs;
 
 use super::Site;
+use crate::auth::Caller;
+use crate::tls;
 use crate::web::forwarded;
 
-/// What a page knows before any data is loaded.
+/// The context available to a page before any data is loaded.
 pub(super) fn boot(site: &Site, headers: &HeaderMap) -> Boot {
     let text = |name| {
         headers.get(name).and_then(|value: &HeaderValue| value.to_str().ok()).unwrap_or_default()
     };
     let cookies = text(COOKIE);
     let lang = cookie(cookies, "lang").and_then(Lang::from_tag);
-    let kind = site.backend.kind();
+    let kind = site.kind;
     let (scheme, called) = forwarded(headers);
     let host = host_name(called);
-    let elsewhere = |port: u16, path: &str| format!("//{host}:{port}{path}");
+    // Both consoles use the same URL scheme, unless Marathon has its own HTTPS port.
+    let elsewhere = |scheme: &str, port: u16, path: &str| match tls::marathon_https() {
+        Some(_) => format!("{scheme}://{host}:{port}{path}"),
+        None => format!("//{host}:{port}{path}"),
+    };
     Boot {
         kind,
         lang: lang.unwrap_or_else(|| Lang::from_accept_language(text(ACCEPT_LANGUAGE))),
         theme: cookie(cookies, "theme").and_then(Theme::from_name).unwrap_or_default(),
         cluster_url: match kind {
             ConsoleKind::Cluster => "/".to_owned(),
-            ConsoleKind::Apps => elsewhere(site.config.cluster_port, "/"),
+            ConsoleKind::Apps => elsewhere(tls::scheme(), site.config.cluster_port, "/"),
         },
         apps_url: match kind {
             ConsoleKind::Apps => "/ui/apps".to_owned(),
-            ConsoleKind::Cluster => elsewhere(site.config.apps_port, "/ui/apps"),
+            ConsoleKind::Cluster => {
+                elsewhere(tls::marathon_scheme(), site.config.apps_port, "/ui/apps")
+            }
         },
         origin: format!("{scheme}://{}", authority(called)),
         now_ms: (site.config.wall_ms)(),
@@ -39,7 +48,15 @@ pub(super) fn boot(site: &Site, headers: &HeaderMap) -> Boot {
         has_script: site.bundle.program.is_some(),
         form_token: site.config.form_token.to_string(),
         refused: None,
+        user: None,
+        lock_command: site.config.exposure.cure().map(str::to_owned),
     }
+}
+
+/// The user who has sent the request, if they have an account.
+pub(super) fn user(request: &Request) -> Option<User> {
+    let caller = request.extensions().get::<Caller>()?;
+    Some(User { name: caller.name()?.to_owned(), role: caller.role()?.clone() })
 }
 
 /// Value of a cookie.

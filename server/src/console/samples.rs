@@ -1,13 +1,15 @@
-//! A small cluster for tests: three agents with the guide's nginx and tomcat.
+//! A small cluster for tests: three agents that run nginx and tomcat.
+
+use std::sync::Arc;
 
 use app::backend::Answer;
 use app::{ClusterBackend, ConsoleError, FilesBackend};
 use axum::response::IntoResponse;
 use wire::console::{
     AgentCounts, AgentDetail, AgentPlace, AgentRow, AgentState, Amount, ClusterResources,
-    FileEntry, FilePart, Folder, Found, FrameworkRow, Frameworks, Home, ListQuery, Overview, Page,
-    PartQuery, Places, SandboxPath, SearchQuery, TaskCounts, TaskRow, TaskScope, ZnodeLookup,
-    ZnodeQuery,
+    FileEntry, FilePart, Folder, Found, FrameworkRow, Frameworks, Home, ListQuery, MaintenancePlan,
+    Overview, Page, PartQuery, Places, RoleList, SandboxPath, SearchQuery, TaskCounts, TaskRow,
+    TaskScope, ZnodeLookup, ZnodeQuery,
 };
 
 use super::files::{Asked, Download, folder};
@@ -26,7 +28,7 @@ pub(crate) struct SampleCluster {
 }
 
 fn ready<'a, T: Send + 'a>(answer: Result<T, ConsoleError>) -> Answer<'a, T> {
-    // Like the real backends, it is not ready when polled for the first time.
+    // Yield once, because the real backends are never ready on the first poll.
     Box::pin(async move {
         tokio::task::yield_now().await;
         answer
@@ -103,7 +105,7 @@ fn agents() -> Vec<AgentRow> {
             tasks: 2,
             registered_ms: Some(NOW - 3 * 86_400_000),
             reregistered_ms: (at == 1).then_some(NOW - 2 * 86_400_000),
-            unreachable_ms: None,
+            ..AgentRow::default()
         })
         .collect()
 }
@@ -291,8 +293,17 @@ impl ClusterBackend for SampleCluster {
                 counts: TaskCounts { running: 2, ..TaskCounts::default() },
                 frameworks: vec![marathon()],
                 agent,
+                ..AgentDetail::default()
             },
         ))
+    }
+
+    fn maintenance(&self, _filter: String) -> Answer<'_, MaintenancePlan> {
+        ready(Ok(MaintenancePlan::default()))
+    }
+
+    fn roles(&self) -> Answer<'_, RoleList> {
+        ready(Ok(RoleList::default()))
     }
 
     fn znode(&self, query: ZnodeQuery) -> Answer<'_, ZnodeLookup> {
@@ -307,5 +318,11 @@ impl ClusterBackend for SampleCluster {
 impl Download for SampleCluster {
     fn download(&self, _asked: Asked) -> Answer<'_, axum::response::Response> {
         ready(Ok(stdout().into_response()))
+    }
+}
+
+impl super::ForCaller for SampleCluster {
+    fn for_caller(self: Arc<Self>, _: &crate::auth::Caller) -> Arc<Self> {
+        self
     }
 }

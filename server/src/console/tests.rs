@@ -1,5 +1,7 @@
 //! Whole requests to the consoles, answered from the sample cluster.
 
+mod audit;
+
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -22,6 +24,8 @@ pub(super) fn config() -> ConsoleConfig {
         wall_ms: Arc::new(|| NOW),
         stop: CancellationToken::new(),
         marathon: None,
+        master: None,
+        exposure: crate::auth::Exposure::default(),
     }
 }
 
@@ -103,7 +107,8 @@ async fn the_home_page_is_complete_without_javascript() {
     );
 }
 
-/// The server renders the title after the view, by which time the title's signals may have been disposed.
+/// Guards against a race: the server renders the title after the view, by which time the title's signals may have been
+/// disposed.
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
 async fn pages_that_are_made_at_once_all_have_their_title() {
     let site = cluster();

@@ -1,14 +1,17 @@
 //! Changes to apps and deployments. Each is one request to Marathon's public API, and can be shown as a `curl` command.
 
+use wire::console::{Side, escape};
 use wire::marathon::{ErrorBody, ErrorDetails, Violation};
+use wire::strategy::Strategy;
 
+use crate::api::secrets::SecretValue;
 use crate::backend::ConsoleError;
 use crate::definition::Update;
 
 /// A change to an app or a deployment.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Change {
-    /// Creates an app from its definition as typed.
+    /// Creates an app from the JSON that the user entered.
     Create {
         /// The definition as JSON.
         definition: String,
@@ -30,10 +33,34 @@ pub enum Change {
         /// Id of the app.
         app: String,
     },
-    /// Resets the back-off, so that the next launch does not wait.
+    /// Creates an empty group.
+    CreateGroup {
+        /// Id of the group.
+        group: String,
+    },
+    /// Multiplies the instance count of every app in a group and its subgroups by a factor.
+    ScaleGroup {
+        /// Id of the group.
+        group: String,
+        /// The factor, 0 or more.
+        factor: serde_json::Number,
+    },
+    /// Destroys a group with everything in it.
+    DestroyGroup {
+        /// Id of the group.
+        group: String,
+    },
+    /// Resets the app's launch back-off, so that the next instance starts without delay.
     ResetDelay {
         /// Id of the app.
         app: String,
+    },
+    /// Replaces the app's strategy for upgrades, rebalancing and draining.
+    SetStrategy {
+        /// Id of the app.
+        app: String,
+        /// The strategy as JSON.
+        strategy: String,
     },
     /// Changes the definition.
     Apply {
@@ -47,18 +74,31 @@ pub enum Change {
         /// Id of the deployment to undo.
         deployment: String,
     },
+    /// Restores an app, a group or all apps to their state just before or after the change identified by `version`.
+    Restore { scope: String, version: String, side: Side },
+    /// Sets a secret, and optionally restarts the apps that use it.
+    SetSecret { path: String, value: SecretValue, restarts: bool },
+    /// Deletes a secret.
+    DeleteSecret { path: String },
+    /// Pauses, resumes or promotes a deployment.
+    Control { deployment: String, control: Control },
     /// Kills tasks. Their instances are replaced, or the app is scaled down.
     Kill {
         /// Id of the app.
         app: String,
         /// Ids of the tasks.
         tasks: Vec<String>,
-        /// Whether to scale the app down by the number of killed tasks.
+        /// Whether to scale the app down by the number of killed tasks instead of replacing them.
         scales: bool,
     },
 }
 
 impl Change {
+    /// Builds the change that sets the strategy of `app`.
+    pub fn set_strategy(app: String, strategy: &Strategy) -> Self {
+        Self::SetStrategy { app, strategy: serde_json::json!(strategy).to_string() }
+    }
+
     /// Method, path and body of the request. With `force`, Marathon cancels a conflicting deployment.
     pub fn request(&self, force: bool) -> (&'static str, String, Option<String>) {
         let (method, path, body) = match self {
@@ -70,13 +110,38 @@ impl Change {
             }
             Self::Restart { app } => ("POST", format!("/v2/apps{app}/restart"), None),
             Self::Destroy { app } => ("DELETE", format!("/v2/apps{app}"), None),
+            Self::CreateGroup { group } => {
+                let body = serde_json::json!({ "id": group }).to_string();
+                ("POST", "/v2/groups".to_owned(), Some(body))
+            }
+            Self::ScaleGroup { group, factor } => {
+                ("PUT", format!("/v2/groups{group}"), Some(format!("{{\"scaleBy\": {factor}}}")))
+            }
+            Self::DestroyGroup { group } => ("DELETE", format!("/v2/groups{group}"), None),
             Self::ResetDelay { app } => ("DELETE", format!("/v2/queue{app}/delay"), None),
+            Self::SetStrategy { app, strategy } => {
+                ("PUT", format!("/ekiden/v1/strategies{app}"), Some(strategy.clone()))
+            }
             Self::Apply { app, update } => {
                 let query = if update.is_whole { "?partialUpdate=false" } else { "" };
                 ("PUT", format!("/v2/apps{app}{query}"), Some(update.body.clone()))
             }
             Self::Rollback { deployment } => {
                 ("DELETE", format!("/v2/deployments/{deployment}"), None)
+            }
+            Self::Restore { scope, version, side } => {
+                let query = format!("scope={}&to={}", escape(scope), side.name());
+                ("POST", format!("/ekiden/v1/changes/{}/rollback?{query}", escape(version)), None)
+            }
+            Self::Control { deployment, control } => {
+                ("POST", format!("/ekiden/v1/deployments/{deployment}/{}", control.name()), None)
+            }
+            Self::SetSecret { path, value, restarts } => {
+                let query = if *restarts { "?restart=true" } else { "" };
+                ("PUT", format!("{}{path}{query}", wire::secrets::PATH), Some(value.0.clone()))
+            }
+            Self::DeleteSecret { path } => {
+                ("DELETE", format!("{}{path}", wire::secrets::PATH), None)
             }
             Self::Kill { tasks, scales, .. } => {
                 let query = if *scales { "?scale=true" } else { "" };
@@ -87,6 +152,25 @@ impl Change {
         let forced = force && !matches!(self, Self::Rollback { .. } | Self::ResetDelay { .. });
         let join = if path.contains('?') { '&' } else { '?' };
         (method, if forced { format!("{path}{join}force=true") } else { path }, body)
+    }
+}
+
+/// A command that controls a running deployment.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Control {
+    Pause,
+    Resume,
+    Promote,
+}
+
+impl Control {
+    /// The command's name as used in URLs.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Pause => "pause",
+            Self::Resume => "resume",
+            Self::Promote => "promote",
+        }
     }
 }
 
@@ -135,7 +219,7 @@ pub struct Refusal {
     pub message: String,
     /// Validation errors by path.
     pub violations: Vec<Violation>,
-    /// Ids of conflicting deployments. If there are any, the change can be forced.
+    /// Ids of the deployments that block the change. If there are any, the change can be retried with `force`.
     pub locked_by: Vec<String>,
 }
 
@@ -144,7 +228,15 @@ impl Refusal {
     pub fn from_body(status: u16, body: &str) -> Self {
         let Ok(error) = serde_json::from_str::<ErrorBody>(body) else {
             let ours = serde_json::from_str::<ConsoleError>(body);
-            let message = ours.map_or_else(|_| format!("HTTP {status}"), |error| error.to_string());
+            let message = match ours {
+                Ok(error) => error.to_string(),
+                // A master sends its 403 message as plain text, which can be shown as is. A body that starts with `<`
+                // is probably a proxy's HTML error page, and is not shown.
+                Err(_) if status == 403 && !body.is_empty() && !body.starts_with('<') => {
+                    body.trim().to_owned()
+                }
+                Err(_) => format!("HTTP {status}"),
+            };
             return Self { status, message, ..Self::default() };
         };
         let (message, violations) = match error.details {
@@ -161,7 +253,7 @@ impl Refusal {
         }
     }
 
-    /// The message with its details. "Invalid JSON" alone does not say what is wrong.
+    /// The error message including its details, because a message such as "Invalid JSON" is not enough on its own.
     pub fn reason(&self) -> String {
         let details = |one: &Violation| {
             let sentences =
@@ -170,6 +262,16 @@ impl Refusal {
         };
         let details: Vec<String> = self.violations.iter().map(details).collect();
         if details.is_empty() { self.message.clone() } else { details.join("; ") }
+    }
+}
+
+impl From<Refusal> for ConsoleError {
+    fn from(Refusal { status, message, .. }: Refusal) -> Self {
+        if status == 403 {
+            Self::Forbidden { message }
+        } else {
+            Self::Unavailable { reason: message }
+        }
     }
 }
 
@@ -269,6 +371,14 @@ mod tests {
         let scaled = Outcome::from_body(r#"{"deploymentId": "d2", "version": "x"}"#);
         assert_eq!(scaled.deployment.as_deref(), Some("d2"));
         assert_eq!(Outcome::from_body(""), Outcome::default());
+    }
+
+    #[test]
+    fn a_forbidden_request_shows_its_message() {
+        for body in ["only operators", r#"{"message": "only operators"}"#] {
+            let error = ConsoleError::from(Refusal::from_body(403, body));
+            assert_eq!(error, ConsoleError::Forbidden { message: "only operators".to_owned() });
+        }
     }
 
     #[test]

@@ -2,11 +2,13 @@
 
 use wire::console::{ActionRow, CheckRow};
 
+use super::timeline::TimelineWords;
+use crate::api::apps::Control;
 use crate::boot::Lang;
 use crate::format;
 use crate::pages::apps::Help;
 
-/// "1 of 2" running and desired instances. Surplus instances are shown separately: "3 of 3 +2".
+/// Formats running versus desired instances: "1 of 2". Surplus instances are shown separately: "3 of 3 +2".
 pub fn of_instances(lang: Lang, running: u32, wanted: u32) -> String {
     let (there, more) = (running.min(wanted), running.saturating_sub(wanted));
     let more = if more > 0 { format!(" +{more}") } else { String::new() };
@@ -137,16 +139,26 @@ pub enum Done {
     Created(String),
     /// The number of instances was changed.
     Scaled(String, u32),
+    /// A group was scaled.
+    GroupScaled(String),
     /// A restart was started.
     Restarted(String),
     /// An app was destroyed.
     Destroyed(String),
     /// The back-off was reset.
     DelayReset(String),
+    /// The strategy was saved.
+    StrategySet(String),
+    /// A secret was stored.
+    SecretSet(String),
+    /// A secret was deleted.
+    SecretDeleted(String),
     /// The definition was changed.
     Applied(String),
     /// A rollback was started.
     RolledBack,
+    /// A deployment was paused, resumed or promoted.
+    Controlled(Control),
     /// Tasks were killed. Holds their count.
     Killed(usize),
 }
@@ -156,14 +168,24 @@ pub fn done(lang: Lang, done: &Done) -> String {
     match (lang, done) {
         (_, Done::Killed(count)) => super::instances::killing(lang, *count),
         (Lang::En, Done::Created(app)) => format!("Creating {app}."),
+        (Lang::En, Done::GroupScaled(group)) => format!("Scaling the applications in {group}."),
         (Lang::En, Done::Scaled(app, 1)) => format!("Scaling {app} to 1 instance."),
         (Lang::En, Done::Scaled(app, n)) => format!("Scaling {app} to {n} instances."),
         (Lang::En, Done::Restarted(app)) => format!("Restarting {app}."),
         (Lang::En, Done::Destroyed(app)) => format!("Destroying {app}."),
         (Lang::En, Done::DelayReset(app)) => format!("{app} retries now."),
+        (Lang::En, Done::SecretSet(path)) => format!("Saved the secret {path}."),
+        (Lang::ZhCn, Done::SecretSet(path)) => format!("已保存密钥 {path}。"),
+        (Lang::En, Done::SecretDeleted(path)) => format!("Deleted the secret {path}."),
+        (Lang::ZhCn, Done::SecretDeleted(path)) => format!("已删除密钥 {path}。"),
+        (_, Done::StrategySet(app)) => super::traffic::saved(lang, app),
         (Lang::En, Done::Applied(app)) => format!("Changing the configuration of {app}."),
         (Lang::En, Done::RolledBack) => "Rolling back.".to_owned(),
+        (_, Done::Controlled(Control::Pause)) => TimelineWords::of(lang).has_paused.to_owned(),
+        (_, Done::Controlled(Control::Resume)) => TimelineWords::of(lang).has_resumed.to_owned(),
+        (_, Done::Controlled(Control::Promote)) => TimelineWords::of(lang).has_promoted.to_owned(),
         (Lang::ZhCn, Done::Created(app)) => format!("正在创建 {app}。"),
+        (Lang::ZhCn, Done::GroupScaled(group)) => format!("正在扩缩容 {group} 中的应用。"),
         (Lang::ZhCn, Done::Scaled(app, n)) => format!("正在将 {app} 扩缩容到 {n} 个实例。"),
         (Lang::ZhCn, Done::Restarted(app)) => format!("正在重启 {app}。"),
         (Lang::ZhCn, Done::Destroyed(app)) => format!("正在销毁 {app}。"),
@@ -189,7 +211,7 @@ pub fn line_column(lang: Lang, line: usize, column: usize) -> String {
     }
 }
 
-/// "1 × 0.2 CPUs, 32 MiB".
+/// Formats the instance count and the resources per instance: "1 × 0.2 CPUs, 32 MiB".
 pub fn each(lang: Lang, instances: &str, cpus: &str, mem: &str) -> String {
     match lang {
         Lang::En if cpus == "1" => format!("{instances} × 1 CPU, {mem} MiB"),
@@ -234,7 +256,7 @@ pub fn offers_seen(lang: Lang, seen: u64, declined: u64) -> String {
     }
 }
 
-/// Why an offer was declined.
+/// Translates the reason why an offer was declined.
 pub fn reject_reason(lang: Lang, reason: &str) -> String {
     let (en, zh) = match reason {
         "UnfulfilledRole" => ("no resources of its role", "没有该角色的资源"),
@@ -258,7 +280,7 @@ pub fn reject_reason(lang: Lang, reason: &str) -> String {
     .to_owned()
 }
 
-/// Short name of a requirement, for a stage of the funnel.
+/// Short label for a placement requirement in the funnel chart of declined offers.
 pub fn funnel_stage(lang: Lang, reason: &str) -> String {
     let (en, zh) = match reason {
         "UnfulfilledRole" => ("Role", "角色"),
@@ -288,7 +310,7 @@ pub fn mixed_reasons(lang: Lang) -> &'static str {
     }
 }
 
-/// "needs 64", below a column header.
+/// The amount of a resource that an instance requires, shown below a column header: "needs 64".
 pub fn needs(lang: Lang, amount: &str) -> String {
     match lang {
         Lang::En => format!("needs {amount}"),
@@ -296,7 +318,7 @@ pub fn needs(lang: Lang, amount: &str) -> String {
     }
 }
 
-/// "2 offered".
+/// The amount of a resource in an offer: "2 offered".
 pub fn offered(lang: Lang, amount: &str) -> String {
     match lang {
         Lang::En => format!("{amount} offered"),
@@ -304,7 +326,7 @@ pub fn offered(lang: Lang, amount: &str) -> String {
     }
 }
 
-/// A suggestion for a waiting app: title and explanation.
+/// Returns the title and explanation of a suggested fix for an app that is waiting for offers.
 pub(crate) fn help(lang: Lang, help: &Help) -> (String, String) {
     let (title, text) = match (lang, help) {
         (Lang::En, Help::ScaleTo(1)) => (
@@ -417,7 +439,7 @@ pub fn leg(lang: Lang, step: u32, steps: u32, percent: u32) -> String {
     }
 }
 
-fn counted(number: u64, word: &str) -> String {
+pub(super) fn counted(number: u64, word: &str) -> String {
     if number == 1 { format!("1 {word}") } else { format!("{number} {word}s") }
 }
 

@@ -1,24 +1,31 @@
-//! Small dialogs for actions that are a single request: scale, restart, suspend, destroy, kill and roll back.
+//! Small dialogs for actions that take a single request: scale, restart, suspend, destroy, kill and roll back.
 
 mod action;
+mod batch;
+mod preview;
 
 use leptos::html;
 use leptos::prelude::*;
 use leptos_router::NavigateOptions;
 use leptos_router::hooks::{use_location, use_navigate};
+use wire::console::RollbackPreview;
 
-use action::{Action, done, last_part};
+use action::{Action, last_part};
+use preview::{Preview, allows};
 
 use super::modal::Modal;
 use super::place;
+use crate::api::apps::batch::parent_of;
 use crate::api::apps::{Change, Outcome, Refusal, curl, send};
 use crate::boot::{Boot, Lang};
 use crate::components::{Command, Dialog, FormFields, Icon, Toasts};
 use crate::format;
 use crate::i18n::AppWords;
 use crate::i18n::apps::phrases::{self, Done};
+use crate::viewer;
 
-pub(super) use action::Facts;
+pub(super) use action::{Facts, done};
+pub(super) use batch::BatchDialogs;
 
 /// Shows a notification about the action, with a link to its deployment.
 pub(super) fn announce(lang: Lang, toasts: Toasts, what: &Done, outcome: &Outcome) {
@@ -29,7 +36,7 @@ pub(super) fn announce(lang: Lang, toasts: Toasts, what: &Done, outcome: &Outcom
     toasts.show(phrases::done(lang, what), link);
 }
 
-/// Sends a change that needs no dialog. An error is shown as a notification, too.
+/// Sends a change that needs no dialog, and reports success or failure in a notification.
 pub(super) fn act(lang: Lang, toasts: Toasts, change: Change) {
     leptos::task::spawn_local(async move {
         let what = done(&change);
@@ -43,11 +50,14 @@ pub(super) fn act(lang: Lang, toasts: Toasts, change: Change) {
 /// Renders the action dialog named in the URL, if any.
 #[component]
 pub(super) fn ActionDialogs(
-    /// Id of the page's app; if empty, the id comes from the URL.
+    /// Id of the app that the page shows; if empty, the id is read from the URL.
     #[prop(into)]
     app: Signal<String>,
     /// Looks up the details that a dialog needs about an app or deployment.
     facts: Callback<String, Facts>,
+    /// Preview of the rollback named in the URL, once loaded.
+    #[prop(optional, into)]
+    preview: Signal<Option<RollbackPreview>>,
 ) -> impl IntoView {
     let modal = Modal::here();
     let named = modal.value("app");
@@ -56,16 +66,20 @@ pub(super) fn ActionDialogs(
         let named = named.get();
         if named.is_empty() { app.get() } else { named }
     });
-    // The dialog keeps the details it was opened with, even if they change later.
+    let is_allowed = viewer::may_deploy_any();
+    // Read the app's or deployment's details only when the dialog opens, so that live updates do not change the open
+    // dialog.
     let action = Memo::new(move |_| {
         let subject = subject.get();
         let facts = untrack(|| facts.run(subject.clone()));
         let action = search.with(|it| Action::from_query(it.trim_start_matches('?'), facts))?;
-        (!subject.is_empty()).then_some((action, subject))
+        (is_allowed && !subject.is_empty()).then_some((action, subject))
     });
     move || {
         let (action, subject) = action.get()?;
-        Some(view! { <ActionDialog action=action subject=subject close=modal.closing()/> })
+        Some(
+            view! { <ActionDialog action=action subject=subject close=modal.closing() preview=preview/> },
+        )
     }
 }
 
@@ -75,6 +89,7 @@ fn ActionDialog(
     /// Id of the app or the deployment.
     subject: String,
     close: Callback<()>,
+    preview: Signal<Option<RollbackPreview>>,
 ) -> impl IntoView {
     let words = AppWords::here();
     let boot = Boot::here();
@@ -87,16 +102,19 @@ fn ActionDialog(
     });
     let refused = RwSignal::new(None::<Refusal>);
     let is_busy = RwSignal::new(false);
+    let is_rollback = action.is_rollback();
     let change = {
         let (action, subject) = (action.clone(), subject.clone());
-        Memo::new(move |_| typed.with(|typed| action.change(&subject, typed)))
+        Memo::new(move |_| {
+            let change = typed.with(|typed| action.change(&subject, typed));
+            change.filter(|_| !is_rollback || allows(preview))
+        })
     };
     let is_locked = Memo::new(move |_| {
         refused
             .with(|refused| refused.as_ref().is_some_and(|refusal| !refusal.locked_by.is_empty()))
     });
     let submit = {
-        let is_destroy = action == Action::Destroy;
         move |event: leptos::ev::SubmitEvent| {
             event.prevent_default();
             let Some(change) = change.get_untracked().filter(|_| !is_busy.get_untracked()) else {
@@ -107,15 +125,20 @@ fn ActionDialog(
             is_busy.set(true);
             leptos::task::spawn_local(async move {
                 let what = done(&change);
+                let folder = match &change {
+                    Change::Destroy { app } => Some(place::group(parent_of(app))),
+                    _ => None,
+                };
                 let answer = send(change, force).await;
                 is_busy.try_set(false);
                 match answer {
                     Ok(outcome) => {
                         announce(lang, toasts, &what, &outcome);
-                        if is_destroy {
-                            navigate("/ui/apps", NavigateOptions::default());
+                        if let Some(folder) = folder {
+                            navigate(&folder, NavigateOptions::default());
                         } else {
-                            // If the user has left the page in the meantime, the dialog is closed already.
+                            // The user may have left the page in the meantime, which disposes of the callback. Hence
+                            // `try_run`.
                             close.try_run(());
                         }
                     }
@@ -148,14 +171,17 @@ fn ActionDialog(
     };
     let label = move || if is_locked.get() { forced } else { title };
     let is_red = move || is_dangerous || is_locked.get();
-    // Without JavaScript, the browser submits the form itself and nothing could enable a disabled button. So the button
-    // must start out enabled.
     let address = format!("/ui/do/{}", Modal::here().value("modal").get_untracked());
+    // The submit button may be disabled only once JavaScript is running. Without JavaScript, nothing would enable it
+    // again, and the user could not submit the form.
     let has_script = RwSignal::new(false);
     Effect::new(move |_| has_script.set(true));
     let mut fields = vec![("subject".to_owned(), subject.clone())];
     if let Action::Kill { tasks, .. } = &action {
         fields.extend(tasks.iter().map(|task| ("task".to_owned(), task.clone())));
+    }
+    if let Action::Restore(_, version) = &action {
+        fields.push(("version".to_owned(), version.clone()));
     }
     let is_off = move || has_script.get() && (change.with(Option::is_none) || is_busy.get());
     view! {
@@ -165,6 +191,7 @@ fn ActionDialog(
                 <div class="body">
                     {problem}
                     <p>{action.question(lang, &subject)}</p>
+                    {is_rollback.then(|| view! { <Preview preview=preview/> })}
                     <Asked action=action.clone() subject=subject.clone() typed=typed/>
                     <details class="by-command">
                         <summary>{words.by_command}</summary>
@@ -191,7 +218,7 @@ fn ActionDialog(
     }
 }
 
-/// The input that the action needs, if any. It gets the focus.
+/// Renders and focuses the action's input field, if it has one.
 #[component]
 fn Asked(action: Action, subject: String, typed: RwSignal<String>) -> impl IntoView {
     let words = AppWords::here();
@@ -208,7 +235,9 @@ fn Asked(action: Action, subject: String, typed: RwSignal<String>) -> impl IntoV
         Action::Scale(_) => words.instances.to_owned(),
         Action::Destroy => phrases::type_to_confirm(lang, last_part(&subject)),
         Action::Kill { tasks, .. } => return killed(tasks).into_any(),
-        Action::Restart | Action::Suspend | Action::Rollback { .. } => return ().into_any(),
+        Action::Restart | Action::Suspend | Action::Rollback { .. } | Action::Restore(..) => {
+            return ().into_any();
+        }
     };
     let is_number = matches!(action, Action::Scale(_));
     let is_wrong = move || is_number && typed.with(|typed| typed.trim().parse::<u32>().is_err());

@@ -5,13 +5,17 @@ use leptos_router::hooks::use_location;
 use wire::console::{AppDetail, AppPart, AppQuery, AppStatus, Tally, Topic};
 
 use super::actions::{ActionDialogs, Facts, act};
+use super::addresses::AddressPanel;
 use super::configuration::Configuration;
 use super::debug::Debug;
+use super::deployments::Waits;
 use super::instances::{Instances, TaskPage};
 use super::modal::Modal;
 use super::new::EditApp;
 use super::place::{self, AppPlace, Tab};
 use super::state::{AppState, Headline};
+use super::strategy::StrategyTab;
+use super::timeline::TimelineTab;
 use crate::api;
 use crate::api::apps::Change;
 use crate::boot::Boot;
@@ -20,13 +24,16 @@ use crate::components::{
 };
 use crate::i18n::AppWords;
 use crate::i18n::apps::phrases;
+use crate::i18n::apps::timeline::TimelineWords;
+use crate::i18n::apps::traffic::TrafficWords;
 use crate::live::{Live, live_page};
+use crate::viewer::ForDeployers;
 
 /// The page of an app.
 #[component]
 pub fn AppPage() -> impl IntoView {
     let location = use_location();
-    // Keep the last query while the user navigates to another page.
+    // While the user navigates away, the URL no longer names an app, so keep the last query.
     let asked = Memo::new(move |last: Option<&AppQuery>| {
         let place = location.pathname.with(|path| AppPlace::from_path(path));
         let asked = place.map(|place| location.search.with(|search| place.asks(search)));
@@ -36,7 +43,8 @@ pub fn AppPage() -> impl IntoView {
     live_page(asked, topics, api::apps::app, move |live| page(live, asked))
 }
 
-/// Renders from the loaded data, so a tab's content appears only once its data has arrived.
+/// Renders the app page. The tab content is chosen from the loaded data rather than from the URL, so it switches only
+/// once the new tab's data has arrived.
 fn page(live: Live<Option<AppDetail>>, asked: Memo<AppQuery>) -> impl IntoView {
     let found = live.pick(Clone::clone);
     let is_there = Memo::new(move |_| found.with(Option::is_some));
@@ -97,8 +105,10 @@ fn Present(detail: Memo<AppDetail>, asked: Memo<AppQuery>) -> impl IntoView {
     let part = Memo::new(move |_| detail.with(|detail| detail.part.clone()));
     let content = move || match part.get() {
         AppPart::All | AppPart::Instances | AppPart::Task(_) => {
-            view! { <Instances detail=detail/> }.into_any()
+            view! { <Instances detail=detail/><AddressPanel detail=detail/> }.into_any()
         }
+        AppPart::Strategy => view! { <StrategyTab detail=detail id=id/> }.into_any(),
+        AppPart::Timeline => view! { <TimelineTab detail=detail/> }.into_any(),
         AppPart::Configuration => view! { <Configuration detail=detail/> }.into_any(),
         AppPart::Debug => view! { <Debug detail=detail/> }.into_any(),
     };
@@ -116,11 +126,11 @@ fn Present(detail: Memo<AppDetail>, asked: Memo<AppQuery>) -> impl IntoView {
             </main>
         </div>
         <ActionDialogs app=id facts=facts_of(detail)/>
-        <EditApp detail=detail/>
+        <ForDeployers><EditApp detail=detail/></ForDeployers>
     }
 }
 
-/// The facts that dialogs need to know about the app.
+/// Returns a callback that gives the action dialogs the app details they need.
 pub(super) fn facts_of(detail: Memo<AppDetail>) -> Callback<String, Facts> {
     Callback::new(move |_: String| Facts {
         instances: detail.with(|detail| detail.row.tally.wanted),
@@ -169,16 +179,18 @@ fn Head(detail: Memo<AppDetail>, id: Memo<String>) -> impl IntoView {
                 </span>
             </div>
             <span class="grow"></span>
-            <a class="btn primary" href=move || modal.href("scale", "") data-noscroll="" data-testid="btn-scale"><Icon name="scale"/>{words.scale_app}</a>
-            {restart}
-            {reset}
-            <button type="button" class="btn icon" aria-label=words.more_actions title=words.more_actions popovertarget="app-menu" style="anchor-name:--app-menu" data-testid="btn-gear">
-                <Icon name="more"/>
-            </button>
-            <div class="menu" popover="auto" id="app-menu" style="position-anchor:--app-menu">
-                {suspend}
-                <a class="danger" href=move || modal.href("destroy", "") data-noscroll="" data-testid="btn-destroy"><Icon name="trash"/>{words.destroy}</a>
-            </div>
+            <ForDeployers>
+                <a class="btn primary" href=move || modal.href("scale", "") data-noscroll="" data-testid="btn-scale"><Icon name="scale"/>{words.scale_app}</a>
+                {restart}
+                {reset}
+                <button type="button" class="btn icon" aria-label=words.more_actions title=words.more_actions popovertarget="app-menu" style="anchor-name:--app-menu" data-testid="btn-gear">
+                    <Icon name="more"/>
+                </button>
+                <div class="menu" popover="auto" id="app-menu" style="position-anchor:--app-menu">
+                    {suspend}
+                    <a class="danger" href=move || modal.href("destroy", "") data-noscroll="" data-testid="btn-destroy"><Icon name="trash"/>{words.destroy}</a>
+                </div>
+            </ForDeployers>
         </div>
     }
 }
@@ -238,6 +250,7 @@ fn Running(detail: Memo<AppDetail>) -> impl IntoView {
                 <section class="panel strip-dep" data-testid="app-deployment">
                     <a href=move || row.with(|row| place::deployment(&row.id))>{text}</a>
                     <Legs deployment=row/>
+                    <Waits row=row/>
                 </section>
             }
         })
@@ -251,6 +264,8 @@ fn Tabs(detail: Memo<AppDetail>, id: Memo<String>, asked: Memo<AppQuery>) -> imp
     // Highlight a clicked tab immediately, even before its content has arrived.
     let at = Memo::new(move |_| {
         asked.with(|asked| match asked.part {
+            AppPart::Strategy => Tab::Strategy,
+            AppPart::Timeline => Tab::Timeline,
             AppPart::Configuration => Tab::Configuration,
             AppPart::Debug => Tab::Debug,
             AppPart::All | AppPart::Instances | AppPart::Task(_) => Tab::Instances,
@@ -263,7 +278,9 @@ fn Tabs(detail: Memo<AppDetail>, id: Memo<String>, asked: Memo<AppQuery>) -> imp
             <a href=href(Tab::Instances) aria-current=is_at(Tab::Instances) data-noscroll="" data-testid="tab-instances">
                 {words.instances_tab}<span class="n">{count}</span>
             </a>
+            <a href=href(Tab::Timeline) aria-current=is_at(Tab::Timeline) data-noscroll="" data-testid="tab-timeline">{TimelineWords::here().timeline}</a>
             <a href=href(Tab::Configuration) aria-current=is_at(Tab::Configuration) data-noscroll="" data-testid="tab-configuration">{words.configuration}</a>
+            <a href=href(Tab::Strategy) aria-current=is_at(Tab::Strategy) data-noscroll="" data-testid="tab-strategy">{TrafficWords::here().strategy}</a>
             <a href=href(Tab::Debug) aria-current=is_at(Tab::Debug) data-noscroll="" data-testid="tab-debug">{words.debug}</a>
         </nav>
     }

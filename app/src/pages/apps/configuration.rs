@@ -10,6 +10,7 @@ use super::review::Comparison;
 use crate::components::{CopyButton, Icon, JsonLines, TimeAgo};
 use crate::format;
 use crate::i18n::{AppWords, FormWords};
+use crate::viewer::ForDeployers;
 
 /// Constraints such as "hostname:UNIQUE", one per line.
 fn constraints(app: &App) -> String {
@@ -19,7 +20,21 @@ fn constraints(app: &App) -> String {
     app.constraints.iter().map(one).collect::<Vec<_>>().join("\n")
 }
 
-/// Names and values of a definition, in the same order as in the original console.
+/// The variables and files that hold secrets, such as "$DB ← /shop/db", one per line.
+fn secrets(app: &App) -> String {
+    let line = |target: &str, name: Option<&str>| {
+        Some(format!("{target} ← {}", app.secrets.get(name?)?["source"].as_str()?))
+    };
+    let variables = app
+        .env
+        .iter()
+        .filter_map(|(name, value)| line(&format!("${name}"), value["secret"].as_str()));
+    let volumes = app.container.iter().flat_map(|container| &container.volumes);
+    let files = volumes.filter_map(|volume| line(&volume.container_path, volume.secret.as_deref()));
+    variables.chain(files).collect::<Vec<_>>().join("\n")
+}
+
+/// A definition's settings as label-value pairs, in the same order as in the original Marathon console.
 fn facts(words: &AppWords, app: &App) -> Vec<(&'static str, String)> {
     let container = app.container.as_ref();
     let image = container
@@ -35,10 +50,8 @@ fn facts(words: &AppWords, app: &App) -> Vec<(&'static str, String)> {
     });
     let definitions = app.port_definitions.iter().flatten();
     let definitions = definitions.map(|port| format!("{} {}", port.port, port.protocol));
-    let env = app.env.iter().map(|(name, value)| match value.as_str() {
-        Some(text) => format!("{name}={text}"),
-        None => format!("{name}={value}"),
-    });
+    let env =
+        app.env.iter().filter_map(|(name, value)| Some(format!("{name}={}", value.as_str()?)));
     let labels = app.labels.iter().map(|(key, value)| format!("{key}={value}"));
     let command = app.cmd.clone().or_else(|| (!app.args.is_empty()).then(|| app.args.join(" ")));
     vec![
@@ -70,7 +83,11 @@ pub(super) fn Configuration(detail: Memo<AppDetail>) -> impl IntoView {
         Memo::new(move |_| versions.with(|versions| versions.first().cloned().unwrap_or_default()));
     let text = Signal::derive(move || current.with(|current| json(&current.definition)));
     let list = move || {
-        let facts = current.with(|current| facts(words, &current.definition));
+        let mut facts = current.with(|current| facts(words, &current.definition));
+        facts.push((
+            FormWords::here().secrets,
+            current.with(|current| secrets(&current.definition)),
+        ));
         let facts = facts.into_iter().map(|(name, value)| {
             let value = match value.as_str() {
                 "" => view! { <span class="muted">{words.unspecified}</span> }.into_any(),
@@ -96,7 +113,7 @@ pub(super) fn Configuration(detail: Memo<AppDetail>) -> impl IntoView {
                     <h2>{words.current_version}</h2>
                     <span class="muted"><TimeAgo at=Signal::derive(move || current.with(|current| Some(current.version_ms)))/></span>
                     <span class="grow"></span>
-                    <a class="btn sm" href=move || modal.href("edit", "") data-noscroll="" data-testid="btn-edit"><Icon name="edit"/>{FormWords::here().edit}</a>
+                    <ForDeployers><a class="btn sm" href=move || modal.href("edit", "") data-noscroll="" data-testid="btn-edit"><Icon name="edit"/>{FormWords::here().edit}</a></ForDeployers>
                 </div>
                 <dl class="facts panel-body" data-testid="configuration">{list}</dl>
             </section>
@@ -130,7 +147,7 @@ fn Older(row: VersionRow, current: Memo<VersionRow>, running: Memo<u32>) -> impl
     let is_open = RwSignal::new(false);
     let definition = row.definition;
     let comparison = move || {
-        // Render the comparison only when it is opened, because twenty of them would make the page slow.
+        // Render a version's diff only when it is expanded. Rendering all twenty versions would slow the page down.
         is_open.get().then(|| {
             let before = current.with(|current| current.definition.clone());
             view! { <Comparison before=before after=definition.clone() running=running.get()/> }
@@ -149,8 +166,10 @@ fn Older(row: VersionRow, current: Memo<VersionRow>, running: Memo<u32>) -> impl
                 <span class="muted"><TimeAgo at=Some(when)/></span>
             </summary>
             <p class="row panel-body">
-                <a class="btn sm" href=href("apply") data-noscroll="" data-testid="btn-apply-version"><Icon name="ok"/>{words.apply}</a>
-                <a class="btn sm" href=href("edit") data-noscroll="" data-testid="btn-edit-version"><Icon name="edit"/>{words.edit}</a>
+                <ForDeployers>
+                    <a class="btn sm" href=href("apply") data-noscroll="" data-testid="btn-apply-version"><Icon name="ok"/>{words.apply}</a>
+                    <a class="btn sm" href=href("edit") data-noscroll="" data-testid="btn-edit-version"><Icon name="edit"/>{words.edit}</a>
+                </ForDeployers>
                 <span class="muted">{words.compared}</span>
             </p>
             {comparison}
@@ -170,6 +189,7 @@ mod tests {
             "constraints": [["hostname", "UNIQUE", ""]],
             "container": {"type": "DOCKER", "docker": {"image": "docker.io/nginx"},
                 "portMappings": [{"containerPort": 80, "hostPort": 31030, "servicePort": 33180, "protocol": "tcp"}]},
+            "env": {"A": "1", "DB": {"secret": "db"}}, "secrets": {"db": {"source": "/db"}},
             "networks": [{"mode": "container/bridge"}],
         }))
         .unwrap();
@@ -177,6 +197,7 @@ mod tests {
         let of = |name| &facts.iter().find(|(known, _)| *known == name).unwrap().1;
         assert_eq!(of("Constraints"), "hostname:UNIQUE");
         assert_eq!(of("Ports"), "80 → 31030 (service 33180) tcp");
+        assert_eq!(secrets(&app), "$DB ← /db");
         assert_eq!(of("Command"), "");
         assert_eq!(of("Memory"), "32 MiB");
     }

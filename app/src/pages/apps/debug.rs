@@ -1,4 +1,4 @@
-//! The "Debug" tab of an app: why it is waiting, its last changes, and its last failure.
+//! The "Debug" tab of an app: why its instances are waiting, when it last changed, and its last task failure.
 
 use leptos::prelude::*;
 use wire::console::AppDetail;
@@ -13,6 +13,7 @@ use crate::format;
 use crate::i18n::apps::phrases;
 use crate::i18n::apps::reasons::unplaced;
 use crate::i18n::{AppWords, FormWords};
+use crate::viewer;
 
 /// The "Debug" tab.
 #[component]
@@ -180,7 +181,7 @@ fn Agents(item: Memo<QueueItem>) -> impl IntoView {
     }
 }
 
-/// Suggestions for the user, starting with the smallest change.
+/// Suggests ways to get the waiting instances launched, smallest change first.
 #[component]
 fn WhatHelps(item: Memo<QueueItem>, detail: Memo<AppDetail>) -> impl IntoView {
     let words = AppWords::here();
@@ -200,6 +201,7 @@ fn WhatHelps(item: Memo<QueueItem>, detail: Memo<AppDetail>) -> impl IntoView {
                 }
                 Help::AddAgent | Help::LastFailure => None,
             };
+            let button = button.filter(|_| viewer::may_deploy_any());
             let button = button.map(|(href, label)| view! { <a class="btn" href=href data-noscroll="">{label}</a> });
             view! { <li><span class="k">{at + 1}</span><div>{title}<p>{text}</p></div>{button}</li> }
         });

@@ -1,6 +1,7 @@
 //! Deployments: `/ui/deployments` lists those in progress and those that have ended, `/ui/deployments/<id>` shows a
 //! single one.
 
+mod controls;
 mod ended;
 mod running;
 
@@ -22,14 +23,19 @@ use crate::i18n::DeploymentWords;
 use crate::i18n::apps::deployments;
 use crate::live::{Live, live_page};
 
+pub(super) use controls::Waits;
+
 const PATH: &str = "/ui/deployments";
 
 /// Parses the query from a URL; `None` if the URL belongs to another page.
 fn read(path: &str, search: &str) -> Option<DeploymentsQuery> {
     let id = path.strip_prefix(PATH)?.trim_matches('/');
-    let before = query_pairs(search.trim_start_matches('?')).find(|(key, _)| key == "before");
-    let before = before.map(|(_, value)| value).unwrap_or_default();
-    Some(DeploymentsQuery { id: unescape(id), with_ended: true, before })
+    let value = |name: &str| {
+        let found = query_pairs(search.trim_start_matches('?')).find(|(key, _)| key == name);
+        found.map(|(_, value)| value).unwrap_or_default()
+    };
+    let rollback = if value("modal") == "rollback" { value("app") } else { String::new() };
+    Some(DeploymentsQuery { id: unescape(id), with_ended: true, before: value("before"), rollback })
 }
 
 #[component]
@@ -51,6 +57,9 @@ fn page(live: Live<DeploymentList>, asked: Memo<DeploymentsQuery>) -> impl IntoV
         let DeploymentRow { apps, created, .. } = found.unwrap_or_default();
         Facts { apps, created, ..Facts::default() }
     });
+    let preview = live.pick(move |list| {
+        list.preview.clone().filter(|it| it.query == asked.with(DeploymentsQuery::to_query))
+    });
     let one = Memo::new(move |_| asked.with(|asked| asked.id.clone()));
     let content = move || match one.get().as_str() {
         "" => view! { <All live=live rows=rows/> }.into_any(),
@@ -58,7 +67,7 @@ fn page(live: Live<DeploymentList>, asked: Memo<DeploymentsQuery>) -> impl IntoV
     };
     view! {
         <div class="shell solo"><main class="main" id="main">{content}</main></div>
-        <ActionDialogs app=String::new() facts=facts/>
+        <ActionDialogs app=String::new() facts=facts preview=preview/>
     }
 }
 
@@ -93,8 +102,10 @@ fn One(live: Live<DeploymentList>, rows: Memo<Vec<DeploymentRow>>, id: String) -
     let title = deployments::title(lang, place::short(&id));
     let steps = vec![Crumb::link(words.title, PATH), Crumb::here(place::short(&id))];
     let ended = live.pick(|list| list.ended.first().cloned());
+    // Use a memo so that progress updates do not recreate the buttons, which would lose the keyboard focus.
+    let is_running = Memo::new(move |_| !rows.with(Vec::is_empty));
     let content = move || {
-        if !rows.with(Vec::is_empty) {
+        if is_running.get() {
             return view! {
                 <section class="panel" data-testid="table-deployments"><Running rows=rows/></section>
             }

@@ -36,7 +36,7 @@ use unscripted::Unscripted;
 pub(super) struct Running {
     /// The definition when the dialog was opened.
     pub(super) now: App,
-    /// The earlier version that is to be restored unchanged.
+    /// Set if the user is restoring an earlier version without editing it; holds that version.
     pub(super) applied: Option<App>,
     /// Number of running instances.
     pub(super) instances: u32,
@@ -71,12 +71,12 @@ impl Purpose {
     }
 }
 
-/// The dialog.
+/// The app editor dialog.
 #[component]
 pub(super) fn Editor(
     /// The app that is being edited.
     subject: Subject,
-    /// The initial definition.
+    /// The JSON definition that the editor starts with.
     begin: String,
     /// Whether to start in JSON mode.
     is_json: bool,
@@ -121,7 +121,7 @@ pub(super) fn Editor(
     };
     let sheet = Sheet {
         form: draft.form,
-        told: draft.told,
+        flagged: draft.flagged,
         issues: Memo::new(move |_| editing.issues(lang)),
     };
     let is_reviewing = Memo::new(move |_| editing.reviewed.with(Option::is_some));
@@ -144,7 +144,8 @@ pub(super) fn Editor(
     let command =
         Signal::derive(move || editing.change().map(|it| curl(&origin, &it)).unwrap_or_default());
     let switch = move || view! { <Switch draft=draft is_hidden=is_reviewing/> };
-    // Restoring a version shows a comparison, which works without JavaScript.
+    // Without JavaScript the editor is hidden, because it cannot handle input. The dialog that restores a version takes
+    // no input and only shows a diff, so it stays visible.
     let is_typed = purpose != Purpose::Apply;
     view! {
         <Dialog title=purpose.title(words).to_owned() size="wide" on_close=wish_to_close head=switch>
@@ -159,7 +160,7 @@ pub(super) fn Editor(
     }
 }
 
-/// The buttons.
+/// The editor dialog's buttons.
 #[component]
 fn Foot(
     editing: Editing,
@@ -208,7 +209,7 @@ fn Foot(
     }
 }
 
-/// Switches JSON mode on and off. Invalid JSON cannot be shown as a form.
+/// The switch between form mode and JSON mode. The user cannot leave JSON mode while the JSON is invalid.
 #[component]
 fn Switch(draft: Draft, is_hidden: Memo<bool>) -> impl IntoView {
     let words = FormWords::here();

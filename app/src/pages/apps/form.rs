@@ -32,7 +32,7 @@ pub(super) struct Sheet {
     /// The current values.
     pub(super) form: RwSignal<Form>,
     /// Fields whose errors are shown.
-    pub(super) told: RwSignal<Vec<Place>>,
+    pub(super) flagged: RwSignal<Vec<Place>>,
     /// The errors to show.
     pub(super) issues: Memo<Vec<Issue>>,
 }
@@ -42,15 +42,17 @@ impl Sheet {
     /// while the user is still typing.
     fn put(self, place: Place, text: String) {
         self.form.update(|form| form.put(place, text));
-        if self.told.with_untracked(|told| told.contains(&place)) && !self.has_problem(place) {
-            self.told.update(|told| told.retain(|other| *other != place));
+        if self.flagged.with_untracked(|flagged| flagged.contains(&place))
+            && !self.has_problem(place)
+        {
+            self.flagged.update(|flagged| flagged.retain(|other| *other != place));
         }
     }
 
-    /// Shows the error of a field after it has lost the focus.
+    /// Shows a field's error shortly after the field has lost the focus.
     ///
-    /// The message pushes down everything below it. Showing it immediately could move a button out from under the
-    /// pointer in the middle of a click.
+    /// The delay is needed because the error message pushes down everything below it. If the field lost the focus to a
+    /// mouse click, showing the message immediately could move the clicked button away before the click completes.
     fn leave(self, place: Place) {
         #[cfg(feature = "hydrate")]
         set_timeout(move || self.show_problem(place), CLICK);
@@ -59,10 +61,11 @@ impl Sheet {
     }
 
     fn show_problem(self, place: Place) {
-        // Closing the dialog also blurs the field, and by then the form's state is gone.
-        let is_told = self.told.try_with_untracked(|told| told.contains(&place));
-        if is_told == Some(false) && self.has_problem(place) {
-            self.told.update(|told| told.push(place));
+        // Closing the dialog also blurs the field. In that case the form's signals have been disposed by the time this
+        // runs, so read them with `try_`.
+        let is_flagged = self.flagged.try_with_untracked(|flagged| flagged.contains(&place));
+        if is_flagged == Some(false) && self.has_problem(place) {
+            self.flagged.update(|flagged| flagged.push(place));
         }
     }
 
@@ -75,7 +78,7 @@ impl Sheet {
 struct Section {
     name: &'static str,
     title: &'static str,
-    /// Fields with their widths in twelfths.
+    /// The section's fields, each with its width on a 12-column grid.
     fields: &'static [(Field, u8)],
     lists: &'static [List],
 }
@@ -89,8 +92,8 @@ impl Section {
     }
 }
 
-/// The sections, in the same order as in the original Marathon form.
-fn sections(words: &FormWords) -> [Section; 8] {
+/// The form's sections: those of the original Marathon form in the same order, plus one for secrets.
+fn sections(words: &FormWords) -> [Section; 9] {
     let section = |name, title, fields, lists| Section { name, title, fields, lists };
     [
         section(
@@ -128,6 +131,7 @@ fn sections(words: &FormWords) -> [Section; 8] {
         section("labels", words.labels, &[], &[List::Labels]),
         section("health", words.health_checks, &[], &[List::Checks]),
         section("volumes", words.volumes, &[], &[List::Volumes]),
+        section("secrets", words.secrets, &[], &[List::Secrets]),
         section(
             "optional",
             words.optional,
@@ -148,7 +152,7 @@ fn sections(words: &FormWords) -> [Section; 8] {
 #[component]
 pub(super) fn AppForm(
     sheet: Sheet,
-    /// The resulting definition.
+    /// The JSON definition that the form's current values produce.
     definition: Memo<String>,
     /// Whether the app exists, in which case its id cannot be changed.
     is_running: bool,
@@ -240,7 +244,7 @@ mod tests {
             provide_context(Boot::sample(ConsoleKind::Apps));
             let sheet = Sheet {
                 form: RwSignal::new(Form::read(definition).expect("the definition is readable")),
-                told: RwSignal::new(Vec::new()),
+                flagged: RwSignal::new(Vec::new()),
                 issues: Memo::new(|_| Vec::new()),
             };
             let definition = definition.to_owned();
@@ -256,7 +260,7 @@ mod tests {
                 shown(&format!(r#"{{"portDefinitions": [], "networks": [{{"mode": "{mode}"}}]}}"#));
             let sections = form.split("</fieldset>").filter(|part| part.contains("<fieldset"));
             let sections: Vec<_> = sections.collect();
-            assert_eq!(sections.len(), 8);
+            assert_eq!(sections.len(), 9);
             for section in sections {
                 let (heading, content) = section.split_once("</h3>").unwrap();
                 let mut texts = content.split('>').filter_map(|part| part.split('<').next());

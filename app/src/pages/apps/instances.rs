@@ -1,4 +1,4 @@
-//! The "Instances" tab of an app, with filters, pages and a selection of instances to kill.
+//! The "Instances" tab of an app, with filtering, pagination and checkboxes for selecting instances to kill.
 
 mod task;
 
@@ -15,9 +15,11 @@ use super::place;
 use crate::boot::Boot;
 use crate::components::{CopyButton, Find, Health, Icon, ListLinks, Pager, SortHead, TimeAgo};
 use crate::format;
+use crate::i18n::apps::traffic::TrafficWords;
 use crate::i18n::apps::{instances, phrases};
 use crate::i18n::{AppWords, InstanceWords};
 use crate::live::Rows;
+use crate::viewer::ForDeployers;
 
 pub(super) use task::TaskPage;
 
@@ -28,6 +30,7 @@ const FORM: &str = "instances";
 fn word(row: &InstanceRow) -> String {
     let words = AppWords::here();
     match row.condition.as_str() {
+        _ if row.draining => TrafficWords::here().draining.to_owned(),
         "Provisioned" | "Staging" | "Starting" => words.staged.to_owned(),
         "Running" => words.started.to_owned(),
         "Killing" => words.killing.to_owned(),
@@ -37,8 +40,8 @@ fn word(row: &InstanceRow) -> String {
     }
 }
 
-/// The selected tasks on this page. The selection is kept when rows change, but tasks that have ended in the meantime
-/// are left out.
+/// The selected tasks on the current page of the list. The selection survives row updates, but tasks that have since
+/// ended are left out.
 fn selected(rows: &[InstanceRow], chosen: &BTreeSet<String>) -> Vec<String> {
     rows.iter().map(|row| &row.task).filter(|task| chosen.contains(*task)).cloned().collect()
 }
@@ -82,14 +85,14 @@ pub(super) fn Instances(detail: Memo<AppDetail>) -> impl IntoView {
     };
     view! {
         <section class="panel">
-            <div class="panel-head"><Kills tasks=tasks/><span class="grow"></span><Find links=links/></div>
+            <div class="panel-head"><ForDeployers><Kills tasks=tasks/></ForDeployers><span class="grow"></span><Find links=links/></div>
             <form class="scroll" id=FORM method="get" action=use_location().pathname>
                 <table class="tbl to-cards tall instances" data-testid="table-instances">
                     <caption class="sr">{words.instances_tab}</caption>
                     <thead>
                         <tr>
                             <th class="pick" scope="col">
-                                <input type="checkbox" class="scripted" aria-label=own.select_all data-testid="select-all" prop:checked=are_all on:change=select_all/>
+                                <ForDeployers><input type="checkbox" class="scripted" aria-label=own.select_all data-testid="select-all" prop:checked=are_all on:change=select_all/></ForDeployers>
                             </th>
                             {sorted("id", words.id)} {sorted("host", words.host)} {sorted("health", words.health)} {sorted("status", words.status)}
                             {head(words.error_log)} {head(words.output_log)} {sorted("version", words.version)} {sorted("updated", words.updated)}
@@ -106,7 +109,8 @@ pub(super) fn Instances(detail: Memo<AppDetail>) -> impl IntoView {
     }
 }
 
-/// Buttons for the selected instances. Without JavaScript they submit the form, which opens the same dialog.
+/// The kill buttons for the selected instances. They open the kill dialog; without JavaScript, they do so by submitting
+/// the form.
 #[component]
 fn Kills(tasks: Memo<Vec<String>>) -> impl IntoView {
     let words = InstanceWords::here();
@@ -143,7 +147,8 @@ fn Kills(tasks: Memo<Vec<String>>) -> impl IntoView {
 fn endpoints(host: &str, ports: &[u16]) -> impl IntoView + use<> {
     let links = ports.iter().map(|port| {
         let address = format!("{host}:{port}");
-        view! { <a href=format!("http://{address}/") rel="external noopener">{address.clone()}</a>" " }
+        let (text, label) = (address.clone(), TrafficWords::here().copy_address);
+        view! { <a href=format!("http://{address}/") rel="external noopener">{address.clone()}</a><CopyButton text=text label=label/>" " }
     });
     links.collect_view()
 }
@@ -179,6 +184,10 @@ fn Cells(
     let sick = move || {
         sick.get().map(|cause| view! { <span class="sub" data-testid="sick">{cause}</span> })
     };
+    let draining = TrafficWords::of(lang).draining_help;
+    let news = move || {
+        row.with(|row| if row.draining { Some(draining.to_owned()) } else { row.news.clone() })
+    };
     let is_chosen = move || chosen.with(|chosen| task.with(|task| chosen.contains(task)));
     let choose = move |event| {
         let is_on = event_target_checked(&event);
@@ -194,7 +203,7 @@ fn Cells(
     let page = move || task.with(|task| detail.with(|detail| place::task(&detail.row.id, task)));
     view! {
         <td class="pick">
-            <input type="checkbox" name="task" value=task aria-label=own.select data-testid="select" prop:checked=is_chosen on:change=choose/>
+            <ForDeployers><input type="checkbox" name="task" value=task aria-label=own.select data-testid="select" prop:checked=is_chosen on:change=choose/></ForDeployers>
         </td>
         <td class="head" data-testid="cell-id">
             <span class="kid" title=task>
@@ -207,7 +216,7 @@ fn Cells(
         <td data-l=words.health data-testid="cell-health"><Health healthy=Signal::derive(move || row.with(|row| row.healthy))/>{sick}{check}</td>
         <td data-l=words.status data-testid="cell-status">
             {move || row.with(word)}
-            {move || row.with(|row| row.news.clone()).map(|news| view! { <span class="sub" data-testid="news">{news}</span> })}
+            {move || news().map(|news| view! { <span class="sub" data-testid="news">{news}</span> })}
         </td>
         <td data-l=words.error_log data-testid="cell-stderr">{log("stderr")}</td>
         <td data-l=words.output_log data-testid="cell-stdout">{log("stdout")}</td>

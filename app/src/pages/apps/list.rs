@@ -2,30 +2,37 @@
 
 mod empty;
 mod filters;
+mod folder;
+mod labels;
+mod selection;
 mod table;
 
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
-use wire::console::{AppList, AppsQuery, Topic};
+use wire::console::{AppList, AppRow, AppsQuery, Topic};
 
 use empty::Empty;
 use filters::{Facets, StatusChips};
+use folder::FolderButtons;
+use labels::LabelChips;
+use selection::Selection;
 use table::Table;
 
-use super::actions::{ActionDialogs, Facts};
+use super::actions::{ActionDialogs, BatchDialogs, Facts};
 use super::modal::Modal;
 use super::new::NewApp;
 use super::place;
 use crate::api;
 use crate::boot::Boot;
-use crate::components::{Crumb, Crumbs, Find, Icon, ListLinks, Masters, PageTitle};
+use crate::components::{Crumb, Crumbs, Find, Icon, ListLinks, Masters, OpenNotice, PageTitle};
 use crate::i18n::AppWords;
 use crate::i18n::apps::phrases;
 use crate::live::{Live, live_page};
+use crate::viewer::{self, ForDeployers};
 
 const TOPICS: &[Topic] = &[Topic::App, Topic::Deployment, Topic::Queue, Topic::Task, Topic::Leader];
 
-/// The query for a URL. In the original Marathon, the group was part of the path: `/ui/group/prod`.
+/// Parses the app list query from a URL. Also accepts the original Marathon's group paths, such as `/ui/group/prod`.
 fn read(path: &str, search: &str) -> AppsQuery {
     let mut query = AppsQuery::from_query(search.trim_start_matches('?'));
     let group = path.strip_prefix("/ui/group/").map(|group| group.trim_end_matches('/'));
@@ -35,7 +42,7 @@ fn read(path: &str, search: &str) -> AppsQuery {
     query
 }
 
-/// The query for the page's URL.
+/// The app list query, parsed from the current URL.
 fn asked() -> Memo<AppsQuery> {
     let location = use_location();
     Memo::new(move |_| {
@@ -43,7 +50,7 @@ fn asked() -> Memo<AppsQuery> {
     })
 }
 
-/// The URL for a query.
+/// Builds the app list URL for `query`.
 fn address(query: &AppsQuery) -> String {
     let query = query.to_query();
     if query.is_empty() { "/ui/apps".to_owned() } else { format!("/ui/apps?{query}") }
@@ -52,9 +59,11 @@ fn address(query: &AppsQuery) -> String {
 /// The list of apps.
 #[component]
 pub fn AppsPage() -> impl IntoView {
+    let query = asked();
+    let group = Memo::new(move |_| query.get().group.unwrap_or_default());
     view! {
-        {live_page(asked(), TOPICS, api::apps::apps, list)}
-        <NewApp/>
+        {live_page(query, TOPICS, api::apps::apps, list)}
+        <ForDeployers><NewApp group=group/></ForDeployers>
     }
 }
 
@@ -66,7 +75,11 @@ fn list(live: Live<AppList>) -> impl IntoView {
     let group = Memo::new(move |_| query.with(|query| query.group.clone().unwrap_or_default()));
     let found = live.pick(|list| list.found);
     let rows = live.pick(|list| list.page.rows.clone());
-    let is_empty = live.pick(|list| list.totals.apps == 0);
+    let is_empty = live.pick(|list| {
+        list.folder.as_ref().is_some_and(|it| it.id == "/" && it.apps == 0 && it.groups == 0)
+    });
+    let selection = Selection::default();
+    let may_create = viewer::may_deploy_any();
     let counted = move || {
         let found = found.get();
         (!is_empty.get()).then(|| phrases::apps_in_groups(lang, found.apps, found.groups))
@@ -77,16 +90,11 @@ fn list(live: Live<AppList>) -> impl IntoView {
             view! { <div class="strip warn" data-testid="leader-strip"><Icon name="warn"/><span>{words.not_connected}</span></div> }
         })
     };
-    let room = live.pick(|list| (list.disk_full, list.log_problem.clone()));
-    let no_room = move || {
-        let (is_disk_full, problem) = room.get();
-        crate::pages::cluster::home::no_room(is_disk_full, problem)
+    let storage = live.pick(|list| (list.disk_full, list.log_problem.clone()));
+    let log_warning = move || {
+        let (is_disk_full, problem) = storage.get();
+        crate::pages::cluster::home::log_warning(is_disk_full, problem)
     };
-    let facts = Callback::new(move |app: String| {
-        let wanted = rows
-            .with(|rows| rows.iter().find(|row| row.id == app).map_or(1, |row| row.tally.wanted));
-        Facts { instances: wanted, ..Facts::default() }
-    });
     let crumbs = move || group.with(|group| (group.len() > 1).then(|| crumbs(words, group)));
     let title = move || {
         group.with(|group| match group.rsplit('/').next().unwrap_or_default() {
@@ -97,7 +105,8 @@ fn list(live: Live<AppList>) -> impl IntoView {
     view! {
         <PageTitle text=words.applications/>
         {notice}
-        {no_room}
+        {log_warning}
+        <OpenNotice/>
         <div class="shell">
             <Facets live=live/>
             <main class="main" id="main">
@@ -107,23 +116,46 @@ fn list(live: Live<AppList>) -> impl IntoView {
                     <span class="muted nowrap">{counted}</span>
                     <span class="grow"></span>
                     <Find links=ListLinks::here("")/>
-                    <a class="btn primary fab" href=move || modal.href("new-app", "") data-noscroll="" data-testid="btn-create-app">
-                        <Icon name="plus"/>
-                        {words.create_app}
-                    </a>
+                    <FolderButtons folder=live.pick(|list| list.folder.clone())/>
+                    <ForDeployers>
+                        <a class="btn primary fab" href=move || modal.href("new-app", "") data-noscroll="" data-testid="btn-create-app">
+                            <Icon name="plus"/>
+                            {words.create_app}
+                        </a>
+                    </ForDeployers>
                 </div>
                 {move || (!is_empty.get()).then(|| view! { <StatusChips live=live/> })}
+                <LabelChips labels=live.pick(|list| list.labels.clone())/>
                 {move || {
-                    if is_empty.get() { view! { <Empty/> }.into_any() } else { view! { <Table live=live rows=rows/> }.into_any() }
+                    if is_empty.get() && may_create { view! { <Empty/> }.into_any() } else { view! { <Table live=live rows=rows selection=selection/> }.into_any() }
                 }}
                 <Masters masters=live.pick(|list| list.masters.clone()) leads=|master| master.leads_marathon/>
             </main>
         </div>
-        <ActionDialogs app=String::new() facts=facts/>
+        <ForDeployers><Dialogs live=live rows=rows selection=selection/></ForDeployers>
     }
 }
 
-/// Breadcrumbs of a group. The group itself has no link.
+/// The dialogs for one app, for the selected apps and for groups.
+#[component]
+fn Dialogs(live: Live<AppList>, rows: Memo<Vec<AppRow>>, selection: Selection) -> impl IntoView {
+    let facts = Callback::new(move |app: String| {
+        let wanted = rows
+            .with(|rows| rows.iter().find(|row| row.id == app).map_or(1, |row| row.tally.wanted));
+        Facts { instances: wanted, ..Facts::default() }
+    });
+    let groups =
+        live.pick(|list| list.folder.iter().chain(&list.groups).cloned().collect::<Vec<_>>());
+    let deselect = Callback::new(move |app: String| {
+        selection.write().remove(&app);
+    });
+    view! {
+        <ActionDialogs app=String::new() facts=facts/>
+        <BatchDialogs list=asked() groups=groups on_accepted=deselect/>
+    }
+}
+
+/// Breadcrumbs for a group. Only its ancestors are links.
 fn crumbs(words: &AppWords, group: &str) -> AnyView {
     let above = place::groups_above(group);
     let above = above.into_iter().map(|(name, id)| Crumb::link(name, place::group(id)));

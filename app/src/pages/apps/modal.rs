@@ -1,5 +1,5 @@
-//! Dialogs are part of the URL: `?modal=scale&app=/nginx`. So they can be opened by links, survive a reload, and work
-//! without JavaScript.
+//! The open dialog is encoded in the URL: `?modal=scale&app=/nginx`. As a result, dialogs can be opened by links,
+//! survive a reload, and work without JavaScript.
 
 use leptos::prelude::*;
 use leptos_router::NavigateOptions;
@@ -7,19 +7,20 @@ use leptos_router::hooks::{use_location, use_navigate};
 use wire::console::{escape, query_pairs};
 
 /// URL parameters that belong to dialogs.
-const KEYS: [&str; 6] = ["modal", "app", "template", "version", "instances", "task"];
+const KEYS: [&str; 8] =
+    ["modal", "app", "template", "version", "instances", "task", "subject", "secret"];
 
-/// Access to the dialog in the page's URL.
+/// Reads the open dialog from the page's URL, and builds URLs that open or close dialogs.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Modal {
+pub(crate) struct Modal {
     path: Memo<String>,
     search: Memo<String>,
     close: Callback<()>,
 }
 
 impl Modal {
-    /// The dialog of the current page.
-    pub(super) fn here() -> Self {
+    /// Reads the dialog state from the current page's URL.
+    pub(crate) fn here() -> Self {
         let location = use_location();
         let (path, search) = (location.pathname, location.search);
         let navigate = use_navigate();
@@ -33,7 +34,7 @@ impl Modal {
     }
 
     /// The value of a URL parameter; empty if it is missing.
-    pub(super) fn value(self, name: &'static str) -> Memo<String> {
+    pub(crate) fn value(self, name: &'static str) -> Memo<String> {
         Memo::new(move |_| {
             self.search
                 .with(|search| {
@@ -44,7 +45,7 @@ impl Modal {
     }
 
     /// Returns a callback that closes the dialog.
-    pub(super) fn closing(self) -> Callback<()> {
+    pub(crate) fn closing(self) -> Callback<()> {
         self.close
     }
 
@@ -58,7 +59,8 @@ impl Modal {
         self.href_with(kind, "version", version)
     }
 
-    fn href_with(self, kind: &str, key: &str, value: &str) -> String {
+    /// URL that opens the dialog `kind`. Adds `key=value` unless `value` is empty.
+    pub(crate) fn href_with(self, kind: &str, key: &str, value: &str) -> String {
         let address = without_dialog(&self.path.get(), &self.search.get());
         let join = if address.contains('?') { '&' } else { '?' };
         let more =
@@ -71,7 +73,7 @@ fn plain(search: &str) -> &str {
     search.trim_start_matches('?')
 }
 
-/// The URL without a dialog.
+/// The URL with its dialog parameters removed.
 pub(crate) fn without_dialog(path: &str, search: &str) -> String {
     let kept: Vec<&str> = plain(search)
         .split('&')

@@ -5,12 +5,17 @@ use wire::console::AppDetail;
 
 use super::editor::{Editor, Running, Subject};
 use super::modal::Modal;
+use crate::api::apps::batch::is_id;
 use crate::definition::template;
 use crate::json;
+use crate::viewer;
 
-/// Renders "New Application" if the URL asks for it.
+/// Renders the "New Application" dialog if the URL names it.
 #[component]
-pub(super) fn NewApp() -> impl IntoView {
+pub(super) fn NewApp(
+    /// Id of the group being viewed; empty for the root.
+    group: Memo<String>,
+) -> impl IntoView {
     let modal = Modal::here();
     let kind = modal.value("modal");
     let name = modal.value("template");
@@ -18,13 +23,23 @@ pub(super) fn NewApp() -> impl IntoView {
     move || {
         is_open.get().then(|| {
             let name = name.get_untracked();
-            let begin = template(&name).to_owned();
+            let begin = inside(&viewer::group_for_new(&group.get_untracked()), template(&name));
             view! { <Editor subject=Subject::New begin=begin is_json=name == "json" close=modal.closing()/> }
         })
     }
 }
 
-/// Renders "Edit Application" or "Apply Older Version" if the URL asks for it.
+/// Returns the template with its app id prefixed by `group`.
+fn inside(group: &str, template: &str) -> String {
+    const ID: &str = "\"id\": \"";
+    if is_id(group) {
+        template.replacen(ID, &format!("{ID}{group}/"), 1)
+    } else {
+        template.to_owned()
+    }
+}
+
+/// Renders the "Edit Application" or "Apply Older Version" dialog if the URL names it.
 #[component]
 pub(super) fn EditApp(detail: Memo<AppDetail>) -> impl IntoView {
     let modal = Modal::here();
@@ -49,7 +64,7 @@ pub(super) fn EditApp(detail: Memo<AppDetail>) -> impl IntoView {
     }
 }
 
-/// The initial text and the existing app; `None` if the version no longer exists.
+/// Returns the editor's initial JSON and the app being edited; `None` if the requested version no longer exists.
 fn running(
     detail: &AppDetail,
     latest: Memo<Option<String>>,
@@ -80,6 +95,15 @@ mod tests {
     use wire::marathon::App;
 
     use super::*;
+
+    #[test]
+    fn a_new_app_starts_in_the_open_group() {
+        assert!(inside("/shop", template("")).contains("\"id\": \"/shop/\""));
+        assert!(inside("/shop", template("nginx")).contains("\"id\": \"/shop/nginx\""));
+        for group in ["", "/", "/a\", \"cmd\": \"b"] {
+            assert_eq!(inside(group, template("")), template(""), "{group}");
+        }
+    }
 
     #[test]
     fn an_older_version_is_where_editing_can_begin() {

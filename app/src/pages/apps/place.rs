@@ -8,6 +8,10 @@ pub(super) enum Tab {
     /// The app's instances.
     #[default]
     Instances,
+    /// The app's upgrade, rebalancing and drain settings.
+    Strategy,
+    /// The history of changes to the app and of its failed or lost instances.
+    Timeline,
     /// The definition and earlier versions.
     Configuration,
     /// Why the app is waiting, what changed, and what failed.
@@ -18,13 +22,16 @@ impl Tab {
     fn name(self) -> &'static str {
         match self {
             Self::Instances => "instances",
+            Self::Strategy => "strategy",
+            Self::Timeline => "timeline",
             Self::Configuration => "configuration",
             Self::Debug => "debug",
         }
     }
 }
 
-/// An app and the tab or task being shown. In URLs, `/-/` separates the two, because `-` is never an id segment.
+/// An app and the tab or task being shown. In URLs, `/-/` follows the app id; this is unambiguous because `-` is not a
+/// valid id segment.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct AppPlace {
     /// Absolute id of the app.
@@ -40,6 +47,8 @@ impl AppPlace {
         let rest = path.strip_prefix("/ui/apps")?.trim_end_matches('/');
         let (id, shown) = rest.split_once("/-/").unwrap_or((rest, ""));
         let tab = match shown {
+            "strategy" => Tab::Strategy,
+            "timeline" => Tab::Timeline,
             "configuration" => Tab::Configuration,
             "debug" => Tab::Debug,
             _ => Tab::Instances,
@@ -53,6 +62,8 @@ impl AppPlace {
         let part = match (self.task, self.tab) {
             (Some(task), _) => AppPart::Task(task),
             (None, Tab::Instances) => AppPart::Instances,
+            (None, Tab::Strategy) => AppPart::Strategy,
+            (None, Tab::Timeline) => AppPart::Timeline,
             (None, Tab::Configuration) => AppPart::Configuration,
             (None, Tab::Debug) => AppPart::Debug,
         };
@@ -80,6 +91,16 @@ pub(super) fn deployment(id: &str) -> String {
     format!("/ui/deployments/{}", escape(id))
 }
 
+/// URL of the change history for an app or a group.
+pub(super) fn changes(scope: &str) -> String {
+    format!("/ui/changes?scope={}", escape(scope))
+}
+
+/// URL of a change's detail page, filtered to the app or group `scope`.
+pub(super) fn change(version: &str, scope: &str) -> String {
+    format!("/ui/changes/{version}?scope={}", escape(scope))
+}
+
 /// Name and id of each ancestor group of an id, outermost first.
 pub(super) fn groups_above(id: &str) -> Vec<(&str, &str)> {
     let ends = id.match_indices('/').skip(1).map(|(end, _)| &id[..end]);
@@ -95,16 +116,18 @@ pub(super) fn app(id: &str) -> String {
 pub(super) fn tab(id: &str, tab: Tab) -> String {
     match tab {
         Tab::Instances => app(id),
-        Tab::Configuration | Tab::Debug => format!("{}/-/{}", app(id), tab.name()),
+        Tab::Timeline | Tab::Configuration | Tab::Strategy | Tab::Debug => {
+            format!("{}/-/{}", app(id), tab.name())
+        }
     }
 }
 
-/// URL that shows a file of a task.
+/// URL that shows a file in a task's sandbox.
 pub(super) fn view(task: &str, file: &str) -> String {
     format!("/ui/tasks/{}/files/{file}", escape(task))
 }
 
-/// URL that downloads a file of a task.
+/// URL that downloads a file from a task's sandbox.
 pub(super) fn download(task: &str, file: &str) -> String {
     format!("/ui/tasks/{}/download/{file}", escape(task))
 }

@@ -12,10 +12,10 @@ use crate::format;
 use crate::i18n::FormWords;
 use crate::i18n::definition::phrases;
 
-/// Maximum number of changes to list above the comparison.
-const MOST_NAMED: usize = 12;
+/// Maximum number of changed values, or of tasks, to list by name.
+const MAX_LISTED: usize = 12;
 
-/// The review before a change is sent.
+/// The review step, which shows a change to the user before it is sent.
 #[component]
 pub(super) fn ReviewPanel(
     review: Review,
@@ -43,16 +43,16 @@ pub(super) fn Comparison(
     let value = |app: &App| serde_json::to_value(app).unwrap_or_default();
     let all: Vec<Change> = changes(&value(&before), &value(&after));
     let is_same = all.is_empty();
-    let rest = all.len().saturating_sub(MOST_NAMED);
+    let rest = all.len().saturating_sub(MAX_LISTED);
     let rest = (rest > 0).then(|| format!("+ {rest}"));
     let named = all
         .into_iter()
-        .take(MOST_NAMED)
-        .map(|change| view! { <li><code>{told(&change)}</code></li> });
+        .take(MAX_LISTED)
+        .map(|change| view! { <li><code>{describe(&change)}</code></li> });
     let ended = effect.restarted + effect.stopped;
     let is_harmless = ended == 0;
     let ended = (ended > 0).then(|| view! { <Ended tasks=tasks count=ended/> });
-    let rows = lines(&text(&before), &text(&after)).into_iter().map(move |line| row(lang, line));
+    let compared = diff(&text(&before), &text(&after));
     view! {
         <ul class="sumline" data-testid="changes">
             {is_same.then_some(words.nothing_differs)}
@@ -66,18 +66,29 @@ pub(super) fn Comparison(
             </span>
         </p>
         {ended}
-        <div class="dh"><span>{words.before}</span><span>{words.after}</span></div>
-        <div class="diff" data-testid="diff" tabindex="0" role="group" aria-label=words.difference>{rows.collect_view()}</div>
+        {compared}
     }
 }
 
-/// Lists the tasks to be killed. If only some must go, Marathon decides which ones later.
+/// Renders a side-by-side diff of two definitions.
+pub(super) fn diff(before: &str, after: &str) -> AnyView {
+    let words = FormWords::here();
+    let lang = Boot::here().lang;
+    let rows = lines(before, after).into_iter().map(move |line| row(lang, line));
+    view! {
+        <div class="dh"><span>{words.before}</span><span>{words.after}</span></div>
+        <div class="diff" data-testid="diff" tabindex="0" role="group" aria-label=words.difference>{rows.collect_view()}</div>
+    }.into_any()
+}
+
+/// Lists the tasks to be killed. Shows nothing if only some of the running tasks will be killed, because Marathon has
+/// not yet chosen which.
 #[component]
 fn Ended(tasks: Vec<RunningTask>, count: u32) -> impl IntoView {
     let is_known = tasks.len() == count as usize;
-    let more = tasks.len().saturating_sub(MOST_NAMED);
+    let more = tasks.len().saturating_sub(MAX_LISTED);
     let more = (more > 0).then(|| format!("+ {more}"));
-    let named = tasks.into_iter().take(MOST_NAMED).map(|one| {
+    let named = tasks.into_iter().take(MAX_LISTED).map(|one| {
         let short = format::short_task(&one.task);
         view! { <li><code title=one.task>{short}" · "{one.host}</code></li> }
     });
@@ -85,10 +96,12 @@ fn Ended(tasks: Vec<RunningTask>, count: u32) -> impl IntoView {
     is_known.then(|| view! { <ul class="sumline" data-testid="ended">{named}{more}</ul> })
 }
 
-/// A change in one line: `mem 32 → 64`. For arrays, objects and long texts, only the path is shown.
-fn told(change: &Change) -> String {
+/// Describes a change in one line: `mem 32 → 64`. For arrays, objects and long strings, only the path is shown.
+fn describe(change: &Change) -> String {
     let short = |value: &Option<String>| match value {
         None => Some("–".to_owned()),
+        // Show a secret reference in full: it is short and does not contain the secret's value.
+        Some(text) if text.starts_with(r#"{"secret":""#) => Some(text.clone()),
         Some(text) if text.starts_with(['{', '[']) || text.chars().count() > 40 => None,
         Some(text) => Some(text.clone()),
     };
@@ -128,7 +141,7 @@ mod tests {
     fn a_change_is_told_in_one_line() {
         let change = |before: Option<&str>, after: Option<&str>| {
             let text = |value: Option<&str>| value.map(str::to_owned);
-            told(&Change { path: "a.b".to_owned(), before: text(before), after: text(after) })
+            describe(&Change { path: "a.b".to_owned(), before: text(before), after: text(after) })
         };
         assert_eq!(change(Some("32"), Some("64")), "a.b 32 → 64");
         assert_eq!(change(None, Some("\"x\"")), "a.b – → \"x\"");

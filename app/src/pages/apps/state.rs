@@ -10,8 +10,8 @@ use crate::components::{Icon, Status, TimeAgo, tone_of_app, word_of_app};
 use crate::i18n::apps::{instances, phrases};
 use crate::i18n::{AppWords, InstanceWords};
 
-/// The tab that explains a status.
-fn answer_to(status: AppStatus) -> Tab {
+/// The tab of the app's page that explains why the app has this status.
+fn explaining_tab(status: AppStatus) -> Tab {
     match status {
         AppStatus::Delayed | AppStatus::Waiting => Tab::Debug,
         AppStatus::Running
@@ -33,10 +33,10 @@ pub(super) fn AppState(
     let lang = Boot::here().lang;
     let status = Memo::new(move |_| row.with(|row| row.status));
     let path = use_location().pathname;
-    let href = move || row.with(|row| place::tab(&row.id, answer_to(row.status)));
+    let href = move || row.with(|row| place::tab(&row.id, explaining_tab(row.status)));
     let step = Memo::new(move |_| row.with(|row| row.step));
     let note = move || match status.get() {
-        // The page that explains the status needs no link to itself.
+        // Omit the link if the user is already on the page that explains the status.
         AppStatus::Waiting if path.with(|path| *path == href()) => ().into_any(),
         AppStatus::Waiting => {
             view! { <span class="sub ind"><a href=href>{words.why_waiting}</a></span> }.into_any()
@@ -67,14 +67,14 @@ pub(super) fn AppState(
 fn RetryIn(row: Memo<AppRow>) -> impl IntoView {
     let lang = Boot::here().lang;
     // A new failure restarts the countdown, even if the delay is the same.
-    let told = Memo::new(move |_| {
+    let countdown = Memo::new(move |_| {
         row.with(|row| (row.delay_seconds, row.trouble.as_ref().map(|trouble| trouble.at_ms)))
     });
     let passed = RwSignal::new(0_u64);
     #[cfg(feature = "hydrate")]
     {
         Effect::new(move |_| {
-            told.track();
+            countdown.track();
             passed.set(0);
         });
         let tick = move || {
@@ -85,7 +85,7 @@ fn RetryIn(row: Memo<AppRow>) -> impl IntoView {
         }
     }
     move || {
-        let (seconds, _) = told.get();
+        let (seconds, _) = countdown.get();
         seconds.map(|seconds| phrases::retry_in(lang, seconds.saturating_sub(passed.get())))
     }
 }
@@ -99,7 +99,7 @@ fn current_trouble(row: Memo<AppRow>) -> Memo<Option<Trouble>> {
     })
 }
 
-/// The line below an app's name in the list: its current problem, or else `usual`.
+/// The line below an app's name in the list. Shows the app's current problem, or `usual` if it has none.
 #[component]
 pub(super) fn Cause(row: Memo<AppRow>, usual: ViewFn) -> impl IntoView {
     let lang = Boot::here().lang;
@@ -161,7 +161,7 @@ mod tests {
 
     #[test]
     fn a_status_leads_to_its_explanation() {
-        assert_eq!(answer_to(AppStatus::Running), Tab::Instances);
-        assert_eq!(answer_to(AppStatus::Delayed), Tab::Debug);
+        assert_eq!(explaining_tab(AppStatus::Running), Tab::Instances);
+        assert_eq!(explaining_tab(AppStatus::Delayed), Tab::Debug);
     }
 }

@@ -4,6 +4,7 @@ use leptos::prelude::*;
 use leptos_router::hooks::use_params_map;
 use wire::console::{AgentDetail, Amount, FrameworkRow, TaskScope, Topic};
 
+use super::agent_actions;
 use super::agents::state_of;
 use super::frameworks::FrameworkTable;
 use super::home::TaskNumbers;
@@ -27,6 +28,7 @@ fn agent(live: Live<AgentDetail>) -> impl IntoView {
     let id = live.pick(|detail| detail.agent.id.clone());
     let host = live.pick(|detail| detail.agent.host.clone());
     let state = live.pick(|detail| detail.agent.state);
+    let row = live.pick(|detail| detail.agent.clone());
     let crumbs = move || {
         let here = format!("{} {}", words.agent, id.with(|id| format::short_id(id)));
         view! { <Crumbs steps=vec![Crumb::link(words.master, "/"), Crumb::link(words.agents, "/ui/agents"), Crumb::here(here)]/> }
@@ -37,14 +39,17 @@ fn agent(live: Live<AgentDetail>) -> impl IntoView {
             <AgentFacts live=live/>
             <main class="main" id="main">
                 {crumbs}
-                <div class="page-head">
+                <div class="page-head" data-testid="agent-head">
                     <h1>{host}</h1>
                     <Status
                         tone=Signal::derive(move || state_of(state.get()).0)
                         word=Signal::derive(move || state_of(state.get()).1.to_owned())
                     />
                     <span class="kid dim">{id}<CopyButton text=id/></span>
+                    <span class="grow"></span>
+                    <div class="row">{agent_actions::action_links(row, "btn")}</div>
                 </div>
+                {agent_actions::notes(row, "banner warn")}
                 <PlainTaskTable scope=TaskScope::Active rows=live.pick(|detail| detail.tasks.clone())/>
                 <FrameworkTable
                     title=words.frameworks
@@ -55,6 +60,7 @@ fn agent(live: Live<AgentDetail>) -> impl IntoView {
                 <PlainTaskTable scope=TaskScope::Completed rows=live.pick(|detail| detail.completed.clone())/>
             </main>
         </div>
+        {agent_actions::page_dialogs(live.pick(AgentDetail::clone))}
     }
 }
 

@@ -3,7 +3,7 @@
 use leptos::prelude::*;
 use wire::console::{AgentRow, AgentState, Page, Topic};
 
-use super::links;
+use super::{agent_actions, links};
 use crate::api;
 use crate::components::{
     CopyButton, Crumb, Crumbs, Find, ListLinks, PageTitle, Pager, ResourceBar, SortHead,
@@ -11,6 +11,7 @@ use crate::components::{
 };
 use crate::format;
 use crate::i18n::ClusterWords;
+use crate::i18n::cluster::switches::SwitchWords;
 use crate::live::{Live, Rows, live_page};
 
 /// The list of agents.
@@ -33,6 +34,8 @@ pub(super) fn state_of(state: AgentState) -> (Tone, &'static str) {
         AgentState::Draining => (Tone::WARN, words.agent_draining),
         AgentState::Drained => (Tone::NEUTRAL, words.agent_drained),
         AgentState::Unreachable => (Tone::VIOLET, words.agent_unreachable),
+        AgentState::Disconnected => (Tone::VIOLET, words.agent_disconnected),
+        AgentState::Gone => (Tone::DANGER, words.gone),
     }
 }
 
@@ -42,6 +45,7 @@ fn state_word(name: &str) -> String {
         AgentState::Deactivated,
         AgentState::Draining,
         AgentState::Drained,
+        AgentState::Disconnected,
         AgentState::Unreachable,
     ];
     let known = states.into_iter().find(|state| state.name() == name);
@@ -78,6 +82,7 @@ fn agents(live: Live<Page<AgentRow>>) -> impl IntoView {
                 </section>
             </main>
         </div>
+        {agent_actions::list_dialogs(rows)}
     }
 }
 
@@ -97,6 +102,7 @@ fn AgentTable(links: ListLinks, rows: Memo<Vec<AgentRow>>) -> impl IntoView {
                     {head("mem", words.mem_allocated_total)} {head("disk", words.disk_allocated_total)}
                     <SortHead links=links column="tasks" label=words.tasks default="id" is_number=true/>
                     {head("registered", words.registered)} {head("reregistered", words.reregistered)}
+                    <th scope="col" class="act"><span class="sr">{SwitchWords::here().actions}</span></th>
                 </tr>
             </thead>
             <tbody>
@@ -135,6 +141,7 @@ fn AgentCells(row: Memo<AgentRow>) -> impl IntoView {
                 tone=Signal::derive(move || state_of(state.get()).0)
                 word=Signal::derive(move || state_of(state.get()).1.to_owned())
             />
+            {agent_actions::notes(row, "agent-note")}
         </td>
         <td data-l=words.cpus data-testid="cell-cpus">
             <ResourceBar
@@ -165,5 +172,6 @@ fn AgentCells(row: Memo<AgentRow>) -> impl IntoView {
         <td data-l=words.reregistered class="nowrap" data-testid="cell-reregistered">
             <TimeAgo at=Signal::derive(move || row.with(|row| row.reregistered_ms))/>
         </td>
+        <td class="act">{agent_actions::menu(row)}</td>
     }
 }

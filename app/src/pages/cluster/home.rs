@@ -8,7 +8,7 @@ use super::tasks::TaskTable;
 use crate::api;
 use crate::api::cluster::HomeQuery;
 use crate::boot::Boot;
-use crate::components::{CopyButton, Icon, Masters, PageTitle, TimeAgo};
+use crate::components::{CopyButton, Icon, Masters, OpenNotice, PageTitle, TimeAgo};
 use crate::format;
 use crate::i18n::{ClusterWords, ShellWords, phrases};
 use crate::live::{Live, live_page};
@@ -55,24 +55,13 @@ fn home(live: Live<Home>) -> impl IntoView {
     }
 }
 
-/// Notices about the whole cluster, for example that there is no leader or that anybody may change it.
+/// Cluster-wide warnings, for example that there is no leader or that the cluster can be changed without signing in.
 #[component]
 fn Notices(facts: Memo<Overview>) -> impl IntoView {
     let words = ClusterWords::here();
-    let shell = ShellWords::here();
     let no_leader = move || {
         facts.with(|facts| facts.leader.is_none()).then(|| {
             view! { <div class="strip warn" data-testid="leader-strip"><Icon name="warn"/><span>{words.no_leader}</span></div> }
-        })
-    };
-    let is_open = move || {
-        facts.with(|facts| facts.open_without_credentials).then(|| {
-            view! {
-                <div class="strip warn" data-testid="open-strip">
-                    <Icon name="warn"/>
-                    <span>{shell.open_without_credentials}</span>
-                </div>
-            }
         })
     };
     let no_history = move || {
@@ -85,20 +74,21 @@ fn Notices(facts: Memo<Overview>) -> impl IntoView {
             }
         })
     };
-    let no_room = move || facts.with(|facts| no_room(facts.disk_full, facts.log_problem.clone()));
-    view! { {no_leader}{no_room}{is_open}{no_history} }
+    let log_warning =
+        move || facts.with(|facts| log_warning(facts.disk_full, facts.log_problem.clone()));
+    view! { {no_leader}{log_warning}<OpenNotice/>{no_history} }
 }
 
-/// Warns that the master cannot append to its log, for example because the disk is full.
-pub(crate) fn no_room(is_disk_full: bool, problem: Option<String>) -> Option<impl IntoView> {
+/// Warns that the master cannot append to the replicated log, for example because the disk is full.
+pub(crate) fn log_warning(is_disk_full: bool, problem: Option<String>) -> Option<impl IntoView> {
     let words = ShellWords::here();
-    let told = match problem {
+    let message = match problem {
         Some(problem) => format!("{} {problem}", words.log_problem),
         None if is_disk_full => words.disk_full.to_owned(),
         None => return None,
     };
     Some(
-        view! { <div class="strip warn" data-testid="disk-strip"><Icon name="warn"/><span>{told}</span></div> },
+        view! { <div class="strip warn" data-testid="disk-strip"><Icon name="warn"/><span>{message}</span></div> },
     )
 }
 
@@ -173,7 +163,7 @@ where
     }
 }
 
-/// Task counts by state. Rare states appear only if they have occurred.
+/// Task counts by state. Uncommon states are listed only if their count is not zero.
 #[component]
 pub(super) fn TaskNumbers(counts: Signal<TaskCounts>) -> impl IntoView {
     let words = ClusterWords::here();

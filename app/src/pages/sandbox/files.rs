@@ -81,8 +81,8 @@ fn FileCells(query: Memo<SandboxQuery>, entry: Memo<FileEntry>) -> impl IntoView
         if is_dir.get() {
             entry.with(|entry| folder_address(&agent, &entry.path))
         } else {
-            // Opening a file keeps the list's filter, sorting and page.
-            let list = query.with(|query| beside(&query.list));
+            // Preserve the folder listing's filter, sort order and page when a file is opened.
+            let list = query.with(|query| as_extra_params(&query.list));
             own_name.with(|name| file_address(&agent, &folder, name)) + &list
         }
     };
@@ -116,8 +116,8 @@ fn FileCells(query: Memo<SandboxQuery>, entry: Memo<FileEntry>) -> impl IntoView
     }
 }
 
-/// The list's query as additional URL parameters.
-fn beside(list: &ListQuery) -> String {
+/// Formats the list's query as parameters to append to a URL, such as `&page=3`.
+fn as_extra_params(list: &ListQuery) -> String {
     let list = list.to_query("");
     if list.is_empty() { list } else { format!("&{list}") }
 }
@@ -136,7 +136,7 @@ fn modified(seconds: f64) -> u64 {
     (seconds.max(0.0) * 1000.0) as u64
 }
 
-/// The path, with links to the folders inside the sandbox. The folders above it cannot be browsed.
+/// Shows the current path. Only folders inside the sandbox are links, because its parent folders cannot be browsed.
 #[component]
 fn FolderPath(query: Memo<SandboxQuery>) -> impl IntoView {
     let words = ClusterWords::here();
@@ -194,7 +194,7 @@ mod tests {
             short("look.instance-826253b9-e862-11f1-92bb-017a29b9aac1._app.1"),
             "look.instance-826253b9…"
         );
-        assert_eq!(beside(&ListQuery { page: 3, ..ListQuery::default() }), "&page=3");
+        assert_eq!(as_extra_params(&ListQuery { page: 3, ..ListQuery::default() }), "&page=3");
         assert_eq!(steps_of("/a/b")[0], ("a".to_owned(), Some("/a".to_owned())));
     }
 }

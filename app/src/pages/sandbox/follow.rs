@@ -1,5 +1,5 @@
-//! Loads more of an open file: new data while the file is followed, and older or newer parts when the user scrolls to
-//! them.
+//! Loads more of an open file: newly appended data in follow mode (like `tail -f`), and older or newer parts when the
+//! user scrolls to them.
 
 use std::time::Duration;
 
@@ -12,18 +12,18 @@ use super::view;
 use crate::api::files::{Opened, SandboxQuery, WINDOW, read, search};
 use crate::backend::ConsoleError;
 
-/// How many seconds the agent may wait for new data. Kept short, because the request continues even if the user has
-/// left the page.
+/// Long-poll timeout in seconds: how long the agent may wait for new data. Kept short, because the request is not
+/// cancelled when the user leaves the page.
 const WAIT: u64 = 2;
-/// Pause after new data, so that a busy file is not shown line by line.
+/// Delay after receiving new data, so that a rapidly growing file is fetched in batches rather than line by line.
 const PACE: Duration = Duration::from_millis(50);
 /// Pause after an empty response.
 const IDLE: Duration = Duration::from_millis(100);
 /// Pause after an error, and while the page is hidden.
 const PAUSE: Duration = Duration::from_secs(1);
 /// Scrolling counts as user-initiated for this long after an upward key, wheel or pointer event.
-const HAND: Duration = Duration::from_millis(700);
-/// Distance in pixels from either end at which the next part is loaded.
+const USER_SCROLL_WINDOW: Duration = Duration::from_millis(700);
+/// More of the file is loaded when the user scrolls within this many pixels of the top or bottom.
 const NEAR: i32 = 24;
 
 /// An open file that is loaded incrementally.
@@ -42,13 +42,13 @@ pub(super) struct Followed {
     /// Sequence numbers of the last started and the last completed auto-scroll to the end.
     moves: StoredValue<(u32, u32)>,
     /// Whether the user is scrolling up.
-    has_hand: StoredValue<bool>,
+    is_scrolling_up: StoredValue<bool>,
     /// Identifies the current follow loop, so that a stopped loop cannot run alongside its replacement.
     turn: StoredValue<u32>,
 }
 
 impl Followed {
-    /// Starts with the part that was loaded with the page.
+    /// Initialises the state from the part of the file that was loaded with the page.
     pub(super) fn new(query: Memo<SandboxQuery>, opened: &Opened) -> Self {
         let is_at_end = query.with_untracked(|query| query.offset.is_none());
         Self {
@@ -61,7 +61,7 @@ impl Followed {
             has_failed: RwSignal::new(false),
             is_paging: RwSignal::new(false),
             moves: StoredValue::new((0, 0)),
-            has_hand: StoredValue::new(false),
+            is_scrolling_up: StoredValue::new(false),
             turn: StoredValue::new(0),
         }
     }
@@ -74,15 +74,15 @@ impl Followed {
         self.part(i64::try_from(offset).unwrap_or(i64::MAX), WINDOW, wait)
     }
 
-    /// Handles a scroll event. Scrolling up stops following. Near either end of the loaded lines, the next part is
-    /// loaded. At the end of the file, following resumes if `may_resume` is true.
+    /// Handles a scroll event. Scrolling up turns follow mode off. Near either end of the loaded lines, the next part
+    /// is loaded. At the end of the file, follow mode resumes if `may_resume` is true.
     pub(super) fn scrolled(&self, may_resume: bool) {
         let Some(lines) = self.lines.get_untracked() else { return };
         let rest = lines.scroll_height() - lines.scroll_top() - lines.client_height();
         if rest >= NEAR {
-            // New lines and automatic scrolling also cause scroll events, which must not stop following.
-            let is_reader =
-                self.has_hand.get_value() || self.moves.with_value(|(begun, over)| begun == over);
+            // New lines and automatic scrolling also cause scroll events, which must not turn follow mode off.
+            let is_reader = self.is_scrolling_up.get_value()
+                || self.moves.with_value(|(begun, over)| begun == over);
             if self.follow.get_untracked() && is_reader {
                 self.follow.set(false);
             }
@@ -91,7 +91,7 @@ impl Followed {
             }
             return;
         }
-        self.has_hand.set_value(false);
+        self.is_scrolling_up.set_value(false);
         if !self.follow.get_untracked() {
             let end = self.log.with_untracked(|log| log.end);
             if end < self.bytes.get_untracked() {
@@ -102,17 +102,18 @@ impl Followed {
         }
     }
 
-    /// Records that the user has started to scroll up. This expires after [`HAND`], in case no scroll follows.
-    pub(super) fn turned_up(&self) {
-        self.has_hand.set_value(true);
-        let hand = self.has_hand;
+    /// Records that the user has started to scroll up. This expires after [`USER_SCROLL_WINDOW`], in case no scroll
+    /// follows.
+    pub(super) fn mark_scrolling_up(&self) {
+        self.is_scrolling_up.set_value(true);
+        let hand = self.is_scrolling_up;
         let over = move || {
             hand.try_set_value(false);
         };
-        set_timeout(over, HAND);
+        set_timeout(over, USER_SCROLL_WINDOW);
     }
 
-    /// Loads the part before the first line or after the last one, unless that is already in progress.
+    /// Loads the part before the first loaded line or after the last one, unless such a request is already in flight.
     fn page(&self, is_back: bool) {
         let (start, end) = self.log.with_untracked(|log| (log.start, log.end));
         if self.is_paging.get_untracked() || (is_back && start == 0) {
@@ -133,7 +134,7 @@ impl Followed {
             if let Ok(part) = part {
                 file.bytes.try_set(part.size);
                 if is_back {
-                    file.off_the_edge();
+                    file.nudge_from_top();
                     file.log.try_update(|log| log.prepend(&part));
                 } else {
                     file.log.try_update(|log| log.append(&part));
@@ -143,9 +144,10 @@ impl Followed {
         });
     }
 
-    /// The offset to search from: just after or before line `at` if it is visible, otherwise based on the viewport.
+    /// The file offset at which a search starts. If the line at offset `at` is visible, the search starts next to that
+    /// line. Otherwise a forward search starts at the first visible line, and a backward search at the last.
     ///
-    /// Searching forward finds lines that start at this offset or later, searching backwards finds earlier ones.
+    /// A forward search finds lines that start at or after the returned offset; a backward search finds earlier lines.
     pub(super) fn bound(&self, at: Option<u64>, is_back: bool) -> u64 {
         let seen = view::seen(self.lines);
         self.log.with_untracked(|log| bound(log, at, seen, is_back))
@@ -191,17 +193,17 @@ impl Followed {
         });
     }
 
-    /// Shows the last lines of the file and starts to follow it. Following is set explicitly, because a file that was
-    /// just replaced may still be empty.
+    /// Shows the last lines of the file and turns follow mode on. Scrolling to the end would normally turn it on, but a
+    /// file that was just replaced may still be empty, leaving nothing to scroll.
     pub(super) fn show_end(&self, log: Log) {
         self.log.try_set(log);
         self.to_end();
         self.follow.try_set(true);
     }
 
-    /// Browsers keep the visible lines in place when lines are added above them, but not if the element is scrolled to
-    /// the very top.
-    fn off_the_edge(&self) {
+    /// Scrolls down one pixel if the view is at the very top. Browsers keep the visible lines in place when lines are
+    /// inserted above them, but only if the scroll position is not 0.
+    fn nudge_from_top(&self) {
         if let Some(lines) = self.lines.try_get_untracked().flatten()
             && lines.scroll_top() == 0
         {
@@ -221,7 +223,8 @@ impl Followed {
             if let Some(lines) = lines.try_get_untracked().flatten() {
                 lines.set_scroll_top(lines.scroll_height());
             }
-            // The resulting scroll event arrives at the start of the next frame.
+            // The scroll event that this causes arrives at the start of the next frame, so mark the auto-scroll as
+            // completed only then.
             request_animation_frame(move || {
                 moves.try_update_value(|(_, over)| *over = turn);
             });
@@ -237,7 +240,7 @@ impl Followed {
             return (false, PACE);
         }
         let end = self.log.try_with_untracked(|log| log.end).unwrap_or_default();
-        // The file was replaced, or grew so much that everything in between would be dropped anyway.
+        // The file was replaced, or grew by more than the viewer can hold, so skip to its end.
         if part.size < end || part.size - end > MAX_BYTES {
             return (true, Duration::ZERO);
         }
@@ -250,21 +253,21 @@ impl Followed {
     }
 }
 
-/// Keeps reading while following is on. The server renders once and never runs effects.
+/// Polls the file for new data while follow mode is on. Does nothing on the server, which never runs effects.
 pub(super) fn follow_file(file: &Followed) {
     let file = file.clone();
     Effect::new(move |_| {
         if file.follow.get() {
             let turn = file.turn.with_value(|turn| turn + 1);
             file.turn.set_value(turn);
-            file.has_hand.set_value(false);
+            file.is_scrolling_up.set_value(false);
             file.to_end();
             read_on(file.clone(), turn, false);
         }
     });
 }
 
-/// Requests the next part, and again after a pause, until following stops or the page is closed.
+/// Reads the next part of the file in a loop, with pauses, until follow mode is turned off or the page is closed.
 fn read_on(file: Followed, turn: u32, is_jump: bool) {
     leptos::task::spawn_local(async move {
         let is_mine = |file: &Followed| {
@@ -294,7 +297,8 @@ fn read_on(file: Followed, turn: u32, is_jump: bool) {
     });
 }
 
-/// Whether the page is visible. A hidden page must not occupy one of the browser's few connections.
+/// Whether the page is visible. A hidden page does not long-poll, because that would occupy one of the browser's few
+/// connections.
 #[cfg(feature = "hydrate")]
 fn is_seen() -> bool {
     !document().hidden()

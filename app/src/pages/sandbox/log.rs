@@ -1,7 +1,7 @@
 //! A part of a growing file, split into lines. Offsets are byte offsets in the file. This module does no I/O.
 //!
-//! Whatever the file contains, only a limited part is kept: the number of lines, their total size, and the length of
-//! each line are bounded.
+//! Memory use is bounded whatever the file contains: there are limits on the number of lines, their total size, and the
+//! length of each line.
 
 use wire::console::{FilePart, SUBSTITUTE};
 
@@ -11,9 +11,9 @@ use super::ansi::{Span, open_escape, read};
 const MAX_LINES: usize = 2_000;
 /// Maximum number of bytes to keep.
 pub(super) const MAX_BYTES: u64 = 1 << 20;
-/// Longer lines are split.
+/// Maximum line length in bytes. Longer lines are split.
 const MAX_LINE: usize = 8_192;
-/// Maximum number of bytes left over from a character that was split at the start of a part.
+/// Maximum number of stray continuation bytes when a chunk of the file starts in the middle of a UTF-8 character.
 const CUT: usize = 3;
 
 /// Severity of a line.
@@ -60,7 +60,7 @@ pub(super) struct Line {
 }
 
 impl Line {
-    /// Identifies the line; changes whenever its content does.
+    /// A key that identifies the line and changes whenever the line's content changes.
     pub(super) fn key(&self) -> (u64, usize, Option<u64>) {
         (self.offset, self.text.len(), self.number)
     }
@@ -108,7 +108,7 @@ impl Log {
         log
     }
 
-    /// The lines around an offset. The line that contains it is kept, even if it starts before this part.
+    /// Splits `part` into lines, keeping the line that contains offset `wanted` even if its start is missing.
     pub(super) fn around(part: &FilePart, wanted: u64) -> Self {
         let mut log = Self::begun_before(part, wanted);
         let at = log.lines.iter().rposition(|line| line.offset <= wanted).unwrap_or(0);
@@ -125,7 +125,7 @@ impl Log {
         if part.offset == 0 || has_line_end {
             return Self::all_of(part);
         }
-        // The requested line starts before this part, so `of` would leave it out.
+        // The requested line starts before this part, so `Log::of` would drop it.
         let is_cut = |byte: &u8| *byte == SUBSTITUTE as u8;
         let cut = part.data.bytes().take(CUT).take_while(is_cut).count();
         let start = part.offset + cut as u64;
@@ -140,12 +140,12 @@ impl Log {
         self.lines.iter().rfind(|line| line.offset <= byte).filter(|_| is_here)
     }
 
-    /// Offset up to which the lines are final.
+    /// The file offset where the complete lines end, which excludes an incomplete last line.
     pub(super) fn settled_end(&self) -> u64 {
         self.end - self.open.len() as u64
     }
 
-    /// Adds the next part of the file. Parts that do not continue where the last one ended are ignored.
+    /// Appends the next part of the file. Ignores `part` unless it starts where the loaded data ends.
     pub(super) fn append(&mut self, part: &FilePart) {
         if part.offset == self.end {
             self.add(&part.data);
@@ -153,7 +153,7 @@ impl Log {
         }
     }
 
-    /// Adds the part before the first line. Parts that leave a gap are ignored.
+    /// Prepends the part of the file before the first loaded line. Ignores `part` if that would leave a gap.
     pub(super) fn prepend(&mut self, part: &FilePart) {
         let Some(reach) = self.start.checked_sub(part.offset).filter(|reach| *reach > 0) else {
             return;
@@ -168,7 +168,8 @@ impl Log {
         whole.data.truncate(reach);
         let mut before = Self::of(&whole);
         if before.lines.last().is_some_and(|line| line.end == End::Open) {
-            // Another line follows with no line break in between, so this line was split for being too long.
+            // The lines that are already loaded follow this one with no line break in between, so mark it as a long
+            // line that was split.
             if let Some(last) = before.lines.last_mut() {
                 last.end = End::Cut;
             }
@@ -195,25 +196,26 @@ impl Log {
     fn add(&mut self, mut text: &str) {
         self.is_binary |= text.bytes().any(|byte| byte == 0 || byte == SUBSTITUTE as u8);
         while !text.is_empty() {
-            let room = text.floor_char_boundary(MAX_LINE.saturating_sub(self.open.len()));
-            let line_end = text.as_bytes()[..room].iter().position(|byte| *byte == b'\n');
+            let max_len = text.floor_char_boundary(MAX_LINE.saturating_sub(self.open.len()));
+            let line_end = text.as_bytes()[..max_len].iter().position(|byte| *byte == b'\n');
             let (piece, end) = match line_end {
                 Some(at) => (at + 1, End::Whole),
-                None if room < text.len() => (self.room_for_whole_escapes(text, room), End::Cut),
-                None => (room, End::Open),
+                None if max_len < text.len() => (self.cut_before_escape(text, max_len), End::Cut),
+                None => (max_len, End::Open),
             };
             self.add_piece(&text[..piece], end);
             text = &text[piece..];
         }
     }
 
-    /// Picks where to split a line longer than `room`, avoiding the middle of an escape sequence if possible.
-    fn room_for_whole_escapes(&self, text: &str, room: usize) -> usize {
-        let piece = format!("{}{}", self.open, &text[..room]);
+    /// Picks where to split a line that exceeds the remaining `max_len` bytes, avoiding the middle of an escape sequence
+    /// if possible.
+    fn cut_before_escape(&self, text: &str, max_len: usize) -> usize {
+        let piece = format!("{}{}", self.open, &text[..max_len]);
         let open = open_escape(&piece);
-        match room.checked_sub(open) {
+        match max_len.checked_sub(open) {
             Some(less) if less > 0 => less,
-            _ => room,
+            _ => max_len,
         }
     }
 
@@ -263,7 +265,8 @@ impl Log {
     pub(super) fn neighbours(&self, window: u64, size: u64) -> (Option<u64>, Option<u64>) {
         let before = (self.start > 0).then(|| self.start.saturating_sub(window));
         let open = self.lines.iter().skip(1).next_back().filter(|line| line.end != End::Whole);
-        // Start the next page at the preceding line break, so that its first line is complete.
+        // Start the next page one byte early, at the preceding line break. Otherwise its first line would be taken for
+        // a partial line and dropped.
         let after = open.map_or(self.end, |line| line.offset).saturating_sub(1);
         (before, (self.end < size).then_some(after))
     }
@@ -364,7 +367,7 @@ mod tests {
         assert_eq!((log.end, log.end - log.start <= MAX_BYTES), (3_000_000, true));
         assert!(log.lines.iter().all(|line| line.text.len() <= MAX_LINE));
         assert!(log.open.len() <= MAX_LINE, "{}", log.open.len());
-        // It still counts as a single line.
+        // A long line that was split keeps a single line number.
         assert_eq!(log.lines.last().unwrap().number, Some(1));
         log.append(&part(log.end, "end\nnext"));
         assert!(log.lines[log.lines.len() - 2].text.ends_with("字end"));

@@ -6,17 +6,18 @@ use leptos::prelude::*;
 use wire::console::SearchQuery;
 
 use super::ansi::hits;
+use super::file_scan::{FileScan, Step};
 use super::follow::Followed;
-use super::hunt::{Hunt, Step};
 use super::log::Log;
 use crate::backend::ConsoleError;
 use crate::boot::Boot;
 use crate::components::{Icon, reason};
 use crate::i18n::{ClusterWords, phrases};
 
-/// Pause after typing before the file is searched beyond the loaded lines.
+/// Debounce delay between the last keystroke and searching the parts of the file that are not loaded.
 const TYPING: Duration = Duration::from_millis(300);
-/// Maximum length of the search text in UTF-16 units. The agent accepts 512 bytes, or 170 Chinese characters.
+/// Maximum length of the search text in UTF-16 units. The agent accepts up to 512 bytes, which is 170 three-byte (for
+/// example, Chinese) characters.
 const MAX_CHARACTERS: &str = "170";
 
 /// Maximum number of matches to remember from lines that are no longer loaded.
@@ -28,18 +29,18 @@ enum State {
     /// Nothing to report.
     Idle,
     /// In progress. Holds the percentage searched.
-    Hunting(u8),
+    Scanning(u8),
     /// A match was found after wrapping around.
-    Turned { is_back: bool },
+    Wrapped { is_back: bool },
     /// The whole file has no match.
     Nothing,
     /// The file was replaced during the search.
-    BegunAnew,
+    FileReplaced,
     /// The search failed.
     Failed(ConsoleError),
 }
 
-/// Lines that are known to match a text.
+/// The lines that are known to match the search text.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 struct Known {
     needle: String,
@@ -58,7 +59,7 @@ impl Known {
         Self { needle: needle.to_owned(), lines }
     }
 
-    /// "2 / 5", or "2 / 5+" if parts that were never loaded may have more matches. `None` without a match.
+    /// Formats the match counter: "2 / 5", or "2 / 5+" if unloaded parts may have more. `None` if nothing matches.
     fn counter(&self, at: Option<u64>, is_whole: bool) -> Option<String> {
         let at = at.and_then(|at| self.lines.binary_search(&at).ok());
         let more = if is_whole { "" } else { "+" };
@@ -121,7 +122,7 @@ impl Search {
         self.state.set(State::Idle);
     }
 
-    /// Sets the search text and selects the closest match above the position at which the user started to type.
+    /// Sets the search text and selects the closest match above the scroll position that the user had before typing.
     fn set(self, file: &Followed, needle: String) {
         self.cancel();
         self.at.set(None);
@@ -138,12 +139,12 @@ impl Search {
         }
         let turn = self.turn.get_value();
         let file = file.clone();
-        let hunt = move || {
+        let scan = move || {
             if self.turn.try_get_value() == Some(turn) {
-                self.hunt(file, bound, true);
+                self.scan(file, bound, true);
             }
         };
-        set_timeout(hunt, TYPING);
+        set_timeout(scan, TYPING);
     }
 
     /// Selects the next or the previous match.
@@ -155,7 +156,7 @@ impl Search {
         self.origin.set_value(None);
         let bound = file.bound(self.at.get_untracked(), is_back);
         if !self.step_loaded(file, bound, is_back) {
-            self.hunt(file.clone(), bound, is_back);
+            self.scan(file.clone(), bound, is_back);
         }
     }
 
@@ -173,15 +174,15 @@ impl Search {
     }
 
     /// Searches the file beyond the loaded lines.
-    fn hunt(self, file: Followed, bound: u64, is_back: bool) {
+    fn scan(self, file: Followed, bound: u64, is_back: bool) {
         self.turn.update_value(|turn| *turn = turn.wrapping_add(1));
         let turn = self.turn.get_value();
         let (from, size) = file.log.with_untracked(|log| {
             let size = file.bytes.get_untracked().max(log.end);
             (beyond(log, bound, is_back), size)
         });
-        let mut hunt = Hunt::new(from, is_back, size);
-        self.state.set(State::Hunting(0));
+        let mut scan = FileScan::new(from, is_back, size);
+        self.state.set(State::Scanning(0));
         leptos::task::spawn_local(async move {
             let is_mine = || self.turn.try_get_value() == Some(turn);
             let state = loop {
@@ -190,20 +191,20 @@ impl Search {
                     agent,
                     path,
                     text,
-                    offset: hunt.at(),
+                    offset: scan.at(),
                     is_back,
                 });
                 let answer = answer.await;
                 if !is_mine() {
                     return;
                 }
-                match answer.map(|found| hunt.take(found)) {
+                match answer.map(|found| scan.take(found)) {
                     Ok(Step::Ask) => {
-                        self.state.try_set(State::Hunting(hunt.percent()));
+                        self.state.try_set(State::Scanning(scan.percent()));
                     }
-                    Ok(Step::Found(byte)) => break self.arrive(&file, byte, &hunt, is_mine).await,
+                    Ok(Step::Found(byte)) => break self.arrive(&file, byte, &scan, is_mine).await,
                     Ok(Step::Nothing) => break Some(State::Nothing),
-                    Ok(Step::BegunAnew) => {
+                    Ok(Step::FileReplaced) => {
                         let anew = file.read_end().await;
                         if !is_mine() {
                             return;
@@ -211,7 +212,7 @@ impl Search {
                         self.at.try_set(None);
                         break Some(anew.map_or_else(State::Failed, |end| {
                             file.show_end(end);
-                            State::BegunAnew
+                            State::FileReplaced
                         }));
                     }
                     Err(error) => break Some(State::Failed(error)),
@@ -223,13 +224,13 @@ impl Search {
         });
     }
 
-    /// Selects the line that contains this offset, and loads the lines around it if necessary. Does nothing if the user
-    /// has started something else in the meantime.
+    /// Selects the line that contains this offset, and loads the lines around it if necessary. Does nothing if this
+    /// search has been cancelled or replaced in the meantime.
     async fn arrive(
         self,
         file: &Followed,
         byte: u64,
-        hunt: &Hunt,
+        scan: &FileScan,
         is_mine: impl Fn() -> bool,
     ) -> Option<State> {
         let line = || file.log.with_untracked(|log| log.line_at(byte).map(|line| line.offset));
@@ -243,12 +244,12 @@ impl Search {
                 Err(error) => return Some(State::Failed(error)),
             }
         }
-        // The match existed a moment ago, so the file must have been replaced.
-        let Some(offset) = line() else { return Some(State::BegunAnew) };
+        // The agent has just reported a match here. If the line is missing, the file must have been replaced.
+        let Some(offset) = line() else { return Some(State::FileReplaced) };
         self.at.set(Some(offset));
         file.bring_into_view(offset);
-        let turned = State::Turned { is_back: hunt.is_back() };
-        Some(if hunt.has_turned() { turned } else { State::Idle })
+        let wrapped = State::Wrapped { is_back: scan.is_back() };
+        Some(if scan.has_wrapped() { wrapped } else { State::Idle })
     }
 }
 
@@ -268,7 +269,7 @@ fn beyond(log: &Log, bound: u64, is_back: bool) -> u64 {
     match is_back {
         _ if !is_loaded(log, bound) => bound,
         true => log.start,
-        // The last line may be incomplete.
+        // Search the last loaded line again if it is incomplete, because a match may extend beyond the loaded part.
         false => bound.max(log.settled_end()),
     }
 }
@@ -281,8 +282,8 @@ pub(super) fn SearchBox(search: Search, file: Followed) -> impl IntoView {
     let is_whole = Memo::new(move |_| log.with(|log| log.start == 0 && log.end >= bytes.get()));
     let place = move || search.known.with(|known| known.counter(search.at.get(), is_whole.get()));
     let is_off = move || search.needle.with(String::is_empty);
-    // Jumping to a match turns off following.
     let file = StoredValue::new(file);
+    // Jumping to a match stops the viewer from following the end of the file.
     let step = move |is_back: bool| {
         file.with_value(|file| {
             file.follow.set(false);
@@ -302,7 +303,7 @@ pub(super) fn SearchBox(search: Search, file: Followed) -> impl IntoView {
             event.prevent_default();
             step(event.shift_key());
         }
-        "Escape" if search.state.with(|state| matches!(state, State::Hunting(_))) => {
+        "Escape" if search.state.with(|state| matches!(state, State::Scanning(_))) => {
             search.cancel();
         }
         "Escape" => set(String::new()),
@@ -344,11 +345,11 @@ pub(super) fn SearchState(search: Search) -> impl IntoView {
     let text = move || {
         search.state.with(|state| match state {
             State::Idle => String::new(),
-            State::Hunting(percent) => phrases::searching(lang, *percent),
-            State::Turned { is_back: true } => words.from_the_end.to_owned(),
-            State::Turned { is_back: false } => words.from_the_beginning.to_owned(),
+            State::Scanning(percent) => phrases::searching(lang, *percent),
+            State::Wrapped { is_back: true } => words.from_the_end.to_owned(),
+            State::Wrapped { is_back: false } => words.from_the_beginning.to_owned(),
             State::Nothing => words.no_match_in_file.to_owned(),
-            State::BegunAnew => words.begun_anew.to_owned(),
+            State::FileReplaced => words.begun_anew.to_owned(),
             State::Failed(error) => phrases::search_failed(lang, &reason(error)),
         })
     };
@@ -356,12 +357,12 @@ pub(super) fn SearchState(search: Search) -> impl IntoView {
     let percent = Memo::new(move |_| {
         search
             .state
-            .with(|state| if let State::Hunting(percent) = state { Some(*percent) } else { None })
+            .with(|state| if let State::Scanning(percent) = state { Some(*percent) } else { None })
     });
-    let is_hunting = Memo::new(move |_| percent.get().is_some());
+    let is_scanning = Memo::new(move |_| percent.get().is_some());
     let is_failed = move || search.state.with(|state| matches!(state, State::Failed(_)));
     let progress = move || {
-        is_hunting.get().then(|| {
+        is_scanning.get().then(|| {
             view! {
                 <progress max="100" value=move || percent.get().unwrap_or(100) aria-label=words.search_log></progress>
                 <button type="button" class="btn sm" data-testid="log-search-cancel" on:click=move |_| search.cancel()>{words.stop_search}</button>

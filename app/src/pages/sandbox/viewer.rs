@@ -19,9 +19,9 @@ use crate::i18n::{ClusterWords, ShellWords};
 pub(super) fn Viewer(
     /// The page's query.
     query: Memo<SandboxQuery>,
-    /// Other output streams in the same folder.
+    /// The task output files (`stdout`, `stderr`) that exist in the same folder.
     streams: Memo<Vec<String>>,
-    /// The part that was loaded with the page.
+    /// The part of the file that was loaded with the page.
     opened: Opened,
 ) -> impl IntoView {
     let file = Followed::new(query, &opened);
@@ -113,15 +113,15 @@ fn Lines(file: Followed, wrap: RwSignal<bool>, search: Search) -> impl IntoView 
             <p class=class class:now=is_now class:at=is_at id=anchor><a href=href rel="external">{label}</a><span>{text}</span></p>
         }
     };
-    // While there is a search text, scrolling to the end does not resume following, because a match at the end has to
-    // stay in view.
+    // While the search box contains text, scrolling to the end does not resume follow mode. Otherwise, jumping to a
+    // match near the end would resume it, and new lines would push the match out of view.
     let turned = file.clone();
     let scrolled = move || file.scrolled(search.needle.with_untracked(String::is_empty));
     let by_wheel = {
         let file = turned.clone();
         move |event: ev::WheelEvent| {
             if event.delta_y() < 0.0 {
-                file.turned_up();
+                file.mark_scrolling_up();
             }
         }
     };
@@ -130,22 +130,22 @@ fn Lines(file: Followed, wrap: RwSignal<bool>, search: Search) -> impl IntoView 
         move |event: ev::KeyboardEvent| {
             let is_up = matches!(event.key().as_str(), "ArrowUp" | "PageUp" | "Home");
             if is_up || (event.key() == " " && event.shift_key()) {
-                file.turned_up();
+                file.mark_scrolling_up();
             }
         }
     };
     let by_bar = {
         let file = turned.clone();
         move |event: ev::PointerEvent| {
-            // An event on the element itself, and not on a line, comes from the scroll bar.
+            // If the event targets the container rather than one of its lines, it came from the scroll bar.
             let lines = file.lines.get_untracked();
             let is_bar = lines.is_some_and(|lines| event.target().as_ref() == Some(lines.as_ref()));
             if is_bar {
-                file.turned_up();
+                file.mark_scrolling_up();
             }
         }
     };
-    let by_finger = move || turned.turned_up();
+    let by_finger = move || turned.mark_scrolling_up();
     let is_empty = Memo::new(move |_| log.with(|log| log.lines.is_empty()));
     let empty = move || is_empty.get().then(|| view! { <p class="none">{words.empty_file}</p> });
     view! {

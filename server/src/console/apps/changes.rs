@@ -9,10 +9,11 @@ use wire::console::Topic;
 use crate::console::ChangeFeed;
 use crate::driver::Handle;
 
-/// All topics: a change of leadership affects every one of them.
+/// All topics. A leader change affects every one of them.
 const ALL: [Topic; 5] = [Topic::App, Topic::Deployment, Topic::Queue, Topic::Task, Topic::Leader];
 
-/// Marks the topics that change, until the sender of `core` is dropped. `core` holds a handle while this process leads.
+/// Reports changed topics to the event feed, until the sender of `core` is dropped. `core` holds a handle while this
+/// process is the leader.
 pub(crate) async fn mark_changes(
     mut core: watch::Receiver<Option<Handle<Marathon>>>,
     feed: ChangeFeed,
@@ -33,7 +34,7 @@ pub(crate) async fn mark_changes(
     }
 }
 
-/// Marks the differences between successive snapshots until the core stops publishing them.
+/// Reports the topics that differ between successive snapshots, until the core stops publishing.
 async fn follow(mut snapshots: watch::Receiver<Arc<Snapshot>>, feed: &ChangeFeed) {
     let mut last = Arc::clone(&snapshots.borrow_and_update());
     feed.mark(&ALL);
@@ -45,12 +46,20 @@ async fn follow(mut snapshots: watch::Receiver<Arc<Snapshot>>, feed: &ChangeFeed
 }
 
 /// Topics in which two snapshots differ. Unchanged maps share their root node, so comparing pointers is enough.
-fn differences(last: &Snapshot, next: &Snapshot) -> Vec<Topic> {
+pub(super) fn differences(last: &Snapshot, next: &Snapshot) -> Vec<Topic> {
+    let same_apps = last.apps.ptr_eq(&next.apps)
+        && last.versions.ptr_eq(&next.versions)
+        && last.strategies.ptr_eq(&next.strategies)
+        && last.root_version == next.root_version
+        && last.documents.ptr_eq(&next.documents);
+    let same_deployments = last.deployments.ptr_eq(&next.deployments)
+        && last.changes.ptr_eq(&next.changes)
+        && last.draining.ptr_eq(&next.draining);
     let parts = [
-        (Topic::App, !last.apps.ptr_eq(&next.apps) || !last.versions.ptr_eq(&next.versions)),
-        (Topic::Deployment, !last.deployments.ptr_eq(&next.deployments)),
+        (Topic::App, !same_apps),
+        (Topic::Deployment, !same_deployments),
         (Topic::Queue, !last.queue.ptr_eq(&next.queue)),
-        (Topic::Task, !last.instances.ptr_eq(&next.instances)),
+        (Topic::Task, !last.instances.ptr_eq(&next.instances) || last.draining != next.draining),
         (Topic::Leader, last.master != next.master || last.framework != next.framework),
     ];
     parts.into_iter().filter(|(_, differs)| *differs).map(|(topic, _)| topic).collect()

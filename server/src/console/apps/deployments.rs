@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
-use marathon_core::Snapshot;
+use marathon_core::access::Scope;
 use marathon_core::deployment::{Action, ActionKind, Deployment, Intent};
 use marathon_core::instance::{Goal, Instance};
 use marathon_core::run_spec::VersionedRunSpec;
+use marathon_core::{DeploymentId, Snapshot};
 use model::{AppId, Instant, Timestamp};
 use serde_json::Value;
 use store::{
@@ -19,6 +20,7 @@ use wire::marathon::DeploymentStep;
 
 use super::difference::{change, json};
 use super::rows::{count, millis, status, tally};
+use super::{preview, records, waits};
 
 /// Number of ended deployments per page.
 const PAGE: u32 = 25;
@@ -42,7 +44,11 @@ pub(super) fn running(
         .map(|one| DeploymentRow { changes: changes(one), ..deployment_row(snapshot, now, one) })
         .collect();
     rows.sort_by(|a, b| a.started_ms.cmp(&b.started_ms).then_with(|| a.id.cmp(&b.id)));
-    DeploymentList { rows, ..DeploymentList::default() }
+    let preview = (!query.rollback.is_empty()).then(|| {
+        let id = DeploymentId::new(query.rollback.as_str());
+        preview::describe(query.to_query(), snapshot.preview_cancel(&id))
+    });
+    DeploymentList { rows, preview, ..DeploymentList::default() }
 }
 
 /// Row of a running deployment, without its `changes`.
@@ -88,6 +94,9 @@ pub(super) fn deployment_row(
         current_step: count(deployment.current_step),
         created: rollback.deleted.iter().map(ToString::to_string).collect(),
         changes: Vec::new(),
+        is_paused: deployment.is_paused,
+        waits: waits::waits(snapshot, now, deployment),
+        reason: snapshot.changes.get(&plan.version).and_then(|it| records::reason(snapshot, it)),
     }
 }
 
@@ -123,8 +132,9 @@ pub(super) async fn add_ended(
     snapshot: &Snapshot,
     history: &History,
     query: &DeploymentsQuery,
+    scope: Option<&Scope>,
 ) {
-    match ended(snapshot, history, query).await {
+    match ended(snapshot, history, query, scope).await {
         Ok((rows, next)) => (list.ended, list.next) = (rows, next),
         Err(error) => list.problem = Some(error.to_string()),
     }
@@ -134,6 +144,7 @@ async fn ended(
     snapshot: &Snapshot,
     history: &History,
     query: &DeploymentsQuery,
+    scope: Option<&Scope>,
 ) -> Result<(Vec<EndedDeployment>, Option<String>), ReadError> {
     let filter = DeploymentFilter {
         id: Some(query.id.clone()).filter(|id| !id.is_empty()),
@@ -145,20 +156,52 @@ async fn ended(
         let mut running = snapshot.deployments.keys();
         running.any(|id| id.as_str() == record.deployment_id)
     };
+    let is_listed = |record: &DeploymentRecord| {
+        !runs(record) && scope.is_none_or(|scope| scope.shows_all(&record.apps))
+    };
     let mut found = history.deployments(&filter, &page).await?;
     for _ in 0..RETRIES {
         let mut rows = found.rows.iter();
-        if !rows.any(|record| record.outcome == Outcome::Running && !runs(record)) {
+        if !rows.any(|record| record.outcome == Outcome::Running && is_listed(record)) {
             break;
         }
         tokio::time::sleep(PAUSE).await;
         found = history.deployments(&filter, &page).await?;
     }
     let mut rows = Vec::new();
-    for record in found.rows.into_iter().filter(|record| !runs(record)) {
-        rows.push(ended_row(snapshot, history, record).await?);
+    for record in found.rows.into_iter().filter(is_listed) {
+        let version = Timestamp::from_millis(record.version_ms);
+        let steps = if query.id.is_empty() { Vec::new() } else { steps_of(&record) };
+        let row = EndedDeployment { steps, ..ended_row(snapshot, history, record).await? };
+        rows.push(with_change_record(snapshot, version, row));
     }
     Ok((rows, found.next))
+}
+
+fn steps_of(record: &DeploymentRecord) -> Vec<Vec<(String, String)>> {
+    let steps: Vec<DeploymentStep> = serde_json::from_str(&record.steps).unwrap_or_default();
+    steps
+        .into_iter()
+        .map(|step| step.actions.into_iter().map(|it| (it.action, it.app)).collect())
+        .collect()
+}
+
+/// Overrides a history row with the deployment's change record, if any. The change record distinguishes more outcomes
+/// and survives crashes.
+fn with_change_record(
+    snapshot: &Snapshot,
+    version: Timestamp,
+    row: EndedDeployment,
+) -> EndedDeployment {
+    let found = snapshot.changes.get(&version).filter(|it| it.deployment.as_str() == row.id);
+    let Some(change) = found else { return row };
+    EndedDeployment {
+        change: Some((version.to_rfc3339_millis(), records::state(snapshot, change))),
+        reason: records::reason(snapshot, change),
+        ended_ms: change.end.as_ref().map(|end| millis(end.at)),
+        client: records::client(change),
+        ..row
+    }
 }
 
 async fn ended_row(
@@ -181,8 +224,8 @@ async fn ended_row(
         let has = |kind: ActionKind| {
             taken.iter().any(|action| action.app == *app && action.action == kind.name())
         };
-        // The steps tell whether the application was created or removed; its definition may have expired from the
-        // history.
+        // Use the deployment's steps to tell whether the application was created or removed, because its definition may
+        // have expired from the history.
         let gone = Value::Null;
         changes.extend(match (before, after) {
             _ if has(ActionKind::Start) => Some(change(app, None, None)),
@@ -204,6 +247,7 @@ async fn ended_row(
         ended_ms: record.ended_ms.map(time),
         client: record.caller.client_ip,
         changes,
+        ..EndedDeployment::default()
     })
 }
 

@@ -21,9 +21,12 @@ pub(super) fn app(
         // Scripts that request neither a part nor a page get every instance.
         AppPart::All if query.instances == ListQuery::default() => instances::all(snapshot, app),
         AppPart::All | AppPart::Instances => instances::page(snapshot, app, &query.instances),
-        AppPart::Configuration | AppPart::Debug | AppPart::Task(_) => Page::default(),
+        AppPart::Timeline
+        | AppPart::Configuration
+        | AppPart::Strategy
+        | AppPart::Debug
+        | AppPart::Task(_) => Page::default(),
     };
-    let versions = snapshot.versions.get(id);
     let most = if wants(AppPart::Configuration) { AppDetail::VERSIONS } else { 1 };
     let entry = snapshot.queue.get(id).filter(|_| wants(AppPart::Debug));
     let failure = render::Embed { last_task_failure: wants(AppPart::Debug), ..Default::default() };
@@ -34,9 +37,11 @@ pub(super) fn app(
         instance_count: snapshot.instances_of(id).filter(|one| one.task.is_some()).count() as u64,
         instance_numbers: instances.numbers(),
         instances: instances.rows,
-        versions: versions
-            .into_iter()
-            .flat_map(|versions| versions.values().rev())
+        addresses: None,
+        strategy: snapshot.strategy_of(id).json().clone(),
+        versions: snapshot
+            .own_versions(id)
+            .rev()
             .take(most)
             .map(|versioned| VersionRow {
                 version: versioned.version.to_rfc3339_millis(),
@@ -44,6 +49,7 @@ pub(super) fn app(
                 definition: render::definition(&versioned.spec),
             })
             .collect(),
+        timeline: Default::default(),
         last_scaling_ms: millis(app.definition.info.last_scaling_at),
         last_config_change_ms: millis(app.definition.info.last_config_change_at),
         queue: entry.map(|entry| render::queue_item(entry, app, now, true)),

@@ -1,35 +1,16 @@
-//! Compares two definitions of an application.
+//! Shortens the differences between two definitions of an application for display.
 
-use marathon_core::render;
-use marathon_core::run_spec::VersionedRunSpec;
+pub(super) use marathon_core::difference::json;
+use marathon_core::difference::{between, without_secrets};
 use serde_json::Value;
 use wire::console::{AppChange, ChangeKind, FieldChange};
 
-/// Fields that hold timestamps or runtime state rather than the definition itself.
-const NOT_DEFINED: [&str; 12] = [
-    "id",
-    "version",
-    "versionInfo",
-    "tasks",
-    "tasksStaged",
-    "tasksRunning",
-    "tasksHealthy",
-    "tasksUnhealthy",
-    "deployments",
-    "lastTaskFailure",
-    "readinessCheckResults",
-    "taskStats",
-];
 /// Longest value shown, in characters; longer ones are cut.
 const LONGEST: usize = 120;
-/// The value of an environment variable is hidden when its name contains one of these words.
-const SECRETS: [&str; 6] = ["PASS", "SECRET", "TOKEN", "KEY", "CREDENTIAL", "PRIVATE"];
-/// Shown in place of a hidden value.
-const HIDDEN: &str = "•••";
 
-/// JSON of a stored definition, as API clients see it.
-pub(super) fn json(definition: &VersionedRunSpec) -> Value {
-    serde_json::to_value(render::definition(&definition.spec)).unwrap_or_default()
+/// A definition as indented JSON, with its secrets hidden.
+pub(super) fn masked_text(definition: &Value) -> String {
+    format!("{:#}", without_secrets("", definition))
 }
 
 /// Describes how `app` changed from definition `before` to definition `after`.
@@ -38,11 +19,14 @@ pub(super) fn change(app: &str, before: Option<&Value>, after: Option<&Value>) -
         (None, _) => (ChangeKind::Created, Vec::new()),
         (Some(_), None) => (ChangeKind::Removed, Vec::new()),
         (Some(before), Some(after)) => {
-            let mut fields = Vec::new();
-            compare("", Some(before), Some(after), &mut fields);
-            // Put `instances` first: it is what most deployments change.
-            fields.sort_by_key(|field| field.path != "instances");
-            fields.truncate(AppChange::FIELDS);
+            let shown = between(before, after).into_iter().take(AppChange::FIELDS);
+            let fields: Vec<_> = shown
+                .map(|field| FieldChange {
+                    path: field.path,
+                    from: field.before.as_ref().map(text),
+                    to: field.after.as_ref().map(text),
+                })
+                .collect();
             let is_same = fields.is_empty();
             (if is_same { ChangeKind::Restarted } else { ChangeKind::Changed }, fields)
         }
@@ -50,78 +34,12 @@ pub(super) fn change(app: &str, before: Option<&Value>, after: Option<&Value>) -
     AppChange { app: app.to_owned(), kind, fields }
 }
 
-/// Collects every leaf in which two values differ; arrays of equal length are compared element by element.
-fn compare(path: &str, from: Option<&Value>, to: Option<&Value>, found: &mut Vec<FieldChange>) {
-    if from == to {
-        return;
-    }
-    match (from, to) {
-        (Some(Value::Object(old)), Some(Value::Object(new))) => {
-            let added = new.keys().filter(|name| !old.contains_key(*name));
-            for name in old.keys().chain(added) {
-                if !path.is_empty() || !NOT_DEFINED.contains(&name.as_str()) {
-                    compare(&below(path, name), old.get(name), new.get(name), found);
-                }
-            }
-        }
-        (Some(Value::Array(old)), Some(Value::Array(new))) if old.len() == new.len() => {
-            for (at, (old, new)) in old.iter().zip(new).enumerate() {
-                compare(&below(path, &at.to_string()), Some(old), Some(new), found);
-            }
-        }
-        _ => {
-            let value = |value: Option<&Value>| value.map(|value| text(path, value));
-            found.push(FieldChange { path: path.to_owned(), from: value(from), to: value(to) });
-        }
-    }
-}
-
-/// The path of a member or an element of the value at `path`.
-fn below(path: &str, name: &str) -> String {
-    if path.is_empty() { name.to_owned() } else { format!("{path}.{name}") }
-}
-
-fn text(path: &str, value: &Value) -> String {
-    let value = without_secrets(path, value);
+fn text(value: &Value) -> String {
     let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
     match text.char_indices().nth(LONGEST) {
         Some((end, _)) => format!("{}…", &text[..end]),
         None => text,
     }
-}
-
-/// The value with all nested secrets redacted. A diff may contain a whole object, such as a newly added `env`.
-fn without_secrets(path: &str, value: &Value) -> Value {
-    if path.strip_prefix("env.").is_some_and(is_secret) {
-        return Value::from(HIDDEN);
-    }
-    match value {
-        Value::Object(members) => {
-            let member = |(name, value): (&String, &Value)| {
-                (name.clone(), without_secrets(&below(path, name), value))
-            };
-            Value::Object(members.iter().map(member).collect())
-        }
-        Value::Array(items) => {
-            let item =
-                |(at, item): (usize, &Value)| without_secrets(&below(path, &at.to_string()), item);
-            Value::Array(items.iter().enumerate().map(item).collect())
-        }
-        // `--env NAME=VALUE` among the options of `docker run` sets a variable too.
-        Value::String(text) if path.starts_with("container.docker.parameters.") => {
-            match text.split_once('=') {
-                Some((name, _)) if is_secret(name) => Value::from(format!("{name}={HIDDEN}")),
-                Some(_) | None => value.clone(),
-            }
-        }
-        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => value.clone(),
-    }
-}
-
-/// Whether a variable with this name probably holds a secret.
-fn is_secret(name: &str) -> bool {
-    let name = name.to_uppercase();
-    SECRETS.iter().any(|part| name.contains(part))
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ use store::TaskRecord;
 use wire::console::{CheckRow, InstanceRow, ListQuery, Page, TaskDetail};
 
 use super::rows::{count, millis};
-use super::trouble::{failing_check, told};
+use super::trouble::{failing_check, from_failure};
 use crate::console::lists::{Listed, page_of};
 
 impl Listed for InstanceRow {
@@ -48,19 +48,19 @@ impl Listed for InstanceRow {
 /// The page of an application's instances that `query` requests.
 pub(super) fn page(snapshot: &Snapshot, app: &App, query: &ListQuery) -> Page<InstanceRow> {
     let instances = snapshot.instances_of(app.definition.spec.id());
-    page_of(instances.filter_map(|one| instance_row(one)).collect(), query)
+    page_of(instances.filter_map(|one| instance_row(snapshot, one)).collect(), query)
 }
 
 /// All instances of an application, on one page.
 pub(super) fn all(snapshot: &Snapshot, app: &App) -> Page<InstanceRow> {
     let instances = snapshot.instances_of(app.definition.spec.id());
-    let rows: Vec<_> = instances.filter_map(|one| instance_row(one)).collect();
+    let rows: Vec<_> = instances.filter_map(|one| instance_row(snapshot, one)).collect();
     let (total, size) = (rows.len() as u64, count(rows.len()));
     Page { rows, total, matching: total, page: 1, size, states: Vec::new() }
 }
 
 /// Row of an instance; `None` if it never had a task.
-fn instance_row(instance: &Instance) -> Option<InstanceRow> {
+fn instance_row(snapshot: &Snapshot, instance: &Instance) -> Option<InstanceRow> {
     let task = instance.task.as_ref()?;
     Some(InstanceRow {
         task: task.id.to_string(),
@@ -69,6 +69,7 @@ fn instance_row(instance: &Instance) -> Option<InstanceRow> {
         ports: if instance.condition.is_active() { task.ports.clone() } else { Vec::new() },
         state: instance.task_state().map_or("TASK_STAGING", model::TaskState::name).to_owned(),
         condition: instance.condition.name().to_owned(),
+        draining: snapshot.draining.contains(&task.id),
         healthy: instance.healthy,
         check: instance.checks.found.map(check_row),
         version: instance.version.to_rfc3339_millis(),
@@ -99,10 +100,10 @@ pub(super) fn present(snapshot: &Snapshot, app: &App, task: &TaskId) -> Option<T
     let failure = app.last_failure.as_ref().filter(is_own);
     let (own, earlier) = match failure {
         Some(failure) if failure.task == *task => (Some(failure.message.clone()), None),
-        failure => (None, failure.map(|failure| told(failure))),
+        failure => (None, failure.map(|failure| from_failure(failure))),
     };
     Some(TaskDetail {
-        row: instance_row(instance)?,
+        row: instance_row(snapshot, instance)?,
         attempt: instance.incarnation,
         role: shown.role,
         addresses: shown.ip_addresses.into_iter().map(|address| address.ip_address).collect(),

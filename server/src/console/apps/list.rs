@@ -3,20 +3,20 @@
 //! Only the values needed to filter and sort are computed for every application; complete rows are built only for the
 //! page shown.
 
+mod groups;
+mod labels;
+
 use std::cmp::Ordering;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use marathon_core::Snapshot;
 use marathon_core::snapshot::App;
-use model::Instant;
+use model::{Instant, PathId};
 use wire::console::{
     AppHealth, AppList, AppStatus, AppTotals, AppsQuery, GroupRow, Page, StateCount, Tally,
 };
 
 use super::rows::{app_row, command, count, label, status, tally};
-
-/// Statuses that a group reports as an alarm, most urgent first.
-const ALARMS: [AppStatus; 3] = [AppStatus::Delayed, AppStatus::Waiting, AppStatus::Deploying];
 
 /// An application with the values used to filter and sort it.
 struct Entry<'a> {
@@ -50,7 +50,18 @@ impl<'a> Entry<'a> {
             || has(self.id)
             || spec.docker().is_some_and(|docker| has(&docker.image))
             || command(spec).is_some_and(|command| has(&command))
-            || spec.labels().iter().any(|(key, value)| has(&label(key, value)))
+            || self.labels().any(|label| has(&label))
+    }
+
+    fn labels(&self) -> impl Iterator<Item = String> {
+        self.app.definition.spec.labels().iter().map(|(key, value)| label(key, value))
+    }
+
+    /// Whether the application passes the filters for status, health and labels.
+    fn passes(&self, AppsQuery { status, health, labels, .. }: &AppsQuery) -> bool {
+        (status.is_empty() || status.contains(&self.status))
+            && (health.is_empty() || health.iter().any(|health| self.tally.has(*health)))
+            && (labels.is_empty() || self.labels().any(|label| labels.contains(&label)))
     }
 }
 
@@ -77,7 +88,7 @@ impl Rank<'_> {
     }
 }
 
-/// Sort weight of an application's health: the worst state weighs most.
+/// Sort key for an application's health: the worse the state, the higher the weight.
 fn weight(tally: Tally) -> u32 {
     let parts = [
         (tally.unhealthy, 32),
@@ -96,10 +107,15 @@ pub(super) fn apps(snapshot: &Snapshot, now: Instant, query: &AppsQuery) -> AppL
         snapshot.apps.values().map(|app| Entry::of(snapshot, now, app)).collect();
     let totals = totals(snapshot, &all);
     let total = all.len() as u64;
-    let group = query.group.as_deref().unwrap_or_default().trim_end_matches('/');
+    let id = query.group.as_deref().and_then(|id| PathId::parse(id).ok());
+    let group = id.as_ref().map(PathId::as_str).or(query.group.as_deref());
+    let group = group.unwrap_or_default().trim_end_matches('/');
     let needle = query.list.q.trim().to_lowercase();
     let mut found = all;
-    found.retain(|entry| below(entry.id, group).is_some() && entry.mentions(&needle));
+    found.retain(|entry| below(entry.id, group).is_some());
+    let folder = id.as_ref().and_then(|id| groups::folder(&snapshot.tree, id, &found));
+    found.retain(|entry| entry.mentions(&needle));
+    let labels = labels::options(found.iter().flat_map(Entry::labels), &query.labels);
     let states = AppStatus::ALL.into_iter().map(|status| StateCount {
         state: status.name().to_owned(),
         count: found.iter().filter(|entry| entry.status == status).count() as u64,
@@ -110,14 +126,11 @@ pub(super) fn apps(snapshot: &Snapshot, now: Instant, query: &AppsQuery) -> AppL
         count: found.iter().filter(|entry| entry.tally.has(health)).count() as u64,
     });
     let health = health.collect();
-    found.retain(|entry| query.status.is_empty() || query.status.contains(&entry.status));
-    found.retain(|entry| {
-        query.health.is_empty() || query.health.iter().any(|health| entry.tally.has(*health))
-    });
+    found.retain(|entry| entry.passes(query));
     let sums = self::totals(snapshot, &found);
     let mut groups = Vec::new();
-    if query.group.is_some() && !query.is_filtered() {
-        groups = groups_of(&found, group);
+    if let Some(id) = id.as_ref().filter(|_| !query.is_filtered()) {
+        groups = groups::children(&snapshot.tree, id, &found);
         found.retain(|entry| below(entry.id, group).is_some_and(|rest| !rest.contains('/')));
     }
     sort(&mut groups, query, |row| Rank {
@@ -146,13 +159,13 @@ pub(super) fn apps(snapshot: &Snapshot, now: Instant, query: &AppsQuery) -> AppL
     AppList {
         page: Page { rows, total, matching: matching as u64, page, size, states },
         health,
+        labels,
+        folder,
         groups,
         totals,
         found: sums,
         is_connected: snapshot.master.is_some(),
-        disk_full: false,
-        masters: Vec::new(),
-        log_problem: None,
+        ..AppList::default()
     }
 }
 
@@ -171,28 +184,9 @@ fn sort<T>(rows: &mut [T], query: &AppsQuery, rank: impl Fn(&T) -> Rank<'_>) {
     });
 }
 
-/// Groups directly inside `group` that contain applications.
-fn groups_of(entries: &[Entry<'_>], group: &str) -> Vec<GroupRow> {
-    let mut members: BTreeMap<&str, Vec<&Entry<'_>>> = BTreeMap::new();
-    for entry in entries {
-        let name = below(entry.id, group).and_then(|rest| rest.split_once('/'));
-        if let Some((name, _)) = name {
-            members.entry(name).or_default().push(entry);
-        }
-    }
-    let row = |(name, members): (&str, Vec<&Entry<'_>>)| {
-        let having = |status| members.iter().filter(|entry| entry.status == status).count() as u64;
-        let alarms = ALARMS.into_iter().map(|status| (status, having(status)));
-        GroupRow {
-            id: format!("{group}/{name}"),
-            apps: members.len() as u64,
-            cpus: members.iter().map(|entry| entry.cpus).sum(),
-            mem: members.iter().map(|entry| entry.mem).sum(),
-            tally: members.iter().fold(Tally::default(), |sum, entry| sum.plus(entry.tally)),
-            alarm: alarms.into_iter().find(|(_, count)| *count > 0),
-        }
-    };
-    members.into_iter().map(row).collect()
+/// Unlike `Iterator::sum`, gives 0 and not -0 for an empty group.
+fn sum(amounts: impl Iterator<Item = f64>) -> f64 {
+    amounts.fold(0.0, |sum, amount| sum + amount)
 }
 
 fn totals(snapshot: &Snapshot, entries: &[Entry<'_>]) -> AppTotals {
@@ -205,8 +199,8 @@ fn totals(snapshot: &Snapshot, entries: &[Entry<'_>]) -> AppTotals {
     AppTotals {
         apps: entries.len() as u64,
         groups: groups.len() as u64,
-        cpus: entries.iter().map(|entry| entry.cpus).sum(),
-        mem: entries.iter().map(|entry| entry.mem).sum(),
+        cpus: sum(entries.iter().map(|entry| entry.cpus)),
+        mem: sum(entries.iter().map(|entry| entry.mem)),
         running: entries
             .iter()
             .map(|entry| u64::from(entry.tally.running.min(entry.tally.wanted)))

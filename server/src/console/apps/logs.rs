@@ -1,11 +1,11 @@
-//! Links to a task's files that need only the task's name: they look up the sandbox and redirect there.
+//! URLs that reach a task's files from the task id alone. The handlers look up the sandbox and redirect to it.
 
 use std::sync::Arc;
 
 use app::backend::LogPlace;
 use app::{AppsBackend, ConsoleError};
 use axum::Router;
-use axum::extract::{Path, State};
+use axum::extract::{Extension, Path};
 use axum::response::{IntoResponse as _, Redirect, Response};
 use axum::routing::get;
 use marathon_core::Snapshot;
@@ -15,7 +15,7 @@ use wire::console::escape;
 
 use crate::console::api::refusal;
 
-type Backend = State<Arc<dyn AppsBackend>>;
+type Backend = Extension<Arc<dyn AppsBackend>>;
 
 /// Where a task runs or ran, if its instance still exists.
 pub(super) fn place(snapshot: &Snapshot, task: &TaskId) -> Option<LogPlace> {
@@ -38,29 +38,31 @@ pub(super) fn place_of_failure(snapshot: &Snapshot, failure: &TaskFailure) -> Op
 }
 
 /// `/ui/tasks/{task}/…`: redirects to the sandbox, to one of its files, or to a download.
-pub(crate) fn routes(backend: Arc<dyn AppsBackend>) -> Router {
+pub(crate) fn routes() -> Router {
     Router::new()
         .route("/ui/tasks/{task}/sandbox", get(sandbox))
         .route("/ui/tasks/{task}/files/{file}", get(view))
         .route("/ui/tasks/{task}/download/{file}", get(download))
-        .with_state(backend)
 }
 
-async fn sandbox(State(backend): Backend, Path(task): Path<String>) -> Response {
+async fn sandbox(Extension(backend): Backend, Path(task): Path<String>) -> Response {
     lead(&*backend, task, |agent, path| {
         format!("/ui/agents/{}/browse?path={}", escape(agent), escape(path))
     })
     .await
 }
 
-async fn view(State(backend): Backend, Path((task, file)): Path<(String, String)>) -> Response {
+async fn view(Extension(backend): Backend, Path((task, file)): Path<(String, String)>) -> Response {
     lead(&*backend, task, |agent, path| {
         format!("/ui/agents/{}/browse?path={}&file={}", escape(agent), escape(path), escape(&file))
     })
     .await
 }
 
-async fn download(State(backend): Backend, Path((task, file)): Path<(String, String)>) -> Response {
+async fn download(
+    Extension(backend): Backend,
+    Path((task, file)): Path<(String, String)>,
+) -> Response {
     lead(&*backend, task, |agent, path| {
         let file = format!("{path}/{file}");
         format!("/ui/api/v1/agents/{}/files/download?path={}", escape(agent), escape(&file))

@@ -10,6 +10,7 @@ use wire::console::{
     SearchQuery, escape,
 };
 
+use crate::auth::Login;
 use crate::console::files::{AgentHttp, Asked};
 
 /// Returns the address of the leading master as `host:port`, if there is one.
@@ -31,7 +32,12 @@ impl std::fmt::Debug for MasterFiles {
 impl MasterFiles {
     /// Creates a client that calls `master` before each request to find the current leader.
     pub(crate) fn new(master: LeadingMaster) -> Self {
-        Self { master, client: AgentHttp::new() }
+        Self { master, client: AgentHttp::for_role(crate::tls::Role::Master) }
+    }
+
+    /// Sends these credentials with every request.
+    pub(crate) fn with_login(self, login: Login) -> Self {
+        Self { client: self.client.with_login(login), ..self }
     }
 
     /// Base URL of the leading master's console API, without a trailing slash.
@@ -39,7 +45,7 @@ impl MasterFiles {
         let master = (self.master)().ok_or_else(|| ConsoleError::Unavailable {
             reason: "there is no leading Mesos master".to_owned(),
         })?;
-        Ok(format!("http://{master}/ui/api/v1"))
+        Ok(format!("{}://{master}/ui/api/v1", crate::tls::scheme()))
     }
 
     /// URL of an agent in the leading master's console API, without a trailing slash.

@@ -1,9 +1,13 @@
-//! Whole requests to the application console, answered from a real Marathon core.
+//! Tests that send complete HTTP requests to the application console, backed by a real Marathon core.
 
 mod ended;
 mod failing;
+mod folders;
 mod forms;
 mod lists;
+mod roles;
+mod sign_in;
+mod timeline;
 
 use std::sync::{Arc, Mutex};
 
@@ -82,7 +86,7 @@ impl Core {
         self.apply(Command::Tick);
     }
 
-    /// Offers one agent and reports everything launched there as running.
+    /// Sends the core an offer from `agent`, and reports every task launched on it as running.
     fn run_on(&self, agent: &str) -> Vec<TaskId> {
         let effects = self.apply(Command::Offers(vec![Offer {
             id: OfferId::new(format!("O-{agent}")),
@@ -91,6 +95,7 @@ impl Core {
             resources: Resources::parse("cpus:4;mem:4096;disk:1000;ports:[31000-32000]").unwrap(),
             attributes: Arc::default(),
             role: Role::any(),
+            unavailability: None,
         }]));
         let launches = effects.into_iter().filter_map(|effect| match effect {
             Effect::Call(Call::Accept { launches, .. }) => Some(launches),
@@ -165,7 +170,7 @@ impl Marathon for Core {
     }
 }
 
-/// nginx needs two instances on different hosts and has one; tomcat is running.
+/// A core with two apps: nginx needs two instances on different hosts but has only one, and tomcat is running.
 pub(super) fn waiting_and_running() -> Arc<Core> {
     let core = Core::new();
     core.create(NGINX, 2);

@@ -1,7 +1,7 @@
-//! Explains why an application is not running properly, in one sentence with a time.
+//! Explains why an application is not running properly, in one sentence with a timestamp.
 //!
-//! A failure is shown while its instance is down and for some minutes after it runs again, so that the reason does not
-//! disappear between two crashes.
+//! A failure is shown while its instance is down and for a few minutes after the instance is running again, so that the
+//! reason does not disappear between two crashes.
 
 use marathon_core::Snapshot;
 use marathon_core::health::Health;
@@ -14,7 +14,7 @@ use wire::console::{Trouble, TroubleKind};
 use super::rows::millis;
 
 /// How long a failure is still shown after its instance runs again, in milliseconds.
-const NEWS_MS: u64 = 5 * 60 * 1_000;
+const LINGER_MS: u64 = 5 * 60 * 1_000;
 
 /// The problem that keeps `app` from running properly, if there is one.
 pub(super) fn trouble(snapshot: &Snapshot, now: Instant, app: &App) -> Option<Trouble> {
@@ -59,15 +59,15 @@ fn failed(snapshot: &Snapshot, now: Instant, app: &App) -> Option<Trouble> {
         Some(_) => None,
         None => Some(failure.timestamp),
     };
-    let over_ms = up_since.map(|since| millis(since) + NEWS_MS);
+    let over_ms = up_since.map(|since| millis(since) + LINGER_MS);
     if over_ms.is_some_and(|over| over <= millis(snapshot.wall(now))) {
         return None;
     }
-    Some(Trouble { over_ms, ..told(failure) })
+    Some(Trouble { over_ms, ..from_failure(failure) })
 }
 
 /// Converts a failure to the form that pages show.
-pub(super) fn told(failure: &TaskFailure) -> Trouble {
+pub(super) fn from_failure(failure: &TaskFailure) -> Trouble {
     Trouble {
         kind: TroubleKind::Failed,
         message: if failure.message.is_empty() {

@@ -1,4 +1,4 @@
-//! Rows and facts of the cluster console, built from one snapshot of the master. Pure functions.
+//! Table rows and summaries for the cluster console, built from one snapshot of the master. Pure functions.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -11,16 +11,16 @@ use wire::console::{
 };
 use wire::mesos::v1::{AgentInfo, Attribute};
 
-use super::ProcessFacts;
+use super::{ProcessFacts, switches};
 
 /// Number of ended tasks shown on an agent's page.
 const COMPLETED_SHOWN: usize = 50;
 
-fn ms(time: Timestamp) -> u64 {
+pub(super) fn ms(time: Timestamp) -> u64 {
     u64::try_from(time.as_millis()).unwrap_or(0)
 }
 
-/// Amounts of resources given as text; all zero when the text is not valid.
+/// Parses a resource string into amounts; all amounts are zero if the string is invalid.
 pub(crate) fn amount_of(text: &str) -> Amount {
     Resources::parse(text).map(|resources| amount(&resources)).unwrap_or_default()
 }
@@ -34,8 +34,8 @@ fn amount(resources: &Resources) -> Amount {
     }
 }
 
-/// Sum of the four scalar resources; ranges belong to one agent each and cannot be added.
-fn sum<'a>(all: impl Iterator<Item = &'a Resources>) -> Amount {
+/// Sums each of the four scalar resources. Ranges such as ports are per agent and cannot be summed.
+pub(super) fn sum<'a>(all: impl Iterator<Item = &'a Resources>) -> Amount {
     // Add thousandths instead of floats, so that 0.1 + 0.2 is 0.3.
     let add = |sum: Scalar, more: Scalar| sum.checked_add(more).unwrap_or(sum);
     let none = [Scalar::ZERO; 4];
@@ -59,12 +59,12 @@ fn leader(snapshot: &Snapshot) -> String {
     crate::web::authority(&host, i32::try_from(master.port).unwrap_or(5050))
 }
 
-/// Facts shown beside the tables.
+/// The cluster summary that is shown beside the tables.
 pub(super) fn overview(snapshot: &Snapshot, facts: &ProcessFacts) -> Overview {
     let total = sum(snapshot.agents.values().map(|agent| &agent.total));
     let allocated = sum(snapshot.agents.values().map(|agent| &agent.used));
     let offered = sum(snapshot.agents.values().map(|agent| &agent.offered));
-    let (disk_full, log_problem) = crate::console::told(facts.storage.no_space());
+    let (disk_full, log_problem) = crate::console::storage_problem(facts.storage.no_space());
     Overview {
         cluster: facts.cluster.clone(),
         master_id: snapshot.config.master.id.clone(),
@@ -83,7 +83,7 @@ pub(super) fn overview(snapshot: &Snapshot, facts: &ProcessFacts) -> Overview {
             offered,
             idle: total.minus(allocated).minus(offered),
         },
-        open_without_credentials: facts.open_without_credentials,
+        open_without_credentials: facts.exposure.cure().is_some(),
         history_problem: None,
         masters: crate::console::masters(facts.masters.as_ref()),
         disk_full,
@@ -92,7 +92,11 @@ pub(super) fn overview(snapshot: &Snapshot, facts: &ProcessFacts) -> Overview {
 }
 
 fn agent_counts(snapshot: &Snapshot) -> AgentCounts {
-    let activated = snapshot.agents.values().filter(|agent| agent.is_connected()).count() as u64;
+    let activated = snapshot
+        .agents
+        .values()
+        .filter(|agent| switches::state(snapshot, agent) == AgentState::Active)
+        .count() as u64;
     AgentCounts {
         activated,
         deactivated: snapshot.agents.len() as u64 - activated,
@@ -153,7 +157,7 @@ fn ended(snapshot: &Snapshot) -> impl Iterator<Item = &Arc<Task>> {
     unacknowledged.chain(frameworks.flat_map(|framework| &framework.completed_tasks))
 }
 
-/// Tasks in one scope, of all frameworks.
+/// Rows for the tasks in `scope`, across all frameworks.
 pub(super) fn tasks(snapshot: &Snapshot, scope: TaskScope) -> Vec<TaskRow> {
     let row = |task: &Arc<Task>| task_row(snapshot, task);
     match scope {
@@ -208,8 +212,8 @@ fn news(task: &Task) -> Option<String> {
     last.message.clone().filter(|text| last.reason.is_none() && !text.is_empty())
 }
 
-/// Tasks from `earlier` leaderships that are not in `present`. The two can overlap, because unacknowledged terminal
-/// updates are resent after a failover.
+/// Rows for the tasks that ended under `earlier` leaders and are not in `present`. The two lists can overlap, because
+/// unacknowledged terminal updates are resent after a failover.
 pub(super) fn earlier(
     snapshot: &Snapshot,
     earlier: &[TaskRow],
@@ -237,17 +241,19 @@ fn milliseconds(seconds: f64) -> Option<u64> {
 
 /// Registered agents, then unreachable ones.
 pub(super) fn agents(snapshot: &Snapshot) -> Vec<AgentRow> {
-    let registered = snapshot.agents.values().map(|agent| agent_row(agent));
-    let unreachable = snapshot.unreachable_agents.values().map(|agent| unreachable_row(agent));
+    let registered = snapshot.agents.values().map(|agent| agent_row(snapshot, agent));
+    let unreachable =
+        snapshot.unreachable_agents.values().map(|agent| unreachable_row(snapshot, agent));
     registered.chain(unreachable).collect()
 }
 
-fn agent_row(agent: &Agent) -> AgentRow {
+fn agent_row(snapshot: &Snapshot, agent: &Agent) -> AgentRow {
     AgentRow {
         id: agent.id.to_string(),
         host: agent.hostname().to_owned(),
         address: crate::web::authority(agent.ip(), agent.port()),
-        state: if agent.is_connected() { AgentState::Active } else { AgentState::Deactivated },
+        state: switches::state(snapshot, agent),
+        switches: switches::of_agent(snapshot, &agent.id, &agent.description),
         attributes: attributes(agent.info()),
         total: amount(&agent.total),
         allocated: amount(&agent.used),
@@ -259,7 +265,7 @@ fn agent_row(agent: &Agent) -> AgentRow {
     }
 }
 
-fn unreachable_row(agent: &UnreachableAgent) -> AgentRow {
+fn unreachable_row(snapshot: &Snapshot, agent: &UnreachableAgent) -> AgentRow {
     let description = &agent.record.description;
     let host = &description.info.hostname;
     let ip = description.address.ip.as_deref().unwrap_or(host);
@@ -268,6 +274,7 @@ fn unreachable_row(agent: &UnreachableAgent) -> AgentRow {
         host: host.clone(),
         address: crate::web::authority(ip, description.address.port),
         state: AgentState::Unreachable,
+        switches: switches::of_agent(snapshot, &agent.record.id, description),
         attributes: attributes(&description.info),
         registered_ms: Some(ms(agent.record.admitted_at)),
         unreachable_ms: Some(ms(agent.since)),
@@ -297,16 +304,7 @@ fn value(attribute: &Attribute) -> String {
 /// Details of one agent; `None` when the master does not know it.
 pub(super) fn agent(snapshot: &Snapshot, facts: &ProcessFacts, id: &str) -> Option<AgentDetail> {
     let id = AgentId::from(id);
-    if let Some(lost) = snapshot.unreachable_agents.get(&id) {
-        return Some(AgentDetail {
-            agent: unreachable_row(lost),
-            version: lost.record.description.version.clone(),
-            cluster: facts.cluster.clone(),
-            master: Some(leader(snapshot)),
-            ..AgentDetail::default()
-        });
-    }
-    let agent = snapshot.agents.get(&id)?;
+    let Some(agent) = snapshot.agents.get(&id) else { return absent_agent(snapshot, facts, &id) };
     let is_here = |task: &&Arc<Task>| task.agent == id;
     let living: Vec<&Task> = snapshot
         .tasks()
@@ -323,8 +321,9 @@ pub(super) fn agent(snapshot: &Snapshot, facts: &ProcessFacts, id: &str) -> Opti
     let total = sum(snapshot.agents.values().map(|agent| &agent.total));
     let hosts_tasks =
         |framework: &&Arc<Framework>| living.iter().any(|task| task.framework == framework.id);
+    let moving = snapshot.frameworks.values().filter(|framework| framework.moves_tasks());
     Some(AgentDetail {
-        agent: agent_row(agent),
+        agent: agent_row(snapshot, agent),
         version: agent.description.version.clone(),
         master: Some(leader(snapshot)),
         cluster: facts.cluster.clone(),
@@ -343,7 +342,22 @@ pub(super) fn agent(snapshot: &Snapshot, facts: &ProcessFacts, id: &str) -> Opti
             .map(|task| task_row(snapshot, task))
             .collect(),
         counts,
+        moving_frameworks: moving.map(|framework| framework.id.to_string()).collect(),
+        drain_timeout_ms: switches::duration_ms(snapshot.config.drain_timeout),
     })
+}
+
+/// Details of an agent that is unreachable or marked gone. For a gone agent, only the id is known.
+fn absent_agent(snapshot: &Snapshot, facts: &ProcessFacts, id: &AgentId) -> Option<AgentDetail> {
+    let (agent, version) = if snapshot.gone_agents.contains_key(id) {
+        let (id, host) = (id.to_string(), app::format::short_id(id.as_str()));
+        (AgentRow { id, host, state: AgentState::Gone, ..AgentRow::default() }, String::new())
+    } else {
+        let lost = snapshot.unreachable_agents.get(id)?;
+        (unreachable_row(snapshot, lost), lost.record.description.version.clone())
+    };
+    let (cluster, master) = (facts.cluster.clone(), Some(leader(snapshot)));
+    Some(AgentDetail { agent, version, cluster, master, ..AgentDetail::default() })
 }
 
 /// Time of a task's last status, in seconds since the Unix epoch.
@@ -405,7 +419,7 @@ fn framework_row(
 }
 
 /// Largest share of any single resource, from 0 to 1.
-fn max_share(used: Amount, total: Amount) -> f64 {
+pub(super) fn max_share(used: Amount, total: Amount) -> f64 {
     let pairs = [
         (used.cpus, total.cpus),
         (used.gpus, total.gpus),

@@ -59,7 +59,7 @@ pub(crate) fn master() -> Master {
     master_of(Epoch(7))
 }
 
-/// The same cluster under another leader epoch.
+/// Builds the same test cluster as `master`, with the given leader epoch.
 pub(crate) fn master_of(epoch: Epoch) -> Master {
     let info = pb::MasterInfo {
         id: "m".to_owned(),
@@ -116,7 +116,9 @@ pub(crate) fn master_of(epoch: Epoch) -> Master {
     master
 }
 
-fn console(master: Option<&Master>) -> (ClusterConsole, watch::Sender<Option<Arc<Snapshot>>>) {
+pub(super) fn console(
+    master: Option<&Master>,
+) -> (ClusterConsole, watch::Sender<Option<Arc<Snapshot>>>) {
     let (publish, published) = watch::channel(master.map(|master| Arc::new(master.snapshot())));
     let facts = ProcessFacts { server: "127.0.0.1:5050".to_owned(), ..ProcessFacts::default() };
     (ClusterConsole::new(published, facts), publish)

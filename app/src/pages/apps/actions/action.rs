@@ -1,14 +1,15 @@
 //! The logic of the action dialogs, separate from rendering.
 
-use wire::console::query_pairs;
+use wire::console::{Side, query_pairs};
 
 use crate::api::apps::Change;
 use crate::boot::Lang;
 use crate::i18n::apps::phrases::{self, Done};
+use crate::i18n::apps::timeline::{self, TimelineWords};
 use crate::i18n::apps::{deployments, instances};
 use crate::i18n::{AppWords, InstanceWords};
 
-/// What a dialog needs to know about its app or deployment.
+/// The details of an app or deployment that an action dialog needs.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(in crate::pages::apps) struct Facts {
     /// Desired number of instances of the app.
@@ -37,6 +38,8 @@ pub(in crate::pages::apps) enum Action {
         /// Apps that the deployment created.
         created: Vec<String>,
     },
+    /// Roll back to the state just before or after the change with the given version.
+    Restore(Side, String),
     /// Kill tasks.
     Kill {
         /// Ids of the tasks.
@@ -47,7 +50,7 @@ pub(in crate::pages::apps) enum Action {
 }
 
 impl Action {
-    /// The dialog that a URL asks for: `modal=scale&instances=3`, `modal=kill&task=…&task=…`.
+    /// Parses the action from a query string, such as `modal=scale&instances=3` or `modal=kill&task=…&task=…`.
     pub(in crate::pages::apps) fn from_query(query: &str, facts: Facts) -> Option<Self> {
         let values = |name: &'static str| {
             query_pairs(query).filter(move |(key, _)| key == name).map(|(_, value)| value)
@@ -67,6 +70,8 @@ impl Action {
             "suspend" => Some(Self::Suspend),
             "destroy" => Some(Self::Destroy),
             "rollback" => Some(Self::Rollback { apps: facts.apps, created: facts.created }),
+            "restore-before" => Some(Self::Restore(Side::Before, values("version").next()?)),
+            "restore-after" => Some(Self::Restore(Side::After, values("version").next()?)),
             "kill" => kill(false),
             "kill-scale" => kill(true),
             _ => None,
@@ -81,12 +86,13 @@ impl Action {
             Self::Suspend => words.suspend_app,
             Self::Destroy => words.destroy_app,
             Self::Rollback { .. } => words.rollback_title,
+            Self::Restore(..) => TimelineWords::of(lang).restore,
             Self::Kill { scales_to: None, .. } => InstanceWords::of(lang).kill_title,
             Self::Kill { scales_to: Some(_), .. } => InstanceWords::of(lang).kill_scale_title,
         }
     }
 
-    /// Text of the button if the action conflicts with a deployment.
+    /// Label of the button that forces the action when a deployment blocks it.
     pub(super) fn forced(&self, lang: Lang) -> &'static str {
         let words = AppWords::of(lang);
         match self {
@@ -94,6 +100,7 @@ impl Action {
             Self::Restart => words.restart_force,
             Self::Destroy => words.destroy_force,
             Self::Rollback { .. } => words.rollback_do,
+            Self::Restore(..) => TimelineWords::of(lang).restore_force,
             Self::Kill { .. } => InstanceWords::of(lang).kill_force,
         }
     }
@@ -105,6 +112,9 @@ impl Action {
             Self::Suspend => phrases::suspend_question(lang, subject),
             Self::Destroy => phrases::destroy_question(lang, subject),
             Self::Rollback { apps, created } => deployments::rollback_question(lang, apps, created),
+            Self::Restore(side, version) => {
+                timeline::restore_question(lang, subject, *side, version)
+            }
             Self::Kill { tasks, scales_to } => {
                 instances::kill_question(lang, tasks.len(), *scales_to)
             }
@@ -112,7 +122,11 @@ impl Action {
     }
 
     pub(super) fn is_dangerous(&self) -> bool {
-        matches!(self, Self::Destroy | Self::Rollback { .. } | Self::Kill { .. })
+        self.is_rollback() || matches!(self, Self::Destroy | Self::Kill { .. })
+    }
+
+    pub(super) fn is_rollback(&self) -> bool {
+        matches!(self, Self::Rollback { .. } | Self::Restore(..))
     }
 
     /// Builds the change request from the user's input; `None` while the input is incomplete or invalid.
@@ -130,6 +144,9 @@ impl Action {
                 (typed.trim() == name || typed.trim() == subject).then_some(Change::Destroy { app })
             }
             Self::Rollback { .. } => Some(Change::Rollback { deployment: app }),
+            Self::Restore(side, version) => {
+                Some(Change::Restore { scope: app, version: version.clone(), side: *side })
+            }
             Self::Kill { tasks, scales_to } => {
                 Some(Change::Kill { app, tasks: tasks.clone(), scales: scales_to.is_some() })
             }
@@ -142,16 +159,23 @@ pub(super) fn last_part(id: &str) -> &str {
     id.rsplit('/').next().unwrap_or(id)
 }
 
-/// The notification for a change.
-pub(super) fn done(change: &Change) -> Done {
+/// The notification to show after a change has succeeded.
+pub(in crate::pages::apps) fn done(change: &Change) -> Done {
     match change {
         Change::Create { .. } => Done::Created(String::new()),
         Change::Scale { app, instances } => Done::Scaled(app.clone(), *instances),
         Change::Restart { app } => Done::Restarted(app.clone()),
         Change::Destroy { app } => Done::Destroyed(app.clone()),
+        Change::CreateGroup { group } => Done::Created(group.clone()),
+        Change::ScaleGroup { group, .. } => Done::GroupScaled(group.clone()),
+        Change::DestroyGroup { group } => Done::Destroyed(group.clone()),
         Change::ResetDelay { app } => Done::DelayReset(app.clone()),
+        Change::SetStrategy { app, .. } => Done::StrategySet(app.clone()),
         Change::Apply { app, .. } => Done::Applied(app.clone()),
-        Change::Rollback { .. } => Done::RolledBack,
+        Change::Rollback { .. } | Change::Restore { .. } => Done::RolledBack,
+        Change::Control { control, .. } => Done::Controlled(*control),
+        Change::SetSecret { path, .. } => Done::SecretSet(path.clone()),
+        Change::DeleteSecret { path } => Done::SecretDeleted(path.clone()),
         Change::Kill { tasks, .. } => Done::Killed(tasks.len()),
     }
 }

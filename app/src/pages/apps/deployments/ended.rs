@@ -1,23 +1,31 @@
 //! Ended deployments: their result, duration and changes.
 
+use std::collections::BTreeMap;
+
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
 use wire::console::{AppChange, DeploymentList, EndedDeployment};
 
 use super::super::place;
+use super::super::timeline::{named_line, state_label};
 use super::PATH;
 use crate::boot::{Boot, Lang};
 use crate::components::{Status, TimeAgo, Tone};
 use crate::format;
 use crate::i18n::DeploymentWords;
 use crate::i18n::apps::deployments;
+use crate::i18n::apps::timeline::{self, TimelineWords};
 use crate::live::{Live, Rows};
 
 /// Icon, colour and text of a result.
-fn outcome(words: &DeploymentWords, name: &str) -> (Tone, &'static str) {
-    match name {
+fn outcome(lang: Lang, deployment: &EndedDeployment) -> (Tone, &'static str) {
+    if let Some((_, state)) = &deployment.change {
+        return state_label(lang, *state);
+    }
+    let words = DeploymentWords::of(lang);
+    match deployment.outcome.as_str() {
         "succeeded" => (Tone::OK, words.succeeded),
-        // A deployment is retried until it succeeds, so it only fails when somebody stops or replaces it.
+        // Without a change record, `failed` may also mean stopped, replaced or rolled back, so use a neutral label.
         "failed" => (Tone::NEUTRAL, words.cancelled),
         _ => (Tone::NEUTRAL, words.unseen),
     }
@@ -29,7 +37,7 @@ fn took(lang: Lang, deployment: &EndedDeployment) -> Option<String> {
     Some(deployments::duration(lang, took))
 }
 
-/// The kinds of the deployment's actions, shown if its changes are unknown.
+/// Lists the deployment's action types, as a fallback when details of its changes are unavailable.
 fn actions(deployment: &EndedDeployment) -> String {
     deployment.actions.join(", ")
 }
@@ -86,10 +94,11 @@ pub(super) fn EndedTable(live: Live<DeploymentList>) -> impl IntoView {
 fn Cells(row: Memo<EndedDeployment>) -> impl IntoView {
     let words = DeploymentWords::here();
     let lang = Boot::here().lang;
-    // An ended deployment does not change any more, except that its end may be recorded later.
+    // Re-render all cells together, because updates are rare: the only possible one is that the deployment's end is
+    // recorded late.
     move || {
         let row = row.get();
-        let (tone, word) = outcome(words, &row.outcome);
+        let (tone, word) = outcome(lang, &row);
         let only = row.changes.first().filter(|_| row.apps.len() == 1);
         let changes =
             only.map_or_else(|| actions(&row), |change| deployments::change(lang, change));
@@ -115,8 +124,11 @@ fn Cells(row: Memo<EndedDeployment>) -> impl IntoView {
 pub(super) fn EndedPage(deployment: EndedDeployment) -> impl IntoView {
     let words = DeploymentWords::here();
     let lang = Boot::here().lang;
-    let (tone, word) = outcome(words, &deployment.outcome);
+    let (tone, word) = outcome(lang, &deployment);
     let why = match (&deployment.reason, deployment.outcome.as_str()) {
+        (reason, _) if deployment.change.is_some() => {
+            reason.as_deref().map(|reason| timeline::rollback_reason(lang, reason))
+        }
         (Some(reason), _) => Some(reason.clone()),
         (None, "unseen") => Some(words.unseen_text.to_owned()),
         (None, _) => None,
@@ -155,13 +167,40 @@ pub(super) fn EndedPage(deployment: EndedDeployment) -> impl IntoView {
                 <dd data-testid="changes">
                     <ul class="plain">{changes.collect_view()}</ul>
                     {(rest > 0).then(|| format!("+{rest}"))}
-                    <span class="sub muted">{actions(&deployment)}</span>
+                    {change_link(&deployment)}
                 </dd>
+                <dt>{TimelineWords::here().steps}</dt>
+                <dd>{steps(&deployment)}</dd>
                 <dt>{words.id}</dt>
                 <dd class="mono">{deployment.id.clone()}</dd>
             </dl>
         </section>
     }
+}
+
+fn change_link(deployment: &EndedDeployment) -> Option<AnyView> {
+    let (version, _) = deployment.change.as_ref()?;
+    let scope = if let [app] = &deployment.apps[..] { app.as_str() } else { "/" };
+    let (href, text) = (place::change(version, scope), TimelineWords::here().open_change);
+    Some(view! { <p><a href=href data-testid="open-change">{text}</a></p> }.into_any())
+}
+
+/// Renders the deployment's planned steps. Within each step, apps are grouped by action type.
+fn steps(deployment: &EndedDeployment) -> AnyView {
+    let lang = Boot::here().lang;
+    let steps = deployment.steps.iter().map(|step| {
+        let mut apps: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+        for (action, app) in step {
+            apps.entry(action.as_str()).or_default().push(app.clone());
+        }
+        let lines: Vec<AnyView> = apps
+            .into_iter()
+            .map(|(action, apps)| named_line(action, deployments::names(lang, &apps)))
+            .collect();
+        view! { <li>{lines}</li> }.into_any()
+    });
+    let steps: Vec<AnyView> = steps.collect();
+    view! { <ol class="past-steps" data-testid="steps">{steps}</ol> }.into_any()
 }
 
 #[cfg(test)]

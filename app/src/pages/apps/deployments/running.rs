@@ -5,12 +5,14 @@ use wire::console::{ActionRow, ChangeKind, DeploymentRow};
 
 use super::super::modal::Modal;
 use super::super::place;
+use super::controls::{Controls, Waits};
 use crate::boot::Boot;
 use crate::components::{CopyButton, Icon, Leg, Legs, TimeAgo, legs};
 use crate::i18n::AppWords;
 use crate::i18n::apps::{deployments, phrases};
+use crate::viewer;
 
-/// Renders one article per deployment.
+/// Renders an `article` element for each running deployment.
 #[component]
 pub(super) fn Running(rows: Memo<Vec<DeploymentRow>>) -> impl IntoView {
     let keys = move || rows.with(|rows| rows.iter().map(|row| row.id.clone()).collect::<Vec<_>>());
@@ -82,14 +84,18 @@ fn Deployment(row: Memo<DeploymentRow>) -> impl IntoView {
             <span class="grow"></span>
             <span class="dim">{progress}</span>
             <span class="strong"><TimeAgo at=Signal::derive(move || row.with(|row| Some(row.started_ms)))/></span>
-            <a class="btn sm" href=move || modal.href("rollback", &id.get()) data-noscroll="" data-testid="btn-rollback">
-                <Icon name="rollback"/>
-                {words.rollback}
-            </a>
+            {row.with_untracked(may_control).then(|| view! {
+                <Controls row=row/>
+                <a class="btn sm" href=move || modal.href("rollback", &id.get()) data-noscroll="" data-testid="btn-rollback">
+                    <Icon name="rollback"/>
+                    {words.rollback}
+                </a>
+            }.into_any())}
         </div>
         {changes}
         <Legs deployment=row/>
         <Steps row=row/>
+        <Waits row=row/>
         {stuck}
     }
 }
@@ -142,4 +148,8 @@ fn Steps(row: Memo<DeploymentRow>) -> impl IntoView {
         steps.collect_view()
     };
     view! { <ol class="steps">{steps}</ol> }
+}
+
+fn may_control(row: &DeploymentRow) -> bool {
+    viewer::may_deploy_any() && row.apps.iter().all(|app| viewer::may_deploy(app))
 }

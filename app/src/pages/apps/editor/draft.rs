@@ -12,7 +12,7 @@ use wire::json_text::{self, Mistake};
 /// A definition that is being edited.
 #[derive(Clone, Copy)]
 pub(super) struct Draft {
-    /// The JSON text: what was typed in JSON mode, or what the form was read from.
+    /// The JSON text. In JSON mode this is the user's input; in form mode it is the source the form was filled from.
     pub(super) text: RwSignal<String>,
     pub(super) form: RwSignal<Form>,
     /// Whether the dialog is in JSON mode.
@@ -22,13 +22,14 @@ pub(super) struct Draft {
     /// The syntax error, if the definition is not valid JSON.
     pub(super) mistake: Memo<Option<Mistake>>,
     /// Fields whose errors are shown.
-    pub(super) told: RwSignal<Vec<Place>>,
-    /// Saved on entering JSON mode: the form's source text, and the definition that the form produced.
+    pub(super) flagged: RwSignal<Vec<Place>>,
+    /// Saved on entering JSON mode, so that switching back can restore the form: the JSON that the form was filled
+    /// from, and the JSON that it produced.
     under_form: StoredValue<(String, String)>,
 }
 
 impl Draft {
-    /// Starts with this definition.
+    /// Creates a draft from the initial definition `begin`.
     pub(super) fn new(begin: &str, is_json: bool) -> Self {
         let text = RwSignal::new(begin.to_owned());
         let form = RwSignal::new(read(begin));
@@ -43,8 +44,8 @@ impl Draft {
         });
         let mistake = Memo::new(move |_| definition.with(|text| json::problem(text)));
         let under_form = StoredValue::new((String::new(), String::new()));
-        let told = RwSignal::new(Vec::new());
-        Self { text, form, is_json, definition, mistake, told, under_form }
+        let flagged = RwSignal::new(Vec::new());
+        Self { text, form, is_json, definition, mistake, flagged, under_form }
     }
 
     /// Whether the definition is not a JSON object.
@@ -59,7 +60,7 @@ impl Draft {
 
     /// Switches JSON mode on or off.
     ///
-    /// If the JSON was not edited, switching back restores the form exactly, even rows left out of the definition.
+    /// If the JSON was not edited, switching back restores the form, including rows that do not appear in the JSON.
     pub(super) fn switch(self, is_json: bool) {
         if is_json {
             let definition = self.definition.get_untracked();
@@ -70,8 +71,8 @@ impl Draft {
             match self.under_form.get_value() {
                 (under, made) if made == text => self.text.set(under),
                 _ => {
-                    // The form has new rows, so earlier errors no longer apply.
-                    self.told.set(Vec::new());
+                    // The form is rebuilt with new rows, and `flagged` still refers to the old ones, so clear it.
+                    self.flagged.set(Vec::new());
                     self.form.set(read(&text));
                 }
             }
@@ -79,20 +80,20 @@ impl Draft {
         self.is_json.set(is_json);
     }
 
-    /// The errors to show in the form. JSON mode has none, because Marathon validates the definition there.
+    /// The validation errors to show in the form. Empty in JSON mode, where validation is left to Marathon.
     ///
     /// Missing values are reported only after the user has tried to submit the form (`was_tried`).
     pub(super) fn issues(self, lang: Lang, was_tried: bool) -> Vec<Issue> {
         if self.is_json.get() {
             return Vec::new();
         }
-        let is_told = |place: Place, problem: Problem| {
-            self.told.with(|told| told.contains(&place))
+        let is_flagged = |place: Place, problem: Problem| {
+            self.flagged.with(|flagged| flagged.contains(&place))
                 && (was_tried || problem != Problem::Missing)
         };
         self.form.with(|form| {
             let problems = form.problems().into_iter();
-            let problems = problems.filter(|(place, problem)| is_told(*place, *problem));
+            let problems = problems.filter(|(place, problem)| is_flagged(*place, *problem));
             let issue = |(place, problem)| Issue {
                 place: Some(place),
                 path: form.path(place),
@@ -102,14 +103,14 @@ impl Draft {
         })
     }
 
-    /// Shows all errors of the form. Returns whether there are any.
-    pub(super) fn tell_all(self) -> bool {
+    /// Makes all of the form's validation errors visible. Returns whether there are any.
+    pub(super) fn show_all_errors(self) -> bool {
         if self.is_json.get_untracked() {
             return false;
         }
         let wrong = self.form.with_untracked(Form::problems).into_iter().map(|(place, _)| place);
-        self.told.set(wrong.collect());
-        self.told.with_untracked(|told| !told.is_empty())
+        self.flagged.set(wrong.collect());
+        self.flagged.with_untracked(|flagged| !flagged.is_empty())
     }
 }
 

@@ -26,7 +26,7 @@ pub(super) struct Known {
 #[derive(Clone, Copy)]
 pub(super) struct Editing {
     pub(super) draft: Draft,
-    /// The review before sending; `None` while the definition is being edited.
+    /// The review (a diff of the changes) shown before sending; `None` while the definition is being edited.
     pub(super) reviewed: RwSignal<Option<Review>>,
     /// Marathon's last rejection.
     pub(super) refused: RwSignal<Option<Refused>>,
@@ -62,7 +62,8 @@ impl Editing {
         })
     }
 
-    /// Whether a conflicting deployment will be cancelled if the user submits again.
+    /// Whether a deployment blocked the last attempt, so that submitting again will force the change and cancel that
+    /// deployment.
     pub(super) fn is_locked(self) -> bool {
         let definition = self.draft.definition.get();
         self.refused.with(|refused| refused.as_ref().is_some_and(|it| it.is_locked(&definition)))
@@ -79,7 +80,7 @@ impl Editing {
     }
 
     /// Whether the errors are listed above the form.
-    pub(super) fn is_summed_up(self) -> bool {
+    pub(super) fn shows_summary(self) -> bool {
         self.was_tried.get() || self.refused.with(Option::is_some)
     }
 
@@ -89,7 +90,7 @@ impl Editing {
             return;
         }
         self.was_tried.set(true);
-        if self.draft.tell_all() {
+        if self.draft.show_all_errors() {
             return focus_on(SUMMARY);
         }
         let definition = self.draft.definition.get_untracked();
@@ -110,14 +111,15 @@ impl Editing {
         }
     }
 
-    /// Reviews an earlier version without editing it. Only Marathon knows which instances will restart.
+    /// Skips the editor and asks the server for the review (the preview of the change), when an earlier version is
+    /// being restored. The browser cannot compute the review, because only Marathon knows which instances will restart.
     pub(super) fn review_at_once(self) {
         if let Some(Change::Apply { app, update }) = self.change() {
             self.ask_for_review(self.draft.definition.get_untracked(), app, update);
         }
     }
 
-    /// Shows the reasons for a rejection and moves the focus there.
+    /// Shows why the definition was rejected, and moves the focus to the error list.
     fn refuse(self, definition: String, refusal: Refusal) {
         self.refused.try_set(Some(Refused::new(definition, refusal)));
         self.reviewed.try_set(None);
@@ -148,13 +150,14 @@ impl Editing {
             self.is_busy.try_set(false);
             match answer {
                 Ok(outcome) => {
-                    // If the user has left the page in the meantime, the dialog is closed already.
+                    // The user may have left the page in the meantime, which disposes of the callback. Hence `try_run`.
                     sent.try_run((change, outcome));
                 }
-                // Stay in the review; only the text of the button changes.
+                // A deployment blocks the change. Keep the review open; the submit button now offers to force the
+                // change.
                 Err(refusal) if !refusal.locked_by.is_empty() => {
                     self.refused.try_set(Some(Refused::new(definition, refusal)));
-                    // The button lost the focus while it was disabled.
+                    // Refocus the submit button, which lost the focus while it was disabled.
                     focus_on(SUBMIT);
                 }
                 Err(refusal) => self.refuse(definition, refusal),

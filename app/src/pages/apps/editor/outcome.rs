@@ -14,13 +14,13 @@ use crate::i18n::definition::phrases;
 use crate::i18n::{AppWords, FormWords};
 use crate::pages::apps::form::Issue;
 
-/// The reasons why the definition is not accepted.
+/// Lists the errors that prevent the definition from being accepted.
 #[component]
 pub(super) fn Problems(editing: Editing, issues: Memo<Vec<Issue>>) -> impl IntoView {
     let words = FormWords::here();
     let draft = editing.draft;
     let is_locked = Memo::new(move |_| editing.is_locked());
-    let has_issues = Memo::new(move |_| editing.is_summed_up() && !issues.with(Vec::is_empty));
+    let has_issues = Memo::new(move |_| editing.shows_summary() && !issues.with(Vec::is_empty));
     let content = move || {
         if let Some(mistake) = draft.mistake.get() {
             view! { <Unreadable draft=draft mistake=mistake/> }.into_any()
@@ -81,7 +81,7 @@ fn Where(issue: Issue, is_json: bool) -> impl IntoView {
     }
 }
 
-/// Asks before changes are discarded.
+/// Asks the user to confirm before unsaved changes are discarded.
 #[component]
 pub(super) fn Discard(is_asking: RwSignal<bool>, leave: Callback<()>) -> impl IntoView {
     move || is_asking.get().then(|| view! { <Question is_asking=is_asking leave=leave/> })

@@ -8,7 +8,7 @@ use crate::components::{Icon, focus_on};
 use crate::definition::{List, Place};
 use crate::i18n::FormWords;
 
-/// Widths of the fields of a row in twelfths. The last twelfth is for the button.
+/// Widths of a row's fields on a 12-column grid. The last column is reserved for the remove button.
 fn widths(list: List) -> &'static [u8] {
     match list {
         List::Parameters | List::Env | List::Labels => &[4, 7],
@@ -17,10 +17,11 @@ fn widths(list: List) -> &'static [u8] {
         List::Checks => &[4, 7, 7, 3, 3, 3, 3, 3, 3, 6, 6],
         List::Volumes => &[4, 4, 3],
         List::Fetch => &[5, 2, 2, 2],
+        List::Secrets => &[4, 3, 4],
     }
 }
 
-/// Renders the list if it applies to the selected network.
+/// Renders the list if it applies to the selected network mode.
 #[component]
 pub(super) fn Rows(sheet: Sheet, list: List) -> impl IntoView {
     let form = sheet.form;

@@ -1,4 +1,4 @@
-//! The page of a task, `/ui/apps/<id>/-/tasks/<task>`, also for tasks that have ended.
+//! The detail page of a running or ended task, `/ui/apps/<id>/-/tasks/<task>`.
 
 use leptos::prelude::*;
 use wire::console::{AppDetail, AppPart, TaskDetail, Trouble};
@@ -14,6 +14,7 @@ use crate::components::{Crumb, Health, Icon, PageTitle, TaskStatus, TimeAgo};
 use crate::format;
 use crate::i18n::InstanceWords;
 use crate::i18n::apps::instances;
+use crate::viewer;
 
 /// The page of a task.
 #[component]
@@ -59,13 +60,13 @@ fn Unknown(app: Memo<String>, name: Memo<String>) -> impl IntoView {
     }
 }
 
-/// A row with a value, or "-" if there is none.
+/// A labelled row that shows `value`, or "-" if it is `None`.
 fn fact(name: &'static str, testid: &'static str, value: Option<AnyView>) -> impl IntoView {
     let value = value.unwrap_or_else(|| view! { <span class="muted">"-"</span> }.into_any());
     view! { <dt>{name}</dt><dd data-testid=testid>{value}</dd> }
 }
 
-/// The text, or `None` if it is empty.
+/// Renders `text`, or returns `None` if it is empty.
 fn text(text: &str) -> Option<AnyView> {
     (!text.is_empty()).then(|| text.to_owned().into_any())
 }
@@ -82,7 +83,7 @@ fn Known(app: Memo<String>, task: TaskDetail) -> impl IntoView {
         let href = move || {
             format!("{}{}", modal.href(kind, ""), super::task_keys(std::slice::from_ref(&id)))
         };
-        is_live.then(|| view! { <a class="btn danger" href=href data-noscroll="" data-testid=testid>{label}</a> })
+        (is_live && viewer::may_deploy_any()).then(|| view! { <a class="btn danger" href=href data-noscroll="" data-testid=testid>{label}</a> })
     };
     let log = |file: &'static str| {
         view! { <a class="btn" href=place::view(&id, file) rel="external"><Icon name="logs"/>{file}</a> }
@@ -130,7 +131,7 @@ fn Known(app: Memo<String>, task: TaskDetail) -> impl IntoView {
     }
 }
 
-/// Why the task ended.
+/// Shows why the task ended.
 #[component]
 fn End(message: Option<String>, output: Option<String>) -> impl IntoView {
     let words = InstanceWords::here();
@@ -146,7 +147,7 @@ fn End(message: Option<String>, output: Option<String>) -> impl IntoView {
     })
 }
 
-/// How the previous attempt of this instance ended, if it failed.
+/// Shows the failure of an earlier attempt to run this instance, if there was one.
 #[component]
 fn Earlier(app: Memo<String>, failure: Option<Trouble>) -> impl IntoView {
     let words = InstanceWords::here();

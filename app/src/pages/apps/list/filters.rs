@@ -1,8 +1,9 @@
-//! Filters next to the list, or above it on narrow screens.
+//! The app list's filters, shown in a sidebar or, on narrow screens, above the list.
 
 use leptos::prelude::*;
 use wire::console::{AppHealth, AppList, AppStatus, AppsQuery, StateCount};
 
+use super::labels::LabelFacets;
 use super::{address, asked};
 use crate::components::{Icon, Tone, tone_of_app, word_of_app};
 use crate::format;
@@ -35,7 +36,8 @@ pub(super) fn StatusChips(live: Live<AppList>) -> impl IntoView {
     view! { <nav class="status-chips" aria-label=words.filters data-testid="status-chips">{chips}</nav> }
 }
 
-/// The statuses that get a button because they are in use or selected. Those needing attention come first.
+/// The statuses to show as filter buttons: those that are selected or have at least one app. Statuses that need
+/// attention come first.
 fn chips_of(states: &[StateCount], asked: &[AppStatus]) -> Vec<(AppStatus, u64)> {
     let order = [
         AppStatus::Waiting,
@@ -49,7 +51,7 @@ fn chips_of(states: &[StateCount], asked: &[AppStatus]) -> Vec<(AppStatus, u64)>
     counted.filter(|(status, count)| *count > 0 || asked.contains(status)).collect()
 }
 
-/// Filters next to the list. Each option is a link that adds or removes it.
+/// The filter sidebar of the app list. Each option is a link that toggles that filter.
 #[component]
 pub(super) fn Facets(live: Live<AppList>) -> impl IntoView {
     let words = AppWords::here();
@@ -101,6 +103,7 @@ pub(super) fn Facets(live: Live<AppList>) -> impl IntoView {
         <aside class="side facet-side" aria-label=words.filters>
             <section><h2>{words.status}" "{no_status}</h2><ul class="facets">{statuses.collect_view()}</ul></section>
             <section><h2>{words.health}" "{no_health}</h2><ul class="facets">{health.collect_view()}</ul></section>
+            <LabelFacets labels=live.pick(|list| list.labels.clone())/>
         </aside>
     }
 }

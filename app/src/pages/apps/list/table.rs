@@ -6,6 +6,8 @@ use wire::console::{AppList, AppRow, GroupRow, Tally};
 use super::super::modal::Modal;
 use super::super::place;
 use super::super::state::{AppState, Cause};
+use super::folder::{GroupMenu, NoRows};
+use super::selection::{BulkBar, Checkbox, Selection};
 use super::{address, asked};
 use crate::boot::Boot;
 use crate::components::{HealthBar, Icon, ListLinks, Pager, Status, tone_of_app, word_of_app};
@@ -13,9 +15,14 @@ use crate::format;
 use crate::i18n::AppWords;
 use crate::i18n::apps::phrases;
 use crate::live::{Live, Rows};
+use crate::viewer::ForDeployers;
 
 #[component]
-pub(super) fn Table(live: Live<AppList>, rows: Memo<Vec<AppRow>>) -> impl IntoView {
+pub(super) fn Table(
+    live: Live<AppList>,
+    rows: Memo<Vec<AppRow>>,
+    selection: Selection,
+) -> impl IntoView {
     let words = AppWords::here();
     let lang = Boot::here().lang;
     let links = ListLinks::here("");
@@ -35,19 +42,14 @@ pub(super) fn Table(live: Live<AppList>, rows: Memo<Vec<AppRow>>) -> impl IntoVi
             _ => "/".to_owned(),
         })
     });
+    let folder = live.pick(|list| list.folder.clone());
     let none = move || {
-        (rows.with(Vec::is_empty) && groups.with(Vec::is_empty)).then(|| {
-            view! {
-                <div class="empty" data-testid="empty">
-                    <h2>{words.none_found}</h2>
-                    <p>{words.none_found_text}</p>
-                    <a class="btn" href="/ui/apps">{words.show_all}</a>
-                </div>
-            }
-        })
+        (rows.with(Vec::is_empty) && groups.with(Vec::is_empty))
+            .then(|| view! { <NoRows folder=folder/> })
     };
     view! {
         <section class="panel">
+            <ForDeployers><BulkBar rows=rows selection=selection/></ForDeployers>
             <div class="scroll">
                 <table class="tbl apps to-cards" data-testid="table-apps">
                     <caption class="sr">{words.applications}</caption>
@@ -65,7 +67,7 @@ pub(super) fn Table(live: Live<AppList>, rows: Memo<Vec<AppRow>>) -> impl IntoVi
                     </thead>
                     <tbody>
                         <Rows rows=groups key=|row: &GroupRow| row.id.clone() cells=|row| view! { <GroupCells row=row/> }/>
-                        <Rows rows=rows key=|row: &AppRow| row.id.clone() cells=move |row| view! { <Cells row=row above=above/> }/>
+                        <Rows rows=rows key=|row: &AppRow| row.id.clone() cells=move |row| view! { <Cells row=row above=above selection=selection/> }/>
                     </tbody>
                 </table>
             </div>
@@ -108,7 +110,7 @@ fn Head(
 }
 
 #[component]
-fn Cells(row: Memo<AppRow>, above: Memo<String>) -> impl IntoView {
+fn Cells(row: Memo<AppRow>, above: Memo<String>, selection: Selection) -> impl IntoView {
     let words = AppWords::here();
     let lang = Boot::here().lang;
     let id = Memo::new(move |_| row.with(|row| row.id.clone()));
@@ -139,7 +141,7 @@ fn Cells(row: Memo<AppRow>, above: Memo<String>) -> impl IntoView {
     view! {
         <td class="head" data-testid="cell-name">
             <span class="nm">
-                <Icon name="app"/>
+                <ForDeployers><Checkbox id=id selection=selection/></ForDeployers>
                 <span>
                     <a class="name" href=move || id.with(|id| place::app(id)) title=id>{name}</a>
                     {labels}
@@ -157,7 +159,7 @@ fn Cells(row: Memo<AppRow>, above: Memo<String>) -> impl IntoView {
         </td>
         <td data-l=words.health data-testid="cell-health"><HealthBar tally=tally/></td>
         <td class="mono ep" data-l=words.endpoint data-testid="cell-endpoint"><Endpoints row=row/></td>
-        <td class="act"><RowMenu id=id tally=tally/></td>
+        <td class="act"><ForDeployers><RowMenu id=id tally=tally/></ForDeployers></td>
     }
 }
 
@@ -167,6 +169,8 @@ fn GroupCells(row: Memo<GroupRow>) -> impl IntoView {
     let words = AppWords::here();
     let lang = Boot::here().lang;
     let tally = Memo::new(move |_| row.with(|row| row.tally));
+    let id = row.with_untracked(|row| row.id.clone());
+    let wanted = Memo::new(move |_| tally.get().wanted);
     let alarm = Memo::new(move |_| row.with(|row| row.alarm));
     let alarm = move || {
         alarm.get().map(|(status, count)| {
@@ -195,7 +199,7 @@ fn GroupCells(row: Memo<GroupRow>) -> impl IntoView {
         </td>
         <td data-l=words.health data-testid="cell-health"><HealthBar tally=tally/></td>
         <td class="mono ep"></td>
-        <td class="act"></td>
+        <td class="act"><GroupMenu id=id wanted=wanted/></td>
     }
 }
 
@@ -222,7 +226,8 @@ fn RowMenu(id: Memo<String>, tally: Memo<Tally>) -> impl IntoView {
     let lang = Boot::here().lang;
     let modal = Modal::here();
     let name = move || id.with(|id| phrases::actions_for(lang, id.trim_start_matches('/')));
-    // Ids consist of DNS labels separated by slashes, so this gives a valid HTML id and CSS name.
+    // App ids contain only letters, digits, hyphens, dots and slashes, so replacing the last two gives a valid HTML id
+    // and CSS name.
     let anchor = Memo::new(move |_| id.with(|id| format!("menu{}", id.replace(['/', '.'], "_"))));
     let item = move |kind: &'static str,
                      icon: &'static str,

@@ -10,10 +10,13 @@ use super::*;
 use crate::console::ConsoleConfig;
 
 /// Current time of the history's clock; records that are much older have expired.
-const NOW_MS: i64 = 1_795_356_000_000;
+pub(super) const NOW_MS: i64 = 1_795_356_000_000;
 
 /// Creates a history that contains `records`; cancelling the returned token stops its writer.
-async fn history(folder: &std::path::Path, records: Vec<Record>) -> (History, CancellationToken) {
+pub(super) async fn history(
+    folder: &std::path::Path,
+    records: Vec<Record>,
+) -> (History, CancellationToken) {
     let settings = Settings::new(folder.join("history.sqlite"), Arc::new(|| NOW_MS));
     let (history, writer) = store::open(settings);
     let stop = CancellationToken::new();
@@ -35,8 +38,8 @@ async fn history(folder: &std::path::Path, records: Vec<Record>) -> (History, Ca
     (history, stop)
 }
 
-/// A console whose pages wait long enough for a slow history.
-fn patient(console: AppsConsole) -> Router {
+/// A console router with a page deadline long enough for slow history queries.
+pub(super) fn patient(console: AppsConsole) -> Router {
     let config = ConsoleConfig { deadline: Duration::from_secs(30), ..config() };
     apps_router(Arc::new(console), ChangeFeed::new().1, config)
 }

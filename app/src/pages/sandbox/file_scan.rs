@@ -1,38 +1,38 @@
 //! The state of a whole-file search, which takes several requests. This module does no I/O.
 //!
 //! The search runs from the user's position to one end of the file, then wraps around and continues to where it began.
-//! Every response makes progress, even if the file changes, so the search always ends.
+//! Each response either advances the search or ends it, so the search terminates even if the file changes.
 
 use wire::console::Found;
 
 /// What to do after a response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Step {
-    /// Send the next request, starting at [`Hunt::at`].
+    /// Send the next request, starting at [`FileScan::at`].
     Ask,
     /// The closest match starts at this offset.
     Found(u64),
     /// The whole file has no match.
     Nothing,
     /// The file was replaced during the search.
-    BegunAnew,
+    FileReplaced,
 }
 
 /// A search in progress.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Hunt {
+pub(super) struct FileScan {
     is_back: bool,
     from: u64,
     at: u64,
     size: u64,
-    has_turned: bool,
+    has_wrapped: bool,
 }
 
-impl Hunt {
+impl FileScan {
     /// Searches for matches at or after `from`, or before `from` if `is_back` is set. `size` is the file's size.
     pub(super) fn new(from: u64, is_back: bool, size: u64) -> Self {
         let from = from.min(size);
-        Self { is_back, from, at: from, size, has_turned: false }
+        Self { is_back, from, at: from, size, has_wrapped: false }
     }
 
     /// Offset where the next request starts.
@@ -46,13 +46,13 @@ impl Hunt {
     }
 
     /// Whether the search has wrapped around.
-    pub(super) fn has_turned(&self) -> bool {
-        self.has_turned
+    pub(super) fn has_wrapped(&self) -> bool {
+        self.has_wrapped
     }
 
     /// Percentage of the file that has been searched.
     pub(super) fn percent(&self) -> u8 {
-        let done = match (self.is_back, self.has_turned) {
+        let done = match (self.is_back, self.has_wrapped) {
             (false, false) => self.at - self.from,
             (false, true) => self.size - self.from + self.at,
             (true, false) => self.from - self.at,
@@ -67,21 +67,22 @@ impl Hunt {
     /// Handles the response to a request that started at [`Self::at`].
     pub(super) fn take(&mut self, answer: Found) -> Step {
         if answer.size < self.size {
-            return Step::BegunAnew;
+            return Step::FileReplaced;
         }
         if let Some(found) = answer.found {
-            return if self.has_turned && self.is_past(found) {
+            return if self.has_wrapped && self.is_past(found) {
                 Step::Nothing
             } else {
                 Step::Found(found)
             };
         }
-        // Data written after the search began is ignored, because a file may grow faster than it is searched.
+        // Do not continue past the size that the file had when the search began. Otherwise the search would never end
+        // on a file that grows faster than it is searched.
         let is_onward = |next: &u64| {
             if self.is_back { *next < self.at } else { *next > self.at && *next < self.size }
         };
         match answer.next.filter(is_onward) {
-            Some(next) if self.has_turned && self.is_past(next) => Step::Nothing,
+            Some(next) if self.has_wrapped && self.is_past(next) => Step::Nothing,
             Some(next) => {
                 self.at = next;
                 Step::Ask
@@ -97,10 +98,10 @@ impl Hunt {
 
     fn turn(&mut self) -> Step {
         let other_end = if self.is_back { self.size } else { 0 };
-        if self.has_turned || other_end == self.from {
+        if self.has_wrapped || other_end == self.from {
             return Step::Nothing;
         }
-        (self.has_turned, self.at) = (true, other_end);
+        (self.has_wrapped, self.at) = (true, other_end);
         Step::Ask
     }
 }
@@ -109,13 +110,14 @@ impl Hunt {
 mod tests {
     use super::*;
 
-    /// Runs a search and returns the offsets of all requests and the last step. Each response covers `piece` bytes.
-    fn run(mut hunt: Hunt, matches: &[u64], size: u64, piece: u64) -> (Vec<u64>, Step) {
+    /// Runs a simulated search that scans `piece` bytes per request. Returns each request's offset and the final
+    /// `Step`.
+    fn run(mut scan: FileScan, matches: &[u64], size: u64, piece: u64) -> (Vec<u64>, Step) {
         let mut asked = Vec::new();
         loop {
-            let at = hunt.at();
+            let at = scan.at();
             asked.push(at);
-            let (found, next) = if hunt.is_back() {
+            let (found, next) = if scan.is_back() {
                 let begin = at.saturating_sub(piece);
                 let found = matches.iter().copied().rfind(|place| (begin..at).contains(place));
                 (found, (begin > 0).then_some(begin))
@@ -125,8 +127,8 @@ mod tests {
                 (found, (end < size).then_some(end))
             };
             let next = next.filter(|_| found.is_none());
-            assert!(hunt.percent() <= 100);
-            match hunt.take(Found { found, next, size }) {
+            assert!(scan.percent() <= 100);
+            match scan.take(Found { found, next, size }) {
                 Step::Ask => {}
                 step => return (asked, step),
             }
@@ -147,7 +149,7 @@ mod tests {
             (0, true, 90),
         ] {
             for piece in [1, 7, 1_000] {
-                let (_, step) = run(Hunt::new(from, is_back, 100), &matches, 100, piece);
+                let (_, step) = run(FileScan::new(from, is_back, 100), &matches, 100, piece);
                 assert_eq!(step, Step::Found(wanted), "{from} {is_back} {piece}");
             }
         }
@@ -155,66 +157,66 @@ mod tests {
 
     #[test]
     fn the_only_match_is_found_again_from_behind_it() {
-        assert_eq!(run(Hunt::new(51, false, 100), &[50], 100, 30).1, Step::Found(50));
-        assert_eq!(run(Hunt::new(50, true, 100), &[50], 100, 30).1, Step::Found(50));
+        assert_eq!(run(FileScan::new(51, false, 100), &[50], 100, 30).1, Step::Found(50));
+        assert_eq!(run(FileScan::new(50, true, 100), &[50], 100, 30).1, Step::Found(50));
     }
 
     #[test]
     fn a_file_without_a_match_is_searched_once() {
-        let (asked, step) = run(Hunt::new(50, false, 100), &[], 100, 30);
+        let (asked, step) = run(FileScan::new(50, false, 100), &[], 100, 30);
         assert_eq!((asked, step), (vec![50, 80, 0, 30], Step::Nothing));
-        let (asked, step) = run(Hunt::new(50, true, 100), &[], 100, 30);
+        let (asked, step) = run(FileScan::new(50, true, 100), &[], 100, 30);
         assert_eq!((asked, step), (vec![50, 20, 100, 70], Step::Nothing));
         for (from, is_back) in [(0, false), (100, true)] {
-            assert_eq!(run(Hunt::new(from, is_back, 100), &[], 100, 1_000).0, [from]);
+            assert_eq!(run(FileScan::new(from, is_back, 100), &[], 100, 1_000).0, [from]);
         }
-        assert_eq!(run(Hunt::new(0, false, 0), &[], 0, 10), (vec![0], Step::Nothing));
+        assert_eq!(run(FileScan::new(0, false, 0), &[], 0, 10), (vec![0], Step::Nothing));
     }
 
     #[test]
     fn a_match_that_was_passed_before_the_turn_ends_the_search() {
         // The match was written after the search had passed its position.
-        let mut hunt = Hunt::new(50, false, 100);
+        let mut scan = FileScan::new(50, false, 100);
         let none = Found { found: None, next: None, size: 100 };
-        assert_eq!(hunt.take(none), Step::Ask);
-        assert!(hunt.has_turned());
-        assert_eq!(hunt.take(Found { found: Some(60), ..none }), Step::Nothing);
+        assert_eq!(scan.take(none), Step::Ask);
+        assert!(scan.has_wrapped());
+        assert_eq!(scan.take(Found { found: Some(60), ..none }), Step::Nothing);
     }
 
     #[test]
     fn it_tells_how_far_it_is() {
-        let mut hunt = Hunt::new(50, true, 200);
+        let mut scan = FileScan::new(50, true, 200);
         let on = |next| Found { found: None, next, size: 200 };
-        assert_eq!(hunt.percent(), 0);
-        hunt.take(on(Some(10)));
-        assert_eq!(hunt.percent(), 20);
-        hunt.take(on(None));
-        assert_eq!(hunt.percent(), 25);
-        hunt.take(on(Some(100)));
-        assert_eq!(hunt.percent(), 75);
-        assert_eq!(Hunt::new(0, false, 0).percent(), 100);
+        assert_eq!(scan.percent(), 0);
+        scan.take(on(Some(10)));
+        assert_eq!(scan.percent(), 20);
+        scan.take(on(None));
+        assert_eq!(scan.percent(), 25);
+        scan.take(on(Some(100)));
+        assert_eq!(scan.percent(), 75);
+        assert_eq!(FileScan::new(0, false, 0).percent(), 100);
     }
 
     #[test]
     fn it_ends_whatever_becomes_of_the_file() {
         // The file was replaced or truncated.
-        let mut hunt = Hunt::new(50, false, 100);
-        assert_eq!(hunt.take(Found { found: Some(7), next: None, size: 99 }), Step::BegunAnew);
+        let mut scan = FileScan::new(50, false, 100);
+        assert_eq!(scan.take(Found { found: Some(7), next: None, size: 99 }), Step::FileReplaced);
         // A response that makes no progress.
         for is_back in [false, true] {
-            let mut hunt = Hunt::new(50, is_back, 100);
+            let mut scan = FileScan::new(50, is_back, 100);
             let stuck = Found { found: None, next: Some(50), size: 100 };
-            let steps: Vec<_> = (0..3).map(|_| hunt.take(stuck)).collect();
+            let steps: Vec<_> = (0..3).map(|_| scan.take(stuck)).collect();
             assert_eq!((steps[0], steps[2]), (Step::Ask, Step::Nothing), "{is_back}");
         }
         // A file that grows as fast as it is searched.
-        let (mut hunt, mut size) = (Hunt::new(50, false, 100), 100);
+        let (mut scan, mut size) = (FileScan::new(50, false, 100), 100);
         let mut questions = 0;
         loop {
             size += 1_000;
             questions += 1;
-            let next = Some(hunt.at() + 30);
-            if hunt.take(Found { found: None, next, size }) == Step::Nothing {
+            let next = Some(scan.at() + 30);
+            if scan.take(Found { found: None, next, size }) == Step::Nothing {
                 break;
             }
         }

@@ -1,0 +1,72 @@
+//! Tests that a dialog's URL and input produce the right requests, and that responses produce the right report.
+
+use super::*;
+
+fn batch(dialog: &str) -> Batch {
+    Batch::from_query(&format!("modal={dialog}"), "/shop").unwrap()
+}
+
+#[test]
+fn each_subject_gets_one_request() {
+    for (dialog, typed, wanted) in [
+        ("new-group", " eu/web ", r#"POST /v2/groups {"id":"/shop/eu/web"}"#),
+        ("new-group&app=/", "eu", r#"POST /v2/groups {"id":"/eu"}"#),
+        ("scale-group", ".5", r#"PUT /v2/groups/shop {"scaleBy": 0.5}"#),
+        ("suspend-group", "", r#"PUT /v2/groups/shop {"scaleBy": 0}"#),
+        ("destroy-group&app=/shop/eu", "eu", "DELETE /v2/groups/shop/eu "),
+        ("scale-apps&app=/a", "3", r#"PUT /v2/apps/a {"instances": 3}"#),
+        ("restart-apps&app=/a&app=/a", "", "POST /v2/apps/a/restart "),
+        ("destroy-apps&app=/b&app=/a", "destroy", "DELETE /v2/apps/a DELETE /v2/apps/b "),
+    ] {
+        let changes = batch(dialog).changes(Lang::En, typed).unwrap();
+        let requests = changes.iter().map(|(_, change)| {
+            let (method, path, body) = change.request(false);
+            format!("{method} {path} {}", body.unwrap_or_default())
+        });
+        assert_eq!(requests.collect::<String>(), wanted);
+    }
+}
+
+#[test]
+fn bad_input_makes_no_request() {
+    for (dialog, typed) in [
+        ("new-group", ""),
+        ("new-group", "Web"),
+        ("new-group", "../web"),
+        ("scale-group", "-1"),
+        ("scale-group", "NaN"),
+        ("scale-group", "inf"),
+        ("destroy-group", "sho"),
+        ("destroy-group&app=/", ""),
+        ("scale-apps&app=/a", "1.5"),
+        ("destroy-apps&app=/a", ""),
+        ("destroy-apps&app=/a&app=/../groups", "destroy"),
+    ] {
+        assert!(batch(dialog).changes(Lang::En, typed).is_err(), "{dialog} {typed}");
+    }
+    assert_eq!(Batch::from_query("modal=restart-apps", "/shop"), None);
+}
+
+#[test]
+fn a_second_attempt_repeats_nothing_and_forces_only_what_was_blocked() {
+    let mut report = Report::default();
+    let locked = Refusal { locked_by: vec!["d".to_owned()], ..Refusal::default() };
+    report.record("/a".to_owned(), Ok(Outcome::default()));
+    report.record("/b".to_owned(), Err(locked));
+    report.record("/c".to_owned(), Err(Refusal::from_body(502, "")));
+    assert_eq!(["/a", "/b", "/c"].map(|app| report.is_due(app)), [false, true, false]);
+    report.record("/b".to_owned(), Ok(Outcome::default()));
+    assert_eq!(["/a", "/b", "/c"].map(|app| report.is_due(app)), [false, false, true]);
+    assert_eq!(
+        report.text(Lang::En, Operation::RestartApps),
+        "Accepted for 2 of 3 applications.\n/c: HTTP 502"
+    );
+}
+
+#[test]
+fn the_list_keeps_its_filters_unless_its_group_is_gone() {
+    let after = |dialog| batch(dialog).afterwards(AppsQuery::from_query("group=/shop&label=a:b"));
+    assert_eq!(after("restart-apps&app=/shop/a"), "/ui/apps?group=/shop&label=a:b");
+    assert_eq!(after("new-group"), "/ui/apps?group=/shop");
+    assert_eq!(after("destroy-group"), "/ui/apps");
+}

@@ -1,0 +1,71 @@
+//! The menu of the signed-in user, and the notices for an ended session and for a cluster without accounts.
+
+use leptos::prelude::*;
+use wire::accounts::Role;
+
+use crate::boot::Boot;
+use crate::components::{CopyButton, Icon};
+use crate::i18n::{AccountWords, AppWords, ShellWords};
+use crate::session::{self, SIGN_IN_PAGE};
+use crate::viewer::User;
+
+#[component]
+pub(super) fn AccountMenu() -> impl IntoView {
+    let words = AccountWords::here();
+    Boot::here().user.map(|User { name, role }| {
+        let role = match role {
+            Role::Viewer => words.viewer.to_owned(),
+            Role::Deployer { groups } => format!("{} · {}", words.deployer, groups.join(", ")),
+            Role::Operator => words.operator.to_owned(),
+        };
+        let (label, shown) = (format!("{} {name}", words.account), name.clone());
+        view! {
+            <button type="button" class="nav-btn account" popovertarget="account" style="anchor-name:--account" aria-label=label data-testid="account">
+                <Icon name="user"/>
+                <span>{shown}</span>
+            </button>
+            <form class="menu" popover="auto" id="account" style="position-anchor:--account" method="post" action="/ui/do/sign-out">
+                <p class="who"><b>{name}</b><span class="muted" data-testid="account-role">{role}</span></p>
+                <hr/>
+                <button type="submit" data-testid="sign-out">{words.sign_out}</button>
+            </form>
+        }
+        .into_any()
+    })
+}
+
+/// A notice that the session has ended. Dialogs repeat it, because a modal dialog makes the copy on the page
+/// unreachable.
+#[component]
+pub(super) fn SessionNotice() -> impl IntoView {
+    let words = AccountWords::here();
+    move || {
+        session::has_ended().then(|| {
+            view! {
+                <div class="strip warn with-action" role="alert" data-testid="session-ended">
+                    <span>{words.keep_input}</span>
+                    <a class="btn sm" href=SIGN_IN_PAGE target="_blank" rel="external noopener">{words.in_new_tab}</a>
+                </div>
+            }
+            .into_any()
+        })
+    }
+}
+
+/// Warns if the cluster can be changed without signing in, and shows the command that adds an operator account.
+#[component]
+pub fn OpenNotice() -> impl IntoView {
+    let (text, label) =
+        (ShellWords::here().open_without_credentials, AppWords::here().copy_command);
+    Boot::here().lock_command.map(|command| {
+        let shown = command.clone();
+        view! {
+            <div class="strip warn with-action" data-testid="open-strip">
+                <Icon name="warn"/>
+                <span>{text}</span>
+                <span class="row"><code>{shown}</code><CopyButton text=command label=label/></span>
+            </div>
+        }
+        .into_any()
+    })
+}

@@ -1,0 +1,152 @@
+//! An agent's drain and maintenance status and its operator actions, shown in the agent list and on the agent's page.
+
+use std::collections::BTreeMap;
+
+use leptos::prelude::*;
+use wire::console::{AgentDetail, AgentRow, AgentState, app_of_task, escape};
+
+use super::dialog::{Action, dialogs, input};
+use super::links;
+use crate::boot::Boot;
+use crate::components::Icon;
+use crate::i18n::cluster::switches::{self, SwitchWords};
+use crate::i18n::{ClusterWords, ShellWords};
+use crate::pages::apps::Modal;
+use crate::viewer::may_operate;
+
+const DIALOGS: &[Action] =
+    &[Action::Drain, Action::CancelDrain, Action::Deactivate, Action::Reactivate, Action::MarkGone];
+
+/// The operator actions available in the agent's current state.
+fn possible(agent: &AgentRow) -> Vec<Action> {
+    let set = &agent.switches;
+    let (is_draining, has_window) = (set.drain.is_some(), set.window.is_some());
+    let is_drainable = !matches!(agent.state, AgentState::Drained | AgentState::Unreachable);
+    let all = [
+        (Action::Drain, is_drainable && !is_draining && !has_window),
+        (Action::CancelDrain, is_draining),
+        (Action::Deactivate, !set.is_deactivated),
+        (Action::Reactivate, set.is_deactivated && !is_draining),
+        (Action::AddWindow, !has_window),
+        (Action::MarkGone, true),
+    ];
+    let fitting = all.into_iter().filter(|(_, fits)| *fits && agent.state != AgentState::Gone);
+    fitting.map(|(action, _)| action).collect()
+}
+
+/// Links that open the dialogs for the agent's available actions, each with the CSS class `class`.
+pub(super) fn action_links(agent: Memo<AgentRow>, class: &'static str) -> AnyView {
+    let modal = Modal::here();
+    let offered = Memo::new(move |_| {
+        agent.with(|agent| (agent.id.clone(), agent.switches.machine.key(), possible(agent)))
+    });
+    let all = move || {
+        let (id, machine, actions) = offered.get();
+        let link = |action: Action| {
+            let href = match action {
+                // Open this dialog on the agent's page, which has the task list and shows the drain's progress.
+                Action::Drain => Signal::stored(format!("{}?modal=drain", links::agent(&id))),
+                Action::AddWindow => Signal::stored(format!(
+                    "/ui/maintenance?modal=add-window&subject={}",
+                    escape(&machine)
+                )),
+                _ => action.href(modal, &id),
+            };
+            action.link(href, class)
+        };
+        actions.into_iter().filter_map(link).collect::<Vec<_>>()
+    };
+    all.into_any()
+}
+
+/// The menu at the end of an agent's row.
+pub(super) fn menu(agent: Memo<AgentRow>) -> Option<AnyView> {
+    let anchor = move || agent.with_untracked(|agent| format!("menu-{}", agent.id));
+    let label =
+        agent.with_untracked(|agent| format!("{}: {}", SwitchWords::here().actions, agent.host));
+    may_operate().then(|| {
+        view! {
+            <button type="button" class="btn quiet icon sm" aria-label=label popovertarget=anchor() style=format!("anchor-name:--{}", anchor()) data-testid="row-menu">
+                <Icon name="more"/>
+            </button>
+            <div class="menu" popover="auto" id=anchor() style=format!("position-anchor:--{}", anchor())>{action_links(agent, "")}</div>
+        }
+        .into_any()
+    })
+}
+
+/// The progress of the agent's drain and its maintenance window, each in an element with the CSS class `class`.
+pub(super) fn notes(agent: Memo<AgentRow>, class: &'static str) -> AnyView {
+    let (lang, maintenance) = (Boot::here().lang, ShellWords::here().maintenance);
+    let drain = move || {
+        let text = agent
+            .with(|agent| Some(switches::draining(lang, agent.tasks, agent.switches.drain?)))?;
+        Some(view! { <p class=class data-testid="drain-note">{text}</p> })
+    };
+    let window = move || {
+        let text = switches::period(lang, agent.with(|agent| agent.switches.window)?);
+        Some(
+            view! { <p class=class data-testid="window-note"><a href="/ui/maintenance">{maintenance}</a>" "{text}</p> },
+        )
+    };
+    (drain, window).into_any()
+}
+
+/// The action dialogs for the agent list.
+pub(super) fn list_dialogs(rows: Memo<Vec<AgentRow>>) -> AnyView {
+    dialogs(DIALOGS, move |action, id| {
+        rows.with(|rows| rows.iter().find(|row| row.id == id && action != Action::Drain).map(named))
+    })
+}
+
+/// The action dialogs for an agent's page.
+pub(super) fn page_dialogs(detail: Memo<AgentDetail>) -> AnyView {
+    dialogs(DIALOGS, move |action, _| {
+        let detail = detail.get();
+        let more = (action == Action::Drain).then(|| drain_fields(&detail));
+        Some((named(&detail.agent), more).into_any())
+    })
+}
+
+fn named(agent: &AgentRow) -> AnyView {
+    view! {
+        <input type="hidden" name="agent" value=agent.id.clone()/>
+        <p><b>{agent.host.clone()}</b>" "<span class="muted mono">{agent.address.clone()}</span></p>
+    }
+    .into_any()
+}
+
+fn drain_fields(detail: &AgentDetail) -> AnyView {
+    let words = SwitchWords::here();
+    let moved = switches::moved_within(Boot::here().lang, detail.drain_timeout_ms);
+    let nothing = detail.tasks.is_empty().then_some(ClusterWords::here().no_active_tasks);
+    view! {
+        <div class="field" data-testid="drain-preview">
+            {affected(detail, true, moved)}
+            {affected(detail, false, words.killed_at_once.to_owned())}
+            {nothing}
+        </div>
+        {input("grace", "number", words.grace, String::new(), words.grace_hint)}
+        <label class="check"><input type="checkbox" name="gone" value="true"/>{words.gone_afterwards}</label>
+    }
+    .into_any()
+}
+
+/// Counts, per app or task name, the tasks that a drain would move (if `is_moved`) or kill.
+fn affected(detail: &AgentDetail, is_moved: bool, heading: String) -> Option<AnyView> {
+    let mut counts: BTreeMap<String, u64> = BTreeMap::new();
+    for task in &detail.tasks {
+        if detail.moving_frameworks.contains(&task.framework_id) == is_moved {
+            *counts
+                .entry(app_of_task(&task.id).unwrap_or_else(|| task.name.clone()))
+                .or_default() += 1;
+        }
+    }
+    let items: Vec<_> = counts
+        .into_iter()
+        .map(|(name, count)| view! { <li>{format!("{name} × {count}")}</li> })
+        .collect();
+    (!items.is_empty()).then(|| {
+        view! { <p class="lbl">{heading}</p><ul class="mono killed">{items}</ul> }.into_any()
+    })
+}

@@ -1,0 +1,70 @@
+//! The sign-in page of both consoles. It is public, so it contains no cluster data. It is rendered only on the server.
+
+use leptos::prelude::*;
+use leptos_meta::{Title, provide_meta_context};
+use leptos_router::components::Router;
+use leptos_router::hooks::use_location;
+use wire::console::query_pairs;
+
+use crate::boot::Boot;
+use crate::components::{Icon, LangToggle, Mark, ThemeToggle};
+use crate::i18n::AccountWords;
+
+/// Renders the contents of the `<body>` element.
+#[component]
+pub fn SignInPage(boot: Boot) -> impl IntoView {
+    provide_meta_context();
+    let title = format!("{} · Ekiden", AccountWords::of(boot.lang).sign_in);
+    provide_context(boot);
+    view! {
+        <Title text=title/>
+        <Router>
+            <header class="nav">
+                <span class="brand"><Mark/>"Ekiden"</span>
+                <span class="grow"></span>
+                <div class="nav-end"><LangToggle/><ThemeToggle/></div>
+            </header>
+            <main class="sign-in" id="main"><Credentials/></main>
+        </Router>
+    }
+}
+
+#[component]
+fn Credentials() -> impl IntoView {
+    let words = AccountWords::here();
+    let search = use_location().search.get_untracked();
+    let parameter = |name: &str| {
+        let found = query_pairs(search.trim_start_matches('?')).find(|(key, _)| key == name);
+        found.map(|(_, value)| value).unwrap_or_default()
+    };
+    let next = parameter("next");
+    let problem = match parameter("problem").as_str() {
+        "wrong" => Some(words.wrong),
+        "throttled" => Some(words.throttled),
+        "unavailable" => Some(words.unavailable),
+        "unsaved" => Some(words.unsaved),
+        _ => None,
+    };
+    let described_by = problem.map(|_| "problem");
+    let problem = problem.map(|text| {
+        view! { <p class="banner danger" id="problem" role="alert" data-testid="form-errors"><Icon name="warn"/><span>{text}</span></p> }.into_any()
+    });
+    view! {
+        <form class="panel" method="post" action="/ui/do/sign-in">
+            <h1>{words.sign_in}</h1>
+            {problem}
+            <input type="hidden" name="next" value=next/>
+            <div class="field">
+                <label for="name">{words.name}</label>
+                <input class="in" type="text" id="name" name="name" autocomplete="username" autocapitalize="off" spellcheck="false" required=true autofocus=true aria-describedby=described_by/>
+            </div>
+            <div class="field">
+                <label for="password">{words.password}</label>
+                <input class="in" type="password" id="password" name="password" autocomplete="current-password" required=true/>
+            </div>
+            <button type="submit" class="btn primary" data-testid="sign-in">{words.sign_in}</button>
+            <p class="muted">{words.help}</p>
+        </form>
+    }
+    .into_any()
+}

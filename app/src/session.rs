@@ -1,0 +1,56 @@
+//! Handles a session that ends while a page is open.
+//!
+//! The browser is redirected to the sign-in page, and returns to the original page afterwards. A page with a form stays
+//! open instead, so that no input is lost, and asks the user to sign in from another tab.
+
+#[cfg(feature = "hydrate")]
+pub(crate) use browser::{has_ended, observe};
+
+/// Path of the sign-in page.
+pub const SIGN_IN_PAGE: &str = "/ui/sign-in";
+
+/// Always false on the server, which renders pages only for valid sessions.
+#[cfg(not(feature = "hydrate"))]
+pub(crate) fn has_ended() -> bool {
+    false
+}
+
+#[cfg(feature = "hydrate")]
+mod browser {
+    use leptos::prelude::*;
+    use wire::console::escape;
+
+    use super::SIGN_IN_PAGE;
+
+    /// CSS selector for elements that may contain unsaved input.
+    const FORMS: &str =
+        "dialog[open] form, form[method=post] :is(textarea, input:not([type=hidden]))";
+
+    thread_local! {
+        static HAS_ENDED: ArcRwSignal<bool> = ArcRwSignal::new(false);
+    }
+
+    pub(crate) fn has_ended() -> bool {
+        HAS_ENDED.with(|has_ended| has_ended.get())
+    }
+
+    /// Updates the state of the session from a response. Returns whether the user has to sign in.
+    pub(crate) fn observe(response: &web_sys::Response) -> bool {
+        // A 401 response to a console request has `WWW-Authenticate` only if the server has no user accounts. Nobody
+        // can sign in then, so such a response is not treated as an ended session.
+        let has_challenge = response.headers().has("WWW-Authenticate").unwrap_or(false);
+        let is_over = response.status() == 401 && !has_challenge;
+        HAS_ENDED.with(|has_ended| {
+            if response.status() < 500 && has_ended.get_untracked() != is_over {
+                has_ended.set(is_over);
+            }
+        });
+        if is_over && matches!(document().query_selector(FORMS), Ok(None)) {
+            let location = window().location();
+            let here =
+                [location.pathname().unwrap_or_default(), location.search().unwrap_or_default()];
+            let _ = location.replace(&format!("{SIGN_IN_PAGE}?next={}", escape(&here.concat())));
+        }
+        is_over
+    }
+}

@@ -1,0 +1,67 @@
+//! Restricts deployers to the sandboxes of their own apps.
+//!
+//! The console reads sandboxes with the cluster's credentials, so the master and the agent never see the user's
+//! identity and cannot enforce this restriction.
+
+use std::sync::Arc;
+
+use app::ConsoleError;
+use app::backend::Answer;
+use model::TaskId;
+
+use super::{AppsConsole, MasterFiles};
+use crate::auth::Caller;
+use crate::console::ForCaller;
+use crate::marathon::http::scope_of;
+
+impl ForCaller for AppsConsole {
+    fn for_caller(self: Arc<Self>, caller: &Caller) -> Arc<Self> {
+        Arc::new(Self { scope: scope_of(caller), caller: caller.clone(), ..Self::clone(&self) })
+    }
+}
+
+impl AppsConsole {
+    pub(super) fn may_open(&self, framework: &str, executor: &str) -> bool {
+        self.scope.as_ref().is_none_or(|scope| {
+            let ours = self.marathon.snapshot().and_then(|state| state.framework.clone());
+            ours.is_some_and(|ours| ours.as_str() == framework)
+                && scope.shows_task(&TaskId::new(executor))
+        })
+    }
+
+    /// Whether the caller may read `path`. Only the agent knows which prefix of `path` is its work directory, so the
+    /// path may match the sandbox layout in several places. The caller needs access to each of those sandboxes.
+    pub(super) fn may_read(&self, path: &str) -> bool {
+        if self.caller.check_file(path, |_| None).is_err() {
+            return false;
+        }
+        if self.scope.is_none() {
+            return true;
+        }
+        let words: Vec<&str> = path.split('/').filter(|word| !matches!(*word, "" | ".")).collect();
+        let sandboxes = words.windows(6).filter_map(|words| match *words {
+            ["frameworks", framework, "executors", executor, "runs", _] => {
+                Some(self.may_open(framework, executor))
+            }
+            _ => None,
+        });
+        !words.contains(&"..") && sandboxes.reduce(|a, b| a && b).unwrap_or(false)
+    }
+
+    /// Runs the file request `ask` against the master if `is_allowed`; otherwise returns an error.
+    pub(super) fn files_if<'a, T: 'a>(
+        &'a self,
+        is_allowed: bool,
+        ask: impl FnOnce(&'a MasterFiles) -> Answer<'a, T>,
+    ) -> Answer<'a, T> {
+        if is_allowed {
+            return ask(&self.files);
+        }
+        Box::pin(async move {
+            // Without a leader we cannot tell who owns a sandbox, so return a retryable error rather than 403.
+            self.state()?;
+            let message = "your role or the ACLs do not allow you to read these files".to_owned();
+            Err(ConsoleError::Forbidden { message })
+        })
+    }
+}

@@ -1,0 +1,16 @@
+//! The addresses at which `ekiden lb` and `ekiden dns` expose an application.
+
+use marathon_core::document::Collection;
+use marathon_core::{Snapshot, render};
+use model::AppId;
+use wire::console::Addresses;
+
+/// `None` when the application does not exist. `framework` is Marathon's `--framework_name`.
+pub(super) fn of(snapshot: &Snapshot, id: &AppId, framework: &str) -> Option<Addresses> {
+    let routes = render::app_routes(snapshot, id)?;
+    Some(Addresses {
+        dns_name: crate::dns::app_name(id, framework),
+        balancers: snapshot.documents_in(Collection::Balancers).count(),
+        ..crate::lb::addresses(&routes)
+    })
+}

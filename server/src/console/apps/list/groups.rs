@@ -1,0 +1,49 @@
+//! Group rows of the application list, with totals over all applications below each group.
+
+use std::collections::BTreeMap;
+
+use marathon_core::tree::Tree;
+use model::PathId;
+use wire::console::{AppStatus, GroupRow, Tally};
+
+use super::{Entry, below, sum};
+
+/// Application statuses that show as a warning on the enclosing group, most urgent first.
+const ALARMS: [AppStatus; 3] = [AppStatus::Delayed, AppStatus::Waiting, AppStatus::Deploying];
+
+/// The group `id`, if it exists. `entries` are the applications below it.
+pub(super) fn folder(tree: &Tree, id: &PathId, entries: &[Entry<'_>]) -> Option<GroupRow> {
+    tree.group(id).map(|_| row(tree, id, &entries.iter().collect::<Vec<_>>()))
+}
+
+/// The groups directly inside `parent`, including empty ones.
+pub(super) fn children(tree: &Tree, parent: &PathId, entries: &[Entry<'_>]) -> Vec<GroupRow> {
+    let prefix = parent.as_str().trim_end_matches('/');
+    let mut members: BTreeMap<&str, Vec<&Entry<'_>>> = BTreeMap::new();
+    for entry in entries {
+        if let Some((name, _)) = below(entry.id, prefix).and_then(|rest| rest.split_once('/')) {
+            members.entry(name).or_default().push(entry);
+        }
+    }
+    tree.groups_within(parent)
+        .filter(|(id, _)| id.parent().as_ref() == Some(parent))
+        .map(|(id, _)| {
+            let members = id.name().and_then(|name| members.remove(name));
+            row(tree, id, &members.unwrap_or_default())
+        })
+        .collect()
+}
+
+fn row(tree: &Tree, id: &PathId, members: &[&Entry<'_>]) -> GroupRow {
+    let having = |status| members.iter().filter(|entry| entry.status == status).count() as u64;
+    let mut alarms = ALARMS.into_iter().map(|status| (status, having(status)));
+    GroupRow {
+        id: id.to_string(),
+        apps: members.len() as u64,
+        groups: tree.groups_within(id).skip(1).count() as u64,
+        cpus: sum(members.iter().map(|entry| entry.cpus)),
+        mem: sum(members.iter().map(|entry| entry.mem)),
+        tally: members.iter().fold(Tally::default(), |sum, entry| sum.plus(entry.tally)),
+        alarm: alarms.find(|(_, count)| *count > 0),
+    }
+}

@@ -1,0 +1,44 @@
+//! The options of the label filter.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use wire::console::LabelCount;
+
+/// Maximum number of labels in the filter's options, not counting the selected labels.
+const MAX_OPTIONS: usize = 20;
+/// Longer labels, such as configuration templates, are not offered.
+const MAX_BYTES: usize = 200;
+
+/// The most common of `labels`, sorted by name. Selected labels are always included, so that they can be deselected.
+pub(super) fn options(
+    labels: impl Iterator<Item = String>,
+    selected: &[String],
+) -> Vec<LabelCount> {
+    let mut counts: BTreeMap<String, u64> =
+        selected.iter().map(|label| (label.clone(), 0)).collect();
+    for label in labels.filter(|label| label.len() <= MAX_BYTES || selected.contains(label)) {
+        *counts.entry(label).or_default() += 1;
+    }
+    let mut options: Vec<_> =
+        counts.into_iter().map(|(label, count)| LabelCount { label, count }).collect();
+    options.sort_by_key(|option| Reverse(option.count));
+    let rare = options.split_off(MAX_OPTIONS.min(options.len()));
+    options.extend(rare.into_iter().filter(|option| selected.contains(&option.label)));
+    options.sort_by(|a, b| a.label.cmp(&b.label));
+    options
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn common_and_selected_labels_are_offered() {
+        let rare = (0..100).map(|number| format!("build:{number}"));
+        let common = ["team:web".to_owned(), "x".repeat(MAX_BYTES + 1)];
+        let options = options(rare.chain(common.clone()).chain(common), &["unused".to_owned()]);
+        let last = options[MAX_OPTIONS - 1..].iter().map(|it| (it.label.as_str(), it.count));
+        assert_eq!(last.collect::<Vec<_>>(), [("team:web", 2), ("unused", 0)]);
+    }
+}

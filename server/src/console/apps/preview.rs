@@ -1,0 +1,55 @@
+//! Converts the result of a rollback dry run into the preview that the rollback dialog shows.
+
+use marathon_core::edit::{AppPreview, Preview};
+use marathon_core::effect::Refusal;
+use wire::console::{InstanceCounts, RollbackPreview};
+
+use super::difference::{change, json};
+use super::records::changed_group;
+use super::rows::count;
+
+/// Maximum number of apps, and of groups, listed by name. The total also includes the unlisted ones.
+const NAMED: usize = 100;
+
+/// Builds the rollback preview for `query` from the result of the dry run.
+pub(super) fn describe(query: String, dry_run: Result<Preview, Refusal>) -> RollbackPreview {
+    let Preview { mut apps, groups, locked_by, .. } = match dry_run {
+        Ok(preview) => preview,
+        Err(refusal) => {
+            return RollbackPreview {
+                query,
+                refusal: Some(refusal.to_string()),
+                ..RollbackPreview::default()
+            };
+        }
+    };
+    // Removals come first, so that nobody overlooks them in a long list.
+    apps.sort_by_key(|app| app.intent.target.is_some());
+    let named = apps.iter().take(NAMED).map(|app| {
+        let before = app.intent.original.as_deref().map(json);
+        let after = app.intent.target.as_deref().map(json);
+        (
+            change(app.intent.app.as_str(), before.as_ref(), after.as_ref()),
+            total(std::slice::from_ref(app)),
+        )
+    });
+    RollbackPreview {
+        query,
+        total: total(&apps),
+        apps: named.collect(),
+        groups: groups.iter().take(NAMED).map(|(id, group)| changed_group(id, group)).collect(),
+        unlisted: count(apps.len().saturating_sub(NAMED) + groups.len().saturating_sub(NAMED)),
+        locked_by: locked_by.iter().map(ToString::to_string).collect(),
+        refusal: None,
+    }
+}
+
+fn total(apps: &[AppPreview]) -> InstanceCounts {
+    let sum = |part: fn(&AppPreview) -> usize| count(apps.iter().map(part).sum());
+    InstanceCounts {
+        kept: sum(|app| app.kept),
+        restarted: sum(|app| app.restarted),
+        started: sum(|app| app.started),
+        stopped: sum(|app| app.stopped),
+    }
+}

@@ -1,0 +1,184 @@
+//! Marathon's change records as rows and diffs.
+
+use app::ConsoleError;
+use marathon_core::Snapshot;
+use marathon_core::change::{Change, Kind, Moment, Outcome, Transition};
+use marathon_core::command::GroupChange;
+use marathon_core::tree::Group;
+use model::{AppId, PathId, Timestamp};
+use serde_json::Value;
+use wire::console::{
+    ChangeKind, ChangeList, ChangeRow, ChangeState, ChangedGroup, ChangesQuery, DefinitionPair,
+    Operation, Side,
+};
+
+use super::rows::{count, millis};
+use super::{difference, preview};
+
+/// Maximum number of apps, and of groups, named in each row of the change list.
+const NAMED_IN_LIST: usize = 3;
+/// Maximum number of apps, and of groups, named on the detail page of a change.
+const NAMED_ON_PAGE: usize = 200;
+/// Maximum number of apps that get a line-by-line diff on the detail page of a change.
+const COMPARED: usize = 10;
+
+/// The list of changes, or a single change if `query` selects one.
+pub(super) fn changes(
+    snapshot: &Snapshot,
+    query: &ChangesQuery,
+) -> Result<ChangeList, ConsoleError> {
+    let scope = parse_scope(&query.scope)?;
+    let mut list = ChangeList { scope: scope.to_string(), ..ChangeList::default() };
+    if query.version.is_empty() {
+        list.rows = rows(snapshot, &scope);
+        return Ok(list);
+    }
+    let version = Timestamp::parse(&query.version).map_err(|_| ConsoleError::Refused {
+        message: format!(
+            "version is `{}`, but must be a time such as 2026-01-31T08:00:00.000Z",
+            query.version
+        ),
+    })?;
+    if let Some(change) = snapshot.changes.get(&version) {
+        list.rows.push(row(snapshot, change, &scope, NAMED_ON_PAGE));
+        for (app, versions) in apps_within(change, &scope).take(COMPARED) {
+            let text = |version| {
+                definition(snapshot, app, version)
+                    .as_ref()
+                    .map(difference::masked_text)
+                    .unwrap_or_default()
+            };
+            list.definitions.push(DefinitionPair {
+                before: text(versions.before),
+                after: text(versions.after),
+            });
+        }
+    }
+    if let Some((side, id)) = &query.restore {
+        let moment = match side {
+            Side::Before => Moment::Before(version),
+            Side::After => Moment::After(version),
+        };
+        let dry_run = snapshot.preview(&parse_scope(id)?, GroupChange::Rollback(moment));
+        list.preview = Some(preview::describe(query.to_query(), dry_run));
+    }
+    Ok(list)
+}
+
+/// The changes of an app or a group, newest first.
+pub(super) fn rows(snapshot: &Snapshot, scope: &PathId) -> Vec<ChangeRow> {
+    let changes = snapshot.changes.values().rev().filter(|change| change.touches(scope));
+    changes.map(|change| row(snapshot, change, scope, NAMED_IN_LIST)).collect()
+}
+
+/// The progress of the deployment for `change`, or its outcome if it has ended.
+pub(super) fn state(snapshot: &Snapshot, change: &Change) -> ChangeState {
+    let is_paused = snapshot.deployments.get(&change.deployment).is_some_and(|it| it.is_paused);
+    match change.end.as_ref().map(|end| &end.outcome) {
+        None if is_paused => ChangeState::Paused,
+        None => ChangeState::Running,
+        Some(Outcome::Succeeded) => ChangeState::Succeeded,
+        Some(Outcome::Stopped) => ChangeState::Stopped,
+        Some(Outcome::Superseded) => ChangeState::Superseded,
+        Some(Outcome::RolledBack) => ChangeState::RolledBack,
+        Some(Outcome::Failed(_)) => ChangeState::Failed,
+        Some(Outcome::Unknown) => ChangeState::Unknown,
+    }
+}
+
+/// Why `change` failed. For an automatic rollback, returns the failure that triggered it.
+pub(super) fn reason(snapshot: &Snapshot, change: &Change) -> Option<String> {
+    let failed: &Change = if operation(change) == Operation::AutomaticRollback {
+        // The failed change is the app's previous one: its deployment kept the app locked, so no other change can have
+        // come between it and the rollback.
+        let app = change.apps.keys().next()?;
+        let mut newest_first = snapshot.changes.values().rev();
+        newest_first.find(|it| it.version < change.version && it.touches(app))?.as_ref()
+    } else {
+        change
+    };
+    let Outcome::Failed(reason) = &failed.end.as_ref()?.outcome else { return None };
+    Some(reason.clone())
+}
+
+pub(super) fn changed_group(id: &PathId, group: &Transition<Group>) -> ChangedGroup {
+    let kind = match (&group.before, &group.after) {
+        (None, _) => ChangeKind::Created,
+        (Some(_), None) => ChangeKind::Removed,
+        (Some(_), Some(_)) => ChangeKind::Changed,
+    };
+    let names = |group: &Option<Group>| -> Vec<String> {
+        group.iter().flat_map(|group| &group.dependencies).map(ToString::to_string).collect()
+    };
+    ChangedGroup {
+        id: id.to_string(),
+        kind,
+        dependencies: (names(&group.before), names(&group.after)),
+    }
+}
+
+fn row(snapshot: &Snapshot, change: &Change, scope: &PathId, most: usize) -> ChangeRow {
+    let groups =
+        || change.groups.iter().filter(|(id, group)| id.is_within(scope) && group.is_structural());
+    let apps = apps_within(change, scope).take(most).map(|(app, versions)| {
+        let before = definition(snapshot, app, versions.before);
+        let after = definition(snapshot, app, versions.after);
+        difference::change(app.as_str(), before.as_ref(), after.as_ref())
+    });
+    let unlisted_apps = apps_within(change, scope).count().saturating_sub(most);
+    ChangeRow {
+        version: change.version.to_rfc3339_millis(),
+        deployment: (!change.apps.is_empty()).then(|| change.deployment.to_string()),
+        operation: operation(change),
+        state: state(snapshot, change),
+        reason: reason(snapshot, change),
+        client: client(change),
+        started_ms: millis(change.version),
+        ended_ms: change.end.as_ref().map(|end| millis(end.at)),
+        apps: apps.collect(),
+        groups: groups().take(most).map(|(id, group)| changed_group(id, group)).collect(),
+        unlisted: count(unlisted_apps + groups().count().saturating_sub(most)),
+    }
+}
+
+fn operation(change: &Change) -> Operation {
+    match change.kind {
+        Kind::Create => Operation::Create,
+        Kind::Update => Operation::Update,
+        Kind::Scale => Operation::Scale,
+        Kind::Restart => Operation::Restart,
+        Kind::Delete => Operation::Delete,
+        Kind::Rollback if change.caller.is_none() => Operation::AutomaticRollback,
+        Kind::Rollback => Operation::Rollback,
+    }
+}
+
+fn apps_within<'a>(
+    change: &'a Change,
+    scope: &'a PathId,
+) -> impl Iterator<Item = (&'a AppId, &'a Transition<Timestamp>)> {
+    change.apps.iter().filter(move |(app, _)| app.is_within(scope))
+}
+
+fn definition(snapshot: &Snapshot, app: &AppId, version: Option<Timestamp>) -> Option<Value> {
+    let stored = snapshot.version_of(app, version?)?;
+    Some(difference::json(stored))
+}
+
+fn parse_scope(text: &str) -> Result<PathId, ConsoleError> {
+    if text.is_empty() {
+        return Ok(PathId::root());
+    }
+    PathId::parse(text).map_err(|_| ConsoleError::Refused {
+        message: format!("scope is `{text}`, but must be an id such as /shop/web, /shop or /"),
+    })
+}
+
+/// Who asked for the change, and from where.
+pub(super) fn client(change: &Change) -> Option<String> {
+    let caller = change.caller.as_ref()?;
+    Some(match &caller.user {
+        Some(user) => format!("{user} ({})", caller.ip),
+        None => caller.ip.clone(),
+    })
+}

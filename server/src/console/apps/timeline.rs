@@ -1,0 +1,98 @@
+//! The timeline of an app: its change records, merged with its failed and lost tasks.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use marathon_core::Snapshot;
+use marathon_core::identity::{app_of, instance_of};
+use model::{AppId, TaskId, TaskState};
+use store::{History, ReadError, TaskRecord};
+use wire::console::{FailureRow, Timeline, TimelineEntry};
+
+use super::records;
+use super::rows::millis;
+
+/// How many failures are shown, so that a crash loop does not bury the changes.
+const FAILURES: u32 = 30;
+
+pub(super) async fn of_app(
+    snapshot: &Snapshot,
+    history: Option<&History>,
+    app: &AppId,
+) -> Timeline {
+    let (recorded, problem) = match recorded(snapshot, history, app).await {
+        Ok(rows) => (rows, None),
+        Err(error) => (Vec::new(), Some(error.to_string())),
+    };
+    let all = recorded.into_iter().chain(current(snapshot, app));
+    let by_task: BTreeMap<String, FailureRow> = all.map(|row| (row.task.clone(), row)).collect();
+    let mut failures: Vec<FailureRow> = by_task.into_values().collect();
+    failures.sort_by_key(|row| Reverse(row.at_ms));
+    failures.truncate(FAILURES as usize);
+
+    let changes = records::rows(snapshot, app).into_iter().map(TimelineEntry::Change);
+    let mut entries: Vec<_> =
+        changes.chain(failures.into_iter().map(TimelineEntry::Failure)).collect();
+    let departures = snapshot.departures.get(app).into_iter().flatten();
+    entries.extend(departures.map(|it| TimelineEntry::Move {
+        task: it.task.to_string(),
+        host: it.host.to_string(),
+        at_ms: millis(it.at),
+    }));
+    entries.sort_by_key(|entry| match entry {
+        TimelineEntry::Change(change) => Reverse(change.started_ms),
+        TimelineEntry::Failure(failure) => Reverse(failure.at_ms),
+        TimelineEntry::Move { at_ms, .. } => Reverse(*at_ms),
+    });
+    Timeline { entries, problem }
+}
+
+async fn recorded(
+    snapshot: &Snapshot,
+    history: Option<&History>,
+    app: &AppId,
+) -> Result<Vec<FailureRow>, ReadError> {
+    let Some((history, framework)) = history.zip(snapshot.framework.as_ref()) else {
+        return Ok(Vec::new());
+    };
+    let prefix = format!("{}.instance-", app.safe_path());
+    let records = history.failed_tasks(framework.as_str(), &prefix, FAILURES).await?;
+    // The task ids of another app may begin with the same prefix, so check the app of each record.
+    let is_ours = |record: &TaskRecord| {
+        instance_of(&TaskId::new(record.task_id.as_str()))
+            .is_some_and(|(instance, _)| app_of(&instance).as_ref() == Some(app))
+    };
+    let rows = records.into_iter().filter(is_ours).map(|record| FailureRow {
+        task: record.task_id,
+        state: record.state,
+        host: record.host.unwrap_or(record.agent_id),
+        message: record.message.unwrap_or_default(),
+        at_ms: u64::try_from(record.ended_ms).unwrap_or(0),
+    });
+    Ok(rows.collect())
+}
+
+/// Failures from the live state that the history query may miss. These are unreachable tasks, which have not ended, and
+/// the app's last failure. That failure may not be recorded yet, or may be a kill after failed health checks (the query
+/// skips killed tasks).
+fn current(snapshot: &Snapshot, app: &AppId) -> Vec<FailureRow> {
+    let unreachable = snapshot.instances_of(app).filter_map(|instance| {
+        let task = instance.task.as_ref()?;
+        (instance.task_state() == Some(TaskState::Unreachable)).then(|| FailureRow {
+            task: task.id.to_string(),
+            state: TaskState::Unreachable.name().to_owned(),
+            host: task.host.to_string(),
+            message: String::new(),
+            at_ms: millis(instance.since),
+        })
+    });
+    let last = snapshot.apps.get(app).and_then(|app| app.last_failure.as_ref());
+    let last = last.map(|failure| FailureRow {
+        task: failure.task.to_string(),
+        state: failure.state.name().to_owned(),
+        host: failure.host.clone(),
+        message: failure.message.clone(),
+        at_ms: millis(failure.timestamp),
+    });
+    unreachable.chain(last).collect()
+}

@@ -1,0 +1,162 @@
+//! Drains, maintenance and roles for the cluster console, built from one snapshot of the master. Pure functions.
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use master_core::{Agent, Machine, Snapshot};
+use model::{AgentId, FrameworkId};
+use serde_json::Value;
+use wire::console::{
+    AgentState, AgentSwitches, Amount, FrameworkAnswer, MachineName, MachineRow, MaintenancePlan,
+    Period, RoleList, RoleRow, RunningDrain,
+};
+use wire::link::AgentDescription;
+use wire::mesos::v1::Unavailability;
+
+use super::rows::{max_share, ms, sum};
+
+/// Maximum number of machines listed in the dialog for a new maintenance window.
+const UNSCHEDULED_SHOWN: usize = 200;
+
+/// The state of a registered agent. A state set by an operator takes precedence over the connection state.
+pub(super) fn state(snapshot: &Snapshot, agent: &Agent) -> AgentState {
+    match snapshot.switches.deactivated.get(&agent.id) {
+        Some(Some(drain)) if drain.is_drained => AgentState::Drained,
+        Some(Some(_)) => AgentState::Draining,
+        Some(None) => AgentState::Deactivated,
+        None if agent.is_connected() => AgentState::Active,
+        None => AgentState::Disconnected,
+    }
+}
+
+/// The settings that an operator has applied to a registered or unreachable agent, such as a drain.
+pub(super) fn of_agent(
+    snapshot: &Snapshot,
+    id: &AgentId,
+    agent: &AgentDescription,
+) -> AgentSwitches {
+    let switches = &snapshot.switches;
+    let drain = switches.drain(id).filter(|drain| !drain.is_drained).map(|drain| RunningDrain {
+        deadline_ms: ms(drain.started_at)
+            .saturating_add(duration_ms(snapshot.config.drain_timeout)),
+        max_grace_ms: drain.max_grace_period.map(|period| nanos_to_ms(period.nanoseconds)),
+        mark_gone: drain.mark_gone,
+    });
+    AgentSwitches {
+        is_deactivated: switches.is_deactivated(id),
+        drain,
+        machine: name(&Machine::of(agent)),
+        window: switches.maintenance.window_of(agent).map(period),
+    }
+}
+
+/// Data for the maintenance page, limited to machines whose host name or address contains `filter`.
+pub(super) fn maintenance(snapshot: &Snapshot, filter: &str) -> MaintenancePlan {
+    let filter = filter.trim().to_lowercase();
+    let mut machines: BTreeMap<Machine, Vec<&Agent>> = BTreeMap::new();
+    for agent in snapshot.agents.values() {
+        machines.entry(Machine::of(&agent.description)).or_default().push(agent);
+    }
+    let (maintenance, mut answers) = (&snapshot.switches.maintenance, answers(snapshot));
+    let mut scheduled = Vec::new();
+    for (machine, window) in maintenance.windows() {
+        let agents = machines.remove(machine).unwrap_or_default();
+        scheduled.push(MachineRow {
+            name: name(machine),
+            window: period(*window),
+            is_down: maintenance.down().contains(machine),
+            agents: agents.iter().map(|agent| agent.id.to_string()).collect(),
+            tasks: agents.iter().map(|agent| agent.tasks.len() as u64).sum(),
+            answers: agents
+                .iter()
+                .filter_map(|agent| answers.remove(&agent.id))
+                .flatten()
+                .collect(),
+        });
+    }
+    scheduled.retain(|row| row.name.key().contains(&filter));
+    scheduled.sort_by_key(|row| row.window);
+    let mut others = machines.keys().map(name).filter(|name| name.key().contains(&filter));
+    MaintenancePlan {
+        scheduled,
+        unscheduled: others.by_ref().take(UNSCHEDULED_SHOWN).collect(),
+        has_more: others.next().is_some(),
+        removal_interval_ms: snapshot.config.removal_interval.map(duration_ms),
+    }
+}
+
+/// For each agent, the frameworks that were asked to vacate it, and their answers. Resending an inverse offer does not
+/// reset the answer.
+fn answers(snapshot: &Snapshot) -> BTreeMap<AgentId, Vec<FrameworkAnswer>> {
+    let mut asked = BTreeMap::new();
+    for offer in snapshot.inverse_offers.values() {
+        asked.insert((&offer.agent, &offer.framework), None);
+    }
+    for ((agent, framework), answer) in &snapshot.inverse_offer_answers {
+        asked.insert((agent, framework), Some(answer.is_accepted));
+    }
+    let mut answers: BTreeMap<AgentId, Vec<FrameworkAnswer>> = BTreeMap::new();
+    for ((agent, framework), is_accepted) in asked {
+        if let Some(framework) = framework_name(snapshot, framework) {
+            answers
+                .entry(agent.clone())
+                .or_default()
+                .push(FrameworkAnswer { framework, is_accepted });
+        }
+    }
+    answers
+}
+
+/// Lists the same roles as the master's `/roles` endpoint.
+pub(super) fn roles(snapshot: &Snapshot) -> RoleList {
+    let total = sum(snapshot.agents.values().map(|agent| &agent.total));
+    let row = |role: &Value| {
+        let [cpus, gpus, mem, disk] = ["cpus", "gpus", "mem", "disk"]
+            .map(|name| role["allocated"][name].as_f64().unwrap_or(0.0));
+        let (name, allocated) = (role["name"].as_str()?, Amount { cpus, gpus, mem, disk });
+        let ids = role["frameworks"].as_array()?.iter().filter_map(Value::as_str);
+        Some(RoleRow {
+            name: name.to_owned(),
+            weight: role["weight"].as_f64()?,
+            is_allowed: snapshot.config.allows_role(name),
+            frameworks: ids
+                .filter_map(|id| framework_name(snapshot, &FrameworkId::from(id)))
+                .collect(),
+            allocated,
+            max_share: max_share(allocated, total),
+        })
+    };
+    let listed = master_core::view::roles(snapshot);
+    RoleList {
+        rows: listed["roles"].as_array().into_iter().flatten().filter_map(row).collect(),
+        total,
+        is_restricted: snapshot.config.roles.is_some(),
+        offer_timeout_ms: snapshot.config.offer_timeout.map(duration_ms),
+    }
+}
+
+fn framework_name(snapshot: &Snapshot, id: &FrameworkId) -> Option<String> {
+    snapshot.frameworks.get(id).map(|framework| framework.info.name.clone())
+}
+
+fn name(machine: &Machine) -> MachineName {
+    let id = machine.id();
+    MachineName { hostname: id.hostname.unwrap_or_default(), ip: id.ip.unwrap_or_default() }
+}
+
+fn period(window: Unavailability) -> Period {
+    let start = window.start.nanoseconds;
+    let end = window.duration.map(|duration| start.saturating_add(duration.nanoseconds));
+    Period { start_ms: nanos_to_ms(start), end_ms: end.map(nanos_to_ms) }
+}
+
+fn nanos_to_ms(nanoseconds: i64) -> u64 {
+    u64::try_from(nanoseconds / 1_000_000).unwrap_or(0)
+}
+
+pub(super) fn duration_ms(duration: Duration) -> u64 {
+    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
+}

@@ -1,0 +1,37 @@
+//! Forms that act on a group or on several applications.
+
+use app::api::apps::batch::{Batch, Operation, Report};
+use app::boot::{Lang, Refused};
+use axum::Router;
+use axum::http::StatusCode;
+use axum::http::request::Parts;
+use wire::console::AppsQuery;
+
+use super::{Fields, ask};
+
+/// Sends all of the form's API requests, even if one is rejected. Returns the URL of the list to redirect to.
+pub(super) async fn run(
+    marathon: &Router,
+    operation: Operation,
+    fields: &Fields,
+    head: &Parts,
+    lang: Lang,
+) -> Result<String, (StatusCode, Refused)> {
+    let subjects = fields.0.iter().filter(|(key, _)| key == "subject");
+    let batch = Batch { operation, subjects: subjects.map(|(_, id)| id.clone()).collect() };
+    let changes = batch
+        .changes(lang, fields.get("typed"))
+        .map_err(|message| (StatusCode::UNPROCESSABLE_ENTITY, Refused { message, again: None }))?;
+    let is_forced = fields.get("force") == "true";
+    let mut report = Report::default();
+    for (subject, change) in changes {
+        report.record(subject, ask(marathon.clone(), &change, is_forced, head).await);
+    }
+    let Some(refusal) = report.refusals().next() else {
+        return Ok(batch.afterwards(AppsQuery::from_query(fields.get("list"))));
+    };
+    let status = StatusCode::from_u16(refusal.status).unwrap_or(StatusCode::BAD_GATEWAY);
+    let due = fields.0.iter().filter(|(key, id)| key != "subject" || report.is_due(id));
+    let again = report.is_locked().then(|| due.cloned().collect());
+    Err((status, Refused { message: report.text(lang, operation), again }))
+}

@@ -1,0 +1,69 @@
+//! Lists secrets and handles their forms. Both go through Marathon's public API, with the caller's permissions.
+//!
+//! Invariant: responses never contain a submitted secret value. A rejected form is therefore never offered for
+//! resubmission, because that page would have to include the value.
+
+use std::sync::Arc;
+
+use app::api::secrets::{self, SET, SecretsBackend};
+use app::backend::Answer;
+use app::boot::Refused;
+use app::{ConsoleError, Lang};
+use axum::Router;
+use axum::extract::Request;
+use axum::http::StatusCode;
+use axum::http::request::Parts;
+use wire::secrets::{List, PATH};
+
+use super::{Fields, Site, afterwards, ask, exchange};
+
+/// Sends the API request for a submitted form. Returns the URL to redirect to.
+pub(super) async fn run(
+    marathon: Router,
+    action: &str,
+    fields: &Fields,
+    head: &Parts,
+    lang: Lang,
+) -> Result<String, (StatusCode, Refused)> {
+    let refused = |status: StatusCode, message: String| (status, Refused { message, again: None });
+    let change = if action == SET {
+        secrets::set(lang, fields.get("path"), fields.get("value"), fields.get("restart") == "true")
+    } else {
+        secrets::delete(lang, fields.get("path"))
+    };
+    let change =
+        change.map_err(|text| refused(StatusCode::UNPROCESSABLE_ENTITY, text.to_owned()))?;
+    let outcome = ask(marathon, &change, false, head).await.map_err(|refusal| {
+        let status = StatusCode::from_u16(refusal.status).unwrap_or(StatusCode::BAD_GATEWAY);
+        refused(status, secrets::explain(lang, &refusal))
+    })?;
+    Ok(afterwards(&change, &outcome))
+}
+
+/// A backend that lists secrets on behalf of the sender of `request`; `None` on the cluster console.
+pub(in crate::console) fn backend(
+    site: &Site,
+    request: &Request,
+) -> Option<Arc<dyn SecretsBackend>> {
+    let marathon = site.config.marathon.clone()?;
+    let (mut head, ()) = Request::<()>::new(()).into_parts();
+    head.extensions = request.extensions().clone();
+    Some(Arc::new(Listing { marathon, head }))
+}
+
+struct Listing {
+    marathon: Router,
+    head: Parts,
+}
+
+impl SecretsBackend for Listing {
+    fn list(&self) -> Answer<'_, List> {
+        Box::pin(async move {
+            let body =
+                exchange(self.marathon.clone(), "GET", PATH.to_owned(), None, &self.head).await?;
+            serde_json::from_str::<List>(&body).map_err(|error| ConsoleError::Unavailable {
+                reason: format!("unexpected reply from {PATH}: {error}"),
+            })
+        })
+    }
+}
