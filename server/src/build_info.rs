@@ -2,13 +2,14 @@
 
 use model::Timestamp;
 use wire::mesos::v0::Version;
+use wire::mesos::v1::VersionInfo;
 
 /// The Mesos version that clients see and compare. Our own version is in the `Server` header of the master.
 pub(crate) const MESOS_VERSION: &str = "1.11.0";
 
 /// Time of the build in milliseconds since 1970, set by the build script.
 const BUILT_MS: &str = env!("EKIDEN_BUILT_MS");
-/// Name of the account that built it; empty if unknown.
+/// The OS user who built this binary; empty if unknown.
 const BUILT_BY: &str = env!("EKIDEN_BUILT_BY");
 /// The commit; empty if unknown.
 const GIT_SHA: &str = env!("EKIDEN_GIT_SHA");
@@ -16,9 +17,9 @@ const GIT_SHA: &str = env!("EKIDEN_GIT_SHA");
 /// Information about a build.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Build {
-    /// The moment of the build.
+    /// When the binary was built.
     pub(crate) at: Timestamp,
-    /// The account's name.
+    /// The OS user who ran the build.
     pub(crate) by: Option<String>,
     /// The commit.
     pub(crate) git_sha: Option<String>,
@@ -40,6 +41,20 @@ impl Build {
         let mut date = self.at.to_rfc3339_millis().replace('T', " ");
         date.truncate("2023-11-14 00:00:00".len());
         date
+    }
+
+    /// The build information in the format of the operator API.
+    pub(crate) fn v1(&self) -> VersionInfo {
+        let classic = self.classic();
+        VersionInfo {
+            version: classic.version,
+            build_date: Some(classic.build_date),
+            build_time: Some(classic.build_time),
+            build_user: Some(classic.build_user),
+            git_sha: classic.git_sha,
+            git_branch: classic.git_branch,
+            git_tag: classic.git_tag,
+        }
     }
 
     /// The build information in the format of the Mesos endpoints.

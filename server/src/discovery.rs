@@ -1,7 +1,7 @@
-//! Finds and announces daemons through the ZooKeeper that a `zk://` URL names, with the nodes that the originals use.
+//! Finds and announces daemons through the ZooKeeper at a `zk://` URL, using the same znodes as Mesos and Marathon.
 //!
-//! Invariant: only addresses are kept there. State, epochs and the elections among the masters stay in our own log, so
-//! running masters and agents do not depend on that ZooKeeper.
+//! Invariant: the ZooKeeper at that URL stores only addresses. State, epochs and master elections stay in our own
+//! replicated log, so running masters and agents do not depend on that ZooKeeper.
 
 mod connection;
 mod latch;
@@ -23,7 +23,7 @@ use crate::flags::ZkUrl;
 /// Pause between a failed session and the next.
 const RETRY: Duration = Duration::from_secs(1);
 
-/// A path in a ZooKeeper, which may be Apache's or this cluster's own.
+/// A path in a ZooKeeper ensemble, which is either an external Apache ZooKeeper or this cluster's built-in one.
 #[derive(Debug, Clone)]
 pub(crate) struct ZooKeeper {
     url: ZkUrl,
@@ -36,8 +36,8 @@ impl ZooKeeper {
         Self { url, tracker: tracker.clone() }
     }
 
-    /// Runs `work` in one new session after another until it succeeds. Ephemeral nodes end with their session, so a
-    /// failed attempt needs no cleaning up.
+    /// Retries `work` with a new session until it succeeds. Ephemeral nodes are deleted with their session, so a failed
+    /// attempt needs no cleanup.
     async fn retry<T, F>(&self, purpose: &str, work: impl Fn(Connection) -> F) -> T
     where
         F: Future<Output = anyhow::Result<T>>,
@@ -60,7 +60,7 @@ impl ZooKeeper {
 fn explain(error: &anyhow::Error) -> String {
     match error.downcast_ref() {
         Some(Error::NoAuth) => "access is denied; check the credentials in the URL, and note that Ekiden's own ZooKeeper reserves /mesos and /marathon".to_owned(),
-        Some(Error::Timeout) => "no server answers".to_owned(),
+        Some(Error::Timeout) => "no ZooKeeper server is responding".to_owned(),
         _ => format!("{error:#}"),
     }
 }

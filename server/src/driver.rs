@@ -1,8 +1,8 @@
 //! The tokio loop around a leader's [`Pipeline`]: it feeds in commands, proposes each batch's writes, and carries out
 //! the batch's effects once it commits.
 //!
-//! Invariant: while the lease is not held, the driver applies and releases nothing, but keeps its core. If a write
-//! fails, the driver ends and drops the core with its uncommitted state.
+//! Invariant: while the leader lease is not held, the driver neither applies commands nor releases effects, but it
+//! keeps its core. If a write fails, the driver exits and drops the core with its uncommitted state.
 //!
 //! The driver knows nothing about the domain, HTTP, raft or disks; those are behind [`Core`], [`EffectHandlers`] and
 //! [`Journal`].
@@ -55,7 +55,7 @@ pub(crate) trait EffectHandlers: Send + 'static {
     /// Effect emitted by the core.
     type Effect;
 
-    /// Hands an effect over without blocking; if a queue is full, the core learns of it through a command.
+    /// Dispatches an effect without blocking. If the target queue is full, the core is notified by a command.
     fn release(&mut self, effect: Self::Effect);
 }
 
@@ -64,10 +64,10 @@ pub(crate) trait Journal: Send + Sync + 'static {
     /// Resolves to the outcome of one proposal.
     type Pending: Future<Output = Result<Zxid, WriteError>> + Send + 'static;
 
-    /// Proposes writes that commit atomically. Returns once they are admitted and their order is fixed.
+    /// Proposes writes that commit atomically. Returns once the journal has accepted them, which fixes their order.
     fn propose(&self, writes: Vec<RecordWrite>) -> impl Future<Output = Self::Pending> + Send;
 
-    /// Lease under which the writer may act; always held by default, for journals without an election.
+    /// The lease that the writer must hold to act. The default, for journals without an election, is always held.
     fn lease(&self) -> Lease {
         Lease::always()
     }
@@ -145,10 +145,15 @@ impl<C: Core> Handle<C> {
         self.commands.send(command).await.map_err(|_| Busy::Stopped)
     }
 
-    /// Lease under which this leader may act. Check it before answering from the state or sending released
-    /// effects.
+    /// The leader lease. Check that it is held before answering from the state or sending effects that the driver has
+    /// released.
     pub(crate) fn lease(&self) -> &Lease {
         &self.lease
+    }
+
+    /// The number of commands in the inbox.
+    pub(crate) fn waiting(&self) -> usize {
+        self.commands.max_capacity() - self.commands.capacity()
     }
 
     /// Returns the latest committed state.
@@ -169,8 +174,8 @@ pub(crate) struct Inbox<C: Core> {
     lease: Lease,
 }
 
-/// Creates the handle and the inbox of `core`, whose state must have committed. At most `capacity` commands
-/// may wait.
+/// Creates the handle and the inbox for `core`, whose state must already be committed. The inbox holds at most
+/// `capacity` commands.
 pub(crate) fn channel<C: Core>(core: &C, capacity: usize, lease: Lease) -> (Handle<C>, Inbox<C>) {
     let (sender, commands) = mpsc::channel(capacity);
     let (publish, published) = watch::channel(Arc::new(core.snapshot()));
@@ -181,7 +186,7 @@ pub(crate) fn channel<C: Core>(core: &C, capacity: usize, lease: Lease) -> (Hand
 /// Why a driver ended.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Ended {
-    /// It was stopped.
+    /// The driver was asked to stop.
     Stopped,
     /// Every handle was dropped.
     Unused,
@@ -203,7 +208,7 @@ pub(crate) async fn run<C: Core>(
 ) -> Ended {
     let mut pipeline = Pipeline::new(core);
     let propose = |writes: Vec<_>| (!writes.is_empty()).then(|| Box::pin(journal.propose(writes)));
-    // No further batch is applied until this one is admitted, which keeps the writes in order.
+    // No further batch is applied until the journal has accepted this proposal, which keeps the writes in order.
     let mut proposing = propose(pipeline.begin_with(first_effects));
     let mut proposed = FuturesOrdered::new();
     loop {

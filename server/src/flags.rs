@@ -1,15 +1,18 @@
 //! Flags of every subcommand, with the names they have in Mesos and Marathon.
 //!
 //! `ekiden master` and `ekiden agent` accept every flag of the Mesos master, the Mesos agent and Marathon. One table
-//! defines what each flag does: it works, it is accepted with a warning, or it keeps the program from starting.
-//! `--help`, the checks, `/flags` and the manual page `server/docs/flags.md` are all derived from that table. Values
-//! are read before any port is bound, and nothing reads the environment afterwards.
+//! defines whether each flag is supported, is ignored with a warning, or prevents startup. `--help`, validation,
+//! `/flags` and the manual page `server/docs/flags.md` are all derived from that table. Values are read before any port
+//! is bound, and nothing reads the environment afterwards.
 
 mod agent;
+mod auth;
 mod bytes;
+mod ca;
 mod cluster;
 mod container_dns;
 mod declare;
+mod dns;
 mod duration;
 mod file;
 mod flag;
@@ -17,6 +20,7 @@ mod help;
 mod image_gc;
 mod isolation;
 mod layers;
+mod lb;
 mod level;
 mod local;
 mod marathon;
@@ -25,8 +29,13 @@ mod packaged;
 mod place;
 mod reasons;
 mod reference;
+mod secret;
+mod security;
 mod services;
+mod switches;
+mod tls;
 mod topology;
+mod user;
 mod value;
 mod words;
 mod zk_cli;
@@ -34,21 +43,28 @@ mod zookeeper;
 
 pub(crate) use agent::AgentFlags;
 pub(crate) use bytes::FlagBytes;
+pub(crate) use ca::{CaFlags, ClientTls};
 pub(crate) use cluster::{ClusterCommand, MemberCommand};
 pub(crate) use container_dns::FlagContainerDns;
 pub(crate) use declare::FlagSet;
+pub(crate) use dns::{DnsFlags, dns};
 pub(crate) use duration::FlagDuration;
 pub(crate) use flag::{Flag, Group, Program, State};
 pub(crate) use image_gc::FlagImageGc;
 pub(crate) use isolation::Isolation;
 pub(crate) use layers::{Layers, Reader, Sources};
+pub(crate) use lb::{LB, LbFlags, lb};
 pub(crate) use level::{MarathonLevel, MesosLevel};
 pub(crate) use local::{LocalCommand, LocalFlags};
 pub(crate) use marathon::{MarathonFlags, ProcessFlags};
 pub(crate) use master::MasterFlags;
 pub(crate) use place::{MasterAddress, PEER_PORT, Server, ZkUrl, split_credentials};
 pub(crate) use reference::{completions, write_manual_pages};
+pub(crate) use secret::{SecretCommand, SecretFlags};
+pub(crate) use switches::{AgentsCommand, MaintenanceCommand, RolesCommand, SwitchCommand};
+pub(crate) use tls::TlsFlags;
 pub(crate) use topology::Topology;
+pub(crate) use user::UserCommand;
 pub(crate) use zk_cli::{ZkCommand, ZkCreate, ZkEnsemble, ZkFlags};
 
 use std::collections::BTreeMap;
@@ -76,13 +92,21 @@ pub(crate) enum Command {
     /// Runs an agent, which starts containers on this machine for a master.
     #[command(disable_help_flag = true)]
     Agent(Words),
+    /// Runs a name server for the cluster's tasks, with the names of Mesos-DNS.
+    #[command(disable_help_flag = true)]
+    Dns(Words),
     /// Runs Marathon alone, as a framework of the master that `--master` names.
     #[command(disable_help_flag = true)]
     Marathon(Words),
+    /// Runs a load balancer: HAProxy, configured from Marathon's apps.
+    #[command(disable_help_flag = true)]
+    Lb(Words),
     /// Runs a whole cluster on this machine, with one loopback address for each node.
     Local(LocalFlags),
     #[command(flatten)]
     Cluster(ClusterCommand),
+    /// Creates the cluster's certificate authority, and issues or renews certificates for TLS.
+    Ca(CaFlags),
     /// Reads, changes, watches and imports ZooKeeper nodes.
     Zk(ZkFlags),
     /// Prints the completion script for a shell.
@@ -118,7 +142,7 @@ pub(crate) static MASTER: Program = Program {
             folder: "etc/mesos-master",
             negations: &["no-"],
             qualifier: "mesos_",
-            flags: &[MasterFlags::FLAGS, master::UNSUPPORTED],
+            flags: &[MasterFlags::FLAGS, master::UNSUPPORTED, TlsFlags::FLAGS, tls::UNSUPPORTED],
         },
         MARATHON_GROUP,
     ],
@@ -139,7 +163,13 @@ pub(crate) static MARATHON: Program = Program {
     about: "Runs Marathon alone, as a framework of the master that `--master` names.",
     zk_file_sets: "master",
     groups: &[Group {
-        flags: &[ProcessFlags::FLAGS, MarathonFlags::FLAGS, marathon::UNSUPPORTED],
+        flags: &[
+            ProcessFlags::FLAGS,
+            MarathonFlags::FLAGS,
+            marathon::UNSUPPORTED,
+            TlsFlags::FLAGS,
+            tls::UNSUPPORTED,
+        ],
         ..MARATHON_GROUP
     }],
 };
@@ -155,7 +185,7 @@ pub(crate) static AGENT: Program = Program {
         folder: "etc/mesos-slave",
         negations: &["no-"],
         qualifier: "mesos_",
-        flags: &[AgentFlags::FLAGS, agent::UNSUPPORTED],
+        flags: &[AgentFlags::FLAGS, agent::UNSUPPORTED, TlsFlags::FLAGS, tls::UNSUPPORTED],
     }],
 };
 
@@ -181,6 +211,7 @@ pub(crate) struct MarathonNode {
 #[derive(Debug)]
 pub(crate) struct Read<T> {
     pub(crate) flags: Box<T>,
+    pub(crate) tls: Box<TlsFlags>,
     in_force: Vec<String>,
     warnings: Vec<String>,
 }
@@ -257,10 +288,13 @@ fn read<T>(
         return Err(Stop::Answer(answer));
     }
     let mut layers = Layers::read(program, sources);
+    let unmet = security::problems(&layers, &sources.variables);
+    layers.problems.extend(unmet);
     let flags = typed(&mut layers);
-    match flags {
-        Some(flags) if layers.problems.is_empty() => Ok(Read {
+    match flags.zip(TlsFlags::read(&mut layers.reader(0))) {
+        Some((flags, tls)) if layers.problems.is_empty() => Ok(Read {
             flags: Box::new(flags),
+            tls: Box::new(tls),
             in_force: layers.in_force(),
             warnings: layers.warnings,
         }),
@@ -268,8 +302,8 @@ fn read<T>(
     }
 }
 
-/// The values shown by `/flags`: effective settings and the listen address. Ignored flags show the value that matches
-/// the actual behaviour.
+/// The values shown by `/flags`: effective settings and the listen address. For an ignored flag, the value shown is the
+/// one that describes what Ekiden actually does.
 pub(crate) fn shown(
     program: &Program,
     working: &impl FlagSet,
@@ -278,7 +312,7 @@ pub(crate) fn shown(
     let ip = ("ip".to_owned(), listen.to_string());
     let others = program.groups[0].flags().filter(|flag| flag.state != State::Works);
     let others = others.filter_map(|flag| Some((flag.name.to_owned(), flag.default?.to_owned())));
-    others.chain(working.shown()).chain([ip]).collect()
+    others.chain(working.shown()).chain(tls::installed()).chain([ip]).collect()
 }
 
 #[cfg(test)]

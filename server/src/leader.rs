@@ -1,4 +1,4 @@
-//! What the Mesos master and Marathon have in common as elected services: campaign, load, run, resign.
+//! The life cycle shared by the elected services, the Mesos master and Marathon: campaign, load, run, resign.
 
 mod announce;
 mod forward;
@@ -36,7 +36,7 @@ pub(crate) trait Candidate: Send + Sync {
     fn lead(&self, core: Self::Core, leadership: &Leadership) -> impl Future<Output = ()> + Send;
 }
 
-/// Campaigns and leads, again and again, until `stop` is cancelled.
+/// Repeatedly campaigns for leadership and runs the service when elected, until `stop` is cancelled.
 pub(crate) async fn campaign<C: Candidate>(
     mut candidate: C,
     session: Session,
@@ -78,7 +78,7 @@ async fn lead<C: Candidate>(
             let reason = format!("{error:#}");
             if unreadable.note(&reason) {
                 error!(
-                    "{name} cannot recover its stored state and resigns: {reason}; it will keep trying, but not report this again"
+                    "{name} cannot recover its stored state and resigns: {reason}; it will keep trying without logging this again"
                 );
             }
             return unreadable.pause();

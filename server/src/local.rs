@@ -5,6 +5,7 @@
 //! `ekiden local start NODE` for that. When this process ends, for whatever reason, its nodes end too, because they
 //! watch a pipe on their standard input. Containers keep running, and the next start finds them again.
 
+mod certificates;
 mod containers;
 mod control;
 mod data;
@@ -21,11 +22,12 @@ use tokio::sync::mpsc;
 
 use self::control::{Order, Request};
 use self::data::DataFolder;
-use self::node::{Ended, Node, Plan};
+use self::node::{Ended, Kind, Node, Plan};
+use crate::auth::Login;
 use crate::flags::{LocalCommand, LocalFlags};
 use crate::shutdown;
 
-/// How long the cluster's consoles may take to answer after the start.
+/// Maximum time from startup until the cluster's consoles respond.
 const READY: Duration = Duration::from_secs(30);
 
 /// Runs a cluster, or sends a command to a running one.
@@ -47,7 +49,7 @@ async fn command(data: &Path, order: Order, node: &str) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Prints one line for the person at the terminal.
+/// Prints one line to standard output.
 fn say(line: &str) {
     // Ignore errors: a closed terminal must not stop the cluster.
     let _ = writeln!(std::io::stdout(), "{line}");
@@ -72,7 +74,7 @@ impl Cluster {
         let existing = data.masters().pop().filter(|_| !flags.fresh).unwrap_or(1);
         anyhow::ensure!(
             *flags.masters.get_or_insert(existing) >= existing,
-            "the cluster in {} has {existing} masters; start all of them, or start anew with --fresh",
+            "the cluster in {} has {existing} masters; start all of them, or start over with --fresh",
             data.path().display()
         );
         let plans = Plan::all(&flags);
@@ -100,6 +102,9 @@ impl Cluster {
                 say(&format!("no containers can run: {reason}"));
             }
         }
+        if flags.tls {
+            certificates::prepare(&plans, &data)?;
+        }
         let orders = control::listen(data.path())?;
         let (ended, ends) = mpsc::channel(64);
         let mut cluster = Self { program, flags, data, nodes: BTreeMap::new(), ended };
@@ -124,7 +129,8 @@ impl Cluster {
         mut ends: mpsc::Receiver<Ended>,
     ) -> anyhow::Result<()> {
         let mut stop = std::pin::pin!(shutdown::requested(self.flags.follow_stdin));
-        let ready = preflight::ready(self.flags.clone(), self.data.masters());
+        let login = Login::File(self.data.operator_token());
+        let ready = preflight::ready(self.flags.clone(), self.data.masters(), login);
         let mut ready = std::pin::pin!(tokio::time::timeout(READY, ready));
         let mut announced = false;
         loop {
@@ -155,20 +161,28 @@ impl Cluster {
             ));
             return;
         }
-        let master = self.flags.net.host(1);
-        say(&format!("cluster console       http://{master}:5050/"));
-        say(&format!("application console   http://{master}:8080/ui/"));
+        let (scheme, master) = (crate::tls::scheme(), self.flags.net.host(1));
+        say(&format!("cluster console       {scheme}://{master}:5050/"));
+        say(&format!("application console   {scheme}://{master}:8080/ui/"));
         let others: Vec<_> =
             self.flags.master_hosts().skip(1).map(|host| host.to_string()).collect();
         if !others.is_empty() {
             say(&format!("also on               {}", others.join(", ")));
+        }
+        for line in self.nodes.values().filter_map(|node| node.plan().announcement()) {
+            say(&line);
+        }
+        if self.flags.tls {
+            let folder = certificates::admin_folder(&self.data);
+            say(&format!("authority to trust    {}/ca.pem", folder.display()));
+            say(&format!("for commands          export EKIDEN_SSL_DIR={}", folder.display()));
         }
         say(&format!("data and logs         {}", self.data.path().display()));
         say("Ctrl-C stops the cluster; its containers and data stay.");
     }
 
     fn report(&mut self, end: &Ended) {
-        // A node that was stopped on request has already been removed from the list.
+        // A node that was stopped on request has already been removed from `self.nodes`.
         let current = self.nodes.get(&end.node).is_some_and(|node| node.pid() == Some(end.pid));
         if current {
             self.nodes.remove(&end.node);
@@ -217,18 +231,18 @@ impl Cluster {
         }
     }
 
-    /// Stops the agents first, so that their last updates still reach the master.
+    /// Stops the masters last, so that the other nodes' last messages still reach them.
     async fn stop_all(&mut self) {
         let nodes = std::mem::take(&mut self.nodes);
-        let (agents, masters): (Vec<_>, Vec<_>) =
-            nodes.into_values().partition(|node| node.plan().is_agent());
-        for group in [agents, masters] {
+        let (masters, others): (Vec<_>, Vec<_>) =
+            nodes.into_values().partition(|node| node.plan().kind == Kind::Master);
+        for group in [others, masters] {
             futures_util::future::join_all(group.into_iter().map(Node::stop)).await;
         }
     }
 }
 
-/// `1 container`, `2 containers`.
+/// Formats a count with its noun: `1 container`, `2 containers`.
 fn counted(number: usize, noun: &str) -> String {
     format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
 }

@@ -3,10 +3,12 @@
 //! The files are named as in Mesos: `mesos-master.HOST.USER.log.INFO.DATE-TIME.PID`, with a link `mesos-master.INFO` to
 //! the newest. There is one file per level, with the messages of that level and above.
 
+mod levels;
+
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex, OnceLock};
 
 use anyhow::Context as _;
 use tracing_subscriber::filter::LevelFilter;
@@ -14,8 +16,17 @@ use tracing_subscriber::layer::{Layer as _, SubscriberExt as _};
 use tracing_subscriber::util::SubscriberInitExt as _;
 use tracing_subscriber::{EnvFilter, fmt};
 
+pub(crate) use levels::Levels;
+
 use crate::clock::Clock;
 use crate::flags::{AgentFlags, MarathonNode, MasterNode, MesosLevel};
+
+static LEVELS: OnceLock<Arc<Levels>> = OnceLock::new();
+
+/// Handle for changing this process's log levels; `None` until logging is set up.
+pub(crate) fn levels() -> Option<Arc<Levels>> {
+    LEVELS.get().cloned()
+}
 
 /// What to log, and where.
 #[derive(Debug, Clone)]
@@ -25,7 +36,7 @@ pub(crate) struct LogConfig {
     folder: Option<PathBuf>,
     is_quiet: bool,
     level: LevelFilter,
-    /// Level of Marathon's messages, if it is a different one.
+    /// Log level for Marathon's messages, if it is set separately.
     marathon: Option<LevelFilter>,
 }
 
@@ -82,6 +93,8 @@ impl LogConfig {
     pub(crate) fn open(&self) -> anyhow::Result<()> {
         let filter =
             EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new(self.directives()));
+        let (filter, levels) = Levels::of(filter);
+        LEVELS.get_or_init(|| levels);
         let errors = (!self.is_quiet).then(|| {
             let layer = fmt::layer().with_writer(io::stderr);
             if io::stderr().is_terminal() { layer } else { layer.with_ansi(false) }
@@ -92,6 +105,8 @@ impl LogConfig {
                     .with_context(|| format!("--log_dir: cannot write to {}", folder.display()))?;
                 let layers = files.into_iter().map(|(level, file)| {
                     let layer = fmt::layer().with_ansi(false).log_internal_errors(false);
+                    // The most detailed file also receives the messages that `/logging/toggle` enables.
+                    let level = if level == LevelFilter::INFO { LevelFilter::DEBUG } else { level };
                     layer.with_writer(Mutex::new(file)).with_filter(level)
                 });
                 Some(layers.collect::<Vec<_>>())

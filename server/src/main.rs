@@ -5,15 +5,21 @@
 #![forbid(unsafe_code)]
 
 mod agent;
+mod audit;
+mod auth;
 mod build_info;
+mod certificate;
+mod cli;
 mod clock;
 mod cluster_secret;
 mod console;
 mod discovery;
+mod dns;
 mod driver;
 mod durable;
 mod flags;
 mod history;
+mod lb;
 mod leader;
 mod local;
 mod log;
@@ -22,9 +28,13 @@ mod master;
 mod members;
 mod memory;
 mod nodes;
+mod operator;
 mod probe;
 mod readiness;
+mod secret_cli;
 mod shutdown;
+mod switch_cli;
+mod tls;
 mod web;
 mod zk_cli;
 mod zookeeper;
@@ -40,15 +50,21 @@ use crate::flags::{
     AgentFlags, Cli, Command, LocalFlags, MarathonNode, MasterNode, Read, Sources, Stop,
 };
 use crate::log::LogConfig;
+use crate::tls::Role;
 
 /// Exit status if the flags are invalid.
 const WRONG_FLAGS: u8 = 2;
+/// Exit status of an agent that the master has shut down. Such an agent should not be restarted, because the retired
+/// machine would rejoin as a new agent.
+const DISMISSED: u8 = 3;
 
 /// The subcommand to run, with its flags.
 enum Task {
     Master(Read<MasterNode>),
     Agent(Read<AgentFlags>),
+    Dns(Read<flags::DnsFlags>),
     Marathon(Read<MarathonNode>),
+    Lb(Read<flags::LbFlags>),
     Local(LocalFlags),
 }
 
@@ -63,11 +79,17 @@ fn main() -> ExitCode {
             flags::master(&Sources::of_process(words.words)).map(Task::Master)
         }
         Command::Agent(words) => flags::agent(&Sources::of_process(words.words)).map(Task::Agent),
+        Command::Dns(words) => flags::dns(&Sources::of_process(words.words)).map(Task::Dns),
         Command::Marathon(words) => {
             flags::marathon(&Sources::of_process(words.words)).map(Task::Marathon)
         }
+        Command::Lb(words) => flags::lb(&Sources::of_process(words.words)).map(Task::Lb),
         Command::Local(flags) => Ok(Task::Local(flags)),
         Command::Cluster(command) => return manage(command),
+        Command::Ca(flags) => Err(match tls::authority::run(flags, clock::Clock.wall()) {
+            Ok(text) => Stop::Answer(text),
+            Err(error) => Stop::Problems(vec![format!("{error:#}")]),
+        }),
         Command::Zk(flags) => return zk_cli::main(flags),
         Command::Completions { shell } => Err(Stop::Answer(flags::completions(shell))),
         Command::ManualPages { folder } => Err(match flags::write_manual_pages(&folder) {
@@ -90,7 +112,7 @@ fn words(mut words: Vec<OsString>) -> Result<Vec<OsString>, Stop> {
         Some("mesos-master") => "master",
         Some("mesos-agent" | "mesos-slave") => "agent",
         Some("marathon") => {
-            let problem = "Marathon runs inside `mesos-master`, which takes Marathon's flags too; start only `mesos-master`, or run `ekiden marathon` for a Marathon with a state of its own";
+            let problem = "Marathon runs inside `mesos-master`, which takes Marathon's flags too; start only `mesos-master`, or run `ekiden marathon` for a standalone Marathon with its own state";
             return Err(Stop::Problems(vec![problem.to_owned()]));
         }
         Some(_) | None => return Ok(words),
@@ -99,7 +121,7 @@ fn words(mut words: Vec<OsString>) -> Result<Vec<OsString>, Stop> {
     Ok(words)
 }
 
-/// Prints why there is nothing to run, and returns the exit status.
+/// Prints the help text, version or flag errors in `stop`, and returns the exit status.
 fn end(stop: Stop) -> ExitCode {
     // Write errors are ignored, because the terminal may be closed.
     match stop {
@@ -120,7 +142,7 @@ fn end(stop: Stop) -> ExitCode {
 /// Runs a command that manages the cluster, and prints its result.
 #[tokio::main(flavor = "current_thread")]
 async fn manage(command: flags::ClusterCommand) -> ExitCode {
-    match members::commands::run(command).await {
+    match Box::pin(members::commands::run(command)).await {
         Ok(text) => end(Stop::Answer(text)),
         Err(error) => {
             let _ = writeln!(std::io::stderr(), "error: {error:#}");
@@ -129,12 +151,29 @@ async fn manage(command: flags::ClusterCommand) -> ExitCode {
     }
 }
 
+/// Reads the certificates that the flags name, before any socket is opened.
+fn install_tls(task: &Task) -> anyhow::Result<()> {
+    match task {
+        Task::Master(read) => read.tls.install_with_marathon(Role::Master, &read.flags.marathon),
+        // A standalone Marathon uses the agent's TLS role: it serves a port, but need not be trusted as a master.
+        Task::Marathon(read) => read.tls.install_with_marathon(Role::Agent, &read.flags.marathon),
+        Task::Agent(read) => read.tls.install(Role::Agent, read.flags.master.is_https()),
+        Task::Dns(read) => read.tls.install(Role::Client, read.flags.master.is_https()),
+        Task::Lb(read) => {
+            let is_https = read.flags.marathon.0.iter().any(|url| url.starts_with("https://"));
+            read.tls.install(Role::Client, is_https)
+        }
+        Task::Local(_) => Ok(()),
+    }
+}
+
 fn run(task: Task) -> ExitCode {
     let log = match &task {
         Task::Master(read) => LogConfig::from(&*read.flags),
         Task::Agent(read) => LogConfig::from(&*read.flags),
+        Task::Dns(_) => LogConfig::default(),
         Task::Marathon(read) => LogConfig::from(&*read.flags),
-        Task::Local(_) => LogConfig::default(),
+        Task::Lb(_) | Task::Local(_) => LogConfig::default(),
     };
     if let Err(error) = log.open() {
         return end(Stop::Problems(vec![format!("{error:#}")]));
@@ -142,11 +181,12 @@ fn run(task: Task) -> ExitCode {
     let runtime = match tokio::runtime::Builder::new_multi_thread().enable_all().build() {
         Ok(runtime) => runtime,
         Err(error) => {
-            tracing::error!(%error, "cannot start the runtime: {error}");
+            tracing::error!(%error, "cannot start the threads of this process: {error}");
             return ExitCode::FAILURE;
         }
     };
     let outcome = runtime.block_on(async {
+        install_tls(&task)?;
         match task {
             Task::Master(read) => {
                 read.log();
@@ -156,9 +196,17 @@ fn run(task: Task) -> ExitCode {
                 read.log();
                 nodes::agent(*read.flags).await
             }
+            Task::Dns(read) => {
+                read.log();
+                Box::pin(nodes::dns(*read.flags)).await
+            }
             Task::Marathon(read) => {
                 read.log();
                 Box::pin(nodes::marathon(*read.flags)).await
+            }
+            Task::Lb(read) => {
+                read.log();
+                Box::pin(lb::run(*read.flags)).await
             }
             Task::Local(flags) => local::run(flags).await,
         }
@@ -167,6 +215,10 @@ fn run(task: Task) -> ExitCode {
     runtime.shutdown_background();
     match outcome {
         Ok(()) => ExitCode::SUCCESS,
+        Err(error) if error.is::<agent::Dismissed>() => {
+            tracing::warn!("{error}");
+            ExitCode::from(DISMISSED)
+        }
         Err(error) => {
             tracing::error!("{error:#}");
             ExitCode::FAILURE

@@ -14,9 +14,10 @@ use tracing::info;
 use wire::members::{BACKUP_PATH, Member, Members, NewMember, PATH, Replacement, Role, Status};
 
 pub(crate) use self::backups::Backups;
+use crate::auth::policy::Forbidden;
 use crate::flags::{PEER_PORT, Server};
 
-/// A request that was not carried out.
+/// The error response for a request that was not carried out.
 #[derive(Debug)]
 pub(crate) struct Failure {
     pub(crate) status: StatusCode,
@@ -40,6 +41,12 @@ impl From<ClusterError> for Failure {
     }
 }
 
+impl From<Forbidden> for Failure {
+    fn from(forbidden: Forbidden) -> Self {
+        Self { status: StatusCode::FORBIDDEN, message: forbidden.to_string() }
+    }
+}
+
 impl From<JsonRejection> for Failure {
     fn from(rejection: JsonRejection) -> Self {
         Self { status: rejection.status(), message: rejection.body_text() }
@@ -55,7 +62,7 @@ impl From<PathRejection> for Failure {
     }
 }
 
-/// All masters; empty while this one has no contact with the raft leader.
+/// Lists all masters; empty while this master has no contact with the raft leader.
 pub(crate) fn describe(cluster: &Cluster) -> Vec<Member> {
     let members = cluster.members().borrow().clone();
     with_leaders(members, cluster)
@@ -84,7 +91,7 @@ fn with_leaders(members: Vec<coordination::Member>, cluster: &Cluster) -> Vec<Me
     members.into_iter().map(describe).collect()
 }
 
-/// Routes that every master answers itself.
+/// Routes that each master serves locally, whether or not it is the leader.
 pub(crate) fn routes(cluster: Cluster) -> Router {
     Router::new()
         .route(PATH, get(list).post(add))
@@ -108,6 +115,7 @@ async fn add(
     body: Result<Json<NewMember>, JsonRejection>,
 ) -> Result<StatusCode, Failure> {
     let NewMember { id, address } = body?.0;
+    crate::audit::note(crate::audit::Note::new("ADD_MASTER").about(id));
     change(&cluster, MemberChange::Add(NodeId(id), peer_address(&address)?)).await
 }
 

@@ -6,14 +6,17 @@
 mod address;
 mod agent;
 mod client_port;
+mod dns;
 mod joining;
 mod marathon;
 mod master;
 mod meeting;
 mod parts;
 mod position;
+mod sealing;
 
 use std::net::SocketAddr;
+use std::sync::Arc;
 
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -21,12 +24,14 @@ use tracing::{info, warn};
 
 use self::address::{Address, AddressFlags, System as _, ThisMachine};
 pub(crate) use self::agent::agent;
+pub(crate) use self::dns::dns;
 pub(crate) use self::marathon::marathon;
 pub(crate) use self::master::master;
+use crate::auth::Gate;
 use crate::web::{Site, listen};
 use crate::{readiness, shutdown};
 
-/// What all services of a process share.
+/// State shared by all services of a process.
 struct Process {
     tracker: TaskTracker,
     stop: CancellationToken,
@@ -66,17 +71,25 @@ impl Process {
     }
 }
 
-/// Warns if other machines can connect to a listener.
-fn warn_when_open(address: SocketAddr) {
-    if !address.ip().is_loopback() {
-        warn!(
-            %address,
-            "{address} is reachable from other machines and requires no credentials: anybody who can connect controls the cluster"
-        );
+/// Logs a warning whenever other machines can use a listener without credentials.
+async fn warn_when_open(address: SocketAddr, gate: Arc<Gate>) {
+    if address.ip().is_loopback() {
+        return;
+    }
+    loop {
+        gate.until_accounts(false).await;
+        if gate.is_open() {
+            warn!(
+                %address,
+                "{address} is reachable from other machines and requires no credentials: anybody who can connect controls the cluster; to require credentials, run `ekiden user add NAME --role operator`"
+            );
+        }
+        gate.until_accounts(true).await;
+        info!(%address, "the cluster has accounts, so {address} requires credentials");
     }
 }
 
-/// Warns if a host name was given, but other machines cannot connect.
+/// Warns if a host name was configured but the node listens only on loopback, so other machines cannot connect.
 fn warn_when_closed(address: &Address, flags_of_address: &AddressFlags<'_>) {
     let is_elsewhere = |name: &str| !ThisMachine.is_here(name);
     let is_closed = flags_of_address.ip.is_none() && address.listen.is_loopback();

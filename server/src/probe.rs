@@ -1,7 +1,7 @@
-//! One HTTP, HTTPS or TCP request to a task, for the health checks of Marathon and for the checks of the agent.
+//! Sends one HTTP, HTTPS or TCP request to a task, for Marathon's health checks and the agent's checks.
 //!
-//! The caller opens the connection, sets the time limit and judges the answer. As in Mesos and Marathon, certificates
-//! are not verified: a check tests a task's availability, not its identity.
+//! The caller opens the connection, sets the time limit and evaluates the response. As in Mesos and Marathon,
+//! certificates are not verified: a check tests a task's availability, not its identity.
 
 mod tls;
 
@@ -37,7 +37,7 @@ pub(crate) struct HttpQuestion<'a> {
     pub(crate) host: &'a str,
     /// For the `Host` header.
     pub(crate) port: u16,
-    /// Begins with `/`.
+    /// The request path, starting with `/`.
     pub(crate) path: &'a str,
     /// Maximum number of response body bytes to read.
     pub(crate) body_limit: usize,
@@ -108,8 +108,8 @@ impl HttpQuestion<'_> {
         while body.len() < self.body_limit {
             let Some(frame) = frames.frame().await else { break };
             if let Ok(data) = frame?.into_data() {
-                let room = self.body_limit - body.len();
-                body.extend_from_slice(&data[..data.len().min(room)]);
+                let free_bytes = self.body_limit - body.len();
+                body.extend_from_slice(&data[..data.len().min(free_bytes)]);
             }
         }
         Ok(HttpAnswer {

@@ -1,8 +1,8 @@
-//! How a process ends: what triggers the shutdown, and in which order things stop.
+//! Process shutdown: what triggers it, and in which order things stop.
 //!
-//! One [`CancellationToken`] per process tells all tasks to stop accepting, close streams and drain. All tasks are
-//! tracked by one [`TaskTracker`]. If some are left when the deadline passes, the log says how many, and they are
-//! dropped.
+//! One [`CancellationToken`] per process tells all tasks to stop accepting connections, close streams and drain. All
+//! tasks are tracked by one [`TaskTracker`]. Tasks that are still running at the deadline are dropped, and their number
+//! is logged.
 
 use std::time::Duration;
 
@@ -17,7 +17,8 @@ const DRAIN: Duration = Duration::from_secs(10);
 
 /// Returns when SIGTERM or SIGINT arrives or, with `follow_stdin`, when standard input closes.
 ///
-/// `ekiden local` holds the other end of that pipe, so its nodes end with it even if it is killed.
+/// `ekiden local` connects a pipe to each node's standard input. The pipes close when it exits, even if it is killed,
+/// so the nodes always exit with it.
 pub(crate) async fn requested(follow_stdin: bool) -> std::io::Result<&'static str> {
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
@@ -42,7 +43,7 @@ pub(crate) async fn drain(stop: &CancellationToken, tracker: &TaskTracker) {
         Ok(()) => info!("all background work of this process has ended"),
         Err(_) => warn!(
             tasks = tracker.len(),
-            "{} background jobs of this process did not end in time",
+            "{} background jobs of this process did not finish before the shutdown deadline",
             tracker.len()
         ),
     }

@@ -1,10 +1,12 @@
-//! What the three HTTP servers (master, Marathon and agent) have in common.
+//! Code shared by the three HTTP servers (master, Marathon and agent).
 //!
-//! A [`Site`] is everything served on one port. It puts the guard, the limits for request bodies and the compression in
-//! front of the routes. [`listen::serve`] accepts only a `Site`, so no route can be reached without them.
+//! A [`Site`] is everything served on one port. It wraps the routes in cross-site request protection, request body
+//! limits and compression. [`listen::serve`] accepts only a `Site`, so no route can bypass these layers.
 
 mod body;
+mod bulk;
 pub(crate) mod client;
+pub(crate) mod fragments;
 pub(crate) mod full_disk;
 mod guard;
 mod jsonp;
@@ -19,11 +21,11 @@ mod tests;
 mod workers;
 
 pub(crate) use body::{BodyError, read};
-pub(crate) use guard::{Access, forwarded};
+pub(crate) use guard::{Access, forwarded, is_from_own_page};
 pub(crate) use jsonp::json;
 pub(crate) use names::AllowedHost;
 pub(crate) use origin::AllowedOrigin;
-pub(crate) use site::Site;
+pub(crate) use site::{Site, accepts};
 
 /// `HOST:PORT`, with brackets around an IPv6 address.
 pub(crate) fn authority(host: &str, port: impl std::fmt::Display) -> String {

@@ -1,18 +1,17 @@
 //! The port for ZooKeeper clients, 2181 by default.
 //!
-//! `zookeeper_core::sessions` speaks the protocol. It runs on one thread of its own and gets at most half of the file
-//! descriptors, so that its clients cannot starve Mesos or Marathon.
+//! `zookeeper_core::sessions` implements the protocol. It runs on a dedicated thread and may use at most half of the
+//! file descriptors, so that its clients cannot starve Mesos or Marathon.
 
 mod host;
 
 use std::io;
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use coordination::{Clients, Node};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
-use tokio::net::{TcpListener, TcpSocket};
+use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::{debug, error, info, warn};
@@ -20,14 +19,12 @@ use zookeeper_core::sessions::Settings;
 
 pub(crate) use self::host::Process;
 
-/// Length of the kernel's queue of new connections. All clients of a failed master arrive at once.
-const BACKLOG: u32 = 4_096;
 /// Pause after a failed accept, so that the loop does not spin.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
 /// Serves clients until `stop` is cancelled. If the server fails, it cancels `stop` itself.
 ///
-/// A port that is taken is only reported, because Mesos and Marathon do not need it.
+/// If the port is in use, the error is only logged, because Mesos and Marathon do not need this port.
 pub(crate) fn start(
     node: &Node,
     mut settings: Settings,
@@ -36,7 +33,7 @@ pub(crate) fn start(
     stop: CancellationToken,
 ) -> io::Result<()> {
     let address = process.address;
-    let listener = match bind(address) {
+    let listener = match crate::web::listen::open(address).and_then(TcpListener::into_std) {
         Ok(listener) => listener,
         Err(error) => {
             warn!(
@@ -60,17 +57,8 @@ pub(crate) fn start(
     Ok(())
 }
 
-fn bind(address: SocketAddr) -> io::Result<std::net::TcpListener> {
-    let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
-    socket.set_reuseaddr(true)?;
-    // Accepted sockets inherit this.
-    socket.set_nodelay(true)?;
-    socket.bind(address)?;
-    socket.listen(BACKLOG)?.into_std()
-}
-
-/// Raises the limit of open files as far as allowed, and returns it. Shells usually set it to 1,024.
-fn raise_file_limit() -> u64 {
+/// Raises the open-file limit as far as allowed, and returns the new limit. Shells usually set it to 1,024.
+pub(crate) fn raise_file_limit() -> u64 {
     let maximum = getrlimit(Resource::Nofile).maximum;
     if let Err(error) = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum }) {
         debug!("could not raise the limit of open files: {error}");
@@ -100,7 +88,8 @@ async fn accept(listener: TcpListener, clients: Arc<Clients>) {
                 let clients = Arc::clone(&clients);
                 // The task ends with this thread's runtime.
                 tokio::spawn(async move { clients.serve(stream, peer).await });
-                // Let it check the limits first, so that a flood of connections holds no descriptors.
+                // Let the new task check the connection limits before accepting more, so that a flood of connections
+                // cannot exhaust the file descriptors.
                 tokio::task::yield_now().await;
             }
             Err(error) => {

@@ -1,4 +1,4 @@
-//! One ZooKeeper session, and the election nodes of Mesos and Marathon as it sees them.
+//! One ZooKeeper session, with access to the election nodes of Mesos and Marathon.
 //!
 //! Source: apache/mesos: src/zookeeper/group.cpp; apache/curator: `LeaderLatch`.
 
@@ -10,18 +10,18 @@ use zookeeper_client::{Acl, Acls, Client, CreateMode, CreateOptions, Error, Perm
 use super::ZooKeeper;
 use crate::flags::ZkUrl;
 
-/// The default of both Mesos and Marathon.
+/// ZooKeeper session timeout; matches the default of both Mesos and Marathon.
 const SESSION_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a stopping process waits for a session to close.
-const CLOSED_WITHIN: Duration = Duration::from_secs(1);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// What Mesos gives its nodes if the URL has credentials.
+/// The ACL that Mesos sets on its nodes if the URL has credentials.
 static EVERYONE_READ_CREATOR_ALL: [Acl; 2] = [
     Acl::new_const(Permission::READ, "world", "anyone"),
     Acl::new_const(Permission::ALL, "auth", ""),
 ];
 
-/// The daemon that an election node stands for.
+/// The kind of daemon that an election znode represents.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Role {
     Master,
@@ -29,7 +29,7 @@ pub(crate) enum Role {
 }
 
 impl Role {
-    /// What precedes the sequence number in a node's name.
+    /// The part of a node's name before the sequence number.
     fn label(self) -> &'static str {
         match self {
             Self::Master => "json.info_",
@@ -47,7 +47,7 @@ pub(super) struct Connection {
 
 impl Connection {
     pub(super) async fn open(ZooKeeper { url, tracker }: &ZooKeeper) -> Result<Self, Error> {
-        // Many Mesos clusters still run ZooKeeper 3.4, and later versions understand its requests.
+        // Use the ZooKeeper 3.4 protocol: many Mesos clusters still run 3.4, and later servers accept it too.
         let mut connector =
             Client::connector().with_session_timeout(SESSION_TIMEOUT).with_server_version(3, 4, 0);
         if let Some(credentials) = url.credentials() {
@@ -61,7 +61,7 @@ impl Connection {
         tracker.spawn(async move {
             dropped.cancelled().await;
             if !state.state().is_terminated() {
-                let _ = tokio::time::timeout(CLOSED_WITHIN, state.changed()).await;
+                let _ = tokio::time::timeout(CLOSE_TIMEOUT, state.changed()).await;
             }
         });
         Ok(Self { client, url: url.clone(), _in_use })
@@ -82,10 +82,10 @@ impl Connection {
         }
     }
 
-    /// Like [`Self::folder`], but creates it if it is missing.
+    /// Like [`Self::folder`], but creates the parent znode if it is missing.
     pub(super) async fn make_folder(&self, role: Role) -> Result<String, Error> {
         let folder = self.folder(role);
-        // Below a protected parent, creating is denied even if the node exists.
+        // Check first: under a protected parent, a create fails with a permission error even if the node exists.
         if self.client.check_stat(&folder).await?.is_none() {
             self.client.mkdir(&folder, &self.options(CreateMode::Persistent)).await?;
         }
@@ -104,7 +104,7 @@ impl Connection {
         Ok(format!("{prefix}{number}"))
     }
 
-    /// The paths of a role's election nodes, the leader's first.
+    /// The paths of a role's election znodes, starting with the leader's znode.
     pub(super) async fn candidates(&self, role: Role) -> Result<Vec<String>, Error> {
         let folder = self.folder(role);
         let names = found(self.client.list_children(&folder).await)?.unwrap_or_default();
@@ -116,7 +116,7 @@ impl Connection {
         Ok(found(self.client.get_data(path).await)?.map(|(data, _)| data))
     }
 
-    /// Returns when a node no longer exists, and fails when the session ends.
+    /// Waits until the znode at `path` no longer exists. Fails if the session ends first.
     pub(super) async fn deleted(&self, path: &str) -> Result<(), Error> {
         while let Some((.., watcher)) = found(self.client.get_and_watch_data(path).await)? {
             watcher.changed().await;
@@ -137,7 +137,7 @@ pub(super) fn child(folder: &str, name: &str) -> String {
     format!("{}/{name}", folder.trim_end_matches('/'))
 }
 
-/// The paths of the election nodes among the children of `folder`, by sequence number.
+/// The paths of the election nodes among the children of `folder`, sorted by sequence number.
 pub(super) fn in_order(role: Role, folder: &str, names: &[String]) -> Vec<String> {
     let number = |name: &str| name.rsplit_once(role.label())?.1.parse::<i64>().ok();
     let mut names: Vec<_> = names.iter().filter_map(|name| Some((number(name)?, name))).collect();

@@ -1,7 +1,11 @@
-//! Curator's leader latch, for a Marathon whose state no other candidate shares.
+//! Curator's leader latch, for a standalone Marathon that does not share its state with other candidates.
 //!
-//! A takeover by such a Marathon makes all apps seem to vanish. So it never queues, which lets the standbys of an
-//! original Marathon go first, and the first one to lead reserves the path against all that have another state.
+//! If this Marathon took over from another one, it would not have that Marathon's state, so all apps would seem to
+//! vanish. Two rules guard against that:
+//! * This Marathon enters the election only when there are no other candidates, so standbys of the original Marathon go
+//!   first.
+//! * The first standalone Marathon to lead reserves the ZooKeeper path, which locks out any standalone Marathon with a
+//!   different work directory.
 
 use anyhow::ensure;
 use tracing::warn;
@@ -10,10 +14,10 @@ use zookeeper_client::{CreateMode, StateWatcher};
 use super::ZooKeeper;
 use super::connection::{Connection, Role, child};
 
-/// Name of the node that reserves a path.
+/// Name of the znode that reserves the `--zk` path for one standalone Marathon.
 const OWNER: &str = "ekiden-owner";
 
-/// The latch below Marathon's `--zk`.
+/// The leader latch under the path in Marathon's `--zk` URL.
 #[derive(Debug, Clone)]
 pub(crate) struct Latch {
     pub(crate) zookeeper: ZooKeeper,
@@ -21,7 +25,7 @@ pub(crate) struct Latch {
     pub(crate) state_id: u64,
 }
 
-/// The latch, which is released when this value is dropped.
+/// An acquired leader latch, which is released when this value is dropped.
 pub(crate) struct Held {
     connection: Connection,
     node: String,
@@ -50,7 +54,7 @@ impl Latch {
         let state = connection.client.state_watcher();
         let node = connection.enter(Role::Marathon, address.as_bytes()).await?;
         let candidates = connection.candidates(Role::Marathon).await?;
-        ensure!(candidates.first() == Some(&node), "another Marathon has just taken it");
+        ensure!(candidates.first() == Some(&node), "another Marathon took the latch first");
         Ok(Held { connection, node, state })
     }
 
@@ -59,7 +63,7 @@ impl Latch {
         if let Some(owner) = connection.read(&path).await? {
             ensure!(
                 owner == own.as_bytes(),
-                "the path belongs to a Marathon with another work directory, whose apps this one does not have; choose another path, or delete {path} to take over without them"
+                "the path belongs to a Marathon with another work directory; choose another path, or delete {path} to take over without that Marathon's apps"
             );
         } else {
             connection.make_folder(Role::Marathon).await?;
@@ -71,8 +75,8 @@ impl Latch {
 }
 
 impl Held {
-    /// Resolves when the node is gone or, as in Curator, when the connection breaks: the session might then expire
-    /// without this process hearing of it.
+    /// Resolves when the election node is deleted or, as in Curator, when the connection breaks, because the session
+    /// could then expire without this process noticing.
     pub(crate) async fn lost(&mut self) {
         tokio::select! {
             _ = self.connection.deleted(&self.node) => {}

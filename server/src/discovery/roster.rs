@@ -1,7 +1,7 @@
-//! How masters that no configuration lists learn of each other: each adds its peer address to one persistent node.
+//! Discovery for masters that are not listed in the configuration: each adds its peer address to one persistent znode.
 //!
-//! Invariant: the list only grows, by writes that check its version, and the first write fixes the number of founders.
-//! So all founders start with the same list, from which only one cluster can result.
+//! Invariant: the list is append-only, every write checks the znode's version, and the first write sets the number of
+//! founding masters. All founders therefore start with the same list and form a single cluster.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use zookeeper_client::{CreateMode, Error};
 use super::connection::{Connection, Role, child, found};
 use super::{ZooKeeper, explain};
 
-/// Name of the node. Mesos' detectors skip it, because it does not end with a number.
+/// Name of the roster znode. Mesos' leader detectors skip it, because it does not end with a sequence number.
 const NODE: &str = "ekiden-masters";
 /// How often a waiting master reads the list.
 const POLL: Duration = Duration::from_millis(250);
@@ -20,22 +20,22 @@ const POLL: Duration = Duration::from_millis(250);
 /// The masters that have registered.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Roster {
-    /// How many of the first masters found the cluster.
+    /// Number of founding masters, which are the first entries of `masters`.
     pub(crate) founders: usize,
-    /// Their peer addresses. A master's number is its position, starting at 1.
+    /// Peer addresses of all registered masters. A master's number is its position, starting at 1.
     pub(crate) masters: Vec<String>,
 }
 
-/// A master that looks for the others.
+/// A master that wants to register in the roster and discover its peers.
 #[derive(Debug)]
 pub(crate) struct Applicant {
-    /// `HOST:PORT` of its peer port.
+    /// `HOST:PORT` at which other masters reach this master.
     pub(crate) address: String,
-    /// The number of masters that its `--quorum` implies.
+    /// The cluster size implied by this master's `--quorum`.
     pub(crate) founders: usize,
-    /// `--join`.
+    /// Whether this master was started with `--join`.
     pub(crate) joins: bool,
-    /// Whether its work directory belongs to a cluster already.
+    /// Whether this master's work directory already holds a cluster's data.
     pub(crate) has_data: bool,
 }
 
@@ -48,29 +48,29 @@ impl Roster {
     fn admit(&mut self, own: &Applicant, has_leader: bool) -> anyhow::Result<bool> {
         ensure!(
             self.is_complete() || !has_leader,
-            "the path is in use by the leader of an existing cluster; to found another cluster, choose another path"
+            "the path is in use by the leader of an existing cluster; to create a new cluster, choose another path"
         );
         if self.masters.contains(&own.address) {
             return Ok(false);
         }
         ensure!(
             !own.has_data,
-            "{} is not registered there, but its work directory belongs to a cluster; restore its earlier settings, or empty the directory",
+            "{} is not registered at that ZooKeeper path, but its work directory belongs to a cluster; restore its earlier settings, or empty the directory",
             own.address
         );
         if self.is_complete() {
             ensure!(
                 own.joins,
-                "the cluster there has the masters {}; to add this one, run `ekiden member add {} {}` and start it with --join",
+                "the cluster at that ZooKeeper path already has the masters {}; to add this one, run `ekiden member add {} {}` and start it with --join",
                 self.masters.join(", "),
                 self.masters.len() + 1,
                 own.address
             );
         } else {
-            ensure!(!own.joins, "there is no cluster to join; to found one, start without --join");
+            ensure!(!own.joins, "there is no cluster to join; to create one, start without --join");
             ensure!(
                 self.founders == own.founders,
-                "the others expect {} masters, but this one expects {}; give all masters the same --quorum",
+                "the registered masters expect a cluster of {} masters, but this master expects {}; give all masters the same --quorum",
                 self.founders,
                 own.founders
             );
@@ -81,10 +81,12 @@ impl Roster {
 }
 
 impl ZooKeeper {
-    /// Registers a master, and returns once all founders have registered. Until then, `waiting` is told the reason.
+    /// Registers a master and waits for all founding masters to register. Meanwhile, reports the reason for the wait to
+    /// `waiting`.
     ///
     /// # Errors
-    /// If the master is refused or ZooKeeper fails. There is no retry, because the URL may be a mistaken list of masters.
+    /// If the master is refused or ZooKeeper fails. There is no retry, because it might never succeed: the URL may be a
+    /// misconfigured list of masters rather than the address of a ZooKeeper.
     pub(crate) async fn register(
         &self,
         own: &Applicant,
@@ -103,7 +105,9 @@ async fn register(
     let (client, options) = (&connection.client, connection.options(CreateMode::Persistent));
     let path = child(&connection.make_folder(Role::Master).await?, NODE);
     loop {
-        // Read this first: a leader that results from the list is then never seen with an incomplete list.
+        // Check for a leader before reading the list. In the other order, we could read an incomplete list and then see
+        // a leader that was elected after the list became complete. `admit` would mistake it for the leader of another
+        // cluster.
         let has_leader = !connection.candidates(Role::Master).await?.is_empty();
         let stored = found(client.get_data(&path).await)?;
         let mut roster = match &stored {

@@ -17,6 +17,7 @@ use super::{
     FlagBytes, FlagContainerDns, FlagDuration, FlagImageGc, Isolation, MasterAddress, MesosLevel,
 };
 use crate::agent::{Engine, Policy};
+use crate::auth::{Acls, Credential, Credentials};
 use crate::web::{AllowedHost, AllowedOrigin};
 
 pub(super) use unsupported::UNSUPPORTED;
@@ -24,8 +25,8 @@ pub(super) use unsupported::UNSUPPORTED;
 flags! {
     /// Flags of the Mesos agent.
     pub(crate) struct AgentFlags {
-        /// The masters: `HOST:PORT,HOST:PORT`, or `zk://HOST:2181,HOST:2181/mesos` for port 5050 on those machines.
-        /// While no master answers there, the agent follows the masters that are announced in that ZooKeeper.
+        /// The masters: `HOST:PORT,HOST:PORT`, or `zk://HOST:2181,HOST:2181/mesos`. With a `zk://` URL, the agent first
+        /// tries port 5050 on those hosts; if no master answers there, it looks up the masters in that ZooKeeper.
         master: MasterAddress;
         /// Address to listen on; host ports of containers are published on it too. By default the agent listens on all
         /// addresses if `--hostname` names an address of this machine that other machines can reach, and on 127.0.0.1
@@ -44,11 +45,21 @@ flags! {
         /// Resolves the address of this machine to a host name if `--hostname` is not set.
         // Compat: on by default in Mesos, whose clients then need a DNS server that knows every machine.
         hostname_lookup: bool = "false";
+        /// Rules for what each principal may do, as JSON or the path of a file.
+        acls: Option<Written<Acls>>;
+        /// Requires credentials for reading and for changes, even if there are no accounts.
+        authenticate_http_readonly: bool = "false";
+        /// Requires credentials for changes and for the operator API, even if there are no accounts.
+        authenticate_http_readwrite: bool = "false";
+        /// Principals and their passwords, as JSON, as lines of `NAME PASSWORD`, or the path of such a file.
+        http_credentials: Option<Credentials> => secret(), free_text();
+        /// The principal and password for a master with `--authenticate_agents`, as JSON or the path of a file.
+        credential: Option<Credential> => secret(), free_text();
         /// Additional names under which browsers and clients reach this machine, such as `ekiden.example.com` or
         /// `*.example.com`, separated by commas; `*` accepts any name. Addresses, names without a dot, private domains
         /// such as `.internal` and the machine's own names always work.
         allowed_hosts: List<AllowedHost> = "";
-        /// Origins whose pages may read the answers of this agent, such as `https://dashboard.example.com`, separated
+        /// Origins that may read this agent's responses (CORS), such as `https://dashboard.example.com`, separated
         /// by commas; `*` allows all origins.
         access_control_allow_origin: List<AllowedOrigin> = "";
         /// Directory for the sandboxes and the agent's journal.
@@ -61,14 +72,15 @@ flags! {
         /// Region and zone of this machine, as JSON or the path of a JSON file: `{"fault_domain": {"region": {"name":
         /// "eu"}, "zone": {"name": "rack1"}}}`.
         domain: Option<Written<DomainInfo>>;
-        /// Changes of resources and attributes with which a registered agent may restart: none (`equal`), additions
-        /// only (`additive`), or any (`any`). The agent keeps its id and its tasks.
+        /// Which changes to resources and attributes are allowed when a registered agent restarts: none (`equal`),
+        /// additions only (`additive`), or any (`any`). The agent keeps its id and its tasks.
         // Compat: the default in Mesos is `equal`, and the only remedy there was to empty the work directory.
         reconfiguration_policy: Written<Policy> = "any";
         /// Containerizers to use: `docker` for Docker containers, `mesos` for commands without a container.
         containerizers: Written<Containerizers> = "docker,mesos";
         /// Isolators for commands. If the agent runs as root, commands always get cgroups for `cpus`, `mem` and the
-        /// number of processes; other isolators in this list are reported as missing.
+        /// number of processes. Other isolators are unavailable: they cause a warning, or prevent startup if they would
+        /// restrict privileges.
         isolation: Isolation = "cgroups/cpu,cgroups/mem,cgroups/pids,filesystem/linux";
         /// Runs commands as the user that the task or its framework specifies; only root can switch users.
         switch_user: bool = "true";
@@ -84,8 +96,8 @@ flags! {
         executor_registration_timeout: FlagDuration = "1mins";
         /// Socket of the Docker Engine.
         docker_socket: PathBuf = "/var/run/docker.sock";
-        /// Directory for files that tasks fetch with `cache`; inside the work directory by default. Each agent empties
-        /// its own part when it starts.
+        /// Directory for files that tasks fetch with `cache`; inside the work directory by default. Each agent clears
+        /// its own cached files when it starts.
         fetcher_cache_dir: Option<PathBuf>;
         /// Maximum size of the fetcher cache.
         fetcher_cache_size: FlagBytes = "2GB";
@@ -96,43 +108,42 @@ flags! {
         /// Base directory for fetched files with a relative path; without it, such paths are refused.
         frameworks_home: Option<PathBuf>;
         /// Credentials for registries: the text of a Docker `config.json`, or the path of such a file. Credentials in a
-        /// task's sandbox take precedence; those of the agent's own user are used last.
+        /// task's sandbox take precedence; those of the user that the agent runs as are used last.
         docker_config: Option<Written<DockerConfigFile>> => secret();
         /// File with the cluster secret, the same 32 bytes as on the master; required if the master is on another
         /// machine.
         cluster_secret_file: Option<PathBuf> => variables(&["EKIDEN_CLUSTER_SECRET_FILE"]);
         /// Limits the CPU time of each task to its `cpus`, even if the machine has idle CPUs.
         cgroups_enable_cfs: bool = "false";
-        /// How long an ended container is kept in the Docker Engine.
+        /// How long an exited container is kept in the Docker Engine.
         docker_remove_delay: FlagDuration = "6hrs";
         /// Minimum time between stopping a Docker container and killing it, unless the kill request or the task
-        /// specifies a time. For containers without a task it is the exact time.
+        /// specifies a time. Containers that belong to no task get exactly this long.
         docker_stop_timeout: FlagDuration = "0ns";
         /// Path of the sandbox inside a Docker container.
         sandbox_directory: Written<ContainerPath> = "/mnt/mesos/sandbox";
-        /// DNS settings of Docker containers by network, which come before those of the task: a JSON object such as
-        /// `{"docker": [{"network_mode": "BRIDGE", "dns": {"nameservers": ["10.0.0.2"], "search": ["corp"], "options":
-        /// ["ndots:2"]}}]}`, or the path of a file that contains one. Modes are `HOST`, `BRIDGE` and `USER`, the last
-        /// with or without a `network_name`.
+        /// DNS settings for Docker containers, per network, listed before the task's own settings. Takes a JSON object
+        /// such as `{"docker": [{"network_mode": "BRIDGE", "dns": {"nameservers": ["10.0.0.2"], "search": ["corp"],
+        /// "options": ["ndots:2"]}}]}`, or the path of a file that contains one. Modes are `HOST`, `BRIDGE` and `USER`,
+        /// the last with or without a `network_name`.
         default_container_dns: Option<FlagContainerDns>;
         /// Size at which `stdout` in the sandbox of a Docker container is rotated to `stdout.1`; 0B means no limit.
         container_logger_max_stdout_size: FlagBytes = "0B";
         /// Size at which `stderr` in the sandbox of a Docker container is rotated to `stderr.1`; 0B means no limit.
         container_logger_max_stderr_size: FlagBytes = "0B";
-        /// Number of rotated files to keep of each.
+        /// Number of rotated files to keep for each of `stdout` and `stderr`.
         container_logger_rotate: u32 = "9";
-        /// Time between stopping a container and killing it, unless its task sets another.
+        /// Time between stopping a container and killing it, unless its task sets its own grace period.
         executor_shutdown_grace_period: FlagDuration = "5secs";
-        /// Number of ended tasks to remember for each framework.
+        /// Number of completed tasks to remember for each framework.
         max_completed_executors_per_framework: usize = "150";
-        /// How long to keep the sandbox of an ended task while the disk is empty; the fuller the disk, the shorter the
-        /// time.
+        /// Maximum time to keep the sandbox of a completed task. Sandboxes are removed sooner as the disk fills up.
         gc_delay: FlagDuration = "1weeks";
-        /// Fraction of the disk, from 0 to 1, that the sandboxes of ended tasks leave free.
+        /// Fraction of the disk, from 0 to 1, to keep free by removing the sandboxes of completed tasks.
         gc_disk_headroom: f64 = "0.1";
         /// Interval between checks for old sandboxes.
         disk_watch_interval: FlagDuration = "1mins";
-        /// When to remove images that this agent has pulled and no container uses, least recently used first: a JSON
+        /// When to remove unused images that this agent has pulled; the least recently used go first. Takes a JSON
         /// object such as `{"image_disk_headroom": 0.1, "image_disk_watch_interval": {"nanoseconds": 300000000000},
         /// "excluded_images": []}`, the path of a file that contains one, or `off`.
         // Compat: Mesos removes nothing without this flag, and supports it only for images of the Mesos containerizer.
@@ -147,7 +158,7 @@ flags! {
         /// Label that distinguishes the containers of this cluster from those of other clusters on the same Docker
         /// Engine.
         cluster_label: String = "default";
-        /// Directory to use in place of `/` when looking for the files of the classic packages.
+        /// Directory to use in place of `/` when looking for configuration files such as `/etc/mesos/zk`.
         config_root: Option<PathBuf> => variables(&["EKIDEN_CONFIG_ROOT"]);
         /// Stops when standard input closes (`ekiden local` holds the other end).
         follow_stdin: bool = "false" => hidden();
@@ -260,7 +271,7 @@ impl AgentFlags {
     pub(super) fn warnings(&self) -> Vec<String> {
         let missing = self.isolation.missing();
         let warning = format!(
-            "commands are not isolated by {}: they only get limits on CPU, memory and processes, and their own mounts",
+            "ignoring unavailable isolators ({}): commands only get limits on CPU, memory and processes, and their own mounts",
             missing.join(", ")
         );
         if missing.is_empty() { Vec::new() } else { vec![warning] }

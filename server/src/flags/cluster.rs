@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use clap::{Args, Subcommand, value_parser};
 
 use super::value::FlagValue as _;
-use super::{MasterAddress, file};
+use super::{ClientTls, MasterAddress, file};
 
 /// Commands that manage the cluster of masters.
 #[derive(Debug, Subcommand)]
@@ -18,6 +18,17 @@ pub(crate) enum ClusterCommand {
         #[command(flatten)]
         target: Target,
     },
+    #[command(flatten)]
+    Switch(super::SwitchCommand),
+    /// Manages users, their passwords and their tokens.
+    User {
+        #[command(subcommand)]
+        command: super::UserCommand,
+        #[command(flatten)]
+        target: Target,
+    },
+    /// Sets, lists and removes the secrets of apps.
+    Secret(super::SecretFlags),
     /// Saves the state of a running cluster in a file.
     Backup {
         /// The file to write. It contains the apps' environment variables, so only its owner may read it.
@@ -43,7 +54,7 @@ pub(crate) enum ClusterCommand {
 pub(crate) enum MemberCommand {
     /// Shows each master with its role, lag and version.
     List,
-    /// Lets a new master join. It votes once it has copied the data.
+    /// Allows a new master to join. It becomes a voter once it has copied the data.
     Add {
         /// Its number: `myid`, or its position in `--zk`.
         id: u8,
@@ -57,23 +68,27 @@ pub(crate) enum MemberCommand {
         /// Its new `HOST` or `HOST:PORT`, if it has moved.
         address: Option<String>,
     },
-    /// Removes a master, which stops if it is running.
+    /// Removes a master from the cluster. If that master is running, it shuts down.
     Remove {
         /// Its number.
         id: u8,
     },
 }
 
-// The cluster that a command is for. Clap would show a doc comment as the help of the command.
+// The cluster that a command is for. Not a doc comment, because clap would show it as the command's help.
 #[derive(Debug, Args)]
 pub(crate) struct Target {
     /// Masters to ask: `HOST:PORT,…` or `zk://…`. By default those in /etc/mesos/zk, or else 127.0.0.1:5050.
     #[arg(long, global = true, env = "MESOS_MASTER", hide_env_values = true, value_parser = MasterAddress::parse)]
     master: Option<MasterAddress>,
+    #[command(flatten)]
+    tls: ClientTls,
 }
 
 impl Target {
+    /// The masters to ask. Also turns TLS on, if the flags call for it.
     pub(crate) fn masters(self) -> anyhow::Result<MasterAddress> {
+        self.tls.install(self.master.as_ref().is_some_and(MasterAddress::is_https))?;
         if let Some(masters) = self.master {
             return Ok(masters);
         }

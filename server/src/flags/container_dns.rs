@@ -55,7 +55,7 @@ struct Dns {
 }
 
 impl FlagContainerDns {
-    /// The settings in the agent's own types.
+    /// Converts the settings to the types that the agent uses.
     pub(crate) fn of_agent(&self) -> Vec<NetworkDns> {
         self.networks.clone()
     }

@@ -9,10 +9,10 @@ use super::{Flag, Reader};
 
 /// The supported flags of one of the original programs.
 pub(crate) trait FlagSet: Sized {
-    /// Rows of these flags in the table.
+    /// The flag table's rows for this set of flags.
     const FLAGS: &'static [Flag];
 
-    /// Reads all flags; `None` if one of them is invalid, which the reader has recorded.
+    /// Reads all flags. Returns `None` if any is invalid; the errors are recorded in `reader`.
     fn read(reader: &mut Reader<'_>) -> Option<Self>;
 
     /// The effective values, without secrets and hidden flags.

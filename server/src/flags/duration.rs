@@ -38,7 +38,7 @@ impl FromStr for FlagDuration {
 }
 
 impl fmt::Display for FlagDuration {
-    /// Prints the largest unit that gives at least one, as Mesos does.
+    /// Formats the duration in the largest unit for which the value is at least 1, as Mesos does.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let nanoseconds = self.0.as_secs_f64() * 1e9;
         let (unit, size) =

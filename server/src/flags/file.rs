@@ -1,7 +1,7 @@
 //! Reads the value of a flag from a file, which may contain comments.
 //!
-//! People write comments into configuration files, and some write them after the value, as the classic guides do. Line
-//! endings and blank lines are ignored.
+//! A comment may be on its own line or follow the value, as it does in common Mesos installation guides. Line endings
+//! and blank lines are ignored.
 
 use std::path::Path;
 
@@ -26,7 +26,7 @@ pub(super) fn text(path: &Path) -> Result<String, String> {
     Ok(text.trim_start_matches('\u{feff}').trim().to_owned())
 }
 
-/// The lines of a text without comments and blank lines. A comment starts with a `#` at the beginning of a line or
+/// The lines of `text`, without comments and blank lines. A comment starts with a `#` at the beginning of a line or
 /// after whitespace.
 pub(super) fn settings(text: &str) -> impl Iterator<Item = &str> {
     let without_remark = |line: &str| {

@@ -3,7 +3,7 @@
 /// What happens when a flag is set.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum State {
-    /// The flag does what its text says.
+    /// The flag is supported and works as its help text describes.
     Works,
     /// Accepted with a warning, because it has no effect here.
     Ignored,
@@ -18,8 +18,8 @@ pub(crate) struct Flag {
     pub(crate) state: State,
     /// What the flag does or, if it is not supported, why not; one string per line.
     pub(crate) text: &'static [&'static str],
-    /// Value when none is given. For an unsupported flag, the value that matches the actual behaviour and is accepted
-    /// silently.
+    /// Value when none is given. For an unsupported flag, this is the value that describes what Ekiden actually does,
+    /// and it is accepted without a warning.
     pub(crate) default: Option<&'static str>,
     /// Whether `--name` alone means `true`.
     pub(crate) is_switch: bool,
@@ -31,7 +31,7 @@ pub(crate) struct Flag {
     pub(crate) is_secret: bool,
     /// Whether the flag is only for this project's own tests and tools.
     pub(crate) is_hidden: bool,
-    /// Whether a `#` in a file with the value can be part of the value.
+    /// Whether `#` can be part of the value, rather than start a comment, when the value is read from a file.
     pub(crate) is_free_text: bool,
 }
 
@@ -60,12 +60,12 @@ impl Flag {
         Self { is_switch, ..Self::new(name, State::Works, text) }
     }
 
-    /// A flag without effect, and the reason.
+    /// Declares a flag that is accepted but has no effect; `why` gives the reason.
     pub(super) const fn ignored(name: &'static str, why: &'static [&'static str]) -> Self {
         Self::new(name, State::Ignored, why)
     }
 
-    /// A flag that keeps the program from starting, and the reason.
+    /// Declares a flag that prevents startup when it is set; `why` gives the reason.
     pub(super) const fn refused(name: &'static str, why: &'static [&'static str]) -> Self {
         Self::new(name, State::Refused, why)
     }
@@ -103,20 +103,20 @@ impl Flag {
         self.name == name || self.aliases.contains(&name)
     }
 
-    /// The text on one line.
+    /// The flag's help text, joined into one line.
     pub(super) fn sentence(&self) -> String {
         self.text.iter().map(|line| line.trim()).collect::<Vec<_>>().join(" ")
     }
 }
 
-/// The flags of one original program, and where they can be set.
+/// The flags of one original program (such as the Mesos master or Marathon), and where they can be set.
 #[derive(Debug)]
 pub(crate) struct Group {
     /// Name of the original program.
     pub(crate) title: &'static str,
     /// Prefix of its environment variables.
     pub(crate) variables: &'static str,
-    /// Directory where the classic packages keep one file per flag.
+    /// Directory in which the Mesosphere packages keep one file per flag.
     pub(crate) folder: &'static str,
     /// Prefixes that turn a switch off.
     pub(crate) negations: &'static [&'static str],
@@ -130,7 +130,7 @@ impl Group {
         self.flags.iter().flat_map(|flags| flags.iter())
     }
 
-    /// The flag with this name, and whether the name turns it off.
+    /// Looks up a flag by name. Also returns whether `name` is the negated form, such as `no-quiet`.
     pub(super) fn find(&self, name: &str) -> Option<(&'static Flag, bool)> {
         if let Some(flag) = self.flags().find(|flag| flag.is_called(name)) {
             return Some((flag, false));
@@ -143,16 +143,17 @@ impl Group {
 /// A subcommand that accepts flags of the original programs.
 #[derive(Debug)]
 pub(crate) struct Program {
-    /// As typed on the command line.
+    /// The subcommand's name, as typed on the command line.
     pub(crate) name: &'static str,
     pub(crate) about: &'static str,
     pub(crate) groups: &'static [Group],
-    /// The flag of the first group that `/etc/mesos/zk` sets.
+    /// Name of the flag, in the first flag group, that takes its value from `/etc/mesos/zk`.
     pub(crate) zk_file_sets: &'static str,
 }
 
 impl Program {
-    /// The flag that an argument names: the index of its group, the flag itself, and whether the argument turns it off.
+    /// Looks up a command-line flag name. Returns the index of the flag's group, the flag, and whether the name is
+    /// negated.
     pub(super) fn find(&self, name: &str) -> Option<(usize, &'static Flag, bool)> {
         let found = |name: &str, group: &Group| group.find(name);
         let mut plain = self.groups.iter().enumerate();

@@ -41,15 +41,20 @@ fn help(program: &Program) -> String {
             ),
         ] {
             let names: Vec<_> = visible(group, state).map(|flag| flag.name).collect();
+            if names.is_empty() {
+                continue;
+            }
             let _ = writeln!(text, "\nFlags of {} that are {title}:\n", group.title);
             wrap(&mut text, "  ", &names.join(" "));
         }
     }
-    text.push_str("\nThe manual (server/docs/flags.md) gives the reason for each of them.\n");
+    if program.groups.iter().flat_map(Group::flags).any(|flag| flag.state != State::Works) {
+        text.push_str("\nThe manual (server/docs/flags.md) gives the reason for each of them.\n");
+    }
     text
 }
 
-/// The flags of a group in this state that users may set.
+/// The non-hidden flags of `group` that have the given support `state`.
 pub(super) fn visible(group: &Group, state: State) -> impl Iterator<Item = &'static Flag> {
     group.flags().filter(move |flag| flag.state == state && !flag.is_hidden)
 }

@@ -38,7 +38,7 @@ struct Interval {
     nanoseconds: u64,
 }
 
-/// An `Image` message of Mesos, as far as it describes Docker images.
+/// The subset of Mesos' `Image` message that describes Docker images.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Image {
@@ -62,7 +62,7 @@ fn interval() -> Interval {
 }
 
 impl FlagImageGc {
-    /// The settings in the agent's own types.
+    /// Converts the settings to the types that the agent uses.
     pub(crate) fn of_agent(&self) -> Option<ImageGc> {
         self.gc.clone()
     }

@@ -3,11 +3,12 @@
 use super::value::FlagValue;
 
 /// Isolators that every command gets if the agent may use cgroups and mounts, whether they are requested or not.
-const ALWAYS: [&str; 11] = [
+const ALWAYS: [&str; 13] = [
     "cgroups/cpu",
     "cgroups/mem",
     "cgroups/pids",
     "cgroups",
+    "environment_secret",
     "filesystem/linux",
     "filesystem/posix",
     "posix/cpu",
@@ -15,6 +16,20 @@ const ALWAYS: [&str; 11] = [
     "process",
     "volume/host_path",
     "volume/sandbox_path",
+    "volume/secret",
+];
+
+/// Unsupported isolators that would restrict a command's privileges.
+const CONFINING: [&str; 9] = [
+    "cgroups/devices",
+    "filesystem/shared",
+    "linux/capabilities",
+    "linux/nnp",
+    "linux/seccomp",
+    "namespaces/ipc",
+    "namespaces/pid",
+    "network/port_mapping",
+    "network/ports",
 ];
 
 /// The requested isolators.
@@ -32,7 +47,15 @@ impl Isolation {
 impl FlagValue for Isolation {
     fn parse(text: &str) -> Result<Self, String> {
         let names = text.split(',').map(str::trim).filter(|name| !name.is_empty());
-        Ok(Self(names.map(str::to_owned).collect()))
+        let isolation = Self(names.map(str::to_owned).collect());
+        // A name without a slash refers to a Mesos module, which might also restrict a command's privileges.
+        let confines = |name: &&str| CONFINING.contains(name) || !name.contains('/');
+        if let Some(name) = isolation.missing().into_iter().find(confines) {
+            return Err(format!(
+                "`{name}` is not available, so commands would have more rights than it allows; run them in Docker, and remove it"
+            ));
+        }
+        Ok(isolation)
     }
 
     fn shown(&self) -> String {

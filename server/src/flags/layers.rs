@@ -11,13 +11,14 @@ use super::place::split_credentials;
 use super::value::FlagValue;
 use super::{file, packaged, words};
 
-/// Flag that sets another directory in place of `/` for the packaged files.
+/// Name of the flag that replaces `/` as the root directory for configuration files.
 pub(super) const ROOT_FLAG: &str = "config_root";
-/// Environment variables that set it.
+/// Environment variables that set [`ROOT_FLAG`].
 const ROOT_VARIABLES: [&str; 3] =
     ["MESOS_CONFIG_ROOT", "MARATHON_CONFIG_ROOT", "EKIDEN_CONFIG_ROOT"];
-/// Prefix of the variables that Marathon sets for its tasks, one of which may be another Marathon.
-const OF_TASKS: &str = "MARATHON_APP_";
+/// Prefix of the variables that Marathon sets for its tasks. If Marathon itself runs as a task, they must not be
+/// reported as misspelt flags.
+pub(super) const TASK_PREFIX: &str = "MARATHON_APP_";
 
 /// Arguments and environment of a process.
 #[derive(Debug, Clone, Default)]
@@ -29,7 +30,7 @@ pub(crate) struct Sources {
 }
 
 impl Sources {
-    /// Sources of this process.
+    /// Combines the arguments in `words` with the environment of this process.
     pub(crate) fn of_process(words: Vec<String>) -> Self {
         let text = |text: std::ffi::OsString| text.to_string_lossy().into_owned();
         let variables = std::env::vars_os().map(|(name, value)| (text(name), text(value)));
@@ -111,7 +112,7 @@ impl Layers {
         for word in words {
             layers.give(word.group, word.flag, word.text, Origin::CommandLine(word.name));
         }
-        layers.judge();
+        layers.report_unsupported();
         layers
     }
 
@@ -127,10 +128,11 @@ impl Layers {
     fn take_variables(&mut self, variables: &[(String, String)]) {
         let program = self.program;
         for (at, group) in program.groups.iter().enumerate() {
-            // Shared variables come first, because a flag's own variable takes precedence over them.
-            for (name, value) in variables {
-                let shared = group.flags().find(|flag| flag.variables.contains(&name.as_str()));
-                if let Some(flag) = shared {
+            // Apply aliases such as `LIBPROCESS_IP` first, so that the variable named after the flag overrides them.
+            for flag in group.flags() {
+                // If several of a flag's alias variables are set, the first one in its list wins.
+                let set = |wanted: &&str| variables.iter().find(|(name, _)| name == wanted);
+                for (name, value) in flag.variables.iter().rev().filter_map(set) {
                     self.take_variable(at, flag, false, (name, value));
                 }
             }
@@ -139,7 +141,7 @@ impl Layers {
                 let rest = rest.to_lowercase();
                 if let Some((flag, off)) = group.find(&rest) {
                     self.take_variable(at, flag, off, (name, value));
-                } else if !name.starts_with(OF_TASKS)
+                } else if !name.starts_with(TASK_PREFIX)
                     && let Some(nearest) = near(group, &rest)
                 {
                     let meant = format!("{}{}", group.variables, nearest.to_uppercase());
@@ -169,7 +171,7 @@ impl Layers {
     }
 
     /// Reports the flags that are not supported.
-    fn judge(&mut self) {
+    fn report_unsupported(&mut self) {
         for ((group, name), given) in &self.given {
             let Some(flag) = self.program.groups[*group].flags().find(|flag| flag.name == *name)
             else {
@@ -187,13 +189,13 @@ impl Layers {
         }
     }
 
-    /// Reader that fills the struct of a group's flags.
+    /// Returns a reader for the flag values of one group.
     pub(super) fn reader(&mut self, group: usize) -> Reader<'_> {
         let flags = &self.program.groups[group];
         Reader { at: group, group: flags, given: &self.given, problems: &mut self.problems }
     }
 
-    /// The effective values: one line for each source, and one with the defaults.
+    /// Log lines that list the effective values: one line per source, and one for the defaults.
     pub(crate) fn in_force(&self) -> Vec<String> {
         let mut lines: BTreeMap<String, String> = BTreeMap::new();
         let mut defaults = String::new();
@@ -223,7 +225,7 @@ impl Layers {
     }
 }
 
-/// The text of a switch that a variable or a file sets to `value`; `off` tells whether its name turns the switch off.
+/// Normalises a switch value from a variable or file. `off` is set for a negated name, which inverts the value.
 pub(super) fn switched(off: bool, value: &str) -> String {
     match value {
         "" | "true" | "1" => (!off).to_string(),

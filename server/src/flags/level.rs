@@ -37,7 +37,8 @@ impl FlagValue for MesosLevel {
 pub(crate) struct MarathonLevel(pub(crate) LevelFilter);
 
 impl MarathonLevel {
-    const ALL: [(&str, LevelFilter); 8] = [
+    /// Names and filters.
+    pub(crate) const ALL: [(&str, LevelFilter); 8] = [
         ("off", LevelFilter::OFF),
         ("error", LevelFilter::ERROR),
         ("warn", LevelFilter::WARN),

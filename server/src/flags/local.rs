@@ -10,12 +10,24 @@ use clap::{Args, Subcommand};
 #[derive(Debug, Clone, Args)]
 #[command(rename_all = "snake_case", args_conflicts_with_subcommands = true)]
 pub(crate) struct LocalFlags {
-    /// Number of masters; their addresses start at .1. By default as many as the data directory has, or one.
+    /// Number of masters; their addresses start at .1. Defaults to the number in the data directory, or one.
     #[arg(long, value_parser = clap::value_parser!(u8).range(1..=i64::from(Self::MAX_MASTERS)))]
     pub(crate) masters: Option<u8>,
     /// Number of agents; their addresses start at .11.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u8).range(0..=200))]
     pub(crate) agents: u8,
+    /// Adds a load balancer for all groups, `lb-1`, at the address .221; needs HAProxy.
+    #[arg(long)]
+    pub(crate) lb: bool,
+    /// Adds a name server, `dns-1`, at the address .231.
+    #[arg(long)]
+    pub(crate) dns: bool,
+    /// Uses mutual TLS everywhere, with an authority in the folder `tls` of the data directory.
+    #[arg(long)]
+    pub(crate) tls: bool,
+    /// Uses the ports 8000, 8443 and 8053 instead of 80, 443 and 53. Always on for users other than root.
+    #[arg(long)]
+    pub(crate) high_ports: bool,
     /// Network inside 127.0.0.0/8, a /24, whose addresses the nodes use.
     #[arg(long, default_value = "127.0.0.0/24")]
     pub(crate) net: LoopbackNet,
@@ -77,7 +89,7 @@ pub(crate) enum LocalCommand {
 pub(crate) struct LoopbackNet([u8; 3]);
 
 impl LoopbackNet {
-    /// The address with this last byte.
+    /// The address in this network whose last byte is `last`.
     pub(crate) const fn host(self, last: u8) -> Ipv4Addr {
         let [a, b, c] = self.0;
         Ipv4Addr::new(a, b, c, last)

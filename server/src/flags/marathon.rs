@@ -4,6 +4,7 @@ mod alone;
 mod unsupported;
 
 use std::net::IpAddr;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,7 +13,8 @@ use marathon_core::{OLD_APP_FORM, Settings};
 use super::declare::flags;
 use super::value::{FlagValue, List};
 use super::{MarathonLevel, MasterAddress, ZkUrl};
-use crate::marathon::MarathonConfig;
+use crate::auth::{Credential, Hidden};
+use crate::marathon::{CallbackUrl, MarathonConfig, WebhookConfig};
 use crate::web::AllowedOrigin;
 
 pub(crate) use alone::ProcessFlags;
@@ -24,8 +26,9 @@ flags! {
         /// Address of the Mesos master, `zk://HOST:2181/mesos` or `HOST:PORT`. `ekiden marathon` requires it. In
         /// `ekiden master`, Marathon always uses the leading master of its own cluster.
         master: Option<MasterAddress>;
-        /// Where Marathon's leader latch is: `zk://HOST:2181/marathon`. `ekiden master` announces its leading Marathon
-        /// there, and `ekiden marathon` leads only while it holds the latch. The state stays in the work directory.
+        /// Location of Marathon's leader latch: `zk://HOST:2181/marathon`. `ekiden master` announces its leading
+        /// Marathon there, and `ekiden marathon` leads only while it holds the latch. The state stays in the work
+        /// directory.
         zk: Option<ZkUrl>;
         /// Name or address under which others reach Marathon; by default that of the Mesos master in the same process,
         /// or else Marathon's address.
@@ -35,6 +38,17 @@ flags! {
         http_address: Option<IpAddr>;
         /// Port of Marathon and its console.
         http_port: u16 = "8080";
+        /// PEM file with the certificate chain and private key for `--https_port`. Setting it opens that port.
+        ssl_keystore_path: Option<PathBuf> => variables(&["MESOSPHERE_KEYSTORE_PATH"]);
+        /// Address for `--https_port`; by default the same as for `--http_port`.
+        https_address: Option<IpAddr>;
+        /// Additional port for HTTPS. The default port is opened only if `--ssl_keystore_path`, `--https_address` or
+        /// `--disable_http` is set.
+        https_port: u16 = "8443";
+        /// Closes `--http_port`, so that only `--https_port` is served. It must be the same on all masters.
+        disable_http: bool = "false";
+        /// Accepts any host name in the leader's certificate when forwarding requests to its `--https_port`.
+        leader_proxy_ssl_ignore_hostname: bool = "false";
         /// Origins whose pages may read the answers of Marathon and the Mesos master, separated by commas; `*` allows
         /// all origins. An origin that is listed by name, such as `https://dashboard.example.com`, may also make
         /// changes.
@@ -43,6 +57,18 @@ flags! {
         webui_url: Option<String>;
         /// Name under which Marathon registers with Mesos.
         framework_name: String = "marathon" => free_text();
+        /// The `NAME:PASSWORD` that clients must send, unless they have an account.
+        http_credentials: Option<Credential> => secret(), free_text(), variables(&["MESOSPHERE_HTTP_CREDENTIALS"]);
+        /// Realm that is sent to clients in the HTTP authentication challenge.
+        http_realm: String = "Mesosphere";
+        /// Authenticates to the Mesos master as a principal. The built-in Marathon is also accepted without one.
+        mesos_authentication: bool = "false";
+        /// The principal for `--mesos_authentication`.
+        mesos_authentication_principal: Option<String>;
+        /// The password for `--mesos_authentication`.
+        mesos_authentication_secret: Option<Hidden> => secret(), free_text();
+        /// A file with the password for `--mesos_authentication`.
+        mesos_authentication_secret_file: Option<PathBuf>;
         /// User that runs the commands of apps that do not specify one.
         // Compat: the default in the original is the user that Marathon itself runs as.
         mesos_user: String = "root";
@@ -50,6 +76,12 @@ flags! {
         failover_timeout: u64 = "604800";
         /// Number of events that can wait for a slow reader of `/v2/events` before its stream is closed.
         event_stream_max_outstanding_messages: usize = "1024";
+        /// `http_callback` lets clients of `/v2/eventSubscriptions` register URLs to which every event is posted.
+        event_subscriber: Option<String>;
+        /// URLs to which every event is posted, separated by commas.
+        http_endpoints: List<CallbackUrl> = "" => secret();
+        /// How long a callback URL may take to answer one event.
+        http_event_request_timeout: u64 = "10000";
         /// Lowest service port to allocate.
         local_port_min: u16 = "10000";
         /// Highest service port to allocate.
@@ -58,7 +90,7 @@ flags! {
         task_launch_timeout: u64 = "300000";
         /// Maximum time from accepting an offer until the first status update.
         task_launch_confirm_timeout: u64 = "300000";
-        /// Time from the subscription to the second reconciliation of tasks.
+        /// Delay between subscribing to Mesos and the second task reconciliation.
         reconciliation_initial_delay: u64 = "15000";
         /// Interval between reconciliations of tasks.
         reconciliation_interval: u64 = "600000";
@@ -66,6 +98,13 @@ flags! {
         max_instances_per_offer: usize = "5" => aliases(&["max_tasks_per_offer"]);
         /// How long to decline offers that do not fit any instance.
         decline_offer_duration: u64 = "120000";
+        /// Whether instances leave and avoid agents during their maintenance windows.
+        maintenance_mode: bool = "true";
+        /// How many seconds before an agent's maintenance window instances start to leave and avoid that agent.
+        draining_seconds: u64 = "0";
+        /// Whether users with the deployer role may use commands outside Docker, host volumes and privileged
+        /// containers.
+        trust_deployers: bool = "false";
         /// Minimum interval between two calls that revive offers.
         // Compat: 5 s in the original, which an app then has to wait.
         min_revive_offers_interval: u64 = "200";
@@ -75,7 +114,7 @@ flags! {
         default_network_name: Option<String>;
         /// Prefix of the variables HOST, PORT, PORTS, PORT0 … that tasks get; other variables keep their names.
         env_vars_prefix: Option<VariablePrefix>;
-        /// Older behaviour to enable: `marathon_1_4_fields` adds the fields of Marathon 1.4 to apps in answers.
+        /// Deprecated features to enable: `marathon_1_4_fields` adds the Marathon 1.4 fields to apps in API responses.
         deprecated_features: Option<String>;
         /// Maximum number of health and readiness checks that Marathon runs at the same time.
         max_concurrent_marathon_health_checks: usize = "256";
@@ -98,7 +137,7 @@ flags! {
 pub(crate) struct VariablePrefix(String);
 
 impl FlagValue for VariablePrefix {
-    /// The agent rejects tasks that have a variable with `=` in its name.
+    /// Rejects `=` in the prefix, because the agent would refuse tasks with such a variable name.
     fn parse(text: &str) -> Result<Self, String> {
         if text.contains(['=', '\0']) {
             return Err("the name of a variable cannot contain `=` or a NUL".to_owned());
@@ -114,12 +153,20 @@ impl FlagValue for VariablePrefix {
 impl MarathonFlags {
     /// Finds flags that contradict each other or are out of range.
     pub(super) fn problems(&self) -> Vec<String> {
-        let mut problems = Vec::new();
+        let mut problems = Vec::from_iter(self.mesos_login().err());
         let (lowest, highest) = (self.local_port_min, self.local_port_max);
         if lowest > highest {
             problems.push(format!(
                 "`--local_port_min` is {lowest}, but must not be greater than `--local_port_max`, which is {highest}"
             ));
+        }
+        if let Some(other) =
+            self.event_subscriber.as_deref().filter(|name| *name != "http_callback")
+        {
+            problems.push(format!("`--event_subscriber={other}`: expected `http_callback`"));
+        }
+        if self.http_event_request_timeout == 0 {
+            problems.push("`--http_event_request_timeout=0`: must be at least 1".to_owned());
         }
         for (name, number) in [
             ("max_concurrent_marathon_health_checks", self.max_concurrent_marathon_health_checks),
@@ -152,27 +199,53 @@ impl MarathonFlags {
         all.map(str::trim).filter(|feature| !feature.is_empty())
     }
 
-    /// Where a master with this `--zk` announces its leading Marathon.
+    /// The ZooKeeper URL at which the leading Marathon is announced. `mesos_zk` is the Mesos master's `--zk`.
     pub(crate) fn announced_in(&self, mesos_zk: Option<&ZkUrl>) -> Option<ZkUrl> {
-        // Another path suggests a shared ZooKeeper, in which `/marathon` may belong to somebody else.
+        // Default to `/marathon` only if Mesos uses `/mesos`. Any other path suggests a shared ZooKeeper, in which
+        // `/marathon` may belong to another cluster.
         let standard = mesos_zk.filter(|url| url.path() == "/mesos");
         self.zk.clone().or_else(|| standard.map(|url| url.with_path("/marathon")))
+    }
+
+    /// Whether any flag asks for `--https_port`.
+    pub(crate) fn has_https_port(&self) -> bool {
+        self.ssl_keystore_path.is_some()
+            || self.disable_http
+            || self.https_address.is_some()
+            || self.https_port != 8443
+    }
+
+    /// The port that Marathon announces.
+    pub(crate) fn port(&self) -> u16 {
+        if self.disable_http { self.https_port } else { self.http_port }
     }
 
     /// Marathon's configuration in a process that is reached as `hostname`. `mesos_zk` is the `--zk` of its master.
     pub(crate) fn config(&self, mesos_zk: Option<&ZkUrl>, hostname: &str) -> MarathonConfig {
         let hostname = self.hostname.as_deref().unwrap_or(hostname);
-        let default = MarathonConfig::new(hostname, self.http_port);
+        let default = MarathonConfig::new(hostname, self.port());
         let master = self.master.as_ref().map(MasterAddress::shown);
         MarathonConfig {
             master: master.or_else(|| mesos_zk.map(ZkUrl::shown)).unwrap_or(default.master),
             zk: self.announced_in(mesos_zk).map_or(default.zk, |url| url.shown()),
+            http_port: self.http_port,
+            https_port: self.has_https_port().then_some(self.https_port),
             webui_url: self.webui_url.clone(),
             framework_name: self.framework_name.clone(),
             mesos_user: self.mesos_user.clone(),
             failover_timeout: Duration::from_secs(self.failover_timeout),
             allowed_origins: self.access_control_allow_origin.0.clone(),
             event_stream_capacity: self.event_stream_max_outstanding_messages,
+            webhooks: WebhookConfig {
+                allows_subscriptions: self.event_subscriber.is_some(),
+                fixed: self.http_endpoints.0.clone(),
+                timeout: Duration::from_millis(self.http_event_request_timeout),
+            },
+            login: self.mesos_login().ok().flatten().unwrap_or_default(),
+            principal: self
+                .mesos_authentication_principal
+                .clone()
+                .filter(|_| self.mesos_authentication),
             core: self.settings(),
             ..default
         }
@@ -189,6 +262,9 @@ impl MarathonFlags {
             reconciliation_interval: time(self.reconciliation_interval),
             max_instances_per_offer: self.max_instances_per_offer,
             decline_offer_duration: time(self.decline_offer_duration),
+            maintenance_lead: self
+                .maintenance_mode
+                .then(|| Duration::from_secs(self.draining_seconds)),
             min_revive_interval: time(self.min_revive_offers_interval),
             max_running_deployments: self.max_running_deployments,
             default_network_name: self.default_network_name.clone(),
@@ -199,6 +275,7 @@ impl MarathonFlags {
             max_concurrent_probes: self.max_concurrent_marathon_health_checks,
             max_kills_in_flight: self.kill_chunk_size,
             kill_retry: time(self.kill_retry_timeout),
+            trusts_deployers: self.trust_deployers,
             kept_versions: self.zk_max_versions,
             ..Settings::default()
         }

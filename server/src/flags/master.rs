@@ -1,17 +1,22 @@
 //! Flags of the Mesos master.
 
+mod allocation;
 mod unsupported;
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use allocator::MinimumAllocatable;
+use allocator::{MinimumAllocatable, Weight};
+use model::Role;
 
+use self::allocation::Rate;
 use super::declare::flags;
 use super::services::Services;
 use super::value::{List, Written};
 use super::{FlagBytes, FlagDuration, MesosLevel, ZkUrl};
+use crate::auth::{Acls, Credentials};
 use crate::history::Bounds;
 use crate::web::AllowedHost;
 
@@ -36,9 +41,9 @@ flags! {
         /// Resolves the address of this machine to a host name if `--hostname` is not set.
         // Compat: on by default in Mesos, whose clients then need a DNS server that knows every machine.
         hostname_lookup: bool = "false";
-        /// The machines of all masters, in the same order on each: `zk://HOST:2181,HOST:2181,HOST:2181/mesos`. It may
-        /// also name an existing ZooKeeper, in which the leader is then announced; `zk://USER:PASSWORD@…` protects its
-        /// node. The masters always store the state themselves.
+        /// Hosts of all masters, listed in the same order on every master: `zk://HOST:2181,HOST:2181,HOST:2181/mesos`.
+        /// It may instead name an existing ZooKeeper, in which the leader is then announced; `zk://USER:PASSWORD@…`
+        /// protects the leader's znode. The masters always store the state themselves.
         zk: Option<ZkUrl>;
         /// Number of masters that must agree. If given, it must be the smallest majority: 2 of 3, or 3 of 5. If it is
         /// above 1 and `--zk` names only other machines, the masters find each other through that ZooKeeper.
@@ -51,19 +56,34 @@ flags! {
         /// Port for ZooKeeper clients, or 0 for none. By default `clientPort` of `zoo.cfg`, else this machine's port in
         /// `--zk`, else 2181.
         client_port: Option<u16>;
-        /// Memory that ZooKeeper clients may fill with nodes. A write beyond it closes the client's connection.
+        /// Memory limit for the ZooKeeper tree. A client whose write would exceed it is disconnected.
         tree_max_bytes: FlagBytes = "1GB";
-        /// With an empty work directory, waits for the existing cluster and never founds a new one.
+        /// If the work directory is empty, waits to join an existing cluster instead of creating a new one.
         join: bool = "false";
-        /// How long the masters wait for a silent leader, from 100ms to 10secs; a failover takes about twice as long. It
-        /// must be the same on all masters, and at least ten times the round trip between them.
+        /// How long the masters wait for an unresponsive leader before electing a new one, from 100ms to 10secs; a
+        /// failover takes about twice as long. It must be the same on all masters, and at least ten times the round
+        /// trip between them.
         election_timeout: FlagDuration = "400ms";
+        /// Rules for what each principal may do, as JSON or the path of a file.
+        acls: Option<Written<Acls>>;
+        /// Requires credentials for reading and for changes, even if there are no accounts.
+        authenticate_http_readonly: bool = "false";
+        /// Requires credentials for changes and for the operator API, even if there are no accounts.
+        authenticate_http_readwrite: bool = "false" => aliases(&["authenticate_http"]);
+        /// Principals and their passwords, as JSON, as lines of `NAME PASSWORD`, or the path of such a file.
+        credentials: Option<Credentials> => secret(), free_text();
+        /// Requires a `--credential` from agents, in addition to the cluster secret.
+        authenticate_agents: bool = "false" => aliases(&["authenticate_slaves"]);
+        /// Requires credentials from frameworks, even if there are no accounts.
+        authenticate_http_frameworks: bool = "false";
+        /// The same as `--authenticate_http_frameworks`, because all frameworks use HTTP.
+        authenticate_frameworks: bool = "false" => aliases(&["authenticate"]);
         /// Additional names under which browsers and clients reach this machine, such as `ekiden.example.com` or
         /// `*.example.com`, separated by commas; `*` accepts any name. Addresses, names without a dot, private domains
         /// such as `.internal` and the machine's own names always work.
         allowed_hosts: List<AllowedHost> = "";
-        /// What this process runs, separated by commas; the same on all masters. `zookeeper` and `marathon` can be left
-        /// out.
+        /// Services to run, separated by commas; must be the same on all masters. `zookeeper` and `marathon` can be
+        /// left out.
         services: Services = "zookeeper,mesos,marathon";
         /// Name of the cluster, shown in the consoles.
         cluster: Option<String> => free_text();
@@ -80,18 +100,32 @@ flags! {
         /// How long agents may take to reregister after a restart of the master before their tasks are unreachable.
         // Compat: at least 10 minutes in the original.
         agent_reregister_timeout: FlagDuration = "1mins" => aliases(&["slave_reregister_timeout"]);
+        /// Limits how fast silent agents are marked unreachable, such as `1/10mins`. There is no limit by default.
+        agent_removal_rate_limit: Option<Written<Rate>> => aliases(&["slave_removal_rate_limit"]);
+        /// How long Marathon may take to move its instances off a draining agent before the master kills them.
+        drain_timeout: FlagDuration = "10mins";
         /// How long to remember agents that are gone or unreachable.
         registry_max_agent_age: FlagDuration = "2weeks";
-        /// Maximum number of agents to remember that are gone or unreachable.
+        /// Maximum number of gone or unreachable agents to remember.
         registry_max_agent_count: usize = "102400";
-        /// Maximum number of ended frameworks to remember.
+        /// Maximum number of completed frameworks to remember.
         max_completed_frameworks: usize = "50";
-        /// Maximum number of ended tasks to remember for each framework.
+        /// Maximum number of operator API event streams. At the limit, a new stream closes the oldest one.
+        max_operator_event_stream_subscribers: usize = "1000";
+        /// Maximum number of completed tasks to remember for each framework.
         max_completed_tasks_per_framework: usize = "1000";
         /// Maximum number of unreachable tasks to remember for each framework.
         max_unreachable_tasks_per_framework: usize = "1000";
-        /// Smallest amounts of resources that are worth an offer; alternatives are separated by `|`.
+        /// Minimum resources that an offer must contain; alternatives are separated by `|`.
         min_allocatable_resources: Written<MinimumAllocatable> = "cpus:0.01|mem:32";
+        /// How long a framework may leave an offer unanswered before it is rescinded. There is no limit by default.
+        offer_timeout: Option<FlagDuration>;
+        /// The only roles besides `*` that frameworks may use, separated by commas. By default any role is allowed.
+        roles: Option<Written<BTreeSet<Role>>>;
+        /// Weights of roles, such as `web=2,batch=0.5`. They apply until an operator first changes a weight.
+        weights: Option<Written<BTreeMap<Role, Weight>>>;
+        /// Includes the calls, events, offers and tasks of each framework in the metrics.
+        publish_per_framework_metrics: bool = "true";
         /// Allows frameworks to run tasks as root.
         root_submissions: bool = "true";
         /// Directory for log files, which are named as in Mesos: `mesos-master.INFO` links to the newest.
@@ -101,14 +135,14 @@ flags! {
         logging_level: MesosLevel = "INFO";
         /// Disables logging to standard error.
         quiet: bool = "false";
-        /// Number of days to keep the history: ended tasks, versions of apps, and deployments.
+        /// Number of days to keep the history: completed tasks, app versions and deployments.
         history_max_days: u32 = "30";
         /// Maximum size of the history in the work directory, in MiB; the oldest records are removed first.
         history_max_mb: u32 = "256";
-        /// Directory to use in place of `/` when looking for the files of the classic packages.
+        /// Directory to use in place of `/` when looking for configuration files such as `/etc/mesos/zk`.
         config_root: Option<PathBuf> => variables(&["EKIDEN_CONFIG_ROOT"]);
-        /// Exits with status 86 right after this many batches of the log are durable, before anything is notified; for
-        /// tests of what a crash leaves behind.
+        /// Exits with status 86 as soon as this many log batches are durable, before any of the waiting writers is
+        /// notified; for crash recovery tests.
         exit_after_durable_write: Option<u64> => hidden();
         /// Blocks durable writes to the log while this file exists; for tests of a slow disk.
         stall_durable_writes_for: Option<PathBuf> => hidden();
@@ -120,7 +154,7 @@ flags! {
 impl MasterFlags {
     /// Finds flags that contradict each other or are out of range.
     pub(super) fn problems(&self) -> Vec<String> {
-        let mut problems = Vec::new();
+        let mut problems = Vec::from_iter(self.authentication_problem());
         if self.ip.is_some() && self.ip_discovery_command.is_some() {
             problems.push("`--ip` and `--ip_discovery_command` are mutually exclusive".to_owned());
         }
@@ -139,6 +173,16 @@ impl MasterFlags {
                 self.election_timeout
             ));
         }
+        if self.offer_timeout.is_some_and(|timeout| timeout.0.is_zero()) {
+            problems.push("`--offer_timeout` must be greater than zero".to_owned());
+        }
+        if let (Some(roles), Some(weights)) = (&self.roles, &self.weights) {
+            for role in weights.value.keys() {
+                if *role != Role::any() && !roles.value.contains(role) {
+                    problems.push(format!("`--weights` names `{role}`, which is not in `--roles`"));
+                }
+            }
+        }
         for (name, number) in [
             ("max_agent_ping_timeouts", self.max_agent_ping_timeouts),
             ("history_max_mb", self.history_max_mb),
@@ -156,10 +200,19 @@ impl MasterFlags {
         core.max_pings = self.max_agent_ping_timeouts;
         core.agent_reregister_timeout = self.agent_reregister_timeout.0;
         core.max_completed_frameworks = self.max_completed_frameworks;
+        core.max_subscribers = self.max_operator_event_stream_subscribers;
         core.max_completed_tasks = self.max_completed_tasks_per_framework;
         core.max_unreachable_tasks = self.max_unreachable_tasks_per_framework;
         core.max_unreachable_agents = self.registry_max_agent_count;
         core.max_unreachable_age = self.registry_max_agent_age.0;
+        core.removal_interval =
+            self.agent_removal_rate_limit.as_ref().map(|rate| rate.value.interval);
+        core.drain_timeout = self.drain_timeout.0;
+        core.offer_timeout = self.offer_timeout.map(|timeout| timeout.0);
+        core.roles = self.roles.as_ref().map(|roles| roles.value.clone());
+        core.weights =
+            self.weights.as_ref().map(|weights| weights.value.clone()).unwrap_or_default();
+        core.publish_per_framework_metrics = self.publish_per_framework_metrics;
         core.root_submissions = self.root_submissions;
         core.allocator.minimum = self.min_allocatable_resources.value.clone();
     }

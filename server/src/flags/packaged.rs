@@ -1,8 +1,8 @@
-//! Reads the files of the classic packages: `/etc/mesos/zk`, and one file per flag in `/etc/mesos-master`,
-//! `/etc/mesos-slave` and `/etc/marathon/conf`.
+//! Reads the configuration files of the Mesosphere packages: `/etc/mesos/zk`, and one file per flag in
+//! `/etc/mesos-master`, `/etc/mesos-slave` and `/etc/marathon/conf`.
 //!
-//! A file is named like its flag and contains the value; a file named `?name` or `?no-name` sets a switch. The agent's
-//! directories `attributes` and `resources` contain one file per item.
+//! Each file is named after its flag and contains the value; a file named `?name` or `?no-name` sets a switch. The
+//! agent's directories `attributes` and `resources` contain one file per item.
 //! Source: mesosphere/mesos-deb-packaging: mesos-init-wrapper; Marathon 1.4: bin/marathon-framework.
 
 use std::fs;
@@ -26,10 +26,10 @@ const LEFTOVERS: [&str; 9] = [
     "~",
 ];
 
-/// Directories whose files are the items of the flag with the same name.
+/// List flags that can be given as a directory of the same name, with one file per item.
 const LISTS: [&str; 2] = ["attributes", "resources"];
 
-/// Reads all files of the program, starting with the general one.
+/// Reads all of the program's configuration files, starting with the shared `/etc/mesos/zk`.
 pub(super) fn read(layers: &mut Layers) {
     let program = layers.program;
     let zk = layers.root.join("etc/mesos/zk");

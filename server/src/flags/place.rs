@@ -41,8 +41,9 @@ impl Server {
 
     fn list(text: &str, default_port: u16) -> Result<Vec<Self>, String> {
         let items = text.split(',').map(str::trim).filter(|item| !item.is_empty());
-        let bare =
-            items.map(|item| item.strip_prefix("http://").unwrap_or(item).trim_end_matches('/'));
+        let bare = items.map(|item| {
+            item.trim_start_matches("http://").trim_start_matches("https://").trim_end_matches('/')
+        });
         let servers =
             bare.map(|item| Self::parse(item, default_port)).collect::<Result<Vec<_>, _>>()?;
         if servers.is_empty() { Err("it does not name a server".to_owned()) } else { Ok(servers) }
@@ -76,7 +77,7 @@ impl fmt::Debug for Credentials {
 }
 
 impl ZkUrl {
-    /// The path as ZooKeeper wants it: only the root ends with a slash.
+    /// The path in ZooKeeper's canonical form: no trailing slash, except for the root.
     pub(crate) fn path(&self) -> &str {
         match self.path.trim_end_matches('/') {
             "" => "/",
@@ -160,6 +161,11 @@ impl MasterAddress {
         }
     }
 
+    /// Whether any address uses `https://`.
+    pub(crate) fn is_https(&self) -> bool {
+        self.text.contains("https://")
+    }
+
     /// The `zk://` URL, if the masters were given as one.
     pub(crate) fn url(&self) -> Option<&ZkUrl> {
         self.url.as_deref()
@@ -179,7 +185,8 @@ impl FlagValue for MasterAddress {
     fn parse(text: &str) -> Result<Self, String> {
         if text.starts_with("zk://") {
             let url = ZkUrl::parse(text)?;
-            // Usually these hosts are the masters. Otherwise only that ZooKeeper knows where they are.
+            // Assume that the URL lists the masters, since they serve ZooKeeper. If it turns out to name an external
+            // ZooKeeper, the masters are looked up there later.
             let servers = url.on_port(MASTER_PORT).collect();
             return Ok(Self { text: url.shown(), servers, url: Some(Box::new(url)) });
         }

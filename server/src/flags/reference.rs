@@ -1,7 +1,8 @@
-//! Completions for shells, and manual pages, both generated from the flag table.
+//! Shell completions and manual pages, both generated from the flag table.
 //!
-//! `ekiden master` and `ekiden agent` parse their flags themselves; clap only sees a list of words. Here every supported
-//! flag becomes an argument of a [`Command`] that is described but never used for parsing.
+//! `ekiden master` and `ekiden agent` parse their flags themselves; clap only sees a list of words. This module
+//! therefore builds a [`Command`] with one argument per supported flag, which is used only for documentation and never
+//! for parsing.
 
 use std::io;
 use std::path::Path;
@@ -17,14 +18,17 @@ use super::{AGENT, Cli, MARATHON, MASTER};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-/// What the page about the whole program says in addition to its subcommands.
+/// Extra text for the top-level manual page.
 const OVERVIEW: &str = "\
 Runs a cluster: `ekiden master` on one machine, and `ekiden agent` on every machine that runs applications. `ekiden local` \
 runs both on one machine, to try them out.
 
 The packages install `ekiden master` and `ekiden agent` as the systemd units ekiden-master and ekiden-agent. Settings are \
 in /etc/mesos/zk, /etc/mesos-master, /etc/marathon/conf, /etc/mesos-slave, /etc/default/ekiden-master and \
-/etc/default/ekiden-agent, data is in /var/lib/ekiden, and the manual in /usr/share/doc/ekiden.";
+/etc/default/ekiden-agent, data is in /var/lib/ekiden, and the manual in /usr/share/doc/ekiden.
+
+The units ekiden-lb and ekiden-dns run a load balancer and a name server, with settings in /etc/ekiden-lb and \
+/etc/ekiden-dns.";
 
 /// The completion script for a shell.
 pub(crate) fn completions(shell: Shell) -> String {
@@ -56,8 +60,10 @@ fn command_line() -> Command {
     let subcommands: Vec<_> = visible
         .map(|subcommand| match subcommand.get_name() {
             "master" => described("master", &MASTER),
+            "dns" => described("dns", &super::dns::DNS),
             "agent" => described("agent", &AGENT),
             "marathon" => described("marathon", &MARATHON),
+            "lb" => described("lb", &super::LB),
             _ => subcommand.clone(),
         })
         .collect();
@@ -77,7 +83,7 @@ fn described(name: &'static str, program: &'static Program) -> Command {
         .override_usage(format!("{} [--NAME=VALUE]...", program.name));
     for (at, group) in program.groups.iter().enumerate() {
         for flag in visible(group, State::Works) {
-            // If an earlier group has a flag of the same name, this one needs its prefix.
+            // If an earlier flag group has a flag of the same name, this flag must be written with its group's prefix.
             let is_plain = program.find(flag.name).is_some_and(|(found, ..)| found == at);
             let prefix = if is_plain { "" } else { group.qualifier };
             let heading = format!("Flags of {}", group.title);
@@ -96,6 +102,10 @@ fn description(program: &Program) -> String {
         )
     });
     let sources: Vec<_> = sources.collect();
+    if program.groups.iter().flat_map(|group| group.flags()).all(|flag| flag.state == State::Works)
+    {
+        return format!("{}\n\n{}", program.about, sources.join("\n"));
+    }
     format!(
         "{}\n\n{}\n\nFlags of the original programs that have no effect here, or that are refused, are listed by \
          `{} --help`; the reasons are in /usr/share/doc/ekiden/flags.md.",
@@ -127,7 +137,7 @@ fn argument(flag: &Flag, name: String) -> Arg {
 mod tests {
     use super::*;
 
-    /// All supported flags as they are typed.
+    /// All supported flags, spelt as on the command line.
     fn supported() -> Vec<String> {
         let described = [described("master", &MASTER), described("agent", &AGENT)];
         let arguments = described.iter().flat_map(Command::get_arguments);
@@ -165,6 +175,8 @@ mod tests {
         let page = |name: &str| std::fs::read_to_string(folder.path().join(name)).unwrap();
         assert!(page("ekiden.1").contains("ekiden\\-master(1)"));
         assert!(page("ekiden-local-kill.1").contains("SIGKILL"));
+        assert!(page("ekiden-dns.1").contains("resolvers"));
+        assert!(page("ekiden-lb.1").contains("admin_port"));
         let pages = page("ekiden-master.1") + &page("ekiden-agent.1");
         for flag in supported() {
             assert!(pages.contains(&flag.replace('-', "\\-")), "no page describes {flag}");

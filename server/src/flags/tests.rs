@@ -1,3 +1,4 @@
+mod security;
 mod table;
 
 use std::collections::BTreeSet;
@@ -9,7 +10,7 @@ use tempfile::TempDir;
 
 use super::*;
 
-/// Arguments, variables and files of a start. The files are below a root directory of their own.
+/// Arguments, variables and files for one program start. The files are in a separate root directory.
 #[derive(Default)]
 struct Start {
     words: Vec<String>,
@@ -133,6 +134,17 @@ fn the_defaults_are_those_of_the_cores() {
 }
 
 #[test]
+fn the_flags_for_allocation_and_drains_reach_the_core() {
+    let words = "--roles=web --weights=web=2 --offer_timeout=7secs --drain_timeout=8secs --agent_removal_rate_limit=2/18secs";
+    let mut core = master_core::Config::new(Default::default(), Default::default());
+    Start::with(&Vec::from_iter(words.split(' '))).master().mesos.set_core(&mut core);
+    let times = [core.offer_timeout, Some(core.drain_timeout), core.removal_interval];
+    assert_eq!(times.map(|time| time.unwrap().as_secs()), [7, 8, 9]);
+    assert!(core.roles.unwrap().iter().any(|role| role.to_string() == "web"));
+    assert_eq!(Vec::from_iter(core.weights.keys().map(ToString::to_string)), ["web"]);
+}
+
+#[test]
 fn the_command_line_beats_the_environment_and_that_the_files() {
     let start = |words: &[&str]| {
         Start::with(words)
@@ -174,7 +186,7 @@ fn flags_are_taken_in_each_spelling_of_the_originals() {
     let marathon = Start::with(&["--marathon_hostname=m", "--hostname", "h"]).master();
     assert_eq!(marathon.marathon.hostname.as_deref(), Some("m"));
     assert_eq!(marathon.mesos.hostname.as_deref(), Some("h"));
-    // Both match the actual behaviour, so there is no warning.
+    // Both flags are unsupported, but their values match the actual behaviour, so there is no warning.
     assert!(Start::with(&["--ha", "--no-logger"]).warnings().is_empty());
     assert!(Start::with(&["--disable_ha"]).warnings()[0].contains("`--ha=false` has no effect"));
 }
@@ -213,30 +225,26 @@ fn all_problems_are_told_at_once_with_their_cure() {
 #[test]
 fn what_would_be_unsafe_to_leave_out_keeps_the_program_from_starting() {
     for (name, value) in [
-        ("MESOS_ACLS", r#"{"permissive": false}"#),
-        ("MESOS_AUTHENTICATE_HTTP_READWRITE", "true"),
-        ("MESOS_AUTHENTICATE", "1"),
-        ("MARATHON_HTTP_CREDENTIALS", "admin:secret"),
-        ("MESOSPHERE_HTTP_CREDENTIALS", "admin:secret"),
-        ("LIBPROCESS_SSL_ENABLED", "true"),
+        ("MESOS_AUTHORIZERS", "org_example_Ldap"),
+        ("MESOS_HTTP_AUTHENTICATORS", "org_example_Ldap"),
     ] {
         let problems = Start::default().variable(name, value).problems();
         assert_eq!(problems.len(), 1, "{problems:?}");
-        assert!(problems[0].contains("cannot be honoured: there "), "{problems:?}");
+        assert!(problems[0].contains("cannot be honoured: "), "{problems:?}");
         assert!(!problems[0].contains("secret`"), "{problems:?}");
     }
     let off = Start::default().variable("MESOS_AUTHENTICATE_HTTP_READWRITE", "0");
     assert!(off.warnings().is_empty());
-    let of_agent = Start::with(&["--master=127.0.0.1:5050", "--authenticate_http_readonly"]);
-    assert!(problems_of(agent(&of_agent.sources()))[0].contains("no accounts yet"));
+    let of_agent = Start::with(&["--master=127.0.0.1:5050", "--authenticate_http_executors"]);
+    assert!(problems_of(agent(&of_agent.sources()))[0].contains("no executor API"));
 }
 
 #[test]
 fn what_has_no_effect_is_said_once_and_taken() {
-    let start = Start::with(&["--offer_timeout=5mins"]).variable("MARATHON_MAX_APPS", "10");
+    let start = Start::with(&["--webui_dir=/a"]).variable("MARATHON_MAX_APPS", "10");
     let warnings = start.warnings();
     assert_eq!(warnings.len(), 2, "{warnings:?}");
-    assert!(warnings[0].starts_with("`--offer_timeout=5mins` has no effect: an offer is valid"));
+    assert!(warnings[0].starts_with("`--webui_dir=/a` has no effect: the consoles are"));
     assert!(warnings[1].starts_with("`MARATHON_MAX_APPS=10` has no effect: "));
 }
 
@@ -328,7 +336,7 @@ fn a_file_whose_name_turns_a_switch_off_does_so_unless_it_says_false() {
     }
 }
 
-/// A machine of the deployment guide, with its files as printed there.
+/// The startup configuration of a machine in the deployment guide, with the files exactly as the guide prints them.
 fn guide(machine: &str) -> Start {
     let root = tempfile::tempdir().unwrap();
     let printed = Path::new(env!("CARGO_MANIFEST_DIR")).join("../end2end/fixtures/guide");
@@ -387,9 +395,9 @@ fn the_guides_files_name_three_masters() {
 fn an_impossible_list_of_masters_is_refused_in_one_sentence() {
     let two = "server.1=a:2888:3888\nserver.2=b:2888:3888\n";
     for (words, zoo, cure) in [
-        ("--zk=zk://a,b,c/mesos --quorum=1", "", "which is 3; give 2"),
-        ("--zk=zk://a,b,c/mesos --quorum=3 --myid=1", "", "which is 3; give 2"),
-        ("--quorum=2", "", "which is 1; give 1"),
+        ("--zk=zk://a,b,c/mesos --quorum=1", "", "which is 3; set it to 2"),
+        ("--zk=zk://a,b,c/mesos --quorum=3 --myid=1", "", "which is 3; set it to 2"),
+        ("--quorum=2", "", "which is 1; set it to 1"),
         ("--zk=zk://a:1,a:2,c/mesos", "", "two masters would use a:2888"),
         ("--zk=zk://0.0.0.0,b,c/mesos", "", "its real address"),
         ("--zk=zk://a，b/mesos", "", "is not a `HOST`"),
@@ -493,7 +501,8 @@ fn the_manuals_page_is_the_table() {
     );
 }
 
-/// `--election_timeout` takes the place of these two keys of the guide's `zoo.cfg`.
+/// Asserts that only `initLimit` and `syncLimit` in the guide's `zoo.cfg` are ignored; `--election_timeout` replaces
+/// them.
 #[track_caller]
 fn assert_only_the_peer_limits_are_ignored(start: &Start) {
     let warnings = start.warnings();

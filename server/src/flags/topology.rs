@@ -1,4 +1,4 @@
-//! The masters that the configuration names, from `zoo.cfg` or else from `--zk`.
+//! The list of masters, taken from `zoo.cfg` or else from `--zk`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -9,24 +9,26 @@ use super::{MasterFlags, Server};
 /// The configured masters.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Topology {
-    /// The peer port of each master, by number; empty if the configuration names none.
+    /// The peer address of each master, keyed by its number; empty if no masters are configured.
     pub(crate) masters: BTreeMap<u8, Server>,
     /// The masters that do not vote.
     pub(crate) observers: BTreeSet<u8>,
-    /// Whether the numbers come from `zoo.cfg`. Positions in `--zk` shift when a master is removed.
+    /// Whether the masters' numbers come from `zoo.cfg`. Otherwise they are positions in `--zk`, which shift when a
+    /// master is removed.
     pub(crate) is_numbered: bool,
     /// This master's number, if it was given.
     pub(crate) myid: Option<u8>,
-    /// Set if the hosts of `--zk` may be only a ZooKeeper. That depends on this machine's address, which is chosen later.
-    pub(crate) meeting: Option<Meeting>,
+    /// Set if `--zk` might name an external ZooKeeper rather than the masters. This is decided later, once this
+    /// machine's address is known.
+    pub(crate) meeting: Option<PeerDiscovery>,
 }
 
-/// What applies if the masters may have to find each other through ZooKeeper.
+/// Settings for the case that the masters have to find each other through ZooKeeper.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Meeting {
+pub(crate) struct PeerDiscovery {
     /// The number of masters that `--quorum` implies.
     pub(crate) founders: usize,
-    /// What is wrong with `--zk` if it turns out to be the list of masters.
+    /// The error to report if `--zk` turns out to list the masters rather than an external ZooKeeper.
     pub(crate) problem: Option<String>,
 }
 
@@ -58,14 +60,15 @@ impl Topology {
             meeting: None,
         };
         let problem = topology.problem(flags.quorum);
-        // A master with a number claims an entry of the list, even if it does not have that address, as behind NAT.
+        // If `myid` is set, `--zk` is always taken as the list of masters, even if none of the listed addresses belongs
+        // to this machine (behind NAT, for example).
         if let Some(quorum @ 2..=128) = flags.quorum
             && flags.zk.is_some()
             && !is_numbered
             && topology.myid.is_none()
         {
             return Self {
-                meeting: Some(Meeting { founders: 2 * quorum - 1, problem }),
+                meeting: Some(PeerDiscovery { founders: 2 * quorum - 1, problem }),
                 ..topology
             };
         }
@@ -95,7 +98,7 @@ impl Topology {
         if let Some(given) = quorum.filter(|given| *given != self.quorum()) {
             let count = self.voters().count().max(1);
             return Some(format!(
-                "`--quorum={given}` does not fit the number of masters, which is {count}; give {}, or list all masters in `--zk`",
+                "`--quorum={given}` does not match the number of masters, which is {count}; set it to {}, or list all masters in `--zk`",
                 self.quorum()
             ));
         }
@@ -124,7 +127,7 @@ impl Topology {
         let count = self.voters().count();
         (count > 1 && count.is_multiple_of(2)).then(|| {
             format!(
-                "{count} masters survive no more failures than {}; use an odd number",
+                "{count} masters tolerate no more failures than {} would; use an odd number",
                 count - 1
             )
         })

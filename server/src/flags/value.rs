@@ -162,7 +162,7 @@ impl<T: FromStr<Err = String> + fmt::Display> FlagValue for List<T> {
     }
 }
 
-/// A value with the text from which it was parsed; the text is what is shown.
+/// A parsed value together with its original text, which is used for display.
 #[derive(Clone)]
 pub(crate) struct Written<T> {
     text: String,

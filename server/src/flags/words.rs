@@ -71,7 +71,7 @@ fn unknown(program: &Program, name: &str) -> String {
     format!("`--{name}` is not a flag of `{}`{}", program.name, nearest.unwrap_or_default())
 }
 
-/// A flag is usually repeated because two of the original programs have a flag with this name.
+/// The error for a repeated flag. If another flag group has a flag of the same name, suggests its prefixed form.
 fn again(program: &Program, group: usize, flag: &Flag) -> String {
     let name = flag.name;
     let mut others = program.groups.iter().enumerate().filter(|(at, _)| *at != group);

@@ -1,6 +1,6 @@
 //! Flags of `ekiden zk`.
 //!
-//! Clap repeats a value that it refuses, so values that may contain a password are parsed afterwards.
+//! Clap echoes invalid values in its errors, so values that may contain a password are parsed outside clap.
 
 use std::ffi::OsString;
 use std::path::Path;
@@ -13,7 +13,7 @@ use super::{FlagDuration, Server, file, split_credentials};
 const CLIENT_PORT: u16 = 2181;
 const ZK_FILE: &str = "/etc/mesos/zk";
 
-// Clap would show a doc comment as the help of the command.
+// No doc comment here, because clap would show it as the command's help.
 #[derive(Debug, Args)]
 pub(crate) struct ZkFlags {
     #[command(subcommand)]
@@ -118,24 +118,25 @@ pub(crate) struct ZkCreate {
     /// Lets the server delete the node if it has no children and is unchanged for this long, such as `10mins`.
     #[arg(long, short)]
     pub(crate) ttl: Option<FlagDuration>,
-    /// Who may do what: `SCHEME:ID:PERMISSIONS,…`.
+    /// The node's ACL: `SCHEME:ID:PERMISSIONS,…`.
     #[arg(long, default_value = "world:anyone:cdrwa")]
     pub(crate) acl: String,
 }
 
-/// ZooKeeper servers, and the credentials to present to them. It has no `Debug`, which would show them.
+/// ZooKeeper servers and their credentials. Does not implement `Debug`, which would expose the credentials.
 pub(crate) struct ZkEnsemble {
     pub(crate) servers: Vec<Server>,
-    /// Each is `USER:PASSWORD`.
+    /// Digest credentials, each as `USER:PASSWORD`.
     pub(crate) digests: Vec<String>,
 }
 
 impl ZkFlags {
-    /// The servers that the command is for.
+    /// The servers to connect to.
     pub(crate) fn ensemble(&self) -> Result<ZkEnsemble> {
         let mut ensemble = if let Some(text) = &self.server {
             let (ensemble, path) = ZkEnsemble::parse(text).context("--server")?;
-            // Other clients take the path for a chroot, so ignoring it could delete the wrong nodes.
+            // Reject any path other than `/` or `/mesos`. Other clients treat the path as a chroot, so silently
+            // ignoring it could make a command delete the wrong nodes.
             ensure!(
                 matches!(path, "" | "/" | "/mesos"),
                 "--server cannot have a chroot; give the full path of the node instead"
@@ -171,7 +172,7 @@ impl ZkFlags {
 }
 
 impl ZkEnsemble {
-    /// Also returns the path, which may be empty.
+    /// Parses a server list or `zk://` URL. Returns the ensemble and the path, which may be empty.
     fn parse(text: &str) -> Result<(Self, &str)> {
         let (credentials, rest) = split_credentials(text.strip_prefix("zk://").unwrap_or(text));
         let (hosts, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
@@ -199,7 +200,7 @@ fn node_path(text: &str) -> Result<String, &'static str> {
     }
 }
 
-/// Keeps a final `/`, after which a sequence number is the whole name.
+/// Validates a path but keeps a trailing `/`, which gives a sequential node a purely numeric name.
 fn path_as_written(text: &str) -> Result<String, &'static str> {
     node_path(text).map(|_| text.to_owned())
 }

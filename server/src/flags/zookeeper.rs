@@ -10,12 +10,12 @@ use std::path::{Path, PathBuf};
 use self::options::ClientOptions;
 use super::{Server, file};
 
-/// What the files say about the cluster.
+/// The cluster configuration read from `zoo.cfg` and `myid`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct ZooKeeperFiles {
     /// The `server.N` lines, each with its first port.
     pub(crate) servers: BTreeMap<u8, Server>,
-    /// The number of this machine's line.
+    /// The N of this machine's `server.N` line.
     pub(crate) myid: Option<u8>,
     /// The servers that are marked `:observer`.
     pub(crate) observers: BTreeSet<u8>,
@@ -34,6 +34,11 @@ pub(super) fn read(
     let Some(text) = text_of(&path, problems) else { return files };
     let (mut folder, mut ignored) = (None, Vec::new());
     for (name, value) in file::settings(&text).filter_map(setting) {
+        if let Some(reason) = refusal(name, value) {
+            // Keep the value out of the message, because it may be a password.
+            problems.push(format!("`{name}` in {} cannot be honoured: {reason}", path.display()));
+            continue;
+        }
         let has_effect = match name.strip_prefix("server.") {
             Some(number) => files.add_server(number, value).map(|()| true),
             None if name == "dataDir" => {
@@ -62,7 +67,8 @@ pub(super) fn read(
             .push(format!("{} lists only observers; add the servers that vote", path.display()));
     }
     files.clients.check(problems, warnings);
-    // Without a `server.N` line the number has no meaning, and packages install a file that contains no number.
+    // Read `myid` only if there are `server.N` lines. It is meaningless otherwise, and packages install a placeholder
+    // file without a number.
     files.myid = folder.filter(|_| !files.servers.is_empty()).and_then(|folder| {
         let myid = root.join(folder.strip_prefix("/").unwrap_or(&folder)).join("myid");
         own_number(&myid, &path, &files.servers, problems)
@@ -71,7 +77,7 @@ pub(super) fn read(
 }
 
 impl ZooKeeperFiles {
-    /// The options of the master with this number.
+    /// The client port options of master `number`. Its `server.N` line overrides the global address and port.
     pub(crate) fn options_of(&self, number: u64) -> ClientOptions {
         let own = u8::try_from(number).ok().and_then(|number| self.addresses.get(&number));
         let (own, all) = (own.cloned().unwrap_or_default(), self.clients.clone());
@@ -93,10 +99,39 @@ impl ZooKeeperFiles {
     }
 }
 
-/// Splits a line into `name` and `value`.
+pub(super) const NO_TLS_OR_SASL: &str = "the ZooKeeper port has neither TLS nor SASL; remove the setting, and protect the port with a firewall or close it with --client_port=0; --ssl_dir encrypts the traffic between masters";
+
+/// Returns the reason to reject a setting that requests an unsupported security feature; otherwise `None`.
+pub(super) fn refusal(name: &str, value: &str) -> Option<&'static str> {
+    const DIGESTS: &str = "the scheme `digest` is always on, and uses SHA-1; remove the setting";
+    const LIMITS: &str =
+        "only `maxClientCnxns` and `jute.maxbuffer` limit clients; remove the setting";
+    let name = name.trim_start_matches("zookeeper.").to_ascii_lowercase();
+    let prefixes =
+        ["ssl", "secureclient", "authprovider", "kerberos", "jaas", "quorum.auth", "enforce.auth"];
+    let parts = ["sasl", "portunification", "requireclientauth", "client.secure", "x509"];
+    let is_tls_or_sasl = prefixes.iter().any(|prefix| name.starts_with(prefix))
+        || parts.iter().any(|part| name.contains(part));
+    let (harmless, reason) = match name.as_str() {
+        "digestauthenticationprovider.enabled" => ("true", DIGESTS),
+        "digestauthenticationprovider.digestalg" => ("SHA1", DIGESTS),
+        "audit.enable" => ("false", "ZooKeeper requests are not audited; remove the setting"),
+        "enforcequota" => ("false", LIMITS),
+        "maxcnxns" | "connection_throttle_tokens" | "request_throttle_max_requests" => {
+            ("0", LIMITS)
+        }
+        "allowsaslfailedclients" => ("true", NO_TLS_OR_SASL),
+        _ if is_tls_or_sasl => ("false", NO_TLS_OR_SASL),
+        _ => return None,
+    };
+    (!value.eq_ignore_ascii_case(harmless)).then_some(reason)
+}
+
+/// Splits a line into `name` and `value`. As in Java, a colon or a space can take the place of `=`.
 fn setting(line: &str) -> Option<(&str, &str)> {
-    let (name, value) = line.split_once('=')?;
-    Some((name.trim(), value.trim()))
+    let (name, rest) = line.split_at(line.find(['=', ':', ' ', '\t'])?);
+    let rest = rest.trim_start();
+    Some((name, rest.strip_prefix(['=', ':']).unwrap_or(rest).trim()))
 }
 
 fn server(number: &str, value: &str) -> Option<(u8, Server)> {
@@ -175,6 +210,9 @@ mod tests {
             "maxClientCnxns=many",
             "jute.maxbuffer=0x1000000",
             "ssl.keyStore.password=secret",
+            "secureClientPort=2281",
+            "sessionRequireClientSASLAuth=true",
+            "sslQuorum=false",
             "clientPort=2182",
             "server.1=a:1:2",
             "server.2=b:1:2:observer;[::1]:2183",
@@ -191,15 +229,13 @@ mod tests {
             (first.settings.timeouts().1.as_secs(), first.settings.max_packet_bytes),
             (10, 3 << 20)
         );
+        assert!(problems[1].contains("neither TLS nor SASL") && !problems[1].contains("secret"));
         assert_eq!(files.observers, [2].into());
         assert!(
-            problems.len() == 1 && problems[0].starts_with("`maxClientCnxns=many`"),
+            problems.len() == 4 && problems[0].starts_with("`maxClientCnxns=many`"),
             "{problems:?}"
         );
-        assert!(
-            warnings[0].ends_with("no effect: ssl.keyStore.password")
-                && warnings[1].contains("lowered")
-        );
+        assert!(warnings[0].ends_with("no effect: sslQuorum") && warnings[1].contains("lowered"));
     }
 
     #[test]

@@ -1,9 +1,9 @@
-//! Passes requests on to the master that leads, so that clients can use any master.
+//! Forwards requests to the leading master, so that clients can use any master.
 //!
-//! During an election a request waits for the new leader. If there is none in time, this master answers with its own
-//! error or page.
+//! During an election, a request waits for the new leader. If none is elected in time, this master responds with its
+//! own error or page.
 //!
-//! Invariant: a change is sent a second time only if it certainly had no effect the first time.
+//! Invariant: a write request is retried only if the first attempt is certain to have had no effect.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,20 +19,20 @@ use futures_util::{StreamExt as _, stream};
 use http::request::Parts;
 use http::{HeaderMap, HeaderValue, StatusCode, header};
 use model::Epoch;
-use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep, timeout_at};
 use tokio_util::sync::CancellationToken;
 
 use crate::cluster_secret::ClusterSecret;
+use crate::tls::{self, Role};
 use crate::web::relay::{self, Relayed};
 use crate::web::{self, client};
 
-/// How long a request waits for a leader that answers.
+/// How long a request waits for a reachable leader.
 const LEADER_WAIT: Duration = Duration::from_secs(5);
 /// Shortest pause between two attempts.
 const RETRY: Duration = Duration::from_millis(5);
-/// How long a former leader may take to finish an answer that cannot be requested again.
-const LAST_WORD: Duration = Duration::from_millis(250);
+/// How long to wait for a former leader's response to a request that cannot be retried.
+const FORMER_LEADER_TIMEOUT: Duration = Duration::from_millis(250);
 /// The largest body that any forwarded endpoint takes.
 const MAX_BODY: usize = 40 << 20;
 
@@ -59,17 +59,17 @@ struct Remote {
 /// How one attempt ended.
 enum Attempt {
     Answered(Response),
-    /// The request had no effect.
+    /// The request had no effect, so it is safe to retry.
     Repeatable,
 }
 
 impl Forwarder {
-    /// Puts the forwarding in front of all routes of `router`.
+    /// Wraps all routes of `router` in the forwarding middleware.
     pub(crate) fn before(self, router: Router) -> Router {
         router.layer(from_fn_with_state(Arc::new(self), handle))
     }
 
-    /// False for a cluster of one, and for a master that has lost contact with the others.
+    /// Whether this master is in contact with other masters. Always false in a single-master cluster.
     fn has_peers(&self) -> bool {
         self.cluster.members().borrow().len() > 1
     }
@@ -88,7 +88,7 @@ impl Forwarder {
             .then_some(Remote { epoch: leader.epoch, address })
     }
 
-    /// Resolves once requests no longer go to `known`; `None` stands for this master.
+    /// Resolves once the forwarding target differs from `known`. `None` means that requests are handled locally.
     async fn moved_from(&self, known: Option<&Remote>) {
         let (mut election, mut members) =
             (self.session.election(self.election), self.cluster.members());
@@ -108,8 +108,12 @@ impl Forwarder {
         body: &Bytes,
         deadline: Instant,
     ) -> Attempt {
+        let endpoint = match self.election {
+            Election::Mesos => tls::cluster(),
+            Election::Marathon => tls::marathon(),
+        };
         let connected = tokio::select! {
-            connected = timeout_at(deadline, TcpStream::connect(&leader.address)) => connected,
+            connected = timeout_at(deadline, tls::connect_with(endpoint, &leader.address, Role::Master)) => connected,
             () = self.moved_from(Some(&leader)) => return Attempt::Repeatable,
         };
         let Ok(Ok(stream)) = connected else { return Attempt::Repeatable };
@@ -120,7 +124,7 @@ impl Forwarder {
         relay::sign(&self.key, &mut head);
         let given_up = async {
             self.moved_from(Some(&leader)).await;
-            sleep(if is_read { Duration::ZERO } else { LAST_WORD }).await;
+            sleep(if is_read { Duration::ZERO } else { FORMER_LEADER_TIMEOUT }).await;
         };
         let response = tokio::select! {
             response = client::send(stream, Request::from_parts(head, body.clone())) => response.ok(),
@@ -149,14 +153,14 @@ impl Forwarder {
         if is_event_stream(&response) {
             return self.end_with_leadership(response, Some(leader));
         }
-        // A leader whose machine is gone would leave the client waiting for the rest of the body.
+        // Abort the body if the leader changes. If the old leader's machine has died, the client would otherwise hang.
         let this = Arc::clone(self);
         response.map(|body| {
             let state = (body.into_data_stream(), this, leader);
             Body::from_stream(stream::try_unfold(state, |(mut body, this, leader)| async move {
                 let lost = async {
                     this.moved_from(Some(&leader)).await;
-                    sleep(LAST_WORD).await;
+                    sleep(FORMER_LEADER_TIMEOUT).await;
                 };
                 let part = tokio::select! {
                     biased;
@@ -168,7 +172,7 @@ impl Forwarder {
         })
     }
 
-    /// Ends an event stream when its source no longer leads, so that the client connects again.
+    /// Ends an event stream when the master that sends it loses the leadership, so that the client reconnects.
     fn end_with_leadership(
         self: &Arc<Self>,
         response: Response,
@@ -222,7 +226,8 @@ async fn handle(State(forwarder): State<Arc<Forwarder>>, request: Request, next:
         );
     }
     let request = Request::from_parts(head, Body::from(Bytes::clone(&body)));
-    // The handler reads the body again, which needs the permit for large bodies that this copy holds.
+    // Dropping `body` releases the semaphore permit that a large request body holds. The local handler reads the body
+    // again, and needs a permit to do so.
     drop(body);
     forwarder.answer_here(request, next).await
 }

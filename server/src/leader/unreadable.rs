@@ -1,8 +1,7 @@
-//! What a leader does when it cannot read the stored records: it resigns, says why once, and campaigns less and less
-//! often.
+//! Handles unreadable stored records: the leader resigns, logs the reason once, and backs off before campaigning again.
 //!
-//! The records stay as they are, unless a leader of a newer version changes them. So the next attempt is likely to fail
-//! for the same reason, and somebody has to act on the first message.
+//! The records stay unreadable unless a master that runs a newer version becomes the leader and changes them. Retries
+//! are therefore likely to fail for the same reason, and an operator has to act on the first log message.
 
 use std::time::Duration;
 
@@ -11,7 +10,7 @@ const FIRST_PAUSE: Duration = Duration::from_secs(5);
 /// The longest pause.
 const LAST_PAUSE: Duration = Duration::from_secs(60);
 
-/// The failures of one candidate since it last led.
+/// The consecutive recovery failures of one candidate since it was last the leader.
 #[derive(Debug, Default)]
 pub(crate) struct Unreadable {
     count: u32,
@@ -19,14 +18,14 @@ pub(crate) struct Unreadable {
 }
 
 impl Unreadable {
-    /// Counts a failure. Returns whether its reason is news, and so has to be logged.
+    /// Counts a failure. Returns whether the reason is new and should be logged.
     pub(crate) fn note(&mut self, reason: &str) -> bool {
         self.count = self.count.saturating_add(1);
-        let is_news = self.reason != reason;
-        if is_news {
+        let is_change = self.reason != reason;
+        if is_change {
             reason.clone_into(&mut self.reason);
         }
-        is_news
+        is_change
     }
 
     /// How long to wait before the next campaign.
@@ -45,8 +44,8 @@ mod tests {
         let mut unreadable = Unreadable::default();
         let mut seen = Vec::new();
         for _ in 0..6 {
-            let is_news = unreadable.note("record `/a` has format 9");
-            seen.push((is_news, unreadable.pause().as_secs()));
+            let is_change = unreadable.note("record `/a` has format 9");
+            seen.push((is_change, unreadable.pause().as_secs()));
         }
         let expected = [(true, 5), (false, 10), (false, 20), (false, 40), (false, 60), (false, 60)];
         assert_eq!(seen, expected);

@@ -61,7 +61,7 @@ impl DataFolder {
         for entry in std::fs::read_dir(&self.path)? {
             let path = entry?.path();
             let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-            if name.starts_with("master-") || name.starts_with("agent-") {
+            if name.starts_with("master-") || name.starts_with("agent-") || name == "lb-1" {
                 std::fs::remove_dir_all(&path)
                     .with_context(|| format!("cannot empty {}", path.display()))?;
             }
@@ -77,6 +77,11 @@ impl DataFolder {
     /// The cluster's id, which labels all of its containers.
     pub(super) fn cluster(&self) -> &str {
         &self.cluster
+    }
+
+    /// Path of the operator token file, which the first master writes at startup.
+    pub(super) fn operator_token(&self) -> PathBuf {
+        self.work_dir("master-1").join(crate::auth::OPERATOR_TOKEN_FILE)
     }
 
     /// The file with the secret that the nodes share.

@@ -1,4 +1,4 @@
-//! One node of a local cluster: its plan and its process.
+//! One node of a local cluster: its settings (`Plan`) and its process.
 
 use std::fs::OpenOptions;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -7,7 +7,7 @@ use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
 
 use anyhow::Context as _;
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::{Pid, Signal, geteuid, kill_process};
 use tokio::process::{ChildStdin, Command};
 use tokio::sync::{mpsc, watch};
 
@@ -16,11 +16,23 @@ use crate::flags::{LocalFlags, PEER_PORT};
 
 /// How long a node may take after SIGTERM before it gets SIGKILL.
 const PATIENCE: Duration = Duration::from_secs(15);
+const BALANCER_ADMIN_PORT: u16 = 9090;
+pub(super) const DNS_API_PORT: u16 = 8123;
+
+/// What a node runs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Kind {
+    Master,
+    Agent,
+    Balancer { http: u16, https: u16 },
+    NameServer { port: u16 },
+}
 
 /// The name, address and ports of a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Plan {
     pub(super) name: String,
+    pub(super) kind: Kind,
     pub(super) address: Ipv4Addr,
     pub(super) ports: Vec<u16>,
 }
@@ -31,15 +43,31 @@ impl Plan {
         let ports = [5050, 8080].into_iter().chain((flags.masters > Some(1)).then_some(PEER_PORT));
         let masters = (1..).zip(flags.master_hosts()).map(|(n, address)| Self {
             name: format!("master-{n}"),
+            kind: Kind::Master,
             address,
             ports: ports.clone().collect(),
         });
         let agents = (1..=flags.agents).map(|n| Self {
             name: format!("agent-{n}"),
+            kind: Kind::Agent,
             address: flags.net.host(10 + n),
             ports: vec![5051],
         });
-        masters.chain(agents).collect()
+        let is_privileged = geteuid().is_root() && !flags.high_ports;
+        let (http, https, port) = if is_privileged { (80, 443, 53) } else { (8000, 8443, 8053) };
+        let balancer = flags.lb.then(|| Self {
+            name: "lb-1".to_owned(),
+            kind: Kind::Balancer { http, https },
+            address: flags.net.host(221),
+            ports: vec![http, https, BALANCER_ADMIN_PORT],
+        });
+        let name_server = flags.dns.then(|| Self {
+            name: "dns-1".to_owned(),
+            kind: Kind::NameServer { port },
+            address: flags.net.host(231),
+            ports: vec![port, DNS_API_PORT],
+        });
+        masters.chain(agents).chain(balancer).chain(name_server).collect()
     }
 
     /// The node with this name. If there is none, the error lists the nodes of the cluster.
@@ -52,7 +80,7 @@ impl Plan {
     }
 
     pub(super) fn is_agent(&self) -> bool {
-        self.name.starts_with("agent-")
+        self.kind == Kind::Agent
     }
 
     /// The sockets that the node will listen on.
@@ -60,31 +88,67 @@ impl Plan {
         self.ports.iter().map(|port| SocketAddr::from((self.address, *port)))
     }
 
+    /// The line that tells the user how to reach this node; only for nodes that clients use directly.
+    pub(super) fn announcement(&self) -> Option<String> {
+        let address = self.address;
+        match self.kind {
+            Kind::Master | Kind::Agent => None,
+            Kind::Balancer { http, https } => Some(format!(
+                "load balancer         http://{address}:{http}/ (HTTPS on {https}, administration on {BALANCER_ADMIN_PORT})"
+            )),
+            Kind::NameServer { port } => Some(format!(
+                "name server           dig @{address} -p {port} leader.mesos (HTTP on {DNS_API_PORT})"
+            )),
+        }
+    }
+
     fn arguments(&self, flags: &LocalFlags, data: &DataFolder) -> Vec<String> {
-        let work_dir = data.work_dir(&self.name);
-        let mut arguments = vec![
-            if self.is_agent() { "agent" } else { "master" }.to_owned(),
+        let masters = |scheme: &str, port: u16| {
+            let all = flags.master_hosts().map(|host| format!("{scheme}{host}:{port}"));
+            all.collect::<Vec<_>>().join(",")
+        };
+        let mut arguments = match self.kind {
+            Kind::Master => vec!["master".to_owned(), "--cluster=local".to_owned()],
+            Kind::Agent => vec![
+                "agent".to_owned(),
+                format!("--master={}", masters("", 5050)),
+                format!("--docker_socket={}", flags.docker_socket.display()),
+                format!("--cluster_label={}", data.cluster()),
+                format!("--containerizers={}", flags.containerizers()),
+            ],
+            Kind::Balancer { http, https } => vec![
+                "lb".to_owned(),
+                format!("--marathon={}", masters("http://", 8080)),
+                "--group=*".to_owned(),
+                format!("--http_port={http}"),
+                format!("--https_port={https}"),
+            ],
+            Kind::NameServer { port } => vec![
+                "dns".to_owned(),
+                format!("--master={}", masters("", 5050)),
+                format!("--port={port}"),
+            ],
+        };
+        arguments.extend([
             format!("--ip={}", self.address),
-            format!("--work_dir={}", work_dir.display()),
-            format!("--cluster_secret_file={}", data.secret().display()),
-            // The configuration files of this machine are for a real node, not for this one.
+            // Keep the node from reading this machine's configuration files, which are meant for a real installation.
             format!("--config_root={}", data.path().display()),
             "--follow_stdin".to_owned(),
-        ];
-        let masters = |port| {
-            flags.master_hosts().map(|host| format!("{host}:{port}")).collect::<Vec<_>>().join(",")
-        };
-        if self.is_agent() {
-            arguments.push(format!("--master={}", masters(5050)));
-            arguments.push(format!("--docker_socket={}", flags.docker_socket.display()));
-            arguments.push(format!("--cluster_label={}", data.cluster()));
-            arguments.push(format!("--containerizers={}", flags.containerizers()));
-        } else {
-            arguments.push("--cluster=local".to_owned());
-            if flags.masters > Some(1) {
-                arguments.push(format!("--zk=zk://{}/mesos", masters(2181)));
-                arguments.push(format!("--join={}", !data.masters().is_empty()));
-            }
+        ]);
+        if !matches!(self.kind, Kind::NameServer { .. }) {
+            arguments.push(format!("--work_dir={}", data.work_dir(&self.name).display()));
+            arguments.push(format!("--cluster_secret_file={}", data.secret().display()));
+        }
+        if matches!(self.kind, Kind::Balancer { .. } | Kind::NameServer { .. }) {
+            arguments.push(format!("--credentials_file={}", data.operator_token().display()));
+        }
+        if self.kind == Kind::Master && flags.masters > Some(1) {
+            arguments.push(format!("--zk=zk://{}/mesos", masters("", 2181)));
+            arguments.push(format!("--join={}", !data.masters().is_empty()));
+        }
+        if flags.tls {
+            let folder = super::certificates::folder(self, data);
+            arguments.push(format!("--ssl_dir={}", folder.display()));
         }
         arguments
     }

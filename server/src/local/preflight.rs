@@ -9,9 +9,12 @@ use http::Method;
 use tokio::net::TcpStream;
 use wire::members::Member;
 
-use super::node::Plan;
+use super::node::{DNS_API_PORT, Kind, Plan};
+use crate::auth::Login;
+use crate::cli::Client;
 use crate::flags::{LocalFlags, MasterAddress, MemberCommand};
 use crate::members::commands;
+use crate::tls::{self, Role};
 use crate::web::{client, listen};
 
 const POLL: Duration = Duration::from_millis(50);
@@ -20,22 +23,25 @@ const POLL: Duration = Duration::from_millis(50);
 pub(super) async fn ports_are_free(plans: &[Plan]) -> anyhow::Result<()> {
     for plan in plans {
         for socket in plan.sockets() {
-            listen::bind(socket).await.with_context(|| format!("{} cannot start", plan.name))?;
+            let cure = if socket.port() < 1024 { " without --high_ports" } else { "" };
+            listen::bind(socket)
+                .await
+                .with_context(|| format!("{} cannot start{cure}", plan.name))?;
         }
     }
     Ok(())
 }
 
-/// Returns when all masters vote, both consoles answer and every agent has registered. `existing` are the masters that
-/// had data at the start; the others are added to their cluster.
-pub(super) async fn ready(flags: LocalFlags, existing: Vec<u8>) {
-    while is_ready(&flags, &existing).await != Some(true) {
+/// Waits until all masters are voters, all services respond and every agent has registered. `existing` lists the
+/// masters that had data at startup; any other masters are added to the cluster.
+pub(super) async fn ready(flags: LocalFlags, existing: Vec<u8>, login: Login) {
+    while is_ready(&flags, &existing, &login).await != Some(true) {
         tokio::time::sleep(POLL).await;
     }
 }
 
-async fn is_ready(flags: &LocalFlags, existing: &[u8]) -> Option<bool> {
-    let masters = MasterAddress::of(flags.master_hosts());
+async fn is_ready(flags: &LocalFlags, existing: &[u8], login: &Login) -> Option<bool> {
+    let masters = Client::masters_with(&MasterAddress::of(flags.master_hosts()), login.clone());
     let members = commands::list(&masters).await.ok()?;
     let is_new =
         |id: u8| !existing.contains(&id) && members.iter().all(|member| member.id != u64::from(id));
@@ -51,14 +57,26 @@ async fn is_ready(flags: &LocalFlags, existing: &[u8]) -> Option<bool> {
     for host in members.iter().filter_map(host_of) {
         get(host, 8080, "/ping").await?;
     }
-    let metrics: serde_json::Value =
-        serde_json::from_slice(&get(leader, 5050, "/metrics/snapshot").await?).ok()?;
+    for plan in Plan::all(flags) {
+        match plan.kind {
+            Kind::Master | Kind::Agent => {}
+            Kind::Balancer { http, .. } => {
+                drop(TcpStream::connect((plan.address, http)).await.ok()?)
+            }
+            Kind::NameServer { .. } => {
+                drop(get(plan.address, DNS_API_PORT, "/v1/hosts/leader.mesos").await?)
+            }
+        }
+    }
+    let leader = Client::masters_with(&MasterAddress::of(std::iter::once(leader)), login.clone());
+    let metrics: serde_json::Value = leader.get("/metrics/snapshot").await.ok()?;
     let has_agents = metrics["master/slaves_active"].as_f64()? >= f64::from(flags.agents);
     Some(has_agents && (members.len() == 1 || members.iter().all(Member::is_in_service)))
 }
 
 async fn get(host: Ipv4Addr, port: u16, path: &str) -> Option<Bytes> {
-    let stream = TcpStream::connect((host, port)).await.ok()?;
+    let endpoint = tls::cluster().filter(|_| port != DNS_API_PORT);
+    let stream = tls::connect_with(endpoint, &format!("{host}:{port}"), Role::Master).await.ok()?;
     let (status, body) = client::call(stream, Method::GET, path, Bytes::new()).await.ok()?;
     status.is_success().then_some(body)
 }

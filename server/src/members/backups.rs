@@ -11,7 +11,7 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 use super::Failure;
 use crate::durable;
 
-/// Limits how many backups are in memory, because each is as large as the whole state.
+/// Limits how many backups are held in memory at once, because each is as large as the whole cluster state.
 static IN_MEMORY: Semaphore = Semaphore::const_new(4);
 
 struct Backup {
@@ -28,13 +28,13 @@ impl AsRef<[u8]> for Backup {
 pub(super) async fn download(State(cluster): State<Cluster>) -> Result<Bytes, Failure> {
     let _permit = IN_MEMORY.try_acquire().map_err(|_| Failure {
         status: StatusCode::SERVICE_UNAVAILABLE,
-        message: "this master is busy with other backups; try again later, or ask another master"
+        message: "this master is busy with other backups; try again later, or use another master"
             .to_owned(),
     })?;
     Ok(Bytes::from_owner(Backup { bytes: cluster.backup().await?, _permit }))
 }
 
-/// Writes backups on behalf of clients. They may only choose the name, so that they cannot overwrite other files.
+/// Writes backup files for clients. A client chooses only the file name, so it cannot overwrite unrelated files.
 #[derive(Debug, Clone)]
 pub(crate) struct Backups {
     cluster: Cluster,
@@ -56,7 +56,7 @@ impl Backups {
             .ok_or_else(|| Failure {
                 status: StatusCode::UNPROCESSABLE_ENTITY,
                 message: format!(
-                    "`backup` must be file://{}/NAME; `ekiden backup FILE` can write anywhere",
+                    "`backup` must be file://{}/NAME; to write elsewhere, run `ekiden backup FILE`",
                     folder.display()
                 ),
             })?;

@@ -9,13 +9,14 @@ use containerizer::CredentialFiles;
 use super::address::{self, Address, AddressFlags, ThisMachine};
 use super::{Process, warn_when_closed, warn_when_open};
 use crate::agent::{self, AgentConfig, Retention};
+use crate::auth::{Gate, Login, MasterCheck, Source};
 use crate::clock::Clock;
 use crate::cluster_secret::ClusterSecret;
 use crate::flags::{self, AgentFlags};
 use crate::web::{Access, Site, listen};
 
-/// Reads the secret given by the agent's flags. If there is none and `--master` names another machine, fails at
-/// once. The link checks again for every master that it finds later.
+/// Reads the cluster secret given by the agent's flags. Fails immediately if there is no secret and `--master` names
+/// another machine. The agent link repeats this check for every master that it discovers later.
 async fn agent_secret(flags: &AgentFlags) -> anyhow::Result<Option<Arc<ClusterSecret>>> {
     if let Some(path) = &flags.cluster_secret_file {
         return Ok(Some(Arc::new(ClusterSecret::read(path)?)));
@@ -57,7 +58,7 @@ fn agent_address(flags: &AgentFlags) -> anyhow::Result<Address> {
     let admitted = agent::admitted_ip(&flags.work_dir);
     if let Some(ip) = address.forgotten(admitted, &flags_of_address, &ThisMachine) {
         anyhow::bail!(
-            "this agent was admitted at {ip}, but no host name of this machine resolves to that address now; fix the name resolution, or set --ip"
+            "this agent previously registered with the address {ip}, but no host name of this machine resolves to that address now; fix the name resolution, or set --ip"
         );
     }
     warn_when_closed(&address, &flags_of_address);
@@ -78,6 +79,8 @@ fn agent_config(
         masters: flags.master.addresses(),
         zk: flags.master.url().cloned(),
         cluster_secret,
+        login: flags.credential.as_ref().map(Login::from).unwrap_or_default(),
+        callers: MasterCheck::new(&flags.work_dir),
         work_dir: flags.work_dir.clone(),
         resources: flags.resources.value.clone(),
         attributes: flags.attributes.value.clone(),
@@ -129,14 +132,23 @@ pub(crate) async fn agent(flags: AgentFlags) -> anyhow::Result<()> {
     let config = agent_config(&flags, &address, agent_secret(&flags).await?);
     let address = SocketAddr::new(address.listen, flags.port);
     let listener = listen::bind(address).await?;
-    warn_when_open(address);
     let process = Process::new(flags.follow_stdin);
+    let callers = config.callers.clone();
+    let gate = Arc::new(Gate { rules: flags.rules(), source: Source::Master(callers.clone()) });
+    let warning = warn_when_open(address, Arc::clone(&gate));
+    process.spawn(async move {
+        callers.until_known().await;
+        warning.await;
+    });
     let hosts = flags.allowed_hosts.0;
     let access = Access::new(address.ip(), hosts, flags.access_control_allow_origin.0)
-        .with_member(&config.hostname);
-    // Only configured hosts are trusted: whoever can write to ZooKeeper can announce any name there.
+        .with_tls(crate::tls::cluster())
+        .with_member(&config.hostname)
+        .behind(gate);
+    // Trust only configured hosts, because anyone with write access to ZooKeeper can announce an arbitrary host name.
     let access = config.masters.iter().fold(access, |access, master| access.with_member(master));
     let service =
         agent::start(config, Clock, process.tracker.clone(), process.stop.clone()).await?;
-    process.serve(vec![(listener, Site::new(service.router, access))]).await
+    let outcome = process.serve(vec![(listener, Site::new(service.router, access))]).await;
+    service.dismissed.get().map_or(outcome, |dismissed| Err(dismissed.clone().into()))
 }

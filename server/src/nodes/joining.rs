@@ -1,4 +1,5 @@
-//! Starts a master's coordination node. While it waits for other masters, both HTTP ports report that status.
+//! Starts a master's coordination node. While the node is waiting for other masters, both HTTP ports respond with the
+//! reason for the wait.
 
 use std::net::SocketAddr;
 use std::os::fd::AsFd as _;
@@ -33,13 +34,13 @@ pub(super) async fn bind(
         Ok(listener) => Ok(Some(listener.into_std()?)),
         Err(error) if settings.topology.has_several() => Err(error.into()),
         Err(error) => {
-            warn!("no other master can join this one: {error}");
+            warn!("the peer port is unavailable, so no other master can join this one: {error}");
             Ok(None)
         }
     }
 }
 
-/// The secret that remote masters and agents must know. A remotely reachable master always has one.
+/// The cluster secret, which remote masters and agents must know. A remotely reachable master always has a secret.
 pub(super) fn secret(
     settings: &MasterNode,
     address: &Address,
@@ -89,7 +90,12 @@ pub(super) fn config(
     let defaults = Config::new(position.node, &flags.work_dir, || Clock.wall());
     Config {
         network: listener.map(|listener| {
-            Arc::new(Tcp::new(listener, secret.map(ClusterSecret::bytes))) as Arc<dyn Network>
+            let secret = secret.map(ClusterSecret::bytes);
+            let tcp = match crate::tls::cluster() {
+                Some(tls) => Tcp::encrypted(listener, secret, tls),
+                None => Tcp::new(listener, secret),
+            };
+            Arc::new(tcp) as Arc<dyn Network>
         }),
         address: position.peer.to_string(),
         masters: masters
@@ -148,13 +154,14 @@ pub(super) async fn explain_the_wait(
             stop.clone(),
         ));
     }
-    // Masters are started one at a time, so `systemctl start` must not block on the first master.
+    // Report readiness now. Operators start masters one at a time, so `systemctl start` must not block while the first
+    // master waits for the others.
     readiness::report();
     info!("stopping on {}", shutdown::requested(follow_stdin).await?);
     Ok(())
 }
 
-/// Auto-refreshing text for browsers, and JSON for programs.
+/// The response during startup: auto-refreshing text for browsers, and JSON for programs.
 fn unavailable(headers: &HeaderMap, reason: String) -> Response {
     let accepted = headers.get(header::ACCEPT).and_then(|kinds| kinds.to_str().ok());
     let body = match accepted.is_some_and(|kinds| kinds.contains("text/html")) {

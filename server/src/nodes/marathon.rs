@@ -1,6 +1,8 @@
-//! `ekiden marathon`: starts Marathon alone, with a log of its own, as a framework of the master that `--master` names.
+//! `ekiden marathon`: starts a standalone Marathon with its own replicated log. It registers as a framework with the
+//! master given by `--master`.
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context as _;
@@ -10,15 +12,17 @@ use tracing::warn;
 
 use super::address::{Address, AddressFlags, ThisMachine};
 use super::parts::{self, ConsolePorts, Parts};
-use super::{Process, joining, warn_when_open};
+use super::{Process, joining};
+use crate::auth::Login;
 use crate::clock::Clock;
 use crate::discovery::{Latch, ZooKeeper};
-use crate::flags::MarathonNode;
+use crate::flags::{MarathonFlags, MarathonNode};
 use crate::history::Bounds;
 use crate::marathon::{MarathonConfig, detect};
+use crate::tls::{self, Endpoint};
 use crate::web::{Access, listen};
 
-/// The same limits as a master's by default.
+/// Retention limits for the history, equal to a master's defaults.
 const HISTORY: Bounds =
     Bounds { max_age: Duration::from_secs(30 * 24 * 60 * 60), max_bytes: 256 << 20 };
 
@@ -31,33 +35,55 @@ pub(crate) async fn marathon(settings: MarathonNode) -> anyhow::Result<()> {
         ..AddressFlags::default()
     };
     let address = Address::choose(&given, &ThisMachine);
-    let socket = SocketAddr::new(address.listen, flags.http_port);
-    let listener = listen::bind(socket).await.context("cannot serve Marathon; if a master runs on this machine, it already serves Marathon unless --services excludes it")?;
-    warn_when_open(socket);
     if given.ip.is_none() && address.listen.is_loopback() {
         warn!(
             "only programs on this machine can connect; set the address to listen on with --http_address"
         );
     }
-    let config = flags.config(None, &address.hostname);
-    let access = Access::new(socket.ip(), own.allowed_hosts.0, config.allowed_origins.clone());
-    let ports = vec![(listener, access.with_member(&config.hostname))];
+    let (mut config, rules) = (flags.config(None, &address.hostname), flags.rules());
+    if own.credentials_file.is_some() {
+        anyhow::ensure!(
+            !flags.mesos_authentication,
+            "`--credentials_file` and `--mesos_authentication` are mutually exclusive"
+        );
+        config.login = Login::following(own.credentials_file.as_deref());
+    }
+    let mut ports = Vec::new();
+    for (socket, tls) in sockets(&flags, address.listen) {
+        let listener = listen::bind(socket).await.context("cannot serve Marathon; if a master runs on this machine, it already serves Marathon unless --services excludes it")?;
+        let access =
+            Access::new(socket.ip(), own.allowed_hosts.0.clone(), config.allowed_origins.clone());
+        ports.push((listener, access.with_tls(tls).with_member(&config.hostname)));
+    }
     let node_config = Config::new(NodeId(1), &own.work_dir, || Clock.wall());
     let Some(node) = joining::start(node_config, &ports, own.follow_stdin).await? else {
         return Ok(());
     };
 
     let process = Process::new(own.follow_stdin);
-    let consoles = ConsolePorts { cluster: master.servers()[0].port, apps: flags.http_port };
+    let consoles = ConsolePorts { cluster: master.servers()[0].port, apps: flags.port() };
     let (report, leading_master) = watch::channel(None);
-    process.spawn(detect(master, process.tracker.clone(), report));
+    process.spawn(detect(master, config.login.clone(), process.tracker.clone(), report));
     let latch = flags.zk.map(|url| Latch {
         zookeeper: ZooKeeper::new(url, &process.tracker),
         state_id: node.cluster().id(),
     });
-    let config = MarathonConfig { leading_master: Some(leading_master), latch, ..config };
-    let parts = Parts::start(&node, &process, &own.work_dir, HISTORY, None, consoles);
-    let router = parts.marathon_router(config, None);
-    let sites = parts.into_sites(ports, vec![router]);
+    let seal = super::sealing::seal(None, &own.work_dir, true);
+    let config = MarathonConfig { leading_master: Some(leading_master), latch, seal, ..config };
+    let parts = Parts::start(&node, &process, &own.work_dir, HISTORY, None, consoles)
+        .guarding(&ports, std::iter::repeat(rules))?;
+    let routers = vec![parts.marathon_router(config, None); ports.len()];
+    let sites = parts.into_sites(ports, routers);
     parts::serve(process, node, sites).await
+}
+
+/// Marathon's listen addresses, each with its TLS settings. `ip` is the default if the flags specify no address.
+pub(super) fn sockets(
+    flags: &MarathonFlags,
+    ip: IpAddr,
+) -> Vec<(SocketAddr, Option<Arc<Endpoint>>)> {
+    let http = SocketAddr::new(flags.http_address.unwrap_or(ip), flags.http_port);
+    let https = SocketAddr::new(flags.https_address.unwrap_or(http.ip()), flags.https_port);
+    let http = (!flags.disable_http).then(|| (http, tls::cluster()));
+    http.into_iter().chain(tls::marathon_https().map(|tls| (https, Some(tls)))).collect()
 }

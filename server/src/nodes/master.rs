@@ -1,5 +1,6 @@
 //! `ekiden master`: starts the ZooKeeper server, the Mesos master, Marathon and their consoles from the flags.
 
+use std::iter;
 use std::net::SocketAddr;
 
 use tokio::net::TcpListener;
@@ -9,7 +10,8 @@ use tracing::warn;
 use super::address::{self, Address, AddressFlags, System as _, ThisMachine};
 use super::parts::{self, ConsolePorts, Parts};
 use super::position::Position;
-use super::{Process, client_port, joining, meeting, warn_when_closed, warn_when_open};
+use super::{Process, client_port, joining, meeting, warn_when_closed};
+use crate::auth::Rules;
 use crate::flags::{MasterNode, Server};
 use crate::marathon::MarathonConfig;
 use crate::web::{Access, listen};
@@ -41,42 +43,49 @@ pub(crate) async fn master(mut settings: MasterNode) -> anyhow::Result<()> {
         return Ok(());
     };
 
+    let is_alone = !topology.has_several() && !flags.join;
+    let seal = super::sealing::seal(secret.as_deref(), &flags.work_dir, is_alone);
+    let config = MarathonConfig { seal, ..config };
     let process = Process::new(follow_stdin);
     if let Some((limits, place)) = client_port {
         zookeeper::start(&node, limits, place, &process.tracker, process.stop.clone())?;
     }
-    let consoles = ConsolePorts { cluster: flags.port, apps: marathon.http_port };
+    let consoles = ConsolePorts { cluster: flags.port, apps: marathon.port() };
     let bounds = flags.history_bounds();
-    let parts = Parts::start(&node, &process, &flags.work_dir, bounds, secret.as_deref(), consoles);
-    let mut routers = vec![parts.mesos_router(flags, &address, secret)];
+    let rules = flags.rules(marathon);
+    warn_of_unknown_principal(&config, &rules);
+    let locks_reads = rules.locks_reads;
+    // The application console on Marathon's port shows task sandboxes, so that port needs the Mesos ACLs too.
+    let marathon_rules = Rules { acls: rules.acls.clone(), ..marathon.rules() };
+    let parts = Parts::start(&node, &process, &flags.work_dir, bounds, secret.as_deref(), consoles)
+        .guarding(&ports, iter::once(rules).chain(iter::repeat(marathon_rules)))?;
+    let mut routers = vec![parts.mesos_router(flags, &address, secret, locks_reads)];
     if flags.services.has_marathon() {
-        routers.push(parts.marathon_router(config, marathon.announced_in(flags.zk.as_ref())));
+        let router = parts.marathon_router(config, marathon.announced_in(flags.zk.as_ref()));
+        routers.resize(ports.len(), router);
     }
     let sites = parts.into_sites(ports, routers);
     parts::serve(process, node, sites).await
 }
 
-/// Binds the port of the Mesos master, and then Marathon's unless it is left out.
+/// Binds the Mesos master's port, and then Marathon's unless Marathon is disabled.
 async fn bind(
     MasterNode { mesos: flags, marathon, .. }: &MasterNode,
     address: &Address,
     config: &MarathonConfig,
 ) -> anyhow::Result<Vec<(TcpListener, Access)>> {
-    let mut sockets = vec![SocketAddr::new(address.listen, flags.port)];
+    // Every agent keeps a connection open, so the master needs many file descriptors.
+    zookeeper::raise_file_limit();
+    let mut sockets = vec![(SocketAddr::new(address.listen, flags.port), crate::tls::cluster())];
     if flags.services.has_marathon() {
-        sockets.push(SocketAddr::new(
-            marathon.http_address.unwrap_or(address.listen),
-            marathon.http_port,
-        ));
+        sockets.extend(super::marathon::sockets(marathon, address.listen));
     }
     let mut ports = Vec::new();
-    for socket in sockets {
+    for (socket, tls) in sockets {
         let listener = listen::bind(socket).await?;
-        if ports.is_empty() || socket.ip() != address.listen {
-            warn_when_open(socket);
-        }
         let access =
-            Access::new(socket.ip(), flags.allowed_hosts.0.clone(), config.allowed_origins.clone());
+            Access::new(socket.ip(), flags.allowed_hosts.0.clone(), config.allowed_origins.clone())
+                .with_tls(tls);
         ports.push((listener, access.with_member(&address.hostname).with_member(&config.hostname)));
     }
     Ok(ports)
@@ -100,7 +109,19 @@ fn choose_address(settings: &MasterNode) -> anyhow::Result<Address> {
     Ok(address)
 }
 
-/// Warns if Marathon's `--master` does not lead to this cluster.
+/// Warns if the built-in Marathon authenticates as a principal that the master does not know. Credentials are not
+/// checked until they are required, so the mistake would otherwise go unnoticed until the first account is added.
+fn warn_of_unknown_principal(config: &MarathonConfig, rules: &Rules) {
+    if let Some(name) = &config.principal
+        && rules.principals.credentials.iter().all(|known| known.principal != *name)
+    {
+        warn!(
+            "Marathon's principal `{name}` is not in --credentials, so Marathon will be refused once credentials are required; add it there, or remove --mesos_authentication"
+        );
+    }
+}
+
+/// Warns if Marathon's `--master` does not point to this cluster.
 fn warn_of_another_master(MasterNode { mesos, marathon, topology, .. }: &MasterNode) {
     let is_ours = |server: &Server| {
         let of_zk = mesos.zk.iter().flat_map(|url| url.servers());
@@ -112,7 +133,7 @@ fn warn_of_another_master(MasterNode { mesos, marathon, topology, .. }: &MasterN
         && !master.servers().iter().any(is_ours)
     {
         warn!(
-            "ignoring Marathon's --master, which names `{}`: the built-in Marathon uses its own cluster; for another one, run `ekiden marathon`",
+            "ignoring Marathon's --master, which names `{}`: the built-in Marathon always uses the cluster that it runs in; to use another cluster, run `ekiden marathon`",
             master.servers()[0].host
         );
     }

@@ -1,6 +1,6 @@
-//! Finds the other masters through ZooKeeper when `--zk` does not list them.
+//! Discovers the other masters through an external ZooKeeper when `--zk` does not list the masters themselves.
 //!
-//! The result is kept in the work directory, so only the first start needs that ZooKeeper.
+//! The result is cached in the work directory, so that ZooKeeper is needed only for the first start.
 
 use std::io::ErrorKind;
 use std::path::Path;
@@ -16,10 +16,10 @@ use crate::discovery::{Applicant, Roster, ZooKeeper};
 use crate::durable;
 use crate::flags::{MasterNode, Server};
 
-/// Name of the copy of the roster in the work directory.
+/// File in the work directory that caches the list of masters.
 const FILE: &str = "masters.json";
 
-/// Replaces the hosts of `--zk` in the topology with the registered masters, if those hosts are only ZooKeeper's.
+/// If `--zk` names an external ZooKeeper, fills the topology with the masters that are registered there.
 pub(super) async fn meet(
     settings: &mut MasterNode,
     address: &Address,
@@ -49,7 +49,7 @@ pub(super) async fn meet(
             let registered = zookeeper.register(&own, |reason| report(&waiting_for, reason)).await;
             let problem = meeting.problem.as_deref().unwrap_or(NOT_LISTED);
             let roster = registered.map_err(|error| {
-                anyhow!("cannot find the other masters through {url}: {error}. If that URL is meant to list the masters: {problem}")
+                anyhow!("cannot find the other masters through {url}: {error}. If that URL lists the masters themselves rather than an external ZooKeeper, fix this instead: {problem}")
             })?;
             remember(&flags.work_dir, &roster)
                 .with_context(|| format!("cannot write {}", file.display()))?;

@@ -4,15 +4,17 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::Router;
+use axum::{Extension, Router};
 use coordination::{Election, Node};
 use store::History;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use wire::console::Topic;
 
-use super::Process;
 use super::address::Address;
+use super::{Process, warn_when_open};
+use crate::audit::Trail;
+use crate::auth::{self, Accounts, Exposure, Gate, Login, Rules, Source};
 use crate::build_info::{Build, MESOS_VERSION};
 use crate::clock::Clock;
 use crate::cluster_secret::ClusterSecret;
@@ -30,10 +32,10 @@ use crate::web::{Access, Site, authority};
 
 /// How long rendering waits for data before sending the page anyway.
 const PAGE_DEADLINE: Duration = Duration::from_millis(300);
-/// How often the consoles are notified of changes to the masters. Under load, replication lag changes constantly.
+/// How often the consoles get the masters' status. Updates are throttled because replication lag changes constantly.
 const MASTERS_REFRESH: Duration = Duration::from_secs(1);
 
-/// The ports with which the consoles link to each other.
+/// The ports used in links from one console to the other.
 pub(super) struct ConsolePorts {
     pub(super) cluster: u16,
     pub(super) apps: u16,
@@ -48,10 +50,14 @@ pub(super) struct Parts<'a> {
     history: History,
     /// The key that only masters know.
     key: Arc<ClusterSecret>,
+    accounts: Accounts,
+    /// The authentication gate for each port, in port order.
+    gates: Vec<Arc<Gate>>,
+    exposure: Exposure,
 }
 
 impl<'a> Parts<'a> {
-    /// Opens the history, and ties the process to the life of the node.
+    /// Opens the history database, and makes the process stop when the coordination node stops.
     pub(super) fn start(
         node: &'a Node,
         process: &'a Process,
@@ -60,7 +66,7 @@ impl<'a> Parts<'a> {
         secret: Option<&ClusterSecret>,
         ports: ConsolePorts,
     ) -> Self {
-        // Nothing can be stored once the replicated log has ended.
+        // Stop the process when the replicated log stops, because nothing can be stored after that.
         let (log_ended, stop) = (node.stopped(), process.stop.clone());
         process.spawn(async move {
             log_ended.await;
@@ -71,19 +77,51 @@ impl<'a> Parts<'a> {
         process.tracker.spawn(writer.run(process.stop.clone().cancelled_owned()));
         process.spawn(history::share(node.cluster(), history.clone()));
         let key = Arc::new(ClusterSecret::of_masters(secret, node.cluster().id()));
-        Self { work_dir, ports, node, process, history, key }
+        let accounts = Accounts::new(node.session(), Arc::clone(&key));
+        let (gates, exposure) = Default::default();
+        Self { work_dir, ports, accounts, node, process, history, key, gates, exposure }
     }
 
-    /// Puts each router on its port.
+    /// Creates an authentication gate for each port from its `rules`. The service on the first port manages the user
+    /// accounts.
+    pub(super) fn guarding(
+        mut self,
+        ports: &[(TcpListener, Access)],
+        rules: impl IntoIterator<Item = Rules>,
+    ) -> std::io::Result<Self> {
+        let mut guarded = Vec::new();
+        for ((listener, _), rules) in ports.iter().zip(rules) {
+            let gate = Arc::new(Gate { rules, source: Source::Replica(self.accounts.clone()) });
+            let address = listener.local_addr()?;
+            self.process.spawn(warn_when_open(address, Arc::clone(&gate)));
+            guarded.push((address, gate));
+        }
+        self.exposure = Exposure::new(&guarded, crate::tls::cluster().is_some());
+        self.gates = guarded.into_iter().map(|(_, gate)| gate).collect();
+        Ok(self)
+    }
+
+    /// Makes the leader of `election` manage the user accounts, and returns the routes for changing accounts.
+    fn manage_accounts(&self, election: Election) -> Router {
+        self.process.spawn(self.accounts.clone().run(election, self.work_dir.to_owned()));
+        auth::user_routes(self.accounts.clone(), election)
+    }
+
+    /// Pairs each listener with its router, and adds access control and auditing.
     pub(super) fn into_sites(
         self,
         ports: Vec<(TcpListener, Access)>,
         routers: Vec<Router>,
     ) -> Vec<(TcpListener, Site)> {
-        let site = |((listener, access), router): ((_, Access), _)| {
-            (listener, Site::new(router, access.trusting(Arc::clone(&self.key))))
-        };
-        ports.into_iter().zip(routers).map(site).collect()
+        let trail = Trail::new(self.history.clone());
+        self.process.spawn(Arc::clone(&trail).run());
+        let ports = ports.into_iter().zip(routers).zip(self.gates);
+        ports
+            .map(|(((listener, access), router), gate)| {
+                let access = access.behind(gate).trusting(Arc::clone(&self.key));
+                (listener, Site::new(router, access).audited(Arc::clone(&trail)))
+            })
+            .collect()
     }
 
     /// The Mesos master and the cluster console: everything on 5050.
@@ -92,6 +130,7 @@ impl<'a> Parts<'a> {
         flags: &MasterFlags,
         address: &Address,
         secret: Option<Arc<ClusterSecret>>,
+        locks_reads: bool,
     ) -> Router {
         let Self { node, process, history, .. } = self;
         let build = Build::this();
@@ -100,6 +139,7 @@ impl<'a> Parts<'a> {
             MasterConfig::new(address.ip, port, address.hostname.clone(), build.clone());
         config.cluster = flags.cluster.clone();
         config.cluster_secret = secret;
+        config.accounts = Some(self.accounts.clone());
         config.flags = flags::shown(&flags::MASTER, flags, address.listen);
         flags.set_core(&mut config.core);
         let server = authority(&address.hostname, port);
@@ -110,27 +150,37 @@ impl<'a> Parts<'a> {
             built_ms: u64::try_from(build.at.as_millis()).ok(),
             built_by: build.by,
             started_ms: wall_ms(),
-            open_without_credentials: !address.listen.is_loopback(),
+            exposure: self.exposure.clone(),
+            login: Login::Ticket(self.accounts.clone()),
             storage: node.session().storage().clone(),
             masters: Some(node.cluster()),
         };
         let (tracker, stop) = (process.tracker.clone(), process.stop.clone());
         let ours = history::cluster_routes(history.clone()).merge(members::routes(node.cluster()));
-        let service = master::start(node.session(), config, Clock, tracker, stop, ours);
+        let ours = ours.merge(history::audit_routes(history.clone()));
+        let members = node.cluster().members();
+        let ours = ours.merge(auth::check_route(self.accounts.clone(), locks_reads));
+        let service = master::start(node.session(), members, config, Clock, tracker, stop, ours);
         let published = service.handle.subscribe();
         let (feed, changes) = self.change_feed();
         let past = self.record_tasks(&published, &feed);
         process.spawn(console::zookeeper::mark_changes(node.cluster(), feed.clone()));
         process.spawn(console::cluster::mark_changes(published.clone(), feed));
         let backend = Arc::new(ClusterConsole::new(published.clone(), facts).with_past(past));
-        let console = console::cluster_router(backend, changes, self.consoles(None));
+        let pages = ConsoleConfig { master: Some(service.handle.clone()), ..self.consoles(None) };
+        let console = console::cluster_router(backend, changes, pages);
         let is_ready = move || published.borrow().is_some();
         self.announce(Election::Mesos, flags.zk.clone(), is_ready.clone());
         let forwarder = self.forwarder(Election::Mesos, server, is_ready);
-        service.router.merge(forwarder.before(console))
+        let accounts = self
+            .manage_accounts(Election::Mesos)
+            .merge(auth::session_routes(self.accounts.clone(), Election::Mesos));
+        service
+            .router
+            .merge(forwarder.before(console.layer(Extension(history.clone())).merge(accounts)))
     }
 
-    /// Records ended tasks, and gives the console the tasks recorded by earlier masters.
+    /// Records finished tasks in the history, and provides the console with the tasks recorded by earlier leaders.
     fn record_tasks(&self, published: &console::cluster::Published, feed: &ChangeFeed) -> Past {
         let (publish, earlier) = watch::channel(Arc::default());
         self.process.spawn(history::follow_tasks(
@@ -145,9 +195,21 @@ impl<'a> Parts<'a> {
     }
 
     /// Marathon and the application console: everything on 8080. The leader is announced in `zk`.
-    pub(super) fn marathon_router(&self, config: MarathonConfig, zk: Option<ZkUrl>) -> Router {
+    pub(super) fn marathon_router(&self, mut config: MarathonConfig, zk: Option<ZkUrl>) -> Router {
         let Self { node, process, history, .. } = self;
         let (address, stop) = (config.address(), process.stop.clone());
+        let mut accounts = auth::session_routes(self.accounts.clone(), Election::Marathon);
+        let login = if config.leading_master.is_some() {
+            // A standalone Marathon manages its own accounts, which the Mesos master does not recognise.
+            accounts = accounts.merge(self.manage_accounts(Election::Marathon));
+            accounts = accounts.merge(history::audit_routes(history.clone()));
+            config.login.clone()
+        } else {
+            Login::Master(self.accounts.clone())
+        };
+        if config.principal.is_none() {
+            config.login = login.clone();
+        }
         let backups = Backups::new(node.cluster(), self.work_dir);
         let marathon::Service { router, handle } = marathon::start(
             node.session(),
@@ -165,14 +227,15 @@ impl<'a> Parts<'a> {
         let files = MasterFiles::new(Arc::new(move || {
             subscribed.snapshot()?.master.as_ref().map(ToString::to_string)
         }));
-        let apps = AppsConsole::new(Arc::new(handle.clone()), files)
+        let apps = AppsConsole::new(Arc::new(handle.clone()), files.with_login(login))
             .with_history(history.clone())
             .with_masters(node.cluster());
         let console =
             console::apps_router(Arc::new(apps), changes, self.consoles(Some(router.clone())));
         let is_ready = move || handle.snapshot().is_some();
         self.announce(Election::Marathon, zk, is_ready.clone());
-        self.forwarder(Election::Marathon, address, is_ready).before(router.merge(console))
+        self.forwarder(Election::Marathon, address, is_ready)
+            .before(router.merge(console).merge(accounts))
     }
 
     fn announce(
@@ -194,6 +257,7 @@ impl<'a> Parts<'a> {
 
     fn consoles(&self, marathon: Option<Router>) -> ConsoleConfig {
         ConsoleConfig {
+            master: None,
             cluster_port: self.ports.cluster,
             apps_port: self.ports.apps,
             deadline: PAGE_DEADLINE,
@@ -201,6 +265,7 @@ impl<'a> Parts<'a> {
             stop: self.process.stop.clone(),
             form_token: self.key.sign(&[b"forms"]).to_string().into(),
             marathon,
+            exposure: self.exposure.clone(),
         }
     }
 

@@ -6,19 +6,18 @@ use coordination::NodeId;
 use super::address::{Address, System};
 use crate::flags::{Server, Topology};
 
-pub(super) const NOT_LISTED: &str =
-    "this machine is not in the list of masters; add it, or set --ip or --hostname to its entry";
+pub(super) const NOT_LISTED: &str = "this machine is not in the list of masters; add it, or set --ip or --hostname to match its entry";
 
-/// This master's place in its cluster.
+/// This master's id and peer address.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Position {
     pub(super) node: NodeId,
-    /// Where the other masters reach it.
+    /// The address at which the other masters reach this master.
     pub(super) peer: Server,
 }
 
 impl Position {
-    /// `stored` is the master number saved in the data folder, unless the folder has no data.
+    /// `stored` is the master number saved in the data folder; `None` if the folder has no data.
     pub(super) fn find(
         topology: &Topology,
         peer_port: u16,
@@ -30,7 +29,8 @@ impl Position {
         let given = myid.map(|number| NodeId(number.into()));
         if !topology.has_several() {
             let port = masters.values().next().map_or(peer_port, |server| server.port);
-            // Earlier versions stored the number 1, whatever `myid` said.
+            // The stored number takes precedence over `myid`. Earlier versions stored 1 regardless of `myid`, so the
+            // two can differ in an existing data folder.
             let node = stored.or(given).unwrap_or(NodeId(1));
             return Ok(Self { node, peer: Server { host: address.hostname.clone(), port } });
         }
@@ -74,7 +74,7 @@ impl Position {
     }
 }
 
-/// Whether a listed host stands for the node at `address`.
+/// Whether an entry in the list of masters refers to the node at `address`.
 pub(super) fn is_own(server: &Server, address: &Address, system: &impl System) -> bool {
     let listens_on = |ip| address.listen.is_unspecified() && system.is_own(ip);
     server.host == address.hostname
@@ -94,7 +94,7 @@ mod tests {
     use super::*;
     use crate::nodes::address::{AddressFlags, ThisMachine};
 
-    /// The number of the master at 127.0.0.`last`, in a list of .1 to .3.
+    /// Returns the number assigned to the master at 127.0.0.`last` when the masters are 127.0.0.1 to 127.0.0.3.
     fn number(last: u8, is_numbered: bool, myid: Option<u8>, stored: Option<u64>) -> String {
         let masters =
             (1..=3).map(|n| (n, Server { host: format!("127.0.0.{n}"), port: 2888 })).collect();

@@ -1,8 +1,8 @@
 //! Enforces time and size limits on request bodies, and drains unread ones.
 //!
-//! A handler may answer before it has read the body, or read none of it. Most clients send the whole body before they
-//! look for the answer, so the rest is read and discarded. Otherwise they would find a broken pipe instead of the
-//! answer, and the next request on the connection would fail.
+//! A handler may respond without reading the whole body. Most clients send the whole body before they read the
+//! response, so the rest of the body is read and discarded. Otherwise the client would get a broken pipe instead of the
+//! response, and the next request on the connection would fail.
 
 use std::error::Error as StdError;
 use std::ops::Deref;
@@ -24,14 +24,14 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::Sleep;
 use tower_http::timeout::{TimeoutBody, TimeoutError};
 
-/// Bodies up to this size are read without a permit.
+/// Bodies up to this size are read without a permit from the `LARGE` semaphore.
 const SMALL: usize = 1 << 20;
-/// Limits how many larger bodies are read and parsed at once, since each takes many times its size in memory.
+/// Limits how many bodies above `SMALL` are processed at once, since parsing takes many times a body's size in memory.
 static LARGE: Semaphore = Semaphore::const_new(6);
-/// How long a larger body waits for a permit.
-const TURN: Duration = Duration::from_secs(30);
+/// How long a request with a body above `SMALL` waits for a permit.
+const PERMIT_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// How long a server waits for bodies.
+/// Time-outs for reading request bodies.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Patience {
     /// Longest time without receiving any data.
@@ -52,8 +52,8 @@ impl Default for Patience {
     }
 }
 
-/// Applies these limits to the body of `request`. The returned flag becomes true if the connection cannot be used
-/// again.
+/// Applies the time-outs in `patience` to the body of `request`. The returned flag becomes true if the connection
+/// cannot be reused.
 pub(super) fn supervise(request: Request, patience: Patience) -> (Request, Arc<AtomicBool>) {
     let is_over = Arc::new(AtomicBool::new(false));
     if request.body().is_end_stream() {
@@ -79,13 +79,14 @@ pub(super) fn supervise(request: Request, patience: Patience) -> (Request, Arc<A
 #[error("timed out reading the body")]
 struct Overdue;
 
-/// A body on its way to a handler.
+/// A request body that is being streamed to a handler.
 struct Upload {
     /// `None` once the body has ended.
     body: Option<Body>,
     /// How many bytes are still to come, if the client has announced the length.
     left: Option<u64>,
-    /// Whether the client is sending the body. With `Expect: 100-continue`, it waits until the server starts reading.
+    /// Whether the client may send the body. With `Expect: 100-continue`, this is false until the
+    /// server starts reading.
     is_asked_for: bool,
     deadline: Pin<Box<Sleep>>,
     leftover: Duration,
@@ -159,7 +160,7 @@ pub(crate) enum BodyError {
     Stalled,
     #[error("the body was cut off before it was complete: {0}")]
     Broken(String),
-    #[error("too many large bodies are being read; try again later")]
+    #[error("too many large requests are in progress; try again later")]
     Busy,
 }
 
@@ -192,7 +193,8 @@ impl BodyError {
     }
 }
 
-/// A complete body. A large one holds a permit that others may be waiting for, so drop it as soon as it is parsed.
+/// A fully read body. A large body holds a permit that other requests may be waiting for, so drop it as soon as it is
+/// parsed.
 #[derive(Debug)]
 pub(crate) struct Received {
     bytes: Bytes,
@@ -221,7 +223,7 @@ pub(crate) async fn read(mut body: Body, limit: usize) -> Result<Received, BodyE
             return Err(BodyError::TooLarge { limit });
         }
         if turn.is_none() && bytes.len() + data.len() > SMALL {
-            let waited = tokio::time::timeout(TURN, LARGE.acquire()).await;
+            let waited = tokio::time::timeout(PERMIT_TIMEOUT, LARGE.acquire()).await;
             turn = Some(waited.ok().and_then(Result::ok).ok_or(BodyError::Busy)?);
         }
         bytes.extend_from_slice(&data);

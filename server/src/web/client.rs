@@ -8,29 +8,31 @@ use http::{Method, Request, Response, StatusCode};
 use http_body_util::{BodyExt as _, Full};
 use hyper::body::Incoming;
 use hyper_util::rt::TokioIo;
-use tokio::net::TcpStream;
+
+use crate::tls::{Stream, with_causes};
 
 /// Sends `request`, and returns when the head of the response has arrived.
 pub(crate) async fn send(
-    stream: TcpStream,
+    stream: Stream,
     mut request: Request<Bytes>,
 ) -> io::Result<Response<Incoming>> {
-    stream.set_nodelay(true)?;
-    // A master always accepts its IP address in `Host`, regardless of its configured names.
-    let address =
-        HeaderValue::try_from(stream.peer_addr()?.to_string()).map_err(io::Error::other)?;
+    // Put the master's IP address in `Host`: a master rejects unknown host names, but always accepts an address.
+    let address = HeaderValue::try_from(stream.peer.to_string()).map_err(io::Error::other)?;
     request.headers_mut().entry(HOST).or_insert(address);
     request.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
     let handshake = hyper::client::conn::http1::handshake(TokioIo::new(stream));
     let (mut sender, connection) = handshake.await.map_err(io::Error::other)?;
     // The task ends when the response has been read or dropped.
     tokio::spawn(connection);
-    sender.send_request(request.map(Full::new)).await.map_err(io::Error::other)
+    sender
+        .send_request(request.map(Full::new))
+        .await
+        .map_err(|error| io::Error::other(with_causes(&error)))
 }
 
 /// Sends a request whose body is JSON or empty, and returns the whole response.
 pub(crate) async fn call(
-    stream: TcpStream,
+    stream: Stream,
     method: Method,
     path: &str,
     json: Bytes,

@@ -1,11 +1,10 @@
 //! Filters requests to protect users from cross-site attacks through their browser.
 //!
-//! There are no credentials: anybody who can reach a server may use it. But a browser can be made to send requests that
-//! its user does not know about.
-//! * Every request must use one of the server's own names (`names.rs` explains why).
+//! With or without credentials, a browser can be made to send requests that its user does not know about.
+//! * Every request must use one of the server's own host names (`names.rs` explains why).
 //! * A request that changes something must come from one of our own pages or from an allowed origin.
-//! * Other sites' pages can read scripts and event streams without permission. Requests for these must at least
-//!   come from a page inside the operator's network.
+//! * Pages on other sites can read JSONP scripts and event streams without CORS permission. Requests for these must at
+//!   least come from a page inside the operator's network.
 //!
 //! A reverse proxy may have rewritten the host name that the browser used. `X-Forwarded-Host` and `Sec-Fetch-Site` then
 //! show the request's origin. Pages cannot forge either header: setting `X-Forwarded-Host` cross-site requires a
@@ -21,40 +20,45 @@ use axum::http::{Method, StatusCode, Uri};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 
+use super::listen::Encrypted;
 use super::names::{AllowedHost, Machine, Names};
 use super::origin::{self, AllowedOrigin, Origin, text};
 use super::query::Query;
 use super::relay;
+use crate::auth::Gate;
 use crate::cluster_secret::ClusterSecret;
+use crate::tls::Endpoint;
 
 const FORWARDED_HOST: HeaderName = HeaderName::from_static("x-forwarded-host");
 const FORWARDED_PORT: HeaderName = HeaderName::from_static("x-forwarded-port");
-const FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto");
+pub(super) const FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto");
 const SEC_FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 
-/// The names of a server, and the sites that may use the server.
+/// A server's access rules, including its accepted host names and allowed origins.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Access {
     names: Names,
     /// The key that other masters use to sign forwarded requests.
     masters_key: Option<Arc<ClusterSecret>>,
     pub(super) origins: Vec<AllowedOrigin>,
+    pub(super) tls: Option<Arc<Endpoint>>,
+    pub(super) gate: Option<Arc<Gate>>,
 }
 
 /// Why a request is rejected.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 enum Refusal {
     #[error(
-        "this server does not know the name '{0}': call it by its address, or start it with --allowed_hosts={0}"
+        "this server does not know the name '{0}': use its IP address, or start it with --allowed_hosts={0}"
     )]
     UnknownHost(String),
     #[error(
-        "pages from {0} may not do this; if that is the address of a proxy in front of this server, start the server with --allowed_hosts and the proxy's name, otherwise with --access_control_allow_origin={0}"
+        "pages from {0} may not make this request; if that is a proxy in front of this server, add its name to --allowed_hosts; otherwise start the server with --access_control_allow_origin={0}"
     )]
     ForeignPage(String),
     #[error("this cross-site request is not allowed")]
     CrossSite,
-    #[error("pages from other sites may not set the headers of a proxy")]
+    #[error("pages from other sites may not set proxy headers")]
     ForgedProxy,
     #[error("'jsonp' requests from a browser need a Referer header, and this one has none")]
     HiddenPage,
@@ -63,11 +67,11 @@ enum Refusal {
 /// The category of a request, which determines the rules that apply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Intent {
-    /// Browsers do not let pages of other sites read the answer.
+    /// A normal read. Browsers do not let pages on other sites read the response.
     Read,
     /// An event stream, which other sites' pages may be able to read or hold open for a long time.
     ExposedRead,
-    /// The answer is a script, which any page can include.
+    /// A JSONP request. The response is a script, which any page can include.
     Script,
     Change,
 }
@@ -96,12 +100,35 @@ impl Access {
         allowed_hosts: Vec<AllowedHost>,
         origins: Vec<AllowedOrigin>,
     ) -> Self {
-        Self { names: Names::new(&Machine::this(), ip, allowed_hosts), origins, masters_key: None }
+        Self { names: Names::new(&Machine::this(), ip, allowed_hosts), origins, ..Self::default() }
+    }
+
+    /// Sets the port's TLS endpoint; `None` means plain HTTP.
+    pub(crate) fn with_tls(self, tls: Option<Arc<Endpoint>>) -> Self {
+        Self { tls, ..self }
+    }
+
+    /// The rules for this request. Over TLS any host name is accepted: the browser has checked the name against our
+    /// certificate, which rules out DNS rebinding.
+    fn for_request(self: Arc<Self>, request: &Request) -> Arc<Self> {
+        if request.extensions().get::<Encrypted>().is_some()
+            && let Some(Ok(called)) =
+                text(request.headers(), &header::HOST).map(str::parse::<Authority>)
+            && !self.names.knows(called.host())
+        {
+            return Arc::new(Self::clone(&self).with_member(called.as_str()));
+        }
+        self
     }
 
     /// Accepts the requests that another master has checked and signed with `key`.
     pub(crate) fn trusting(self, key: Arc<ClusterSecret>) -> Self {
         Self { masters_key: Some(key), ..self }
+    }
+
+    /// Makes `gate` check the credentials of all requests.
+    pub(crate) fn behind(self, gate: Arc<Gate>) -> Self {
+        Self { gate: Some(gate), ..self }
     }
 
     /// Adds the name of a member of the cluster, given as `HOST` or `HOST:PORT`.
@@ -135,7 +162,8 @@ impl Access {
         let Some(page) = origin::page(headers) else {
             return match text(headers, &SEC_FETCH_SITE) {
                 Some("cross-site") => Err(Refusal::CrossSite),
-                // A page can suppress the Referer header, and over plain HTTP browsers send no `Sec-Fetch-Site`.
+                // Refuse a browser's JSONP request of unknown origin. It could come from any site: a page can suppress
+                // the Referer header, and over plain HTTP browsers send no `Sec-Fetch-Site`.
                 None if intent == Intent::Script && is_browser(headers) => Err(Refusal::HiddenPage),
                 Some(_) | None => Ok(()),
             };
@@ -163,15 +191,29 @@ impl Access {
             called.is_some_and(|called| page.is_at(called))
                 || forwarded_host(headers).is_some_and(|called| page.is_at(&called))
                 || text(headers, &SEC_FETCH_SITE) == Some("same-origin")
-                // The proxy sends no such headers, but the operator has listed its name.
+                // Allow a proxy that sends neither of the headers above, if its host name is in `--allowed_hosts`.
                 || (page.has_default_port() && self.names.is_listed(page.host()))
         };
-        self.is_allowed(page) || (self.names.knows(page.host()) && is_own())
+        // For an HTTPS request, distrust a page loaded over plain HTTP: anyone on the network could have forged it.
+        let is_forgeable = self.tls.is_some() && !page.is_secure && forwarded(headers).0 == "https";
+        self.is_allowed(page) || (self.names.knows(page.host()) && is_own() && !is_forgeable)
     }
 
     fn is_allowed(&self, page: &Origin) -> bool {
         self.origins.contains(&AllowedOrigin::Exact(page.to_string().into()))
     }
+}
+
+/// Whether the browser reports that the requesting page has the same host and port as the request's target.
+pub(crate) fn is_from_own_page(headers: &HeaderMap) -> bool {
+    if let Some(site) = text(headers, &SEC_FETCH_SITE) {
+        return site == "same-origin";
+    }
+    let called = forwarded_host(headers).or_else(|| text(headers, &header::HOST)?.parse().ok());
+    origin::page(headers)
+        .and_then(Origin::of)
+        .zip(called)
+        .is_some_and(|(page, called)| page.is_at(&called))
 }
 
 /// Whether an agent is opening its link, in which case any host name is accepted. Pages cannot forge this request,
@@ -186,13 +228,13 @@ fn is_browser(headers: &HeaderMap) -> bool {
     text(headers, &header::USER_AGENT).is_some_and(|agent| agent.starts_with("Mozilla/"))
 }
 
-/// Whether this is a preflight request for a proxy-only header.
+/// Whether this CORS preflight asks to send a header that only proxies may set.
 fn asks_to_set_proxy_headers(headers: &HeaderMap) -> bool {
     text(headers, &header::ACCESS_CONTROL_REQUEST_HEADERS)
         .is_some_and(|names| names.to_ascii_lowercase().contains("x-forwarded-"))
 }
 
-/// The first value of a header that several proxies may append to. It comes from the proxy nearest the browser.
+/// The first value of a header to which each proxy appends. That value comes from the proxy nearest the browser.
 fn first<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a str> {
     let value = text(headers, name)?.split(',').next()?.trim();
     (!value.is_empty()).then_some(value)
@@ -215,7 +257,7 @@ pub(crate) fn forwarded(headers: &HeaderMap) -> (&'static str, &str) {
     (if is_secure { "https" } else { "http" }, host.unwrap_or_default())
 }
 
-/// Answers 403 to requests that a page of another site could have caused.
+/// Middleware that rejects possible cross-site requests with 403.
 pub(super) async fn admit(
     State(access): State<Arc<Access>>,
     mut request: Request,
@@ -224,13 +266,14 @@ pub(super) async fn admit(
     if access.masters_key.as_ref().is_some_and(|key| relay::accept(key, &mut request)) {
         return next.run(request).await;
     }
+    let access = access.for_request(&request);
     match access.check(request.method(), request.uri(), request.headers()) {
         Ok(()) => next.run(request).await,
         Err(refusal) => refuse(request.headers(), &refusal),
     }
 }
 
-/// Plain text for people who see it in a browser, and JSON in the error format of `/v2` for programs.
+/// Builds the error response: plain text for browsers, and JSON in Marathon's `/v2` error format for programs.
 fn refuse(headers: &HeaderMap, refusal: &Refusal) -> Response {
     let message = refusal.to_string();
     let is_page = text(headers, &header::ACCEPT).is_some_and(|kinds| kinds.contains("text/html"));

@@ -8,7 +8,7 @@ use tracing::error;
 
 use super::query::Query;
 
-/// `body` as JSON, or as a call of the function named by the parameter `jsonp`.
+/// Returns `body` as JSON, wrapped in a function call if the `jsonp` parameter names a callback.
 pub(crate) fn json(query: &Query, body: &impl Serialize) -> Response {
     let json = match serde_json::to_vec(body) {
         Ok(json) => json,
@@ -18,14 +18,22 @@ pub(crate) fn json(query: &Query, body: &impl Serialize) -> Response {
             return (StatusCode::INTERNAL_SERVER_ERROR, problem).into_response();
         }
     };
-    match query.get("jsonp") {
-        None => typed("application/json", json),
-        Some(function) if is_function_name(function) => {
+    match function(query) {
+        Ok(None) => typed("application/json", json),
+        Ok(Some(function)) => {
             typed("text/javascript", [function.as_bytes(), b"(", &json, b");"].concat())
         }
-        Some(_) => {
-            (StatusCode::BAD_REQUEST, "'jsonp' is not the name of a function").into_response()
+        Err(refusal) => refusal.into_response(),
+    }
+}
+
+/// The JSONP callback name from the query, if any.
+pub(super) fn function(query: &Query) -> Result<Option<&str>, (StatusCode, &'static str)> {
+    match query.get("jsonp") {
+        Some(text) if !is_function_name(text) => {
+            Err((StatusCode::BAD_REQUEST, "'jsonp' is not the name of a function"))
         }
+        function => Ok(function),
     }
 }
 

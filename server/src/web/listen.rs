@@ -1,17 +1,22 @@
 //! Serves a [`Site`] on a socket.
 //!
 //! A connection that sends no request for [`IDLE_TIMEOUT`] is closed. Connections beyond [`MAX_CONNECTIONS`] wait in
-//! the kernel's queue. Upgrades are supported, for the agent link. On `stop` no new connections are accepted, idle ones
-//! are closed, and requests in progress may finish.
+//! the kernel's queue. Upgrades are supported, for the agent link, and do not count towards that limit. On `stop` no new
+//! connections are accepted, idle ones are closed, and requests in progress may finish.
 
+use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::extract::ConnectInfo;
+use axum::body::Body;
+use axum::extract::{ConnectInfo, Request};
+use axum::response::{IntoResponse as _, Response};
+use http::{HeaderValue, StatusCode};
+use hyper::body::Incoming;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -19,15 +24,26 @@ use tower::ServiceExt as _;
 use tracing::{debug, warn};
 
 use super::Site;
+use super::bulk::{self, Mover};
+use super::guard::FORWARDED_PROTO;
+use crate::tls::{Caller, Role, Stream};
 
-/// How long a client may take to send the head of its next request, including the time before its first byte.
+/// How long a client may take to send the headers of its next request, including the idle time before the first byte.
 ///
-/// Load balancers and clients keep idle connections for 60 to 90 seconds. They must be the ones to close them, because
-/// a request that is sent while we close the connection is lost.
+/// Load balancers and clients keep idle connections for 60 to 90 seconds. This time-out is longer, so that the client
+/// closes the connection before the server does. If the server closed first, a request sent at that moment would be
+/// lost.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(120);
 const MAX_CONNECTIONS: usize = 16_384;
+/// Length of the listen backlog, capped by `net.core.somaxconn`. It is large because all agents and clients of a failed
+/// master reconnect at once.
+const BACKLOG: u32 = 32_768;
 /// Wait after a failed accept (out of file descriptors), so that the loop does not spin.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
+
+/// Request extension that marks a request received over TLS.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Encrypted;
 
 /// An address that the server could not listen on.
 #[derive(Debug, thiserror::Error)]
@@ -52,7 +68,17 @@ fn cause(error: &std::io::Error) -> String {
 
 /// Binds `address`.
 pub(crate) async fn bind(address: SocketAddr) -> Result<TcpListener, BindError> {
-    TcpListener::bind(address).await.map_err(|source| BindError { address, source })
+    open(address).map_err(|source| BindError { address, source })
+}
+
+/// Like [`bind`], but returns the raw I/O error.
+pub(crate) fn open(address: SocketAddr) -> std::io::Result<TcpListener> {
+    let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+    socket.set_reuseaddr(true)?;
+    // Accepted sockets inherit this.
+    socket.set_nodelay(true)?;
+    socket.bind(address)?;
+    socket.listen(BACKLOG)
 }
 
 /// Serves `site` on `listener` until `stop` is cancelled.
@@ -62,11 +88,11 @@ pub(crate) async fn serve(
     tracker: TaskTracker,
     stop: CancellationToken,
 ) {
-    let room = Arc::new(Semaphore::new(MAX_CONNECTIONS));
+    let slots = Arc::new(Semaphore::new(MAX_CONNECTIONS));
     loop {
         let permit = tokio::select! {
             () = stop.cancelled() => return,
-            permit = Arc::clone(&room).acquire_owned() => permit,
+            permit = Arc::clone(&slots).acquire_owned() => permit,
         };
         let Ok(permit) = permit else { return };
         let accepted = tokio::select! {
@@ -75,9 +101,11 @@ pub(crate) async fn serve(
         };
         match accepted {
             Ok((stream, peer)) => {
-                let connection = connection(stream, peer, site.clone(), stop.clone());
+                let (mover, moves) = bulk::mover();
+                let connection =
+                    Box::pin(connection(stream, peer, site.clone(), mover, stop.clone()));
                 tracker.spawn(async move {
-                    connection.await;
+                    moves.drive(connection).await;
                     drop(permit);
                 });
             }
@@ -89,15 +117,30 @@ pub(crate) async fn serve(
     }
 }
 
-async fn connection(stream: TcpStream, peer: SocketAddr, site: Site, stop: CancellationToken) {
+async fn connection(
+    stream: TcpStream,
+    peer: SocketAddr,
+    site: Site,
+    mover: Mover,
+    stop: CancellationToken,
+) {
     if let Err(error) = stream.set_nodelay(true) {
         debug!(%peer, %error, "could not set TCP_NODELAY: {error}");
     }
-    let service =
-        site.router.map_request(move |mut request: http::Request<hyper::body::Incoming>| {
-            request.extensions_mut().insert(ConnectInfo(peer));
-            request.map(axum::body::Body::new)
-        });
+    let (stream, caller) = match &site.tls {
+        None => (Stream::new(stream, peer), Caller::Plain),
+        Some(tls) => match stop.run_until_cancelled(tls.answer(stream)).await {
+            Some(Ok(answered)) => answered,
+            Some(Err(error)) => {
+                debug!(%peer, %error, "could not accept a TLS connection from {peer}: {error}");
+                return;
+            }
+            None => return,
+        },
+    };
+    let service = tower::service_fn(move |request: Request<Incoming>| {
+        respond(site.clone(), mover.clone(), peer, caller, request.map(Body::new))
+    });
     let mut builder = hyper::server::conn::http1::Builder::new();
     // Half-close is disabled so that an event stream ends when its client disconnects, not at the next heartbeat.
     builder.timer(TokioTimer::new()).header_read_timeout(IDLE_TIMEOUT).half_close(false);
@@ -113,8 +156,43 @@ async fn connection(stream: TcpStream, peer: SocketAddr, site: Site, stop: Cance
         }
     };
     if let Err(error) = ended {
-        debug!(%peer, %error, "connection of {peer} ended: {error}");
+        debug!(%peer, %error, "connection from {peer} ended: {error}");
     }
+}
+
+async fn respond(
+    site: Site,
+    mover: Mover,
+    peer: SocketAddr,
+    caller: Caller,
+    mut request: Request,
+) -> Result<Response, Infallible> {
+    if let Some(tls) = &site.tls
+        && let Err(message) = tls.admit(caller, role_for(request.uri().path()))
+    {
+        let status =
+            if caller == Caller::Plain { StatusCode::BAD_REQUEST } else { StatusCode::FORBIDDEN };
+        return Ok((status, axum::Json(serde_json::json!({ "message": message }))).into_response());
+    }
+    request.extensions_mut().insert(ConnectInfo(peer));
+    if caller != Caller::Plain {
+        request.extensions_mut().insert(Encrypted);
+        // Handlers build URLs from this header. It is also passed on if the request is forwarded to the leader.
+        request.headers_mut().entry(FORWARDED_PROTO).or_insert(HeaderValue::from_static("https"));
+    }
+    let response = site.router.oneshot(request).await?;
+    Ok(mover.prepare(response).await)
+}
+
+/// With mutual TLS, the role that a client certificate needs for this path or its aliases. Only the endpoints for
+/// agents and frameworks require a role.
+fn role_for(path: &str) -> Option<Role> {
+    if path == wire::link::PATH {
+        return Some(Role::Agent);
+    }
+    let path = percent_encoding::percent_decode_str(path).decode_utf8_lossy();
+    let segments = path.split('/').filter(|segment| !matches!(*segment, "" | "master"));
+    segments.take(3).eq(["api", "v1", "scheduler"]).then_some(Role::Client)
 }
 
 #[cfg(test)]
@@ -157,7 +235,7 @@ mod tests {
         assert!(TcpStream::connect(address).await.is_err());
     }
 
-    /// Signals when it is dropped, which happens to a response body once the client stops reading.
+    /// Signals when it is dropped. A response body is dropped once the client stops reading.
     struct Dropped(Option<tokio::sync::oneshot::Sender<()>>);
 
     impl Drop for Dropped {
@@ -176,13 +254,13 @@ mod tests {
             "/",
             get(move || async move {
                 let guard = body.lock().unwrap().take();
-                axum::body::Body::from_stream(futures_util::stream::unfold(
+                Body::from_stream(futures_util::stream::unfold(
                     (guard, true),
                     |(guard, is_first)| async move {
                         if !is_first {
                             std::future::pending::<()>().await;
                         }
-                        Some((Ok::<_, std::convert::Infallible>("first"), (guard, false)))
+                        Some((Ok::<_, Infallible>("first"), (guard, false)))
                     },
                 ))
             }),

@@ -15,12 +15,12 @@ const PREFLIGHT_AGE: Duration = Duration::from_secs(86_400);
 /// Scheme, host and port of a page.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Origin {
-    is_secure: bool,
+    pub(super) is_secure: bool,
     authority: Authority,
 }
 
 impl Origin {
-    /// The origin of `http://host:port/path`. There is none for other schemes and for `null`.
+    /// Extracts the origin from an HTTP or HTTPS URL. Returns `None` for other schemes and for `null`.
     pub(super) fn of(url: &str) -> Option<Self> {
         let (scheme, rest) = url.split_once("://")?;
         let is_secure = match scheme {
@@ -64,7 +64,7 @@ pub(super) fn page(headers: &HeaderMap) -> Option<&str> {
     text(headers, &ORIGIN).or_else(|| text(headers, &REFERER))
 }
 
-/// A header as text. A value that is not text becomes U+FFFD, which matches nothing.
+/// A header's value as a string. A value that is not valid text becomes U+FFFD, which matches no host or origin.
 pub(super) fn text<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a str> {
     headers.get(name).map(|value| value.to_str().unwrap_or("\u{fffd}"))
 }
@@ -105,7 +105,7 @@ impl fmt::Display for AllowedOrigin {
     }
 }
 
-/// Tells browsers which other sites may read the answers; `None` if there are none.
+/// Builds the CORS layer for the allowed origins; `None` if the list is empty.
 ///
 /// Compat: the preflight response lists only read-only methods, and echoes the requested headers.
 pub(super) fn sharing(allowed: &[AllowedOrigin]) -> Option<CorsLayer> {

@@ -7,7 +7,7 @@ use percent_encoding::percent_decode_str;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Query(Vec<(String, String)>);
 
-/// A parameter that must be `true` or `false` and is neither.
+/// Error for a boolean parameter whose value is neither `true` nor `false`.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("'{value}' is not a valid value of '{name}', which must be true or false")]
 pub(crate) struct NotBoolean {
@@ -16,7 +16,7 @@ pub(crate) struct NotBoolean {
 }
 
 impl Query {
-    /// The query of `uri`; empty without one.
+    /// Parses the query string of `uri`; empty if there is none.
     pub(crate) fn of(uri: &Uri) -> Self {
         Self::parse(uri.query().unwrap_or_default())
     }
@@ -40,6 +40,11 @@ impl Query {
     /// The first value of `name`.
     pub(crate) fn get(&self, name: &str) -> Option<&str> {
         self.0.iter().find(|(known, _)| known == name).map(|(_, value)| value.as_str())
+    }
+
+    /// The names of all parameters.
+    pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
+        self.0.iter().map(|(name, _)| name.as_str())
     }
 
     /// All values of `name`.

@@ -1,7 +1,8 @@
 //! Signs requests that one master forwards to another.
 //!
-//! The first master has checked the request against its own names, which the second may not know. It vouches for the
-//! request with a signed header, which also carries the client's address for the history.
+//! The receiving master may not know the host name that the client used, and would then reject the request. The
+//! forwarding master therefore adds a signed header to show that it has already checked the request. The header also
+//! carries the client's address, to be recorded in the history.
 
 use std::net::SocketAddr;
 
@@ -10,6 +11,8 @@ use http::request::Parts;
 use http::{HeaderName, HeaderValue, Method, Uri};
 use subtle::ConstantTimeEq as _;
 
+use super::guard::{FORWARDED_PROTO, forwarded};
+use super::listen::Encrypted;
 use crate::cluster_secret::ClusterSecret;
 
 const RELAYED_FOR: HeaderName = HeaderName::from_static("ekiden-relayed-for");
@@ -27,6 +30,7 @@ fn voucher(key: &ClusterSecret, client: SocketAddr, method: &Method, uri: &Uri) 
 
 /// Signs a request for forwarding.
 pub(crate) fn sign(key: &ClusterSecret, head: &mut Parts) {
+    head.headers.entry(FORWARDED_PROTO).or_insert(HeaderValue::from_static("http"));
     if let Some(ConnectInfo(client)) = head.extensions.get()
         && let Ok(value) = HeaderValue::try_from(voucher(key, *client, &head.method, &head.uri))
     {
@@ -34,7 +38,7 @@ pub(crate) fn sign(key: &ClusterSecret, head: &mut Parts) {
     }
 }
 
-/// Whether a master has signed the request. If so, it is treated as coming from that master's client.
+/// Whether another master has signed the request. If so, the request is treated as coming from the original client.
 pub(super) fn accept(key: &ClusterSecret, request: &mut Request) -> bool {
     let vouched_for = || {
         let given = request.headers().get(RELAYED_FOR)?.to_str().ok()?;
@@ -45,6 +49,12 @@ pub(super) fn accept(key: &ClusterSecret, request: &mut Request) -> bool {
     let Some(client) = vouched_for() else { return false };
     request.extensions_mut().insert(ConnectInfo(client));
     request.extensions_mut().insert(Relayed);
+    // Use the properties of the client's connection, not of the connection between the masters.
+    if forwarded(request.headers()).0 == "https" {
+        request.extensions_mut().insert(Encrypted);
+    } else {
+        request.extensions_mut().remove::<Encrypted>();
+    }
     true
 }
 

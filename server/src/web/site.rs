@@ -21,6 +21,7 @@ use tower_http::compression::predicate::Predicate;
 use super::body::{self, Patience};
 use super::guard::{self, Access};
 use super::{origin, workers};
+use crate::audit::{self, Trail};
 
 /// The smallest body that is worth compressing, as in Mesos.
 const WORTH_COMPRESSING: u64 = 1_024;
@@ -29,8 +30,8 @@ const ACCEL_BUFFERING: HeaderName = HeaderName::from_static("x-accel-buffering")
 /// Present on every event stream of the Mesos API.
 const MESOS_STREAM: HeaderName = HeaderName::from_static("mesos-stream-id");
 
-/// Paths that are handled on the main threads, as event streams are. Load balancers use them as health checks, and
-/// agents and frameworks keep their connections open on them.
+/// Paths that are handled on the main threads, like event streams, so that they never wait for a busy worker thread.
+/// Load balancers use some of them for health checks, and agents and frameworks hold long-lived connections to others.
 const ALWAYS_PROMPT: [&str; 10] = [
     wire::members::LEADER_PATH,
     wire::link::PATH,
@@ -43,13 +44,14 @@ const ALWAYS_PROMPT: [&str; 10] = [
     "/api/v1/scheduler",
     "/master/api/v1/scheduler",
 ];
-/// Requests to these paths go to the workers if their body exceeds this size.
+/// Requests to [`ALWAYS_PROMPT`] paths still go to the worker threads if their body exceeds this size.
 const PROMPT_BODY: u64 = 64 << 10;
 
 /// The routes of one port, behind the layers that protect them. [`super::listen::serve`] accepts nothing else.
 #[derive(Debug, Clone)]
 pub(crate) struct Site {
     pub(super) router: Router,
+    pub(super) tls: Option<Arc<crate::tls::Endpoint>>,
 }
 
 impl Site {
@@ -58,7 +60,13 @@ impl Site {
         Self::with_patience(router, access, Patience::default())
     }
 
+    /// Records write requests in the audit `trail`, including those that the protective layers reject.
+    pub(crate) fn audited(self, trail: Arc<Trail>) -> Self {
+        Self { router: self.router.layer(from_fn_with_state(trail, audit::record)), tls: self.tls }
+    }
+
     pub(super) fn with_patience(router: Router, access: Access, patience: Patience) -> Self {
+        let tls = access.tls.clone();
         let sharing = origin::sharing(&access.origins);
         let compression = CompressionLayer::new()
             .quality(CompressionLevel::Fastest)
@@ -66,15 +74,18 @@ impl Site {
         let router = router
             .layer(compression)
             .layer(from_fn(on_a_worker))
+            // Authenticate inside the CORS layer, because preflight requests carry no credentials.
+            .layer(from_fn_with_state(access.gate.clone(), crate::auth::identify))
             .layer(option_layer(sharing))
             .layer(from_fn_with_state(Arc::new(access), guard::admit))
-            // Outermost, because rejected requests have bodies too.
+            // This layer is outermost, so that the body limits also apply to rejected requests.
             .layer(from_fn_with_state(patience, deliver));
-        Self { router }
+        Self { router, tls }
     }
 }
 
-/// Selects pages and data for compression. Streams must not be delayed, and files must arrive unchanged.
+/// Decides which responses are compressed: pages and data, but not streams (which must not be delayed) or files (which
+/// must arrive unchanged).
 #[derive(Debug, Clone, Copy)]
 struct IsWorthCompressing;
 
@@ -84,7 +95,7 @@ impl Predicate for IsWorthCompressing {
         let kind =
             headers.get(CONTENT_TYPE).and_then(|kind| kind.to_str().ok()).unwrap_or_default();
         let fits = match kind.split(';').next().unwrap_or_default().trim_end() {
-            // A page is sent in one piece, but its length is not known in advance.
+            // Compress HTML even if its length is unknown: a page is sent in one piece, so it is not a stream.
             "text/html" => response.body().size_hint().exact().is_none_or(is_large),
             "application/json" | "text/javascript" => {
                 response.body().size_hint().exact().is_some_and(is_large)
@@ -96,7 +107,16 @@ impl Predicate for IsWorthCompressing {
     }
 }
 
-fn is_large(length: u64) -> bool {
+/// Whether an `Accept-Encoding` header lists `coding` with a quality above zero.
+pub(crate) fn accepts(header: &str, coding: &str) -> bool {
+    header.split(',').any(|part| {
+        let mut fields = part.split(';').map(str::trim);
+        let is_named = fields.next().is_some_and(|name| name.eq_ignore_ascii_case(coding));
+        is_named && !fields.any(|field| matches!(field, "q=0" | "q=0.0" | "q=0.00" | "q=0.000"))
+    })
+}
+
+pub(super) fn is_large(length: u64) -> bool {
     length >= WORTH_COMPRESSING
 }
 
@@ -112,13 +132,14 @@ async fn on_a_worker(request: Request, next: Next) -> Response {
     if is_prompt(&request) {
         return next.run(request).await;
     }
-    let answer = workers::run(async move { compressed(next.run(request).await).await }).await;
+    let work = audit::carry(async move { compressed(next.run(request).await).await });
+    let answer = workers::run(work).await;
     answer.unwrap_or_else(|_| {
         (StatusCode::INTERNAL_SERVER_ERROR, "this request could not be handled").into_response()
     })
 }
 
-/// Compresses the body now. Otherwise this would happen on the thread that sends the answer.
+/// Compresses the body on the current thread, rather than later on the thread that sends the response.
 async fn compressed(response: Response) -> Response {
     let is_pending = response.headers().contains_key(CONTENT_ENCODING)
         && !response.headers().contains_key(CONTENT_LENGTH)

@@ -11,10 +11,10 @@ const LETTERS: [(char, Permission); 5] = [
     ('a', Permission::ADMIN),
 ];
 
-/// The error does not repeat the text, because people write passwords into it.
+/// Parses an ACL. Errors do not quote the input, because it may contain a password.
 pub(super) fn parse(text: &str) -> Result<Vec<Acl>> {
     text.split(',').map(entry).collect::<Option<_>>().context(
-        "--acl: expected `SCHEME:ID:PERMISSIONS,…` with letters of `cdrwa`, as in `auth::cdrwa,world:anyone:r`",
+        "--acl: expected `SCHEME:ID:PERMISSIONS,…` where PERMISSIONS are letters from `cdrwa`, as in `auth::cdrwa,world:anyone:r`",
     )
 }
 

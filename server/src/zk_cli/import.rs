@@ -1,8 +1,8 @@
 //! `import`: copies a tree from another ZooKeeper.
 //!
-//! The whole tree is read and compared with the destination first, so an unreadable node or a conflict changes
-//! nothing. Then come the nodes, the sequence counters, and last the ACLs that could lock the importer out. Wherever
-//! that is interrupted, another run completes it.
+//! The whole tree is first read and compared with the destination, so an unreadable node or a conflict changes nothing.
+//! The import then writes the nodes, raises the sequence counters, and finally sets the ACLs that could lock out the
+//! importer. An interrupted import can be completed by running it again.
 
 mod counters;
 mod destination;
@@ -43,7 +43,7 @@ pub(super) async fn run(from: Client, to: &Destination, root: &str, overwrite: b
     }
     ensure!(
         overwrite || different == 0,
-        "nothing was imported, because the destination differs in {different} of the nodes; add --overwrite to replace them"
+        "nothing was imported, because {different} of the nodes already exist at the destination with different data or ACLs; add --overwrite to replace them"
     );
     write(to, &tree, &plan).await.context("the import is incomplete and must be run again")?;
     ensure!(
@@ -58,7 +58,7 @@ pub(super) async fn run(from: Client, to: &Destination, root: &str, overwrite: b
 }
 
 async fn write(to: &Destination, tree: &Tree, plan: &[(&Node, State)]) -> Result<()> {
-    for path in tree.entrances() {
+    for path in tree.top_paths() {
         writes::create_parents(&to.client, path).await?;
     }
     let depth = |node: &Node| node.path.matches('/').count();

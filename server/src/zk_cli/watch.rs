@@ -1,7 +1,8 @@
-//! `watch`: one line for each change, from a persistent watch.
+//! `watch`: sets a persistent watch and prints one line per change.
 //!
-//! Every connection gets a new session, because `zookeeper-client` 0.11 does not restore persistent watches when it
-//! resumes one. Nothing is lost that way: servers do not replay the events of such watches.
+//! Every reconnect opens a new session, because `zookeeper-client` 0.11 does not restore persistent watches when it
+//! resumes a session. Events that occur while disconnected are lost either way: servers never replay them for
+//! persistent watches.
 
 use std::time::Duration;
 
@@ -24,7 +25,7 @@ pub(super) async fn run(
         let client = open().await?;
         let watcher = client.watch(path, mode).await;
         let watcher = watcher.map_err(|error| failure("watch", path, &error))?;
-        // Servers accept the watch, but recent ones then withhold its events.
+        // Servers accept a watch on an unreadable node, but recent versions do not deliver its events.
         if client.get_data(path).await == Err(Error::NoAuth) {
             stdio::note(&format!(
                 "warning: {path} is not readable, so some changes may be missed; use --digest"
@@ -37,7 +38,7 @@ pub(super) async fn run(
     loop {
         print_changes(watcher).await?;
         drop(client);
-        stdio::note("the connection was lost; changes are not shown until it is back");
+        stdio::note("the connection was lost; changes are not shown until it is restored");
         (client, watcher) = loop {
             tokio::time::sleep(PAUSE).await;
             if let Ok(subscription) = subscribe().await {
@@ -48,7 +49,7 @@ pub(super) async fn run(
     }
 }
 
-/// Returns when the connection is lost.
+/// Prints changes until the connection is lost.
 async fn print_changes(mut watcher: PersistentWatcher) -> Result<()> {
     loop {
         let event = watcher.changed().await;

@@ -2,7 +2,7 @@
 
 use crate::flags::Flag;
 use crate::flags::reasons::{
-    FIXED_ZK_SESSIONS, LOG_IS_UNBUFFERED, NO_ACCOUNTS, NO_DRIVER, NO_MODULES, NO_PROFILER, NO_TLS,
+    FIXED_ZK_SESSIONS, LOG_IS_UNBUFFERED, NO_DRIVER, NO_HOOKS, NO_MODULES, NO_PROFILER,
     NO_V0_AUTHENTICATION, STDERR_ONLY,
 };
 
@@ -12,7 +12,7 @@ const NO_PORT_MAPPING: &[&str] =
 const NO_NETWORK_PORTS: &[&str] =
     &["it configures the isolator `network/ports`, which is not available"];
 const NO_CNI: &[&str] =
-    &["containers use the networks of the Docker Engine, and commands the network of the host"];
+    &["containers use the networks of the Docker Engine, and commands use the host network"];
 const NO_PERF: &[&str] =
     &["it configures the isolator `cgroups/perf_event`, which is not available"];
 const NO_NET_CLS: &[&str] =
@@ -37,20 +37,17 @@ const RECOVERS_BY_ITSELF: &[&str] = &[
 ];
 
 pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
-    Flag::refused("acls", NO_ACCOUNTS),
     Flag::ignored("agent_features", &["the agent always reports all its capabilities"]),
     Flag::ignored("agent_subsystems", &["the agent stays in the cgroups in which it was started"]).aliases(&["slave_subsystems"]),
-    Flag::ignored("allowed_devices", &["it configures the isolator `cgroups/devices`, which is not available"]),
+    Flag::refused("allowed_devices", &["commands can use every device that their user can; run them in Docker with `device`, and remove this flag"]),
     Flag::ignored("appc_simple_discovery_uri_prefix", NO_IMAGES),
     Flag::ignored("appc_store_dir", NO_IMAGES),
-    Flag::refused("authenticate_http_executors", NO_ACCOUNTS).switch("false"),
-    Flag::refused("authenticate_http_readonly", NO_ACCOUNTS).switch("false"),
-    Flag::refused("authenticate_http_readwrite", NO_ACCOUNTS).switch("false"),
-    Flag::ignored("authenticatee", NO_MODULES).default("crammd5"),
+    Flag::refused("authenticate_http_executors", &["the agent has no executor API that this could protect; remove this flag"]).switch("false"),
+    Flag::refused("authenticatee", NO_MODULES).default("crammd5"),
     Flag::ignored("authentication_backoff_factor", NO_V0_AUTHENTICATION),
     Flag::ignored("authentication_timeout_max", NO_V0_AUTHENTICATION),
     Flag::ignored("authentication_timeout_min", NO_V0_AUTHENTICATION).aliases(&["authentication_timeout"]),
-    Flag::refused("authorizer", NO_ACCOUNTS).default("local"),
+    Flag::refused("authorizer", NO_MODULES).default("local"),
     Flag::refused("bounding_capabilities", NO_CAPABILITIES),
     Flag::ignored("cgroups_cpu_enable_pids_and_tids_count", &["the statistics do not include the number of processes and threads"]).switch("false"),
     Flag::ignored("cgroups_destroy_timeout", &["the agent waits until no process is left in the cgroup of a command, however long that takes"]),
@@ -65,11 +62,10 @@ pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
         .default("org_apache_mesos_LogrotateContainerLogger"),
     Flag::ignored("container_ports_isolated_range", NO_NETWORK_PORTS),
     Flag::ignored("container_ports_watch_interval", NO_NETWORK_PORTS),
-    Flag::ignored("credential", &["agents authenticate with the cluster secret instead; see `--cluster_secret_file`"]).secret(),
     Flag::ignored("csi_plugin_config_dir", &["volumes are directories of the host or volumes of the Docker Engine"]),
-    Flag::ignored("default_container_info", &["a task gets only the container settings and volumes that it specifies"]),
+    Flag::refused("default_container_info", &["a task gets only the container settings that it specifies, so it would run without these; move them into the apps"]),
     Flag::ignored("default_container_shm_size", &["commands use /dev/shm of the host; Docker tasks can set the parameter `shm-size`"]),
-    Flag::refused("default_role", &["all resources cannot be reserved for one role at once, so other roles would use them; name the role in `--resources`, as in `cpus(role):4`"])
+    Flag::refused("default_role", &["a default role is not supported, so other roles could use this agent's resources; name the role in `--resources`, as in `cpus(role):4`"])
         .default("*"),
     Flag::refused("disallow_sharing_agent_ipc_namespace", NO_NAMESPACE).switch("false"),
     Flag::refused("disallow_sharing_agent_pid_namespace", NO_NAMESPACE).switch("false"),
@@ -77,7 +73,7 @@ pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
     Flag::ignored("docker", &["the agent talks to the socket of the Docker Engine and does not use the program `docker`; see `--docker_socket`"]).default("docker"),
     Flag::ignored("docker_ignore_runtime", NO_IMAGES).switch("false"),
     Flag::ignored("docker_kill_orphans", &["the agent always stops its own containers that belong to no task, and never touches others"]).switch("true"),
-    Flag::ignored("docker_mesos_image", &["commands run next to the agent, in the same container if it runs in one"]),
+    Flag::ignored("docker_mesos_image", &["if the agent runs in a container, commands run in that same container"]),
     Flag::ignored("docker_registry", NO_IMAGES),
     Flag::ignored("docker_store_dir", NO_IMAGES),
     Flag::ignored("docker_volume_checkpoint_dir", &["the Docker Engine mounts the volumes of its drivers"]),
@@ -91,20 +87,19 @@ pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
     Flag::ignored("egress_rate_per_cpu", NO_PORT_MAPPING),
     Flag::ignored("egress_unique_flow_per_container", NO_PORT_MAPPING).switch("false"),
     Flag::ignored("enforce_container_disk_quota", NO_DISK_QUOTA).switch("false"),
-    Flag::ignored("enforce_container_ports", NO_NETWORK_PORTS).switch("false"),
+    Flag::refused("enforce_container_ports", &["commands can listen on ports that were not given to them; run them in Docker with a bridge network, and remove this flag"]).switch("false"),
     Flag::ignored("ephemeral_ports_per_container", NO_PORT_MAPPING),
     Flag::ignored("eth0_name", NO_PORT_MAPPING),
     Flag::ignored("executor_reregistration_retry_interval", RECOVERS_BY_ITSELF),
     Flag::ignored("executor_reregistration_timeout", RECOVERS_BY_ITSELF),
     Flag::ignored("external_log_file", STDERR_ONLY),
-    Flag::refused("firewall_rules", &["single endpoints cannot be blocked yet; block them in a reverse proxy and remove this flag"]),
+    Flag::refused("firewall_rules", &["individual endpoints cannot be blocked yet; block them in a reverse proxy and remove this flag"]),
     Flag::ignored("gc_non_executor_container_sandboxes", &["every container uses the sandbox of its task"]).switch("false"),
     Flag::ignored("hadoop_home", &["files are fetched from the web and from this machine, not from HDFS"]),
-    Flag::ignored("hooks", NO_MODULES),
+    Flag::refused("hooks", NO_HOOKS),
     Flag::ignored("host_path_volume_force_creation", &["the host directory of a volume must already exist"]),
-    Flag::refused("http_authenticators", NO_ACCOUNTS).default("basic"),
+    Flag::refused("http_authenticators", NO_MODULES).default("basic"),
     Flag::ignored("http_command_executor", &["the agent runs commands with its own executor"]).switch("false"),
-    Flag::refused("http_credentials", NO_ACCOUNTS).secret(),
     Flag::ignored("http_executor_domain_sockets", &["the agent runs commands with its own executor"]).switch("false"),
     Flag::ignored("http_heartbeat_interval", &["there are no nested containers to attach to"]),
     Flag::ignored("image_providers", NO_IMAGES),
@@ -117,7 +112,7 @@ pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
     Flag::ignored("initialize_driver_logging", NO_DRIVER).switch("true"),
     Flag::ignored("ip6", &["the Docker Engine assigns the addresses of containers"]),
     Flag::ignored("ip6_discovery_command", &["the Docker Engine assigns the addresses of containers"]),
-    Flag::refused("jwt_secret_key", NO_ACCOUNTS).secret().aliases(&["executor_secret_key"]),
+    Flag::refused("jwt_secret_key", &["the agent issues no tokens to executors; remove this flag"]).secret().aliases(&["executor_secret_key"]),
     Flag::ignored("launcher", &["the agent runs commands with its own executor"]).default("linux"),
     Flag::ignored("launcher_dir", &["the executor is part of the program"]),
     Flag::ignored("lo_name", NO_PORT_MAPPING),
@@ -157,10 +152,9 @@ pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
     Flag::ignored("resource_provider_config_dir", &["the agent offers only the resources of this machine; see `--resources`"]),
     Flag::ignored("revocable_cpu_low_priority", NO_OVERSUBSCRIPTION).switch("true"),
     Flag::ignored("runtime_dir", &["all files are kept in `--work_dir`"]),
-    Flag::ignored("seccomp_config_dir", &["Docker tasks select a profile with the parameter `security-opt`"]),
+    Flag::refused("seccomp_config_dir", NO_SECCOMP),
     Flag::refused("seccomp_profile_name", NO_SECCOMP),
-    Flag::ignored("secret_resolver", NO_MODULES),
-    Flag::refused("ssl_enabled", NO_TLS).switch("false").variables(&["LIBPROCESS_SSL_ENABLED", "SSL_ENABLED"]),
+    Flag::refused("secret_resolver", &["a module for secrets cannot be loaded; store them with `ekiden secret`, and remove this flag"]),
     Flag::ignored("strict", &["the agent never starts with damaged records"]).switch("true"),
     Flag::ignored("systemd_enable_support", &["set `KillMode=process` in the agent's unit, so that commands keep running without the agent"]).switch("true"),
     Flag::ignored("systemd_runtime_directory", &["the agent does not use systemd"]),

@@ -14,8 +14,10 @@ flags! {
         /// Additional names under which browsers and clients reach this machine, such as `ekiden.example.com` or
         /// `*.example.com`, separated by commas; `*` accepts any name.
         allowed_hosts: List<AllowedHost> = "";
-        /// Directory to use in place of `/` when looking for the files of the classic packages.
+        /// Directory to use in place of `/` when looking for configuration files such as `/etc/mesos/zk`.
         config_root: Option<PathBuf> => variables(&["EKIDEN_CONFIG_ROOT"]);
+        /// A file with a token or `NAME:PASSWORD` for the Mesos master. It can be replaced without a restart.
+        credentials_file: Option<PathBuf>;
         /// Stops when standard input closes.
         follow_stdin: bool = "false" => hidden();
     }

@@ -1,16 +1,18 @@
 //! Flags of Marathon that are not supported, with the reasons.
 
 use crate::flags::Flag;
-use crate::flags::reasons::{FIXED_ZK_SESSIONS, NO_ACCOUNTS, NO_TLS};
+use crate::flags::reasons::FIXED_ZK_SESSIONS;
 
 const NO_TUNING: &[&str] = &["it tunes internals of the original that do not exist here"];
 const NO_LIMIT: &[&str] = &["there is no such limit"];
-const NO_CALLBACKS: &[&str] =
-    &["events are not sent to callback URLs; read them from `/v2/events`"];
 const NO_REPORTERS: &[&str] = &["metrics are not pushed anywhere; read them from `/metrics`"];
-const NO_HISTOGRAMS: &[&str] = &["the metrics do not include histograms"];
-const NO_PROXY: &[&str] =
-    &["requests are forwarded over plain HTTP, and wait for as long as the leader leads"];
+const FIXED_METRICS: &[&str] =
+    &["metrics are always collected, and timers keep their latest 1,024 samples"];
+const PEM_ONLY: &[&str] = &[
+    "the keystore must be a PEM file without a password; convert JKS with `keytool -importkeystore -srckeystore FILE",
+    "-destkeystore keystore.p12 -deststoretype PKCS12`, then convert the result with `openssl pkcs12 -in keystore.p12 -nodes -out keystore.pem`",
+];
+const NO_PROXY: &[&str] = &["forwarded requests do not time out unless the leader changes"];
 const NO_ZK_NODES: &[&str] = &["the state is stored in this process's own log, not in ZooKeeper"];
 const NO_LOST_TASKS: &[&str] =
     &["the unreachable strategy of an app defines when its lost instances are expunged"];
@@ -21,7 +23,6 @@ const SCALES_AT_ONCE: &[&str] =
 const LAUNCHES_AT_ONCE: &[&str] = &["instances are launched as fast as offers arrive"];
 const SENDS_ITS_OWN_LOG: &[&str] =
     &["logs are written to standard error or to the files in `--log_dir`"];
-const NO_AUTHENTICATION: &[&str] = &["frameworks are not asked for credentials"];
 const NO_PLUGINS: &[&str] = &[
     "plugins cannot be loaded, and one that controls access would be missing; remove this flag only if the network keeps",
     "everybody else out",
@@ -38,11 +39,9 @@ pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
     Flag::ignored("default_accepted_resource_roles", &["apps without `acceptedResourceRoles` use unreserved resources"]).default("*"),
     Flag::ignored("default_info_service_execution_context_size", NO_TUNING),
     Flag::ignored("deployment_manager_request_timeout", NO_TUNING),
-    Flag::refused("disable_http", &["there is no HTTPS yet, so Marathon would not listen on any port"]).switch("false"),
-    Flag::ignored("draining_seconds", &["maintenance windows are not supported"]).default("0"),
+
     Flag::ignored("enable_features", &["all available features are always enabled"]),
-    Flag::ignored("enable_metrics", NO_HISTOGRAMS).switch("false"),
-    Flag::ignored("event_subscriber", NO_CALLBACKS),
+    Flag::ignored("enable_metrics", FIXED_METRICS).switch("false"),
     Flag::ignored("executor", &["the agent runs commands with its own executor"]).default("//cmd"),
     Flag::ignored("feature_akka_http_service_backend", NO_TUNING).switch("false"),
     Flag::ignored("gc_actor_scan_batch_size", NO_TUNING),
@@ -53,14 +52,9 @@ pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
     Flag::ignored("group_versions_cache_size", NO_TUNING),
     Flag::ignored("ha", &["Marathon always takes part in the leader election, even if it is the only candidate"]).switch("true"),
     Flag::ignored("http_compression", &["answers are compressed for clients that accept it"]).switch("true"),
-    Flag::refused("http_credentials", NO_ACCOUNTS).secret().variables(&["MESOSPHERE_HTTP_CREDENTIALS"]),
-    Flag::ignored("http_endpoints", NO_CALLBACKS),
-    Flag::ignored("http_event_callback_slow_consumer_timeout", NO_CALLBACKS),
-    Flag::ignored("http_event_request_timeout", NO_CALLBACKS),
-    Flag::ignored("http_max_concurrent_requests", NO_LIMIT),
-    Flag::ignored("http_realm", &["clients are not asked for credentials"]),
-    Flag::ignored("https_address", &["there is no HTTPS yet"]),
-    Flag::ignored("https_port", &["there is no HTTPS yet"]).default("8443"),
+    Flag::ignored("http_event_callback_slow_consumer_timeout", &["each callback URL has its own queue, so a slow one is not suspended"]),
+    Flag::refused("http_max_concurrent_requests", &["only connections and large bodies are limited; limit requests in a reverse proxy, and remove this flag"]),
+
     Flag::ignored("instance_tracker_num_parallel_loads", NO_TUNING),
     Flag::ignored("instance_tracker_num_parallel_updates", NO_TUNING),
     Flag::ignored("instance_tracker_update_queue_size", NO_TUNING),
@@ -75,10 +69,8 @@ pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
     Flag::ignored("leader_proxy_connection_timeout", NO_PROXY),
     Flag::ignored("leader_proxy_max_open_connections", NO_PROXY),
     Flag::ignored("leader_proxy_read_timeout", NO_PROXY),
-    Flag::ignored("leader_proxy_ssl_ignore_hostname", NO_PROXY).switch("false"),
     Flag::ignored("logger", &["Marathon logs to standard error, which the service manager can forward"]).switch("false"),
     Flag::ignored("logstash", SENDS_ITS_OWN_LOG),
-    Flag::ignored("maintenance_mode", &["maintenance windows are not supported"]).switch("true"),
     Flag::ignored("marathon_store_timeout", NO_ZK_NODES),
     Flag::ignored("max_actor_startup_time", NO_TUNING),
     Flag::ignored("max_apps", NO_LIMIT),
@@ -88,11 +80,6 @@ pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
     Flag::ignored("max_queued_root_group_updates", NO_TUNING),
     Flag::ignored("max_queued_status_updates", NO_TUNING),
     Flag::ignored("max_tasks_per_offer_cycle", NO_TUNING),
-    Flag::refused("mesos_authentication", &["frameworks cannot authenticate yet, so a master that requires it would reject Marathon; remove this flag"])
-        .switch("false"),
-    Flag::ignored("mesos_authentication_principal", NO_AUTHENTICATION),
-    Flag::ignored("mesos_authentication_secret", NO_AUTHENTICATION).secret(),
-    Flag::ignored("mesos_authentication_secret_file", NO_AUTHENTICATION),
     Flag::ignored("mesos_bridge_name", &["containers use the networks of the Docker Engine"]).default("mesos-bridge"),
     Flag::ignored("mesos_heartbeat_failure_threshold", &["a broken connection to the master is noticed at once"]),
     Flag::ignored("mesos_heartbeat_interval", &["a broken connection to the master is noticed at once"]),
@@ -100,21 +87,21 @@ pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
     Flag::ignored("mesos_offer_constraints", &["Marathon receives all offers and filters them itself"]).switch("false"),
     Flag::refused("mesos_role", &["Marathon only uses resources of the role `*`, so resources reserved for another role would stay unused; remove this flag"])
         .default("*"),
-    Flag::ignored("metrics", NO_HISTOGRAMS).switch("false"),
-    Flag::ignored("metrics_averaging_window", NO_HISTOGRAMS),
+    Flag::ignored("metrics", FIXED_METRICS).switch("false"),
+    Flag::ignored("metrics_averaging_window", FIXED_METRICS),
     Flag::ignored("metrics_datadog", NO_REPORTERS).switch("false"),
     Flag::ignored("metrics_datadog_api_key", NO_REPORTERS).secret(),
     Flag::ignored("metrics_datadog_host", NO_REPORTERS),
     Flag::ignored("metrics_datadog_port", NO_REPORTERS),
     Flag::ignored("metrics_datadog_protocol", NO_REPORTERS),
     Flag::ignored("metrics_datadog_transmission_interval_ms", NO_REPORTERS),
-    Flag::ignored("metrics_histogram_reservoir_highest_trackable_value", NO_HISTOGRAMS),
-    Flag::ignored("metrics_histogram_reservoir_reset_periodically", NO_HISTOGRAMS).switch("true"),
-    Flag::ignored("metrics_histogram_reservoir_resetting_chunks", NO_HISTOGRAMS),
-    Flag::ignored("metrics_histogram_reservoir_resetting_interval_ms", NO_HISTOGRAMS),
-    Flag::ignored("metrics_histogram_reservoir_significant_digits", NO_HISTOGRAMS),
+    Flag::ignored("metrics_histogram_reservoir_highest_trackable_value", FIXED_METRICS),
+    Flag::ignored("metrics_histogram_reservoir_reset_periodically", FIXED_METRICS).switch("true"),
+    Flag::ignored("metrics_histogram_reservoir_resetting_chunks", FIXED_METRICS),
+    Flag::ignored("metrics_histogram_reservoir_resetting_interval_ms", FIXED_METRICS),
+    Flag::ignored("metrics_histogram_reservoir_significant_digits", FIXED_METRICS),
     Flag::ignored("metrics_name_prefix", &["the names of metrics always start with `marathon`"]).default("marathon"),
-    Flag::ignored("metrics_prometheus", &["there is no `/metrics/prometheus` yet"]).switch("false"),
+    Flag::ignored("metrics_prometheus", &["`/metrics/prometheus` is always served"]).switch("true"),
     Flag::ignored("metrics_statsd", NO_REPORTERS).switch("false"),
     Flag::ignored("metrics_statsd_host", NO_REPORTERS),
     Flag::ignored("metrics_statsd_port", NO_REPORTERS),
@@ -135,8 +122,7 @@ pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
     Flag::ignored("scheduler_actions_execution_context_size", NO_TUNING),
     Flag::ignored("sentry", SENDS_ITS_OWN_LOG).secret(),
     Flag::ignored("sentry_tags", SENDS_ITS_OWN_LOG),
-    Flag::refused("ssl_keystore_password", NO_TLS).secret().variables(&["MESOSPHERE_KEYSTORE_PASS"]),
-    Flag::refused("ssl_keystore_path", NO_TLS).variables(&["MESOSPHERE_KEYSTORE_PATH"]),
+    Flag::refused("ssl_keystore_password", PEM_ONLY).secret().variables(&["MESOSPHERE_KEYSTORE_PASS"]),
     Flag::ignored("storage_compaction_interval", NO_ZK_NODES),
     Flag::ignored("storage_compaction_scan_batch_size", NO_ZK_NODES),
     Flag::ignored("storage_execution_context_size", NO_TUNING),

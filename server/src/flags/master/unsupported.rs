@@ -2,37 +2,28 @@
 
 use crate::flags::Flag;
 use crate::flags::reasons::{
-    FIXED_ZK_SESSIONS, LOG_IS_UNBUFFERED, NO_ACCOUNTS, NO_DRIVER, NO_MODULES, NO_PROFILER, NO_TLS,
+    FIXED_ZK_SESSIONS, LOG_IS_UNBUFFERED, NO_DRIVER, NO_HOOKS, NO_MODULES, NO_PROFILER,
     NO_V0_AUTHENTICATION, STDERR_ONLY,
 };
 
 pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
-    Flag::refused("acls", NO_ACCOUNTS),
-    Flag::ignored("agent_removal_rate_limit", &["there is no limit on how many unresponsive agents are removed"])
-        .aliases(&["slave_removal_rate_limit"]),
+
     Flag::ignored("allocation_interval", &["resources are offered as soon as they are free"]),
     Flag::ignored("allocator", &["there is only one allocator, the hierarchical one"]).default("hierarchical"),
     Flag::ignored("allocator_agent_recovery_factor", &["an agent's resources are offered as soon as it has reregistered"]),
     Flag::ignored("allocator_recovery_timeout", &["an agent's resources are offered as soon as it has reregistered"]),
-    Flag::ignored("authenticate_agents", &["agents on other machines always authenticate with the cluster secret; see `--cluster_secret_file`"])
-        .switch("false").aliases(&["authenticate_slaves"]),
-    Flag::refused("authenticate_frameworks", NO_ACCOUNTS).switch("false").aliases(&["authenticate"]),
-    Flag::refused("authenticate_http_frameworks", NO_ACCOUNTS).switch("false"),
-    Flag::refused("authenticate_http_readonly", NO_ACCOUNTS).switch("false"),
-    Flag::refused("authenticate_http_readwrite", NO_ACCOUNTS).switch("false").aliases(&["authenticate_http"]),
     Flag::ignored("authentication_v0_timeout", NO_V0_AUTHENTICATION),
-    Flag::refused("authenticators", NO_ACCOUNTS).default("crammd5"),
-    Flag::refused("authorizers", NO_ACCOUNTS).default("local"),
-    Flag::refused("credentials", NO_ACCOUNTS).secret(),
+    Flag::refused("authenticators", NO_MODULES).default("crammd5"),
+    Flag::refused("authorizers", NO_MODULES).default("local"),
     Flag::ignored("domain", &["the master does not belong to a region or zone"]),
     Flag::ignored("external_log_file", STDERR_ONLY),
     Flag::ignored("fair_sharing_excluded_resource_names", &["all resources count towards the fair share"]),
     Flag::ignored("filter_gpu_resources", &["agents with GPUs are offered only to frameworks that request GPUs"]).switch("true"),
-    Flag::refused("firewall_rules", &["single endpoints cannot be blocked yet; block them in a reverse proxy and remove this flag"]),
+    Flag::refused("firewall_rules", &["individual endpoints cannot be blocked yet; block them in a reverse proxy and remove this flag"]),
     Flag::ignored("framework_sorter", &["frameworks always share resources by dominant resource fairness"]).default("drf"),
-    Flag::ignored("hooks", NO_MODULES),
-    Flag::refused("http_authenticators", NO_ACCOUNTS).default("basic"),
-    Flag::refused("http_framework_authenticators", NO_ACCOUNTS),
+    Flag::refused("hooks", NO_HOOKS),
+    Flag::refused("http_authenticators", NO_MODULES).default("basic"),
+    Flag::refused("http_framework_authenticators", NO_MODULES).default("basic"),
     Flag::ignored("initialize_driver_logging", NO_DRIVER).switch("true"),
     Flag::ignored("log_auto_initialize", &["an empty work directory always starts a new log"]).switch("true"),
     Flag::ignored("logbufsecs", LOG_IS_UNBUFFERED).default("0"),
@@ -41,16 +32,14 @@ pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
     Flag::ignored("master_detector", NO_MODULES),
     Flag::ignored("max_executors_per_agent", &["an agent takes as many tasks as its resources allow"])
         .aliases(&["max_executors_per_slave"]),
-    Flag::ignored("max_operator_event_stream_subscribers", &["there is no separate limit on the number of subscribers"]),
     Flag::ignored("memory_profiling", NO_PROFILER).switch("false"),
     Flag::ignored("modules", NO_MODULES),
     Flag::ignored("modules_dir", NO_MODULES),
     Flag::ignored("offer_constraints_re2_max_mem", &["offer constraints do not use RE2 for regular expressions"]),
     Flag::ignored("offer_constraints_re2_max_program_size", &["offer constraints do not use RE2 for regular expressions"]),
-    Flag::ignored("offer_timeout", &["an offer is valid until it is answered, or until its framework or agent is gone"]),
-    Flag::ignored("publish_per_framework_metrics", &["there are no metrics for single frameworks"]).switch("false"),
-    Flag::ignored("rate_limits", &["the master handles calls of frameworks as fast as it can"]),
-    Flag::ignored("recovery_agent_removal_limit", &["agents that do not reregister are removed, however many they are"])
+
+    Flag::refused("rate_limits", &["the calls of frameworks are not rate-limited; admit only frameworks that you trust, and remove this flag"]),
+    Flag::ignored("recovery_agent_removal_limit", &["agents that do not reregister are removed, no matter how many there are"])
         .default("100%").aliases(&["recovery_slave_removal_limit"]),
     Flag::ignored("registry", &["the registry is always durable"]).default("replicated_log"),
     Flag::ignored("registry_fetch_timeout", &["the registry is read from this process's own disk"]),
@@ -59,10 +48,8 @@ pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
     Flag::ignored("registry_strict", &["the registry is always authoritative"]).switch("false"),
     Flag::ignored("require_agent_domain", &["agents need not belong to a region or zone"]).switch("false"),
     Flag::ignored("role_sorter", &["roles always share resources by dominant resource fairness"]).default("drf").aliases(&["user_sorter"]),
-    Flag::ignored("roles", &["frameworks may register in any role"]),
-    Flag::refused("ssl_enabled", NO_TLS).switch("false").variables(&["LIBPROCESS_SSL_ENABLED", "SSL_ENABLED"]),
+
     Flag::ignored("webui_dir", &["the consoles are built into the program"]),
-    Flag::ignored("weights", &["all roles have the same weight"]),
-    Flag::refused("whitelist", &["offers cannot be limited to a list of agents, so tasks would start on machines that are not in the list; stop the agents there"]).default("*"),
+    Flag::refused("whitelist", &["offers cannot be limited to a list of agents, so tasks would start on machines that are not in the list; deactivate the agents on those machines instead"]).default("*"),
     Flag::ignored("zk_session_timeout", FIXED_ZK_SESSIONS),
 ];

@@ -1,12 +1,21 @@
-//! Checks that every flag does what its row says, however it is set.
+//! Checks that every flag behaves as its row in the flag table specifies, whichever source sets it.
 
 use super::*;
 
-/// Values for flags without a default that can be set.
+/// Sample values for flags that have no default.
 const SAMPLES: &[(&str, &str)] = &[
     ("access_control_allow_origin", "https://a.example"),
+    ("acls", "{}"),
+    ("credential", "ann:password"),
+    ("credentials", "ann:password"),
+    ("credentials_file", "/nowhere"),
+    ("http_credentials", "ann:password"),
+    ("mesos_authentication_principal", "marathon"),
+    ("mesos_authentication_secret", "password"),
+    ("mesos_authentication_secret_file", "/nowhere"),
     ("advertise_ip", "192.0.2.1"),
     ("advertise_port", "5050"),
+    ("agent_removal_rate_limit", "1/10mins"),
     ("allowed_hosts", "a.example"),
     ("attributes", "rack:a"),
     ("cluster", "demo"),
@@ -18,12 +27,15 @@ const SAMPLES: &[(&str, &str)] = &[
     ("docker_config", "{}"),
     ("domain", r#"{"fault_domain":{"region":{"name":"eu"},"zone":{"name":"a"}}}"#),
     ("env_vars_prefix", "EKIDEN_"),
+    ("event_subscriber", "http_callback"),
     ("executor_environment_variables", "{}"),
     ("exit_after_durable_write", "7"),
     ("fetcher_cache_dir", "/nowhere"),
     ("frameworks_home", "/nowhere"),
     ("hostname", "master-1"),
     ("http_address", "127.0.0.1"),
+    ("http_endpoints", "https://a.example/events"),
+    ("https_address", "127.0.0.1"),
     ("ip", "127.0.0.1"),
     ("ip_discovery_command", "echo 127.0.0.1"),
     ("log_dir", "/nowhere"),
@@ -31,15 +43,28 @@ const SAMPLES: &[(&str, &str)] = &[
     ("master", "zk://127.0.0.1:2181/mesos"),
     ("myid", "1"),
     ("client_port", "2182"),
+    ("offer_timeout", "5mins"),
     ("quorum", "1"),
     ("resources", "cpus:4"),
+    ("roles", "web,batch"),
+    ("ssl_ca_dir", "/nowhere"),
+    ("ssl_ca_file", "/nowhere"),
+    ("ssl_cert_file", "/nowhere"),
+    ("ssl_ciphers", "ECDHE-RSA-AES128-GCM-SHA256"),
+    ("ssl_dir", "/nowhere"),
+    ("ssl_enabled", "true"),
+    ("ssl_fallback_cert_file", "/nowhere"),
+    ("ssl_key_file", "/nowhere"),
+    ("ssl_keystore_path", "/nowhere"),
+    ("ssl_verify_server_cert", "true"),
     ("stall_durable_writes_for", "/nowhere"),
     ("webui_url", "http://master-1"),
+    ("weights", "web=2"),
     ("zk", "zk://127.0.0.1:2181/mesos"),
 ];
 
 /// A value that causes a warning for an ignored flag and a problem for a refused one.
-fn unwelcome(flag: &Flag) -> &'static str {
+fn unsupported_value(flag: &Flag) -> &'static str {
     match flag.default {
         Some("true") if flag.is_switch => "false",
         _ if flag.is_switch => "true",
@@ -54,7 +79,7 @@ fn sample(flag: &Flag) -> &'static str {
 }
 
 /// Outcome of a start: the effective values and the warnings, or the problems.
-fn told(program: &Program, start: &Start) -> Result<(Vec<String>, Vec<String>), Vec<String>> {
+fn outcome(program: &Program, start: &Start) -> Result<(Vec<String>, Vec<String>), Vec<String>> {
     let problems = |stop| match stop {
         Stop::Problems(problems) => problems,
         Stop::Answer(text) => panic!("{text}"),
@@ -71,7 +96,7 @@ fn told(program: &Program, start: &Start) -> Result<(Vec<String>, Vec<String>), 
     Ok((read.in_force, read.warnings))
 }
 
-/// Sets the flag on the command line, with a variable and in a file, each with the label that the log uses.
+/// Returns one start per source of the flag (command line, variable, file), each with the label that the log uses.
 fn given(program: &Program, group: &Group, flag: &Flag, value: &str) -> Vec<(Start, String)> {
     let base = || match flag.name {
         "master" => Start::default(),
@@ -87,7 +112,7 @@ fn given(program: &Program, group: &Group, flag: &Flag, value: &str) -> Vec<(Sta
         (by_word, format!("`--{}{}={shown}`", group.qualifier, flag.name)),
         (by_variable, format!("`{variable}={shown}`")),
     ];
-    // This flag sets the location of these files, so none of them can set it.
+    // `config_root` says where the flag files are, so it cannot be set in one of them.
     if flag.name != "config_root" {
         let by_file = base().file(&format!("{}/{}", group.folder, flag.name), value);
         all.push((by_file, format!("`{shown}` in ")));
@@ -110,7 +135,7 @@ fn what_works_is_in_force_wherever_it_is_given() {
             return;
         }
         for (start, label) in given(program, group, flag, sample(flag)) {
-            let (in_force, warnings) = told(program, &start)
+            let (in_force, warnings) = outcome(program, &start)
                 .unwrap_or_else(|problems| panic!("{label} does not start: {problems:?}"));
             assert!(in_force.iter().any(|line| line.contains(&label)), "{label}: {in_force:#?}");
             assert!(warnings.is_empty(), "{label}: {warnings:?}");
@@ -124,8 +149,8 @@ fn what_has_no_effect_is_accepted_with_one_warning_that_gives_the_reason() {
         if flag.state != State::Ignored {
             return;
         }
-        for (start, label) in given(program, group, flag, unwelcome(flag)) {
-            let (_, warnings) = told(program, &start)
+        for (start, label) in given(program, group, flag, unsupported_value(flag)) {
+            let (_, warnings) = outcome(program, &start)
                 .unwrap_or_else(|problems| panic!("{label} does not start: {problems:?}"));
             assert_eq!(warnings.len(), 1, "{label}: {warnings:?}");
             assert!(warnings[0].starts_with(&label), "{label}: {warnings:?}");
@@ -141,8 +166,8 @@ fn what_is_refused_stops_the_start_with_the_reason() {
         if flag.state != State::Refused {
             return;
         }
-        for (start, label) in given(program, group, flag, unwelcome(flag)) {
-            let problems = told(program, &start).expect_err(&label);
+        for (start, label) in given(program, group, flag, unsupported_value(flag)) {
+            let problems = outcome(program, &start).expect_err(&label);
             assert_eq!(problems.len(), 1, "{label}: {problems:?}");
             assert!(problems[0].starts_with(&label), "{label}: {problems:?}");
             let reason = format!(" cannot be honoured: {}", flag.sentence());
@@ -156,7 +181,7 @@ fn what_happens_anyway_may_be_asked_for() {
     each(|program, group, flag| {
         let Some(default) = flag.default.filter(|_| flag.state != State::Works) else { return };
         for (start, label) in given(program, group, flag, default) {
-            let (_, warnings) = told(program, &start)
+            let (_, warnings) = outcome(program, &start)
                 .unwrap_or_else(|problems| panic!("{label} does not start: {problems:?}"));
             assert!(warnings.is_empty(), "{label}: {warnings:?}");
         }

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use zookeeper_core::sessions::Settings;
 
-/// ZooKeeper's numbers are Java integers.
+/// Upper limit for numeric settings, which ZooKeeper parses as Java integers.
 const MAX: usize = i32::MAX as usize;
 
-/// What `zoo.cfg` says about serving clients.
+/// The client-related settings in `zoo.cfg`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct ClientOptions {
     pub(crate) port: Option<u16>,
@@ -39,7 +39,7 @@ impl ClientOptions {
             "4lw.commands.whitelist" => {
                 settings.words = value.split(',').map(|word| word.trim().to_owned()).collect()
             }
-            // These values describe what always happens.
+            // These settings are fixed here. Only the value that matches our behaviour counts as supported.
             "extendedTypesEnabled" => return Ok(value == "true"),
             "reconfigEnabled" | "admin.enableServer" => return Ok(value == "false"),
             "forceSync" => return Ok(value == "yes"),

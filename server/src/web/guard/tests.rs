@@ -9,7 +9,7 @@ fn access() -> Access {
         vec![PROXY.parse().unwrap(), "*.example.org".parse().unwrap()],
     );
     let origins = vec!["https://trusted.example".parse().unwrap()];
-    Access { names, origins, masters_key: None }.with_member("master1:5050")
+    Access { names, origins, ..Access::default() }.with_member("master1:5050")
 }
 
 fn check(method: &str, uri: &str, headers: &[(&str, &str)]) -> Result<(), Refusal> {
@@ -39,7 +39,7 @@ fn foreign_pages_may_read_but_not_change() {
         for foreign in [
             "http://evil.example",
             "null",
-            // A task's page.
+            // A web page served by a task.
             "http://10.0.0.1:31030",
             "http://trusted.example",
         ] {
@@ -91,18 +91,18 @@ fn a_proxy_in_front_does_not_make_our_pages_foreign() {
     let page = ("origin", "https://ekiden.example.com");
     // HAProxy and Traefik do not change the Host header.
     assert_eq!(post(&[("host", PROXY), page, ("x-forwarded-proto", "https")]), Ok(()));
-    // Apache replaces it, and passes on the original one.
+    // Apache replaces the Host header, and sends the original as `X-Forwarded-Host`.
     assert_eq!(post(&[backend, page, ("x-forwarded-host", PROXY)]), Ok(()));
     let with_port = ("origin", "http://ekiden.example.com:8000");
     let told = [("x-forwarded-host", PROXY), ("x-forwarded-port", "8000")];
     assert_eq!(post(&[backend, with_port, told[0], told[1]]), Ok(()));
     assert!(post(&[backend, with_port, told[0]]).is_err(), "a page on another port");
-    // nginx replaces it, and does not pass on the original one.
+    // nginx replaces the Host header, and drops the original.
     assert_eq!(post(&[backend, page]), Ok(()));
     // With TLS the browser itself says whether the page is of the same origin.
     let same = ("sec-fetch-site", "same-origin");
     assert_eq!(post(&[backend, ("origin", "https://a.example.org"), same]), Ok(()));
-    // A site that has pointed its own name at the proxy is refused in spite of these headers.
+    // A site that has pointed its own host name at the proxy (DNS rebinding) is refused despite these headers.
     let evil = ("origin", "http://evil.example");
     assert!(post(&[backend, evil, ("x-forwarded-host", "evil.example"), same]).is_err());
     // No page may pretend to be a proxy.

@@ -1,4 +1,4 @@
-//! Reads the tree to import. It may change meanwhile, but no node is taken without its parent.
+//! Reads the tree to import. The tree may change during the read, but a node is never included without its parent.
 
 use std::collections::BTreeMap;
 
@@ -12,12 +12,12 @@ use crate::zk_cli::failure::failure;
 use crate::zk_cli::reads::child;
 use crate::zk_cli::{IN_FLIGHT, acl, stdio};
 
-const CURE: &str = "give the credentials of a user with read and admin permission, or of the superuser, as in `zk://USER:PASSWORD@HOST/PATH`";
+const HINT: &str = "give the credentials of a user with read and admin permission, or of the superuser, as in `zk://USER:PASSWORD@HOST/PATH`";
 
-/// What is to be copied.
+/// The tree to copy.
 #[derive(Default)]
 pub(super) struct Tree {
-    /// Ordered by depth.
+    /// The nodes to copy, ordered by depth so that parents come first.
     pub(super) nodes: Vec<Node>,
     /// For each parent of sequential nodes, the lowest number that its next child may get.
     pub(super) counters: BTreeMap<String, u32>,
@@ -33,7 +33,7 @@ pub(super) struct Node {
 
 enum Found {
     Skipped(&'static str),
-    /// Without `node`, only the children are copied.
+    /// A path to import. If `node` is `None`, only its children are copied.
     Taken {
         node: Option<Node>,
         children: Vec<String>,
@@ -66,7 +66,7 @@ impl Tree {
                     }
                     Ok(Found::Skipped(why)) => tree.skip(&path, why),
                     Err(Error::NoNode) if path != root => tree.skip(&path, "it has been deleted"),
-                    Err(Error::NoAuth) => bail!("{path} is not readable; {CURE}"),
+                    Err(Error::NoAuth) => bail!("{path} is not readable; {HINT}"),
                     Err(error) => return Err(failure("read", &path, &error)),
                 }
             }
@@ -75,7 +75,7 @@ impl Tree {
     }
 
     /// Paths whose parents are not copied, and so may be missing at the destination.
-    pub(super) fn entrances(&self) -> impl Iterator<Item = &str> {
+    pub(super) fn top_paths(&self) -> impl Iterator<Item = &str> {
         let mut paths = self.nodes.iter().map(|node| node.path.as_str());
         let first = paths.next();
         first.into_iter().chain(paths.filter(|path| parent(path).is_some_and(belongs_to_platform)))
@@ -85,7 +85,7 @@ impl Tree {
         let path = &node.path;
         ensure!(
             !acl::is_masked(&node.acl),
-            "the ACL of {path} is masked as `{}`; {CURE}",
+            "the ACL of {path} is masked as `{}`; {HINT}",
             acl::show(&node.acl)
         );
         if let Some((parent, number)) = parent(path).zip(counters::number(path, parents_counter)) {
@@ -114,7 +114,8 @@ async fn visit(client: &Client, path: &str) -> Result<Found, Error> {
         tokio::join!(client.get_children(path), client.get_data(path), client.get_acl(path));
     let stat = match &data {
         Ok((_, stat)) => *stat,
-        // An ephemeral node need not be readable.
+        // An unreadable node is not an error if it is ephemeral, because ephemeral nodes are not imported. Fetch only
+        // its stat to find out.
         Err(Error::NoAuth) => client.check_stat(path).await?.ok_or(Error::NoNode)?,
         Err(error) => return Err(error.clone()),
     };
@@ -128,7 +129,8 @@ async fn visit(client: &Client, path: &str) -> Result<Found, Error> {
     Ok(Found::Taken { node: is_copied.then_some(node), children, counter: counters::of(&stat) })
 }
 
-/// Expanding `auth:` can repeat an entry. The destination would drop the repetition, and a second run would see a conflict.
+/// Removes duplicate ACL entries, which expanding `auth:` can produce. The destination would drop the duplicates, and a
+/// second run would then report a conflict.
 fn distinct(acl: &[Acl]) -> Vec<Acl> {
     let firsts = acl.iter().enumerate().filter(|(at, entry)| !acl[..*at].contains(entry));
     firsts.map(|(_, entry)| entry.clone()).collect()

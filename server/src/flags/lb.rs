@@ -1,0 +1,140 @@
+//! Flags of `ekiden lb`.
+
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+use std::path::PathBuf;
+
+use super::declare::flags;
+use super::value::{FlagValue, List};
+use super::{FlagSet, Group, Program, Read, Sources, Stop, TlsFlags, tls};
+use crate::lb::client::Client;
+use crate::web::AllowedHost;
+
+/// `ekiden lb`.
+pub(crate) static LB: Program = Program {
+    name: "ekiden lb",
+    about: "Runs a load balancer: HAProxy, configured from Marathon's apps.",
+    zk_file_sets: "",
+    groups: &[Group {
+        title: "the load balancer",
+        variables: "EKIDEN_LB_",
+        folder: "etc/ekiden-lb",
+        negations: &["no-"],
+        qualifier: "lb_",
+        flags: &[LbFlags::FLAGS, TlsFlags::FLAGS, tls::UNSUPPORTED],
+    }],
+};
+
+flags! {
+    /// Flags of the load balancer.
+    pub(crate) struct LbFlags {
+        /// URLs of Marathon on any of the masters, separated by commas.
+        marathon: Several<String> = "http://127.0.0.1:8080";
+        /// Serves the apps whose label `HAPROXY_GROUP` names one of these groups, separated by commas; `*` serves all
+        /// apps.
+        group: Several<String> = "external";
+        /// Addresses to listen on, separated by commas; `0.0.0.0` is every IPv4 address, and `::` every address.
+        ip: Several<IpAddr> = "127.0.0.1";
+        /// Port of the virtual hosts.
+        http_port: u16 = "80";
+        /// HTTPS port of the virtual hosts; open only if there is a certificate.
+        https_port: u16 = "443";
+        /// Port that serves the status, the statistics and the configuration.
+        admin_port: u16 = "9090";
+        /// Port on which requests are routed by their `X-Marathon-App-Id` header.
+        app_id_port: u16 = "9091";
+        /// Directory for HAProxy's configuration, the certificates and the last known routes.
+        work_dir: PathBuf = "/var/lib/ekiden/lb";
+        /// The HAProxy program, version 2.6 or later.
+        haproxy: PathBuf = "/usr/sbin/haproxy";
+        /// Honours labels that contain HAProxy configuration. Anybody who can post an app then controls HAProxy.
+        allow_raw_labels: bool = "false";
+        /// PEM files, each with a certificate chain and its key, separated by commas.
+        ssl_certs: Several<PathBuf> = "";
+        /// Directory URL of the ACME certificate authority that issues certificates for the virtual hosts.
+        acme_directory: Option<String>;
+        /// Contact address for the ACME account.
+        acme_email: Option<String>;
+        /// PEM file with the root certificate of the ACME directory's server, if this machine does not trust it.
+        acme_ca_file: Option<PathBuf>;
+        /// File with the cluster secret, which gives access to the certificates that the masters store.
+        cluster_secret_file: Option<PathBuf> => variables(&["EKIDEN_CLUSTER_SECRET_FILE"]);
+        /// Additional names under which the admin port is reached, separated by commas; `*` accepts any name.
+        allowed_hosts: List<AllowedHost> = "";
+        /// Directory to use in place of `/` when looking for the files with flags.
+        config_root: Option<PathBuf> => variables(&["EKIDEN_CONFIG_ROOT"]);
+        /// A file with a token or `NAME:PASSWORD` for Marathon. It can be replaced without a restart.
+        credentials_file: Option<PathBuf>;
+        /// Stops when standard input closes.
+        follow_stdin: bool = "false" => hidden();
+    }
+}
+
+/// Values of any flag type, separated by commas.
+#[derive(Debug, Clone)]
+pub(crate) struct Several<T>(pub(crate) Vec<T>);
+
+impl<T: FlagValue> FlagValue for Several<T> {
+    const IS_PATH: bool = T::IS_PATH;
+
+    fn parse(text: &str) -> Result<Self, String> {
+        let items = text.split(',').map(str::trim).filter(|item| !item.is_empty());
+        items.map(T::parse).collect::<Result<_, _>>().map(Self)
+    }
+
+    fn shown(&self) -> String {
+        self.0.iter().map(T::shown).collect::<Vec<_>>().join(",")
+    }
+}
+
+impl LbFlags {
+    fn problems(&self) -> Vec<String> {
+        let mut problems = Vec::new();
+        if let Err(error) = Client::new(&self.marathon.0) {
+            problems.push(format!("`--marathon`: {error}"));
+        }
+        if self.group.0.is_empty() {
+            problems.push("`--group` is empty: name a group, or give `*` for all apps".to_owned());
+        }
+        if self.ip.0.is_empty() {
+            problems.push("`--ip` is empty: give an address to listen on".to_owned());
+        }
+        let ports = [self.http_port, self.https_port, self.admin_port, self.app_id_port];
+        if ports.contains(&0) || BTreeSet::from(ports).len() < ports.len() {
+            problems.push(format!(
+                "`--http_port`, `--https_port`, `--admin_port` and `--app_id_port` must be four different ports above 0, not {ports:?}"
+            ));
+        }
+        problems
+    }
+}
+
+/// Reads the flags of `ekiden lb` from all sources.
+pub(crate) fn lb(sources: &Sources) -> Result<Read<LbFlags>, Stop> {
+    super::read(&LB, sources, |layers| {
+        let flags = LbFlags::read(&mut layers.reader(0))?;
+        layers.problems.extend(flags.problems());
+        Some(flags)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn flags_come_from_all_sources_and_problems_are_reported_together() {
+        let root = tempfile::tempdir().unwrap();
+        std::fs::create_dir_all(root.path().join("etc/ekiden-lb")).unwrap();
+        std::fs::write(root.path().join("etc/ekiden-lb/group"), "a, b\n").unwrap();
+        let mut sources = Sources {
+            words: vec![format!("--config_root={}", root.path().display())],
+            variables: vec![("EKIDEN_LB_IP".to_owned(), "127.0.0.2,::1".to_owned())],
+        };
+        let flags = lb(&sources).unwrap().flags;
+        assert_eq!(flags.group.0, ["a", "b"]);
+        assert_eq!(flags.ip.shown(), "127.0.0.2,::1");
+        sources.words.extend(["--marathon=zk://a".to_owned(), "--http_port=443".to_owned()]);
+        assert!(matches!(lb(&sources), Err(Stop::Problems(problems)) if problems.len() == 2));
+    }
+}

@@ -1,0 +1,49 @@
+//! Flags of `ekiden secret`. None takes the secret's value, because other users can read a program's arguments.
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+use marathon_core::secret::SecretPath;
+
+use super::cluster::Target;
+
+// Not a doc comment, because clap would show it as the command's help.
+#[derive(Debug, Args)]
+#[command(rename_all = "snake_case")]
+pub(crate) struct SecretFlags {
+    #[command(subcommand)]
+    pub(crate) command: SecretCommand,
+    #[command(flatten)]
+    pub(crate) target: Target,
+    /// Marathon's port on the masters.
+    #[arg(long, global = true, default_value_t = 8080)]
+    pub(crate) http_port: u16,
+}
+
+/// What to do with the secrets.
+#[derive(Debug, Subcommand)]
+pub(crate) enum SecretCommand {
+    /// Stores a value. Asks for it, or reads it from standard input without the final newline.
+    Set {
+        /// The secret's path, such as `/team/db`. Apps in `/team` may use that secret.
+        #[arg(value_parser = SecretPath::parse)]
+        path: SecretPath,
+        /// Take the exact content of this file as the value.
+        #[arg(long)]
+        file: Option<PathBuf>,
+        /// Restart the apps that use the secret. Otherwise only new instances get the value.
+        #[arg(long)]
+        restart: bool,
+        /// Restart them even if they are being deployed.
+        #[arg(long, requires = "restart")]
+        force: bool,
+    },
+    /// Shows when each secret was changed and which apps use it.
+    List,
+    /// Deletes a secret that no app uses.
+    Remove {
+        /// Its path.
+        #[arg(value_parser = SecretPath::parse)]
+        path: SecretPath,
+    },
+}

@@ -1,0 +1,140 @@
+//! Detects security settings that the flag table does not cover, so that they also prevent startup.
+//!
+//! Error messages never include a setting's value, because it may be a password.
+
+use super::layers::{TASK_PREFIX, switched};
+use super::{AGENT, Group, Layers, MARATHON, MASTER, Program, file, zookeeper};
+
+/// An environment variable counts as a security setting if a word in its name starts with one of these prefixes.
+const TOPICS: [&str; 8] =
+    ["SSL", "TLS", "KEYSTORE", "AUTHENTICAT", "AUTHORIZ", "CREDENTIAL", "ACL", "SECCOMP"];
+/// Mesos gives this variable to executors, so a process that runs as a task may inherit it.
+const EXECUTOR_TOKEN: &str = "MESOS_EXECUTOR_AUTHENTICATION_TOKEN";
+/// Where the start scripts of ZooKeeper and Marathon look for Java's options.
+const JAVA_VARIABLES: [&str; 3] = ["JAVA_OPTS", "JVMFLAGS", "SERVER_JVMFLAGS"];
+const JAVA_FILES: [&str; 3] = ["environment", "java.env", "zookeeper-env.sh"];
+/// Environment files below `/etc` that the service manager is expected to load, each with the programs that it
+/// configures.
+const VARIABLE_FILES: [(&str, &[&Program]); 7] = [
+    ("default/mesos", &[&MASTER, &AGENT]),
+    ("default/mesos-master", &[&MASTER]),
+    ("default/mesos-slave", &[&AGENT]),
+    ("default/marathon", &[&MASTER, &MARATHON]),
+    ("sysconfig/marathon", &[&MASTER, &MARATHON]),
+    ("default/ekiden-master", &[&MASTER]),
+    ("default/ekiden-agent", &[&AGENT]),
+];
+
+pub(super) fn problems(layers: &Layers, variables: &[(String, String)]) -> Vec<String> {
+    let program = layers.program;
+    let replaces_java = [MASTER.name, MARATHON.name].contains(&program.name);
+    let mut problems = contradictions(program, variables);
+    for (name, value) in variables {
+        if let Some(reason) = refusal(program, name, value) {
+            problems.push(format!("the variable {name} cannot be honoured: {reason}"));
+        } else if replaces_java && JAVA_VARIABLES.contains(&name.as_str()) {
+            problems.extend(java_properties(value, name));
+        }
+    }
+    if program.name == MASTER.name {
+        for path in JAVA_FILES.map(|name| layers.root.join("etc/zookeeper/conf").join(name)) {
+            let text = file::text(&path).unwrap_or_default();
+            problems.extend(java_properties(&text, &path.display().to_string()));
+        }
+    }
+    problems.extend(unloaded_variables(layers, variables));
+    problems
+}
+
+/// Finds security settings that are in an environment file but missing from the process's environment. This can happen
+/// because systemd skips lines that start with `export`, whereas the original packages read these files with a shell.
+fn unloaded_variables(layers: &Layers, variables: &[(String, String)]) -> Vec<String> {
+    let mut problems = Vec::new();
+    for (file, programs) in VARIABLE_FILES {
+        if programs.iter().all(|program| program.name != layers.program.name) {
+            continue;
+        }
+        let path = layers.root.join("etc").join(file);
+        let text = file::text(&path).unwrap_or_default();
+        for (before, value) in file::settings(&text).filter_map(|line| line.split_once('=')) {
+            let name = before.split_whitespace().next_back().unwrap_or_default();
+            let is_on = !matches!(value.trim_matches(['"', '\'']), "" | "0" | "false");
+            if is_on && is_about_security(name) && variables.iter().all(|(set, _)| set != name) {
+                problems.push(format!(
+                    "{} sets {name}, but it is not in the environment; load the file with `EnvironmentFile=`, and write the line without `export`",
+                    path.display()
+                ));
+            }
+        }
+    }
+    problems
+}
+
+fn refusal(program: &Program, name: &str, value: &str) -> Option<&'static str> {
+    match (name, value) {
+        (_, "" | "0" | "false") | (EXECUTOR_TOKEN, _) => None,
+        ("LIBPROCESS_REQUIRE_PEER_ADDRESS_IP_MATCH", _) => Some(
+            "members are recognised by the cluster secret and their certificates, not by their addresses; remove it",
+        ),
+        ("LIBPROCESS_METRICS_SNAPSHOT_ENDPOINT_RATE_LIMIT", _) => {
+            Some("requests for metrics are not rate-limited; remove it")
+        }
+        _ => (is_about_security(name) && is_unknown(program, name)).then_some(
+            "it looks like a security setting, but matches no flag in `--help`; correct or remove it",
+        ),
+    }
+}
+
+fn is_about_security(name: &str) -> bool {
+    name.split('_').any(|word| TOPICS.iter().any(|topic| word.starts_with(topic)))
+}
+
+/// Whether an environment variable has one of this program's prefixes but matches no flag.
+fn is_unknown(program: &Program, name: &str) -> bool {
+    let is_addressed = name.starts_with("LIBPROCESS_")
+        || program.groups.iter().any(|group| name.starts_with(group.variables));
+    let knows = |group: &Group| {
+        let rest = name.strip_prefix(group.variables);
+        rest.is_some_and(|rest| group.find(&rest.to_lowercase()).is_some())
+            || group.flags().any(|flag| flag.variables.contains(&name))
+    };
+    // The master and the agent both use the `MESOS_` prefix, and often share an environment file.
+    let mut groups = program.groups.iter().chain(MASTER.groups).chain(AGENT.groups);
+    is_addressed && !name.starts_with(TASK_PREFIX) && !groups.any(knows)
+}
+
+/// Finds security settings that one variable enables but an alias with higher precedence disables.
+fn contradictions(program: &Program, variables: &[(String, String)]) -> Vec<String> {
+    let find = |wanted: &&str| {
+        let (name, value) = variables.iter().find(|(name, _)| name == wanted)?;
+        Some((name, switched(false, value) == "true"))
+    };
+    let switches = program.groups.iter().flat_map(Group::flags).filter(|flag| flag.is_switch);
+    switches
+        .filter_map(|flag| {
+            let mut set = flag.variables.iter().filter_map(find);
+            let (off, _) = set.next().filter(|(_, is_on)| !is_on)?;
+            let (on, _) = set.find(|(_, is_on)| *is_on)?;
+            Some(format!("the variables {on} and {off} contradict each other; remove one of them"))
+        })
+        .collect()
+}
+
+/// The problems with the `-Dname=value` options in `text`.
+fn java_properties(text: &str, source: &str) -> Vec<String> {
+    let words = file::settings(text).flat_map(|line| line.split([' ', '\t', '"', '\'']));
+    words
+        .filter_map(|word| word.split_once("-D")?.1.split_once('='))
+        .filter_map(|(name, value)| {
+            let reason = match name.strip_prefix("zookeeper.") {
+                Some("DigestAuthenticationProvider.superDigest") => {
+                    "Java's options are not read; set it in zoo.cfg, without `zookeeper.`"
+                }
+                Some(key) => zookeeper::refusal(key, value)?,
+                None if name == "java.security.auth.login.config" => zookeeper::NO_TLS_OR_SASL,
+                None => return None,
+            };
+            Some(format!("`-D{name}` in {source} cannot be honoured: {reason}"))
+        })
+        .collect()
+}

@@ -1,0 +1,49 @@
+//! `ekiden dns`: starts the name server and its HTTP API.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use anyhow::Context as _;
+use tokio::net::UdpSocket;
+use tracing::{info, warn};
+
+use super::Process;
+use super::address::{Address, AddressFlags, ThisMachine};
+use crate::agent::Detector;
+use crate::auth::Login;
+use crate::dns::{Server, Settings, follow, http, sockets};
+use crate::flags::DnsFlags;
+use crate::web::{Access, Site, listen};
+
+/// Runs the name server until it is told to stop.
+pub(crate) async fn dns(flags: DnsFlags) -> anyhow::Result<()> {
+    let socket = SocketAddr::new(flags.ip, flags.port);
+    let cure = || format!("cannot serve DNS on {socket}; choose another --ip or --port");
+    let tcp = listen::bind(socket).await.with_context(cure)?;
+    let socket = tcp.local_addr()?;
+    let udp = UdpSocket::bind(socket).await.with_context(cure)?;
+    let api = listen::bind(SocketAddr::new(flags.ip, flags.http_port)).await?;
+    info!("serving the domain {} on {socket}", flags.domain);
+    if !flags.ip.is_loopback() && !flags.resolvers.0.is_empty() {
+        warn!("{socket} forwards queries for anybody who can reach it; keep it off the internet");
+    }
+
+    let given = AddressFlags { ip: Some(flags.ip), ..AddressFlags::default() };
+    let server = Arc::new(Server::new(Settings {
+        domain: flags.domain.clone(),
+        own_ip: Address::choose(&given, &ThisMachine).own,
+        ttl: flags.ttl.into(),
+        resolvers: flags.resolvers.0.clone(),
+        timeout: flags.timeout.0,
+    }));
+    let process = Process::new(flags.follow_stdin);
+    let (masters, zk) = (flags.master.addresses(), flags.master.url().cloned());
+    let detector = Detector::start(masters, zk, &process.tracker, &process.stop);
+    let login = Login::following(flags.credentials_file.as_deref());
+    process.spawn(follow::run(Arc::clone(&server), detector, login));
+    process.spawn(sockets::serve_udp(Arc::clone(&server), udp));
+    process.spawn(sockets::serve_tcp(Arc::clone(&server), tcp));
+    let router = http::router(server, &flags);
+    let access = Access::new(flags.ip, flags.allowed_hosts.0, Vec::new());
+    process.serve(vec![(api, Site::new(router, access))]).await
+}
