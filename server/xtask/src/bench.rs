@@ -1,22 +1,30 @@
-//! `cargo xtask bench`: builds like `up`, then measures the program and its lower bounds.
+//! `cargo xtask bench`: builds like `up`, then benchmarks the program and the baselines that it is compared with.
 
 use crate::{Result, Workspace, command, images, packages, up, web};
 
-/// The journey that is measured without a cluster.
+/// The benchmark that runs without a cluster.
 const COMMITS: &str = "commits";
-/// The journey that needs Debian's ZooKeeper, but no Docker.
+/// The benchmark that needs Debian's ZooKeeper.
 const ZOOKEEPER: &str = "zookeeper";
+/// The benchmark that needs Debian's nginx.
+const STATE: &str = "state";
+const WITHOUT_DOCKER: [&str; 3] = [ZOOKEEPER, STATE, "reregister"];
 
-/// Prints the tables for `end2end/README.md`, or only those of the given journeys.
+/// Prints the tables for `end2end/README.md`, or only those of the benchmarks named in `journeys`.
 pub(crate) fn run(workspace: &Workspace, journeys: &[String]) -> Result<()> {
     let with_a_cluster: Vec<_> = journeys.iter().filter(|journey| *journey != COMMITS).collect();
     let is_asked_for = |is_named: bool| journeys.is_empty() || is_named;
     if is_asked_for(!with_a_cluster.is_empty()) {
-        if is_asked_for(with_a_cluster.iter().any(|journey| *journey != ZOOKEEPER)) {
+        if is_asked_for(
+            with_a_cluster.iter().any(|journey| !WITHOUT_DOCKER.contains(&journey.as_str())),
+        ) {
             images::run()?;
         }
         if is_asked_for(journeys.iter().any(|journey| journey == ZOOKEEPER)) {
             packages::ensure(&["zookeeper"], "the comparison with ZooKeeper")?;
+        }
+        if is_asked_for(journeys.iter().any(|journey| journey == STATE)) {
+            packages::ensure(&["nginx"], "the comparison with nginx")?;
         }
         let program = up::build(workspace, up::Profile::Release)?;
         let mut cargo = workspace.cargo();

@@ -3,7 +3,7 @@
 //! It changes no file in the checkout. Missing Debian packages are installed, which is reported; Docker and browser
 //! tests are never skipped.
 
-use std::{process::Command, time::Duration};
+use std::{fs::File, process::Command, thread, time::Duration};
 
 use crate::{
     Failure, Result, Workspace,
@@ -21,7 +21,7 @@ mod slowest;
 const LIMIT: Duration = Duration::from_secs(60 * 60);
 
 /// Debian packages that the tests use.
-const PACKAGES: [&str; 10] = [
+const PACKAGES: [&str; 14] = [
     "chromium",
     "chromium-driver",
     "fonts-wqy-zenhei",
@@ -32,15 +32,22 @@ const PACKAGES: [&str; 10] = [
     "docker-registry",
     "zookeeper",
     "python3-kazoo",
+    "haproxy",
+    "pebble",
+    "bind9-dnsutils",
+    "openssl",
 ];
 
-/// All packages that run on this machine; `frontend` is built for another target.
+/// Cargo arguments that select all host packages; `frontend` is built for another target.
 const WORKSPACE: [&str; 3] = ["--workspace", "--exclude", "frontend"];
 
 /// Runs all steps in order and stops at the first failure.
 pub(crate) fn run(workspace: &Workspace) -> Result<()> {
-    let mut gate =
-        Gate { workspace, whole: Stopwatch::start(), times: Vec::new(), environment: Vec::new() };
+    // CI compiles everything only once, so incremental compilation would just add overhead.
+    let mut environment = vec![("CARGO_INCREMENTAL", "0".to_owned())];
+    let wrapper = workspace.root().join("server/xtask/unoptimised-tests.sh");
+    environment.push(("RUSTC_WORKSPACE_WRAPPER", wrapper.display().to_string()));
+    let mut gate = Gate { workspace, whole: Stopwatch::start(), times: Vec::new(), environment };
     let outcome = gate.steps();
     gate.report();
     outcome
@@ -76,24 +83,63 @@ impl Gate<'_> {
             gate.execute(gate.workspace.cargo().args(["fmt", "--all", "--check"]))
         })?;
         self.step("tidy", |gate| tidy::run(gate.workspace))?;
-        self.browser_half()?;
-        self.host_checks()?;
+        self.build()?;
         self.step("images", |_| {
             images::make_all(engine.socket())?;
             images::make_debian(engine.socket())
         })?;
-        self.step("documentation tests", |gate| {
-            gate.cargo(&["test", "--doc", "--profile", "ci"], &[])
-        })?;
+        self.step("documentation tests", |gate| gate.cargo(&["test", "--doc", "--profile", "ci"]))?;
         let program = self.workspace.program(Profile::Ci, "ekiden");
         self.environment.push(("EKIDEN_PROGRAM", program.display().to_string()));
-        self.step("tests", |gate| {
-            gate.cargo(&["nextest", "run", "--cargo-profile", "ci", "--profile", "ci"], &[])
+        self.step("tests and lints", Self::test_and_lint)
+    }
+
+    /// Runs the tests and lints in parallel. The tests mostly wait for clusters and browsers, leaving CPU time free.
+    fn test_and_lint(&self) -> Result<()> {
+        let mut tests = self.prebuilt_tests()?;
+        thread::scope(|scope| {
+            let lints = scope.spawn(|| self.lint());
+            let tested = self.execute(&mut tests);
+            let linted = lints.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+            match (tested, linted) {
+                (Err(tests), Err(lints)) => Err(Failure::new(format!("{tests}, and {lints}"))),
+                (tested, linted) => tested.and(linted),
+            }
         })
     }
 
-    /// Installs third-party clients from PyPI. Retries twice, because no test should fail on account of the package
-    /// index.
+    /// Returns a command that runs the already built tests. It builds nothing, so it does not block on the target
+    /// folder lock that the lints hold.
+    fn prebuilt_tests(&self) -> Result<Command> {
+        let path = self.workspace.target().join("test-binaries.json");
+        let file = File::create(&path).map_err(|error| {
+            Failure::new(format!("could not create {}: {error}", path.display()))
+        })?;
+        let mut list = self.workspace.cargo();
+        list.args(["nextest", "list", "--cargo-profile", "ci", "--bins", "--tests"])
+            .args(WORKSPACE);
+        list.args(["--list-type", "binaries-only", "--message-format", "json"]);
+        execute(list.envs(self.environment.iter().cloned()).stdout(file))?;
+        let mut tests = self.workspace.cargo();
+        tests.args(["nextest", "run", "--profile", "ci", "--binaries-metadata"]).arg(path);
+        Ok(tests)
+    }
+
+    fn lint(&self) -> Result<()> {
+        let mut clippy = self.workspace.cargo();
+        clippy.args(["clippy", "--profile", "ci", "--all-targets"]).args(WORKSPACE);
+        clippy.args(["--", "--deny", "warnings"]);
+        let mut docs = self.workspace.cargo();
+        docs.args(["doc", "--no-deps", "--profile", "ci"]).args(WORKSPACE);
+        docs.env("RUSTDOCFLAGS", "--deny warnings");
+        for mut lint in [clippy, web::check(self.workspace, Profile::Ci)?, docs] {
+            // Progress lines would bury the output of a failing test.
+            self.execute_under(&["nice", "-n", "19"], lint.env("CARGO_TERM_QUIET", "true"))?;
+        }
+        Ok(())
+    }
+
+    /// Installs third-party clients from PyPI. Retries twice, so that a temporary PyPI failure does not fail the tests.
     fn ensure_clients(&self) -> Result<()> {
         let script = self.workspace.root().join("end2end/clients/pymesos_install.py");
         let folder = self.workspace.target().join("clients/pymesos");
@@ -104,31 +150,15 @@ impl Gate<'_> {
         install().or_else(|_| install()).or_else(|_| install())
     }
 
-    /// Runs first, because the server embeds the bundle and would be recompiled if the bundle changed later.
-    fn browser_half(&mut self) -> Result<()> {
-        self.step("clippy for the browser", |gate| {
-            gate.execute(&mut web::check(gate.workspace, Profile::Ci)?)
-        })?;
+    /// Builds the browser bundle and then the server, which embeds it.
+    fn build(&mut self) -> Result<()> {
         let bundle = self.step("browser bundle", |gate| {
             web::build(gate.workspace, Profile::Ci, &|command| gate.execute(command))
         })?;
         self.environment.push(("EKIDEN_BUNDLE_DIR", bundle.display().to_string()));
-        Ok(())
-    }
-
-    fn host_checks(&mut self) -> Result<()> {
-        self.step("clippy", |gate| {
-            gate.cargo(
-                &["clippy", "--profile", "ci", "--all-targets"],
-                &["--", "--deny", "warnings"],
-            )
-        })?;
-        self.step("docs", |gate| {
-            let mut docs = gate.workspace.cargo();
-            docs.args(["doc", "--no-deps", "--profile", "ci"]).args(WORKSPACE);
-            gate.execute(docs.env("RUSTDOCFLAGS", "--deny warnings"))
-        })?;
-        self.step("build", |gate| gate.cargo(&["build", "--profile", "ci", "--all-targets"], &[]))
+        self.step("build", |gate| {
+            gate.cargo(&["build", "--profile", "ci", "--bins", "--tests", "--timings"])
+        })
     }
 
     /// Runs one step, prints its name and records how long it took.
@@ -140,18 +170,23 @@ impl Gate<'_> {
         outcome.map_err(|failure| Failure::new(format!("{name}: {failure}")))
     }
 
-    /// Runs cargo on the workspace: `command`, the packages, then `rest`.
-    fn cargo(&self, command: &[&str], rest: &[&str]) -> Result<()> {
-        self.execute(self.workspace.cargo().args(command).args(WORKSPACE).args(rest))
+    /// Runs a cargo command on the workspace.
+    fn cargo(&self, command: &[&str]) -> Result<()> {
+        self.execute(self.workspace.cargo().args(command).args(WORKSPACE))
     }
 
     /// Runs `command` with this run's environment, limited to the remaining time.
     fn execute(&self, command: &mut Command) -> Result<()> {
+        self.execute_under(&[], command)
+    }
+
+    /// Like [`Self::execute`], with a `wrapper` such as `nice` in front of the command.
+    fn execute_under(&self, wrapper: &[&str], command: &Command) -> Result<()> {
         let left = LIMIT.saturating_sub(self.whole.elapsed()).as_secs().max(1);
         let mut limited = Command::new("timeout");
         // In the foreground, so that Ctrl-C still reaches the command.
         limited.args(["--foreground", "--kill-after=30s", &format!("{left}s")]);
-        limited.arg(command.get_program()).args(command.get_args());
+        limited.args(wrapper).arg(command.get_program()).args(command.get_args());
         for (name, value) in command.get_envs() {
             match value {
                 Some(value) => limited.env(name, value),

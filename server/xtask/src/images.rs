@@ -1,8 +1,9 @@
-//! `cargo xtask images`: builds stand-ins for the guide's images, for machines that cannot reach a registry.
+//! `cargo xtask images`: builds local substitutes for the Docker images used in the guide, for machines that cannot
+//! reach a registry.
 //!
 //! Each image contains the real program from Debian's packages and is created with `docker import`. An image that came
 //! from a registry is never replaced. Downloads and finished root file systems are cached outside the checkout, so that
-//! another engine gets them within seconds.
+//! they can be imported into another Docker engine within seconds.
 
 use std::{
     env, fs,
@@ -23,7 +24,7 @@ mod system;
 
 use recipes::{Contents, Recipe};
 
-/// Label of the images that this command creates; its value is the edition of the recipe.
+/// Docker label on the images that this command creates; its value is the recipe's version (`edition`).
 const LABEL: &str = "ekiden.stand-in";
 
 /// Builds the images that are missing or older than their recipe.
@@ -36,7 +37,7 @@ pub(crate) fn run() -> Result<()> {
     make_all(None)
 }
 
-/// Builds the images that are missing or outdated in the engine that listens on `socket`; `None` means the default one.
+/// Builds missing or outdated images in the Docker engine at `socket`, or in the default engine if `None`.
 pub(crate) fn make_all(socket: Option<&str>) -> Result<()> {
     recipes::ALL.iter().try_for_each(|recipe| ensure(recipe, &|| docker(socket)))
 }
@@ -62,7 +63,7 @@ fn ensure(recipe: &Recipe, docker: &dyn Fn() -> Command) -> Result<()> {
             return Ok(());
         }
         Ok(found) if matches!(found.trim(), "" | "<no value>") => {
-            println!("{}: keeping the different image that already has this name", recipe.image);
+            println!("{}: skipped, because another image already has this name", recipe.image);
             return Ok(());
         }
         Ok(_) | Err(_) => {}
@@ -83,7 +84,7 @@ fn ensure(recipe: &Recipe, docker: &dyn Fn() -> Command) -> Result<()> {
     Ok(())
 }
 
-/// Tar archive of the image's root file system, built once per edition of the recipe.
+/// Tar archive of the image's root file system, built once per recipe version.
 fn archive(recipe: &Recipe) -> Result<PathBuf> {
     let cache = cache()?;
     let archive = cache.join(format!("{}-{}.tar", recipe.name, recipe.edition));
@@ -133,7 +134,7 @@ fn cache() -> Result<PathBuf> {
         .or_else(|| env::var_os("HOME").map(|home| Path::new(&home).join(".cache")))
         .ok_or_else(|| {
             Failure::new(
-                "neither XDG_CACHE_HOME nor HOME is set, so there is no place for downloads",
+                "neither XDG_CACHE_HOME nor HOME is set, so there is no cache folder for downloads",
             )
         })?;
     let cache = base.join("ekiden").join("images");

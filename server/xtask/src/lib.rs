@@ -1,8 +1,8 @@
-//! Builds, starts, checks and packs Ekiden from a clone: `up`, `test`, `package`, `sim`, `images`, `tidy`, `fix`.
+//! Builds, starts, checks and packages Ekiden from a clone: `up`, `test`, `package`, `sim`, `images`, `tidy`, `fix`.
 //!
-//! Uses only the standard library, so that the command is available within seconds of a clone; anything that needs
-//! crates is in `xtask/bundle`. It is also a library, because the end-to-end tests start their clusters with [`up`],
-//! the code that users run.
+//! Uses only the standard library, so that it compiles within seconds in a fresh clone; anything that needs other
+//! crates is in `xtask/bundle`. It is also a library, so that the end-to-end tests can start their clusters with
+//! [`up`], the same code that users run.
 //!
 //! Invariant: each user-fixable failure is printed once, here, as a single sentence that explains the fix.
 
@@ -39,10 +39,11 @@ usage: cargo xtask <command>
   up [--masters N] [--agents N]            build all, start a cluster on this machine, print the consoles' addresses
      [--data DIR] [--fresh] [--release]
      [--net 127.0.N.0/24]
+     [--lb] [--dns] [--high_ports]         with a load balancer and a name server
   test                                     every check, as CI runs it; changes no file
   bench [JOURNEY ...]                      measure the journeys and their lower bounds and print the tables: no-op, docker, agent,
-                                           log-tail, losses, swarm, commands, master, failover, bundle, zookeeper, commits;
-                                           all by default
+                                           log-tail, losses, swarm, commands, master, groups, failover, bundle, zookeeper, commits,
+                                           state, reregister; all by default
   upgrade-test REV|PROGRAM                 upgrade three masters and an agent under load, from that commit or program to this checkout
   pictures                                 take the README's screenshots again, from a running cluster
   data-folder NAME                         create the data folder of a whole cluster, for the test that starts later builds with it
@@ -104,7 +105,7 @@ fn dispatch(arguments: &[String]) -> Result<()> {
     }
 }
 
-/// Runs a program of `end2end`.
+/// Runs one of the binaries in the `end2end` crate.
 fn end_to_end(workspace: &Workspace, program: &str, words: &[String]) -> Result<()> {
     let mut cargo = workspace.cargo();
     cargo.args(["run", "--package", "end2end", "--bin", program, "--profile", "ci", "--"]);

@@ -1,7 +1,8 @@
-//! `cargo xtask package`: packs the program with its units, settings and manual, as a Debian package and as an archive.
+//! `cargo xtask package`: packages the program with its systemd units, configuration files and manual, as a Debian
+//! package and as a tar archive.
 //!
-//! Both contain the same files. Whatever is not generated comes from `server/packaging`: `root` is the tree as it is
-//! installed, and `debian` contains the maintainer scripts.
+//! Both contain the same files. Files that are not generated come from `server/packaging`: `root` mirrors the installed
+//! file tree, and `debian` contains the maintainer scripts.
 
 use std::{
     fs,
@@ -25,8 +26,9 @@ mod version;
 use needs::Needs;
 use tree::Tree;
 
-/// Folders for settings; git does not store empty folders.
-const EMPTY_FOLDERS: [&str; 3] = ["etc/mesos-master", "etc/mesos-slave", "etc/marathon/conf"];
+/// Empty configuration folders to create, because git does not store empty folders.
+const EMPTY_FOLDERS: [&str; 5] =
+    ["etc/mesos-master", "etc/mesos-slave", "etc/marathon/conf", "etc/ekiden-lb", "etc/ekiden-dns"];
 
 /// Where each shell looks for the completions of `ekiden`.
 const COMPLETIONS: [(&str, &str); 3] = [
@@ -61,7 +63,7 @@ impl Options {
                 "--program" => &mut options.program,
                 unknown => {
                     return Err(Failure::new(format!(
-                        "`cargo xtask package` does not know `{unknown}`; it takes --out DIR and --program FILE"
+                        "`cargo xtask package` has no option `{unknown}`; it takes --out DIR and --program FILE"
                     )));
                 }
             };
@@ -104,7 +106,7 @@ pub(crate) fn run(workspace: &Workspace, options: &Options) -> Result<()> {
     Ok(())
 }
 
-/// How much time compressing may take.
+/// The trade-off between compression time and package size.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Compression {
     /// Takes minutes, and produces smaller files.
@@ -147,7 +149,7 @@ pub fn pack(
     Ok(Packed { package: Some(package), archive })
 }
 
-/// Adds everything that is installed.
+/// Adds all files that the package installs to the staging folder.
 fn fill(tree: &Tree, workspace: &Workspace, program: &Path) -> Result<()> {
     tree.add_folder(&workspace.root().join("server/packaging/root"), "")?;
     for folder in EMPTY_FOLDERS {

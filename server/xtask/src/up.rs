@@ -14,7 +14,7 @@ use std::{
 use crate::{
     Failure, Result, Workspace,
     command::{capture, run as execute},
-    machine, web,
+    machine, packages, web,
 };
 
 pub use crate::workspace::Profile;
@@ -22,10 +22,16 @@ pub use crate::workspace::Profile;
 /// What to start.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Options {
-    /// Number of masters; `None` means as many as the data folder has, or one.
+    /// Number of masters; `None` means the number already in the data folder, or 1 for a new cluster.
     pub masters: Option<u8>,
     /// Number of agents; their addresses start at `.11`.
     pub agents: u8,
+    /// Whether to add a load balancer.
+    pub lb: bool,
+    /// Whether to add a name server.
+    pub dns: bool,
+    /// Whether the load balancer and the name server avoid ports below 1024, even when run as root.
+    pub high_ports: bool,
     /// Whether to start with an empty cluster.
     pub fresh: bool,
     /// Folder for the cluster's data; `None` means `target/ekiden-local` in the checkout.
@@ -41,6 +47,9 @@ impl Default for Options {
         Self {
             masters: None,
             agents: 1,
+            lb: false,
+            dns: false,
+            high_ports: false,
             fresh: false,
             data: None,
             net: [127, 0, 0],
@@ -67,6 +76,9 @@ impl Options {
             };
             match flag {
                 "--fresh" => options.fresh = true,
+                "--lb" => options.lb = true,
+                "--dns" => options.dns = true,
+                "--high_ports" => options.high_ports = true,
                 "--release" => options.profile = Profile::Release,
                 "--agents" => options.agents = count(flag, &value_of("a number of agents")?, 200)?,
                 "--masters" => {
@@ -76,7 +88,7 @@ impl Options {
                 "--net" => options.net = net(&value_of("a network such as 127.0.1.0/24")?)?,
                 unknown => {
                     return Err(Failure::new(format!(
-                        "`cargo xtask up` does not know `{unknown}`; it takes --masters N, --agents N, --data DIR, --net 127.0.N.0/24, --fresh and --release"
+                        "`cargo xtask up` has no option `{unknown}`; it takes --masters N, --agents N, --data DIR, --net 127.0.N.0/24, --lb, --dns, --high_ports, --fresh and --release"
                     )));
                 }
             }
@@ -119,6 +131,9 @@ fn net(text: &str) -> Result<[u8; 3]> {
 pub(crate) fn run(workspace: &Workspace, options: &Options) -> Result<()> {
     machine::check_compilers()?;
     check_ports(options)?;
+    if options.lb && !Path::new("/usr/sbin/haproxy").exists() {
+        packages::ensure(&["haproxy"], "the load balancer")?;
+    }
     if !machine::docker_answers() {
         println!(
             "No Docker Engine is running: applications with a Docker image cannot run. \
@@ -132,14 +147,12 @@ pub(crate) fn run(workspace: &Workspace, options: &Options) -> Result<()> {
 
 /// Builds the browser code and the server that embeds it; returns the path of the server.
 pub fn build(workspace: &Workspace, profile: Profile) -> Result<PathBuf> {
-    // In a terminal, cargo shows below each line how many crates are left.
-    println!(
-        "step 1 of 3: the libraries and the consoles' scripts (three quarters of a first build)"
-    );
+    // In a terminal, cargo's progress bar appears below each of these step messages.
+    println!("step 1 of 3: the libraries and the consoles' scripts (over half of a first build)");
     if profile != Profile::Ci {
         compile_side_by_side(workspace, profile)?;
     }
-    println!("step 2 of 3: the consoles' files");
+    println!("step 2 of 3: the consoles' browser bundle");
     let bundle = web::build(workspace, profile, &execute)?;
     println!("step 3 of 3: the server");
     let mut cargo = workspace.cargo();
@@ -192,9 +205,13 @@ pub fn command(workspace: &Workspace, program: &Path, options: &Options) -> Comm
     if let Some(masters) = options.masters {
         local.args(["--masters", &masters.to_string()]);
     }
-    if options.fresh {
-        local.arg("--fresh");
-    }
+    let switches = [
+        ("--fresh", options.fresh),
+        ("--lb", options.lb),
+        ("--dns", options.dns),
+        ("--high_ports", options.high_ports),
+    ];
+    local.args(switches.into_iter().filter_map(|(flag, is_on)| is_on.then_some(flag)));
     local
 }
 
@@ -250,7 +267,7 @@ mod tests {
             ("--net 10.0.0.0/24", "loopback network"),
             ("--net 127.0.0.1", "loopback network"),
             ("--masters 10", "from 1 to 9"),
-            ("--slaves 3", "does not know `--slaves`"),
+            ("--slaves 3", "has no option `--slaves`"),
         ] {
             let failure = parse(line).unwrap_err().to_string();
             assert!(failure.contains(words) && !failure.contains('\n'), "{line}: {failure}");
@@ -276,9 +293,12 @@ mod tests {
             fresh: true,
             data: Some("/data".into()),
             net: [127, 0, 9],
-            ..Options::default()
+            ..parse("--dns --lb").unwrap()
         };
         let line = crate::command::line(&command(&workspace, Path::new("ekiden"), &options));
-        assert_eq!(line, "ekiden local --agents 2 --net 127.0.9.0/24 --data /data --fresh");
+        assert_eq!(
+            line,
+            "ekiden local --agents 2 --net 127.0.9.0/24 --data /data --fresh --lb --dns"
+        );
     }
 }

@@ -33,7 +33,7 @@ struct Options {
     public: PathBuf,
     /// Folder to write.
     out: PathBuf,
-    /// Compresses less; for tests, which load everything from loopback.
+    /// Use faster, weaker compression. For tests, which load everything over loopback.
     quick: bool,
 }
 
@@ -74,13 +74,13 @@ impl Options {
 fn main() -> Result<()> {
     let options = Options::parse(std::env::args().skip(1))?;
     let inputs = Inputs::read(&options)?;
-    // Kept outside the output folder, because the server embeds that whole folder.
+    // The stamp file is outside the output folder, because the server embeds that whole folder.
     let stamp = options.out.with_extension("stamp");
     let fingerprint = inputs.fingerprint();
     if fs::read_to_string(&stamp).is_ok_and(|found| found == fingerprint)
         && options.out.join(assets::MANIFEST).is_file()
     {
-        println!("the browser's files are up to date");
+        println!("the browser bundle is up to date");
         return Ok(());
     }
     let assets = make(&options, inputs)?;
@@ -102,14 +102,14 @@ fn make(options: &Options, inputs: Inputs) -> Result<Assets> {
     let bound = wasm::bind(&options.wasm, &scratch)?;
     let hashed = assets.add("frontend_bg.wasm", bound.wasm);
     for (name, content) in bound.snippets {
-        // The JavaScript imports them by these names.
+        // The JavaScript imports the snippets by their original names.
         assets.add_unhashed(&name, content);
     }
     assets.add("frontend.js", bound.javascript.replace("frontend_bg.wasm", &hashed).into_bytes());
     Ok(assets)
 }
 
-/// Removes the old folder and writes the new one. A rename puts it in place, so it is never seen half-written.
+/// Replaces the output folder. The new folder is renamed into place, so it is never seen half-written.
 fn replace(out: &Path, assets: &Assets) -> Result<()> {
     let new = out.with_extension("new");
     for folder in [&new, &out.to_path_buf()] {

@@ -1,9 +1,9 @@
 //! The serde attributes that make the prost messages use the Mesos JSON format.
 //!
-//! Each field gets a shape (`Required`, `Optional`, `Repeated`, `Mapped`) over a codec (`Text`,
-//! `Number`, `Flag`, `Base64`, `Name`, `Object`), both from `wire::json`. In addition, in each package
-//! the enums are registered under their proto names, and each optional field with a schema default
-//! gets a writer that emits the default when the field is unset.
+//! Each field gets a shape (`Required`, `Optional`, `Repeated`, `Mapped`) combined with a codec (`Text`, `Number`,
+//! `Flag`, `Base64`, `Name`, `Object`), both from `wire::json`. In addition, each package's enums are registered under
+//! their proto names, and each optional field with a schema default gets a serialiser that emits the default when the
+//! field is unset.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -18,6 +18,18 @@ use prost_types::{
 
 /// Optional fields whose default is not emitted: the schema marks them deprecated.
 const SILENT_DEFAULTS: [&str; 2] = [".mesos.v1.FrameworkInfo.role", ".mesos.v1.Resource.role"];
+
+/// Lists that are written as `[]` when they are empty, as in Mesos; all other empty lists are left out.
+const ALWAYS_WRITTEN: [&str; 8] = [
+    ".mesos.v1.master.Response.GetAgents.agents",
+    ".mesos.v1.master.Response.GetAgents.recovered_agents",
+    ".mesos.v1.master.Response.GetExecutors.executors",
+    ".mesos.v1.master.Response.GetFrameworks.frameworks",
+    ".mesos.v1.master.Response.GetFrameworks.completed_frameworks",
+    ".mesos.v1.master.Response.GetTasks.tasks",
+    ".mesos.v1.master.Response.GetTasks.unreachable_tasks",
+    ".mesos.v1.master.Response.GetTasks.completed_tasks",
+];
 
 /// Adds the attributes for these files, and returns the code to append to each package.
 pub(crate) fn add<'a>(
@@ -103,6 +115,9 @@ impl Package<'_> {
         let path = format!("{scope}.{}", field.name());
         let arguments = match field.label() {
             Label::Required => format!("with = \"{}\"", shape("Required", &codec(field)?)),
+            Label::Repeated if ALWAYS_WRITTEN.contains(&path.as_str()) => {
+                format!("default, with = \"{}\"", shape("Repeated", &codec(field)?))
+            }
             Label::Repeated => match map_value(message, field)? {
                 Some(value) => format!(
                     "default, skip_serializing_if = \"std::collections::BTreeMap::is_empty\", \
@@ -187,7 +202,8 @@ impl Package<'_> {
     }
 }
 
-/// Matches exactly this full name. Keeping the leading dot would also match all nested items.
+/// Returns a prost path pattern that matches only this item. The leading dot is removed, because with it the pattern
+/// would also match all nested items.
 fn exactly(path: &str) -> &str {
     path.strip_prefix('.').unwrap_or(path)
 }
@@ -227,14 +243,15 @@ fn map_value<'a>(
         .transpose()
 }
 
-/// `.mesos.v1.TaskStatus.Source` as `crate::mesos::v1::task_status::Source`.
+/// Converts `.mesos.v1.TaskStatus.Source` to `crate::mesos::v1::task_status::Source`.
 fn rust_path(proto: &str) -> String {
     let (scope, name) = proto.rsplit_once('.').expect("a full name has a dot");
     let modules = scope.split('.').filter(|part| !part.is_empty()).map(ToSnakeCase::to_snake_case);
     format!("crate::{}::{}", modules.collect::<Vec<_>>().join("::"), name.to_upper_camel_case())
 }
 
-/// Module with the code of a package. For `mesos.v1` that is a submodule, from which it is re-exported.
+/// The Rust module that holds a package's generated code. For `mesos.v1`, this is a submodule whose items are
+/// re-exported.
 fn module_path(package: &str) -> String {
     let path = format!("crate::{}", package.replace('.', "::"));
     if package == "mesos.v1" { format!("{path}::messages") } else { path }

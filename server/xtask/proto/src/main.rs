@@ -18,18 +18,28 @@ use prost_build::{Config, Module};
 use prost_types::FileDescriptorSet;
 
 /// The files to compile, below the proto folder; files that they import are included.
-const SOURCES: [&str; 4] = [
+const SOURCES: [&str; 9] = [
     "mesos/v1/mesos.proto",
     "mesos/v1/scheduler/scheduler.proto",
     "mesos/v1/executor/executor.proto",
+    "mesos/v1/master/master.proto",
+    "mesos/v1/agent/agent.proto",
+    "mesos/v1/maintenance/maintenance.proto",
+    "mesos/v1/quota/quota.proto",
+    "mesos/v1/allocator/allocator.proto",
     "ekiden/link/v1/link.proto",
 ];
 
 /// Where the code of each package is written, below `app/wire/src`.
-const PACKAGES: [(&str, &str); 4] = [
+const PACKAGES: [(&str, &str); 9] = [
     ("mesos.v1", "mesos/v1/messages.rs"),
     ("mesos.v1.scheduler", "mesos/v1/scheduler.rs"),
     ("mesos.v1.executor", "mesos/v1/executor.rs"),
+    ("mesos.v1.master", "mesos/v1/master.rs"),
+    ("mesos.v1.agent", "mesos/v1/agent.rs"),
+    ("mesos.v1.maintenance", "mesos/v1/maintenance.rs"),
+    ("mesos.v1.quota", "mesos/v1/quota.rs"),
+    ("mesos.v1.allocator", "mesos/v1/allocator.rs"),
     ("ekiden.link.v1", "link/messages.rs"),
 ];
 
@@ -87,7 +97,7 @@ fn mesos(descriptors: &FileDescriptorSet) -> Result<BTreeMap<String, String>> {
     Ok(generated)
 }
 
-/// The agent link: prost messages, which use those of `crate::mesos::v1`.
+/// Generates the agent link's prost messages, which refer to types in `crate::mesos::v1`.
 fn link(descriptors: &FileDescriptorSet) -> Result<BTreeMap<String, String>> {
     let mut config = config();
     config.extern_path(".mesos.v1", "crate::mesos::v1");
@@ -102,7 +112,7 @@ fn link(descriptors: &FileDescriptorSet) -> Result<BTreeMap<String, String>> {
 
 fn config() -> Config {
     let mut config = Config::new();
-    config.bytes(["."]).btree_map(["."]);
+    config.bytes(["."]).btree_map(["."]).skip_debug([".mesos.v1.Secret.Value"]);
     for field in BOXED {
         config.boxed(field);
     }
@@ -132,7 +142,7 @@ fn header(package: &str) -> String {
     )
 }
 
-/// Formats the code like `cargo fmt`, which therefore never changes it.
+/// Formats the code with rustfmt, so that `cargo fmt` leaves it unchanged.
 fn format(header: &str, body: &str) -> Result<String> {
     let mut rustfmt = Command::new("rustfmt")
         .args(["--edition", "2024", "--config", "use_small_heuristics=Max"])

@@ -14,6 +14,7 @@ Maintainer: Ekiden maintainers <maintainers@ekiden.invalid>
 Installed-Size: {installed_kibibytes}
 Depends: {packages}
 Recommends: docker.io | docker-ce, ca-certificates
+Suggests: haproxy
 Conflicts: mesos, marathon
 Replaces: mesos, marathon
 Section: admin
@@ -23,8 +24,8 @@ Description: runs containers and commands on a cluster of machines
  scheduler Marathon, and two web consoles. Files, scripts and clients that
  were written for Mesos and Marathon keep working.
  .
- This package contains the units ekiden-master and ekiden-agent, which are
- not started by the installation.
+ This package contains the units ekiden-master, ekiden-agent, ekiden-lb and
+ ekiden-dns, which are not started by the installation.
 "
     )
 }

@@ -63,7 +63,7 @@ fn glibc(headers: &str) -> Result<String> {
         newest = newest.max(version);
     }
     if newest.is_empty() {
-        return Err(Failure::new("the program does not use the C library of Debian"));
+        return Err(Failure::new("the program is not linked against glibc"));
     }
     Ok(newest.iter().map(u32::to_string).collect::<Vec<_>>().join("."))
 }
@@ -101,7 +101,7 @@ Version References:
             ("libc.so.6\n\n", "libssl.so.3\n\n", "libssl.so.3"),
             ("elf64-x86-64", "elf32-i386", "elf32-i386"),
             ("GLIBC_2.34", "GLIBC_PRIVATE", "GLIBC_PRIVATE"),
-            ("GLIBC_", "OTHER_", "C library"),
+            ("GLIBC_", "OTHER_", "glibc"),
         ] {
             let failure = Needs::parse(&HEADERS.replace(from, to)).unwrap_err().to_string();
             assert!(failure.contains(words), "{failure}");

@@ -1,8 +1,9 @@
-//! The dependency rule: crates that make decisions do no I/O and use no clock, threads or randomness.
+//! The dependency rule: the pure crates, which hold the decision logic, do no I/O and use no clock, threads or
+//! randomness.
 
 use super::{File, Finding};
 
-/// The pure crates, which make the decisions.
+/// The pure crates, which hold the decision logic.
 const PURE: [&str; 7] = [
     "server/runtime",
     "server/model",
@@ -43,7 +44,7 @@ const ALLOWED: [&str; 26] = [
     "tracing",
 ];
 
-/// What the source of a pure crate must not contain, and why. This includes test code: a pure test needs none of it.
+/// Text that is banned in pure crates, each with the reason. The ban also applies to test code.
 const BANNED: [(&str, &str); 21] = [
     ("std::fs", "file access"),
     // Addresses are plain values; sockets are not.
@@ -69,7 +70,7 @@ const BANNED: [(&str, &str); 21] = [
     ("rand::", "randomness"),
 ];
 
-/// The only hash map: `model::Index` wraps it and offers no iteration, so its order is never visible.
+/// The only file that may use a hash map. `model::Index` offers no iteration, so the hash order is never visible.
 const INDEX: &str = "server/model/src/index.rs";
 
 /// Checks one manifest. `[dev-dependencies]` are not restricted, because tests may use anything.
@@ -104,7 +105,7 @@ fn unless_allowed(krate: &str, name: &str) -> Option<Finding> {
     })
 }
 
-/// Checks one source file. Comments may mention what the code must not contain.
+/// Checks one source file for banned words, ignoring comments.
 pub(super) fn source(file: &File) -> Vec<Finding> {
     if !PURE.iter().any(|krate| file.path.starts_with(&format!("{krate}/src/"))) {
         return Vec::new();
@@ -117,7 +118,7 @@ pub(super) fn source(file: &File) -> Vec<Finding> {
             let is_exempt = file.path == INDEX && word == "HashMap";
             if names(code, word) && !is_exempt {
                 findings.push(Finding::Breach(format!(
-                    "{}:{}: `{word}` brings {what} into a pure crate",
+                    "{}:{}: `{word}` makes a pure crate depend on {what}",
                     file.path,
                     at + 1
                 )));

@@ -1,5 +1,5 @@
-//! Rules for references in comments and documents. Readers must be able to open every referenced document, and the text
-//! must describe the present rather than date past decisions.
+//! Rules for references in comments and documents. Every referenced document must be available to readers, and the text
+//! must describe the current state, without dates of past decisions.
 
 use std::collections::BTreeMap;
 
@@ -18,14 +18,14 @@ struct Repository<'a>(BTreeMap<&'a str, &'a File>);
 impl Repository<'_> {
     fn check(&self, file: &File) -> Vec<Finding> {
         let mut found = Vec::new();
-        // A file of another project is allowed after `owner/name:` in the same paragraph.
+        // After `owner/name:`, the rest of the paragraph may name files in that project, which are not checked.
         let mut is_elsewhere = false;
         for (at, line) in prose(file) {
             let (text, links) =
                 if is_document(&file.path) { links(line) } else { (line.into(), vec![]) };
             is_elsewhere &= !text.trim().is_empty();
             let lost = links.into_iter().filter(|link| !self.leads(file, link));
-            found.extend(lost.map(|link| (at, format!("the link `{link}` leads nowhere"))));
+            found.extend(lost.map(|link| (at, format!("the link `{link}` is broken"))));
             for word in text.split(|c: char| c.is_whitespace() || "()[]<>\"'`,;".contains(c)) {
                 is_elsewhere |= is_project(word);
                 let name = word.trim_end_matches(['.', ':']);
@@ -101,7 +101,8 @@ fn is_project(word: &str) -> bool {
     parts.is_some_and(|(owner, name)| is_name(owner) && is_name(name))
 }
 
-/// The lines of a document without its examples, or the comments of a source file. Lines of code count as empty.
+/// Extracts the prose from a file: a document's lines except for code examples, or a source file's comments. Lines of
+/// code count as empty.
 fn prose(file: &File) -> Vec<(usize, &str)> {
     let lines = file.text().unwrap_or_default().lines().enumerate();
     let mark = match file.path.rsplit('.').next() {

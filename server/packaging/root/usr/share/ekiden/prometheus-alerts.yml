@@ -1,0 +1,106 @@
+# Alert rules for one Ekiden cluster. Copy this file before you edit it: upgrades replace it.
+groups:
+  - name: ekiden-master
+    rules:
+      - alert: EkidenNoLeader
+        expr: absent(mesos_master_elected == 1)
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: No master leads. More than half of the masters must run and reach each other.
+      - alert: EkidenMasterMissing
+        expr: sum(mesos_registrar_log_recovered) < max(mesos_registrar_log_ensemble_size)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A master is down or cut off. Check which one before another fails.
+      - alert: EkidenLeaderFlapping
+        expr: changes(mesos_master_elected[15m]) > 3
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: Master {{ $labels.instance }} keeps losing the lead. Check its disk and network.
+      - alert: EkidenAgentsLost
+        expr: sum(increase(mesos_master_agent_unreachable_completed_total[15m])) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: Agents have become unreachable. The cluster console lists them.
+      - alert: EkidenClusterNearlyFull
+        expr: max by (resource) (mesos_master_resources_used_ratio) > 0.9
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Over 90% of the resource {{ $labels.resource }} is in use. Add agents.
+      - alert: EkidenTasksFailing
+        expr: sum(increase(mesos_master_tasks_ended_total{state=~"failed|error"}[10m])) > 10
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: Tasks keep failing. The cluster console shows why.
+      - alert: EkidenSlowWrites
+        expr: mesos_registrar_state_store_recent_ms{statistic="p50"} > 250 and on (instance) mesos_master_elected == 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: Storing a change takes over 250 ms. Check the disks of the masters.
+      - alert: EkidenFrameworkDisconnected
+        expr: mesos_master_framework_subscribed == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Framework {{ $labels.framework }} is disconnected and cannot replace tasks.
+  - name: ekiden-marathon
+    rules:
+      - alert: EkidenMarathonDown
+        expr: absent(marathon_uptime_gauge_seconds)
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: No Marathon answers. Check the logs of the masters.
+      - alert: EkidenDeploymentStuck
+        expr: max(marathon_deployments_active_gauge) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: Deployments have been in progress for an hour. Check what they are waiting for.
+      - alert: EkidenMarathonErrors
+        expr: max(marathon_http_responses_5xx_rate_meter_m5_rate) > 0.1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: Marathon keeps answering with server errors. Check the log of its leader.
+  - name: ekiden-agent
+    rules:
+      - alert: EkidenAgentNotRegistered
+        expr: mesos_agent_registered == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Agent {{ $labels.instance }} is not registered. Its log says why.
+      - alert: EkidenAgentRestarting
+        expr: resets(mesos_agent_uptime_secs[30m]) > 2
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: Agent {{ $labels.instance }} keeps restarting. Check its log.
+      - alert: EkidenLaunchesFailing
+        expr: increase(mesos_agent_container_launch_errors_total[10m]) > 5
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Agent {{ $labels.instance }} fails to start containers. Check Docker and the images.
