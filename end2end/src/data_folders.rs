@@ -1,9 +1,11 @@
-//! Data folders written by earlier builds of the program, which later builds must be able to start with.
+//! Data folders written by earlier builds of the program. Later builds must be able to start from them.
 //!
-//! Each folder is packed as `end2end/fixtures/data-folders/NAME.tar.gz`. The matching `NAME.json` contains what the
-//! cluster reported when it was packed. `cargo xtask data-folder NAME` adds one ([`make`]); see the `README.md` in that
-//! folder.
+//! Each folder is archived as `end2end/fixtures/data-folders/NAME.tar.gz`. The matching `NAME.json` contains the state
+//! that the cluster reported at that time. `cargo xtask data-folder NAME` adds an archive ([`make`]); see the
+//! `README.md` next to the archives.
 
+mod groups;
+mod settings;
 mod znodes;
 
 use std::{
@@ -16,6 +18,7 @@ use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::process::Command;
+use zookeeper_client::{Acls, Client, CreateMode};
 
 use crate::{
     cluster::Cluster,
@@ -26,13 +29,14 @@ use crate::{
     waiting::until,
 };
 
-/// The folders contain addresses of this network. An agent keeps its id only if it keeps its address.
+/// Third octet of the network used by the saved data folders. It is fixed because an agent keeps its id only if its
+/// address stays the same.
 const NETWORK: u8 = 252;
 
 /// Size limit of a packed folder in the repository: 100 KiB for each master.
-const MOST_BYTES: u64 = 300 * 1024;
+const MAX_BYTES: u64 = 300 * 1024;
 
-/// Runtime files, unneeded files, and the executor binary, which is unpacked again anyway.
+/// Files excluded from the archive: runtime files, unneeded files, and the executor binary, which the agent recreates.
 const LEFT_OUT: [&str; 7] = [
     "./cluster_secret",
     "./control.sock",
@@ -43,8 +47,8 @@ const LEFT_OUT: [&str; 7] = [
     "./agent-1/meta/commands/programs",
 ];
 
-/// How long it may take until the log is large enough for a snapshot.
-const GROWTH: Duration = Duration::from_secs(300);
+/// How long to wait for the replicated log to grow large enough to trigger a snapshot.
+const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(300);
 
 const PATIENCE: Duration = Duration::from_secs(60);
 
@@ -73,14 +77,14 @@ fn archive(name: &str) -> PathBuf {
     fixture(&format!("data-folders/{name}.tar.gz"))
 }
 
-/// What the cluster reported when its folder was packed.
-pub fn told_then(name: &str) -> Result<Value> {
+/// The state that the cluster reported when its data folder was archived.
+pub fn recorded_state(name: &str) -> Result<Value> {
     let text = fs::read_to_string(fixture(&format!("data-folders/{name}.json")))?;
     serde_json::from_str(&text).with_context(|| format!("`{name}.json` is not valid JSON"))
 }
 
-/// A cluster with an unpacked data folder, not yet started. Its settings keep old history and old sandboxes from being
-/// removed.
+/// Unpacks a data folder and returns a cluster for it, not yet started. The cluster is configured not to remove old
+/// history or old sandboxes.
 pub async fn unpack(name: &str) -> Result<Cluster> {
     let network = Network::wait_for(NETWORK).await?;
     let data = TempDir::with_prefix("ekiden-")?;
@@ -89,15 +93,16 @@ pub async fn unpack(name: &str) -> Result<Cluster> {
     let unpacked = tar.arg("--directory").arg(data.path()).status().await?;
     ensure!(unpacked.success(), "`{name}` could not be unpacked");
     let mut cluster = Cluster::over(data, network, 1)?;
+    settings::use_fixed_key(&cluster)?;
     cluster.set("MESOS_HISTORY_MAX_DAYS", "36500");
     cluster.set("MESOS_GC_DELAY", "5000weeks");
     cluster.set("MESOS_GC_DISK_HEADROOM", "0");
     Ok(cluster)
 }
 
-/// What a cluster must report unchanged after every restart and upgrade: ids, app definitions, versions, znodes,
-/// and ended tasks.
-pub async fn told(cluster: &Cluster) -> Result<Value> {
+/// Collects the cluster state that must survive every restart and upgrade: ids, app definitions, versions, groups,
+/// changes, settings, znodes and ended tasks.
+pub async fn collect_state(cluster: &Cluster) -> Result<Value> {
     let info = get(&cluster.marathon("/v2/info")).await?.expect(200)?;
     let slaves = crate::curl::get_from_leader(&cluster.master("/slaves")).await?.expect(200)?;
     let mut apps = Vec::new();
@@ -117,12 +122,14 @@ pub async fn told(cluster: &Cluster) -> Result<Value> {
         "framework": info["frameworkId"],
         "agent": slaves["slaves"][0]["id"],
         "apps": apps,
+        "groups": groups::describe(cluster).await?,
+        "settings": settings::describe(cluster).await?,
         "znodes": znodes::describe(cluster).await?,
         "ended": tasks["rows"],
     }))
 }
 
-/// Removes everything from an app that changes while it runs.
+/// Strips the runtime fields from an app's JSON, leaving only its definition.
 fn definition(mut app: Value) -> Value {
     if let Some(members) = app.as_object_mut() {
         members.retain(|name, _| {
@@ -152,24 +159,25 @@ pub async fn make(name: &str) -> Result<()> {
     );
     let network = Network::wait_for(NETWORK).await?;
     let mut cluster = Cluster::over(TempDir::with_prefix("ekiden-")?, network, 1)?;
+    settings::use_fixed_key(&cluster)?;
     cluster.run().await?;
     let asleep =
         json!({"id": format!("/{ASLEEP}"), "cmd": "true", "instances": 0, "labels": {"of": "old"}});
     send("POST", &cluster.marathon("/v2/apps"), &asleep).await?.expect(201)?;
     let session = znodes::create(&cluster, "in-snapshot").await?;
-    grow(&cluster).await?;
+    groups::create(&cluster, "in-snapshot").await?;
+    settings::create(&cluster, "in-snapshot").await?;
+    grow(&cluster, &session).await?;
     drop(session);
     cluster.stop().await?;
-    // So far the history contains only the tasks and apps that made the log grow.
-    for file in ["history.sqlite", "history.sqlite-wal", "history.sqlite-shm"] {
-        let _ = fs::remove_file(cluster.data().join("master-1").join(file));
-    }
     cluster.set_masters(3);
     cluster.run().await?;
     live(&cluster).await?;
+    groups::create(&cluster, "in-log").await?;
+    settings::create(&cluster, "in-log").await?;
     let _session = znodes::create(&cluster, "in-log").await?;
-    let mut told = told(&cluster).await?;
-    told["running"] = json!({
+    let mut state = collect_state(&cluster).await?;
+    state["running"] = json!({
         BOXED: tasks(&cluster, BOXED).await?, PLAIN: tasks(&cluster, PLAIN).await?,
     });
     cluster.stop().await?;
@@ -177,21 +185,22 @@ pub async fn make(name: &str) -> Result<()> {
     let packed = TempDir::with_prefix("ekiden-")?;
     let folder = packed.path().join("folder.tar.gz");
     pack(cluster.data(), &folder).await?;
-    let text = serde_json::to_string_pretty(&told)? + "\n";
+    let text = serde_json::to_string_pretty(&state)? + "\n";
     fs::write(fixture(&format!("data-folders/{name}.json")), text)?;
     Ok(fs::copy(folder, archive(name)).map(drop)?)
 }
 
 /// Makes the log grow until a snapshot is written and the older log segments are removed.
-async fn grow(cluster: &Cluster) -> Result<()> {
-    let file = cluster.data().join("large.json");
-    let large = json!({"id": "/large", "cmd": "true", "instances": 0, "labels": {"large": "x".repeat(900_000)}});
-    fs::write(&file, large.to_string())?;
+///
+/// The filler data goes into a znode, which is deleted afterwards. With a large app instead, Marathon's change records
+/// would keep every version of the filler in the data folder.
+async fn grow(cluster: &Cluster, client: &Client) -> Result<()> {
+    client.create("/large", b"", &CreateMode::Persistent.with_acls(Acls::anyone_all())).await?;
+    let large = vec![b'x'; 900_000];
     let master = cluster.data().join("master-1");
     let has = |folder: &str, name: &str| master.join(folder).join(name).exists();
-    until("a snapshot is written and the log before it removed", GROWTH, async || {
-        cluster.post(&file).await?.expect(201)?;
-        delete(&cluster.marathon("/v2/apps/large?force=true")).await?.expect(200)?;
+    until("a snapshot is written and the log before it removed", SNAPSHOT_TIMEOUT, async || {
+        client.set_data("/large", &large, None).await?;
         let snapshots = fs::read_dir(master.join("snapshots"))?.count();
         ensure!(
             snapshots == 1 && !has("log", "0000000001.segment"),
@@ -200,10 +209,10 @@ async fn grow(cluster: &Cluster) -> Result<()> {
         Ok(())
     })
     .await?;
-    Ok(fs::remove_file(file)?)
+    Ok(client.delete("/large", None).await?)
 }
 
-/// Creates what later builds must find again: apps that run, one of them updated once, and tasks that have ended.
+/// Creates the state that later builds must recover: running apps (one of them updated once) and ended tasks.
 async fn live(cluster: &Cluster) -> Result<()> {
     let boxed = json!({
         "id": format!("/{BOXED}"), "cpus": 0.05, "mem": 32, "instances": 1,
@@ -248,7 +257,7 @@ async fn live(cluster: &Cluster) -> Result<()> {
     cluster.idle().await
 }
 
-/// Packs a folder. Log segments are preallocated with zeros, which are stored as holes.
+/// Archives a data folder. The zero-filled, preallocated parts of log segments are stored as sparse-file holes.
 async fn pack(data: &Path, archive: &Path) -> Result<()> {
     let mut tar = Command::new("tar");
     tar.args(["--create", "--sparse", "--hole-detection=raw", "--sort=name"]);
@@ -258,8 +267,8 @@ async fn pack(data: &Path, archive: &Path) -> Result<()> {
     ensure!(tar.status().await?.success(), "the folder could not be packed");
     let bytes = fs::metadata(archive)?.len();
     ensure!(
-        bytes <= MOST_BYTES,
-        "the packed folder has {bytes} bytes, more than the limit of {MOST_BYTES}"
+        bytes <= MAX_BYTES,
+        "the packed folder has {bytes} bytes, more than the limit of {MAX_BYTES}"
     );
     Ok(())
 }
