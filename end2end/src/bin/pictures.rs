@@ -14,7 +14,7 @@ use end2end::{
 use serde_json::json;
 
 /// Size limit of a screenshot in the repository.
-const MOST_BYTES: u64 = 200 * 1024;
+const MAX_BYTES: u64 = 200 * 1024;
 
 #[tokio::main]
 async fn main() -> Result<()> {
@@ -52,8 +52,8 @@ async fn take(name: &str, reader: Reader, address: &str, wanted: &str) -> Result
     .await?;
     let bytes = fs::metadata(&file)?.len();
     ensure!(
-        bytes <= MOST_BYTES,
-        "{} has {bytes} bytes, more than the limit of {MOST_BYTES}",
+        bytes <= MAX_BYTES,
+        "{} has {bytes} bytes, more than the limit of {MAX_BYTES}",
         file.display()
     );
     println!("{} ({} KiB)", file.display(), bytes / 1024);

@@ -1,5 +1,5 @@
-//! Latency of following a log: from the moment a task writes a line until readers have it, with the same requests and
-//! pauses as the application console.
+//! Latency of tailing a log: the time from a task writing a line until readers receive it. The readers use the same
+//! requests and pauses as the application console.
 
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -16,11 +16,11 @@ use crate::journeys::authority;
 const READERS: usize = 20;
 /// Number of lines that each reader collects.
 const LINES: usize = 300;
-/// Prints the clock in nanoseconds, ten times a second.
+/// Prints the current time in nanoseconds, ten times a second.
 const COMMAND: &str = "while true; do date +%s%N; sleep 0.1; done";
 /// These mirror `app/src/pages/sandbox/follow.rs`: the query of each request, the pause after a response with data, and
 /// the pause after an empty one.
-const QUESTION: &str = "length=32768&wait=2";
+const QUERY: &str = "length=32768&wait=2";
 const PACE: Duration = Duration::from_millis(50);
 const IDLE: Duration = Duration::from_millis(100);
 
@@ -63,16 +63,16 @@ pub(crate) async fn latency() -> Result<Vec<Row>> {
     }])
 }
 
-/// Follows the file as the page does; returns the latency of each line in milliseconds.
+/// Tails the file like the console's log page. Returns the latency of each line in milliseconds.
 async fn read(authority: String, file: String) -> Result<Vec<f64>> {
     let mut connection = Connection::open(&authority).await?;
     let part = connection.get(&format!("{file}&offset=-1")).await?;
     let mut end = part["size"].as_u64().context("the part of the log has no `size`")?;
     let (mut line, mut samples) = (String::new(), Vec::new());
-    // The first piece may begin in the middle of a line.
+    // The first chunk may begin in the middle of a line.
     let mut is_whole = false;
     while samples.len() < LINES {
-        let part = connection.get(&format!("{file}&offset={end}&{QUESTION}")).await?;
+        let part = connection.get(&format!("{file}&offset={end}&{QUERY}")).await?;
         let now = UNIX_EPOCH.elapsed()?.as_secs_f64();
         let data = part["data"].as_str().context("the part of the log has no `data`")?;
         end += data.len() as u64;

@@ -1,21 +1,25 @@
-//! `cargo xtask bench`: measures typical operations, each next to a baseline from the same run.
+//! `cargo xtask bench`: measures typical operations and compares each with a baseline from the same run.
 //!
-//! Prints one Markdown table with the machine and its load. `end2end/README.md` lists the results. A result that misses
-//! its goal does not make the run fail. Arguments select some of the [`Journey`]s; `swarm=N` runs the comparison with
-//! Docker Swarm once, with at most N containers.
+//! Prints one Markdown table, along with a description of the machine and its load. `end2end/README.md` lists the
+//! results. A result that misses its goal does not make the run fail. Arguments select which [`Journey`]s to run;
+//! `swarm=N` runs the comparison with Docker Swarm once, with at most N containers.
 #![forbid(unsafe_code)]
 
 mod client;
 mod commands;
 mod engine;
 mod failover;
+mod fleet;
 mod floor;
+mod groups;
 mod journeys;
 mod log_tail;
 mod losses;
 mod machine;
+mod reregister;
 mod restarts;
 mod starts;
+mod state;
 mod stored;
 mod swarm;
 mod upgrade;
@@ -38,20 +42,23 @@ enum Journey {
     Agent,
     LogTail,
     Losses,
-    /// With a limit on the number of containers, only one round is run.
+    /// The comparison with Docker Swarm. If a container limit is given, only one round is run.
     Swarm(Option<usize>),
     Commands,
     Master,
+    State,
+    Reregister,
+    Groups,
     Failover,
     Bundle,
-    /// Needs an earlier program, so it runs only when it is named.
+    /// Runs only when named on the command line, because it needs an older build to upgrade from.
     Upgrade,
-    /// Prints tables of its own.
+    /// The comparison with Apache ZooKeeper, which prints separate tables instead of adding rows to the main table.
     ZooKeeper,
 }
 
 impl Journey {
-    const ALL: [Self; 11] = [
+    const ALL: [Self; 14] = [
         Self::NoOp,
         Self::Docker,
         Self::Agent,
@@ -60,6 +67,9 @@ impl Journey {
         Self::Swarm(None),
         Self::Commands,
         Self::Master,
+        Self::State,
+        Self::Reregister,
+        Self::Groups,
         Self::Failover,
         Self::Bundle,
         Self::ZooKeeper,
@@ -75,6 +85,9 @@ impl Journey {
             Self::Swarm(_) => "swarm",
             Self::Commands => "commands",
             Self::Master => "master",
+            Self::State => "state",
+            Self::Reregister => "reregister",
+            Self::Groups => "groups",
             Self::Failover => "failover",
             Self::Bundle => "bundle",
             Self::Upgrade => "upgrade",
@@ -92,6 +105,9 @@ impl Journey {
             Self::Swarm(most) => swarm::comparison(most).await,
             Self::Commands => commands::launches().await,
             Self::Master => restarts::master().await,
+            Self::State => state::rows().await,
+            Self::Reregister => reregister::rows().await,
+            Self::Groups => groups::rows().await,
             Self::Failover => failover::rows().await,
             Self::Bundle => machine::bundle_bytes(),
             Self::Upgrade => upgrade::rows().await,

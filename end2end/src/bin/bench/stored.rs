@@ -1,5 +1,5 @@
-//! Writes the data folder of a large cluster with the platform's own code: Marathon's core decides which records to
-//! store for apps and instances, and the replicated log stores them. The master's records contain the admitted agents.
+//! Generates the data folder of a large cluster using production code: Marathon's core decides which records to store
+//! for apps and instances, and the replicated log stores them. The master's own records list the admitted agents.
 
 use std::collections::VecDeque;
 use std::path::Path;
@@ -49,7 +49,7 @@ pub(crate) async fn write(folder: &Path, apps: u32) -> Result<()> {
     Ok(())
 }
 
-/// Stores the agents as admitted. A master that starts with these records waits for its agents to come back, and
+/// Records the agents as admitted. A master that starts with these records waits for the agents to re-register, and
 /// reports nothing about their tasks until then.
 async fn admit_agents(session: &Session) -> Result<()> {
     let leadership = session.campaign(Election::Mesos, "{}".into()).await?;
@@ -83,7 +83,7 @@ pub(crate) fn name(number: u32) -> String {
     format!("/stored/app-{number:05}")
 }
 
-/// Marathon's core with the replicated log, and a simulated master that carries out every call at once.
+/// Marathon's core with the replicated log, and a simulated master that executes every scheduler call immediately.
 struct Cluster {
     core: Marathon,
     now: Instant,
@@ -106,7 +106,8 @@ impl Cluster {
         Ok(Self {
             core: Marathon::new(start),
             now,
-            // Far more than all apps need: every offer contains everything.
+            // Every offer contains this full amount, without subtracting what tasks already use. That is safe because
+            // it is far more than all apps need together.
             total: Resources::parse("cpus:100000;mem:100000000;disk:1000000;ports:[1000-65000]")?,
             updates: Vec::new(),
             wants_offers: true,
@@ -172,10 +173,11 @@ impl Cluster {
             resources: self.total.clone(),
             attributes: Arc::new(Attributes::default()),
             role: Role::any(),
+            unavailability: None,
         }
     }
 
-    /// Applies a command and stores the records that it writes, as the driver does.
+    /// Applies a command to Marathon's core and stores the resulting records, as the real server does.
     async fn send(&mut self, command: Command) -> Result<()> {
         let mut writes = Vec::new();
         for effect in self.core.apply(self.now, command) {
@@ -212,12 +214,13 @@ impl Cluster {
             }
             Call::Kill { .. }
             | Call::Decline { .. }
+            | Call::AcceptInverseOffer { .. }
             | Call::Acknowledge { .. }
             | Call::Reconcile(_) => {}
         }
     }
 
-    /// Lets Marathon write its deferred records, some in each tick, and waits until all writes are durable.
+    /// Ticks Marathon until it has written all its deferred records, then waits until the writes are durable.
     async fn finish(&mut self) -> Result<()> {
         loop {
             self.now = self.now + Duration::from_secs(1);
