@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""Uses the unmodified library `marathon` as scripts do: create, watch, inspect, scale, kill, roll back, delete.
+"""Uses the unmodified library `marathon` as scripts do: create, watch, inspect, scale, kill, roll back and delete
+apps and groups.
 
     marathon_client.py http://HOST:8080
 
@@ -7,12 +8,17 @@ Every response is parsed by the library's own classes, which reject unknown memb
 object per line, each with the key `step`. The exit status is 0 if every step succeeded.
 """
 
+import collections.abc
 import json
 import sys
 import threading
 import time
 
-from marathon import MarathonApp, MarathonClient
+from marathon import MarathonApp, MarathonClient, MarathonHttpError
+from marathon.models.group import MarathonGroup
+
+# The library needs this alias, which Python 3.10 removed, to write nested objects.
+collections.Iterable = collections.abc.Iterable
 
 PATIENCE = 60
 
@@ -51,6 +57,48 @@ def until(what, probe):
     raise TimeoutError(what)
 
 
+def use_groups(client):
+    """Creates, edits, scales, rolls back and deletes a nested group."""
+
+    def app(name):
+        return MarathonApp(id=name, cmd="sleep 1000", cpus=0.05, mem=16, instances=1)
+
+    def settled():
+        until("no deployment runs", lambda: not client.list_deployments())
+        return {task.id: task.app_id for task in client.list_tasks()}
+
+    version = client.create_group(MarathonGroup(id="site", groups=[
+        MarathonGroup(id="front", dependencies=["../store"], apps=[app("web")]),
+        MarathonGroup(id="store", apps=[app("db")]),
+        MarathonGroup(id="vacant"),
+    ]))["version"]
+    first = settled()
+    order = [task.app_id for task in sorted(client.list_tasks(), key=lambda task: task.staged_at)]
+    client.update_group("/site", client.get_group("/site"))
+    say("group created", order=order, untouched=settled() == first)
+
+    client.scale_group("/site", 2)
+    scaled = settled()
+
+    # No agent has room for this upgrade, so it waits in the queue and locks the group.
+    site = client.get_group("/site")
+    site.groups[0].apps[0].cpus = 10000
+    client.update_group("/site", site)
+    waiting = [item.app.id for item in until("the upgrade waits", client.list_queue)]
+    locked = None
+    try:
+        client.rollback_group("/site", version)
+    except MarathonHttpError as error:
+        locked = error.status_code
+    client.rollback_group("/site", version, force=True)
+    left = settled()
+    say("group rolled back", tasks=[len(scaled), len(left)], kept=left.keys() <= scaled.keys(),
+        waiting=waiting, locked=locked)
+
+    client.delete_group("/site")
+    say("group deleted", tasks=len(settled()), groups=[group.id for group in client.list_groups()])
+
+
 def main():
     url = sys.argv[1]
     client = MarathonClient(url)
@@ -85,7 +133,8 @@ def main():
     client.delete_app("/shop/big", force=True)
     client.delete_app("/shop/web", force=True)
     until("the apps are gone", lambda: not client.list_apps())
-    until("their end is told", lambda: events.error or events.types.count("app_terminated_event") == 2)
+    use_groups(client)
+    until("their end is told", lambda: events.error or events.types.count("app_terminated_event") == 4)
     say("events", types=sorted(set(events.types)), plans=len(events.plans), error=events.error)
     sys.exit(1 if events.error else 0)
 

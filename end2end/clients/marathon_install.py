@@ -6,6 +6,7 @@
 Does nothing if the environment is already complete, so it can be called before every run.
 """
 
+import fcntl
 import pathlib
 import subprocess
 import sys
@@ -18,6 +19,10 @@ def main():
     if len(sys.argv) != 2:
         sys.exit("usage: marathon_install.py FOLDER")
     folder = pathlib.Path(sys.argv[1]).absolute()
+    folder.parent.mkdir(parents=True, exist_ok=True)
+    # Several tests use this environment, and may start at the same time.
+    lock = folder.with_suffix(".lock").open("w")
+    fcntl.flock(lock, fcntl.LOCK_EX)
     python = folder / "bin" / "python"
     if python.exists() and subprocess.call([python, "-c", "import marathon"]) == 0:
         return

@@ -101,7 +101,7 @@ class OneTask(Scheduler):
             say("killing", task_id=self.task_id)
             driver.killTask(status.task_id)
         elif status.state == "TASK_KILLED":
-            # The library acknowledges after this method; the end may come only after that.
+            # The library acknowledges the update after this method returns, so do not stop before then.
             threading.Timer(self.arguments.linger, self.end, (0, "finished")).start()
         elif status.state in TERMINAL:
             reason = f"{status.state}: {status.get('message', 'no message')}"

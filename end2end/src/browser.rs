@@ -1,7 +1,7 @@
-//! Drives a headless Chromium as a person would: click, type, look.
+//! Drives a headless Chromium as a user would, by clicking, typing and reading the page.
 //!
-//! Pages update while they are shown, so every step looks its element up again until it succeeds or its deadline
-//! passes. Elements are found by the consoles' stable test hooks (`data-testid`).
+//! Pages update live, so every step keeps looking up its element until it succeeds or times out. Elements are found by
+//! their test hooks, which are the consoles' stable `data-testid` attributes.
 
 use std::{
     fs,
@@ -27,7 +27,7 @@ use crate::{hosts_file::HostsFile, waiting::until};
 const NETWORK_CHANGED: &str = "ERR_NETWORK_CHANGED";
 /// How long to wait for a page to show the expected content.
 const PATIENCE: Duration = Duration::from_secs(60);
-/// Chromium widens narrower windows to this many pixels, so smaller screens are emulated.
+/// Chromium's minimum window width in pixels. Narrower screens have to be emulated.
 const NARROWEST_WINDOW: u32 = 500;
 
 /// Preferences of the person who uses the browser.
@@ -41,15 +41,22 @@ pub struct Reader {
     pub has_scripts: bool,
     /// Width and height of the window in pixels.
     pub window: (u32, u32),
+    /// Whether to continue past the certificate warning caused by a test cluster's own CA.
+    pub accepts_any_certificate: bool,
 }
 
 impl Reader {
     /// English, light colours, an ordinary window size.
-    pub const ENGLISH: Self =
-        Self { language: "en", is_dark: false, has_scripts: true, window: (1280, 860) };
+    pub const ENGLISH: Self = Self {
+        language: "en",
+        is_dark: false,
+        has_scripts: true,
+        window: (1280, 860),
+        accepts_any_certificate: false,
+    };
     /// Chinese, dark colours.
     pub const CHINESE_IN_THE_DARK: Self =
-        Self { language: "zh-CN", is_dark: true, has_scripts: true, window: (1280, 860) };
+        Self { language: "zh-CN", is_dark: true, ..Self::ENGLISH };
 }
 
 /// A browser with one window.
@@ -70,8 +77,9 @@ impl Browser {
         Self::read_by_name(name, reader, None, work).await
     }
 
-    /// Like [`Self::read`], but with another hosts file. Pages must be opened under a host name to test the
-    /// restrictions of plain HTTP between machines: browsers treat every loopback address as secure.
+    /// Like [`Self::read`], but with a custom hosts file, so that pages can be opened by host name. Browsers treat
+    /// every loopback address as a secure context; with a host name, they apply the same restrictions as for plain HTTP
+    /// to another machine.
     pub async fn read_by_name(
         name: &str,
         reader: Reader,
@@ -122,8 +130,8 @@ impl Browser {
         // Keep reading: chromedriver would block on a full pipe.
         tokio::spawn(async move { while let Ok(Some(_)) = lines.next_line().await {} });
         let downloads = TempDir::with_prefix("ekiden-downloads-")?;
-        // The agent's fetcher makes `reqwest` compile without a default TLS provider, so one has to be installed here
-        // too. If there is one already, this call changes nothing.
+        // `reqwest` is built without a default TLS provider, because the server's crates enable `rustls-no-provider`.
+        // The tests share that build, so they must install a provider too. This does nothing if one is installed.
         let _ = rustls::crypto::ring::default_provider().install_default();
         let driver = WebDriver::new(
             format!("http://127.0.0.1:{port}"),
@@ -150,8 +158,8 @@ impl Browser {
         until(&format!("`{css}` is shown"), PATIENCE, async || self.find_now(css).await).await
     }
 
-    /// Like [`Self::find`] for a browser without JavaScript: reloads the page until it shows the element. That is
-    /// needed because the server omits data that loads too slowly.
+    /// Like [`Self::find`] for a browser without JavaScript: reloads the page until it shows the element. If data loads
+    /// too slowly, the server sends the page without it, and only a reload can then fetch it.
     pub async fn find_by_reloading(&self, css: &str) -> Result<WebElement> {
         until(&format!("`{css}` is shown"), PATIENCE, async || match self.find_now(css).await {
             Ok(found) => Ok(found),
@@ -279,7 +287,7 @@ impl Browser {
         Ok(self.driver.execute(script, Vec::new()).await?.json().clone())
     }
 
-    /// Sets a variable in the page's window that is lost when a page is loaded.
+    /// Sets a marker variable on `window`. Any page load clears the marker, which lets tests detect reloads.
     pub async fn mark(&self) -> Result<()> {
         self.script("window.markOfTheTest = 'still here'; return null;").await.map(drop)
     }
@@ -301,7 +309,7 @@ impl Browser {
         until("a file is downloaded", PATIENCE, async || {
             for entry in fs::read_dir(self.downloads.path())? {
                 let path = entry?.path();
-                // Names that start with a dot are the browser's temporary files, too.
+                // Skip the browser's temporary files: dotfiles and unfinished `.crdownload` files.
                 let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
                 if name.starts_with('.') || name.ends_with(".crdownload") {
                     continue;
@@ -363,6 +371,7 @@ pub fn row(key: &str) -> String {
 
 fn capabilities(reader: Reader, downloads: &Path) -> Result<thirtyfour::ChromeCapabilities> {
     let mut chrome = DesiredCapabilities::chrome();
+    chrome.accept_insecure_certs(reader.accepts_any_certificate)?;
     let (width, height) = reader.window;
     for argument in [
         "--headless=new",
@@ -376,22 +385,23 @@ fn capabilities(reader: Reader, downloads: &Path) -> Result<thirtyfour::ChromeCa
     }
     chrome.add_arg(&format!("--window-size={width},{height}"))?;
     if width < NARROWEST_WINDOW {
-        // A mobile viewport would grow to fit content that is too wide, which tests must notice.
+        // Disable mobile mode: its viewport grows to fit wide content, which would hide overflow bugs from the tests.
         let metrics = json!({"width": width, "height": height, "pixelRatio": 1, "mobile": false, "touch": false});
         chrome.add_experimental_option("mobileEmulation", json!({"deviceMetrics": metrics}))?;
     }
     chrome.add_arg(&format!("--lang={}", reader.language))?;
-    // 0 means dark.
+    // The value 0 selects the dark colour scheme.
     chrome
         .add_arg(&format!("--blink-settings=preferredColorScheme={}", u8::from(!reader.is_dark)))?;
     chrome.add_experimental_option(
         "prefs",
         json!({
-            // 1 allows, 2 blocks.
+            // Chromium's content settings use 1 for "allow" and 2 for "block".
             "profile.managed_default_content_settings.javascript": if reader.has_scripts { 1 } else { 2 },
             "download.default_directory": downloads,
             "download.prompt_for_download": false,
-            // Over plain HTTP under a host name, Chromium asks before it keeps a download. This setting allows it.
+            // Chromium asks for confirmation of downloads over plain HTTP from a named host. This setting skips the
+            // prompt.
             "profile.default_content_setting_values.mixed_script": 1,
             "intl.accept_languages": reader.language,
         }),

@@ -25,7 +25,7 @@ use crate::{
     waiting::until,
 };
 
-/// How long a cluster may take until Mesos and Marathon answer and all agents have registered.
+/// How long to wait for Mesos and Marathon to respond and for all agents to register.
 const START: Duration = Duration::from_secs(60);
 
 /// A running cluster; dropping it stops its processes and removes its containers.
@@ -62,7 +62,8 @@ impl Cluster {
         Ok(cluster)
     }
 
-    /// A cluster with existing data, on the network where the data was made. It is not started yet.
+    /// Prepares a cluster from an existing data folder without starting it. `network` must be the network on which the
+    /// data was created.
     pub fn over(data: TempDir, network: Network, agents: u8) -> Result<Self> {
         let options = Options {
             agents,
@@ -88,12 +89,12 @@ impl Cluster {
         self.options.masters = Some(masters);
     }
 
-    /// Sets an environment variable, such as a flag of the agents, for the next start.
+    /// Sets an environment variable for the cluster's next start, for example to pass a flag to the agents.
     pub fn set(&mut self, name: &str, value: &str) {
         self.variables.push((name.to_owned(), value.to_owned()));
     }
 
-    /// Gives the master a host name, in a hosts file that the cluster uses from its next start on.
+    /// Maps a host name to the master in a private hosts file, taking effect at the cluster's next start.
     pub fn name_master(&mut self, name: &str) -> Result<()> {
         self.hosts = Some(HostsFile::new(&[(name, self.network.address(1).into())])?);
         Ok(())
@@ -124,7 +125,7 @@ impl Cluster {
         let log = fs::OpenOptions::new().create(true).append(true).open(self.log())?;
         let starts = self.printed().matches("Ctrl-C").count();
         let mut command = self.command()?;
-        // The cluster ends when this pipe closes, however the test ends.
+        // The cluster shuts down when this pipe closes, so it is stopped even if the test crashes.
         command.arg("--follow_stdin").stdin(Stdio::piped());
         command.stdout(log.try_clone()?).stderr(log).process_group(0);
         self.process = Some(
@@ -136,8 +137,15 @@ impl Cluster {
         let answer = until("the cluster answers", START, async || {
             if let Some(process) = self.process.as_mut() {
                 let end = process.try_wait()?;
-                // The cluster is dead, but keep retrying: only the time-out error includes the logs.
+                // An exit does not end the wait early: `until` keeps retrying until its timeout. The final error
+                // includes the logs.
                 ensure!(end.is_none(), "`ekiden local` exited: {end:?}");
+            }
+            if self.more.iter().any(|word| word == "--tls") {
+                // With TLS, querying the nodes needs certificates, so wait for `ekiden local` to report readiness
+                // instead.
+                ensure!(self.printed().matches("Ctrl-C").count() > starts, "it is not ready");
+                return Ok(());
             }
             let is_single =
                 self.options.masters.is_none() && !self.data().join("master-2").exists();
@@ -165,7 +173,7 @@ impl Cluster {
         outcome
     }
 
-    /// Stops all processes like Ctrl-C. Data and containers remain.
+    /// Stops all processes, as Ctrl-C would. Data and containers remain.
     pub async fn stop(&mut self) -> Result<()> {
         let Some(mut process) = self.process.take() else { return Ok(()) };
         let pid = process.id().context("the cluster has already exited")?;
@@ -184,7 +192,7 @@ impl Cluster {
         self.words(&["local", order, node, "--data"]).await
     }
 
-    /// Runs the program with `words` and the data folder, and returns its output.
+    /// Runs `ekiden` with the arguments `words` on this cluster's data folder, and returns its output.
     async fn words(&self, words: &[&str]) -> Result<String> {
         let mut command = Command::new(&self.program);
         command.args(words).arg(self.data.path()).stdin(Stdio::null());
@@ -333,7 +341,7 @@ impl Cluster {
 impl Drop for Cluster {
     fn drop(&mut self) {
         if let Some(mut process) = self.process.take() {
-            // The nodes exit when the pipe closes, and also when `ekiden local` is killed.
+            // The nodes exit when the stdin pipe of `ekiden local` closes, and also when that process is killed.
             drop(process.stdin.take());
             let _ = process.start_kill();
         }
@@ -344,7 +352,7 @@ impl Drop for Cluster {
     }
 }
 
-/// The program built by `cargo xtask test`, or else one built now in the same way.
+/// Path of the binary built by `cargo xtask test`. If none was provided, builds it now in the same way.
 pub fn program() -> Result<PathBuf> {
     match env::var_os("EKIDEN_PROGRAM") {
         Some(program) => Ok(PathBuf::from(program)),

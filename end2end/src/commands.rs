@@ -1,7 +1,7 @@
-//! Finds what the operating system knows about a cluster's tasks without a container: processes, folders, cgroups.
+//! Finds the processes, folders and cgroups of a cluster's command tasks (tasks without a container).
 //!
-//! They are identified by the sandbox path in their environment and by the agents' folders, never by what the agents
-//! report.
+//! They are found through the sandbox path in each process's environment and through the agents' work folders, without
+//! relying on what the agents report.
 
 use std::{
     fs,
@@ -15,7 +15,7 @@ use anyhow::{Result, ensure};
 use crate::waiting::until;
 
 /// How long processes may take to exit once they have been killed.
-const DEATH: Duration = Duration::from_secs(30);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(30);
 
 fn entries(folder: &Path) -> Vec<PathBuf> {
     fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path()).collect()
@@ -29,7 +29,8 @@ fn agents(data: &Path) -> Vec<PathBuf> {
     entries(data).into_iter().filter(is_agent).collect()
 }
 
-/// Ids of all processes with an argument or variable (`file` is `cmdline` or `environ`) that starts with `beginning`.
+/// Ids of all processes whose `/proc/PID/FILE` has an entry that starts with `beginning`. `file` is `cmdline` or
+/// `environ`.
 fn processes(file: &str, beginning: &str) -> Vec<u32> {
     let pids = entries(Path::new("/proc")).into_iter();
     let pids = pids.filter_map(|path| path.file_name()?.to_str()?.parse::<u32>().ok());
@@ -42,12 +43,12 @@ fn processes(file: &str, beginning: &str) -> Vec<u32> {
     found
 }
 
-/// Processes of all commands of the cluster in `data`.
+/// Process ids of all command tasks in the cluster whose data folder is `data`.
 pub fn running(data: &Path) -> Vec<u32> {
     processes("environ", &format!("MESOS_SANDBOX={}", data.display()))
 }
 
-/// Executors of all commands of the cluster in `data`.
+/// Process ids of all command executors in the cluster whose data folder is `data`.
 pub fn executors(data: &Path) -> Vec<u32> {
     let folder = data.display().to_string();
     let of_cluster = processes("cmdline", &folder);
@@ -85,7 +86,7 @@ pub fn mounts_of(name: &str) -> Vec<String> {
     found
 }
 
-/// Everything that remains of commands: processes, executors, folders, cgroups and mounts.
+/// Lists everything that command tasks have left behind: processes, executors, folders, cgroups and mounts.
 pub fn left(data: &Path) -> Vec<String> {
     let mut left: Vec<String> = Vec::new();
     left.extend(running(data).iter().map(|pid| format!("process {pid}")));
@@ -101,9 +102,9 @@ pub fn left(data: &Path) -> Vec<String> {
     left
 }
 
-/// Waits until nothing remains of any command.
+/// Waits until all command tasks have been cleaned up completely.
 pub async fn nothing_is_left(data: &Path) -> Result<()> {
-    until("nothing remains of the commands", DEATH, async || {
+    until("nothing remains of the commands", EXIT_TIMEOUT, async || {
         let left = left(data);
         ensure!(left.is_empty(), "{left:?}");
         Ok(())

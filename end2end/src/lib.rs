@@ -1,11 +1,12 @@
 //! Tools for the end-to-end tests: a cluster, `curl`, a browser, and the Docker Engine's view of the containers.
 //!
-//! A cluster is built and started by the same code as `cargo xtask up`, on a loopback network and in a data folder of
-//! its own. Tests never sleep for a fixed time. They wait for a condition with a deadline, and the error says what was
-//! found instead.
+//! Each cluster is built and started by the same code as `cargo xtask up`, with its own loopback network and data
+//! folder. Tests never sleep for a fixed time. They wait for a condition, and if the wait times out, the error
+//! describes what was found instead.
 
 #![forbid(unsafe_code)]
 
+pub mod balancer;
 pub mod browser;
 pub mod builds;
 pub mod cluster;
@@ -23,6 +24,7 @@ pub mod network;
 pub mod nodes;
 pub mod own_engine;
 pub mod own_machine;
+pub mod pebble;
 pub mod plain_http;
 pub mod registry;
 pub mod reverse_proxy;

@@ -11,9 +11,9 @@ use anyhow::{Result, bail, ensure};
 use crate::waiting::until;
 
 /// How long to wait for a network that another test is using.
-const TURN: Duration = Duration::from_secs(180);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(180);
 
-/// The port is kept open on the network's last address while the network is in use.
+/// A test reserves a network by listening on this port of the network's last address.
 const GUARD_PORT: u16 = 5050;
 
 /// A /24 inside 127.0.0.0/8 that no other test on this machine uses.
@@ -40,11 +40,11 @@ impl Network {
         bail!("every loopback network from 127.0.20.0/24 to 127.0.249.0/24 is in use")
     }
 
-    /// Waits for 127.0.`third`.0/24 and takes it, for data that contains addresses of that network. `third` must not be
-    /// from 20 to 249, the range of [`Self::take`].
+    /// Waits until 127.0.`third`.0/24 is free and reserves it. Use this when saved data requires a specific network.
+    /// `third` must be outside 20 to 249, the range that [`Self::take`] allocates from.
     pub async fn wait_for(third: u8) -> Result<Self> {
         let what = format!("the network 127.0.{third}.0/24 is free");
-        until(&what, TURN, async || {
+        until(&what, WAIT_TIMEOUT, async || {
             let guard = TcpListener::bind((Ipv4Addr::new(127, 0, third, 254), GUARD_PORT))?;
             ensure!(is_free(third), "another process listens on its ports");
             Ok(Self { third, _guard: guard })
@@ -57,16 +57,18 @@ impl Network {
         [127, 0, self.third]
     }
 
-    /// The address that ends in `last`.
+    /// The address in this network whose last octet is `last`.
     pub fn address(&self, last: u8) -> Ipv4Addr {
         Ipv4Addr::new(127, 0, self.third, last)
     }
 }
 
-/// Whether nothing listens on the ports of a master, Marathon or an agent. A process that ignores the guard port, or
-/// one that is still shutting down, may be listening there.
+/// Whether the master and agent ports in this network are unused. They may be held by a process that did not reserve the
+/// network, or by one that is still shutting down. A master closes its peer port after all others.
 fn is_free(third: u8) -> bool {
-    [(1, 5050), (1, 8080), (11, 5051), (12, 5051), (13, 5051)]
-        .into_iter()
+    let masters = (1..=5).flat_map(|last| [5050, 8080, 2888].map(|port| (last, port)));
+    let agents = (11..=13).map(|last| (last, 5051));
+    let mut sockets = masters.chain(agents);
+    sockets
         .all(|(last, port)| TcpListener::bind((Ipv4Addr::new(127, 0, third, last), port)).is_ok())
 }

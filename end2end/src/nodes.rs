@@ -34,7 +34,7 @@ impl Nodes {
         Ok(Self { program: cluster::program()?, network: Network::take()?, folder, label })
     }
 
-    /// Starts the master with more arguments. It stops when the returned handle is dropped.
+    /// Starts the master with the extra arguments in `more`. The master stops when the returned handle is dropped.
     pub fn master(&self, more: &[&str]) -> Result<Child> {
         self.start("master", 1, more)
     }
@@ -45,12 +45,18 @@ impl Nodes {
         self.start("agent", 11, &[&master, &format!("--cluster_label={}", self.label)])
     }
 
-    fn start(&self, role: &str, host: u8, more: &[&str]) -> Result<Child> {
+    /// The address in the cluster's network whose last octet is `host`.
+    pub fn address(&self, host: u8) -> String {
+        self.network.address(host).to_string()
+    }
+
+    /// Starts the subcommand `role`, listening on the address whose last octet is `host`.
+    pub fn start(&self, role: &str, host: u8, more: &[&str]) -> Result<Child> {
         let log = fs::OpenOptions::new().create(true).append(true).open(self.log_of(role))?;
         Command::new(&self.program)
             .arg(role)
             .arg(format!("--ip={}", self.network.address(host)))
-            .arg(format!("--work_dir={}", self.work_dir(role).display()))
+            .args((role != "dns").then(|| format!("--work_dir={}", self.work_dir(role).display())))
             .arg("--follow_stdin")
             .args(more)
             // The configuration in the machine's own `/etc` does not apply to this cluster.

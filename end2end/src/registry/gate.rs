@@ -1,5 +1,5 @@
-//! The proxy in front of a registry. It can slow down layers or stop them in the middle, and it counts requests for
-//! manifests.
+//! The proxy in front of a registry. It can throttle layer downloads or stall them partway through, and it counts
+//! manifest requests.
 
 use std::{
     net::Ipv4Addr,
@@ -21,9 +21,9 @@ use tokio::{
     task::JoinHandle,
 };
 
-/// Number of bytes of a layer that pass while the gate is closed. Manifests and image configurations are smaller than
-/// that.
-const PASSES: usize = 256 << 10;
+/// How many bytes of each layer the proxy forwards before it stalls a download. Manifests and image configurations are
+/// smaller, so they always get through.
+const BYTES_BEFORE_STALL: usize = 256 << 10;
 
 /// How layers are forwarded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -67,12 +67,12 @@ impl Gate {
         self.port
     }
 
-    /// Changes the pace, also for layers that are being transferred.
+    /// Changes the download speed, including for transfers that are already in progress.
     pub(super) fn set(&self, pace: Pace) {
         self.pace.send_replace(pace);
     }
 
-    /// Waits until at least `layers` transfers have been stopped so far.
+    /// Waits until the proxy has stalled at least `layers` transfers in total.
     pub(super) async fn has_stopped(&self, layers: usize, patience: Duration) -> Result<()> {
         let mut held = self.held.clone();
         let stopped = held.wait_for(|held| *held >= layers);
@@ -122,8 +122,8 @@ async fn connection(
     }
 }
 
-/// The current request of a connection. Connections carry one request after another, so response bytes belong to the
-/// latest one.
+/// The current request on a connection. Requests are not pipelined, so response bytes always belong to the latest
+/// request.
 #[derive(Debug, Default)]
 struct Request {
     is_blob: AtomicBool,
@@ -170,7 +170,7 @@ async fn downwards(
             return Ok(());
         }
         let answered = request.answered.fetch_add(read, Ordering::SeqCst) + read;
-        let is_layer = request.is_blob.load(Ordering::SeqCst) && answered > PASSES;
+        let is_layer = request.is_blob.load(Ordering::SeqCst) && answered > BYTES_BEFORE_STALL;
         if is_layer {
             pass(read, &mut pace, &held).await?;
         }
@@ -193,7 +193,7 @@ async fn pass(
         }
         Pace::Slow(rate) => {
             let micros = u64::try_from(bytes * 1_000_000 / rate.max(1))?;
-            // A change of pace ends the pause early.
+            // Sleep to limit the rate, but wake early if the speed setting changes.
             let _ = tokio::time::timeout(Duration::from_micros(micros), pace.changed()).await;
         }
     }

@@ -1,4 +1,4 @@
-//! This build must start with the data folders of earlier builds and continue from there.
+//! This build must be able to start from the data folders of earlier builds and keep working with them.
 
 use std::time::Duration;
 
@@ -20,11 +20,19 @@ async fn ended(cluster: &Cluster) -> Result<Vec<Value>> {
 }
 
 /// Checks that ids, definitions and versions are unchanged, and that the history still has all tasks that had ended.
-async fn is_as_then(cluster: &Cluster, then: &Value) -> Result<()> {
-    let now = data_folders::told(cluster).await?;
+async fn is_unchanged(cluster: &Cluster, then: &Value) -> Result<()> {
+    let now = data_folders::collect_state(cluster).await?;
     for part in ["framework", "agent", "apps", "znodes"] {
         ensure!(now[part] == then[part], "{part}: {}\nthen: {}", now[part], then[part]);
     }
+    // Older fixtures have no recorded groups or settings to compare. For those, Marathon derives the groups from the
+    // app ids.
+    for part in ["groups", "settings"].into_iter().filter(|part| then.get(*part).is_some()) {
+        ensure!(now[part] == then[part], "{part}: {}\nthen: {}", now[part], then[part]);
+    }
+    let shop = get(&cluster.marathon("/v2/groups/shop")).await?.expect(200)?;
+    ensure!(shop["apps"].as_array().map(Vec::len) == Some(3), "{shop}");
+    ensure!(shop["version"] == then["apps"][0]["definition"]["version"], "{shop}");
     let rows = ended(cluster).await?;
     for row in then["ended"].as_array().context("no task had ended")? {
         ensure!(rows.contains(row), "{row} is missing from the history");
@@ -68,10 +76,10 @@ async fn sandbox_is_readable(cluster: &Cluster, then: &Value) -> Result<()> {
 }
 
 async fn starts_and_goes_on(name: &str) -> Result<()> {
-    let then = data_folders::told_then(name)?;
+    let then = data_folders::recorded_state(name)?;
     let mut cluster = data_folders::unpack(name).await?;
     cluster.run().await?;
-    is_as_then(&cluster, &then).await?;
+    is_unchanged(&cluster, &then).await?;
     for id in [BOXED, PLAIN] {
         is_replaced(&cluster, &then, id).await?;
     }
@@ -88,7 +96,7 @@ async fn starts_and_goes_on(name: &str) -> Result<()> {
     let is_later = version.as_str().zip(before.as_str()).is_some_and(|(now, then)| now > then);
     ensure!(is_later, "the new version {version} is not later than {before}");
 
-    // The next process must be able to read what this one has written.
+    // After a restart, the cluster must be able to read the data that this run has written.
     let tasks = data_folders::tasks(&cluster, BOXED).await?;
     cluster.stop().await?;
     cluster.run().await?;
@@ -96,6 +104,9 @@ async fn starts_and_goes_on(name: &str) -> Result<()> {
     ensure!(app["version"] == version, "{app}");
     ensure!(data_folders::tasks(&cluster, BOXED).await? == tasks, "the tasks were replaced");
     cluster.settled(PLAIN, 1).await?;
+    let changes = get(&cluster.marathon("/ekiden/v1/changes")).await?.expect(200)?;
+    let scaled = json!([{"id": format!("/{BOXED}"), "before": before, "after": version}]);
+    ensure!(changes["changes"][0]["apps"] == scaled, "{changes}");
     Ok(())
 }
 

@@ -1,5 +1,6 @@
-//! Every combination of port settings of a Docker task: published by the Docker Engine on the agent's address, passed
-//! in the task's environment, and reported by Marathon and in the master's service discovery data.
+//! Tests every combination of port settings for a Docker task. The ports must be published by the Docker Engine on the
+//! agent's address, passed in the task's environment, and reported both by Marathon and in the master's service
+//! discovery data.
 
 use std::collections::BTreeMap;
 
@@ -13,8 +14,8 @@ use serde_json::{Map, Value, json};
 
 use super::docker_tasks::{IMAGE, running, sleeper};
 
-/// Lowest port number that is assigned when a task asks for an arbitrary container port without a host port.
-const FIRST_OWN: u64 = 1_025;
+/// Lowest container port that may be assigned to a port mapping with `containerPort` 0 and no `hostPort`.
+const MIN_ASSIGNED_PORT: u64 = 1_025;
 
 /// The ports of an app definition, and what is expected of each.
 struct PortCase {
@@ -48,7 +49,7 @@ struct Shown {
 /// The host port of a declared port.
 #[derive(Clone, Copy, PartialEq)]
 enum Host {
-    /// There is none.
+    /// The port is not published on the host.
     Absent,
     /// Any port from the offer.
     Any,
@@ -179,7 +180,7 @@ fn host_cases() -> Vec<PortCase> {
             json!({"ports": [31_060], "requirePorts": true}),
             vec![tcp(Fixed(31_060))],
         ),
-        // Without `requirePorts`, the number is only the service port.
+        // Without `requirePorts`, the declared port is only a service port, so the host port is arbitrary.
         case("host-not-required", host(several, false), vec![tcp(Any), udp(Any)]),
         case("host-default", json!({}), vec![tcp(Any).named("default")]),
         case("host-none", host(json!([]), false), vec![]),
@@ -195,7 +196,7 @@ struct Expected<'a> {
 }
 
 impl Expected<'_> {
-    /// The host port of each declared port, from the task's `ports`, which lists only those that have one.
+    /// The host port of each declared port, if any. The task's `ports` list skips declared ports without a host port.
     fn host_ports(&self) -> Result<Vec<Option<u64>>> {
         let told = self.task["ports"].as_array().context("the task has no ports")?;
         let mut told = told.iter();
@@ -215,7 +216,7 @@ impl Expected<'_> {
         Ok(all)
     }
 
-    /// The declared container port or port number, 0 if it is left open.
+    /// The `containerPort` or `port` that the app declares at `index`; 0 if it is unspecified.
     fn declared(&self, index: usize) -> u64 {
         let mapped = &self.definition["container"]["portMappings"][index]["containerPort"];
         let defined = &self.definition["portDefinitions"][index]["port"];
@@ -241,7 +242,7 @@ impl Expected<'_> {
                     let own: u64 =
                         own.context("the task has no assigned container port")?.parse()?;
                     ensure!(
-                        (FIRST_OWN..65_536).contains(&own),
+                        (MIN_ASSIGNED_PORT..65_536).contains(&own),
                         "the assigned container port {own} is out of range"
                     );
                     own
@@ -362,7 +363,7 @@ async fn shows_its_ports(cluster: &Cluster, case: &PortCase) -> Result<()> {
     Ok(())
 }
 
-/// Posts several apps at once, which takes hardly longer than a single one.
+/// Posts several apps at once, which is almost as fast as deploying a single app.
 async fn post_all(cluster: &Cluster, cases: &[&PortCase]) -> Result<()> {
     for case in cases {
         let mut app = sleeper(&format!("/{}", case.id), &case.asks);

@@ -50,7 +50,7 @@ async fn the_guides_volume_app_serves_a_file_of_its_agents_folder() -> Result<()
     cluster.post(&fixture("guide/nginx-volume.json")).await?.expect(201)?;
     let app = cluster.settled("nginx", 1).await?;
     let task = &app["tasks"][0];
-    // Docker has created the folder. The test removes its file again.
+    // Docker has already created the volume's host folder. The file written here is removed later in the test.
     let page = format!("/opt/web/www/ekiden-{}.html", std::process::id());
     std::fs::write(&page, "from the host").with_context(|| format!("could not write {page}"))?;
     let name = page.rsplit('/').next().unwrap_or_default();
@@ -150,7 +150,8 @@ async fn failures_say_what_was_wrong() -> Result<()> {
     registry.bind("127.0.0.1:0".parse()?)?;
     let image = format!("{}/nothing", registry.local_addr()?);
     let no_image = format!("failed to pull image `{image}`");
-    let greedy = "x=0123456789; while true; do x=$x$x; done";
+    // Sleep first, because Docker does not report OOM kills in the first milliseconds after a container starts.
+    let greedy = "sleep 1; x=0123456789; while true; do x=$x$x; done";
     for (app, state, message) in [
         (
             sleeper("/unknown-option", &parameter("nonsense")),
@@ -224,8 +225,7 @@ async fn sandbox(cluster: &Cluster, task: &Value) -> Result<String> {
     Ok(directory.context("no sandbox")?.to_owned())
 }
 
-/// These options are hard to translate into API calls one by one, but they all work on the command line of `docker
-/// run`.
+/// Uses `docker run` options that work on the command line but are hard to translate into Docker Engine API calls.
 #[tokio::test]
 async fn options_of_docker_run_work_and_the_output_is_in_the_sandbox() -> Result<()> {
     let cluster = Cluster::start(1).await?;
@@ -281,7 +281,8 @@ async fn the_agents_flags_divide_the_output_of_its_containers() -> Result<()> {
         Ok(())
     })
     .await?;
-    // A file holds 40 lines, and the oldest file has been deleted.
+    // A rotated `stdout` file holds 40 lines (4,000 bytes). Only two rotated files are kept, so the first 40 lines are
+    // gone.
     let lengths =
         ["stdout.2", "stdout.1", "stdout", "stderr"].map(|name| read(name).map(|it| it.len()).ok());
     ensure!(lengths == [Some(4_000), Some(4_000), Some(2_000), Some(14_000)], "{lengths:?}");

@@ -17,7 +17,7 @@ use crate::console_frame::focus_is_at;
 /// How long an app may take to start, including the creation of its container.
 const RUNS: Duration = Duration::from_secs(60);
 
-/// The guide's file as printed there, with a comment, which JSON does not allow.
+/// The app definition exactly as printed in the guide, including a comment that makes it invalid JSON.
 const NGINX: &str = r#"{
   "id": "nginx", # the name of the application
   "cpus": 0.2,
@@ -63,13 +63,14 @@ async fn open_the_form(cluster: &Cluster, browser: &Browser) -> Result<()> {
     Ok(())
 }
 
-/// Types into every text field, with one row in every list, for both networks that have port settings.
+/// Types into every text field of the form, after adding one row to each list. Covers both network modes that have
+/// ports.
 async fn every_field_takes_every_key(cluster: &Cluster, browser: &Browser) -> Result<()> {
     open_the_form(cluster, browser).await?;
     for network in ["bridge", "host"] {
         browser.choose(&hook("field-dockerNetwork"), network).await?;
         let buttons = hooks(browser, "dialog [id^=add-]").await?;
-        ensure!(buttons.len() == 7, "the lists are {buttons:?}");
+        ensure!(buttons.len() == 8, "the lists are {buttons:?}");
         for button in buttons {
             browser.click(&hook(&button)).await?;
         }
@@ -94,7 +95,8 @@ async fn every_field_takes_every_key(cluster: &Cluster, browser: &Browser) -> Re
     for field in ["command", "delaySeconds"] {
         browser.type_into(&hook(&format!("field-healthChecks.0.{field}")), "8080").await?;
     }
-    // The error that appears below a field must not move a button away while it is being clicked.
+    // Clicking the button takes the focus from the invalid field. The error shown below that field must not move the
+    // button away in the middle of the click.
     browser.type_into(&hook("field-healthChecks.0.timeoutSeconds"), "x").await?;
     browser.click(&hook("add-containerVolumes")).await?;
     browser.find(&hook("field-containerVolumes.1.containerPath")).await?;

@@ -31,7 +31,33 @@ async fn an_unmodified_pymesos_framework_runs_and_kills_a_container() -> Result<
     Ok(())
 }
 
-/// The framework knows only the client port of a master that does not lead.
+/// A webhook subscription survives a leader change, events carry full deployment plans, and metrics count a real
+/// launch.
+#[tokio::test]
+async fn the_python_library_of_marathon_gets_full_plans_by_webhook() -> Result<()> {
+    let client = Client::install("marathon", "marathon_webhooks.py").await?;
+    let mut cluster = Cluster::prepare(1, &[])?;
+    cluster.set("MARATHON_EVENT_SUBSCRIBER", "http_callback");
+    cluster.run().await?;
+    let told = client.run(&[&cluster.marathon("")]).await?;
+    ensure!(find(&told, "step", "plan")?["instances"] == json!([[1], [0]]), "{told:?}");
+    let counters = find(&told, "step", "counters")?;
+    for name in [
+        "deployments",
+        "tasks.launched",
+        "mesos.offers.incoming",
+        "mesos.task-updates.task-running",
+    ] {
+        ensure!(
+            counters[format!("marathon.{name}.counter")].as_u64() > Some(0),
+            "{name}: {counters}"
+        );
+    }
+    get(&cluster.marathon("/logging")).await?.expect(200)?;
+    Ok(())
+}
+
+/// The framework is given only the ZooKeeper address of a non-leading master, and must discover the leader.
 #[tokio::test]
 async fn an_unmodified_pymesos_framework_finds_the_leader_through_zookeeper() -> Result<()> {
     let client = Client::install("pymesos", "pymesos_framework.py").await?;
@@ -58,9 +84,28 @@ async fn the_unmodified_python_library_of_marathon_reads_every_answer() -> Resul
     ensure!(step("deployments")?["apps"] == json!(["/shop/big"]), "{told:?}");
     ensure!(step("group")?["apps"] == json!(["/shop/big", "/shop/web"]), "{told:?}");
     ensure!(step("groups")?["ids"] == json!(["/shop"]), "{told:?}");
+    for wanted in [
+        json!({"step": "group created", "order": ["/site/store/db", "/site/front/web"], "untouched": true}),
+        json!({"step": "group rolled back", "tasks": [4, 2], "kept": true,
+            "waiting": ["/site/front/web"], "locked": 409}),
+        json!({"step": "group deleted", "tasks": 0, "groups": ["/shop"]}),
+    ] {
+        ensure!(told.contains(&wanted), "{wanted} is missing from {told:?}");
+    }
     let events = step("events")?;
+    for name in ["group_change_success", "group_change_failed", "deployment_step_failure"] {
+        ensure!(events["types"].to_string().contains(name), "{name} is missing from {events}");
+    }
     ensure!(events["error"].is_null() && events["plans"].as_u64() > Some(0), "{events}");
     Ok(())
+}
+
+/// pymesos' operator drivers, and the requests of mesos_exporter, the classic web UI and the `mesos` command line.
+#[tokio::test]
+async fn the_tools_of_mesos_operators_get_what_they_expect() -> Result<()> {
+    let client = Client::install("pymesos", "operator_tools.py").await?;
+    let cluster = Cluster::start_with(1, &["--containerizers=mesos"]).await?;
+    client.run(&[&cluster.network().address(1).to_string()]).await.map(drop)
 }
 
 /// A script that uses a third-party library, with its own Python environment.

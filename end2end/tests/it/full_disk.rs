@@ -1,4 +1,4 @@
-//! The master's disk becomes full, the master is restarted on it, and space becomes available again.
+//! The master's disk fills up, the master is restarted while the disk is still full, and then space is freed.
 //!
 //! Every app that was acknowledged must exist, and every app that was rejected must not.
 
@@ -16,17 +16,17 @@ use tempfile::TempDir;
 use tokio::process::Child;
 
 const PATIENCE: Duration = Duration::from_secs(60);
-/// A log segment has 64 MiB, and the next one is created when the current one is half full. The disk has space for
-/// both.
+/// Enough space for two log segments of 64 MiB each. The next segment is created when the current one is half full.
 const DISK_MIB: u32 = 160;
 /// Minimum number of bytes that one app adds to the log.
 const APP_BYTES: usize = 700_000;
-/// More apps than fit into half a segment. If all of them are accepted, no write is ever rejected.
-const MOST_APPS: usize = 64;
+/// More apps than fit into half a log segment. By then the master needs a new segment, so on a full disk it must have
+/// rejected a write before this many apps are posted.
+const MAX_APPS: usize = 64;
 /// Error message that clients receive.
 const REASON: &str = "the disk is full: the log cannot grow";
 /// Start of the message that the master logs when it cannot admit an agent.
-const TURNED_AWAY: &str = "asked an agent at ";
+const AGENT_REFUSED: &str = "asked an agent at ";
 const BANNER: &str = r#"data-testid="disk-strip""#;
 
 /// A master on a small disk, and the apps that it has acknowledged.
@@ -53,7 +53,7 @@ impl Story {
         Ok(story)
     }
 
-    /// Waits until both Mesos and Marathon answer from their state.
+    /// Waits until both Mesos and Marathon have loaded their state and answer requests.
     async fn leads(&self) -> Result<()> {
         until("Mesos and Marathon answer from their state", PATIENCE, async || {
             get(&self.nodes.mesos("/state")).await?.expect(200)?;
@@ -107,12 +107,12 @@ impl Story {
 
     /// Posts apps, numbered from `first`, until one is rejected; returns its number.
     async fn post_until_refused(&mut self, first: usize) -> Result<usize> {
-        for number in first..first + MOST_APPS {
+        for number in first..first + MAX_APPS {
             if !self.post(number).await? {
                 return Ok(number);
             }
         }
-        bail!("{MOST_APPS} apps were acknowledged on a full disk")
+        bail!("{MAX_APPS} apps were acknowledged on a full disk")
     }
 
     /// Checks that every acknowledged app can be read and that no rejected app exists.
@@ -178,7 +178,7 @@ impl Story {
         // retry later.
         let _agent = self.nodes.agent()?;
         until("a new agent was told twice to retry later", PATIENCE, async || {
-            let asked = self.nodes.log("master").matches(TURNED_AWAY).count();
+            let asked = self.nodes.log("master").matches(AGENT_REFUSED).count();
             ensure!(asked >= 2, "it was told {asked} times");
             Ok(())
         })

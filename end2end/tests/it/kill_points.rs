@@ -1,5 +1,5 @@
-//! Runs a sequence of changes (create, scale, upgrade, delete) once for every N. The master exits right after its N-th
-//! durable write, before reporting the result. Nothing acknowledged may be lost and no task may be started twice.
+//! Runs a sequence of changes (create, scale, upgrade, delete) repeatedly. In run N, the master exits right after its
+//! N-th durable write, before reporting the result. Nothing acknowledged may be lost and no task may be started twice.
 //!
 //! Task starts are counted through container labels and through a file in the sandbox. Each task appends its id to that
 //! file when it starts.
@@ -18,19 +18,19 @@ use tokio::process::Child;
 use crate::starts::{self, app};
 
 const PATIENCE: Duration = Duration::from_secs(60);
-/// Exit code of a master that exits after the given number of writes.
-const ENDED_ITSELF: i32 = 86;
-/// Three instances each of two versions.
+/// Exit code of a master that exits on purpose after its N-th durable write.
+const PLANNED_EXIT_CODE: i32 = 86;
+/// Total number of tasks expected: three instances for each of the app's two versions.
 const TASKS: usize = 6;
-/// More durable writes than the sequence can need. If this limit is reached, something repeats endlessly.
-const MOST_WRITES: u32 = 200;
+/// Upper bound on the durable writes of one run. Reaching it indicates an endless loop.
+const MAX_WRITES: u32 = 200;
 
 /// A cluster whose master may exit at any moment and is then started again.
 struct Story {
     agent: Child,
     master: Child,
     has_ended: bool,
-    /// Dropped last, because the next story may take these addresses.
+    /// Must be dropped last, because dropping it releases the cluster's IP addresses for the next run.
     nodes: Nodes,
 }
 
@@ -51,7 +51,10 @@ impl Story {
     fn revive(&mut self) -> Result<()> {
         let Some(status) = self.master.try_wait()? else { return Ok(()) };
         ensure!(!self.has_ended, "the master exited again: {status}");
-        ensure!(status.code() == Some(ENDED_ITSELF), "the master exited unexpectedly: {status}");
+        ensure!(
+            status.code() == Some(PLANNED_EXIT_CODE),
+            "the master exited unexpectedly: {status}"
+        );
         self.has_ended = true;
         self.master = self.nodes.master(&[])?;
         Ok(())
@@ -85,7 +88,8 @@ impl Story {
         }
     }
 
-    /// Waits until the app runs as last acknowledged. The app must exist at all times.
+    /// Waits until the app runs with the last acknowledged instance count and version. Fails if the app is ever
+    /// missing.
     async fn settled(&mut self, instances: u64, version: &str) -> Result<()> {
         let what = format!("{instances} instances of version {version} run");
         until(&what, PATIENCE, async || {
@@ -144,7 +148,7 @@ impl Story {
 
 #[tokio::test]
 async fn a_master_that_ends_after_any_durable_write_loses_and_doubles_nothing() -> Result<()> {
-    for writes in 1..MOST_WRITES {
+    for writes in 1..MAX_WRITES {
         let mut story = Story::begin(writes)?;
         let told = async { story.tell().await }.await;
         let outcome = match told {
@@ -161,5 +165,5 @@ async fn a_master_that_ends_after_any_durable_write_loses_and_doubles_nothing() 
             return Ok(());
         }
     }
-    bail!("the sequence takes more than {MOST_WRITES} durable writes")
+    bail!("the sequence takes more than {MAX_WRITES} durable writes")
 }

@@ -1,4 +1,4 @@
-//! Three masters as separate processes: whatever happens to one of them, the cluster goes on and loses nothing.
+//! Three masters as separate processes: whatever happens to one of them, the cluster keeps working and loses nothing.
 
 mod console;
 mod histories;
@@ -95,7 +95,8 @@ async fn any_master_answers_and_the_history_outlives_the_leader() -> Result<()> 
             && redirect.headers["location"]
                 == format!("//{}/state?a=b", address(leaders.mesos, 5050))
     );
-    // The leader does not know the follower's name.
+    // The follower must accept and forward a request with its own name in the `Host` header, although the leader does
+    // not allow that name.
     let follower = next(leaders.marathon);
     let called = async |name: usize| {
         curl::curl(&[
@@ -123,7 +124,7 @@ async fn any_master_answers_and_the_history_outlives_the_leader() -> Result<()> 
         })
         .await?;
     }
-    // The elections are independent.
+    // Mesos and Marathon elect their leaders independently.
     ask(follower, 8080, "DELETE", "/v2/leader", &Value::Null).await?;
     until("another Marathon leads and knows who has deployed", PATIENCE, async || {
         let now = cluster.leaders().await?;
@@ -131,6 +132,8 @@ async fn any_master_answers_and_the_history_outlives_the_leader() -> Result<()> 
         let history =
             get(leaders.marathon, 8080, "/ekiden/v1/history/deployments?outcome=succeeded").await?;
         ensure!(history["rows"][1].to_string().contains("192.0.2.11"), "{history}");
+        let changes = get(leaders.marathon, 8080, "/ekiden/v1/changes?scope=web").await?;
+        ensure!(changes["changes"][0]["client_ip"] == "192.0.2.11", "{changes}");
         Ok(())
     })
     .await
@@ -145,7 +148,7 @@ async fn a_leader_with_a_full_disk_stands_back_and_catches_up_later() -> Result<
         .collect::<Result<Vec<_>>>()?;
     let full = cluster.start_all("noop").await?.marathon;
     disks[full - 1].fill()?;
-    // More than the 64 MiB of the log's segment.
+    // Write more than one 64 MiB log segment, so that the master with the full disk needs a new segment.
     for round in 0..90 {
         let env: serde_json::Map<_, _> = (0..8)
             .map(|n| (format!("V{n}"), format!("{round:02}").repeat(50_000).into()))

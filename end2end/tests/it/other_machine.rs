@@ -1,4 +1,4 @@
-//! An agent on another machine must prove that it knows the cluster's secret, and so must its master.
+//! When an agent runs on another machine, the agent and the master must both prove that they know the cluster's secret.
 
 use std::{fs, path::Path};
 
@@ -77,4 +77,25 @@ async fn an_agent_of_another_machine_proves_that_it_knows_the_clusters_secret() 
     })
     .await
     .with_context(|| machine.log("member"))
+}
+
+#[tokio::test]
+async fn both_consoles_of_an_open_master_show_the_command_that_locks_it() -> Result<()> {
+    let machine = OwnMachine::start(&[ADDRESS]).await?;
+    let _master = node(&machine, "master", &["master"])?;
+    let words = format!("user add admin --role operator --master={ADDRESS}:5050");
+    let pages = ["5050/", "8080/ui/apps"].map(|page| format!("http://{ADDRESS}:{page}"));
+    for url in &pages {
+        until("the page has the warning", PATIENCE, async || {
+            let (_, page) = machine.ask(url, &[]).await?;
+            ensure!(page.contains(&format!("<code>ekiden {words}<")), "{url}: {page}");
+            Ok(())
+        })
+        .await?;
+    }
+    machine.run(&format!("echo long enough | {} {words}", machine.program().display())).await?;
+    for url in &pages {
+        ensure!(machine.ask(url, &[]).await?.0 == "401", "{url} is still open");
+    }
+    Ok(())
 }

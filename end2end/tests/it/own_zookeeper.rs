@@ -1,4 +1,4 @@
-//! Masters, agents and Marathon find each other through Apache ZooKeeper.
+//! Masters, agents and Marathon find each other through an external Apache ZooKeeper.
 
 use std::{fs, process::Stdio, time::Duration};
 
@@ -16,12 +16,12 @@ use tokio::process::{Child, Command};
 use zookeeper_client::{Acls, Client, CreateMode, Error};
 
 const PATIENCE: Duration = Duration::from_secs(60);
-/// Not the standard port, so that only ZooKeeper can tell it.
+/// A non-standard port, so that the master can be found only through ZooKeeper.
 const MASTER_PORT: u16 = 5151;
 const AGENT: u8 = 11;
 const LATCH: &str = "/marathon/leader-curator";
 
-/// Daemons, identified by the last octet of their address, and their ZooKeeper.
+/// An Apache ZooKeeper and the Ekiden daemons that use it. Each daemon is identified by the last octet of its address.
 struct Daemons {
     apache: Servers,
     client: Client,
@@ -104,7 +104,7 @@ impl Daemons {
         .await
     }
 
-    /// Waits until one of the masters leads with an active agent, and returns that master.
+    /// Waits until a master is the leader and has an active agent, and returns that master.
     async fn leader(&self) -> Result<u8> {
         until("the agent is active", PATIENCE, async || {
             for host in 1..=3 {
@@ -157,7 +157,7 @@ async fn three_daemons_find_each_other_and_run_an_app() -> Result<()> {
     daemons.leader().await?;
     ensure!(get(&daemons.url(1, 8080, "/ping")).await.is_err(), "the built-in Marathon runs");
 
-    // The credentials protect the master's node, which comes back if it is lost.
+    // The credentials protect the master's znode, and the master recreates the znode if it is deleted.
     let (node, info) = daemons.node(path, "json.info_").await?;
     assert_eq!(serde_json::from_str::<Value>(&info)?["address"]["port"], MASTER_PORT);
     assert_eq!(client.delete(&node, None).await, Err(Error::NoAuth));
@@ -165,7 +165,7 @@ async fn three_daemons_find_each_other_and_run_an_app() -> Result<()> {
     client.delete(&node, None).await?;
     daemons.node(path, "json.info_").await?;
 
-    // Marathon waits for the holder of the latch.
+    // Marathon must not become leader while another client holds the leader latch.
     let open = CreateMode::Persistent.with_acls(Acls::anyone_all());
     let original = format!("{LATCH}/_c_original-latch-0000000000");
     client.mkdir(LATCH, &open).await?;
@@ -186,12 +186,12 @@ async fn three_daemons_find_each_other_and_run_an_app() -> Result<()> {
         ensure!(!text.contains("sesame"), "the password is shown: {text}");
     }
 
-    // It steps down when it loses the latch, and leads again when it has it back.
+    // Marathon steps down when it loses the latch, and leads again after reacquiring it.
     client.delete(&node, None).await?;
     daemons.says(21, "Marathon is no longer the leader").await?;
     daemons.still_runs_the_app(21).await?;
 
-    // A Marathon with another state takes over only when the operator allows it.
+    // A Marathon with a different work directory takes over only when the operator allows it.
     let by_address = format!("--master={}:{MASTER_PORT}", daemons.network.address(1));
     let _second = daemons.start("marathon", 22, &[&by_address, &latch])?;
     drop(first.stdin.take());
@@ -213,16 +213,17 @@ async fn three_masters_found_one_cluster_and_the_agent_follows_a_failover() -> R
 
     let _fourth = master(&daemons, 4)?;
     daemons.says(4, "`ekiden member add 4 ").await?;
-    // A URL that names the master itself is still the list of masters.
+    // This master is given its own address in `--zk`. It must then treat the URL as the list of masters, not as an
+    // external ZooKeeper.
     let itself = format!("--zk=zk://{}/mesos", daemons.network.address(5));
     let _mistaken = daemons.start("master", 5, &[&itself, "--quorum=2"])?;
-    daemons.says(5, "`--quorum=2` does not fit").await?;
+    daemons.says(5, "`--quorum=2` does not match").await?;
 
     let old = daemons.leader().await?;
     masters[usize::from(old) - 1].kill().await?;
     assert_ne!(daemons.leader().await?, old);
 
-    // A restart does not need ZooKeeper.
+    // Restarting must work while ZooKeeper is down.
     daemons.apache.kill(0).await?;
     let _again = master(&daemons, old)?;
     three_vote(&daemons, old).await

@@ -29,7 +29,7 @@ const OTHER_NAMES: [(&str, &str); 4] = [
     ("mesos-slave", "ekiden-agent"),
 ];
 
-/// Packs the program in `folder`, where the machine finds it.
+/// Builds a Debian package of `program` in `folder`, which the test machine can read. Returns the package's path.
 async fn pack(program: PathBuf, version: &'static str, folder: &Path) -> Result<String> {
     let folder = folder.to_owned();
     let pack = move || {
@@ -61,7 +61,7 @@ fn url(machine: &DebianMachine, port: u16, path: &str) -> String {
     format!("http://{}:{port}{path}", machine.network().address(1))
 }
 
-/// The main process of a unit; 0 if it is not running.
+/// The PID of a systemd unit's main process; 0 if the unit is not running.
 async fn process_of(machine: &DebianMachine, unit: &str) -> Result<u32> {
     let shown = machine.run(&format!("systemctl show --property=MainPID --value {unit}")).await?;
     Ok(shown.trim().parse()?)
@@ -135,6 +135,37 @@ async fn start(machine: &DebianMachine) -> Result<()> {
     Ok(())
 }
 
+/// Starts the load balancer and name server units on unused ports below 1024. The balancer uses the host's HAProxy.
+async fn start_balancer_and_name_server(machine: &DebianMachine) -> Result<()> {
+    let (folder, ip) = (machine.folder().display(), machine.network().address(221));
+    let copy = format!("cp /usr/sbin/haproxy $(ldd /usr/sbin/haproxy | grep -o '/[^ ]*') {folder}");
+    let copied = tokio::process::Command::new("sh").args(["-c", &copy]).output().await?;
+    ensure!(copied.status.success(), "{copied:?}");
+    let script = format!(
+        "cp {folder}/haproxy /usr/sbin; cp {folder}/lib*.so* /usr/lib
+         echo {} > /etc/ekiden-lb/marathon
+         echo {ip} | tee /etc/ekiden-lb/ip /etc/ekiden-dns/ip
+         echo 980 > /etc/ekiden-lb/http_port; echo 954 > /etc/ekiden-dns/port
+         systemctl enable --now ekiden-lb ekiden-dns || {{ journalctl --lines=50 >&2; false; }}",
+        url(machine, 8080, "")
+    );
+    machine.run(&script).await?;
+    for unit in ["ekiden-lb", "ekiden-dns"] {
+        let process = process_of(machine, unit).await?;
+        let user = machine.run(&format!("stat --format=%U /proc/{process}")).await?;
+        ensure!(user.trim() == unit, "{unit} runs as {user}");
+    }
+    until("both units answer", PATIENCE, async || {
+        let found = get(&format!("http://{ip}:8123/v1/hosts/nginx.marathon.mesos")).await?;
+        ensure!(
+            found.expect(200)?[0]["ip"] == machine.network().address(11).to_string(),
+            "{found:?}"
+        );
+        get(&format!("http://{ip}:980/")).await.map(drop)
+    })
+    .await
+}
+
 #[tokio::test]
 async fn tasks_run_through_an_upgrade_and_a_removal_of_the_package() -> Result<()> {
     let machine = DebianMachine::start().await?;
@@ -144,10 +175,8 @@ async fn tasks_run_through_an_upgrade_and_a_removal_of_the_package() -> Result<(
 
     let said = machine.run(&format!("dpkg --install {earlier}")).await?;
     ensure!(said.contains("systemctl enable --now ekiden-master"), "{said}");
-    machine
-        .run("systemd-analyze verify --man=no ekiden-master.service ekiden-agent.service")
-        .await?;
-    for unit in ["ekiden-master", "ekiden-agent"] {
+    for unit in ["ekiden-master", "ekiden-agent", "ekiden-lb", "ekiden-dns"] {
+        machine.run(&format!("systemd-analyze verify --man=no {unit}.service")).await?;
         ensure!(process_of(&machine, unit).await? == 0, "the installation has started {unit}");
     }
     start(&machine).await?;
@@ -160,6 +189,7 @@ async fn tasks_run_through_an_upgrade_and_a_removal_of_the_package() -> Result<(
     ensure!(process_of(&machine, "ekiden-master").await? != master, "the master was not restarted");
     let nginx = serves(&machine).await?;
     ensure!(running(&machine).await? == before, "the upgrade has ended {before:?}");
+    start_balancer_and_name_server(&machine).await?;
 
     machine.run("dpkg --remove ekiden").await?;
     ensure!(get(&url(&machine, 5050, "/health")).await.is_err(), "the master still runs");
@@ -173,31 +203,60 @@ async fn tasks_run_through_an_upgrade_and_a_removal_of_the_package() -> Result<(
     Ok(())
 }
 
+/// Makes both units slow to stop, so that the test notices if a command returns before they have stopped.
+const SLOW_STOPS: &str = "
+    for unit in ekiden-master ekiden-agent; do
+        mkdir -p /etc/systemd/system/$unit.service.d
+        printf '[Service]\\nExecStop=sleep 0.5\\n' > /etc/systemd/system/$unit.service.d/slow.conf
+    done
+    systemctl daemon-reload";
+
 #[tokio::test]
 async fn the_names_of_the_original_services_start_restart_and_stop_the_new_ones() -> Result<()> {
     let machine = DebianMachine::start().await?;
     let package = pack(cluster::program()?, "0.1.0", machine.folder()).await?;
     machine.run(&format!("dpkg --install {package}")).await?;
     machine.run(&settings(&machine)).await?;
+    machine.run(SLOW_STOPS).await?;
     for (name, unit) in OTHER_NAMES {
         machine.run(&format!("systemctl start {name}")).await?;
         let first = process_of(&machine, unit).await?;
         machine.run(&format!("systemctl restart {name}")).await?;
         let second = process_of(&machine, unit).await?;
         ensure!(first != 0 && second != 0 && first != second, "{name}: {first}, {second}");
-        machine.run(&format!("systemctl stop {name}")).await?;
-        ensure!(process_of(&machine, unit).await? == 0, "stopping {name} did not stop {unit}");
+        machine.run(&format!("systemctl restart {unit}")).await?;
+        let stop = format!("systemctl stop {name}; systemctl is-active {unit} || true");
+        let state = machine.run(&stop).await?;
+        ensure!(state.trim() == "inactive", "{name} has stopped, but {unit} is {state}");
     }
 
     // Invalid settings are reported by the command that starts the service.
     machine.run("echo 2 > /etc/mesos-master/quorum").await?;
     ensure!(machine.run("systemctl start mesos-master").await.is_err(), "it starts with quorum 2");
     let log = machine.run("journalctl --no-pager --unit=ekiden-master").await?;
-    ensure!(log.contains("does not fit the number of masters"), "{log}");
+    ensure!(log.contains("does not match the number of masters"), "{log}");
     Ok(())
 }
 
-/// Debian's `zookeeperd` without its dependencies. The service has an init script but no systemd unit.
+#[tokio::test]
+async fn an_agent_that_is_marked_gone_is_not_restarted() -> Result<()> {
+    let machine = DebianMachine::start().await?;
+    let package = pack(cluster::program()?, "0.1.0", machine.folder()).await?;
+    machine.run(&format!("dpkg --install {package}")).await?;
+    machine.run(&settings(&machine)).await?;
+    machine.run("systemctl start ekiden-master ekiden-agent").await?;
+    let gone = format!("ekiden agents gone {} --force", machine.network().address(11));
+    until("the agent is marked gone", PATIENCE, async || machine.run(&gone).await).await?;
+    until("its unit has stopped for good", PATIENCE, async || {
+        let state = machine.run("systemctl is-active ekiden-agent || true").await?;
+        ensure!(state.trim() == "inactive", "the unit is {state}");
+        Ok(())
+    })
+    .await
+}
+
+/// Builds a stand-in for Debian's `zookeeperd` package, without its dependencies. Its service has an init script but no
+/// systemd unit.
 const ZOOKEEPERD: &str = "
     mkdir -p /root/zookeeperd/DEBIAN /root/zookeeperd/etc/init.d
     cd /root/zookeeperd

@@ -47,7 +47,7 @@ async fn runs(cluster: &Cluster, id: &str, image: &str) -> Result<()> {
     cluster.idle().await
 }
 
-/// Packs `.docker/config.json` into `docker.tar.gz`, as users of the original do it.
+/// Packs `.docker/config.json` into `docker.tar.gz`, the way Mesos users pass registry credentials to a task.
 async fn archive(folder: &Path, config: &str) -> Result<String> {
     fs::create_dir(folder.join(".docker"))?;
     fs::write(folder.join(".docker/config.json"), config)?;
@@ -116,8 +116,8 @@ async fn a_private_image_is_pulled_with_the_agents_own_credentials() -> Result<(
     let mut registry = Registry::start_private().await?;
     let image = registry.push("private").await?;
 
-    // Sources of credentials: the agent's flag, the Docker configuration of the agent's user, and a credential helper
-    // named there.
+    // Test three sources of credentials: the agent's flag, the Docker configuration of the agent's user, and a
+    // credential helper named in that configuration.
     let folder = TempDir::new()?;
     let given = folder.path().join("given.json");
     private_file(&given, &registry.credentials(PASSWORD))?;
@@ -159,7 +159,7 @@ async fn a_private_image_is_pulled_with_the_agents_own_credentials() -> Result<(
         runs(&cluster, id, &image).await?;
         docker(&["rmi", "--force", &image]).await?;
     }
-    // Without the helper program, the error names the helper and the file that refers to it.
+    // If the credential helper is not installed, the error names the helper and the file that refers to it.
     let mut cluster = Cluster::prepare(1, &[])?;
     cluster.set("HOME", &storing.display().to_string());
     cluster.run().await?;
@@ -214,7 +214,7 @@ async fn the_registry_is_asked_for_each_task_that_forces_it_and_for_no_other_who
 }
 
 /// State and progress of the app's task, as shown in the cluster console.
-async fn told(cluster: &Cluster) -> Result<(String, String)> {
+async fn task_progress(cluster: &Cluster) -> Result<(String, String)> {
     let page = get(&cluster.master("/ui/api/v1/tasks")).await?.expect(200)?;
     let row = &page["rows"][0];
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
@@ -237,7 +237,7 @@ async fn a_slow_pull_tells_how_far_it_has_come_everywhere_and_then_runs() -> Res
 
     let mut seen = Vec::new();
     until("the pull makes progress", PATIENCE, async || {
-        let (state, message) = told(&cluster).await?;
+        let (state, message) = task_progress(&cluster).await?;
         ensure!(state == "TASK_STAGING" && message.contains(&image), "{state}: {message}");
         let amount = downloaded(&message).with_context(|| message.clone())?;
         if seen.last().is_none_or(|last| *last < amount) {

@@ -1,7 +1,7 @@
-//! Processes that are suspended for a while (SIGSTOP) or terminated (SIGTERM) in the middle of changes.
+//! Tests that suspend (SIGSTOP) or terminate (SIGTERM) a process while changes are in progress.
 //!
-//! Nothing acknowledged may be lost and no task may be started twice. A master that was only suspended must continue in
-//! the same process and with the same leadership.
+//! No acknowledged change may be lost and no task may be started twice. A master that was only suspended must remain
+//! the leader, without a restart or a new election.
 
 use std::{
     collections::BTreeSet,
@@ -24,12 +24,13 @@ use tokio::process::{Child, Command};
 use crate::starts::{self, app, settled};
 
 const PATIENCE: Duration = Duration::from_secs(60);
-/// The master's lease lasts a third of a second, and a lapse is logged if it lasts at least one second.
+/// A pause long enough for the master's lease to expire (after a third of a second) and to stay expired for at least
+/// a second, the minimum that the master logs.
 const LONGER_THAN_THE_LEASE: Duration = Duration::from_millis(1_500);
 /// After 15 s of silence, agents look for another master, and the master declares agents lost.
 const LONGER_THAN_AGENTS_WAIT: Duration = Duration::from_secs(17);
-/// Part of the message that the master logs when it gets its lease back after a longer lapse.
-const SUSPENDED: &str = "this node has its lease again";
+/// Part of the message that the master logs when it regains a lease that had lapsed for at least a second.
+const SUSPENDED: &str = "this node has regained its lease";
 
 async fn signal(process: &Child, name: &str) -> Result<()> {
     let pid = process.id().context("the process has ended")?.to_string();
@@ -38,7 +39,7 @@ async fn signal(process: &Child, name: &str) -> Result<()> {
     Ok(())
 }
 
-/// Suspends the process for `length`. A fixed sleep is right here, because the pause itself is the fault.
+/// Suspends the process for `length`. A fixed sleep is appropriate here, because the pause is the injected fault.
 async fn pause(process: &Child, length: Duration) -> Result<()> {
     signal(process, "STOP").await?;
     tokio::time::sleep(length).await;
@@ -54,7 +55,7 @@ async fn end(mut process: Child) -> Result<()> {
     Ok(())
 }
 
-/// Waits until both Mesos and Marathon answer from their state.
+/// Waits until both Mesos and Marathon serve requests as leaders.
 async fn leads(nodes: &Nodes) -> Result<()> {
     until("Mesos and Marathon answer from their state", PATIENCE, async || {
         get(&nodes.mesos("/state")).await?.expect(200)?;
@@ -73,7 +74,7 @@ async fn scale(nodes: &Nodes, instances: u32) -> Result<()> {
     .await
 }
 
-/// The id of the leading master, which is new for each leadership.
+/// The id of the leading master. It changes every time a master is elected.
 async fn leadership(nodes: &Nodes) -> Result<String> {
     let state = get(&nodes.mesos("/state")).await?.expect(200)?;
     Ok(state["id"].as_str().context("the master has no id")?.to_owned())
@@ -115,7 +116,8 @@ async fn a_master_that_was_stopped_for_longer_than_its_lease_goes_on_where_it_wa
     told.with_context(|| nodes.log("master"))
 }
 
-/// Posts apps without instances until the master stops accepting them. Returns the numbers of the acknowledged apps.
+/// Creates numbered apps with zero instances until the master stops accepting them. Returns the numbers of the apps
+/// whose creation was acknowledged.
 async fn post(nodes: &Nodes, next: &AtomicUsize, acknowledged: &AtomicUsize) -> Result<Vec<usize>> {
     let mut own = Vec::new();
     loop {

@@ -1,5 +1,5 @@
-//! The program's file is replaced by another build while a cluster is running, and the agent is then stopped and
-//! started from the new file. Running tasks must continue under executors of the earlier build.
+//! The binary is replaced by another build while a cluster is running, and the agent is then restarted from the new
+//! binary. Running tasks must continue under the earlier build's executors.
 
 use std::{collections::BTreeSet, process::Stdio, time::Duration};
 
@@ -24,9 +24,9 @@ const PATIENCE: Duration = Duration::from_secs(30);
 const GRACE: Duration = Duration::from_secs(2);
 
 /// Prints numbered lines and takes a second to exit on SIGTERM.
-const COUNTS_SLOWLY_OUT: &str = "echo started >> marker; trap 'sleep 1; echo bye; exit 0' TERM; \
+const SLOW_TO_EXIT: &str = "echo started >> marker; trap 'sleep 1; echo bye; exit 0' TERM; \
                                  i=0; while true; do i=$((i+1)); echo line $i; sleep 0.1; done";
-/// Exits when the test creates the file `go`. Its replacement waits in a new sandbox, which has no such file.
+/// Exits when the test creates the file `go`. The replacement task keeps running, because its sandbox has no such file.
 const ENDS: &str =
     "echo started >> marker; until mv go gone 2> /dev/null; do sleep 0.1; done; exit 7";
 const STUBBORN: &str = "echo started >> marker; trap '' TERM; while true; do sleep 0.1; done";
@@ -50,19 +50,19 @@ fn words_of(pid: u32) -> Vec<String> {
     line.split(|byte| *byte == 0).map(|word| String::from_utf8_lossy(word).into_owned()).collect()
 }
 
-/// Path of the program file that the agent's process runs.
+/// Path of the binary that the agent process is running.
 fn agents_file(cluster: &Cluster) -> Result<String> {
     let nodes = cluster.nodes()?;
     let agent = nodes.into_iter().find(|pid| words_of(*pid).get(1).is_some_and(|it| it == "agent"));
     file_of(agent.context("no agent is running")?)
 }
 
-/// Path of the program file of a process, as the kernel reports it.
+/// Path of a process's binary, as reported by the kernel.
 fn file_of(pid: u32) -> Result<String> {
     Ok(fs::read_link(format!("/proc/{pid}/exe"))?.display().to_string())
 }
 
-/// Executors that supervise commands, without those that only run a health check.
+/// Process ids of the executors that supervise command tasks, excluding those that only run a health check.
 fn executors(cluster: &Cluster) -> BTreeSet<u32> {
     let looks_after = |pid: &u32| words_of(*pid).get(1).is_some_and(|order| order == "run");
     commands::executors(cluster.data()).into_iter().filter(looks_after).collect()
@@ -115,8 +115,8 @@ impl Events {
     }
 }
 
-/// Waits until the task has printed five more lines, without a gap.
-async fn counts_on(cluster: &Cluster, id: &str) -> Result<()> {
+/// Waits until the task has printed five more numbered lines, and checks that no number was skipped.
+async fn keeps_counting(cluster: &Cluster, id: &str) -> Result<()> {
     let sandbox = sandboxes(cluster, "agent-1", id).remove(0);
     let before = counted_lines(&sandbox)?;
     until(&format!("`{id}` prints more lines"), PATIENCE, async || {
@@ -128,7 +128,7 @@ async fn counts_on(cluster: &Cluster, id: &str) -> Result<()> {
 }
 
 /// Waits until the task is reported in this terminal state, exactly once.
-async fn is_told(cluster: &Cluster, events: &Events, task: &str, state: &str) -> Result<()> {
+async fn is_reported(cluster: &Cluster, events: &Events, task: &str, state: &str) -> Result<()> {
     until("the end of the task is reported", PATIENCE, async || {
         let found = master_state_of(cluster, task).await?;
         ensure!(found == state, "{found}");
@@ -143,11 +143,11 @@ fn is_alive(state: &str) -> bool {
     matches!(state, "TASK_STAGING" | "TASK_STARTING" | "TASK_RUNNING" | "TASK_KILLING")
 }
 
-/// How the agent of the earlier build is stopped.
+/// How the agent that runs the earlier build is stopped.
 #[derive(Clone, Copy)]
 enum End {
     /// With SIGTERM.
-    Told,
+    Terminated,
     /// With SIGKILL.
     Killed,
 }
@@ -174,7 +174,7 @@ async fn an_agent_is_upgraded(end: End) -> Result<()> {
         "container": {"type": "MESOS", "volumes":
             [{"containerPath": "out", "hostPath": volume.path(), "mode": "RW"}]},
     });
-    let counts = post_command(&cluster, "counts", COUNTS_SLOWLY_OUT, &more).await?;
+    let counts = post_command(&cluster, "counts", SLOW_TO_EXIT, &more).await?;
     let more = json!({"taskKillGracePeriodSeconds": GRACE.as_secs()});
     let stubborn = post_command(&cluster, "stubborn", STUBBORN, &more).await?;
     post(&cluster, "boxed").await?;
@@ -184,10 +184,10 @@ async fn an_agent_is_upgraded(end: End) -> Result<()> {
     let of_ends: BTreeSet<u32> = executors(&cluster).difference(&kept).copied().collect();
     ensure!(kept.len() == 2 && of_ends.len() == 1, "{kept:?}, {of_ends:?}");
 
-    // The agent of the earlier build keeps running from a deleted file.
+    // The agent keeps running the earlier build, although that binary has now been deleted.
     installed.upgrade()?;
     ensure!(agents_file(&cluster)?.ends_with(" (deleted)"), "{}", agents_file(&cluster)?);
-    let late = post_command(&cluster, "late", COUNTS_SLOWLY_OUT, &json!({})).await?;
+    let late = post_command(&cluster, "late", SLOW_TO_EXIT, &json!({})).await?;
     post(&cluster, "late-boxed").await?;
     let late_boxed = running_task(&cluster, "late-boxed").await?;
     let kept: BTreeSet<u32> = executors(&cluster).difference(&of_ends).copied().collect();
@@ -202,7 +202,7 @@ async fn an_agent_is_upgraded(end: End) -> Result<()> {
     }
 
     match end {
-        End::Told => cluster.order("stop", "agent-1").await?,
+        End::Terminated => cluster.order("stop", "agent-1").await?,
         End::Killed => cluster.kill_process("agent-1").await?,
     };
     fs::write(sandboxes(&cluster, "agent-1", "ends").remove(0).join("go"), "")?;
@@ -213,7 +213,7 @@ async fn an_agent_is_upgraded(end: End) -> Result<()> {
     })
     .await?;
     for id in ["counts", "late"] {
-        counts_on(&cluster, id).await.context("without an agent")?;
+        keeps_counting(&cluster, id).await.context("without an agent")?;
     }
 
     cluster.order("start", "agent-1").await?;
@@ -222,7 +222,7 @@ async fn an_agent_is_upgraded(end: End) -> Result<()> {
         agents_file(&cluster)? == installed.path().display().to_string(),
         "the agent runs another file"
     );
-    is_told(&cluster, &events, &ends, "TASK_FAILED").await?;
+    is_reported(&cluster, &events, &ends, "TASK_FAILED").await?;
     let failure = cluster.app("ends").await?["lastTaskFailure"].take();
     let words = failure["message"].as_str().unwrap_or_default();
     ensure!(failure["taskId"] == ends.as_str() && words.contains("status 7"), "{failure}");
@@ -238,7 +238,7 @@ async fn an_agent_is_upgraded(end: End) -> Result<()> {
         ensure!(starts == 1, "`{id}` was started {starts} times");
     }
     for id in ["counts", "late", "boxed", "late-boxed"] {
-        counts_on(&cluster, id).await.context("under the later build")?;
+        keeps_counting(&cluster, id).await.context("under the later build")?;
     }
     for (id, container) in boxes.iter().zip(&before) {
         let now = containers(&cluster, id).await?.remove(0);
@@ -246,7 +246,7 @@ async fn an_agent_is_upgraded(end: End) -> Result<()> {
         ensure!(same && now.state() == "running", "the container of `{id}` was replaced");
     }
 
-    // Tasks launched from now on get an executor of the later build, and only that program file is left.
+    // New tasks use the new build's executor, which is the only executor binary left on disk.
     running_task(&cluster, "ends").await?;
     let all = executors(&cluster);
     let new: Vec<u32> = all.difference(&kept).copied().collect();
@@ -258,7 +258,7 @@ async fn an_agent_is_upgraded(end: End) -> Result<()> {
         let file = file_of(*pid)?;
         ensure!(file.ends_with(&format!("{EARLIER_EXECUTOR} (deleted)")), "{file}");
     }
-    // The health check of a task under the earlier executor is run by the later build's program.
+    // A task that still runs under the old executor has its health checks run by the new binary.
     let asked = sandboxes(&cluster, "agent-1", "counts").remove(0).join("asked");
     let questions = || fs::read_to_string(&asked).unwrap_or_default().lines().count();
     let so_far = questions();
@@ -283,7 +283,7 @@ async fn an_agent_is_upgraded(end: End) -> Result<()> {
     .await
 }
 
-/// Destroys all apps, checks that each gets its kill grace period, and that nothing remains.
+/// Destroys all apps, then checks that each task got its kill grace period and that nothing is left behind.
 async fn everything_ends(cluster: &Cluster, events: &Events, tasks: [&String; 5]) -> Result<()> {
     let [counts, stubborn, late, boxed, late_boxed] = tasks;
     let asked_at = Instant::now();
@@ -295,13 +295,13 @@ async fn everything_ends(cluster: &Cluster, events: &Events, tasks: [&String; 5]
         "the task was killed after {} ms, before the end of its grace period",
         took.as_millis()
     );
-    is_told(cluster, events, stubborn, "TASK_KILLED").await?;
+    is_reported(cluster, events, stubborn, "TASK_KILLED").await?;
     for (id, task) in
         [("counts", counts), ("late", late), ("boxed", boxed), ("late-boxed", late_boxed)]
     {
         delete(&cluster.marathon(&format!("/v2/apps/{id}"))).await?.expect(200)?;
         cluster.idle().await?;
-        is_told(cluster, events, task, "TASK_KILLED").await?;
+        is_reported(cluster, events, task, "TASK_KILLED").await?;
         let sandbox = sandboxes(cluster, "agent-1", id).remove(0);
         let text = fs::read_to_string(sandbox.join("stdout"))?;
         ensure!(text.ends_with("bye\n"), "`{id}` was killed before it could print `bye`");
@@ -331,7 +331,7 @@ async fn everything_ends(cluster: &Cluster, events: &Events, tasks: [&String; 5]
 #[tokio::test]
 async fn an_agent_told_to_end_after_its_file_was_replaced_goes_on_as_the_next_build() -> Result<()>
 {
-    an_agent_is_upgraded(End::Told).await
+    an_agent_is_upgraded(End::Terminated).await
 }
 
 #[tokio::test]

@@ -59,7 +59,7 @@ async fn a_log_of_ten_gibibytes_costs_no_more_memory_than_a_small_one() -> Resul
     .await
 }
 
-/// Writes 40 MiB while the page follows the file. The page must show the last line and not grow.
+/// Writes 40 MiB while the viewer follows the file. The viewer must show the last line without accumulating content.
 async fn it_is_followed_at_speed(sandbox: &Sandbox, browser: &Browser) -> Result<()> {
     let line = format!("{}\n", "日志".repeat(40));
     let piece = line.repeat(usize::try_from(MIB)? / line.len());
@@ -84,9 +84,9 @@ async fn weighs_little(browser: &Browser) -> Result<()> {
     Ok(())
 }
 
-/// Writes two matches far from the end, where the page has not loaded the file. Returns their offsets and that of the
-/// last line.
-fn words_in_the_dark(sandbox: &Sandbox) -> Result<[u64; 3]> {
+/// Writes two search matches far from the end of the file, in a part that the viewer has not loaded. Returns the
+/// offsets of both matches and of the last line.
+fn write_far_matches(sandbox: &Sandbox) -> Result<[u64; 3]> {
     let places = [HUGE - 300 * MIB - 5, HUGE - 40 * MIB + 7, HUGE + 1];
     let mut file = File::options().write(true).open(sandbox.path("huge.log"))?;
     for place in &places[..2] {
@@ -100,13 +100,13 @@ fn words_in_the_dark(sandbox: &Sandbox) -> Result<[u64; 3]> {
 async fn a_match_is_found_wherever_it_is_in_a_huge_file() -> Result<()> {
     let sandbox = Sandbox::make().await?;
     huge_log(&sandbox)?;
-    let places = words_in_the_dark(&sandbox)?;
+    let places = write_far_matches(&sandbox)?;
     let page = |name| sandbox.page(&sandbox.cluster.marathon(""), name);
     Browser::read("log-search", Reader::ENGLISH, async |browser| {
         browser.go(&page("huge.log")).await?;
         shows(browser, "最后一行 the last line").await?;
         let before = sandbox.memory()?;
-        // Searches backwards from the end while typing, then to an older match and forward again.
+        // Entering the text searches backwards from the end of the file. Then go to an older match, and forward again.
         browser.paste(&hook("log-search"), "针 IN").await?;
         is_at_byte(browser, places[1]).await?;
         browser.click(MATCH_BEFORE).await?;
@@ -154,7 +154,7 @@ async fn is_at_byte(browser: &Browser, wanted: u64) -> Result<()> {
 async fn a_file_is_searched_over_http_a_piece_at_a_time() -> Result<()> {
     let sandbox = Sandbox::make().await?;
     huge_log(&sandbox)?;
-    let places = words_in_the_dark(&sandbox)?;
+    let places = write_far_matches(&sandbox)?;
     let path = sandbox.path("huge.log");
     let size = fs::metadata(&path)?.len();
     for base in sandbox.bases() {
@@ -237,12 +237,12 @@ async fn a_huge_download_is_passed_on_as_it_is_read() -> Result<()> {
     let before = sandbox.memory()?;
     for base in [&agent, &marathon] {
         let url = format!("{base}/download?path={}", path.display());
-        // A slow client that gives up: the server must not read ahead of what the client takes.
+        // Download slowly, then abort. The server must not read the file faster than the client consumes it.
         let slow = ["--limit-rate", "1M", "--max-time", "4", &url];
         let (code, slow) = fetched(nowhere, &slow, &sandbox).await?;
         ensure!(code == 28, "`curl` with a rate limit exited with {code}");
         ensure!(slow < before + 32 * MIB, "{base}: {} MiB", slow.saturating_sub(before) / MIB);
-        // 1 GiB at full speed.
+        // Download 1 GiB without a rate limit.
         let (code, fast) = fetched(nowhere, &["-r", "0-1073741823", &url], &sandbox).await?;
         ensure!(code == 0, "`curl` without a rate limit exited with {code}");
         ensure!(fast < before + 32 * MIB, "{base}: {} MiB", fast.saturating_sub(before) / MIB);
@@ -250,7 +250,7 @@ async fn a_huge_download_is_passed_on_as_it_is_read() -> Result<()> {
     Ok(())
 }
 
-/// Runs `curl` and returns its exit code and the highest memory use of master and agent in the meantime.
+/// Runs `curl`. Returns its exit code and the peak memory use of the master and the agent while it ran.
 pub(super) async fn fetched(into: &Path, words: &[&str], sandbox: &Sandbox) -> Result<(i32, u64)> {
     let mut command = Command::new("curl");
     command.args(["--silent", "--noproxy", "*", "--output"]).arg(into).args(words);

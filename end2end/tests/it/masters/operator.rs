@@ -1,4 +1,4 @@
-//! What operators do with masters: replace, remove and add them, back them up, and grow one into three.
+//! Operator tasks: replacing, removing, adding and backing up masters, and growing a cluster from one master to three.
 
 use end2end::data_folders;
 
@@ -61,7 +61,7 @@ async fn a_backup_starts_a_new_cluster_that_takes_over_the_running_tasks() -> Re
     );
     abdicate("backups/one").await?;
     let written = fs::read(cluster.work_dir(leader).join("backups/one"))?;
-    // The agent follows a later epoch than any in the backup.
+    // Force a failover, so that the agent has seen a higher epoch than any in the backup.
     cluster.inflict(Fault::Stop, cluster.leaders().await?.mesos).await?;
     cluster.heal().await?;
     for master in MASTERS {
@@ -94,7 +94,7 @@ async fn a_backup_starts_a_new_cluster_that_takes_over_the_running_tasks() -> Re
 
 #[tokio::test]
 async fn the_folder_of_an_earlier_single_master_grows_to_three() -> Result<()> {
-    let then = data_folders::told_then("0.1.0")?;
+    let then = data_folders::recorded_state("0.1.0")?;
     let mut cluster = data_folders::unpack("0.1.0").await?;
     cluster.set_masters(3);
     cluster.run().await?;

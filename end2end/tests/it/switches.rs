@@ -1,0 +1,73 @@
+//! An operator drains agents from the command line, and the master restarts halfway through.
+
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use end2end::{
+    cluster::{self, Cluster},
+    curl::send,
+    waiting::until,
+};
+use serde_json::json;
+use tokio::{process::Command, time::timeout};
+
+const PATIENCE: Duration = Duration::from_secs(60);
+
+/// Runs a command and checks that its output contains `expected`, after collapsing whitespace.
+async fn ekiden(cluster: &Cluster, words: &str, expected: &str) -> Result<()> {
+    let mut command = Command::new(cluster::program()?);
+    command.args(words.split(' ')).arg(cluster.master("").replace("http://", "--master="));
+    let output = timeout(PATIENCE, command.kill_on_drop(true).output()).await;
+    let output = output.with_context(|| format!("`ekiden {words}` did not end"))??;
+    let text = String::from_utf8([output.stdout, output.stderr].concat())?;
+    let is_found = text.split_whitespace().collect::<Vec<_>>().join(" ").contains(expected);
+    ensure!(
+        is_found && output.status.success() != expected.starts_with("error:"),
+        "`ekiden {words}`: {text}"
+    );
+    Ok(())
+}
+
+#[tokio::test]
+async fn switches_from_the_command_line_survive_a_restart_of_the_master() -> Result<()> {
+    let cluster = Cluster::start(3).await?;
+    let [old, new, spare] = [1, 2, 3].map(|number| cluster.agent_host(number));
+    let run = async |words: &str, expected: &str| ekiden(&cluster, words, expected).await;
+    run("roles weight web 2.5", "2.5").await?;
+    run(&format!("agents deactivate {new}"), "is deactivated").await?;
+    run(&format!("maintenance add {spare} --start=+2hrs --duration=1hrs"), "is scheduled").await?;
+    run(&format!("maintenance down {spare}"), "is down").await?;
+    let app = json!({"id": "/web", "cmd": "exec sleep 600", "cpus": 0.1, "mem": 16});
+    send("POST", &cluster.marathon("/v2/apps"), &app).await?.expect(201)?;
+    cluster.settled("web", 1).await?;
+
+    // No other agent can take the app's instance, so these drains cannot finish yet.
+    let drain = format!("agents drain {old} --max_grace_period=1secs --mark_gone");
+    run(&drain, "is draining").await?;
+    run(&format!("agents reactivate {old}"), &format!("error: {old} is still draining")).await?;
+    run(&format!("agents cancel-drain {old}"), "is active").await?;
+    run(&format!("agents gone {old}"), &format!("error: {old} runs tasks")).await?;
+    run(&drain, "is draining").await?;
+
+    cluster.order("kill", "master-1").await?;
+    cluster.order("start", "master-1").await?;
+    until("the agents are back", PATIENCE, async || {
+        run("agents list", &format!("{old} draining yes 1")).await?;
+        run("agents list", &format!("{new} deactivated yes 0")).await
+    })
+    .await?;
+    run("roles list", "web 2.5").await?;
+    run("maintenance list", &format!("{spare} down")).await?;
+
+    // Omit `--mark_gone`, so that the agent still exists for the next command even if it drains quickly.
+    run(&format!("agents drain {old}"), "is draining").await?;
+    run(&format!("agents reactivate {new}"), "is active").await?;
+    run(&format!("agents drain {old} --wait"), "is drained").await?;
+    run(&format!("agents reactivate {old}"), "is active").await?;
+    run(&format!("agents drain {new} --mark_gone --wait"), "is gone").await?;
+    run("agents list", &format!("{old} active yes 1")).await?;
+    let app = cluster.settled("web", 1).await?;
+    ensure!(app["lastTaskFailure"].is_null(), "a move counts as a failure: {app}");
+    run(&format!("maintenance up {spare}"), "is up").await?;
+    run(&format!("maintenance cancel {spare}"), &format!("error: `{spare}` has no window")).await
+}

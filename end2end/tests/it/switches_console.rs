@@ -1,0 +1,135 @@
+//! An operator drains an agent, schedules maintenance and changes a weight in the cluster console.
+
+use std::{cell::Cell, time::Duration};
+
+use anyhow::{Context, Result, ensure};
+use end2end::{
+    balancer::Balancer,
+    browser::{Browser, Reader, hook, row},
+    cluster::Cluster,
+    curl::{get, send},
+    plain_http::request,
+    waiting::until,
+};
+use serde_json::json;
+use thirtyfour::Key;
+
+const SOON: Duration = Duration::from_secs(40);
+const SERVICE_PORT: u16 = 10_080;
+
+#[tokio::test]
+async fn an_agent_is_drained_in_the_console_without_a_failed_request() -> Result<()> {
+    let cluster = Cluster::start(2).await?;
+    let ports = json!([{"containerPort": 80, "hostPort": 0, "servicePort": SERVICE_PORT}]);
+    let web = json!({
+        "id": "/web", "instances": 2, "cpus": 0.1, "mem": 32, "taskKillGracePeriodSeconds": 10,
+        "container": {"type": "DOCKER", "docker": {"image": "docker.io/nginx", "network": "BRIDGE", "portMappings": ports}},
+        "healthChecks": [{"protocol": "HTTP", "path": "/", "intervalSeconds": 1, "maxConsecutiveFailures": 0}],
+    });
+    send("POST", &cluster.marathon("/v2/apps"), &web).await?.expect(201)?;
+    let app = cluster.settled("web", 2).await?;
+    let agent = app["tasks"][0]["slaveId"].as_str().context("the task has no agent")?;
+    let mut balancer = Balancer::start(&cluster, 100, &[]).await?;
+    let address = format!("{}:{SERVICE_PORT}", balancer.ip());
+    until("nginx answers", SOON, async || request(&address, "GET", "/", "").await).await?;
+    Box::pin(Browser::read("switches", Reader::ENGLISH, async |browser| {
+        under_load(&address, Box::pin(drain(browser, &cluster, agent))).await?;
+        Box::pin(reactivate_and_schedule(browser)).await?;
+        Box::pin(change_a_weight(browser, &cluster)).await?;
+        let errors = browser.console_errors().await?;
+        ensure!(errors.is_empty(), "the browser reported {errors:?}");
+        browser.still_marked().await
+    }))
+    .await?;
+    let phone = Reader { has_scripts: false, window: (390, 1400), ..Reader::CHINESE_IN_THE_DARK };
+    Box::pin(Browser::read("switches-without-scripts", phone, async |browser| {
+        browser.go(&cluster.master("/ui/maintenance")).await?;
+        browser.find_by_reloading(&hook("cell-window")).await?;
+        browser.keep_picture("maintenance-narrow-chinese").await?;
+        browser.click(&hook("open-cancel-window")).await?;
+        browser.click(&hook("dialog-confirm")).await?;
+        shows(browser, "empty", "没有维护计划").await
+    }))
+    .await?;
+    balancer.stop().await
+}
+
+/// Sends requests to `address` until `work` is done. Fails if any request fails.
+async fn under_load(address: &str, work: impl Future<Output = Result<()>>) -> Result<()> {
+    let is_done = Cell::new(false);
+    let load = async {
+        let mut pace = tokio::time::interval(Duration::from_millis(10));
+        let mut answered = 0;
+        while !is_done.get() {
+            pace.tick().await;
+            request(address, "GET", "/", "")
+                .await
+                .with_context(|| format!("a request failed after {answered} answers"))?;
+            answered += 1;
+        }
+        ensure!(answered >= 20, "only {answered} requests were made");
+        anyhow::Ok(())
+    };
+    tokio::try_join!(load, async { work.await.map(|()| is_done.set(true)) }).map(drop)
+}
+
+async fn drain(browser: &Browser, cluster: &Cluster, agent: &str) -> Result<()> {
+    browser.go(&cluster.master("/ui/agents")).await?;
+    shows(browser, "live-dot", "Live").await?;
+    browser.mark().await?;
+    browser.click(&format!("{} {}", row(agent), hook("row-menu"))).await?;
+    browser.keep_picture("agents-menu").await?;
+    browser.click(&format!("{} {}", row(agent), hook("open-drain"))).await?;
+    shows(browser, "drain-preview", "Moved to other agents").await?;
+    browser.type_into("#field-grace", "5").await?;
+    browser.keep_picture("drain-dialog").await?;
+    confirm(browser).await?;
+    browser.keep_picture("agent-draining").await?;
+    until("the agent is drained", SOON, async || shows(browser, "agent-head", "Drained").await)
+        .await?;
+    until("both instances run on the other agent", SOON, async || {
+        let app = cluster.app("web").await?;
+        let has_left = (0..2_usize).all(|at| app["tasks"][at]["slaveId"] != agent);
+        ensure!(has_left && app["tasksHealthy"] == 2, "{app}");
+        Ok(())
+    })
+    .await
+}
+
+async fn reactivate_and_schedule(browser: &Browser) -> Result<()> {
+    browser.click(&hook("open-reactivate")).await?;
+    browser.click(&hook("dialog-confirm")).await?;
+    browser.gone(&hook("dialog"), SOON).await?;
+    shows(browser, "agent-head", "Active").await?;
+    browser.click(&hook("open-add-window")).await?;
+    // 768 hours are 32 days, so the maintenance window always extends into the next month.
+    browser.type_into("#field-hours", "768").await?;
+    browser.keep_picture("window-dialog").await?;
+    confirm(browser).await?;
+    shows(browser, "cell-state", "Scheduled").await?;
+    browser.keep_picture("maintenance").await?;
+    let month = browser.text("#month", |text| !text.is_empty()).await?;
+    browser.click(&hook("next-month")).await?;
+    browser.text("#month", |text| text != month).await?;
+    browser.find(&hook("calendar-window")).await.map(drop)
+}
+
+async fn change_a_weight(browser: &Browser, cluster: &Cluster) -> Result<()> {
+    browser.click(&hook("nav-roles")).await?;
+    browser.click(&format!("{} {}", hook("row"), hook("open-weight"))).await?;
+    browser.type_into("#field-weight", "2.5").await?;
+    confirm(browser).await?;
+    shows(browser, "cell-weight", "2.5").await?;
+    let roles = get(&cluster.master("/roles")).await?.expect(200)?;
+    ensure!(roles["roles"][0]["weight"] == json!(2.5), "{roles}");
+    browser.keep_picture("roles").await.map(drop)
+}
+
+async fn confirm(browser: &Browser) -> Result<()> {
+    browser.press(Key::Enter).await?;
+    browser.gone(&hook("dialog"), SOON).await
+}
+
+async fn shows(browser: &Browser, name: &str, wanted: &str) -> Result<()> {
+    browser.text(&hook(name), |text| text.contains(wanted)).await.map(drop)
+}
