@@ -173,6 +173,9 @@ async fn a_start_that_the_engine_carries_out_after_it_was_given_up_leaves_nothin
     })
     .await?;
 
+    // The proxy holds the next start of any container, so the replacement for `early` must have started by then.
+    running_task(&cluster, "early").await?;
+
     // The engine receives the start call only after the container has been removed.
     let mut start = proxy.hold("POST", "/start", Where::BeforeTheEngine);
     post(&cluster, "late").await?;
