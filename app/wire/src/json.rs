@@ -31,7 +31,7 @@ pub(crate) trait Codec {
     type Value;
 
     /// Describes the expected type in error messages, for example "a number".
-    const WANTED: &'static str;
+    const EXPECTED: &'static str;
 
     /// Writes the value.
     fn write<S: Serializer>(value: &Self::Value, serializer: S) -> Result<S::Ok, S::Error>;
@@ -41,22 +41,22 @@ pub(crate) trait Codec {
 pub(crate) trait Decode<'de>: Codec {
     /// Reads the value from a JSON string.
     fn text<E: de::Error>(text: &str) -> Result<Option<Self::Value>, E> {
-        Err(E::invalid_type(Unexpected::Str(text), &Self::WANTED))
+        Err(E::invalid_type(Unexpected::Str(text), &Self::EXPECTED))
     }
 
     /// Reads the value from a JSON boolean.
     fn flag<E: de::Error>(flag: bool) -> Result<Option<Self::Value>, E> {
-        Err(E::invalid_type(Unexpected::Bool(flag), &Self::WANTED))
+        Err(E::invalid_type(Unexpected::Bool(flag), &Self::EXPECTED))
     }
 
     /// Reads the value from a JSON number.
     fn number<E: de::Error>(number: AnyNumber) -> Result<Option<Self::Value>, E> {
-        Err(E::invalid_type(number.unexpected(), &Self::WANTED))
+        Err(E::invalid_type(number.unexpected(), &Self::EXPECTED))
     }
 
     /// Reads the value from a JSON object.
     fn object<A: MapAccess<'de>>(_: A) -> Result<Option<Self::Value>, A::Error> {
-        Err(de::Error::invalid_type(Unexpected::Map, &Self::WANTED))
+        Err(de::Error::invalid_type(Unexpected::Map, &Self::EXPECTED))
     }
 }
 
@@ -84,7 +84,7 @@ pub(crate) struct Text;
 impl Codec for Text {
     type Value = String;
 
-    const WANTED: &'static str = "a string";
+    const EXPECTED: &'static str = "a string";
 
     fn write<S: Serializer>(value: &String, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_str(value)
@@ -103,7 +103,7 @@ pub(crate) struct Flag;
 impl Codec for Flag {
     type Value = bool;
 
-    const WANTED: &'static str = "a boolean";
+    const EXPECTED: &'static str = "a boolean";
 
     fn write<S: Serializer>(value: &bool, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_bool(*value)
@@ -112,7 +112,7 @@ impl Codec for Flag {
 
 impl<'de> Decode<'de> for Flag {
     fn text<E: de::Error>(text: &str) -> Result<Option<bool>, E> {
-        text.parse().map(Some).map_err(|_| E::invalid_value(Unexpected::Str(text), &Self::WANTED))
+        text.parse().map(Some).map_err(|_| E::invalid_value(Unexpected::Str(text), &Self::EXPECTED))
     }
 
     fn flag<E: de::Error>(flag: bool) -> Result<Option<bool>, E> {
@@ -177,7 +177,7 @@ impl Numeric for f64 {
 impl<N: Numeric> Codec for Number<N> {
     type Value = N;
 
-    const WANTED: &'static str = "a number in range";
+    const EXPECTED: &'static str = "a number in range";
 
     fn write<S: Serializer>(value: &N, serializer: S) -> Result<S::Ok, S::Error> {
         match value.as_text() {
@@ -189,13 +189,13 @@ impl<N: Numeric> Codec for Number<N> {
 
 impl<'de, N: Numeric> Decode<'de> for Number<N> {
     fn text<E: de::Error>(text: &str) -> Result<Option<N>, E> {
-        text.parse().map(Some).map_err(|_| E::invalid_value(Unexpected::Str(text), &Self::WANTED))
+        text.parse().map(Some).map_err(|_| E::invalid_value(Unexpected::Str(text), &Self::EXPECTED))
     }
 
     fn number<E: de::Error>(number: AnyNumber) -> Result<Option<N>, E> {
         match N::convert(number) {
             Some(number) => Ok(Some(number)),
-            None => Err(E::invalid_value(number.unexpected(), &Self::WANTED)),
+            None => Err(E::invalid_value(number.unexpected(), &Self::EXPECTED)),
         }
     }
 }
@@ -211,7 +211,7 @@ const BASE64: GeneralPurpose = GeneralPurpose::new(
 impl Codec for Base64 {
     type Value = Bytes;
 
-    const WANTED: &'static str = "base64";
+    const EXPECTED: &'static str = "base64";
 
     fn write<S: Serializer>(value: &Bytes, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_str(&BASE64.encode(value))
@@ -262,7 +262,7 @@ pub(crate) struct Name<E>(PhantomData<E>);
 impl<N: Named> Codec for Name<N> {
     type Value = i32;
 
-    const WANTED: &'static str = "the name of an enum value";
+    const EXPECTED: &'static str = "the name of an enum value";
 
     fn write<S: Serializer>(value: &i32, serializer: S) -> Result<S::Ok, S::Error> {
         let name = N::name(*value).ok_or_else(|| {
@@ -289,7 +289,7 @@ pub(crate) struct Object<M>(PhantomData<M>);
 impl<M: Serialize> Codec for Object<M> {
     type Value = M;
 
-    const WANTED: &'static str = "an object";
+    const EXPECTED: &'static str = "an object";
 
     fn write<S: Serializer>(value: &M, serializer: S) -> Result<S::Ok, S::Error> {
         value.serialize(serializer)
@@ -317,7 +317,7 @@ trait Shape<'de, C: Codec> {
     where
         C: Decode<'de>,
     {
-        Err(de::Error::invalid_type(Unexpected::Seq, &C::WANTED))
+        Err(de::Error::invalid_type(Unexpected::Seq, &C::EXPECTED))
     }
 }
 
@@ -346,7 +346,7 @@ where
     type Value = S::Output;
 
     fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(C::WANTED)
+        formatter.write_str(C::EXPECTED)
     }
 
     fn visit_unit<E: de::Error>(self) -> Result<S::Output, E> {
@@ -389,24 +389,29 @@ impl<'de, C: Codec> Shape<'de, C> for Required<C> {
     type Output = C::Value;
 
     fn unset<E: de::Error>() -> Result<C::Value, E> {
-        Err(E::invalid_type(Unexpected::Unit, &C::WANTED))
+        Err(E::invalid_type(Unexpected::Unit, &C::EXPECTED))
     }
 
     fn single<E: de::Error>(value: Option<C::Value>) -> Result<C::Value, E> {
-        value.ok_or_else(|| E::custom(format!("unknown name, expected {}", C::WANTED)))
+        value.ok_or_else(|| E::custom(format!("unknown name, expected {}", C::EXPECTED)))
     }
 }
 
 impl<C: Codec> Required<C> {
-    pub(crate) fn serialize<S: Serializer>(value: &C::Value, to: S) -> Result<S::Ok, S::Error> {
-        C::write(value, to)
+    pub(crate) fn serialize<S: Serializer>(
+        value: &C::Value,
+        serializer: S,
+    ) -> Result<S::Ok, S::Error> {
+        C::write(value, serializer)
     }
 
-    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<C::Value, D::Error>
+    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(
+        deserializer: D,
+    ) -> Result<C::Value, D::Error>
     where
         C: Decode<'de>,
     {
-        Reader::<Self, C>::NEW.deserialize(from)
+        Reader::<Self, C>::NEW.deserialize(deserializer)
     }
 }
 
@@ -428,21 +433,21 @@ impl<'de, C: Codec> Shape<'de, C> for Optional<C> {
 impl<C: Codec> Optional<C> {
     pub(crate) fn serialize<S: Serializer>(
         value: &Option<C::Value>,
-        to: S,
+        serializer: S,
     ) -> Result<S::Ok, S::Error> {
         match value {
-            Some(value) => C::write(value, to),
-            None => to.serialize_none(),
+            Some(value) => C::write(value, serializer),
+            None => serializer.serialize_none(),
         }
     }
 
     pub(crate) fn deserialize<'de, D: Deserializer<'de>>(
-        from: D,
+        deserializer: D,
     ) -> Result<Option<C::Value>, D::Error>
     where
         C: Decode<'de>,
     {
-        Reader::<Self, C>::NEW.deserialize(from)
+        Reader::<Self, C>::NEW.deserialize(deserializer)
     }
 }
 
@@ -473,19 +478,24 @@ impl<'de, C: Codec> Shape<'de, C> for Repeated<C> {
 }
 
 impl<C: Codec> Repeated<C> {
-    pub(crate) fn serialize<S: Serializer>(values: &[C::Value], to: S) -> Result<S::Ok, S::Error> {
-        let mut list = to.serialize_seq(Some(values.len()))?;
+    pub(crate) fn serialize<S: Serializer>(
+        values: &[C::Value],
+        serializer: S,
+    ) -> Result<S::Ok, S::Error> {
+        let mut list = serializer.serialize_seq(Some(values.len()))?;
         for value in values {
             list.serialize_element(&Written::<C>(value))?;
         }
         list.end()
     }
 
-    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<C::Value>, D::Error>
+    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(
+        deserializer: D,
+    ) -> Result<Vec<C::Value>, D::Error>
     where
         C: Decode<'de>,
     {
-        Reader::<Self, C>::NEW.deserialize(from)
+        Reader::<Self, C>::NEW.deserialize(deserializer)
     }
 }
 
@@ -495,9 +505,9 @@ pub(crate) struct Mapped<C>(PhantomData<C>);
 impl<C: Codec> Mapped<C> {
     pub(crate) fn serialize<S: Serializer>(
         values: &BTreeMap<String, C::Value>,
-        to: S,
+        serializer: S,
     ) -> Result<S::Ok, S::Error> {
-        let mut object = to.serialize_map(Some(values.len()))?;
+        let mut object = serializer.serialize_map(Some(values.len()))?;
         for (key, value) in values {
             object.serialize_entry(key, &Written::<C>(value))?;
         }
@@ -505,12 +515,12 @@ impl<C: Codec> Mapped<C> {
     }
 
     pub(crate) fn deserialize<'de, D: Deserializer<'de>>(
-        from: D,
+        deserializer: D,
     ) -> Result<BTreeMap<String, C::Value>, D::Error>
     where
         C: Decode<'de>,
     {
-        from.deserialize_any(Entries::<C>(PhantomData))
+        deserializer.deserialize_any(Entries::<C>(PhantomData))
     }
 }
 
@@ -524,7 +534,7 @@ where
     type Value = BTreeMap<String, C::Value>;
 
     fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "an object whose values are each {}", C::WANTED)
+        write!(formatter, "an object whose values are each {}", C::EXPECTED)
     }
 
     fn visit_unit<E: de::Error>(self) -> Result<Self::Value, E> {

@@ -13,7 +13,7 @@ use serde_json::Value;
 /// The byte order mark that some editors add. It is ignored.
 const BYTE_ORDER_MARK: &str = "\u{FEFF}";
 /// Maximum number of characters of a comment to quote in a message.
-const QUOTED: usize = 40;
+const MAX_QUOTED_CHARS: usize = 40;
 
 /// An error in a JSON text, with its position.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -140,19 +140,19 @@ fn explain(body: &[u8], error: &serde_json::Error) -> Mistake {
             let (valid, rest) = body.split_at(error.valid_up_to());
             let kind = if is_gbk(rest) { MistakeKind::Gbk } else { MistakeKind::OtherEncoding };
             let text = std::str::from_utf8(valid).unwrap_or_default();
-            return at(text, text.len(), kind);
+            return mistake_at(text, text.len(), kind);
         }
     };
     // Only a mistake before the position where the parser stopped can be the cause.
     let (line, column) = (error.line(), error.column());
     let before: usize = text.split_inclusive('\n').take(line.saturating_sub(1)).map(str::len).sum();
     match mistakes(text, 1).into_iter().next().filter(|found| found.span.start < before + column) {
-        Some(found) => at(text, found.span.start, found.kind),
+        Some(found) => mistake_at(text, found.span.start, found.kind),
         None => Mistake { kind: MistakeKind::Syntax(error.to_string()), line, column },
     }
 }
 
-fn at(text: &str, offset: usize, kind: MistakeKind) -> Mistake {
+fn mistake_at(text: &str, offset: usize, kind: MistakeKind) -> Mistake {
     let before = &text[..offset];
     let line_start = before.rfind('\n').map_or(0, |newline| newline + 1);
     Mistake {
@@ -183,13 +183,13 @@ struct Found {
     span: Range<usize>,
 }
 
-/// Finds mistakes from left to right, and stops after `enough` of them.
-fn mistakes(text: &str, enough: usize) -> Vec<Found> {
+/// Finds mistakes from left to right, and stops after `limit` of them.
+fn mistakes(text: &str, limit: usize) -> Vec<Found> {
     let mut found = Vec::new();
     // The last comma, if only whitespace and comments have followed it.
     let mut comma = None;
     let mut position = 0;
-    while let Some(first) = text[position..].chars().next().filter(|_| found.len() < enough) {
+    while let Some(first) = text[position..].chars().next().filter(|_| found.len() < limit) {
         let rest = &text[position..];
         let mut length = first.len_utf8();
         let mut note = |kind, length| found.push(Found { kind, span: position..position + length });
@@ -197,7 +197,7 @@ fn mistakes(text: &str, enough: usize) -> Vec<Found> {
             ' ' | '\t' | '\r' | '\n' => {}
             '#' | '/' if comment_length(rest) > 0 => {
                 length = comment_length(rest);
-                let quoted = rest[..length].trim_end().chars().take(QUOTED).collect();
+                let quoted = rest[..length].trim_end().chars().take(MAX_QUOTED_CHARS).collect();
                 note(MistakeKind::Comment(quoted), length);
             }
             '`' if rest.starts_with("```") => {
@@ -211,7 +211,7 @@ fn mistakes(text: &str, enough: usize) -> Vec<Found> {
                 }
             }
             _ => {
-                if let Some(instead) = instead_of(first) {
+                if let Some(instead) = replacement_for(first) {
                     note(MistakeKind::Mark { found: first, instead }, length);
                 }
                 match closing_marks(first) {
@@ -250,7 +250,7 @@ fn comment_length(text: &str) -> usize {
 }
 
 /// The character that JSON expects in place of this punctuation mark.
-fn instead_of(mark: char) -> Option<char> {
+fn replacement_for(mark: char) -> Option<char> {
     match mark {
         '“' | '”' | '„' | '‟' | '＂' | '\'' | '‘' | '’' | '‚' => Some('"'),
         '，' | '、' => Some(','),
@@ -303,10 +303,10 @@ mod tests {
     }
 
     #[test]
-    fn each_common_mistake_is_named_with_its_cure() {
+    fn each_common_mistake_is_reported_with_its_fix() {
         let hash = "{\n  \"image\": \"docker.io/nginx\",   #这个nginx镜像\n  \"cpus\": 1\n}";
         let open = "{\"id\": \"/a\" // all\n}";
-        for (text, cure) in [
+        for (text, expected) in [
             (hash, "JSON has no comments: remove `#这个nginx镜像` (line 2, column 33)"),
             (open, "JSON has no comments: remove `// all` (line 1, column 13)"),
             ("[1, /* two */ 2]", "JSON has no comments: remove `/* two */` (line 1, column 5)"),
@@ -323,12 +323,12 @@ mod tests {
                 "replace the special space U+00A0 with an ordinary one (line 1, column 2)",
             ),
         ] {
-            assert_eq!(error_message(text), cure, "{text}");
+            assert_eq!(error_message(text), expected, "{text}");
         }
     }
 
     #[test]
-    fn other_encodings_are_named() {
+    fn encodings_other_than_utf8_are_identified() {
         let utf16 = "the text is UTF-16, but JSON must be UTF-8: save the file as UTF-8";
         let text = "{\"id\": \"/a\"}";
         let little: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
@@ -349,7 +349,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_common_mistake_is_left_to_the_parser() {
+    fn other_errors_keep_the_parsers_message() {
         for text in ["{\"id\": }", "{\"id\": \"/a\"", "", "{\"a\": 1 / 2}"] {
             let mistake = read(text.as_bytes()).unwrap_err();
             assert!(matches!(mistake.kind, MistakeKind::Syntax(_)), "{text}: {mistake}");
@@ -362,13 +362,13 @@ mod tests {
     }
 
     #[test]
-    fn a_byte_order_mark_is_passed_over() {
+    fn a_byte_order_mark_is_ignored() {
         assert_eq!(read(b"\xEF\xBB\xBF{}").unwrap(), json!({}));
         assert_eq!(mend("\u{FEFF}{}").unwrap(), "{}");
     }
 
     #[test]
-    fn a_text_is_mended_where_only_such_mistakes_stand_in_the_way() {
+    fn mend_succeeds_only_if_every_mistake_is_a_recognised_one() {
         let text =
             "```json\n{\n  “id”: '/a'， # the id\n\u{A0} \"args\"：[\"#1\", \"//，\",]，\n}\n```";
         let mended = mend(text).unwrap();
@@ -378,14 +378,14 @@ mod tests {
 
     proptest! {
         #[test]
-        fn json_is_read_and_has_nothing_to_mend(texts in prop::collection::vec(".*", 0..4)) {
+        fn valid_json_parses_and_is_left_unchanged_by_mend(texts in prop::collection::vec(".*", 0..4)) {
             let text = serde_json::to_string_pretty(&texts).unwrap();
             prop_assert_eq!(read(text.as_bytes()).unwrap(), json!(texts));
             prop_assert_eq!(mend(&text).unwrap(), text);
         }
 
         #[test]
-        fn any_bytes_are_looked_at(
+        fn arbitrary_input_never_causes_a_panic(
             body in prop::collection::vec(any::<u8>(), 0..64),
             text in "[\"'“”#/*`,}\\]\\\\ \n中：]{0,24}",
         ) {

@@ -58,7 +58,7 @@ impl Member {
     /// Whether the master is running, is a voter and can store writes.
     pub fn is_in_service(&self) -> bool {
         matches!(self.role, Role::Leader | Role::Follower)
-            && self.status.as_ref().is_some_and(|it| !it.disk_full)
+            && self.status.as_ref().is_some_and(|status| !status.disk_full)
     }
 }
 

@@ -87,7 +87,7 @@ impl Decoder {
         }
         let length = match self.expected {
             Some(length) => length,
-            None => match self.head() {
+            None => match self.parse_header() {
                 Ok(Some(length)) => length,
                 Ok(None) => return Ok(None),
                 Err(malformed) => {
@@ -114,10 +114,10 @@ impl Decoder {
     /// Parses a record's length header. Returns `None` until the terminating newline has arrived.
     ///
     /// Invalid headers are rejected even before the newline arrives.
-    fn head(&mut self) -> Result<Option<usize>, Malformed> {
+    fn parse_header(&mut self) -> Result<Option<usize>, Malformed> {
         let too_long = Malformed::TooLong { limit: self.limit };
         let mut length: usize = 0;
-        for (at, &byte) in self.buffer.iter().enumerate() {
+        for (index, &byte) in self.buffer.iter().enumerate() {
             match byte {
                 b'0'..=b'9' => {
                     let digit = usize::from(byte - b'0');
@@ -127,12 +127,12 @@ impl Decoder {
                         .filter(|&length| length <= self.limit)
                         .ok_or(too_long)?;
                     // Without this limit, a header of leading zeros could grow forever.
-                    if at >= 20 {
+                    if index >= 20 {
                         return Err(Malformed::Length { found: byte });
                     }
                 }
-                b'\n' if at > 0 => {
-                    self.buffer.advance(at + 1);
+                b'\n' if index > 0 => {
+                    self.buffer.advance(index + 1);
                     return Ok(Some(length));
                 }
                 found => return Err(Malformed::Length { found }),
@@ -173,32 +173,32 @@ mod tests {
     }
 
     #[test]
-    fn a_length_that_is_no_number_is_refused() {
-        for (head, found) in [("x\n", b'x'), ("-1\n", b'-'), ("\n", b'\n'), ("1 \n", b' ')] {
+    fn a_non_numeric_length_is_rejected() {
+        for (header, found) in [("x\n", b'x'), ("-1\n", b'-'), ("\n", b'\n'), ("1 \n", b' ')] {
             let mut decoder = Decoder::new(1_000);
-            decoder.feed(head.as_bytes());
-            assert_eq!(decoder.next_frame(), Err(Malformed::Length { found }), "head {head:?}");
+            decoder.feed(header.as_bytes());
+            assert_eq!(decoder.next_frame(), Err(Malformed::Length { found }), "header {header:?}");
         }
     }
 
     #[test]
-    fn a_record_above_the_limit_is_refused_before_it_is_buffered() {
-        for head in ["1001", "99999999999999999999999999999999"] {
+    fn an_oversized_record_is_rejected_before_it_is_buffered() {
+        for header in ["1001", "99999999999999999999999999999999"] {
             let mut decoder = Decoder::new(1_000);
-            decoder.feed(head.as_bytes());
+            decoder.feed(header.as_bytes());
             assert_eq!(decoder.next_frame(), Err(Malformed::TooLong { limit: 1_000 }));
         }
     }
 
     #[test]
-    fn zeros_without_end_are_refused() {
+    fn a_header_of_endless_zeros_is_rejected() {
         let mut decoder = Decoder::new(1_000);
         decoder.feed(&[b'0'; 64]);
         assert_eq!(decoder.next_frame(), Err(Malformed::Length { found: b'0' }));
     }
 
     #[test]
-    fn a_broken_stream_stays_broken() {
+    fn the_decoder_keeps_failing_after_an_error() {
         let mut decoder = Decoder::new(1_000);
         decoder.feed(b"?");
         assert_eq!(decoder.next_frame(), Err(Malformed::Length { found: b'?' }));
@@ -208,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stream_cut_within_a_record_is_noticed() {
+    fn a_stream_truncated_mid_record_is_detected() {
         let mut decoder = Decoder::new(1_000);
         decoder.feed(b"3\nab");
         assert_eq!(decoder.next_frame(), Ok(None));
@@ -241,7 +241,7 @@ mod tests {
         }
 
         #[test]
-        fn no_bytes_make_the_decoder_panic_or_exceed_its_limit(
+        fn the_decoder_never_panics_or_exceeds_its_limit(
             bytes in prop::collection::vec(prop_oneof![Just(b'\n'), b'0'..=b'9', any::<u8>()], 0..200),
         ) {
             let mut decoder = Decoder::new(50);

@@ -224,12 +224,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_question_survives_its_text_form() {
+    fn an_app_query_round_trips_through_its_query_string() {
         let parts = [AppPart::Instances, AppPart::Configuration, AppPart::Debug, AppPart::All];
         for part in parts.into_iter().chain([AppPart::Task("a.instance-1._app.2".to_owned())]) {
             let instances = ListQuery { q: "host 1".to_owned(), page: 3, ..ListQuery::default() };
-            let asked = AppQuery { id: "/prod/web".to_owned(), part, instances };
-            assert_eq!(AppQuery::from_query(&asked.to_query()), asked);
+            let request = AppQuery { id: "/prod/web".to_owned(), part, instances };
+            assert_eq!(AppQuery::from_query(&request.to_query()), request);
         }
         assert_eq!(
             AppQuery::from_query("id=/a").part,

@@ -105,33 +105,33 @@ pub struct AppsQuery {
 impl AppsQuery {
     /// Parses a query string in this console's format or in that of the original Marathon UI.
     pub fn from_query(query: &str) -> Self {
-        let mut asked = Self { list: ListQuery::from_query(query, ""), ..Self::default() };
+        let mut request = Self { list: ListQuery::from_query(query, ""), ..Self::default() };
         for (key, value) in query_pairs(query) {
             match key.as_str() {
                 "status" | "filterStatus[]" | "filterStatus" => {
-                    asked.status.extend(value.split(',').filter_map(AppStatus::from_name));
+                    request.status.extend(value.split(',').filter_map(AppStatus::from_name));
                 }
                 "health" | "filterHealth[]" | "filterHealth" => {
-                    asked.health.extend(value.split(',').filter_map(AppHealth::from_name));
+                    request.health.extend(value.split(',').filter_map(AppHealth::from_name));
                 }
-                "label" if !value.is_empty() => asked.labels.push(value),
+                "label" if !value.is_empty() => request.labels.push(value),
                 // Compat: the original Marathon UI percent-encodes `key:value` twice, and keeps the colon if the value
                 // is empty.
                 "filterLabels[]" | "filterLabels" if !value.is_empty() => {
-                    asked.labels.push(unescape(&value).trim_end_matches(':').to_owned());
+                    request.labels.push(unescape(&value).trim_end_matches(':').to_owned());
                 }
-                "filterText" => asked.list.q = value,
-                "group" if value.starts_with('/') => asked.group = Some(value),
+                "filterText" => request.list.q = value,
+                "group" if value.starts_with('/') => request.group = Some(value),
                 _ => {}
             }
         }
-        asked.status.sort_unstable();
-        asked.status.dedup();
-        asked.health.sort_unstable();
-        asked.health.dedup();
-        asked.labels.sort_unstable();
-        asked.labels.dedup();
-        asked
+        request.status.sort_unstable();
+        request.status.dedup();
+        request.health.sort_unstable();
+        request.health.dedup();
+        request.labels.sort_unstable();
+        request.labels.dedup();
+        request
     }
 
     /// Formats the request as a query string without `?`. The default request gives an empty string.
@@ -212,7 +212,7 @@ impl AppsQuery {
 }
 
 fn toggled<T: Clone + Ord>(set: &[T], value: T) -> Vec<T> {
-    let mut next: Vec<T> = set.iter().filter(|known| **known != value).cloned().collect();
+    let mut next: Vec<T> = set.iter().filter(|existing| **existing != value).cloned().collect();
     if next.len() == set.len() {
         next.push(value);
         next.sort_unstable();
@@ -456,12 +456,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_question_survives_its_text_form() {
+    fn an_apps_query_round_trips_through_its_query_string() {
         let query = "status=running,waiting&health=unhealthy&q=web&sort=-cpu&page=2";
-        let asked = AppsQuery::from_query(query);
-        assert_eq!(asked.status, [AppStatus::Running, AppStatus::Waiting]);
-        assert_eq!(asked.order(), ("cpu", true));
-        assert_eq!(AppsQuery::from_query(&asked.to_query()), asked);
+        let request = AppsQuery::from_query(query);
+        assert_eq!(request.status, [AppStatus::Running, AppStatus::Waiting]);
+        assert_eq!(request.order(), ("cpu", true));
+        assert_eq!(AppsQuery::from_query(&request.to_query()), request);
         assert_eq!(AppsQuery::default().to_query(), "");
         let group = AppsQuery::from_query("group=%2Fprod%2Fweb");
         assert_eq!(group.group.as_deref(), Some("/prod/web"));
@@ -470,19 +470,19 @@ mod tests {
     }
 
     #[test]
-    fn the_originals_filters_are_understood() {
-        let asked = AppsQuery::from_query(
+    fn filters_from_the_original_marathon_ui_are_parsed() {
+        let request = AppsQuery::from_query(
             "filterText=ngi&filterStatus%5B%5D=0&filterStatus%5B%5D=4&filterHealth%5B%5D=healthy",
         );
-        assert_eq!(asked.list.q, "ngi");
-        assert_eq!(asked.status, [AppStatus::Running, AppStatus::Waiting]);
-        assert_eq!(asked.health, [AppHealth::Healthy]);
+        assert_eq!(request.list.q, "ngi");
+        assert_eq!(request.status, [AppStatus::Running, AppStatus::Waiting]);
+        assert_eq!(request.health, [AppHealth::Healthy]);
     }
 
     #[test]
-    fn a_filter_is_put_in_and_taken_out_again() {
-        let asked = AppsQuery::from_query("page=3");
-        let narrowed = asked.toggled_status(AppStatus::Waiting);
+    fn a_status_filter_can_be_toggled_on_and_off() {
+        let request = AppsQuery::from_query("page=3");
+        let narrowed = request.toggled_status(AppStatus::Waiting);
         assert_eq!(narrowed.to_query(), "status=waiting");
         assert_eq!(narrowed.toggled_status(AppStatus::Waiting).to_query(), "");
         assert_eq!(narrowed.only_status(Some(AppStatus::Running)).to_query(), "status=running");
@@ -490,7 +490,7 @@ mod tests {
     }
 
     #[test]
-    fn labels_are_read_from_old_and_new_addresses() {
+    fn labels_are_parsed_from_legacy_and_current_urls() {
         let old =
             AppsQuery::from_query("filterLabels%5B%5D=team%253Aweb&filterLabels%5B%5D=beta%253A");
         assert_eq!(old.to_query(), "label=beta&label=team:web");
@@ -500,15 +500,15 @@ mod tests {
     }
 
     #[test]
-    fn a_column_orders_upwards_first() {
-        let asked = AppsQuery::default().sorted_by("cpu");
-        assert_eq!(asked.order(), ("cpu", false));
-        assert_eq!(asked.sorted_by("cpu").order(), ("cpu", true));
+    fn a_column_sorts_ascending_first_then_descending() {
+        let request = AppsQuery::default().sorted_by("cpu");
+        assert_eq!(request.order(), ("cpu", false));
+        assert_eq!(request.sorted_by("cpu").order(), ("cpu", true));
         assert_eq!(AppsQuery::default().sorted_by("name").order(), ("name", true));
     }
 
     #[test]
-    fn what_no_check_speaks_of_is_unknown() {
+    fn the_tally_derives_unknown_surplus_and_unscheduled_counts() {
         let tally = Tally { wanted: 4, running: 3, staged: 0, healthy: 1, unhealthy: 1 };
         assert_eq!((tally.unknown(), tally.over(), tally.unscheduled()), (1, 0, 1));
         let more = Tally { wanted: 1, running: 2, staged: 1, healthy: 0, unhealthy: 0 };

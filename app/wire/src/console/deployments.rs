@@ -22,26 +22,26 @@ pub struct DeploymentsQuery {
 impl DeploymentsQuery {
     /// Parses a query string.
     pub fn from_query(query: &str) -> Self {
-        let mut asked = Self::default();
+        let mut request = Self::default();
         for (key, value) in query_pairs(query) {
             match key.as_str() {
-                "id" => asked.id = value,
-                "ended" => asked.with_ended = value == "true",
-                "before" => asked.before = value,
-                "rollback" => asked.rollback = value,
+                "id" => request.id = value,
+                "ended" => request.with_ended = value == "true",
+                "before" => request.before = value,
+                "rollback" => request.rollback = value,
                 _ => {}
             }
         }
-        asked
+        request
     }
 
     /// Formats the request as a query string without `?`.
     pub fn to_query(&self) -> String {
-        let named = [("id", &self.id), ("before", &self.before), ("rollback", &self.rollback)];
-        let named = named.into_iter().filter(|(_, value)| !value.is_empty());
-        let named = named.map(|(key, value)| format!("{key}={}", escape(value)));
+        let params = [("id", &self.id), ("before", &self.before), ("rollback", &self.rollback)];
+        let params = params.into_iter().filter(|(_, value)| !value.is_empty());
+        let params = params.map(|(key, value)| format!("{key}={}", escape(value)));
         let ended = self.with_ended.then(|| "ended=true".to_owned());
-        named.chain(ended).collect::<Vec<_>>().join("&")
+        params.chain(ended).collect::<Vec<_>>().join("&")
     }
 }
 
@@ -236,14 +236,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_question_survives_its_text_form() {
-        let asked = DeploymentsQuery {
+    fn a_deployments_query_round_trips_through_its_query_string() {
+        let request = DeploymentsQuery {
             id: "97c136bf".to_owned(),
             with_ended: true,
             before: "17-a b".to_owned(),
             rollback: "5ed4c0c5".to_owned(),
         };
-        assert_eq!(DeploymentsQuery::from_query(&asked.to_query()), asked);
+        assert_eq!(DeploymentsQuery::from_query(&request.to_query()), request);
         assert_eq!(DeploymentsQuery::default().to_query(), "");
     }
 }

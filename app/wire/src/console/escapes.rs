@@ -26,7 +26,7 @@ enum State {
     #[default]
     Text,
     /// After an escape character.
-    Begun,
+    AfterEscape,
     /// After an escape character and an intermediate byte, `ESC (`.
     Intermediate,
     /// In a control sequence, `ESC [`.
@@ -54,7 +54,7 @@ impl Escapes {
     /// Processes the next byte and returns its role.
     pub fn step(&mut self, byte: u8) -> Role {
         if byte == ESCAPE {
-            *self = Self { state: State::Begun, length: 1 };
+            *self = Self { state: State::AfterEscape, length: 1 };
             return Role::Escape;
         }
         if self.state == State::Text {
@@ -72,12 +72,12 @@ impl Escapes {
 
     fn next(state: State, byte: u8) -> (State, Role) {
         match (state, byte) {
-            (State::Begun, b'[') => (State::Control, Role::Escape),
-            (State::Begun, b']' | b'P' | b'X' | b'^' | b'_') => (State::String, Role::Escape),
-            (State::Begun | State::Intermediate, 0x20..=0x2f) => {
+            (State::AfterEscape, b'[') => (State::Control, Role::Escape),
+            (State::AfterEscape, b']' | b'P' | b'X' | b'^' | b'_') => (State::String, Role::Escape),
+            (State::AfterEscape | State::Intermediate, 0x20..=0x2f) => {
                 (State::Intermediate, Role::Escape)
             }
-            (State::Begun | State::Intermediate, 0x30..=0x7e) => (State::Text, Role::Escape),
+            (State::AfterEscape | State::Intermediate, 0x30..=0x7e) => (State::Text, Role::Escape),
             (State::Control, 0x20..=0x3f) => (State::Control, Role::Escape),
             (State::Control, 0x40..=0x7e) => (State::Text, Role::Final),
             (State::String, BELL) => (State::Text, Role::Escape),
@@ -96,13 +96,13 @@ mod tests {
     /// The text with escape sequences removed.
     fn text(raw: &[u8]) -> String {
         let mut escapes = Escapes::default();
-        let left = raw.iter().filter(|byte| escapes.step(**byte) == Role::Text);
-        String::from_utf8(left.copied().collect()).unwrap()
+        let visible = raw.iter().filter(|byte| escapes.step(**byte) == Role::Text);
+        String::from_utf8(visible.copied().collect()).unwrap()
     }
 
     #[test]
-    fn sequences_of_every_kind_are_left_out() {
-        for (raw, left) in [
+    fn sequences_of_every_kind_are_stripped() {
+        for (raw, expected) in [
             ("\u{1b}[1;31mred\u{1b}[m.", "red."),
             ("\u{1b}[?25lhidden cursor\u{1b}[2 q", "hidden cursor"),
             ("\u{1b}(Bbold off\u{1b}=", "bold off"),
@@ -110,13 +110,13 @@ mod tests {
             ("\u{1b}]8;;http://a\\b\u{1b}\\link\u{1b}]8;;\u{1b}\\", "link"),
             ("\u{1b}P1$r0m\u{1b}\\answer", "answer"),
         ] {
-            assert_eq!(text(raw.as_bytes()), left, "{raw:?}");
+            assert_eq!(text(raw.as_bytes()), expected, "{raw:?}");
         }
     }
 
     #[test]
-    fn what_breaks_a_sequence_off_is_text() {
-        for (raw, left) in [
+    fn a_byte_that_interrupts_a_sequence_counts_as_text() {
+        for (raw, expected) in [
             ("\u{1b}[31日志", "日志"),
             ("\u{1b}日志", "日志"),
             ("\u{1b}[3\nnext", "\nnext"),
@@ -125,12 +125,12 @@ mod tests {
             ("end\u{1b}", "end"),
             ("end\u{1b}[38;5", "end"),
         ] {
-            assert_eq!(text(raw.as_bytes()), left, "{raw:?}");
+            assert_eq!(text(raw.as_bytes()), expected, "{raw:?}");
         }
     }
 
     #[test]
-    fn an_endless_sequence_hides_no_more_than_its_share() {
+    fn an_unterminated_sequence_hides_at_most_max_escape_bytes() {
         let raw = format!("\u{1b}]{}", "x".repeat(10_000));
         assert_eq!(text(raw.as_bytes()).len(), 10_002 - usize::from(MAX_ESCAPE));
     }

@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn a_character_cut_in_two_is_left_for_the_next_part() {
+    fn a_split_character_is_left_for_the_next_part() {
         let bytes = "中文日志".as_bytes();
         assert_eq!(read(&bytes[..7]), ("中文".to_owned(), 16));
         assert_eq!(read(&bytes[..8]), ("中文".to_owned(), 16));
@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn whatever_a_file_holds_its_positions_are_its_bytes() {
+    fn text_positions_match_byte_offsets_for_any_content() {
         for bytes in [
             b"plain\n".to_vec(),
             "字".repeat(9).into_bytes(),
@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn parts_cut_anywhere_make_the_whole() {
+    fn parts_of_any_length_reassemble_into_the_original_text() {
         let text = "第一行\n🦀 second\n第三行";
         let bytes = text.as_bytes();
         for length in 4..bytes.len() {

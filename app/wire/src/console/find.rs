@@ -35,7 +35,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_task_names_its_application() {
+    fn the_app_id_is_derived_from_the_task_id() {
         let task = "prod_shop_web-1.instance-f1a121be-2e6d-11ed-9b0c-0242c0a80a03._app.2";
         assert_eq!(app_of_task(task).as_deref(), Some("/prod/shop/web-1"));
         assert_eq!(app_of_task("spark-driver-7"), None);

@@ -208,8 +208,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_question_survives_its_text_form() {
-        let asked = ListQuery {
+    fn a_list_query_round_trips_through_its_query_string() {
+        let request = ListQuery {
             q: "nginx & 日志/+".to_owned(),
             state: "TASK_RUNNING".to_owned(),
             sort: "started".to_owned(),
@@ -217,29 +217,29 @@ mod tests {
             page: 3,
             size: 25,
         };
-        assert_eq!(ListQuery::from_query(&asked.to_query("c-"), "c-"), asked);
+        assert_eq!(ListQuery::from_query(&request.to_query("c-"), "c-"), request);
     }
 
     #[test]
-    fn the_empty_question_is_empty_text() {
+    fn the_default_query_formats_as_an_empty_string() {
         assert_eq!(ListQuery::default().to_query(""), "");
     }
 
     #[test]
-    fn another_lists_keys_are_passed_over() {
+    fn parameters_with_another_prefix_are_ignored() {
         assert_eq!(ListQuery::from_query("c-q=x&page=2", "").q, "");
         assert_eq!(ListQuery::from_query("c-q=x&page=2", "").page_number(), 2);
     }
 
     #[test]
-    fn a_second_click_turns_the_order() {
+    fn sorting_by_the_same_column_again_reverses_the_order() {
         let first = ListQuery::default().sorted_by("name", "started");
         assert_eq!((first.sort.as_str(), first.dir), ("name", Direction::Desc));
         assert_eq!(first.sorted_by("name", "name").dir, Direction::Asc);
     }
 
     #[test]
-    fn a_page_knows_its_numbers() {
+    fn page_numbers_are_computed_from_the_page_and_its_size() {
         let page = Page {
             rows: vec![1, 2, 3],
             total: 60,
@@ -259,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn a_form_writes_a_blank_as_plus() {
+    fn a_plus_in_a_query_is_decoded_as_a_space() {
         assert_eq!(
             query_pairs("q=a+b%2B").collect::<Vec<_>>(),
             [("q".to_owned(), "a b+".to_owned())]

@@ -73,14 +73,14 @@ mod tests {
     }
 
     #[test]
-    fn scaling_keeps_what_runs() {
+    fn scaling_restarts_no_instances() {
         assert_eq!(effect(2, 2, 0.0, 2), (0, 0, 0));
         assert_eq!(effect(2, 5, 0.0, 1), (0, 3, 0));
         assert_eq!(effect(5, 0, 0.0, 5), (0, 0, 5));
     }
 
     #[test]
-    fn any_other_change_replaces_what_runs() {
+    fn any_change_other_than_scaling_restarts_running_instances() {
         assert_eq!(effect(2, 2, 64.0, 2), (2, 0, 0));
         assert_eq!(effect(2, 3, 64.0, 1), (1, 2, 0));
         assert_eq!(effect(3, 1, 64.0, 3), (1, 0, 2));

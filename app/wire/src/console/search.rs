@@ -15,10 +15,10 @@ pub const MAX_TEXT: usize = 512;
 /// Number of bytes to search at a time.
 pub const PIECE: u64 = 1 << 20;
 /// Extra bytes to read before each chunk, to recognise an escape sequence that starts in the previous chunk.
-const LEAD: u64 = MAX_ESCAPE as u64;
+const LOOKBEHIND: u64 = MAX_ESCAPE as u64;
 /// Extra bytes to read after each chunk, to find a match that runs past the end of the chunk. This is far more than the
 /// longest search text, because a match may have escape sequences inside it.
-const TAIL: u64 = 32 << 10;
+const LOOKAHEAD: u64 = 32 << 10;
 
 /// The reason why a search string is rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -65,37 +65,37 @@ impl Needle {
         let mut found = None;
         let mut escapes = Escapes::default();
         // Positions of the bytes of the current partial match.
-        let mut begun: VecDeque<usize> = VecDeque::with_capacity(self.bytes.len());
+        let mut partial: VecDeque<usize> = VecDeque::with_capacity(self.bytes.len());
         let (mut at, first) = (0, self.bytes[0]);
         while at < window.len() {
-            if begun.is_empty() {
+            if partial.is_empty() {
                 if at >= starts.end {
                     break;
                 }
                 if !escapes.is_within() {
                     at += bytes_to_skip(&window[at..], first);
                 }
-            } else if begun[0] >= starts.end {
+            } else if partial[0] >= starts.end {
                 break;
             }
             let Some(byte) = window.get(at) else { break };
             match shown(&mut escapes, *byte, window.get(at + 1)) {
                 Shown::Text(byte) => {
-                    self.advance(&mut begun, byte, at);
-                    if begun.len() == self.bytes.len() {
-                        let start = begun[0];
+                    self.advance(&mut partial, byte, at);
+                    if partial.len() == self.bytes.len() {
+                        let start = partial[0];
                         if starts.contains(&start) {
                             found = Some(start);
                             if !is_back {
                                 return found;
                             }
                         }
-                        self.fall_back(&mut begun);
+                        self.fall_back(&mut partial);
                     }
                 }
                 Shown::Nothing => {}
                 Shown::Pair => at += 1,
-                Shown::Break => begun.clear(),
+                Shown::Break => partial.clear(),
             }
             at += 1;
         }
@@ -104,19 +104,19 @@ impl Needle {
 
     /// Extends the current partial match by one byte. On a mismatch, falls back to the longest suffix that the byte can
     /// extend.
-    fn advance(&self, begun: &mut VecDeque<usize>, byte: u8, at: usize) {
-        while self.bytes[begun.len()] != byte {
-            if begun.is_empty() {
+    fn advance(&self, partial: &mut VecDeque<usize>, byte: u8, at: usize) {
+        while self.bytes[partial.len()] != byte {
+            if partial.is_empty() {
                 return;
             }
-            self.fall_back(begun);
+            self.fall_back(partial);
         }
-        begun.push_back(at);
+        partial.push_back(at);
     }
 
-    fn fall_back(&self, begun: &mut VecDeque<usize>) {
-        let kept = self.borders[begun.len() - 1];
-        begun.drain(..begun.len() - kept);
+    fn fall_back(&self, partial: &mut VecDeque<usize>) {
+        let kept = self.borders[partial.len() - 1];
+        partial.drain(..partial.len() - kept);
     }
 }
 
@@ -137,8 +137,8 @@ fn borders(bytes: &[u8]) -> Vec<usize> {
 /// Number of bytes to skip to reach the first byte that could start a match or an escape sequence.
 fn bytes_to_skip(window: &[u8], first: u8) -> usize {
     let upper = first.to_ascii_uppercase();
-    let is_worth = |byte: &u8| *byte == first || *byte == upper || *byte == 0x1b;
-    window.iter().position(is_worth).unwrap_or(window.len())
+    let is_candidate = |byte: &u8| *byte == first || *byte == upper || *byte == 0x1b;
+    window.iter().position(is_candidate).unwrap_or(window.len())
 }
 
 /// How a byte is displayed.
@@ -183,15 +183,15 @@ impl Search {
     /// Searches a file of `size` bytes piece by piece.
     ///
     /// `read` fills a buffer from an offset and returns the number of bytes read, which is smaller at the end of the
-    /// file. After each piece, `may_go_on` is called with the total number of bytes searched and decides whether to
-    /// continue in the same request.
+    /// file. After each piece, `should_continue` is called with the total number of bytes searched and decides whether
+    /// to continue in the same request.
     pub fn run<E>(
         &self,
         size: u64,
         mut read: impl FnMut(u64, &mut [u8]) -> Result<usize, E>,
-        may_go_on: impl FnMut(u64) -> bool,
+        should_continue: impl FnMut(u64) -> bool,
     ) -> Result<Found, E> {
-        self.in_pieces(PIECE, size, &mut read, may_go_on)
+        self.in_pieces(PIECE, size, &mut read, should_continue)
     }
 
     fn in_pieces<E>(
@@ -199,7 +199,7 @@ impl Search {
         length: u64,
         size: u64,
         read: &mut impl FnMut(u64, &mut [u8]) -> Result<usize, E>,
-        mut may_go_on: impl FnMut(u64) -> bool,
+        mut should_continue: impl FnMut(u64) -> bool,
     ) -> Result<Found, E> {
         let nothing = Found { size, ..Found::default() };
         let (mut at, mut searched) = (self.offset.min(size), 0);
@@ -213,23 +213,23 @@ impl Search {
             if piece.is_empty() {
                 return Ok(nothing);
             }
-            let begin = piece.start.saturating_sub(LEAD);
-            let end = piece.end.saturating_add(TAIL).min(size);
+            let begin = piece.start.saturating_sub(LOOKBEHIND);
+            let end = piece.end.saturating_add(LOOKAHEAD).min(size);
             buffer.resize(index(begin, end), 0);
-            let had = read(begin, &mut buffer)?;
+            let bytes_read = read(begin, &mut buffer)?;
             let starts = index(begin, piece.start)..index(begin, piece.end);
-            let window = &buffer[..had.min(buffer.len())];
+            let window = &buffer[..bytes_read.min(buffer.len())];
             if let Some(start) = self.needle.find(window, &starts, self.is_back) {
                 return Ok(Found { found: Some(begin + start as u64), ..nothing });
             }
-            if !self.is_back && had < starts.end {
+            if !self.is_back && bytes_read < starts.end {
                 // The file was truncated in the meantime, so this is its new end.
-                return Ok(Found { size: begin + had as u64, ..nothing });
+                return Ok(Found { size: begin + bytes_read as u64, ..nothing });
             }
             searched += piece.end - piece.start;
             at = if self.is_back { piece.start } else { piece.end };
             let is_done = if self.is_back { at == 0 } else { at >= size };
-            if !is_done && !may_go_on(searched) {
+            if !is_done && !should_continue(searched) {
                 return Ok(Found { next: Some(at), ..nothing });
             }
         }

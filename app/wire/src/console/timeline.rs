@@ -41,16 +41,16 @@ pub struct ChangesQuery {
 impl ChangesQuery {
     /// Parses a query string.
     pub fn from_query(query: &str) -> Self {
-        let mut asked = Self::default();
+        let mut request = Self::default();
         for (key, value) in query_pairs(query) {
             match (key.as_str(), Side::from_name(&key)) {
-                ("scope", _) => asked.scope = value,
-                ("version", _) => asked.version = value,
-                (_, Some(side)) => asked.restore = Some((side, value)),
+                ("scope", _) => request.scope = value,
+                ("version", _) => request.version = value,
+                (_, Some(side)) => request.restore = Some((side, value)),
                 (_, None) => {}
             }
         }
-        asked
+        request
     }
 
     /// Formats the request as a query string without `?`.
@@ -218,13 +218,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_query_survives_its_text_form() {
-        let asked = ChangesQuery {
+    fn a_changes_query_round_trips_through_its_query_string() {
+        let request = ChangesQuery {
             scope: "/a&b".to_owned(),
             version: "2026-01-02T03:04:05.006Z".to_owned(),
             restore: Some((Side::Before, "/".to_owned())),
         };
-        for query in [asked, ChangesQuery::default()] {
+        for query in [request, ChangesQuery::default()] {
             assert_eq!(ChangesQuery::from_query(&query.to_query()), query);
         }
     }

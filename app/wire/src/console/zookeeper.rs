@@ -187,7 +187,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_odd_path_survives_the_query_string() {
+    fn a_path_with_special_characters_round_trips_through_the_query_string() {
         let query = ZnodeQuery {
             path: "/a b+%2F?#&page=9/配置 ".to_owned(),
             format: Some(DataFormat::Hex),

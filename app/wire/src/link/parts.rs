@@ -15,7 +15,7 @@ use super::{AgentFrame, HeldTask, MAX_FRAME, Reregister, ReregisterPart, agent_f
 const MAX_UNSPLIT_BYTES: usize = MAX_FRAME / 2;
 
 /// Target size of a part. A part with a single large task may exceed it.
-const PART: usize = 1 << 20;
+const TARGET_PART_BYTES: usize = 1 << 20;
 
 /// Maximum total size of the parts of one re-registration.
 const MAX_TOTAL_BYTES: usize = 1 << 30;
@@ -27,7 +27,7 @@ pub fn split(frame: AgentFrame) -> Vec<AgentFrame> {
         Some(agent_frame::Body::Reregister(reregister))
             if reregister.encoded_len() > MAX_UNSPLIT_BYTES =>
         {
-            let mut parts = cut(reregister);
+            let mut parts = split_into_parts(reregister);
             if let Some(last) = parts.last_mut() {
                 last.is_last = true;
             }
@@ -38,7 +38,7 @@ pub fn split(frame: AgentFrame) -> Vec<AgentFrame> {
     }
 }
 
-fn cut(reregister: Reregister) -> Vec<ReregisterPart> {
+fn split_into_parts(reregister: Reregister) -> Vec<ReregisterPart> {
     let empty = Reregister {
         agent_id: reregister.agent_id,
         agent: reregister.agent,
@@ -48,7 +48,7 @@ fn cut(reregister: Reregister) -> Vec<ReregisterPart> {
     let mut parts = vec![fresh()];
     let mut bytes = 0;
     let mut add = |length: usize, put: &mut dyn FnMut(&mut Reregister)| {
-        if bytes > 0 && bytes + length > PART {
+        if bytes > 0 && bytes + length > TARGET_PART_BYTES {
             parts.push(fresh());
             bytes = 0;
         }
@@ -85,11 +85,11 @@ pub enum Disjointed {
 /// Joins the parts of re-registrations on one link.
 #[derive(Debug, Default)]
 pub struct Joiner {
-    begun: Option<Begun>,
+    partial: Option<Partial>,
 }
 
 #[derive(Debug)]
-struct Begun {
+struct Partial {
     epoch: u64,
     link: u64,
     reregister: Reregister,
@@ -105,22 +105,22 @@ impl Joiner {
     /// Returns [`Disjointed`] if parts are missing, mixed up, or too large in total.
     pub fn take(&mut self, frame: AgentFrame) -> Result<Option<AgentFrame>, Disjointed> {
         let (epoch, link) = (frame.epoch, frame.link);
-        match (frame.body, self.begun.take()) {
-            (Some(agent_frame::Body::ReregisterPart(next)), begun) => {
+        match (frame.body, self.partial.take()) {
+            (Some(agent_frame::Body::ReregisterPart(next)), partial) => {
                 let bytes = next.encoded_len();
                 let (part, is_last) = (next.part, next.is_last);
-                let begun = match begun {
-                    None => Begun { epoch, link, reregister: part, bytes },
-                    Some(begun) => begun.with(epoch, link, part, bytes)?,
+                let partial = match partial {
+                    None => Partial { epoch, link, reregister: part, bytes },
+                    Some(partial) => partial.with(epoch, link, part, bytes)?,
                 };
-                if begun.bytes > MAX_TOTAL_BYTES {
+                if partial.bytes > MAX_TOTAL_BYTES {
                     return Err(Disjointed::TooLong);
                 }
                 if !is_last {
-                    self.begun = Some(begun);
+                    self.partial = Some(partial);
                     return Ok(None);
                 }
-                let body = Some(agent_frame::Body::Reregister(begun.reregister));
+                let body = Some(agent_frame::Body::Reregister(partial.reregister));
                 Ok(Some(AgentFrame { epoch, link, body }))
             }
             (body, None) => Ok(Some(AgentFrame { epoch, link, body })),
@@ -129,7 +129,7 @@ impl Joiner {
     }
 }
 
-impl Begun {
+impl Partial {
     fn with(
         mut self,
         epoch: u64,

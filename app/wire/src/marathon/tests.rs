@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::*;
 
 /// Parses `body` and serialises it again.
-fn again<T: serde::Serialize + DeserializeOwned>(body: &Value) -> Value {
+fn round_trip<T: serde::Serialize + DeserializeOwned>(body: &Value) -> Value {
     serde_json::to_value(serde_json::from_value::<T>(body.clone()).unwrap()).unwrap()
 }
 
@@ -64,7 +64,7 @@ fn events() -> Vec<Value> {
 }
 
 #[test]
-fn every_event_reads_back_and_knows_its_type() {
+fn events_round_trip_and_report_their_type() {
     for body in events() {
         let event: Event = serde_json::from_value(body.clone()).unwrap();
         assert_eq!(body["eventType"], event.event_type());
@@ -73,7 +73,7 @@ fn every_event_reads_back_and_knows_its_type() {
 }
 
 #[test]
-fn an_app_is_written_without_what_is_absent() {
+fn absent_members_are_omitted_when_an_app_is_serialised() {
     let app = App { id: "/a".to_owned(), cpus: 1.0, ..App::default() };
     let text = serde_json::to_string(&app).unwrap();
     assert!(
@@ -88,21 +88,21 @@ fn an_app_is_written_without_what_is_absent() {
 }
 
 #[test]
-fn a_deployment_and_its_plan_keep_the_order_of_their_members() {
-    let body = again::<DeploymentPlan>(&plan());
+fn a_deployment_plan_keeps_marathons_member_order() {
+    let body = round_trip::<DeploymentPlan>(&plan());
     let plan: DeploymentPlan = serde_json::from_value(body).unwrap();
     assert_eq!(serde_json::to_string(&plan).unwrap(), PLAN);
 }
 
 #[test]
-fn error_details_are_a_text_a_list_or_absent() {
+fn error_details_may_be_a_string_a_list_or_absent() {
     for body in [
         json!({"message": "Invalid JSON", "details": "Unexpected end-of-input"}),
         json!({"message": "App '/nope' does not exist", "details": []}),
         json!({"message": "Object is not valid", "details": [{"path": "/", "errors": ["x"]}]}),
         json!({"message": "App is locked", "deployments": [{"id": "8c1c5b0e"}]}),
     ] {
-        assert_eq!(again::<ErrorBody>(&body), body);
+        assert_eq!(round_trip::<ErrorBody>(&body), body);
     }
 }
 
@@ -129,9 +129,9 @@ fn integral_floats_are_integers() {
 }
 
 #[test]
-fn an_unreachable_strategy_is_a_window_or_a_text() {
+fn an_unreachable_strategy_may_be_an_object_or_a_string() {
     for body in [json!("disabled"), json!({"inactiveAfterSeconds": 5, "expungeAfterSeconds": 10})] {
-        assert_eq!(again::<UnreachableStrategy>(&body), body);
-        assert_eq!(again::<PostedUnreachableStrategy>(&body), body);
+        assert_eq!(round_trip::<UnreachableStrategy>(&body), body);
+        assert_eq!(round_trip::<PostedUnreachableStrategy>(&body), body);
     }
 }

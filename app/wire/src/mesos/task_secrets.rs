@@ -34,9 +34,10 @@ impl Variable {
 impl TaskInfo {
     /// Every secret of the task's command, checks and container.
     pub fn secrets_mut(&mut self) -> Vec<&mut Secret> {
-        let of_health = self.health_check.as_mut().and_then(|check| check.command.as_mut());
-        let of_check = self.check.as_mut().and_then(|check| check.command.as_mut());
-        let commands = [self.command.as_mut(), of_health, of_check.map(|check| &mut check.command)];
+        let health_command = self.health_check.as_mut().and_then(|check| check.command.as_mut());
+        let check_command = self.check.as_mut().and_then(|check| check.command.as_mut());
+        let commands =
+            [self.command.as_mut(), health_command, check_command.map(|check| &mut check.command)];
         let environments = commands.into_iter().filter_map(|command| command?.environment.as_mut());
         let variables = environments.flat_map(|environment| &mut environment.variables);
         let mut all: Vec<_> = variables.filter_map(|variable| variable.secret.as_mut()).collect();
@@ -63,7 +64,9 @@ impl TaskInfo {
     pub fn secret_variables(&self) -> impl Iterator<Item = &str> {
         let environment = self.command.as_ref().and_then(|command| command.environment.as_ref());
         let variables = environment.into_iter().flat_map(|environment| &environment.variables);
-        variables.filter(|it| it.secret.is_some()).map(|it| it.name.as_str())
+        variables
+            .filter(|variable| variable.secret.is_some())
+            .map(|variable| variable.name.as_str())
     }
 
     /// Whether the task has a secret variable or a secret volume.

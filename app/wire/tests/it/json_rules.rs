@@ -13,7 +13,7 @@ fn read<T: DeserializeOwned>(document: Value) -> T {
     serde_json::from_value(document).expect("the document must be accepted")
 }
 
-fn refusal<T: DeserializeOwned + std::fmt::Debug>(document: Value) -> String {
+fn error_message<T: DeserializeOwned + std::fmt::Debug>(document: Value) -> String {
     serde_json::from_value::<T>(document).expect_err("the document must be rejected").to_string()
 }
 
@@ -29,18 +29,18 @@ fn numbers_and_booleans_may_be_quoted() {
 }
 
 #[test]
-fn a_quoted_text_that_is_no_number_is_refused() {
-    assert!(refusal::<Filters>(json!({ "refuse_seconds": "soon" })).contains("soon"));
-    assert!(refusal::<CommandInfo>(json!({ "shell": "perhaps" })).contains("perhaps"));
-    assert!(refusal::<CommandInfo>(json!({ "shell": 1 })).contains("a boolean"));
+fn values_that_do_not_parse_as_a_number_or_boolean_are_rejected() {
+    assert!(error_message::<Filters>(json!({ "refuse_seconds": "soon" })).contains("soon"));
+    assert!(error_message::<CommandInfo>(json!({ "shell": "perhaps" })).contains("perhaps"));
+    assert!(error_message::<CommandInfo>(json!({ "shell": 1 })).contains("a boolean"));
 }
 
 #[test]
-fn whole_numbers_may_have_a_point_but_no_fraction_and_must_fit() {
+fn integer_fields_accept_floats_only_if_whole_and_in_range() {
     let port = |number: Value| json!({ "http": { "port": number } });
     assert_eq!(read::<HealthCheck>(port(json!(80.0))).http.unwrap().port, 80);
-    for wrong in [json!(80.5), json!(-1), json!(1e300), json!(4_294_967_296_u64)] {
-        assert!(refusal::<HealthCheck>(port(wrong)).contains("a number in range"));
+    for invalid in [json!(80.5), json!(-1), json!(1e300), json!(4_294_967_296_u64)] {
+        assert!(error_message::<HealthCheck>(port(invalid)).contains("a number in range"));
     }
 }
 
@@ -52,15 +52,15 @@ fn sixty_four_bit_integers_are_numbers() {
 }
 
 #[test]
-fn infinity_is_a_text_because_json_has_no_number_for_it() {
+fn infinity_is_encoded_as_a_string() {
     let scalar: value::Scalar = read(json!({ "value": "Infinity" }));
     assert!(scalar.value.is_infinite());
     assert_eq!(serde_json::to_value(scalar).unwrap(), json!({ "value": "Infinity" }));
 }
 
 #[test]
-fn a_text_is_not_made_from_a_number() {
-    assert!(refusal::<Labels>(json!({ "labels": [{ "key": 5 }] })).contains("a string"));
+fn a_number_is_rejected_for_a_string_field() {
+    assert!(error_message::<Labels>(json!({ "labels": [{ "key": 5 }] })).contains("a string"));
 }
 
 #[test]
@@ -75,19 +75,21 @@ fn null_is_unset() {
 }
 
 #[test]
-fn a_required_field_must_be_there() {
-    assert!(refusal::<FrameworkInfo>(json!({ "user": "root" })).contains("name"));
-    assert!(refusal::<FrameworkInfo>(json!({ "user": "root", "name": null })).contains("null"));
+fn a_missing_or_null_required_field_is_rejected() {
+    assert!(error_message::<FrameworkInfo>(json!({ "user": "root" })).contains("name"));
+    assert!(
+        error_message::<FrameworkInfo>(json!({ "user": "root", "name": null })).contains("null")
+    );
 }
 
 #[test]
-fn keys_that_nobody_knows_are_skipped() {
+fn unknown_keys_are_ignored() {
     let filters: Filters = read(json!({ "refuse_seconds": 1.0, "mood": { "of": ["the", "day"] } }));
     assert_eq!(filters.refuse_seconds, Some(1.0));
 }
 
 #[test]
-fn a_lone_value_is_a_list_of_one() {
+fn a_single_value_is_accepted_as_a_list_of_one() {
     let framework: FrameworkInfo = read(json!({
         "user": "root", "name": "marathon", "roles": "web",
         "capabilities": { "type": "MULTI_ROLE" }
@@ -97,29 +99,31 @@ fn a_lone_value_is_a_list_of_one() {
 }
 
 #[test]
-fn a_list_is_no_single_value() {
-    assert!(refusal::<Call>(json!({ "framework_id": [{ "value": "F" }] })).contains("an object"));
-    assert!(refusal::<Call>(json!({ "framework_id": ["F"] })).contains("an object"));
-    assert!(refusal::<Call>(json!({ "type": ["REVIVE"] })).contains("name of an enum"));
-    assert!(refusal::<Filters>(json!({ "refuse_seconds": [1.0] })).contains("a number"));
+fn a_list_is_rejected_for_a_singular_field() {
+    assert!(
+        error_message::<Call>(json!({ "framework_id": [{ "value": "F" }] })).contains("an object")
+    );
+    assert!(error_message::<Call>(json!({ "framework_id": ["F"] })).contains("an object"));
+    assert!(error_message::<Call>(json!({ "type": ["REVIVE"] })).contains("name of an enum"));
+    assert!(error_message::<Filters>(json!({ "refuse_seconds": [1.0] })).contains("a number"));
 }
 
 #[test]
-fn a_list_holds_no_lists() {
+fn nested_lists_are_rejected() {
     let labels = json!({ "labels": [["tier", "front"]] });
-    assert!(refusal::<Labels>(labels).contains("an object"));
+    assert!(error_message::<Labels>(labels).contains("an object"));
 }
 
 #[test]
-fn an_enum_is_not_given_by_number() {
-    assert!(refusal::<Call>(json!({ "type": 1 })).contains("name of an enum"));
+fn a_number_is_rejected_for_an_enum_field() {
+    assert!(error_message::<Call>(json!({ "type": 1 })).contains("name of an enum"));
 }
 
 #[test]
-fn an_unknown_enum_name_counts_as_unset_where_it_may_be_unset() {
+fn an_unknown_enum_name_is_unset_if_optional_and_an_error_if_required() {
     assert_eq!(read::<Call>(json!({ "type": "SING" })).r#type, None);
     let status = json!({ "task_id": { "value": "T" }, "state": "TASK_SINGING" });
-    assert!(refusal::<TaskStatus>(status).contains("unknown name"));
+    assert!(error_message::<TaskStatus>(status).contains("unknown name"));
 }
 
 #[test]
@@ -151,7 +155,7 @@ fn defaults_are_written_even_when_unset() {
 }
 
 #[test]
-fn reading_does_not_fill_defaults_in() {
+fn deserialising_does_not_fill_in_defaults() {
     let check: HealthCheck = read(json!({}));
     assert_eq!(check, HealthCheck::default());
     assert_eq!(check.consecutive_failures, None);
@@ -174,7 +178,7 @@ fn the_two_deprecated_roles_are_not_written_when_unset() {
 
 #[test]
 fn a_required_field_with_a_default_must_still_be_given() {
-    assert!(refusal::<MasterInfo>(json!({ "id": "M", "ip": 1 })).contains("port"));
+    assert!(error_message::<MasterInfo>(json!({ "id": "M", "ip": 1 })).contains("port"));
 }
 
 #[test]
@@ -190,15 +194,15 @@ fn bytes_are_base64_with_or_without_padding() {
 }
 
 #[test]
-fn bytes_that_are_no_base64_are_refused() {
+fn invalid_base64_is_rejected() {
     let acknowledge = json!({ "acknowledge": {
         "agent_id": { "value": "S" }, "task_id": { "value": "T" }, "uuid": "!"
     } });
-    assert!(refusal::<Call>(acknowledge).contains("base64"));
+    assert!(error_message::<Call>(acknowledge).contains("base64"));
 }
 
 #[test]
-fn a_map_has_free_keys() {
+fn a_map_accepts_arbitrary_keys_and_drops_null_values() {
     let task: TaskInfo = read(json!({
         "name": "web", "task_id": { "value": "T" }, "agent_id": { "value": "S" },
         "limits": { "cpus": { "value": "2" }, "mem": null }
@@ -208,7 +212,7 @@ fn a_map_has_free_keys() {
 }
 
 #[test]
-fn a_choice_is_one_key_of_its_message() {
+fn a_oneof_is_a_single_key_in_its_message() {
     let document = json!({
         "selector": { "attribute_name": "rack" },
         "predicate": { "text_equals": { "value": "r1" } }
@@ -226,13 +230,13 @@ fn a_choice_is_one_key_of_its_message() {
 }
 
 #[test]
-fn a_choice_that_cannot_be_read_counts_as_not_made() {
+fn an_unparsable_oneof_counts_as_unset() {
     let predicate = json!({ "text_equals": { "value": 5 } });
     assert_eq!(read::<attribute_constraint::Predicate>(predicate).predicate, None);
 }
 
 #[test]
-fn empty_lists_and_maps_are_left_out() {
+fn empty_lists_are_omitted() {
     let environment = Environment::default();
     assert_eq!(serde_json::to_value(&environment).unwrap(), json!({}));
     let accept = call::Accept::default();

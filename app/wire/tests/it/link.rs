@@ -10,7 +10,7 @@ use wire::mesos::v1::{AgentId, FrameworkInfo, Task, TaskId, TaskInfo};
 use wire::recordio::{self, Decoder};
 
 #[test]
-fn frames_cross_the_link() {
+fn a_frame_round_trips_through_recordio() {
     let task = TaskInfo { task_id: TaskId { value: "web.1".into() }, ..TaskInfo::default() };
     let run = RunTask { framework: FrameworkInfo::default(), task, launch_id: "L1".into() };
     let frame =
@@ -22,7 +22,7 @@ fn frames_cross_the_link() {
 }
 
 #[test]
-fn a_body_of_a_later_version_reads_as_none() {
+fn an_unknown_body_from_a_newer_version_decodes_as_none() {
     let mut bytes =
         AgentFrame { epoch: 7, link: 2, body: Some(agent_frame::Body::Pong(Pong { sequence: 1 })) }
             .encode_to_vec();
@@ -38,18 +38,18 @@ fn reregistration(tasks: &[usize], frameworks: &[usize]) -> AgentFrame {
     let name = |(number, length): (usize, &usize)| number.to_string() + &"x".repeat(*length);
     let task = |name| HeldTask { task: Task { name, ..Task::default() }, ..HeldTask::default() };
     let framework = |name| FrameworkInfo { name, ..FrameworkInfo::default() };
-    let told = Reregister {
+    let message = Reregister {
         agent_id: AgentId { value: "S0".into() },
         tasks: tasks.iter().enumerate().map(name).map(task).collect(),
         frameworks: frameworks.iter().enumerate().map(name).map(framework).collect(),
         ..Reregister::default()
     };
-    AgentFrame { epoch: 7, link: 0, body: Some(agent_frame::Body::Reregister(told)) }
+    AgentFrame { epoch: 7, link: 0, body: Some(agent_frame::Body::Reregister(message)) }
 }
 
 /// Sends a message through the encoder and decoder, and returns what the master receives. Fails if a frame exceeds the
 /// limit.
-fn crossed(frame: AgentFrame) -> Vec<AgentFrame> {
+fn transmit(frame: AgentFrame) -> Vec<AgentFrame> {
     let (mut decoder, mut joiner) = (Decoder::new(MAX_FRAME), Joiner::default());
     let mut received = Vec::new();
     for part in split(frame) {
@@ -63,15 +63,15 @@ fn crossed(frame: AgentFrame) -> Vec<AgentFrame> {
 }
 
 #[test]
-fn a_re_registration_of_ten_thousand_tasks_with_long_data_crosses_the_link() {
+fn a_re_registration_with_ten_thousand_large_tasks_is_split_and_rejoined() {
     let frame = reregistration(&[16 << 10; 10_000], &[100; 1_000]);
     assert!(frame.encoded_len() > 9 * MAX_FRAME);
     assert!(split(frame.clone()).iter().all(|part| part.encoded_len() < 2 << 20));
-    assert_eq!(crossed(frame.clone()), [frame]);
+    assert_eq!(transmit(frame.clone()), [frame]);
 }
 
 #[test]
-fn what_fits_into_a_frame_is_sent_as_before() {
+fn small_messages_are_not_split() {
     let short = reregistration(&[1 << 20; 7], &[]);
     assert_eq!(split(short.clone()), [short]);
     let pong =
@@ -80,7 +80,7 @@ fn what_fits_into_a_frame_is_sent_as_before() {
 }
 
 #[test]
-fn parts_that_do_not_belong_together_are_refused() {
+fn interrupted_or_mismatched_parts_are_rejected() {
     let parts = split(reregistration(&[1 << 20; 10], &[]));
     let joined = |frames: &[&AgentFrame]| {
         let mut joiner = Joiner::default();
@@ -92,24 +92,24 @@ fn parts_that_do_not_belong_together_are_refused() {
     };
     assert_eq!(joined(&[&parts[0], &pong]), Err(Disjointed::Interrupted));
     assert_eq!(joined(&[&parts[0], &reregistration(&[], &[])]), Err(Disjointed::Interrupted));
-    let of_another_link = AgentFrame { link: 3, ..parts[1].clone() };
-    assert_eq!(joined(&[&parts[0], &of_another_link]), Err(Disjointed::Mixed));
-    let mut of_another_agent = parts[1].clone();
-    if let Some(agent_frame::Body::ReregisterPart(part)) = &mut of_another_agent.body {
+    let from_another_link = AgentFrame { link: 3, ..parts[1].clone() };
+    assert_eq!(joined(&[&parts[0], &from_another_link]), Err(Disjointed::Mixed));
+    let mut from_another_agent = parts[1].clone();
+    if let Some(agent_frame::Body::ReregisterPart(part)) = &mut from_another_agent.body {
         part.part.agent_id.value = "S1".into();
     }
-    assert_eq!(joined(&[&parts[0], &of_another_agent]), Err(Disjointed::Mixed));
+    assert_eq!(joined(&[&parts[0], &from_another_agent]), Err(Disjointed::Mixed));
 }
 
 proptest! {
     #![proptest_config(ProptestConfig { cases: 30, ..ProptestConfig::default() })]
 
     #[test]
-    fn whatever_its_size_a_re_registration_arrives_whole_and_once(
+    fn a_re_registration_of_any_size_arrives_intact_exactly_once(
         tasks in prop::collection::vec(prop_oneof![1_usize..100, 1_usize..3_000_000], 0..20),
         frameworks in prop::collection::vec(prop_oneof![1_usize..100, 1_usize..3_000_000], 0..5),
     ) {
         let frame = reregistration(&tasks, &frameworks);
-        prop_assert_eq!(crossed(frame.clone()), [frame]);
+        prop_assert_eq!(transmit(frame.clone()), [frame]);
     }
 }

@@ -23,7 +23,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 /// Parses the document as a `T`, and checks that serialising it gives the same document.
-fn reads_and_writes<T: DeserializeOwned + Serialize>(document: &str) -> T {
+fn assert_round_trip<T: DeserializeOwned + Serialize>(document: &str) -> T {
     let read: T = serde_json::from_str(document).expect("the document must match the type");
     let expected: Value = serde_json::from_str(document).expect("the document must be valid JSON");
     let written = serde_json::to_value(&read).expect("the value must be serialisable");

@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 use crate::arbitrary::{call, event, framework_info, offer, task_info, task_status};
 
 /// Checks that both encodings preserve the message and can be converted to each other.
-fn survives<M>(message: &M) -> Result<(), TestCaseError>
+fn check_round_trip<M>(message: &M) -> Result<(), TestCaseError>
 where
     M: Message + Default + PartialEq + Debug + Serialize + DeserializeOwned,
 {
@@ -33,32 +33,32 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
-    fn a_task_description_survives(message in task_info()) {
-        survives(&message)?;
+    fn task_info_round_trips(message in task_info()) {
+        check_round_trip(&message)?;
     }
 
     #[test]
-    fn a_task_status_survives(message in task_status()) {
-        survives(&message)?;
+    fn task_status_round_trips(message in task_status()) {
+        check_round_trip(&message)?;
     }
 
     #[test]
-    fn an_offer_survives(message in offer()) {
-        survives(&message)?;
+    fn an_offer_round_trips(message in offer()) {
+        check_round_trip(&message)?;
     }
 
     #[test]
-    fn a_framework_description_survives(message in framework_info()) {
-        survives(&message)?;
+    fn framework_info_round_trips(message in framework_info()) {
+        check_round_trip(&message)?;
     }
 
     #[test]
-    fn a_call_survives(message in call()) {
-        survives(&message)?;
+    fn a_call_round_trips(message in call()) {
+        check_round_trip(&message)?;
     }
 
     #[test]
-    fn an_event_survives(message in event()) {
-        survives(&message)?;
+    fn an_event_round_trips(message in event()) {
+        check_round_trip(&message)?;
     }
 }

@@ -3,16 +3,16 @@
 use wire::mesos::v1::scheduler::{Call, Event, call, event};
 use wire::mesos::v1::{MasterInfo, TaskState, task_status};
 
-use crate::{reads_and_writes, records};
+use crate::{assert_round_trip, records};
 
 const STREAM: &[u8] = include_bytes!("../golden/scheduler/stream.recordio");
 
 #[test]
-fn calls_read_and_write() {
-    let subscribe: Call = reads_and_writes(include_str!("../golden/scheduler/subscribe.json"));
-    let accept: Call = reads_and_writes(include_str!("../golden/scheduler/accept.json"));
-    let acknowledge: Call = reads_and_writes(include_str!("../golden/scheduler/acknowledge.json"));
-    let kill: Call = reads_and_writes(include_str!("../golden/scheduler/kill.json"));
+fn calls_round_trip() {
+    let subscribe: Call = assert_round_trip(include_str!("../golden/scheduler/subscribe.json"));
+    let accept: Call = assert_round_trip(include_str!("../golden/scheduler/accept.json"));
+    let acknowledge: Call = assert_round_trip(include_str!("../golden/scheduler/acknowledge.json"));
+    let kill: Call = assert_round_trip(include_str!("../golden/scheduler/kill.json"));
 
     assert_eq!(subscribe.r#type(), call::Type::Subscribe);
     assert_eq!(accept.accept.unwrap().operations[0].launch.as_ref().unwrap().task_infos.len(), 1);
@@ -21,9 +21,9 @@ fn calls_read_and_write() {
 }
 
 #[test]
-fn events_read_and_write_in_their_frames() {
+fn events_from_a_recordio_stream_round_trip() {
     let events: Vec<Event> =
-        records(STREAM).iter().map(|record| reads_and_writes(record)).collect();
+        records(STREAM).iter().map(|record| assert_round_trip(record)).collect();
 
     let kinds: Vec<_> = events.iter().map(Event::r#type).collect();
     use event::Type::{Heartbeat, Offers, Subscribed, Update};
@@ -37,7 +37,7 @@ fn events_read_and_write_in_their_frames() {
 }
 
 #[test]
-fn what_is_written_is_the_stream_to_the_byte() {
+fn serialised_events_match_the_golden_stream_byte_for_byte() {
     // Fields are serialised in schema order, so the output must match the golden stream byte for byte, including the
     // record lengths.
     let mut stream = bytes::BytesMut::new();
@@ -49,7 +49,8 @@ fn what_is_written_is_the_stream_to_the_byte() {
 }
 
 #[test]
-fn the_election_nodes_content_reads_and_writes() {
-    let master: MasterInfo = reads_and_writes(include_str!("../golden/scheduler/master_info.json"));
+fn master_info_from_the_election_znode_round_trips() {
+    let master: MasterInfo =
+        assert_round_trip(include_str!("../golden/scheduler/master_info.json"));
     assert_eq!(master.ip, u32::from_le_bytes([10, 0, 0, 11]));
 }

@@ -6,13 +6,13 @@ use wire::mesos::v0::{
     OtherQuantity, ResourceSummary, Slaves, StateSummary, Tasks,
 };
 
-use crate::reads_and_writes;
+use crate::assert_round_trip;
 
 const STATE: &str = include_str!("../golden/v0/state.json");
 
 #[test]
-fn the_masters_state_reads_and_writes() {
-    let state: MasterState = reads_and_writes(STATE);
+fn the_master_state_round_trips() {
+    let state: MasterState = assert_round_trip(STATE);
     assert_eq!(state.leader_info.expect("the state must contain a leader").port, 5050);
     let web = &state.frameworks[0].tasks[0];
     assert_eq!(web.resources.ports.as_deref(), Some("[31030-31030]"));
@@ -22,22 +22,22 @@ fn the_masters_state_reads_and_writes() {
 }
 
 #[test]
-fn the_agents_reads_and_write() {
-    let slaves: Slaves = reads_and_writes(include_str!("../golden/v0/slaves.json"));
+fn the_agent_list_round_trips() {
+    let slaves: Slaves = assert_round_trip(include_str!("../golden/v0/slaves.json"));
     assert_eq!(slaves.slaves[0].slave.info.attributes["rack"], "r1");
     assert_eq!(slaves.slaves[0].full.offered_resources_full.len(), 4);
 }
 
 #[test]
-fn frameworks_and_tasks_show_the_objects_of_the_state() {
+fn frameworks_and_tasks_responses_use_the_same_objects_as_state() {
     let state: Value = serde_json::from_str(STATE).unwrap();
     let framework = &state["frameworks"][0];
     let frameworks = json!({
         "frameworks": [framework], "completed_frameworks": [], "unregistered_frameworks": []
     });
-    reads_and_writes::<Frameworks>(&frameworks.to_string());
+    assert_round_trip::<Frameworks>(&frameworks.to_string());
     let tasks = json!({ "tasks": [framework["tasks"][0], framework["completed_tasks"][0]] });
-    reads_and_writes::<Tasks>(&tasks.to_string());
+    assert_round_trip::<Tasks>(&tasks.to_string());
 }
 
 #[test]
@@ -48,27 +48,27 @@ fn a_frameworks_pid_is_left_out_rather_than_empty() {
 }
 
 #[test]
-fn the_agents_own_frameworks_read_and_write() {
+fn frameworks_in_the_agent_state_round_trip() {
     let part: Value =
         serde_json::from_str(include_str!("../golden/v0/agent_frameworks.json")).unwrap();
-    let framework: AgentFramework = reads_and_writes(&part["frameworks"][0].to_string());
+    let framework: AgentFramework = assert_round_trip(&part["frameworks"][0].to_string());
     assert_eq!(framework.executors[0].id, framework.executors[0].tasks[0].id);
     let state = AgentState { frameworks: vec![framework], ..AgentState::default() };
-    reads_and_writes::<AgentState>(&serde_json::to_string(&state).unwrap());
+    assert_round_trip::<AgentState>(&serde_json::to_string(&state).unwrap());
 }
 
 #[test]
-fn files_read_and_write() {
-    reads_and_writes::<Vec<FileEntry>>(
+fn file_entries_and_chunks_round_trip() {
+    assert_round_trip::<Vec<FileEntry>>(
         r#"[{"gid":"root","mode":"-rw-r--r--","mtime":1700000203.0,"nlink":1,
              "path":"/sandbox/stderr","size":0,"uid":"root"}]"#,
     );
-    reads_and_writes::<FileChunk>(r#"{"data":"hello","offset":0}"#);
+    assert_round_trip::<FileChunk>(r#"{"data":"hello","offset":0}"#);
 }
 
 #[test]
-fn resources_of_other_names_are_kept_beside_the_four() {
-    let summary: ResourceSummary = reads_and_writes(
+fn custom_resources_are_kept_alongside_the_standard_ones() {
+    let summary: ResourceSummary = assert_round_trip(
         r#"{"cpus":4.0,"gpus":0.0,"mem":2048.0,"disk":10240.0,"ports":"[31000-32000]",
             "zones":"{a, b}","cpus_revocable":2.0}"#,
     );
@@ -78,7 +78,7 @@ fn resources_of_other_names_are_kept_beside_the_four() {
 }
 
 #[test]
-fn the_summary_counts_tasks_by_their_states_names() {
+fn the_state_summary_keys_task_counts_by_state_name() {
     let state: Value = serde_json::from_str(STATE).unwrap();
     let mut slave = state["slaves"][0].clone();
     let counts = json!({
@@ -88,12 +88,12 @@ fn the_summary_counts_tasks_by_their_states_names() {
     });
     slave.as_object_mut().unwrap().extend(counts.as_object().unwrap().clone());
     let summary = json!({ "hostname": "master1", "slaves": [slave], "frameworks": [] });
-    let summary: StateSummary = reads_and_writes(&summary.to_string());
+    let summary: StateSummary = assert_round_trip(&summary.to_string());
     assert_eq!(summary.slaves[0].counts.task_running, 1);
 }
 
 #[test]
-fn keys_of_other_versions_are_skipped() {
+fn unknown_keys_are_ignored() {
     let mut state: Value = serde_json::from_str(STATE).unwrap();
     state["a_later_key"] = json!({ "with": ["anything"] });
     let state: MasterState = serde_json::from_value(state).unwrap();

@@ -25,10 +25,11 @@ fn lines(file: &[u8]) -> Vec<Vec<(u8, u64)>> {
 /// Offsets of all matches.
 fn all(file: &[u8], needle: &str) -> Vec<u64> {
     let needle = needle.to_ascii_lowercase();
-    let is_match = |seen: &[(u8, u64)]| seen.iter().map(|(byte, _)| *byte).eq(needle.bytes());
+    let is_match =
+        |candidate: &[(u8, u64)]| candidate.iter().map(|(byte, _)| *byte).eq(needle.bytes());
     let lines = lines(file);
-    let places = lines.iter().flat_map(|line| line.windows(needle.len()));
-    places.filter(|seen| is_match(seen)).map(|seen| seen[0].1).collect()
+    let candidates = lines.iter().flat_map(|line| line.windows(needle.len()));
+    candidates.filter(|candidate| is_match(candidate)).map(|candidate| candidate[0].1).collect()
 }
 
 /// Searches in pieces of `piece` bytes with a limited number of pieces per request, and continues until the end.
@@ -49,12 +50,12 @@ fn search(
         buffer[..length].copy_from_slice(&rest[..length]);
         Ok::<_, Infallible>(length)
     };
-    let mut answers = Vec::new();
+    let mut responses = Vec::new();
     loop {
         let Ok(found) = search
             .in_pieces(piece, file.len() as u64, &mut read, |searched| searched < piece * pieces);
-        answers.push(found);
-        let Some(next) = found.next else { return answers };
+        responses.push(found);
+        let Some(next) = found.next else { return responses };
         assert!(if is_back { next < search.offset } else { next > search.offset }, "{next}");
         search.offset = next;
     }
@@ -65,7 +66,7 @@ fn first(file: &[u8], text: &str, offset: u64, is_back: bool) -> Option<u64> {
 }
 
 #[test]
-fn ascii_matches_in_either_case_and_chinese_as_it_is() {
+fn ascii_matches_case_insensitively_and_other_text_exactly() {
     let log = "Error: 日志出错了\nÄRGER\n日志\n".as_bytes();
     assert_eq!(first(log, "error", 0, false), Some(0));
     assert_eq!(first(log, "ERROR: 日", 0, false), Some(0));
@@ -78,7 +79,7 @@ fn ascii_matches_in_either_case_and_chinese_as_it_is() {
 }
 
 #[test]
-fn what_no_reader_sees_is_passed_over_and_lines_end() {
+fn invisible_bytes_are_skipped_and_matches_do_not_span_lines() {
     let log = b"\x1b[31mne\x1b[0med\x00le\x1b]0;needle\x07 here\nneed\nle\r\n progress\rneedle";
     assert_eq!(all(log, "needle"), [5, 52]);
     assert_eq!(first(log, "needle", 0, false), Some(5));
@@ -90,7 +91,7 @@ fn what_no_reader_sees_is_passed_over_and_lines_end() {
 }
 
 #[test]
-fn a_text_that_no_line_shows_is_refused() {
+fn search_text_that_is_empty_too_long_or_multi_line_is_rejected() {
     assert_eq!(Needle::of(""), Err(BadText::Empty));
     assert_eq!(Needle::of("a\nb"), Err(BadText::Control));
     assert_eq!(Needle::of(&"字".repeat(171)), Err(BadText::Long));
@@ -98,22 +99,22 @@ fn a_text_that_no_line_shows_is_refused() {
 }
 
 #[test]
-fn a_match_is_found_across_every_border() {
+fn a_match_is_found_across_any_piece_boundary() {
     let word = "中文 needle";
     for before in 0..20 {
         let file = format!("{}{word}{}", "n".repeat(before), ".".repeat(9));
         for piece in 1..30 {
             for is_back in [false, true] {
                 let from = if is_back { file.len() as u64 } else { 0 };
-                let answers = search(file.as_bytes(), word, from, is_back, piece, 1);
-                assert_eq!(answers.last().unwrap().found, Some(before as u64), "{file} {piece}");
+                let responses = search(file.as_bytes(), word, from, is_back, piece, 1);
+                assert_eq!(responses.last().unwrap().found, Some(before as u64), "{file} {piece}");
             }
         }
     }
 }
 
 #[test]
-fn each_answer_says_where_to_go_on() {
+fn each_response_has_the_offset_to_resume_from() {
     let file = ".".repeat(100);
     let forward = search(file.as_bytes(), "x", 30, false, 10, 3);
     let next: Vec<_> = forward.iter().map(|found| found.next).collect();
@@ -126,7 +127,7 @@ fn each_answer_says_where_to_go_on() {
 }
 
 #[test]
-fn a_file_that_is_cut_off_meanwhile_ends_where_it_ends() {
+fn a_search_stops_at_the_new_end_of_a_truncated_file() {
     let search = Search { needle: Needle::of("x").unwrap(), offset: 0, is_back: false };
     let read = |at: u64, buffer: &mut [u8]| {
         let length = usize::try_from(25_u64.saturating_sub(at)).unwrap().min(buffer.len());
@@ -161,7 +162,7 @@ fn text() -> impl Strategy<Value = String> {
 
 proptest! {
     #[test]
-    fn every_match_is_found_and_nothing_else(
+    fn the_search_agrees_with_the_naive_implementation(
         file in file(), text in text(), from in 0_usize..400, piece in 1_u64..40, pieces in 1_u64..4,
     ) {
         let from = from as u64;
@@ -180,7 +181,7 @@ proptest! {
 
     /// Covers reads whose boundaries fall in the middle of lines, escape sequences and matches.
     #[test]
-    fn a_file_larger_than_a_window_has_the_same_matches(
+    fn the_search_agrees_with_the_naive_implementation_on_large_files(
         part in file(), text in text(), from in 0_usize..150_000, piece in 5_000_u64..20_000,
     ) {
         prop_assume!(!part.is_empty());
