@@ -44,7 +44,7 @@ pub(crate) fn check_session() {
 
 /// Calls the backend in the leptos context, and gives up at the page's deadline.
 #[cfg(not(feature = "hydrate"))]
-fn ask<B, T, F>(question: F) -> Pending<T>
+fn ask<B, T, F>(query: F) -> Pending<T>
 where
     B: Send + Sync + ?Sized + 'static,
     T: Send + 'static,
@@ -61,10 +61,10 @@ where
                 reason: "this console has no such page".to_owned(),
             });
         };
-        let answer = question(&*backend);
-        let Some(deadline) = deadline else { return answer.await };
-        match select(answer, (deadline.0)()).await {
-            Either::Left((answer, _)) => answer,
+        let response = query(&*backend);
+        let Some(deadline) = deadline else { return response.await };
+        match select(response, (deadline.0)()).await {
+            Either::Left((response, _)) => response,
             Either::Right(_) => Err(ConsoleError::Late),
         }
     })

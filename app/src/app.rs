@@ -25,7 +25,7 @@ pub fn App(
     Times::provide();
     let stream = Stream::provide();
     #[cfg(feature = "hydrate")]
-    crate::boot::take_over(stream);
+    crate::boot::start_after_hydration(stream);
     #[cfg(not(feature = "hydrate"))]
     let _ = stream;
 

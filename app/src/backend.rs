@@ -54,7 +54,7 @@ pub enum ConsoleError {
 
 impl ConsoleError {
     /// Whether a retry may succeed.
-    pub fn may_pass(&self) -> bool {
+    pub fn is_transient(&self) -> bool {
         match self {
             Self::Unavailable { .. } | Self::Late | Self::Offline { .. } => true,
             Self::NotFound { .. } | Self::Refused { .. } | Self::Forbidden { .. } => false,

@@ -65,7 +65,7 @@ impl Lang {
             let weight = fields
                 .find_map(|field| field.trim().strip_prefix("q=")?.parse::<f32>().ok())
                 .unwrap_or(1.0);
-            if weight > 0.0 && best.is_none_or(|(known, _)| weight > known) {
+            if weight > 0.0 && best.is_none_or(|(best_weight, _)| weight > best_weight) {
                 best = Some((weight, lang));
             }
         }
@@ -195,7 +195,7 @@ impl Now {
 }
 
 #[cfg(feature = "hydrate")]
-pub use browser::{browser_clock, read, take_over};
+pub use browser::{browser_clock, read, start_after_hydration};
 
 #[cfg(feature = "hydrate")]
 mod browser {
@@ -216,7 +216,7 @@ mod browser {
     }
 
     /// Starts the browser's clock and the event stream after the initial render.
-    pub fn take_over(stream: Stream) {
+    pub fn start_after_hydration(stream: Stream) {
         let now = Now::here();
         Effect::new(move |_| {
             let tick = move || now.set(browser_clock());
@@ -242,7 +242,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_heaviest_known_language_wins() {
+    fn the_supported_language_with_the_highest_weight_wins() {
         assert_eq!(Lang::from_accept_language("zh-CN,zh;q=0.9,en;q=0.8"), Lang::ZhCn);
         assert_eq!(Lang::from_accept_language("de-DE,en;q=0.5,zh;q=0.4"), Lang::En);
         assert_eq!(Lang::from_accept_language("en;q=0.3, zh-TW;q=0.7"), Lang::ZhCn);
@@ -251,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn the_theme_switch_comes_round() {
+    fn themes_cycle_and_parse_by_name() {
         let start = Theme::System;
         assert_eq!(start.next().next().next(), start);
         assert_eq!(Theme::from_name("dark"), Some(Theme::Dark));

@@ -36,30 +36,36 @@ fn contrast(a: Colour, b: Colour) -> f64 {
     (a.max(b) + 0.05) / (a.min(b) + 0.05)
 }
 
-/// Asserts that the text colour `ink` has enough contrast against the background colour `ground`.
-pub(crate) fn assert_readable(ink: &str, ground: &str) {
-    for ((ink_value, ground_value), theme) in
-        token(ink).into_iter().zip(token(ground)).zip(["light", "dark"])
+/// Asserts that two colour tokens have enough contrast for text.
+pub(crate) fn assert_readable(foreground: &str, background: &str) {
+    for ((foreground_value, background_value), theme) in
+        token(foreground).into_iter().zip(token(background)).zip(["light", "dark"])
     {
-        let contrast = contrast(ink_value, ground_value);
-        assert!(contrast >= 4.5, "--{ink} on --{ground}: {contrast:.2} in the {theme} theme");
+        let contrast = contrast(foreground_value, background_value);
+        assert!(
+            contrast >= 4.5,
+            "--{foreground} on --{background}: {contrast:.2} in the {theme} theme"
+        );
     }
 }
 
 #[test]
-fn text_can_be_read_on_every_surface() {
+fn text_has_enough_contrast_on_every_background() {
     let statuses = ["ok", "info", "warn", "danger", "neutral", "violet"];
-    let inks = ["text", "text-2", "text-3", "accent", "accent-hover"];
-    let grounds = ["bg", "surface", "surface-2", "surface-3", "overlay", "selected", "well"];
-    for ground in grounds {
-        inks.iter().chain(&statuses).for_each(|ink| assert_readable(ink, ground));
+    let foregrounds = ["text", "text-2", "text-3", "accent", "accent-hover"];
+    let backgrounds = ["bg", "surface", "surface-2", "surface-3", "overlay", "selected", "well"];
+    for background in backgrounds {
+        foregrounds
+            .iter()
+            .chain(&statuses)
+            .for_each(|foreground| assert_readable(foreground, background));
     }
     for status in statuses {
-        for ink in ["text", "text-2", status] {
-            assert_readable(ink, &format!("{status}-tint"));
+        for foreground in ["text", "text-2", status] {
+            assert_readable(foreground, &format!("{status}-tint"));
         }
     }
-    for (ink, ground) in [
+    for (foreground, background) in [
         ("accent-on", "accent"),
         ("accent-on", "accent-hover"),
         ("surface", "text"),
@@ -68,20 +74,20 @@ fn text_can_be_read_on_every_surface() {
         ("ink-text-2", "ink-2"),
         ("text", "mark"),
     ] {
-        assert_readable(ink, ground);
+        assert_readable(foreground, background);
     }
 }
 
 #[test]
-fn no_text_is_made_paler_than_its_token() {
+fn only_exempt_selectors_reduce_opacity() {
     // Exempt from the contrast rule: icons, illustrations, disabled controls, and log output with the ANSI "dim"
     // attribute.
-    let may_be_pale = [".i {", ".d {", "::before {", "[disabled]", "-a {", ".a {", ".ad {"];
+    let exempt = [".i {", ".d {", "::before {", "[disabled]", "-a {", ".a {", ".ad {"];
     for rules in RULES {
         for (before, after) in rules.match_indices("opacity: .").map(|(at, _)| rules.split_at(at)) {
             let selector = before.rsplit(['}', ';']).find(|part| part.contains('{')).unwrap_or("");
             assert!(
-                may_be_pale.iter().any(|known| selector.contains(known)),
+                exempt.iter().any(|pattern| selector.contains(pattern)),
                 "`{}` has {}",
                 selector.trim(),
                 &after[..12]

@@ -70,7 +70,7 @@ pub fn short_id(id: &str) -> String {
 }
 
 /// Maximum length of a name within a task id before it is shortened for display.
-const TASK_NAME: usize = 20;
+const MAX_TASK_NAME_CHARS: usize = 20;
 
 /// Shortens a task id to the parts that tell an app's tasks apart: the start of the UUID, the container name, and the
 /// attempt number if above 1. Example: "nginx.instance-f1a121be….2".
@@ -82,7 +82,7 @@ pub fn short_task(id: &str) -> String {
     let Some(start) = suffix else { return id.to_owned() };
     let Some(dash) = id[start..].find('-') else { return id.to_owned() };
     let name_end = id[..start].rfind('.').unwrap_or(start);
-    let mut text = clipped(&id[..name_end], TASK_NAME);
+    let mut text = clipped(&id[..name_end], MAX_TASK_NAME_CHARS);
     text.push_str(&id[name_end..start + dash]);
     text.push('…');
     let rest = id[start..].split('.').skip(1);
@@ -93,15 +93,15 @@ pub fn short_task(id: &str) -> String {
     text
 }
 
-/// Shortens `text` to at most `most` characters by removing its middle: "legacy-monolit…red-to-rename".
-pub fn clipped(text: &str, most: usize) -> String {
+/// Shortens `text` to at most `max_chars` characters by removing its middle: "legacy-monolit…red-to-rename".
+pub fn clipped(text: &str, max_chars: usize) -> String {
     let length = text.chars().count();
-    if length <= most {
+    if length <= max_chars {
         return text.to_owned();
     }
-    let (first, last) = (most / 2, (most - 1) / 2);
-    let begin = text.chars().take(first);
-    begin.chain(['…']).chain(text.chars().skip(length - last)).collect()
+    let (first, last) = (max_chars / 2, (max_chars - 1) / 2);
+    let head = text.chars().take(first);
+    head.chain(['…']).chain(text.chars().skip(length - last)).collect()
 }
 
 /// A task state without `TASK_`: "RUNNING".
@@ -129,8 +129,8 @@ fn decimals(value: f64, places: usize) -> String {
 fn group(digits: &str) -> String {
     let (sign, digits) = digits.strip_prefix('-').map_or(("", digits), |rest| ("-", rest));
     let mut text = String::from(sign);
-    for (at, digit) in digits.chars().enumerate() {
-        if at > 0 && (digits.len() - at).is_multiple_of(3) {
+    for (index, digit) in digits.chars().enumerate() {
+        if index > 0 && (digits.len() - index).is_multiple_of(3) {
             text.push(',');
         }
         text.push(digit);
@@ -143,7 +143,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_have_commas_and_no_useless_zeros() {
+    fn numbers_have_thousands_separators_and_no_trailing_zeros() {
         assert_eq!(number(0.2), "0.2");
         assert_eq!(number(1234.5), "1,234.5");
         assert_eq!(number(12.0), "12");
@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn shares_are_per_cent() {
+    fn fractions_are_formatted_as_percentages() {
         assert_eq!(share(0.125), "12.5%");
         assert_eq!(percent(6.8, 12.0), "57");
         assert_eq!(percent(916.0, 20889.6), "4.4");
@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn the_cluster_console_writes_bytes_in_its_own_way() {
+    fn the_cluster_console_formats_sizes_as_mb_gb_and_tb() {
         assert_eq!(bytes(0.0), "0 B");
         assert_eq!(mebibytes(512.0), "512 MB");
         assert_eq!(mebibytes(1024.0), "1.0 GB");
@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn the_application_console_writes_bytes_in_its_own_way() {
+    fn the_application_console_formats_sizes_in_iec_units() {
         assert_eq!(bytes_iec(512.0 * 1_048_576.0, 0), "512 MiB");
         assert_eq!(bytes_iec(1024.0 * 1_048_576.0, 0), "1 GiB");
         assert_eq!(bytes_iec(900.0 * 1_048_576.0, 0), "1 GiB");
@@ -180,14 +180,14 @@ mod tests {
     }
 
     #[test]
-    fn long_ids_keep_their_end() {
+    fn short_ids_keep_the_part_after_the_fourth_dash() {
         assert_eq!(short_id("6bc17bcc-433c-425e-b85e-232ffa42fe4f-S9"), "…232ffa42fe4f-S9");
         assert_eq!(short_id("S9"), "S9");
         assert_eq!(short_id("a-b-c-d-"), "a-b-c-d-");
     }
 
     #[test]
-    fn short_task_ids_keep_what_tells_them_apart() {
+    fn short_task_ids_keep_their_distinguishing_parts() {
         let uuid = "f1a121be-2e6d-11ed-9b0c-0242c0a80a03";
         for (rest, short) in [
             ("._app.1", "nginx.instance-f1a121be…"),
@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_name_keeps_both_ends() {
+    fn long_names_are_truncated_in_the_middle() {
         let name = "legacy-monolith-that-nobody-ever-dared-to-rename";
         let id = format!("{name}.instance-4d938785-2e6d-11ed-9b0c-0242c0a80a03._app.3");
         assert_eq!(short_task(&id), "legacy-mon…to-rename.instance-4d938785….3");

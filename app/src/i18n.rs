@@ -75,7 +75,7 @@ mod tests {
     }
 
     #[test]
-    fn no_word_is_empty_in_any_language() {
+    fn no_string_is_empty_in_any_language() {
         for (name, en, zh) in all() {
             assert!(
                 !en.trim().is_empty() && !zh.trim().is_empty(),
@@ -85,21 +85,21 @@ mod tests {
     }
 
     #[test]
-    fn chinese_words_have_chinese_marks() {
+    fn chinese_strings_use_chinese_punctuation() {
         let is_chinese = |c: char| ('\u{4e00}'..='\u{9fff}').contains(&c);
         for (name, _, zh) in ShellWords::ALL.iter().chain(ClusterWords::ALL).chain(AppWords::ALL) {
             let mut pairs = zh.chars().zip(zh.chars().skip(1));
-            let has_latin_mark =
+            let has_latin_punctuation =
                 pairs.any(|(letter, mark)| is_chinese(letter) && ",;:!?".contains(mark));
             assert!(
-                !has_latin_mark,
+                !has_latin_punctuation,
                 "`{name}` has Latin punctuation after a Chinese character: {zh}"
             );
         }
     }
 
     #[test]
-    fn english_words_have_no_chinese_in_them() {
+    fn english_strings_contain_no_chinese() {
         let is_chinese = |c: char| ('\u{4e00}'..='\u{9fff}').contains(&c);
         for (name, en, _) in all() {
             assert!(

@@ -23,7 +23,7 @@ use crate::boot::Now;
 use crate::components::{NoData, Skeleton, StaleNotice};
 
 /// Delay before retrying a failed request.
-const RETRY: Duration = Duration::from_secs(2);
+const RETRY_DELAY: Duration = Duration::from_secs(2);
 /// Minimum time between two requests that are triggered by events. A busy cluster sends many events per second.
 const THROTTLE: Duration = Duration::from_secs(1);
 
@@ -74,8 +74,8 @@ impl<T: Send + Sync + 'static> Live<T> {
         Memo::new(move |_| data.with(Option::is_some))
     }
 
-    fn settle(self, answer: Result<T, ConsoleError>) {
-        match answer {
+    fn store(self, result: Result<T, ConsoleError>) {
+        match result {
             Ok(data) => {
                 self.data.try_set(Some(data));
                 self.error.try_set(None);
@@ -96,8 +96,8 @@ struct Reloader<Q: Send + Sync + 'static, T: Send + Sync + 'static> {
     query: Memo<Q>,
     load: fn(Q) -> Pending<T>,
     is_busy: StoredValue<bool>,
-    is_resting: StoredValue<bool>,
-    is_wanted: StoredValue<bool>,
+    is_throttled: StoredValue<bool>,
+    is_reload_pending: StoredValue<bool>,
 }
 
 impl<Q: Send + Sync + 'static, T: Send + Sync + 'static> Clone for Reloader<Q, T> {
@@ -115,18 +115,18 @@ where
 {
     /// Called when the data may have changed.
     fn on_change(self) {
-        if self.is_resting.try_get_value() == Some(true) {
-            self.is_wanted.try_set_value(true);
+        if self.is_throttled.try_get_value() == Some(true) {
+            self.is_reload_pending.try_set_value(true);
         } else {
-            self.ask();
+            self.reload();
         }
     }
 
-    fn ask(self) {
+    fn reload(self) {
         match self.is_busy.try_get_value() {
             Some(false) => {}
             Some(true) => {
-                self.is_wanted.try_set_value(true);
+                self.is_reload_pending.try_set_value(true);
                 return;
             }
             None => return, // The page has been closed.
@@ -134,28 +134,28 @@ where
         self.is_busy.try_set_value(true);
         leptos::task::spawn_local(async move {
             while let Some(query) = self.query.try_get_untracked() {
-                self.is_wanted.try_set_value(false);
-                let answer = (self.load)(query.clone()).await;
-                if answer.as_ref().is_err_and(ConsoleError::may_pass) {
-                    set_timeout(move || self.ask(), RETRY);
+                self.is_reload_pending.try_set_value(false);
+                let result = (self.load)(query.clone()).await;
+                if result.as_ref().is_err_and(ConsoleError::is_transient) {
+                    set_timeout(move || self.reload(), RETRY_DELAY);
                 }
                 // Discard the response if the query has changed in the meantime, and load the new query at once.
                 if self.query.try_get_untracked().is_none_or(|now| now == query) {
-                    self.live.settle(answer);
+                    self.live.store(result);
                     break;
                 }
             }
             self.is_busy.try_set_value(false);
-            self.rest();
+            self.throttle();
         });
     }
 
-    fn rest(self) {
-        self.is_resting.try_set_value(true);
+    fn throttle(self) {
+        self.is_throttled.try_set_value(true);
         let wake = move || {
-            self.is_resting.try_set_value(false);
-            if self.is_wanted.try_get_value() == Some(true) {
-                self.ask();
+            self.is_throttled.try_set_value(false);
+            if self.is_reload_pending.try_get_value() == Some(true) {
+                self.reload();
             }
         };
         set_timeout(wake, THROTTLE);
@@ -186,8 +186,8 @@ where
                 let view = view.clone();
                 Suspend::new(async move {
                     let live = Live::new(first.await);
-                    follow(live, query, changes, load);
-                    shown(live, view)
+                    keep_updated(live, query, changes, load);
+                    render(live, view)
                 })
             }}
         </Suspense>
@@ -195,7 +195,7 @@ where
 }
 
 /// Keeps the data up to date in the browser. The server renders once and never runs effects.
-fn follow<Q, T>(live: Live<T>, query: Memo<Q>, changes: Memo<u64>, load: fn(Q) -> Pending<T>)
+fn keep_updated<Q, T>(live: Live<T>, query: Memo<Q>, changes: Memo<u64>, load: fn(Q) -> Pending<T>)
 where
     Q: Clone + PartialEq + Send + Sync + 'static,
     T: Send + Sync + 'static,
@@ -205,14 +205,14 @@ where
         query,
         load,
         is_busy: StoredValue::new(false),
-        is_resting: StoredValue::new(false),
-        is_wanted: StoredValue::new(false),
+        is_throttled: StoredValue::new(false),
+        is_reload_pending: StoredValue::new(false),
     };
     Effect::new(move |seen: Option<(Q, u64)>| {
         let (query, count) = (query.get(), changes.get());
         match seen {
-            None if live.error.get_untracked().is_some() => reloader.ask(),
-            Some((asked, _)) if asked != query => reloader.ask(),
+            None if live.error.get_untracked().is_some() => reloader.reload(),
+            Some((last_query, _)) if last_query != query => reloader.reload(),
             Some((_, seen)) if seen != count => reloader.on_change(),
             None | Some(_) => {}
         }
@@ -220,7 +220,7 @@ where
     });
 }
 
-fn shown<T, F, V>(live: Live<T>, view: F) -> impl IntoView
+fn render<T, F, V>(live: Live<T>, view: F) -> impl IntoView
 where
     T: Send + Sync + 'static,
     F: Fn(Live<T>) -> V + Clone + Send + Sync + 'static,

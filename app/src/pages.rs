@@ -8,7 +8,7 @@ pub mod sign_in;
 
 use leptos::prelude::*;
 
-use crate::components::{PageTitle, WayBack};
+use crate::components::{HomeLink, PageTitle};
 use crate::i18n::ShellWords;
 
 /// Page for unknown URLs.
@@ -16,12 +16,12 @@ use crate::i18n::ShellWords;
 pub fn NotFound() -> impl IntoView {
     let words = ShellWords::here();
     #[cfg(feature = "ssr")]
-    answer_with(&crate::backend::ConsoleError::NotFound { what: String::new() });
+    set_response_status(&crate::backend::ConsoleError::NotFound { what: String::new() });
     view! {
         <PageTitle text=words.not_found_title/>
         <div class="shell solo">
             <main class="main" id="main">
-                <section class="panel empty"><h1>{words.not_found_title}</h1><p>{words.not_found_text}</p><WayBack/></section>
+                <section class="panel empty"><h1>{words.not_found_title}</h1><p>{words.not_found_text}</p><HomeLink/></section>
             </main>
         </div>
     }
@@ -29,7 +29,7 @@ pub fn NotFound() -> impl IntoView {
 
 /// Sets the HTTP status of the page according to the error.
 #[cfg(feature = "ssr")]
-pub(crate) fn answer_with(error: &crate::backend::ConsoleError) {
+pub(crate) fn set_response_status(error: &crate::backend::ConsoleError) {
     use crate::backend::ConsoleError;
     use leptos_axum::ResponseOptions;
 

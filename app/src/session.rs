@@ -39,18 +39,18 @@ mod browser {
         // A 401 response to a console request has `WWW-Authenticate` only if the server has no user accounts. Nobody
         // can sign in then, so such a response is not treated as an ended session.
         let has_challenge = response.headers().has("WWW-Authenticate").unwrap_or(false);
-        let is_over = response.status() == 401 && !has_challenge;
+        let is_ended = response.status() == 401 && !has_challenge;
         HAS_ENDED.with(|has_ended| {
-            if response.status() < 500 && has_ended.get_untracked() != is_over {
-                has_ended.set(is_over);
+            if response.status() < 500 && has_ended.get_untracked() != is_ended {
+                has_ended.set(is_ended);
             }
         });
-        if is_over && matches!(document().query_selector(FORMS), Ok(None)) {
+        if is_ended && matches!(document().query_selector(FORMS), Ok(None)) {
             let location = window().location();
             let here =
                 [location.pathname().unwrap_or_default(), location.search().unwrap_or_default()];
             let _ = location.replace(&format!("{SIGN_IN_PAGE}?next={}", escape(&here.concat())));
         }
-        is_over
+        is_ended
     }
 }

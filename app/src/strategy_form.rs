@@ -9,7 +9,7 @@ use wire::console::escape;
 use wire::strategy::{CanaryStep, MAX_SECONDS, MAX_STEPS, Strategy, Upgrade, default_timeout};
 
 /// Maximum number of characters per field to include in a URL. Any reasonable value is shorter.
-const LONGEST_TEXT: usize = 40;
+const MAX_TEXT_CHARS: usize = 40;
 
 /// A field of the form. Steps are counted from 0.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -83,7 +83,8 @@ pub struct StrategyForm(BTreeMap<Field, String>);
 impl StrategyForm {
     /// Fills the form from `strategy`. Fields for the other kinds of upgrade get default values.
     pub fn of(strategy: &Strategy) -> Self {
-        let optional = |seconds: Option<u32>| seconds.map(|it| it.to_string()).unwrap_or_default();
+        let optional =
+            |seconds: Option<u32>| seconds.map(|value| value.to_string()).unwrap_or_default();
         let mut form = Self::default();
         form.put(Field::Share(0), "10");
         form.put(Field::StepWait(0), "60");
@@ -125,7 +126,7 @@ impl StrategyForm {
     /// The form as a query string without `?`.
     pub fn to_query(&self) -> String {
         let pairs = self.0.iter().filter(|(_, text)| !text.is_empty()).map(|(field, text)| {
-            let text: String = text.chars().take(LONGEST_TEXT).collect();
+            let text: String = text.chars().take(MAX_TEXT_CHARS).collect();
             format!("{}={}", field.name(), escape(&text))
         });
         pairs.collect::<Vec<_>>().join("&")
@@ -206,12 +207,12 @@ impl StrategyForm {
         (!self.is_blank(field)).then(|| self.seconds(field, 0, problems))
     }
 
-    fn seconds(&self, field: Field, least: u32, problems: &mut Problems) -> u32 {
+    fn seconds(&self, field: Field, min: u32, problems: &mut Problems) -> u32 {
         match self.text(field).trim().parse() {
-            Ok(seconds) if (least..=MAX_SECONDS).contains(&seconds) => seconds,
+            Ok(seconds) if (min..=MAX_SECONDS).contains(&seconds) => seconds,
             _ => {
-                problems.push((field, Expected::SecondsFrom(least)));
-                least
+                problems.push((field, Expected::SecondsFrom(min)));
+                min
             }
         }
     }
@@ -241,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn a_strategy_survives_the_form_and_its_address() {
+    fn a_strategy_round_trips_through_the_form_and_its_query_string() {
         let steps = vec![
             CanaryStep { share: 0.07, wait_seconds: None },
             CanaryStep { share: 0.333, wait_seconds: Some(0) },
@@ -257,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn a_problem_names_its_field() {
+    fn validation_errors_name_their_field() {
         for (steps, field, expected) in [
             ("", Field::Share(0), Expected::PercentAbove(0.0)),
             ("share-0=NaN", Field::Share(0), Expected::PercentAbove(0.0)),
@@ -272,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn hidden_fields_do_not_count() {
+    fn fields_of_unselected_upgrade_types_are_ignored() {
         assert_eq!(
             form("upgrade=rolling&drain=30&share-0=x&keep=x").parse(),
             Ok(Strategy::default())

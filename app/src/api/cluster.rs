@@ -179,11 +179,12 @@ pub fn submit(event: &SubmitEvent, lang: Lang) -> Pending<()> {
     Box::pin(async move {
         let (status, body) = sent.ok_or_else(|| refused(reload))?.await?;
         // A non-JSON response is an HTML page, such as the sign-in page.
-        let answer: serde_json::Value = serde_json::from_str(&body).map_err(|_| refused(reload))?;
+        let response: serde_json::Value =
+            serde_json::from_str(&body).map_err(|_| refused(reload))?;
         if status == 200 {
             Ok(())
         } else {
-            Err(refused(answer["message"].as_str().unwrap_or(reload)))
+            Err(refused(response["message"].as_str().unwrap_or(reload)))
         }
     })
 }

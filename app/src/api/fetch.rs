@@ -10,14 +10,14 @@ use web_sys::Response;
 
 use super::Pending;
 use super::apps::Refusal;
-use super::known::Known;
+use super::known::EtagCache;
 use crate::backend::ConsoleError;
 use crate::boot::Lang;
 use crate::i18n::{AccountWords, ShellWords};
 use crate::session;
 
 thread_local! {
-    static KNOWN: RefCell<Known> = RefCell::default();
+    static CACHE: RefCell<EtagCache> = RefCell::default();
 }
 
 /// Loads JSON from `path`. On failure, returns the [`ConsoleError`] in the body, or one based on the HTTP status.
@@ -36,24 +36,24 @@ pub(super) fn json<T: DeserializeOwned + Send + 'static>(path: String) -> Pendin
 
 async fn text(path: &str) -> Result<(u16, String), JsValue> {
     let window = web_sys::window().ok_or(JsValue::NULL)?;
-    let known = KNOWN.with_borrow(|known| known.get(path));
+    let cached = CACHE.with_borrow(|cache| cache.get(path));
     let options = web_sys::RequestInit::new();
     let headers = web_sys::Headers::new()?;
-    if let Some(known) = &known {
-        headers.set("If-None-Match", &known.tag)?;
+    if let Some(cached) = &cached {
+        headers.set("If-None-Match", &cached.tag)?;
     }
     options.set_headers(&headers);
-    let answered = JsFuture::from(window.fetch_with_str_and_init(path, &options)).await?;
-    let response: Response = answered.dyn_into()?;
+    let fetched = JsFuture::from(window.fetch_with_str_and_init(path, &options)).await?;
+    let response: Response = fetched.dyn_into()?;
     if session::observe(&response) {
         return Ok(signed_out());
     }
-    if let Some(known) = known.filter(|_| response.status() == 304) {
-        return Ok((200, known.body.to_string()));
+    if let Some(cached) = cached.filter(|_| response.status() == 304) {
+        return Ok((200, cached.body.to_string()));
     }
     let body = JsFuture::from(response.text()?).await?.as_string().unwrap_or_default();
     if let Some(tag) = response.headers().get("ETag")?.filter(|_| response.ok()) {
-        KNOWN.with_borrow_mut(|known| known.keep(path, &tag, &body));
+        CACHE.with_borrow_mut(|cache| cache.insert(path, &tag, &body));
     }
     Ok((response.status(), body))
 }
@@ -65,8 +65,8 @@ fn signed_out() -> (u16, String) {
 }
 
 fn offline(reason: &JsValue) -> ConsoleError {
-    let words = reason.dyn_ref::<js_sys::Error>().map(|error| String::from(error.message()));
-    ConsoleError::Offline { reason: words.unwrap_or_default() }
+    let message = reason.dyn_ref::<js_sys::Error>().map(|error| String::from(error.message()));
+    ConsoleError::Offline { reason: message.unwrap_or_default() }
 }
 
 /// Sends a write request. Returns the status and body, or a message for the user if there was no response.
@@ -85,10 +85,10 @@ pub(super) async fn send_as(
     path: &str,
     body: Option<&str>,
 ) -> Result<(u16, String), String> {
-    let answered =
+    let response =
         SendWrapper::new(async move { send_request(media_type, method, path, body).await }).await;
     // The browser's own message, "Failed to fetch", would not help the user.
-    answered.map_err(|_| ShellWords::of(page_language()).unreachable.to_owned())
+    response.map_err(|_| ShellWords::of(page_language()).unreachable.to_owned())
 }
 
 fn page_language() -> Lang {

@@ -46,9 +46,9 @@ pub struct Opened {
     pub part: FilePart,
 }
 
-/// URL for a file operation on an agent. `what` is the path segment that names the operation (read, list, download).
-pub fn address(agent: &str, what: &str, path: &str) -> String {
-    format!("/ui/api/v1/agents/{}/files/{what}?path={}", escape(agent), escape(path))
+/// URL for a file operation on an agent. `operation` is its path segment (read, list, download).
+pub fn address(agent: &str, operation: &str, path: &str) -> String {
+    format!("/ui/api/v1/agents/{}/files/{operation}?path={}", escape(agent), escape(path))
 }
 
 /// Full path of a file in a folder.
@@ -59,16 +59,16 @@ pub fn join(folder: &str, name: &str) -> String {
 /// Loads the folder and the open file.
 pub fn sandbox(query: SandboxQuery) -> Pending<Sandbox> {
     #[cfg(feature = "hydrate")]
-    return Box::pin(look(query, folder, read));
+    return Box::pin(load_sandbox(query, folder, read));
     #[cfg(not(feature = "hydrate"))]
     super::ask::<dyn FilesBackend, _, _>(move |backend| {
         let folder = |agent, path, list| backend.folder(agent, path, list);
         let read = |query| backend.read(query);
-        Box::pin(look(query, folder, read))
+        Box::pin(load_sandbox(query, folder, read))
     })
 }
 
-async fn look<F, R, FF, RF>(
+async fn load_sandbox<F, R, FF, RF>(
     query: SandboxQuery,
     folder: F,
     read: R,
@@ -83,9 +83,9 @@ where
     let Some(name) = query.file else { return Ok(Sandbox { folder, opened: None }) };
     let path = join(&query.path, &name);
     let offset = query.offset.map_or(-1, |offset| i64::try_from(offset).unwrap_or(i64::MAX));
-    let asked =
+    let part_query =
         PartQuery { agent: query.agent, path: path.clone(), offset, length: WINDOW, wait: 0 };
-    let part = read(asked).await?;
+    let part = read(part_query).await?;
     Ok(Sandbox { folder, opened: Some(Opened { path, part }) })
 }
 

@@ -8,7 +8,7 @@ use std::rc::Rc;
 
 /// A cached response.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Answer {
+pub(super) struct CachedResponse {
     /// Value of the `ETag` header.
     pub(super) tag: Rc<str>,
     /// The body.
@@ -17,22 +17,22 @@ pub(super) struct Answer {
 
 /// The latest responses by path, oldest first.
 #[derive(Debug, Default)]
-pub(super) struct Known(VecDeque<(String, Answer)>);
+pub(super) struct EtagCache(VecDeque<(String, CachedResponse)>);
 
-impl Known {
+impl EtagCache {
     /// Maximum number of entries. A page polls only two or three paths.
     const MAX_ENTRIES: usize = 4;
 
-    pub(super) fn get(&self, path: &str) -> Option<Answer> {
-        self.0.iter().find(|(known, _)| known == path).map(|(_, answer)| answer.clone())
+    pub(super) fn get(&self, path: &str) -> Option<CachedResponse> {
+        self.0.iter().find(|(key, _)| key == path).map(|(_, response)| response.clone())
     }
 
-    pub(super) fn keep(&mut self, path: &str, tag: &str, body: &str) {
-        self.0.retain(|(known, _)| known != path);
+    pub(super) fn insert(&mut self, path: &str, tag: &str, body: &str) {
+        self.0.retain(|(key, _)| key != path);
         if self.0.len() == Self::MAX_ENTRIES {
             self.0.pop_front();
         }
-        self.0.push_back((path.to_owned(), Answer { tag: tag.into(), body: body.into() }));
+        self.0.push_back((path.to_owned(), CachedResponse { tag: tag.into(), body: body.into() }));
     }
 }
 
@@ -41,14 +41,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_newest_answer_of_each_path_is_kept() {
-        let mut known = Known::default();
-        known.keep("/apps", "1", "old");
-        known.keep("/apps", "2", "new");
-        assert_eq!(known.get("/apps"), Some(Answer { tag: "2".into(), body: "new".into() }));
-        for number in 0..Known::MAX_ENTRIES {
-            known.keep(&format!("/app?id={number}"), "1", "");
+    fn the_latest_response_per_path_is_cached_until_evicted() {
+        let mut cache = EtagCache::default();
+        cache.insert("/apps", "1", "old");
+        cache.insert("/apps", "2", "new");
+        assert_eq!(
+            cache.get("/apps"),
+            Some(CachedResponse { tag: "2".into(), body: "new".into() })
+        );
+        for number in 0..EtagCache::MAX_ENTRIES {
+            cache.insert(&format!("/app?id={number}"), "1", "");
         }
-        assert_eq!(known.get("/apps"), None, "the oldest response is dropped");
+        assert_eq!(cache.get("/apps"), None, "the oldest response is dropped");
     }
 }

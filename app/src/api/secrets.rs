@@ -66,8 +66,8 @@ pub fn explain(lang: Lang, refusal: &Refusal) -> String {
 }
 
 /// Validates a secret's path and makes it absolute. The path goes into a URL, where `..` or `?` would be unsafe.
-pub(crate) fn parse_path(lang: Lang, typed: &str) -> Result<String, &'static str> {
-    let path = format!("/{}", typed.trim().trim_start_matches('/'));
+pub(crate) fn parse_path(lang: Lang, input: &str) -> Result<String, &'static str> {
+    let path = format!("/{}", input.trim().trim_start_matches('/'));
     let (group, name) = path.rsplit_once('/').unwrap_or_default();
     let is_valid = (group.is_empty() || is_id(group))
         && !name.is_empty()
@@ -81,7 +81,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn bad_input_makes_no_request_and_a_value_is_not_printed() {
+    fn invalid_input_is_rejected_and_debug_output_omits_the_value() {
         for path in ["", "/shop/", "/../db", "/shop/..", "/db?force=true"] {
             assert!(delete(Lang::En, path).is_err(), "{path}");
         }

@@ -17,7 +17,7 @@ pub fn tone_of_app(status: AppStatus) -> Tone {
 }
 
 /// The translated label for a status.
-pub fn word_of_app(status: AppStatus) -> &'static str {
+pub fn app_status_label(status: AppStatus) -> &'static str {
     let words = AppWords::here();
     match status {
         AppStatus::Running => words.running,

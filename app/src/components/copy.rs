@@ -24,9 +24,9 @@ pub fn CopyButton(
     let done = RwSignal::new(false);
     let hint = words.copy_by_hand;
     let press = move |event: MouseEvent| copy(text.get_untracked(), &event, done, hint);
-    let shown = move || if done.get() { words.copied } else { label };
+    let current_label = move || if done.get() { words.copied } else { label };
     view! {
-        <button type="button" class="copy" aria-label=shown title=shown on:click=press>
+        <button type="button" class="copy" aria-label=current_label title=current_label on:click=press>
             <Icon name=Signal::derive(move || if done.get() { "ok" } else { "copy" })/>
         </button>
     }
@@ -50,7 +50,7 @@ mod browser {
     use web_sys::{Clipboard, HtmlDocument, HtmlElement, HtmlTextAreaElement};
 
     /// How long the button shows that the text was copied.
-    const SHOWN: Duration = Duration::from_millis(1500);
+    const CONFIRMATION_DURATION: Duration = Duration::from_millis(1500);
 
     /// Copies the text by whichever method the browser allows. If none works, `hint` explains how to copy manually.
     pub(super) fn copy(text: String, event: &MouseEvent, done: RwSignal<bool>, hint: &'static str) {
@@ -70,7 +70,7 @@ mod browser {
                     move || {
                         done.try_set(false);
                     },
-                    SHOWN,
+                    CONFIRMATION_DURATION,
                 );
             }
         });
@@ -100,9 +100,9 @@ mod browser {
             field.remove();
             button.focus()?;
         } else {
-            let left = field.clone();
-            let leave = Closure::once_into_js(move || left.remove());
-            field.set_onblur(Some(leave.unchecked_ref()));
+            let leftover = field.clone();
+            let on_blur = Closure::once_into_js(move || leftover.remove());
+            field.set_onblur(Some(on_blur.unchecked_ref()));
         }
         Ok(is_copied)
     }

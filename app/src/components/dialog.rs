@@ -33,20 +33,20 @@ pub fn Dialog(
     children: Children,
 ) -> impl IntoView {
     let words = AppWords::here();
-    let place = NodeRef::<html::Dialog>::new();
+    let dialog_ref = NodeRef::<html::Dialog>::new();
     let location = use_location();
     let page = move || without_dialog(&location.pathname.get(), &location.search.get());
     return_focus();
     #[cfg(feature = "hydrate")]
     Effect::new(move |_| {
-        if let Some(dialog) = place.get() {
+        if let Some(dialog) = dialog_ref.get() {
             // The server renders the dialog with the `open` attribute, so that it is visible without JavaScript. Remove
             // the attribute, because `showModal` fails on a dialog that is already open.
             let _ = dialog.remove_attribute("open");
             let _ = dialog.show_modal();
         }
     });
-    let press = move |event: KeyboardEvent| match event.key().as_str() {
+    let on_keydown = move |event: KeyboardEvent| match event.key().as_str() {
         // During IME composition (for example, of Chinese text), let the input method handle Esc and Enter.
         _ if event.is_composing() => {}
         "Escape" => {
@@ -55,18 +55,18 @@ pub fn Dialog(
         }
         "Enter" if event.ctrl_key() || event.meta_key() => {
             event.prevent_default();
-            submit(place);
+            submit(dialog_ref);
         }
         _ => {}
     };
     view! {
         <dialog
-            node_ref=place
+            node_ref=dialog_ref
             class=format!("dialog modal {size}")
             open=true
             aria-labelledby="dialog-title"
             data-testid="dialog"
-            on:keydown=press
+            on:keydown=on_keydown
         >
             <header>
                 <h2 id="dialog-title">{title}</h2>
@@ -89,10 +89,10 @@ pub fn Dialog(
 }
 
 #[cfg(feature = "hydrate")]
-fn submit(place: NodeRef<html::Dialog>) {
+fn submit(dialog_ref: NodeRef<html::Dialog>) {
     use leptos::wasm_bindgen::JsCast as _;
 
-    let form = place.get_untracked().and_then(|dialog| dialog.query_selector("form").ok()?);
+    let form = dialog_ref.get_untracked().and_then(|dialog| dialog.query_selector("form").ok()?);
     if let Some(form) = form.and_then(|form| form.dyn_into::<web_sys::HtmlFormElement>().ok()) {
         let _ = form.request_submit();
     }

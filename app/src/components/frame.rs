@@ -36,7 +36,7 @@ struct Tab {
     label: &'static str,
     icon: &'static str,
     /// Whether the entry has a badge counting the deployments in progress.
-    is_counted: bool,
+    has_badge: bool,
 }
 
 impl Tab {
@@ -46,7 +46,7 @@ impl Tab {
         label: &'static str,
         icon: &'static str,
     ) -> Self {
-        Self { href, testid, label, icon, is_counted: false }
+        Self { href, testid, label, icon, has_badge: false }
     }
 }
 
@@ -70,7 +70,7 @@ fn tabs(kind: ConsoleKind) -> Vec<Tab> {
         ConsoleKind::Apps => vec![
             Tab::new("/ui/apps", "nav-apps", words.applications, "app"),
             Tab {
-                is_counted: true,
+                has_badge: true,
                 ..Tab::new("/ui/deployments", "nav-deployments", words.deployments, "deploy")
             },
             Tab::new("/ui/changes", "nav-changes", words.changes, "clock"),
@@ -80,18 +80,18 @@ fn tabs(kind: ConsoleKind) -> Vec<Tab> {
 }
 
 /// Whether the page at `path` belongs to this navigation entry.
-fn is_at(href: &str, path: &str) -> bool {
+fn is_tab_active(href: &str, path: &str) -> bool {
     let path = path.trim_end_matches('/');
     // On the application console, the home page and the sandbox pages also belong to the app list's entry.
-    let is_of_apps =
+    let belongs_to_apps =
         href == "/ui/apps" && (matches!(path, "" | "/ui") || path.starts_with("/ui/agents/"));
-    is_of_apps
+    belongs_to_apps
         || path.strip_prefix(href).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 
 /// Where the navigation is shown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Place {
+enum Placement {
     /// In the top bar. Only this copy of the navigation has `data-testid` attributes.
     Bar,
     /// In the menu that the menu button opens.
@@ -101,19 +101,19 @@ enum Place {
 }
 
 #[component]
-fn Tabs(place: Place) -> impl IntoView {
+fn Tabs(place: Placement) -> impl IntoView {
     let path = use_location().pathname;
-    let count = Running::here();
+    let count = DeploymentCount::here();
     tabs(Boot::here().kind)
         .into_iter()
         // A phone's bottom bar has no room for more entries; the menu lists them all.
-        .take(if place == Place::Bottom { 3 } else { usize::MAX })
+        .take(if place == Placement::Bottom { 3 } else { usize::MAX })
         .map(|tab| {
-            let is_current = move || path.with(|path| is_at(tab.href, path)).then_some("page");
-            let icon = (place != Place::Bar).then(|| view! { <Icon name=tab.icon/> });
-            let badge = tab.is_counted.then(|| view! { <Badge count=count/> });
+            let is_current = move || path.with(|path| is_tab_active(tab.href, path)).then_some("page");
+            let icon = (place != Placement::Bar).then(|| view! { <Icon name=tab.icon/> });
+            let badge = tab.has_badge.then(|| view! { <Badge count=count/> });
             view! {
-                <a href=tab.href data-testid=(place == Place::Bar).then_some(tab.testid) aria-current=is_current>
+                <a href=tab.href data-testid=(place == Placement::Bar).then_some(tab.testid) aria-current=is_current>
                     {icon}
                     <span>{tab.label}</span>
                     {badge}
@@ -125,9 +125,9 @@ fn Tabs(place: Place) -> impl IntoView {
 
 /// Number of deployments in progress, for the badge. The server supplies the initial value.
 #[derive(Debug, Clone, Copy)]
-struct Running(RwSignal<u64>);
+struct DeploymentCount(RwSignal<u64>);
 
-impl Running {
+impl DeploymentCount {
     /// Provides the deployment count in the leptos context and, in a browser, keeps it up to date.
     fn provide() {
         let boot = Boot::here();
@@ -167,13 +167,13 @@ fn Badge(count: RwSignal<u64>) -> impl IntoView {
 fn ConsoleSwitch() -> impl IntoView {
     let words = ShellWords::here();
     let boot = Boot::here();
-    let is = move |kind| (boot.kind == kind).then_some("true");
+    let current = move |kind| (boot.kind == kind).then_some("true");
     view! {
-        <a href=boot.cluster_url.clone() rel="external" aria-current=is(ConsoleKind::Cluster) data-testid="switch-cluster">
+        <a href=boot.cluster_url.clone() rel="external" aria-current=current(ConsoleKind::Cluster) data-testid="switch-cluster">
             <Icon name="cluster"/>
             {words.cluster}
         </a>
-        <a href=boot.apps_url.clone() rel="external" aria-current=is(ConsoleKind::Apps) data-testid="switch-apps">
+        <a href=boot.apps_url.clone() rel="external" aria-current=current(ConsoleKind::Apps) data-testid="switch-apps">
             <Icon name="app"/>
             {words.apps}
         </a>
@@ -189,12 +189,12 @@ fn LiveDot() -> impl IntoView {
         StreamState::Polling => "live poll",
         StreamState::Reconnecting => "live wait",
     };
-    let word = move || match state.get() {
+    let label = move || match state.get() {
         StreamState::Live => words.live,
         StreamState::Polling => words.polling,
         StreamState::Reconnecting => words.reconnecting,
     };
-    view! { <span class=class role="status" data-testid="live-dot">{word}</span> }
+    view! { <span class=class role="status" data-testid="live-dot">{label}</span> }
 }
 
 /// The frame around every page.
@@ -204,7 +204,7 @@ pub fn Frame(children: Children) -> impl IntoView {
     let boot = Boot::here();
     let is_cluster = boot.kind == ConsoleKind::Cluster;
     let home = if is_cluster { "/" } else { "/ui/apps" };
-    Running::provide();
+    DeploymentCount::provide();
     Palette::provide();
     menus::listen();
     let path = use_location().pathname;
@@ -224,11 +224,11 @@ pub fn Frame(children: Children) -> impl IntoView {
         <header class="nav" data-testid="navbar">
             <details class="drawer">
                 <summary class="nav-btn burger" aria-label=words.menu><Icon name="menu"/></summary>
-                <nav class="menu" aria-label=words.menu><ConsoleSwitch/><hr/><Tabs place=Place::Menu/></nav>
+                <nav class="menu" aria-label=words.menu><ConsoleSwitch/><hr/><Tabs place=Placement::Menu/></nav>
             </details>
             <a class="brand" href=home><Mark/>"Ekiden"</a>
             <nav class="switch" aria-label=words.console_switch><ConsoleSwitch/></nav>
-            <nav class="nav-tabs" aria-label=words.main_navigation><Tabs place=Place::Bar/></nav>
+            <nav class="nav-tabs" aria-label=words.main_navigation><Tabs place=Placement::Bar/></nav>
             <span class="grow"></span>
             <SearchButton/>
             <LiveDot/>
@@ -238,7 +238,7 @@ pub fn Frame(children: Children) -> impl IntoView {
         <SessionNotice/>
         {children()}
         <PaletteHost/>
-        <nav class="bottom" aria-label=words.main_navigation>{first}<Tabs place=Place::Bottom/>{other}</nav>
+        <nav class="bottom" aria-label=words.main_navigation>{first}<Tabs place=Placement::Bottom/>{other}</nav>
     }
 }
 
@@ -288,8 +288,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_tab_is_marked_on_its_pages_and_those_below() {
-        for (href, path, wanted) in [
+    fn a_tab_is_active_on_its_page_and_subpages() {
+        for (href, path, expected) in [
             ("/ui/apps", "/ui", true),
             ("/ui/apps", "/ui/", true),
             ("/ui/apps", "/ui/apps/prod/web", true),
@@ -299,7 +299,7 @@ mod tests {
             ("/ui/agents", "/ui/agentsmith", false),
             ("/ui/agents", "/", false),
         ] {
-            assert_eq!(is_at(href, path), wanted, "{href} at {path}");
+            assert_eq!(is_tab_active(href, path), expected, "{href} at {path}");
         }
     }
 }

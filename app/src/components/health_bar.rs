@@ -29,7 +29,7 @@ pub fn segments(tally: Tally) -> Vec<Segment> {
 }
 
 /// The translated label for a segment.
-pub fn segment_word(class: &str) -> &'static str {
+pub fn segment_label(class: &str) -> &'static str {
     let words = AppWords::here();
     match class {
         "ok" => words.healthy,
@@ -53,7 +53,7 @@ pub fn HealthBar(
     let text = move || {
         let parts = segments(tally.get());
         let parts =
-            parts.iter().map(|part| format!("{} {}", part.number, segment_word(part.class)));
+            parts.iter().map(|part| format!("{} {}", part.number, segment_label(part.class)));
         let text = parts.collect::<Vec<_>>().join(", ");
         if text.is_empty() { "0".to_owned() } else { text }
     };
@@ -77,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_bar_shows_what_there_is_in_its_order() {
+    fn only_non_empty_segments_are_shown_in_display_order() {
         let shown = |tally| {
             let parts = segments(tally);
             parts.into_iter().map(|part| (part.class, part.number)).collect::<Vec<_>>()

@@ -26,10 +26,10 @@ pub fn JsonLines(
     let lines = move || {
         let notes = notes.get();
         text.with(|text| {
-            let lines = text.split('\n').enumerate().map(|(at, line)| {
+            let lines = text.split('\n').enumerate().map(|(index, line)| {
                 let remarks: Vec<_> = notes
                     .iter()
-                    .filter(|note| note.line == at + 1)
+                    .filter(|note| note.line == index + 1)
                     .map(|note| note.text.clone())
                     .collect();
                 let is_bad = !remarks.is_empty();
@@ -60,10 +60,10 @@ pub fn JsonEditor(
 ) -> impl IntoView {
     let words = AppWords::here();
     let lang = Boot::here().lang;
-    let place = NodeRef::<html::Textarea>::new();
+    let textarea_ref = NodeRef::<html::Textarea>::new();
     let caret = RwSignal::new((1_usize, 1_usize));
-    let look = move || {
-        if let Some(found) = caret_of(place, text) {
+    let update_caret = move || {
+        if let Some(found) = caret_of(textarea_ref, text) {
             caret.set(found);
         }
     };
@@ -75,18 +75,18 @@ pub fn JsonEditor(
             type_text("  ");
         }
     };
-    let shown = move || {
+    let caret_label = move || {
         let (line, column) = caret.get();
         phrases::line_column(lang, line, column)
     };
     view! {
         <div class="ed">
-            <div class="tools">{tools.run()}<span class="grow"></span><span>{shown}</span></div>
+            <div class="tools">{tools.run()}<span class="grow"></span><span>{caret_label}</span></div>
             <div class="code">
                 <div class="typed">
                     <div aria-hidden="true"><JsonLines text=text notes=notes/></div>
                     <textarea
-                        node_ref=place
+                        node_ref=textarea_ref
                         aria-label=words.json_label
                         data-testid="json-editor"
                         autofocus=true
@@ -95,10 +95,10 @@ pub fn JsonEditor(
                         autocomplete="off"
                         wrap="off"
                         prop:value=text
-                        on:input=move |event| { text.set(event_target_value(&event)); look(); }
+                        on:input=move |event| { text.set(event_target_value(&event)); update_caret(); }
                         on:keydown=key
-                        on:keyup=move |_| look()
-                        on:click=move |_| look()
+                        on:keyup=move |_| update_caret()
+                        on:click=move |_| update_caret()
                     >
                         {text.get_untracked()}
                     </textarea>
@@ -130,8 +130,11 @@ fn line_and_column(text: &str, units: usize) -> (usize, usize) {
 }
 
 #[cfg(feature = "hydrate")]
-fn caret_of(place: NodeRef<html::Textarea>, text: RwSignal<String>) -> Option<(usize, usize)> {
-    let units = place.get_untracked()?.selection_start().ok()??;
+fn caret_of(
+    textarea_ref: NodeRef<html::Textarea>,
+    text: RwSignal<String>,
+) -> Option<(usize, usize)> {
+    let units = textarea_ref.get_untracked()?.selection_start().ok()??;
     Some(text.with_untracked(|text| line_and_column(text, units as usize)))
 }
 
@@ -158,7 +161,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_caret_is_counted_as_a_reader_counts() {
+    fn utf16_offsets_convert_to_one_based_lines_and_columns() {
         assert_eq!(line_and_column("", 0), (1, 1));
         assert_eq!(line_and_column("ab\ncd", 4), (2, 2));
         assert_eq!(line_and_column("\u{1F600}x", 2), (1, 2));

@@ -15,7 +15,7 @@ pub(super) const NEW_APP: &str = "/ui/apps?modal=new-app";
 /// The action of a shortcut.
 #[cfg(any(feature = "hydrate", test))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Act {
+enum Action {
     /// Focus the filter of the page's first table.
     Find,
     /// Open another page.
@@ -34,31 +34,31 @@ enum Act {
 
 /// The action for a key pressed with Ctrl or ⌘. These shortcuts work even while an input field has focus.
 #[cfg(any(feature = "hydrate", test))]
-fn chord(key: &str) -> Option<Act> {
-    key.eq_ignore_ascii_case("k").then_some(Act::Search)
+fn chord(key: &str) -> Option<Action> {
+    key.eq_ignore_ascii_case("k").then_some(Action::Search)
 }
 
 /// The action for a key. `is_after_g` is set if the previous key was `g`; `is_in_field` is set if a field has focus.
 #[cfg(any(feature = "hydrate", test))]
-fn act(kind: ConsoleKind, key: &str, is_after_g: bool, is_in_field: bool) -> Option<Act> {
+fn act(kind: ConsoleKind, key: &str, is_after_g: bool, is_in_field: bool) -> Option<Action> {
     if is_in_field {
-        return (key == "Escape").then_some(Act::Leave);
+        return (key == "Escape").then_some(Action::Leave);
     }
     match (kind, key, is_after_g) {
-        (ConsoleKind::Apps, "a", true) => Some(Act::Go("/ui/apps")),
-        (ConsoleKind::Apps, "d", true) => Some(Act::Go("/ui/deployments")),
-        (ConsoleKind::Cluster, "h", true) => Some(Act::Go("/")),
-        (ConsoleKind::Cluster, "a", true) => Some(Act::Go("/ui/agents")),
-        (ConsoleKind::Cluster, "f", true) => Some(Act::Go("/ui/frameworks")),
-        (ConsoleKind::Cluster, "r", true) => Some(Act::Go("/ui/roles")),
-        (ConsoleKind::Cluster, "m", true) => Some(Act::Go("/ui/maintenance")),
-        (ConsoleKind::Cluster, "z", true) => Some(Act::Go("/ui/zookeeper")),
+        (ConsoleKind::Apps, "a", true) => Some(Action::Go("/ui/apps")),
+        (ConsoleKind::Apps, "d", true) => Some(Action::Go("/ui/deployments")),
+        (ConsoleKind::Cluster, "h", true) => Some(Action::Go("/")),
+        (ConsoleKind::Cluster, "a", true) => Some(Action::Go("/ui/agents")),
+        (ConsoleKind::Cluster, "f", true) => Some(Action::Go("/ui/frameworks")),
+        (ConsoleKind::Cluster, "r", true) => Some(Action::Go("/ui/roles")),
+        (ConsoleKind::Cluster, "m", true) => Some(Action::Go("/ui/maintenance")),
+        (ConsoleKind::Cluster, "z", true) => Some(Action::Go("/ui/zookeeper")),
         (_, _, true) => None,
-        (ConsoleKind::Apps, "c", false) => Some(Act::Go(NEW_APP)),
-        (_, "/" | "s", false) => Some(Act::Find),
-        (_, "t", false) => Some(Act::Times),
-        (_, "?", false) => Some(Act::Help),
-        (_, "g", false) => Some(Act::Prefix),
+        (ConsoleKind::Apps, "c", false) => Some(Action::Go(NEW_APP)),
+        (_, "/" | "s", false) => Some(Action::Find),
+        (_, "t", false) => Some(Action::Times),
+        (_, "?", false) => Some(Action::Help),
+        (_, "g", false) => Some(Action::Prefix),
         _ => None,
     }
 }
@@ -137,9 +137,9 @@ fn listen(kind: ConsoleKind) {
             return;
         }
         let is_chord = event.ctrl_key() || event.meta_key();
-        if is_chord && chord(&event.key()) == Some(Act::Search) {
+        if is_chord && chord(&event.key()) == Some(Action::Search) {
             event.prevent_default();
-            match element("dialog[open]").and_then(|it| it.dyn_into::<HtmlDialogElement>().ok()) {
+            match element("dialog[open]").and_then(|el| el.dyn_into::<HtmlDialogElement>().ok()) {
                 // Closing the search dialog makes the browser return focus to the previously focused element.
                 Some(dialog) if dialog.class_list().contains("palette") => dialog.close(),
                 Some(_) => {}
@@ -151,44 +151,45 @@ fn listen(kind: ConsoleKind) {
         if is_chord || element("dialog[open]").is_some() {
             return;
         }
-        let focused = document().active_element().and_then(|at| at.dyn_into::<HtmlElement>().ok());
-        let is_in_field = focused
-            .as_ref()
-            .is_some_and(|at| matches!(at.tag_name().as_str(), "INPUT" | "TEXTAREA" | "SELECT"));
+        let focused =
+            document().active_element().and_then(|active| active.dyn_into::<HtmlElement>().ok());
+        let is_in_field = focused.as_ref().is_some_and(|active| {
+            matches!(active.tag_name().as_str(), "INPUT" | "TEXTAREA" | "SELECT")
+        });
         let was_g = is_after_g.get_value();
         let act = act(kind, &event.key(), was_g, is_in_field);
-        is_after_g.set_value(act == Some(Act::Prefix));
+        is_after_g.set_value(act == Some(Action::Prefix));
         match act {
-            Some(Act::Find) => {
+            Some(Action::Find) => {
                 if let Some(field) = element("[data-testid='filter-input']") {
                     event.prevent_default();
                     let _ = field.focus();
                 }
             }
-            Some(Act::Go(NEW_APP)) if !may_create => {}
-            Some(Act::Go(place)) => {
+            Some(Action::Go(NEW_APP)) if !may_create => {}
+            Some(Action::Go(url)) => {
                 event.prevent_default();
                 // Prefer the page's create button if there is one, because it creates the app in the group being
                 // viewed.
-                match element("[data-testid='btn-create-app']").filter(|_| place == NEW_APP) {
+                match element("[data-testid='btn-create-app']").filter(|_| url == NEW_APP) {
                     Some(button) => button.click(),
-                    None => navigate(place, NavigateOptions::default()),
+                    None => navigate(url, NavigateOptions::default()),
                 }
             }
-            Some(Act::Help) => {
+            Some(Action::Help) => {
                 if let Some(button) = element("[popovertarget='keys']") {
                     event.prevent_default();
                     button.click();
                 }
             }
-            Some(Act::Search) => palette.open(),
-            Some(Act::Times) => times.turn(),
-            Some(Act::Leave) => {
+            Some(Action::Search) => palette.open(),
+            Some(Action::Times) => times.toggle(),
+            Some(Action::Leave) => {
                 if let Some(field) = focused {
                     let _ = field.blur();
                 }
             }
-            Some(Act::Prefix) | None => {}
+            Some(Action::Prefix) | None => {}
         }
     });
     on_cleanup(move || handle.remove());
@@ -199,28 +200,28 @@ mod tests {
     use super::*;
 
     #[test]
-    fn keys_mean_what_the_list_says() {
+    fn keys_map_to_their_shortcut_actions() {
         let apps = |key, is_after_g| act(ConsoleKind::Apps, key, is_after_g, false);
-        assert_eq!((apps("/", false), apps("s", false)), (Some(Act::Find), Some(Act::Find)));
+        assert_eq!((apps("/", false), apps("s", false)), (Some(Action::Find), Some(Action::Find)));
         assert_eq!(
             (chord("k"), chord("K"), chord("j")),
-            (Some(Act::Search), Some(Act::Search), None)
+            (Some(Action::Search), Some(Action::Search), None)
         );
-        assert_eq!(apps("c", false), Some(Act::Go("/ui/apps?modal=new-app")));
-        assert_eq!(apps("g", false), Some(Act::Prefix));
-        assert_eq!(apps("d", true), Some(Act::Go("/ui/deployments")));
+        assert_eq!(apps("c", false), Some(Action::Go("/ui/apps?modal=new-app")));
+        assert_eq!(apps("g", false), Some(Action::Prefix));
+        assert_eq!(apps("d", true), Some(Action::Go("/ui/deployments")));
         assert_eq!(apps("c", true), None);
         assert_eq!(apps("d", false), None);
         let cluster = |key, is_after_g| act(ConsoleKind::Cluster, key, is_after_g, false);
-        assert_eq!(cluster("a", true), Some(Act::Go("/ui/agents")));
+        assert_eq!(cluster("a", true), Some(Action::Go("/ui/agents")));
         assert_eq!(cluster("c", false), None);
     }
 
     #[test]
-    fn what_is_typed_into_a_field_stays_there() {
+    fn only_escape_is_handled_while_a_field_has_focus() {
         for key in ["/", "s", "t", "c", "g", "?"] {
             assert_eq!(act(ConsoleKind::Apps, key, false, true), None, "{key}");
         }
-        assert_eq!(act(ConsoleKind::Apps, "Escape", false, true), Some(Act::Leave));
+        assert_eq!(act(ConsoleKind::Apps, "Escape", false, true), Some(Action::Leave));
     }
 }

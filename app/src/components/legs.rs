@@ -22,7 +22,7 @@ pub enum Leg {
 /// The progress bar segments for a deployment, one per step.
 pub fn legs(deployment: &DeploymentRow) -> Vec<Leg> {
     let current = deployment.current_step as usize;
-    let leg = |(at, actions): (usize, &Vec<ActionRow>)| match (at + 1).cmp(&current) {
+    let leg = |(index, actions): (usize, &Vec<ActionRow>)| match (index + 1).cmp(&current) {
         std::cmp::Ordering::Less => Leg::Done,
         std::cmp::Ordering::Greater => Leg::Ahead,
         std::cmp::Ordering::Equal if deployment.stuck.is_empty() => Leg::Current(percent(actions)),
@@ -33,18 +33,18 @@ pub fn legs(deployment: &DeploymentRow) -> Vec<Leg> {
 
 /// A step's progress in percent, based on how many instances have reached their target.
 fn percent(actions: &[ActionRow]) -> u32 {
-    let (mut done, mut all) = (0, 0);
+    let (mut done, mut total) = (0, 0);
     for action in actions {
         let (from, to) = action.instances;
         // When instances are replaced, progress counts only the new instances and ignores any old ones still running.
-        let is_anew = from == to || action.action == "RestartApplication";
-        let from = if is_anew { 0 } else { from };
-        let way = from.abs_diff(to);
-        let left = action.ready.abs_diff(to).min(way);
-        all += way;
-        done += way - left;
+        let is_replacement = from == to || action.action == "RestartApplication";
+        let from = if is_replacement { 0 } else { from };
+        let distance = from.abs_diff(to);
+        let remaining = action.ready.abs_diff(to).min(distance);
+        total += distance;
+        done += distance - remaining;
     }
-    (100 * done).checked_div(all).unwrap_or(0)
+    (100 * done).checked_div(total).unwrap_or(0)
 }
 
 /// The progress bar.
@@ -86,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn legs_are_done_run_and_ahead() {
+    fn steps_are_shown_as_done_current_stuck_or_ahead() {
         let mut deployment = DeploymentRow {
             steps: vec![vec![action(0, 0, 1)], vec![action(0, 2, 1)], vec![action(1, 0, 1)]],
             current_step: 2,
@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn scaling_down_counts_what_has_gone() {
+    fn scaling_progress_counts_only_added_or_removed_instances() {
         assert_eq!(percent(&[action(4, 2, 3)]), 50);
         assert_eq!(percent(&[action(2, 4, 2)]), 0);
         assert_eq!(percent(&[]), 0);

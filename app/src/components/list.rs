@@ -33,13 +33,16 @@ impl ListLinks {
     /// The list's current query.
     pub fn query(self) -> Memo<ListQuery> {
         Memo::new(move |_| {
-            self.search.with(|search| ListQuery::from_query(plain(search), self.prefix))
+            self.search
+                .with(|search| ListQuery::from_query(strip_question_mark(search), self.prefix))
         })
     }
 
     /// The page's URL with this list's query replaced.
     pub fn href(self, query: &ListQuery) -> String {
-        let search = self.search.with(|search| replaced(plain(search), self.prefix, query));
+        let search = self
+            .search
+            .with(|search| replace_list_params(strip_question_mark(search), self.prefix, query));
         let path = self.path.get();
         if search.is_empty() { path } else { format!("{path}?{search}") }
     }
@@ -47,24 +50,26 @@ impl ListLinks {
     /// The URL's query parameters that do not belong to this list.
     fn others(self) -> Vec<(String, String)> {
         self.search.with(|search| {
-            query_pairs(plain(search)).filter(|(key, _)| !belongs(key, self.prefix)).collect()
+            query_pairs(strip_question_mark(search))
+                .filter(|(key, _)| !is_list_param(key, self.prefix))
+                .collect()
         })
     }
 }
 
-fn plain(search: &str) -> &str {
+fn strip_question_mark(search: &str) -> &str {
     search.trim_start_matches('?')
 }
 
-fn belongs(key: &str, prefix: &str) -> bool {
+fn is_list_param(key: &str, prefix: &str) -> bool {
     key.strip_prefix(prefix).is_some_and(|key| KEYS.contains(&key))
 }
 
 /// Returns the query string `search` with this list's parameters (those starting with `prefix`) replaced by `query`.
-fn replaced(search: &str, prefix: &str, query: &ListQuery) -> String {
+fn replace_list_params(search: &str, prefix: &str, query: &ListQuery) -> String {
     let kept = search.split('&').filter(|part| {
         let key = part.split_once('=').map_or(*part, |(key, _)| key);
-        !part.is_empty() && !belongs(key, prefix)
+        !part.is_empty() && !is_list_param(key, prefix)
     });
     let own = query.to_query(prefix);
     kept.chain((!own.is_empty()).then_some(own.as_str())).collect::<Vec<_>>().join("&")
@@ -79,17 +84,17 @@ pub fn Find(
     let words = ShellWords::here();
     let query = links.query();
     let navigate = use_navigate();
-    let go = move |text: String| {
+    let apply_filter = move |text: String| {
         let next = ListQuery { q: text, page: 0, ..query.get_untracked() };
         let options =
             NavigateOptions { replace: true, scroll: false, ..NavigateOptions::default() };
         navigate(&untrack(|| links.href(&next)), options);
     };
     let submit = {
-        let go = go.clone();
+        let apply_filter = apply_filter.clone();
         move |event: leptos::ev::SubmitEvent| {
             event.prevent_default();
-            go(query.get_untracked().q);
+            apply_filter(query.get_untracked().q);
         }
     };
     let hidden = move || {
@@ -115,7 +120,7 @@ pub fn Find(
                     data-testid="filter-input"
                     value=query.get_untracked().q
                     prop:value=move || query.with(|query| query.q.clone())
-                    on:input=move |event| go(event_target_value(&event))
+                    on:input=move |event| apply_filter(event_target_value(&event))
                 />
             </label>
             {hidden}
@@ -184,8 +189,9 @@ pub fn StateChips(
     let words = ShellWords::here();
     let query = links.query();
     let chip = move |state: String, word: String, count: u64| {
-        let asked = state.clone();
-        let href = move || links.href(&ListQuery { state: asked.clone(), page: 0, ..query.get() });
+        let target_state = state.clone();
+        let href =
+            move || links.href(&ListQuery { state: target_state.clone(), page: 0, ..query.get() });
         let is_on = move || query.with(|query| query.state == state).then_some("true");
         view! { <a class="chip" href=href aria-current=is_on>{word}" "<span class="n">{format::count(count)}</span></a> }
     };
@@ -254,18 +260,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_list_changes_its_own_keys_alone() {
+    fn a_list_replaces_only_its_own_query_parameters() {
         let query = ListQuery { q: "web".to_owned(), ..ListQuery::default() };
         assert_eq!(
-            replaced("page=2&c-q=old&c-page=3&file=stdout", "c-", &query),
+            replace_list_params("page=2&c-q=old&c-page=3&file=stdout", "c-", &query),
             "page=2&file=stdout&c-q=web"
         );
-        assert_eq!(replaced("page=2&c-q=old", "", &ListQuery::default()), "c-q=old");
-        assert_eq!(replaced("", "", &query), "q=web");
+        assert_eq!(replace_list_params("page=2&c-q=old", "", &ListQuery::default()), "c-q=old");
+        assert_eq!(replace_list_params("", "", &query), "q=web");
     }
 
     #[test]
-    fn the_pager_shows_the_ends_and_what_is_near() {
+    fn the_pager_shows_the_first_last_and_nearby_pages() {
         assert_eq!(page_numbers(1, 3), [Some(1), Some(2), Some(3)]);
         assert_eq!(
             page_numbers(6, 12),

@@ -8,14 +8,14 @@ pub(super) use browser::listen;
 #[cfg(not(feature = "hydrate"))]
 pub(super) fn listen() {}
 
-/// Which of `count` menu entries to focus after a key press. `at` is the currently focused entry.
+/// Which of `count` menu entries to focus after a key press. `focused` is the currently focused entry.
 #[cfg(any(feature = "hydrate", test))]
-fn step(key: &str, at: Option<usize>, count: usize) -> Option<usize> {
+fn step(key: &str, focused: Option<usize>, count: usize) -> Option<usize> {
     let last = count.checked_sub(1)?;
-    match (key, at) {
-        ("ArrowDown", Some(at)) if at < last => Some(at + 1),
+    match (key, focused) {
+        ("ArrowDown", Some(focused)) if focused < last => Some(focused + 1),
         ("ArrowDown", _) | ("Home", Some(_)) => Some(0),
-        ("ArrowUp", Some(at)) if at > 0 => Some(at - 1),
+        ("ArrowUp", Some(focused)) if focused > 0 => Some(focused - 1),
         ("ArrowUp", _) | ("End", Some(_)) => Some(last),
         _ => None,
     }
@@ -38,29 +38,31 @@ mod browser {
         if !is_ours || event.default_prevented() || event.ctrl_key() || event.meta_key() {
             return;
         }
-        let Some(at) = document().active_element() else { return };
-        let Some(menu) = menu_of(&at) else { return };
+        let Some(focused) = document().active_element() else { return };
+        let Some(menu) = menu_of(&focused) else { return };
         let entries = entries(&menu);
-        let here = entries.iter().position(|entry| **entry == at);
-        if let Some(entry) = super::step(&key, here, entries.len()).and_then(|at| entries.get(at)) {
+        let current = entries.iter().position(|entry| **entry == focused);
+        if let Some(entry) =
+            super::step(&key, current, entries.len()).and_then(|index| entries.get(index))
+        {
             event.prevent_default();
             let _ = entry.focus();
         }
     }
 
     /// Finds the menu associated with an element, which may be a menu entry, the menu's button or its filter field.
-    fn menu_of(at: &Element) -> Option<Element> {
-        if let Some(menu) = at.closest(".menu").ok().flatten() {
+    fn menu_of(element: &Element) -> Option<Element> {
+        if let Some(menu) = element.closest(".menu").ok().flatten() {
             return Some(menu);
         }
-        if let Some(id) = at.get_attribute("popovertarget") {
+        if let Some(id) = element.get_attribute("popovertarget") {
             let menu = document().get_element_by_id(&id)?;
             if !menu.matches(":popover-open").ok()? {
-                at.dyn_ref::<HtmlElement>()?.click();
+                element.dyn_ref::<HtmlElement>()?.click();
             }
             return Some(menu);
         }
-        at.closest("[data-menu]").ok()??.query_selector(".menu").ok()?
+        element.closest("[data-menu]").ok()??.query_selector(".menu").ok()?
     }
 
     fn entries(menu: &Element) -> Vec<HtmlElement> {
@@ -76,7 +78,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn arrow_keys_go_round_a_menu() {
+    fn arrow_keys_wrap_around_a_menu() {
         assert_eq!(step("ArrowDown", None, 3), Some(0));
         assert_eq!(step("ArrowDown", Some(0), 3), Some(1));
         assert_eq!(step("ArrowDown", Some(2), 3), Some(0));
@@ -86,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn a_field_above_a_menu_keeps_its_own_keys() {
+    fn home_and_end_are_ignored_unless_an_entry_has_focus() {
         assert_eq!((step("Home", None, 3), step("End", None, 3)), (None, None));
         assert_eq!(step("ArrowDown", None, 0), None);
     }

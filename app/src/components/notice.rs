@@ -37,13 +37,13 @@ pub(crate) fn reason(error: &ConsoleError) -> String {
 
 /// A link to the console's home page, shown on pages that have no content.
 #[component]
-pub(crate) fn WayBack() -> impl IntoView {
+pub(crate) fn HomeLink() -> impl IntoView {
     let words = ShellWords::here();
-    let (href, word) = match Boot::here().kind {
+    let (href, label) = match Boot::here().kind {
         ConsoleKind::Cluster => ("/", words.back_to_cluster),
         ConsoleKind::Apps => ("/ui/apps", words.back_to_apps),
     };
-    view! { <a class="btn" href=href data-testid="way-back">{word}</a> }
+    view! { <a class="btn" href=href data-testid="way-back">{label}</a> }
 }
 
 /// Shown in place of a page whose data failed to load. Gives the reason and says that the page will retry.
@@ -55,18 +55,19 @@ pub fn NoData(
     let words = ShellWords::here();
     #[cfg(feature = "ssr")]
     if let Some(error) = error.get_untracked() {
-        crate::pages::answer_with(&error);
+        crate::pages::set_response_status(&error);
     }
     let text = move || error.with(|error| error.as_ref().map(reason).unwrap_or_default());
-    let may_pass =
-        Memo::new(move |_| error.with(|error| error.as_ref().is_some_and(ConsoleError::may_pass)));
+    let is_transient = Memo::new(move |_| {
+        error.with(|error| error.as_ref().is_some_and(ConsoleError::is_transient))
+    });
     let refused = AccountWords::here().refused;
     let title = move || match error.get() {
         Some(ConsoleError::NotFound { .. }) | None => words.not_found_title,
-        _ if may_pass.get() => words.no_data_title,
+        _ if is_transient.get() => words.no_data_title,
         _ => refused,
     };
-    let way_back = move || (!may_pass.get()).then(|| view! { <WayBack/> });
+    let home_link = move || (!is_transient.get()).then(|| view! { <HomeLink/> });
     view! {
         <PageTitle text=title/>
         <div class="shell solo">
@@ -74,7 +75,7 @@ pub fn NoData(
                 <section class="panel empty" data-testid="error-row" role="status">
                     <h1>{title}</h1>
                     <p>{text}</p>
-                    {way_back}
+                    {home_link}
                 </section>
             </main>
         </div>

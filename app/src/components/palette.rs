@@ -43,9 +43,9 @@ struct Entry {
 }
 
 /// A page of a console: its translated name, icon and path.
-type PageOf = (fn(&ShellWords) -> &'static str, &'static str, &'static str);
+type PageLink = (fn(&ShellWords) -> &'static str, &'static str, &'static str);
 
-const CLUSTER_PAGES: &[PageOf] = &[
+const CLUSTER_PAGES: &[PageLink] = &[
     (|words| words.key_home, "cluster", "/"),
     (|words| words.frameworks, "framework", "/ui/frameworks"),
     (|words| words.agents, "agent", "/ui/agents"),
@@ -53,7 +53,7 @@ const CLUSTER_PAGES: &[PageOf] = &[
     (|words| words.maintenance, "wrench", "/ui/maintenance"),
     (|words| words.zookeeper, "tree", "/ui/zookeeper"),
 ];
-const APPS_PAGES: &[PageOf] = &[
+const APPS_PAGES: &[PageLink] = &[
     (|words| words.applications, "app", "/ui/apps"),
     (|words| words.deployments, "deploy", "/ui/deployments"),
     (|words| words.secrets, "role", "/ui/secrets"),
@@ -63,11 +63,11 @@ const APPS_PAGES: &[PageOf] = &[
 /// Pages whose name in either language contains `text`. This console's pages come first.
 fn pages(boot: &Boot, text: &str) -> Vec<Entry> {
     let text = text.to_lowercase();
-    let has = |word: &str| word.to_lowercase().contains(&text);
+    let contains_text = |word: &str| word.to_lowercase().contains(&text);
     let words = ShellWords::of(boot.lang);
-    let of = |pages: &[PageOf], origin: &str| {
+    let matching_entries = |pages: &[PageLink], origin: &str| {
         let pages = pages.iter().copied().filter(|(word, ..)| {
-            [Lang::En, Lang::ZhCn].into_iter().any(|lang| has(word(ShellWords::of(lang))))
+            [Lang::En, Lang::ZhCn].into_iter().any(|lang| contains_text(word(ShellWords::of(lang))))
         });
         let entries = pages.map(|(word, icon, path)| Entry {
             icon,
@@ -79,8 +79,12 @@ fn pages(boot: &Boot, text: &str) -> Vec<Entry> {
     };
     let (cluster, apps) = origins(boot);
     let (mut first, second) = match boot.kind {
-        ConsoleKind::Cluster => (of(CLUSTER_PAGES, cluster), of(APPS_PAGES, apps)),
-        ConsoleKind::Apps => (of(APPS_PAGES, apps), of(CLUSTER_PAGES, cluster)),
+        ConsoleKind::Cluster => {
+            (matching_entries(CLUSTER_PAGES, cluster), matching_entries(APPS_PAGES, apps))
+        }
+        ConsoleKind::Apps => {
+            (matching_entries(APPS_PAGES, apps), matching_entries(CLUSTER_PAGES, cluster))
+        }
     };
     first.extend(second);
     if boot.user.as_ref().is_some_and(|user| user.role == Role::Viewer) {
@@ -141,10 +145,10 @@ fn Search(is_open: RwSignal<bool>) -> impl IntoView {
     let boot = StoredValue::new(Boot::here());
     let typed = RwSignal::new(String::new());
     let found = RwSignal::new(Places::default());
-    let place = NodeRef::<html::Dialog>::new();
+    let dialog_ref = NodeRef::<html::Dialog>::new();
     #[cfg(feature = "hydrate")]
     Effect::new(move |_| {
-        if let Some(dialog) = place.get() {
+        if let Some(dialog) = dialog_ref.get() {
             let _ = dialog.show_modal();
         }
     });
@@ -155,10 +159,10 @@ fn Search(is_open: RwSignal<bool>) -> impl IntoView {
         let text = event_target_value(&event).trim().to_owned();
         typed.set(text.clone());
         leptos::task::spawn_local(async move {
-            let answer =
+            let response =
                 if text.is_empty() { Ok(Places::default()) } else { api::find(&text).await };
             // Ignore stale results if the search text has changed.
-            if let Ok(places) = answer
+            if let Ok(places) = response
                 && typed.try_get_untracked().as_ref() == Some(&text)
             {
                 found.try_set(places);
@@ -172,25 +176,25 @@ fn Search(is_open: RwSignal<bool>) -> impl IntoView {
             all
         })
     });
-    let first = move |event: leptos::ev::KeyboardEvent| {
+    let on_keydown = move |event: leptos::ev::KeyboardEvent| {
         if event.key() == "Enter" && !event.is_composing() {
             event.prevent_default();
-            go_to_first(place);
+            go_to_first(dialog_ref);
         }
     };
     let row = |entry: Entry| {
-        let is_elsewhere = entry.href.starts_with("//").then_some("external");
-        view! { <a href=entry.href rel=is_elsewhere><Icon name=entry.icon/>{entry.name}<span class="sub">{entry.kind}</span></a> }
+        let rel_attribute = entry.href.starts_with("//").then_some("external");
+        view! { <a href=entry.href rel=rel_attribute><Icon name=entry.icon/>{entry.name}<span class="sub">{entry.kind}</span></a> }
     };
     let rows = move || all.get().into_iter().map(row).collect_view();
     let none = move || {
         all.with(Vec::is_empty).then(|| view! { <p class="empty sm">{words.nothing_found}</p> })
     };
     view! {
-        <dialog node_ref=place class="dialog modal palette" aria-label=words.search_all data-menu="" data-testid="palette" on:close=move |_| close()>
+        <dialog node_ref=dialog_ref class="dialog modal palette" aria-label=words.search_all data-menu="" data-testid="palette" on:close=move |_| close()>
             <label class="find">
                 <Icon name="search"/>
-                <input type="text" placeholder=words.search_all autocomplete="off" autofocus=true data-testid="palette-input" on:input=search on:keydown=first/>
+                <input type="text" placeholder=words.search_all autocomplete="off" autofocus=true data-testid="palette-input" on:input=search on:keydown=on_keydown/>
             </label>
             <div class="menu" on:click=move |_| close()>{rows}{none}</div>
         </dialog>
@@ -199,10 +203,10 @@ fn Search(is_open: RwSignal<bool>) -> impl IntoView {
 
 /// Opens the first result.
 #[cfg(feature = "hydrate")]
-fn go_to_first(place: NodeRef<html::Dialog>) {
+fn go_to_first(dialog_ref: NodeRef<html::Dialog>) {
     use leptos::wasm_bindgen::JsCast;
 
-    let dialog = place.get_untracked();
+    let dialog = dialog_ref.get_untracked();
     let link = dialog.and_then(|dialog| dialog.query_selector(".menu a").ok().flatten());
     if let Some(link) = link.and_then(|link| link.dyn_into::<web_sys::HtmlElement>().ok()) {
         link.click();
@@ -232,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_found_leads_to_its_own_console() {
+    fn search_results_link_to_the_console_that_shows_them() {
         let boot =
             Boot { apps_url: "//h:8080/ui/apps".to_owned(), ..Boot::sample(ConsoleKind::Cluster) };
         let agent = AgentPlace { id: "m-S1".to_owned(), host: "agent-1".to_owned() };

@@ -10,7 +10,7 @@ use crate::components::Icon;
 use crate::i18n::ShellWords;
 
 /// Path of the current page, to return to after changing the theme or language.
-fn here() -> Signal<String> {
+fn current_url() -> Signal<String> {
     let location = use_location();
     Signal::derive(move || {
         let (path, search) = (location.pathname.get(), location.search.get());
@@ -24,7 +24,7 @@ fn here() -> Signal<String> {
 pub(crate) fn LangToggle() -> impl IntoView {
     let words = ShellWords::here();
     let other = Boot::here().lang.other();
-    let back = here();
+    let back = current_url();
     let href = move || format!("/ui/preferences?lang={}&back={}", other.tag(), escape(&back.get()));
     view! {
         <a class="nav-btn" href=href rel="external" hreflang=other.tag() lang=other.tag() data-testid="lang-toggle">
@@ -38,7 +38,7 @@ pub(crate) fn LangToggle() -> impl IntoView {
 pub(crate) fn ThemeToggle() -> impl IntoView {
     let words = ShellWords::here();
     let theme = RwSignal::new(Boot::here().theme);
-    let back = here();
+    let back = current_url();
     let href = move || {
         format!("/ui/preferences?theme={}&back={}", theme.get().next().name(), escape(&back.get()))
     };
@@ -52,7 +52,7 @@ pub(crate) fn ThemeToggle() -> impl IntoView {
         Theme::Light => "sun",
         Theme::Dark => "moon",
     });
-    let turn = move |event: leptos::ev::MouseEvent| {
+    let toggle = move |event: leptos::ev::MouseEvent| {
         event.prevent_default();
         theme.update(|theme| *theme = theme.next());
         apply(theme.get_untracked());
@@ -65,7 +65,7 @@ pub(crate) fn ThemeToggle() -> impl IntoView {
             aria-label=label
             title=label
             data-testid="theme-toggle"
-            on:click=turn
+            on:click=toggle
         >
             <Icon name=icon/>
         </a>

@@ -95,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_task_state_has_the_tone_of_the_design() {
+    fn task_states_map_to_their_tones() {
         for (state, tone) in [
             ("TASK_STAGING", Tone::WARN),
             ("TASK_RUNNING", Tone::INFO),

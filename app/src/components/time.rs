@@ -17,12 +17,12 @@ impl Times {
         let times = Self(RwSignal::new(false));
         provide_context(times);
         #[cfg(feature = "hydrate")]
-        browser::follow(times.0);
+        browser::restore_and_listen(times.0);
     }
 
     /// Switches between relative and exact times.
     #[cfg(feature = "hydrate")]
-    pub(super) fn turn(self) {
+    pub(super) fn toggle(self) {
         self.0.update(|is_exact| *is_exact = !*is_exact);
         browser::remember(self.0.get_untracked());
     }
@@ -40,7 +40,7 @@ pub fn TimeAgo(#[prop(into)] at: Signal<Option<u64>>) -> impl IntoView {
     let now = Now::here();
     let is_exact = Times::here().0;
     let text = move |at| {
-        if is_exact.get() { written_out(at) } else { format::ago(lang, now.get(), at) }
+        if is_exact.get() { exact_time(at) } else { format::ago(lang, now.get(), at) }
     };
     move || match at.get() {
         Some(at) => {
@@ -53,12 +53,12 @@ pub fn TimeAgo(#[prop(into)] at: Signal<Option<u64>>) -> impl IntoView {
 
 /// The exact time in the user's time zone.
 #[cfg(feature = "hydrate")]
-fn written_out(at: u64) -> String {
+fn exact_time(at: u64) -> String {
     format::local_iso(at, browser::minutes_east(at))
 }
 
 #[cfg(not(feature = "hydrate"))]
-fn written_out(at: u64) -> String {
+fn exact_time(at: u64) -> String {
     format::iso(at)
 }
 
@@ -73,22 +73,22 @@ mod browser {
     const KEY: &str = "longDate";
 
     /// Restores the saved time format, and toggles it whenever a timestamp is clicked.
-    pub(super) fn follow(is_exact: RwSignal<bool>) {
+    pub(super) fn restore_and_listen(is_exact: RwSignal<bool>) {
         Effect::new(move |_| {
-            let kept = storage().and_then(|storage| storage.get_item(KEY).ok().flatten());
-            if kept.as_deref() == Some("true") {
+            let saved = storage().and_then(|storage| storage.get_item(KEY).ok().flatten());
+            if saved.as_deref() == Some("true") {
                 is_exact.set(true);
             }
         });
         let clicked = window_event_listener(leptos::ev::click, move |event| {
-            let target = event.target().and_then(|at| at.dyn_into::<web_sys::Element>().ok());
+            let target = event.target().and_then(|node| node.dyn_into::<web_sys::Element>().ok());
             // Ignore timestamps inside links and buttons, which have their own click action.
             let is_time = |element: web_sys::Element| {
                 element.closest("time").ok().flatten().is_some()
                     && element.closest("a, button, summary").ok().flatten().is_none()
             };
             if target.is_some_and(is_time) {
-                Times(is_exact).turn();
+                Times(is_exact).toggle();
             }
         });
         on_cleanup(move || clicked.remove());

@@ -38,20 +38,21 @@ pub struct Change {
 pub fn lines(before: &str, after: &str) -> Vec<Line> {
     let (old, new): (Vec<&str>, Vec<&str>) = (before.lines().collect(), after.lines().collect());
     let mut all = Vec::new();
-    let (mut at_old, mut at_new) = (0, 0);
+    let (mut old_index, mut new_index) = (0, 0);
     let pairs = common(&old, &new).into_iter().chain([(old.len(), new.len())]);
     for (next_old, next_new) in pairs {
-        let number = |lines: &[&str], at: usize| Some((at + 1, (*lines.get(at)?).to_owned()));
-        while at_old < next_old || at_new < next_new {
-            let left = (at_old < next_old).then(|| number(&old, at_old)).flatten();
-            let right = (at_new < next_new).then(|| number(&new, at_new)).flatten();
-            (at_old, at_new) = ((at_old + 1).min(next_old), (at_new + 1).min(next_new));
+        let number =
+            |lines: &[&str], index: usize| Some((index + 1, (*lines.get(index)?).to_owned()));
+        while old_index < next_old || new_index < next_new {
+            let left = (old_index < next_old).then(|| number(&old, old_index)).flatten();
+            let right = (new_index < next_new).then(|| number(&new, new_index)).flatten();
+            (old_index, new_index) = ((old_index + 1).min(next_old), (new_index + 1).min(next_new));
             all.push(Line::Changed(left, right));
         }
         if let (Some(left), Some(right)) = (number(&old, next_old), number(&new, next_new)) {
             all.push(Line::Same(left, right));
         }
-        (at_old, at_new) = (next_old + 1, next_new + 1);
+        (old_index, new_index) = (next_old + 1, next_new + 1);
     }
     folded(all)
 }
@@ -89,9 +90,9 @@ fn common(old: &[&str], new: &[&str]) -> Vec<(usize, usize)> {
 
 fn folded(all: Vec<Line>) -> Vec<Line> {
     let is_change = |line: &Line| matches!(line, Line::Changed(..));
-    let is_near = |at: usize| {
-        let from = at.saturating_sub(CONTEXT_LINES);
-        all[from..(at + CONTEXT_LINES + 1).min(all.len())].iter().any(is_change)
+    let is_near = |index: usize| {
+        let from = index.saturating_sub(CONTEXT_LINES);
+        all[from..(index + CONTEXT_LINES + 1).min(all.len())].iter().any(is_change)
     };
     let near: Vec<bool> = (0..all.len()).map(is_near).collect();
     let mut out = Vec::new();
@@ -122,8 +123,8 @@ fn collect(path: String, before: Option<&Value>, after: Option<&Value>, found: &
             }
         }
         (Some(Value::Array(old)), Some(Value::Array(new))) if old.len() == new.len() => {
-            for (at, (old, new)) in old.iter().zip(new).enumerate() {
-                collect(format!("{path}[{at}]"), Some(old), Some(new), found);
+            for (index, (old, new)) in old.iter().zip(new).enumerate() {
+                collect(format!("{path}[{index}]"), Some(old), Some(new), found);
             }
         }
         (Some(old), Some(new)) if is_same(old, new) => {}
@@ -135,20 +136,17 @@ fn collect(path: String, before: Option<&Value>, after: Option<&Value>, found: &
 }
 
 /// Whether two JSON values are equivalent. For example, 32 equals 32.0.
-pub(super) fn is_same(one: &Value, other: &Value) -> bool {
-    match (one, other) {
-        (Value::Number(one), Value::Number(other)) => {
-            one == other || one.as_f64() == other.as_f64()
+pub(super) fn is_same(a: &Value, b: &Value) -> bool {
+    match (a, b) {
+        (Value::Number(a), Value::Number(b)) => a == b || a.as_f64() == b.as_f64(),
+        (Value::Array(a), Value::Array(b)) => {
+            a.len() == b.len() && a.iter().zip(b).all(|(a, b)| is_same(a, b))
         }
-        (Value::Array(one), Value::Array(other)) => {
-            one.len() == other.len()
-                && one.iter().zip(other).all(|(one, other)| is_same(one, other))
+        (Value::Object(a), Value::Object(b)) => {
+            let has = |(key, value)| b.get(key).is_some_and(|b| is_same(value, b));
+            a.len() == b.len() && a.iter().all(has)
         }
-        (Value::Object(one), Value::Object(other)) => {
-            let has = |(key, value)| other.get(key).is_some_and(|other| is_same(value, other));
-            one.len() == other.len() && one.iter().all(has)
-        }
-        _ => one == other,
+        _ => a == b,
     }
 }
 
@@ -160,18 +158,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_changed_line_stands_beside_its_successor() {
+    fn a_changed_line_is_paired_with_its_replacement() {
         let found = lines("{\n  \"mem\": 32,\n  \"id\": 1\n}", "{\n  \"mem\": 64,\n  \"id\": 1\n}");
-        let at = |number, text: &str| (number, text.to_owned());
+        let numbered = |number, text: &str| (number, text.to_owned());
         assert_eq!(
             found[1],
-            Line::Changed(Some(at(2, "  \"mem\": 32,")), Some(at(2, "  \"mem\": 64,")))
+            Line::Changed(Some(numbered(2, "  \"mem\": 32,")), Some(numbered(2, "  \"mem\": 64,")))
         );
-        assert_eq!(found[3], Line::Same(at(4, "}"), at(4, "}")));
+        assert_eq!(found[3], Line::Same(numbered(4, "}"), numbered(4, "}")));
     }
 
     #[test]
-    fn what_stays_is_folded() {
+    fn unchanged_lines_are_folded() {
         let many: String = (0..20).map(|n| format!("{n}\n")).collect();
         assert_eq!(lines(&many, &many), [Line::Folded(20)]);
         let found = lines(&many, &many.replace("10\n", "x\n"));
@@ -180,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn values_that_differ_have_their_paths() {
+    fn changed_values_are_listed_with_their_paths() {
         let before = json!({"mem": 32, "ports": [{"host": 1}], "env": {"A": "1"}, "cpus": 1});
         let after = json!({"mem": 32.0, "ports": [{"host": 2}], "env": {}, "cpus": 1, "user": "a"});
         let found = changes(&before, &after);
@@ -191,7 +189,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn both_texts_can_be_read_off_the_lines(
+        fn the_diff_accounts_for_every_line_of_both_texts(
             before in "([ab]\n){0,9}", after in "([ab]\n){0,9}"
         ) {
             let found = lines(&before, &after);

@@ -11,12 +11,12 @@ pub enum Kind {
     Text,
     /// The id of an app.
     Id,
-    /// A number in a range. `most` may be infinite.
+    /// A number in a range. `max` may be infinite.
     Number {
         /// Minimum.
-        least: f64,
+        min: f64,
         /// Maximum.
-        most: f64,
+        max: f64,
         /// Whether only whole numbers are accepted.
         is_whole: bool,
     },
@@ -35,9 +35,9 @@ pub enum Kind {
 /// The default executor.
 pub(super) const EXECUTOR: &str = "//cmd";
 
-/// Whole numbers from `least` to `most`.
-pub(super) const fn whole(least: u32, most: u32) -> Kind {
-    Kind::Number { least: least as f64, most: most as f64, is_whole: true }
+/// Whole numbers from `min` to `max`.
+pub(super) const fn whole(min: u32, max: u32) -> Kind {
+    Kind::Number { min: min as f64, max: max as f64, is_whole: true }
 }
 
 /// Port numbers; 0 means any port.
@@ -47,10 +47,10 @@ pub(super) const MAX_COUNT: u32 = 2_147_483_647;
 /// A non-negative integer, such as a count or a number of seconds.
 pub(super) const COUNT: Kind = whole(0, MAX_COUNT);
 /// A fraction of the instances.
-const SHARE: Kind = Kind::Number { least: 0.0, most: 1.0, is_whole: false };
+const FRACTION: Kind = Kind::Number { min: 0.0, max: 1.0, is_whole: false };
 
-const fn at_least(least: f64) -> Kind {
-    Kind::Number { least, most: f64::INFINITY, is_whole: false }
+const fn at_least(min: f64) -> Kind {
+    Kind::Number { min, max: f64::INFINITY, is_whole: false }
 }
 
 impl Kind {
@@ -79,9 +79,9 @@ impl Kind {
 
     /// Converts the user's input to JSON; `None` means that the member should be removed. Invalid input is stored as a
     /// JSON string, so it is not lost and validation still rejects it.
-    pub(super) fn read(self, typed: &str) -> Option<String> {
+    pub(super) fn read(self, input: &str) -> Option<String> {
         let quoted = |text: &str| Some(Value::from(text).to_string());
-        if typed.is_empty() {
+        if input.is_empty() {
             return match self {
                 Self::Id => quoted(""),
                 Self::Constraints => Some("[]".to_owned()),
@@ -89,29 +89,29 @@ impl Kind {
             };
         }
         match self {
-            Self::Flag => Some(typed.to_owned()),
-            Self::Number { .. } => number(typed).or_else(|| quoted(typed)),
+            Self::Flag => Some(input.to_owned()),
+            Self::Number { .. } => number(input).or_else(|| quoted(input)),
             Self::Words => {
                 // Also accept the full-width comma that Chinese input methods produce.
-                let words = typed.split([',', '，']).map(str::trim);
+                let words = input.split([',', '，']).map(str::trim);
                 let words = words.filter(|word| !word.is_empty());
                 Some(Value::from_iter(words).to_string())
             }
-            Self::Constraints => match constraints::read(typed) {
+            Self::Constraints => match constraints::read(input) {
                 Some(all) => Some(Value::from(all).to_string()),
-                None => quoted(typed),
+                None => quoted(input),
             },
-            Self::Text | Self::Id | Self::Choice(_) | Self::Executor => quoted(typed),
+            Self::Text | Self::Id | Self::Choice(_) | Self::Executor => quoted(input),
         }
     }
 }
 
 /// Converts input to a JSON number. Valid JSON is kept verbatim; other forms are normalised (`.5` becomes `0.5`).
-fn number(typed: &str) -> Option<String> {
-    let typed = typed.trim();
-    let number: f64 = typed.parse().ok().filter(|number: &f64| number.is_finite())?;
-    let is_json = serde_json::from_str::<serde_json::Number>(typed).is_ok();
-    Some(if is_json { typed.to_owned() } else { number.to_string() })
+fn number(input: &str) -> Option<String> {
+    let input = input.trim();
+    let number: f64 = input.parse().ok().filter(|number: &f64| number.is_finite())?;
+    let is_json = serde_json::from_str::<serde_json::Number>(input).is_ok();
+    Some(if is_json { input.to_owned() } else { number.to_string() })
 }
 
 /// A form field with a single value.
@@ -238,7 +238,7 @@ impl Field {
             Self::Constraints => Kind::Constraints,
             Self::Executor => Kind::Executor,
             Self::Roles => Kind::Words,
-            Self::MinimumHealth | Self::MaximumOver => SHARE,
+            Self::MinimumHealth | Self::MaximumOver => FRACTION,
             Self::Cmd | Self::Image | Self::NetworkName | Self::User => Kind::Text,
         }
     }
@@ -268,25 +268,25 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_number_is_written_as_json_has_it() {
-        let read = |typed| Field::Cpus.kind().read(typed).unwrap();
-        for (typed, written) in
+    fn numeric_input_is_normalised_to_json() {
+        let read = |input| Field::Cpus.kind().read(input).unwrap();
+        for (input, expected) in
             [("0.20", "0.20"), (".5", "0.5"), ("1.", "1"), ("08", "8"), (" 2 ", "2")]
         {
-            assert_eq!(read(typed), written);
+            assert_eq!(read(input), expected);
         }
         assert_eq!(read("128m"), "\"128m\"", "invalid input is kept as a string");
     }
 
     #[test]
-    fn words_are_separated_by_commas_of_either_width() {
+    fn list_items_are_split_on_ascii_and_full_width_commas() {
         assert_eq!(Field::Roles.kind().read("*, web，db，").unwrap(), r#"["*","web","db"]"#);
     }
 
     #[test]
-    fn every_field_stands_at_its_number() {
-        for (at, field) in Field::ALL.into_iter().enumerate() {
-            assert_eq!(field as usize, at);
+    fn all_lists_the_fields_in_enum_order() {
+        for (index, field) in Field::ALL.into_iter().enumerate() {
+            assert_eq!(field as usize, index);
         }
     }
 }

@@ -124,18 +124,18 @@ impl Form {
     }
 
     /// Whether the field is read-only because its value is not a string.
-    pub fn is_fixed(&self, place: Place) -> bool {
+    pub fn is_read_only(&self, place: Place) -> bool {
         match place {
             Place::Field(_) => false,
             Place::Cell(list, key, column) => {
-                self.row(list, key).is_some_and(|row| list.is_fixed(row, column))
+                self.row(list, key).is_some_and(|row| list.is_read_only(row, column))
             }
         }
     }
 
     /// Sets the text of a field, unless it is read-only.
     pub fn put(&mut self, place: Place, text: String) {
-        if self.is_fixed(place) {
+        if self.is_read_only(place) {
             return;
         }
         match place {
@@ -188,16 +188,16 @@ impl Form {
     }
 
     /// The rows that become part of the definition. New rows that were never filled in are left out.
-    fn sent(&self, list: List) -> Vec<&Row> {
+    fn included_rows(&self, list: List) -> Vec<&Row> {
         let blank = list.cells("{}");
-        let needs_something = list.columns().iter().any(|column| column.is_needed);
-        let is_blank = |row: &&Row| needs_something && row.raw.is_none() && row.cells == blank;
+        let has_required_column = list.columns().iter().any(|column| column.is_required);
+        let is_blank = |row: &&Row| has_required_column && row.raw.is_none() && row.cells == blank;
         self.list(list).iter().filter(|row| !is_blank(row)).collect()
     }
 
     /// The list as JSON; `None` if it does not apply to the selected network mode.
     fn list_text(&self, list: List) -> Option<String> {
-        self.has(list).then(|| list.text(&self.sent(list)))
+        self.has(list).then(|| list.text(&self.included_rows(list)))
     }
 
     /// Writes the form's changed values into `text`, leaving the rest untouched.
@@ -217,14 +217,15 @@ impl Form {
         }
         for list in List::ALL.into_iter().filter(|list| *list != List::Secrets) {
             let (now, before) = (self.list_text(list), read.list_text(list));
-            let was_never_there = read.list(list).is_empty() && self.sent(list).is_empty();
-            if now != before && !(now.is_some() && was_never_there) {
+            let was_and_is_empty =
+                read.list(list).is_empty() && self.included_rows(list).is_empty();
+            if now != before && !(now.is_some() && was_and_is_empty) {
                 out = list.write(&out, now.as_deref()).unwrap_or(out);
             }
         }
         // Write the secrets last. Rewriting the environment variables or volumes above drops those that refer to
         // secrets, and this step adds them back.
-        let out = secrets::write(out, read.list(List::Secrets), &self.sent(List::Secrets));
+        let out = secrets::write(out, read.list(List::Secrets), &self.included_rows(List::Secrets));
         let is_container_new = self.secret_files().len() != read.secret_files().len()
             || differs(Field::Image)
             || self.list_text(List::Volumes) != read.list_text(List::Volumes);
@@ -237,7 +238,7 @@ impl Form {
     fn with_type(&self, text: String) -> String {
         let changed = if !self.value(Field::Image).is_empty() {
             set(&text, &["container", "type"], "\"DOCKER\"")
-        } else if !self.sent(List::Volumes).is_empty()
+        } else if !self.included_rows(List::Volumes).is_empty()
             || !self.secret_files().is_empty()
             || has_hidden_members(&text)
         {
@@ -259,7 +260,9 @@ impl Form {
             }
             Place::Cell(List::Secrets, key, TARGET) => {
                 match self.secret_files().iter().position(|row| row.key == key) {
-                    Some(at) => format!("/container/volumes({})", self.volume_index(at, true)),
+                    Some(index) => {
+                        format!("/container/volumes({})", self.volume_index(index, true))
+                    }
                     None => format!("/env/{}", self.text(place)),
                 }
             }
@@ -268,15 +271,20 @@ impl Form {
                 if list.is_map() {
                     return format!("{path}/{}", self.text(Place::Cell(list, key, 0)));
                 }
-                let at = self.sent(list).iter().position(|row| row.key == key).unwrap_or(0);
-                let at = if list == List::Volumes { self.volume_index(at, false) } else { at };
-                format!("{path}({at})/{}", list.columns()[column].keys.join("/"))
+                let index =
+                    self.included_rows(list).iter().position(|row| row.key == key).unwrap_or(0);
+                let index =
+                    if list == List::Volumes { self.volume_index(index, false) } else { index };
+                format!("{path}({index})/{}", list.columns()[column].keys.join("/"))
             }
         }
     }
 
     fn secret_files(&self) -> Vec<&Row> {
-        self.sent(List::Secrets).into_iter().filter(|row| row.cells[KIND] == FILE).collect()
+        self.included_rows(List::Secrets)
+            .into_iter()
+            .filter(|row| row.cells[KIND] == FILE)
+            .collect()
     }
 
     /// Maps a row index in the form to an index in the JSON `volumes` array. The form lists secret files and ordinary
@@ -303,7 +311,9 @@ impl Form {
         let cells = lists.flat_map(|list| {
             let columns = 0..list.columns().len();
             let keys = self.keys(list).into_iter();
-            keys.flat_map(move |key| columns.clone().map(move |at| Place::Cell(list, key, at)))
+            keys.flat_map(move |key| {
+                columns.clone().map(move |index| Place::Cell(list, key, index))
+            })
         });
         fields.chain(cells).filter(|place| self.is_shown(*place)).collect()
     }
@@ -312,12 +322,12 @@ impl Form {
     pub fn place_of(&self, path: &str) -> Option<Place> {
         // For an old-format definition, Marathon may report errors under the old JSON paths.
         let path = path.replace("/container/docker/portMappings", "/container/portMappings");
-        let fits = |place: &Place| {
+        let unmatched_len = |place: &Place| {
             let rest = path.strip_prefix(&self.path(*place))?;
             (rest.is_empty() || rest.starts_with(['/', '('])).then_some(rest.len())
         };
-        let places = self.places().into_iter().filter(|place| fits(place).is_some());
-        places.min_by_key(|place| fits(place))
+        let places = self.places().into_iter().filter(|place| unmatched_len(place).is_some());
+        places.min_by_key(|place| unmatched_len(place))
     }
 
     /// Errors that can be detected locally, without a request to Marathon, in field order.
@@ -338,21 +348,21 @@ impl Form {
             Place::Field(_) => return None,
             Place::Cell(list, key, column) => (list, key, column),
         };
-        let sent = self.sent(list);
+        let rows = self.included_rows(list);
         let column = &list.columns()[column];
         let is_command = list == List::Checks && column.name == "command";
-        if (column.is_needed || is_command) && text.is_empty() {
-            return sent.iter().any(|row| row.key == key).then_some(Problem::Missing);
+        if (column.is_required || is_command) && text.is_empty() {
+            return rows.iter().any(|row| row.key == key).then_some(Problem::Missing);
         }
         if place == Place::Cell(List::Secrets, key, TARGET) {
-            return self.is_target_taken(self.row(list, key)?).then_some(Problem::Twice);
+            return self.is_target_taken(self.row(list, key)?).then_some(Problem::Duplicate);
         }
-        let names: BTreeSet<&str> = sent.iter().map(|row| row.cells[0].as_str()).collect();
-        let is_twice = list.is_map()
+        let names: BTreeSet<&str> = rows.iter().map(|row| row.cells[0].as_str()).collect();
+        let is_duplicate = list.is_map()
             && column.name == "key"
-            && names.len() < sent.len()
-            && sent.iter().filter(|row| row.cells[0] == text).count() > 1;
-        is_twice.then_some(Problem::Twice)
+            && names.len() < rows.len()
+            && rows.iter().filter(|row| row.cells[0] == text).count() > 1;
+        is_duplicate.then_some(Problem::Duplicate)
     }
 }
 

@@ -17,7 +17,7 @@ pub struct Column {
     /// Marathon's default if the row has no value.
     pub default: &'static str,
     /// Whether the row is invalid without a value.
-    pub is_needed: bool,
+    pub is_required: bool,
 }
 
 const fn column(
@@ -26,23 +26,23 @@ const fn column(
     kind: Kind,
     default: &'static str,
 ) -> Column {
-    Column { name, keys, kind, default, is_needed: false }
+    Column { name, keys, kind, default, is_required: false }
 }
 
-const fn needed(name: &'static str, keys: &'static [&'static str], kind: Kind) -> Column {
-    Column { name, keys, kind, default: "", is_needed: true }
+const fn required(name: &'static str, keys: &'static [&'static str], kind: Kind) -> Column {
+    Column { name, keys, kind, default: "", is_required: true }
 }
 
 const PROTOCOL: Column =
     column("protocol", &["protocol"], Kind::Choice(&["tcp", "udp", "udp,tcp"]), "tcp");
 const PORT_NAME: Column = column("name", &["name"], Kind::Text, "");
-const PROTOCOLS_OF_CHECKS: &[&str] =
+const CHECK_PROTOCOLS: &[&str] =
     &["HTTP", "HTTPS", "TCP", "COMMAND", "MESOS_HTTP", "MESOS_HTTPS", "MESOS_TCP"];
 
 const PAIR: &[Column] =
-    &[needed("key", &["key"], Kind::Text), column("value", &["value"], Kind::Text, "")];
+    &[required("key", &["key"], Kind::Text), column("value", &["value"], Kind::Text, "")];
 const MAPPING: &[Column] = &[
-    needed("containerPort", &["containerPort"], PORT),
+    required("containerPort", &["containerPort"], PORT),
     column("hostPort", &["hostPort"], PORT, "0"),
     column("servicePort", &["servicePort"], PORT, "0"),
     PROTOCOL,
@@ -50,7 +50,7 @@ const MAPPING: &[Column] = &[
 ];
 const DEFINITION: &[Column] = &[column("port", &["port"], PORT, "0"), PROTOCOL, PORT_NAME];
 const CHECK: &[Column] = &[
-    column("protocol", &["protocol"], Kind::Choice(PROTOCOLS_OF_CHECKS), "HTTP"),
+    column("protocol", &["protocol"], Kind::Choice(CHECK_PROTOCOLS), "HTTP"),
     column("path", &["path"], Kind::Text, "/"),
     column("command", &["command", "value"], Kind::Text, ""),
     column("portIndex", &["portIndex"], COUNT, "0"),
@@ -63,17 +63,17 @@ const CHECK: &[Column] = &[
     column("ignoreHttp1xx", &["ignoreHttp1xx"], Kind::Flag, "false"),
 ];
 const VOLUME: &[Column] = &[
-    needed("containerPath", &["containerPath"], Kind::Text),
-    needed("hostPath", &["hostPath"], Kind::Text),
+    required("containerPath", &["containerPath"], Kind::Text),
+    required("hostPath", &["hostPath"], Kind::Text),
     column("mode", &["mode"], Kind::Choice(&["RW", "RO"]), "RW"),
 ];
 const SECRET: &[Column] = &[
-    needed("source", &["source"], Kind::Text),
+    required("source", &["source"], Kind::Text),
     column("kind", &["kind"], Kind::Choice(&[VARIABLE, FILE]), VARIABLE),
-    needed("target", &["target"], Kind::Text),
+    required("target", &["target"], Kind::Text),
 ];
 const FETCH: &[Column] = &[
-    needed("uri", &["uri"], Kind::Text),
+    required("uri", &["uri"], Kind::Text),
     column("extract", &["extract"], Kind::Flag, "true"),
     column("executable", &["executable"], Kind::Flag, "false"),
     column("cache", &["cache"], Kind::Flag, "false"),
@@ -253,7 +253,7 @@ impl List {
 
     /// Whether a row's field is read-only because it holds a secret reference, `{"secret": "name"}`, instead of a
     /// string.
-    pub(super) fn is_fixed(self, row: &Row, column: usize) -> bool {
+    pub(super) fn is_read_only(self, row: &Row, column: usize) -> bool {
         let is_text = row.raw.as_ref().is_none_or(|raw| !raw.starts_with(['{', '[']));
         self.is_map() && self.columns()[column].name == "value" && !is_text
     }
@@ -274,18 +274,19 @@ impl List {
             let value = kept.cloned().unwrap_or_else(|| quoted(&row.cells[1]));
             return format!("{}: {value}", quoted(&row.cells[0]));
         }
-        let known = row.raw.as_ref().map(|raw| self.cells(raw));
+        let original = row.raw.as_ref().map(|raw| self.cells(raw));
         let mut text = row.raw.clone().unwrap_or_else(|| "{}".to_owned());
-        for (at, column) in self.columns().iter().enumerate() {
-            let is_sent = self.is_sent(&row.cells, at);
-            let is_kept = known.as_ref().is_some_and(|known| {
-                let never_applied = !self.is_shown(known, at) && !self.is_shown(&row.cells, at);
-                never_applied || (is_sent && known[at] == row.cells[at])
+        for (index, column) in self.columns().iter().enumerate() {
+            let is_sent = self.is_sent(&row.cells, index);
+            let is_kept = original.as_ref().is_some_and(|original| {
+                let never_applied =
+                    !self.is_shown(original, index) && !self.is_shown(&row.cells, index);
+                never_applied || (is_sent && original[index] == row.cells[index])
             });
             if is_kept {
                 continue;
             }
-            let value = column.kind.read(&row.cells[at]).filter(|_| is_sent);
+            let value = column.kind.read(&row.cells[index]).filter(|_| is_sent);
             let changed = match value {
                 Some(value) => set(&text, column.keys, &value),
                 None => remove(&text, &column.keys[..1]),

@@ -4,13 +4,13 @@ use serde_json::Value;
 
 use crate::json::{parse, remove, set, value_at};
 
-const OLD: [&str; 3] = ["container", "docker", "network"];
+const LEGACY_PATH: [&str; 3] = ["container", "docker", "network"];
 
 /// Returns the network mode (`host`, `bridge` or `user`) and the network's name.
 pub(super) fn read(text: &str) -> (String, String) {
     let first = value_at(text, &["networks"]).and_then(|networks| networks.get(0).cloned());
     let text_of = |name| first.as_ref()?.get(name)?.as_str().map(str::to_owned);
-    let old = match value_at(text, &OLD) {
+    let old = match value_at(text, &LEGACY_PATH) {
         Some(Value::String(network)) => Some(network.to_lowercase()),
         _ => None,
     };
@@ -34,26 +34,31 @@ pub(super) fn read(text: &str) -> (String, String) {
 
 /// Returns the definition with its network replaced. An old-format definition stays in that format if possible.
 pub(super) fn write(text: &str, mode: &str, name: &str) -> Option<String> {
-    let is_old = value_at(text, &OLD).is_some() && value_at(text, &["networks"]).is_none();
+    let is_old = value_at(text, &LEGACY_PATH).is_some() && value_at(text, &["networks"]).is_none();
     if is_old && mode != "user" {
         let without = remove(text, &["ipAddress"]);
-        return set(without.as_deref().unwrap_or(text), &OLD, &quoted(&mode.to_uppercase()));
+        return set(
+            without.as_deref().unwrap_or(text),
+            &LEGACY_PATH,
+            &quoted(&mode.to_uppercase()),
+        );
     }
     let mut text = text.to_owned();
-    for keys in [OLD.as_slice(), &["ipAddress"]] {
+    for keys in [LEGACY_PATH.as_slice(), &["ipAddress"]] {
         text = remove(&text, keys).unwrap_or(text);
     }
-    let known = read(&text).0 == mode;
+    let is_same_mode = read(&text).0 == mode;
     let root = parse(&text)?;
     let first = root.at(&["networks"]).and_then(|networks| networks.items().first());
     // Keep the existing network's labels only if the network mode is unchanged.
-    let kept = first.filter(|_| known).map(|first| text[first.span.clone()].to_owned());
-    let marathons = match mode {
+    let kept = first.filter(|_| is_same_mode).map(|first| text[first.span.clone()].to_owned());
+    let marathon_mode = match mode {
         "host" => "host",
         "bridge" => "container/bridge",
         _ => "container",
     };
-    let mut network = set(&kept.unwrap_or_else(|| "{}".to_owned()), &["mode"], &quoted(marathons))?;
+    let mut network =
+        set(&kept.unwrap_or_else(|| "{}".to_owned()), &["mode"], &quoted(marathon_mode))?;
     if mode == "user" && !name.is_empty() {
         network = set(&network, &["name"], &quoted(name))?;
     } else {

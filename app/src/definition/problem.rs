@@ -13,9 +13,9 @@ pub enum Problem {
     /// Not a number in this range.
     Number {
         /// Minimum.
-        least: f64,
+        min: f64,
         /// Maximum. May be infinite.
-        most: f64,
+        max: f64,
         /// Whether only whole numbers are accepted.
         is_whole: bool,
     },
@@ -24,7 +24,7 @@ pub enum Problem {
     /// Not a supported executor.
     Executor,
     /// Another row has the same key.
-    Twice,
+    Duplicate,
 }
 
 /// Validates a field's text. Empty text passes this check.
@@ -34,14 +34,14 @@ pub(super) fn problem(kind: Kind, text: &str) -> Option<Problem> {
     }
     match kind {
         Kind::Id => (!is_id(text)).then_some(Problem::Id),
-        Kind::Number { least, most, is_whole } => {
+        Kind::Number { min, max, is_whole } => {
             let fits = |number: f64| {
-                (least..=most).contains(&number)
+                (min..=max).contains(&number)
                     && number.is_finite()
                     && !(is_whole && number.fract() != 0.0)
             };
             let number = text.trim().parse();
-            (!number.is_ok_and(fits)).then_some(Problem::Number { least, most, is_whole })
+            (!number.is_ok_and(fits)).then_some(Problem::Number { min, max, is_whole })
         }
         Kind::Constraints => constraints::read(text).is_none().then_some(Problem::Constraint),
         Kind::Executor => (text != EXECUTOR).then_some(Problem::Executor),
@@ -52,9 +52,9 @@ pub(super) fn problem(kind: Kind, text: &str) -> Option<Problem> {
 /// Whether `text` is a valid app id: slash-separated segments of lowercase letters, digits, hyphens and dots.
 fn is_id(text: &str) -> bool {
     let is_label = |label: &str| {
-        let is_known = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
+        let is_allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
         !label.is_empty()
-            && label.chars().all(is_known)
+            && label.chars().all(is_allowed)
             && !label.starts_with('-')
             && !label.ends_with('-')
     };
@@ -67,38 +67,38 @@ mod tests {
     use super::*;
     use crate::definition::Field;
 
-    fn is_right(field: Field, text: &str) -> bool {
+    fn is_valid(field: Field, text: &str) -> bool {
         problem(field.kind(), text).is_none()
     }
 
     #[test]
-    fn ids_are_paths_of_host_names() {
-        for right in ["nginx", "/prod/web-1", "a.b/c", "prod/web/"] {
-            assert!(is_right(Field::Id, right), "{right}");
+    fn ids_must_be_slash_separated_host_names() {
+        for valid in ["nginx", "/prod/web-1", "a.b/c", "prod/web/"] {
+            assert!(is_valid(Field::Id, valid), "{valid}");
         }
-        for wrong in ["My App", "a_b", "-a", "a-", "a//b", "/", "名"] {
-            assert!(!is_right(Field::Id, wrong), "{wrong}");
+        for invalid in ["My App", "a_b", "-a", "a-", "a//b", "/", "名"] {
+            assert!(!is_valid(Field::Id, invalid), "{invalid}");
         }
     }
 
     #[test]
-    fn there_is_one_executor() {
-        assert!(is_right(Field::Executor, "") && is_right(Field::Executor, "//cmd"));
-        assert!(!is_right(Field::Executor, "/opt/run") && !is_right(Field::Executor, "//cmd "));
+    fn only_the_default_executor_is_accepted() {
+        assert!(is_valid(Field::Executor, "") && is_valid(Field::Executor, "//cmd"));
+        assert!(!is_valid(Field::Executor, "/opt/run") && !is_valid(Field::Executor, "//cmd "));
     }
 
     #[test]
-    fn numbers_have_their_ranges() {
-        for (field, right, wrong) in [
+    fn numbers_are_checked_against_each_fields_range() {
+        for (field, valid, invalid) in [
             (Field::Cpus, "0.2", "0"),
             (Field::Mem, "32.0", "-1"),
             (Field::Instances, "0", "1.5"),
             (Field::MinimumHealth, "0.5", "2"),
             (Field::Mem, "1e3", "128m"),
         ] {
-            assert!(is_right(field, right), "{right}");
-            assert!(!is_right(field, wrong), "{wrong}");
+            assert!(is_valid(field, valid), "{valid}");
+            assert!(!is_valid(field, invalid), "{invalid}");
         }
-        assert!(!is_right(Field::Mem, "inf") && !is_right(Field::Mem, "NaN"));
+        assert!(!is_valid(Field::Mem, "inf") && !is_valid(Field::Mem, "NaN"));
     }
 }

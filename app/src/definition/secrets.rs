@@ -37,9 +37,10 @@ impl Declared {
     /// Returns the name of the row's secret, adding a declaration if there is none yet.
     fn name_for(&mut self, row: &Row) -> String {
         let source = row.cells[SOURCE].as_str();
-        let fits = |name: &String| self.0.get(name).is_some_and(|it| it["source"] == source);
-        let known = name_of(row).into_iter().chain(self.0.keys().cloned()).find(fits);
-        known.unwrap_or_else(|| {
+        let has_source =
+            |name: &String| self.0.get(name).is_some_and(|secret| secret["source"] == source);
+        let existing = name_of(row).into_iter().chain(self.0.keys().cloned()).find(has_source);
+        existing.unwrap_or_else(|| {
             let stem = source.rsplit('/').find(|part| !part.is_empty()).unwrap_or("secret");
             let (mut name, mut number) = (stem.to_owned(), 1);
             while self.0.contains_key(&name) {
@@ -66,7 +67,7 @@ fn entries(text: &str, list: List) -> Vec<(String, String)> {
     let root = parse(text);
     let Some(node) = root.as_ref().and_then(|root| root.at(list.keys())) else { return Vec::new() };
     let raw = |node: &Node| text[node.span.clone()].to_owned();
-    let variables = node.members().iter().map(|it| (it.key.clone(), raw(&it.value)));
+    let variables = node.members().iter().map(|entry| (entry.key.clone(), raw(&entry.value)));
     let volumes = node.items().iter().map(raw);
     variables
         .chain(volumes.map(|raw| (member(&raw, "containerPath").unwrap_or_default(), raw)))
@@ -164,10 +165,10 @@ mod tests {
                 form.put(Place::Cell(List::Secrets, key, column), text.to_owned());
             }
         }
-        let wanted = json!({"env": {"A": {"secret": "db"}, "B": {"secret": "db-2"}},
+        let expected = json!({"env": {"A": {"secret": "db"}, "B": {"secret": "db-2"}},
             "secrets": {"db": {"source": "/a/db"}, "db-2": {"source": "/db"}},
             "container": {"type": "MESOS", "volumes": [{"containerPath": "db", "secret": "db"}]}});
-        assert_eq!(written(&form, "{}"), wanted);
+        assert_eq!(written(&form, "{}"), expected);
     }
 
     #[test]
@@ -183,12 +184,12 @@ mod tests {
         for key in form.keys(List::Secrets) {
             form.take(List::Secrets, key);
         }
-        let wanted = json!({"id": "/a/web", "env": {}, "secrets": {"spare": {"source": "/x"}}});
-        assert_eq!(written(&form, APP), wanted);
+        let expected = json!({"id": "/a/web", "env": {}, "secrets": {"spare": {"source": "/x"}}});
+        assert_eq!(written(&form, APP), expected);
     }
 
     #[test]
-    fn errors_find_the_rows_of_secrets() {
+    fn errors_map_to_secret_rows_and_duplicate_targets_are_reported() {
         let mut form = Form::read(APP).unwrap();
         let variable = cell(&form, List::Secrets, 0, TARGET);
         for (path, place) in [
@@ -200,6 +201,6 @@ mod tests {
             assert_eq!(form.place_of(path), Some(place), "{path}");
         }
         form.put(variable, "A".to_owned());
-        assert_eq!(form.problems(), [(variable, Problem::Twice)]);
+        assert_eq!(form.problems(), [(variable, Problem::Duplicate)]);
     }
 }

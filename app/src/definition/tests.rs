@@ -62,7 +62,7 @@ fn cell(form: &Form, list: List, row: usize, name: &str) -> Place {
     Place::Cell(list, form.keys(list)[row], column)
 }
 
-fn with(text: &str, change: impl FnOnce(&mut Form)) -> String {
+fn edit(text: &str, change: impl FnOnce(&mut Form)) -> String {
     let mut form = form(text);
     change(&mut form);
     form.write(text)
@@ -79,7 +79,7 @@ fn every_place(form: &Form) -> Vec<Place> {
 }
 
 #[test]
-fn the_form_shows_what_the_guides_file_says() {
+fn the_form_reads_the_user_guide_example() {
     let form = form(GUIDE);
     let shown = |field| form.text(Place::Field(field));
     assert_eq!((shown(Field::Id), shown(Field::Cpus), shown(Field::Mem)), ("nginx", "0.2", "32"));
@@ -89,14 +89,14 @@ fn the_form_shows_what_the_guides_file_says() {
 }
 
 #[test]
-fn a_form_that_nobody_touched_changes_nothing() {
+fn an_unedited_form_leaves_the_json_unchanged() {
     for text in [GUIDE, FULL, OLD, template(""), template("nginx"), template("tomcat")] {
         assert_eq!(form(text).write(text), text);
     }
 }
 
 #[test]
-fn the_mappings_come_back_with_the_network() {
+fn port_mappings_are_restored_when_switching_back_to_bridge_mode() {
     for text in [GUIDE, FULL, template("tomcat")] {
         let mut form = form(text);
         form.put(Place::Field(Field::Network), "host".to_owned());
@@ -108,8 +108,8 @@ fn the_mappings_come_back_with_the_network() {
 }
 
 #[test]
-fn a_new_row_says_what_was_typed_and_an_empty_one_nothing() {
-    let text = with(template(""), |form| {
+fn new_rows_are_written_only_if_filled_in() {
+    let text = edit(template(""), |form| {
         form.put(Place::Field(Field::Network), "bridge".to_owned());
         form.put(Place::Field(Field::Image), "tomcat".to_owned());
         for _ in 0..2 {
@@ -131,20 +131,20 @@ fn a_new_row_says_what_was_typed_and_an_empty_one_nothing() {
 }
 
 #[test]
-fn volumes_alone_need_no_image_and_an_image_goes_with_its_container() {
-    let text = with(template(""), |form| {
+fn a_container_without_an_image_becomes_mesos_or_is_removed_if_empty() {
+    let text = edit(template(""), |form| {
         form.add(List::Volumes);
         form.put(cell(form, List::Volumes, 0, "hostPath"), "/a".to_owned());
         form.put(cell(form, List::Volumes, 0, "containerPath"), "b".to_owned());
     });
     assert_eq!(value_at(&text, &["container", "type"]), Some(json!("MESOS")));
-    let text = with(template("tomcat"), |form| form.put(Place::Field(Field::Image), String::new()));
+    let text = edit(template("tomcat"), |form| form.put(Place::Field(Field::Image), String::new()));
     assert_eq!(text_at(&text, &["container"]), None);
 }
 
 #[test]
-fn a_container_without_image_and_volumes_stays_for_what_the_form_does_not_show() {
-    let text = with(FULL, |form| {
+fn a_container_is_kept_if_it_has_members_that_the_form_does_not_show() {
+    let text = edit(FULL, |form| {
         form.put(Place::Field(Field::Image), String::new());
         form.take(List::Volumes, form.keys(List::Volumes)[0]);
     });
@@ -154,8 +154,8 @@ fn a_container_without_image_and_volumes_stays_for_what_the_form_does_not_show()
 }
 
 #[test]
-fn old_members_are_written_in_their_present_form_once_they_change() {
-    let text = with(OLD, |form| {
+fn legacy_members_are_converted_to_the_current_format_when_edited() {
+    let text = edit(OLD, |form| {
         form.put(cell(form, List::Fetch, 1, "uri"), "http://c".to_owned());
         form.take(List::Definitions, form.keys(List::Definitions)[1]);
     });
@@ -169,19 +169,19 @@ fn old_members_are_written_in_their_present_form_once_they_change() {
 }
 
 #[test]
-fn a_health_check_has_a_port_or_its_index() {
-    let text = with(FULL, |form| form.put(cell(form, List::Checks, 0, "port"), "81".to_owned()));
+fn changing_a_health_checks_port_or_protocol_drops_conflicting_fields() {
+    let text = edit(FULL, |form| form.put(cell(form, List::Checks, 0, "port"), "81".to_owned()));
     let check = json!({"protocol": "HTTP", "path": "/", "port": 81, "ipProtocol": "IPv4"});
     assert_eq!(value(&text)["healthChecks"][0], check);
     let text =
-        with(FULL, |form| form.put(cell(form, List::Checks, 1, "protocol"), "TCP".to_owned()));
+        edit(FULL, |form| form.put(cell(form, List::Checks, 1, "protocol"), "TCP".to_owned()));
     assert_eq!(value(&text)["healthChecks"][1], json!({"protocol": "TCP"}));
 }
 
 #[test]
-fn a_health_check_has_the_fields_of_whoever_runs_it() {
+fn a_health_check_has_only_the_fields_that_apply_to_its_protocol() {
     let check = |protocol: &str| {
-        let text = with(template(""), |form| {
+        let text = edit(template(""), |form| {
             form.add(List::Checks);
             for (column, typed) in [
                 ("protocol", protocol),
@@ -213,38 +213,48 @@ fn fields_that_do_not_apply_are_kept_unless_the_protocol_changes() {
         let change = |form: &mut Form| {
             form.put(cell(form, List::Checks, 0, column), typed.to_owned());
         };
-        value(&with(text, change))["healthChecks"][0].clone()
+        value(&edit(text, change))["healthChecks"][0].clone()
     };
     let path = json!({"protocol": "HTTP", "path": "/a", "delaySeconds": 7, "ignoreHttp1xx": true});
     assert_eq!(changed("path", "/a"), path);
-    let agents = json!({"protocol": "MESOS_HTTP", "delaySeconds": 7});
-    assert_eq!(changed("protocol", "MESOS_HTTP"), agents);
+    let agent_check = json!({"protocol": "MESOS_HTTP", "delaySeconds": 7});
+    assert_eq!(changed("protocol", "MESOS_HTTP"), agent_check);
 }
 
 #[test]
-fn a_reference_to_a_secret_stays_one() {
+fn secret_references_survive_edits_to_the_environment() {
     let secret = |text: &str, name: &str| value(text)["env"][name].clone();
     let reference = json!({"secret": "s"});
-    let text = with(FULL, |form| {
+    let text = edit(FULL, |form| {
         form.put(cell(form, List::Env, 0, "value"), "2".to_owned());
         form.add(List::Env);
         form.put(cell(form, List::Env, 2, "key"), "B".to_owned());
     });
-    assert_eq!(secret(&text, "SECRET"), reference, "other variables were changed");
-    let text = with(FULL, |form| {
-        let typed = cell(form, List::Env, 1, "value");
-        assert!(form.is_fixed(typed) && !form.is_fixed(cell(form, List::Env, 0, "value")));
-        form.put(typed, "x".to_owned());
+    assert_eq!(
+        secret(&text, "SECRET"),
+        reference,
+        "the reference must survive edits to other variables"
+    );
+    let text = edit(FULL, |form| {
+        let secret_cell = cell(form, List::Env, 1, "value");
+        assert!(
+            form.is_read_only(secret_cell) && !form.is_read_only(cell(form, List::Env, 0, "value"))
+        );
+        form.put(secret_cell, "x".to_owned());
         form.put(cell(form, List::Env, 1, "key"), "PASSWORD".to_owned());
     });
-    assert_eq!(secret(&text, "PASSWORD"), reference, "its name was changed");
+    assert_eq!(
+        secret(&text, "PASSWORD"),
+        reference,
+        "the reference must survive renaming its variable"
+    );
 }
 
 #[test]
 fn the_executor_is_read_and_written() {
     let place = Place::Field(Field::Executor);
     assert_eq!(form(r#"{"executor": ""}"#).text(place), "");
-    let text = with(FULL, |form| form.put(place, "//cmd".to_owned()));
+    let text = edit(FULL, |form| form.put(place, "//cmd".to_owned()));
     assert_eq!(value(&text)["executor"], "//cmd");
     assert_eq!(form(&text).problems(), []);
     let mut form = form(&text);
@@ -254,7 +264,7 @@ fn the_executor_is_read_and_written() {
 }
 
 #[test]
-fn an_error_finds_its_field() {
+fn error_paths_map_to_form_fields() {
     let form = form(FULL);
     for (path, place) in [
         ("/cpus", Some(Place::Field(Field::Cpus))),
@@ -271,11 +281,11 @@ fn an_error_finds_its_field() {
 }
 
 #[test]
-fn what_is_missing_or_there_twice_is_said() {
+fn missing_values_and_duplicate_keys_are_reported() {
     let mut form = form(FULL);
     form.put(Place::Field(Field::Id), String::new());
-    let twice = cell(&form, List::Env, 1, "key");
-    form.put(twice, "A".to_owned());
+    let duplicate = cell(&form, List::Env, 1, "key");
+    form.put(duplicate, "A".to_owned());
     form.add(List::Labels);
     let value = cell(&form, List::Labels, 1, "value");
     form.put(value, "x".to_owned());
@@ -285,15 +295,15 @@ fn what_is_missing_or_there_twice_is_said() {
         form.problems(),
         [
             (Place::Field(Field::Id), Problem::Missing),
-            (first, Problem::Twice),
-            (twice, Problem::Twice),
+            (first, Problem::Duplicate),
+            (duplicate, Problem::Duplicate),
             (key, Problem::Missing),
         ]
     );
 }
 
 #[test]
-fn a_summary_says_what_will_run() {
+fn the_summary_lists_resources_constraints_and_ports() {
     let summary = summary(GUIDE).unwrap();
     assert_eq!(summary.constraints, "hostname:UNIQUE");
     assert_eq!(summary.amounts, ("1".to_owned(), "0.2".to_owned(), "32".to_owned()));
@@ -302,7 +312,7 @@ fn a_summary_says_what_will_run() {
 }
 
 #[test]
-fn only_what_changed_is_sent() {
+fn only_changed_members_are_sent() {
     let edited = FULL.replace("64.0", "128").replace("\"1\", \"SECRET\"", "\"2\", \"SECRET\"");
     let sent = update(FULL, FULL, &edited).unwrap();
     let body = json!({"mem": 128, "env": {"A": "2", "SECRET": {"secret": "s"}}});
@@ -312,7 +322,7 @@ fn only_what_changed_is_sent() {
 }
 
 #[test]
-fn what_others_changed_meanwhile_stays() {
+fn concurrent_changes_are_preserved() {
     let scaled = FULL.replace("\"instances\": 2", "\"instances\": 5, \"disk\": 9");
     let scaled = scaled.replace("\"disk\": 0.0, ", "").replace("\"labels\"", "\"args\"");
     let edited = FULL.replace(", \"user\": \"www\"", "").replace("0.5, \"mem\"", "1, \"mem\"");
@@ -323,28 +333,32 @@ fn what_others_changed_meanwhile_stays() {
         (&body["instances"], &body["cpus"], &body["user"]),
         (&json!(5), &json!(1), &Value::Null)
     );
-    let theirs = (&body["args"], &body["labels"]);
-    assert_eq!(theirs, (&json!({"team": "web"}), &Value::Null), "changes by other users are kept");
+    let concurrent = (&body["args"], &body["labels"]);
+    assert_eq!(
+        concurrent,
+        (&json!({"team": "web"}), &Value::Null),
+        "changes by other users are kept"
+    );
 }
 
 #[test]
-fn an_id_names_the_application_with_or_without_a_slash() {
+fn app_ids_match_with_or_without_a_leading_slash() {
     assert!(!is_other_app("/nginx", GUIDE));
     assert!(!is_other_app("/nginx", "{}"));
     assert!(is_other_app("/nginx", FULL));
 }
 
-fn typed() -> impl Strategy<Value = String> {
+fn user_input() -> impl Strategy<Value = String> {
     prop_oneof!["[0-9]{1,5}", "[a-z:,. ]{0,9}", "\\PC{0,6}", Just("hostname:UNIQUE".to_owned())]
 }
 
 proptest! {
-    /// Typing a value one character at a time gives the same definition as setting it in one go.
+    /// Types a value into one field, one character at a time, and checks that the other fields are unchanged.
     #[test]
-    fn a_change_of_one_field_changes_nothing_else(
+    fn editing_one_field_changes_nothing_else(
         text in prop::sample::select(vec![GUIDE, FULL, OLD]),
         at in any::<prop::sample::Index>(),
-        typed in typed(),
+        typed in user_input(),
     ) {
         let mut form = form(text);
         let places = every_place(&form);

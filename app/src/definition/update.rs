@@ -21,32 +21,32 @@ pub struct Update {
 
 /// The update that applies the user's edits; `None` if there are none.
 ///
-/// `begun` is the definition before editing, `edited` is the result, and `latest` is the app's current definition.
+/// `original` is the definition before editing, `edited` is the result, and `latest` is the app's current definition.
 /// Members that the user did not touch keep their value from `latest`, which preserves concurrent changes.
-pub fn update(begun: &str, latest: &str, edited: &str) -> Option<Update> {
-    let (old, new, now) = (parse(begun)?, parse(edited)?, parse(latest)?);
-    let differs = |key: &str| !is_same(&value(begun, &old, key), &value(edited, &new, key));
+pub fn update(original: &str, latest: &str, edited: &str) -> Option<Update> {
+    let (old, new, now) = (parse(original)?, parse(edited)?, parse(latest)?);
+    let differs = |key: &str| !is_same(&value(original, &old, key), &value(edited, &new, key));
     let names = |root: &Node| -> Vec<String> {
         let keys = root.members().iter().map(|member| member.key.clone());
         keys.filter(|key| !NOT_SENT.contains(&key.as_str())).collect()
     };
     let is_whole = names(&old).iter().any(|key| new.member(key).is_none());
-    let mine = names(&new).into_iter().filter(|key| differs(key));
-    let mine = mine.filter_map(|key| written(edited, &new, &key));
-    let mut members: Vec<String> = mine.collect();
+    let edited_members = names(&new).into_iter().filter(|key| differs(key));
+    let edited_members = edited_members.filter_map(|key| member_text(edited, &new, &key));
+    let mut members: Vec<String> = edited_members.collect();
     if members.is_empty() && !is_whole {
         return None;
     }
     if is_whole {
-        let theirs = names(&now).into_iter().filter(|key| !differs(key));
-        members.extend(theirs.filter_map(|key| written(latest, &now, &key)));
+        let untouched = names(&now).into_iter().filter(|key| !differs(key));
+        members.extend(untouched.filter_map(|key| member_text(latest, &now, &key)));
     }
     let body = pretty(&format!("{{{}}}", members.join(", ")))?;
     Some(Update { body, is_whole })
 }
 
 /// The source text of the JSON member `key`, with its original formatting.
-fn written(text: &str, root: &Node, key: &str) -> Option<String> {
+fn member_text(text: &str, root: &Node, key: &str) -> Option<String> {
     let member = root.member(key)?;
     Some(format!("{}: {}", &text[member.key_span.clone()], &text[member.value.span.clone()]))
 }

@@ -10,10 +10,10 @@ const DAY: u64 = 24 * HOUR;
 
 /// Formats `then_ms` relative to `now_ms`, using the same thresholds as the original Mesos web UI: "4 minutes ago".
 pub fn ago(lang: Lang, now_ms: u64, then_ms: u64) -> String {
-    phrases::ago(lang, steps(now_ms.saturating_sub(then_ms)))
+    phrases::ago(lang, round_age(now_ms.saturating_sub(then_ms)))
 }
 
-fn steps(age: u64) -> Ago {
+fn round_age(age: u64) -> Ago {
     let rounded = |unit: u64| (age + unit / 2) / unit;
     let month = 365 * DAY / 12;
     match age {
@@ -80,8 +80,8 @@ pub fn iso(ms: u64) -> String {
 /// Parses the output of [`iso`].
 pub fn from_iso(text: &str) -> Option<u64> {
     let (date, time) = text.strip_suffix('Z')?.split_once('T')?;
-    let numbers = |text: &str, between: &[char]| -> Option<Vec<u64>> {
-        text.split(between).map(|part| part.parse().ok()).collect()
+    let numbers = |text: &str, separators: &[char]| -> Option<Vec<u64>> {
+        text.split(separators).map(|part| part.parse().ok()).collect()
     };
     let (date, time) = (numbers(date, &['-'])?, numbers(time, &[':', '.'])?);
     let ([year, month, day], [hour, minute, second, millis]) = (&date[..], &time[..]) else {
@@ -137,7 +137,7 @@ mod tests {
     const T: u64 = 1_795_356_131_000;
 
     #[test]
-    fn times_are_written_in_utc() {
+    fn iso_times_round_trip_and_local_times_include_the_offset() {
         assert_eq!(iso(0), "1970-01-01T00:00:00.000Z");
         assert_eq!(iso(T), "2026-11-22T14:02:11.000Z");
         assert_eq!(iso(951_782_400_000), "2000-02-29T00:00:00.000Z");
@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn relative_times_step_as_in_the_original() {
+    fn relative_times_use_the_same_thresholds_as_the_mesos_ui() {
         let en = |age| ago(Lang::En, T, T - age);
         assert_eq!(en(41 * SECOND), "just now");
         assert_eq!(en(42 * SECOND), "a minute ago");
@@ -167,14 +167,14 @@ mod tests {
     }
 
     #[test]
-    fn relative_times_are_chinese_in_chinese() {
+    fn relative_times_are_translated_into_chinese() {
         assert_eq!(ago(Lang::ZhCn, T, T), "刚刚");
         assert_eq!(ago(Lang::ZhCn, T, T - MINUTE), "1 分钟前");
         assert_eq!(ago(Lang::ZhCn, T, T - 30 * HOUR), "昨天");
     }
 
     #[test]
-    fn a_files_time_names_the_year_only_when_it_is_another() {
+    fn file_times_show_the_year_only_if_it_is_not_the_current_year() {
         assert_eq!(file_time(T, T), "Nov 22 14:02");
         assert_eq!(file_time(T, T - 365 * DAY), "Nov 22 2025");
     }

@@ -52,7 +52,7 @@ words! {
         example_tomcat: "A Java web server on a bridged network", "使用桥接网络的 Java Web 服务器";
         from_terminal: "Or from a terminal", "或在终端中执行";
         copy_command: "Copy command", "复制命令";
-        not_connected: "Marathon has no connection to a Mesos master. Nothing new starts until it has one.", "Marathon 未连接到 Mesos 主节点（Master）。恢复连接之前不会启动新实例。";
+        not_connected: "Marathon has no connection to a Mesos master. No new instances can start until it reconnects.", "Marathon 未连接到 Mesos 主节点（Master）。恢复连接之前不会启动新实例。";
 
         scale: "Scale", "扩缩容 Scale";
         scale_app: "Scale Application", "扩缩容应用";

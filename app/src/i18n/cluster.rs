@@ -139,7 +139,7 @@ words! {
         no_match_in_file: "No match in this file.", "整个文件中没有匹配。";
         from_the_end: "Continued from the end of the file.", "已从文件末尾继续搜索。";
         from_the_beginning: "Continued from the beginning of the file.", "已从文件开头继续搜索。";
-        begun_anew: "The file has been replaced. Search again.", "文件已被替换，请重新搜索。";
+        file_replaced: "The file has been replaced. Search again.", "文件已被替换，请重新搜索。";
         match_before: "Previous match", "上一处匹配";
         match_after: "Next match", "下一处匹配";
         wrap: "Wrap", "自动换行";

@@ -132,7 +132,7 @@ impl FormWords {
     pub fn label(&self, place: Place) -> &'static str {
         match place {
             Place::Field(field) => self.field(field),
-            Place::Cell(..) if is_port_of_check(place) => self.port_number,
+            Place::Cell(..) if is_health_check_port(place) => self.port_number,
             Place::Cell(list, _, column) => self.column(list.columns()[column].name),
         }
     }
@@ -202,7 +202,7 @@ impl FormWords {
             Place::Field(Field::Executor) => self.executor_help,
             Place::Field(Field::MinimumHealth) => self.minimum_health_help,
             Place::Field(Field::MaximumOver) => self.maximum_over_help,
-            Place::Cell(..) if is_port_of_check(place) => self.port_number_help,
+            Place::Cell(..) if is_health_check_port(place) => self.port_number_help,
             Place::Field(_) | Place::Cell(..) => "",
         }
     }
@@ -238,7 +238,7 @@ impl FormWords {
 
 /// Whether this is a health check's port number field, which needs help text to distinguish it from the adjacent port
 /// index field.
-fn is_port_of_check(place: Place) -> bool {
+fn is_health_check_port(place: Place) -> bool {
     matches!(place, Place::Cell(List::Checks, _, column) if List::Checks.columns()[column].name == "port")
 }
 
@@ -247,7 +247,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_column_has_a_name_that_people_know() {
+    fn every_column_has_a_human_readable_label() {
         let words = &FormWords::EN;
         for column in List::ALL.iter().flat_map(|list| list.columns()) {
             assert_ne!(words.column(column.name), column.name);

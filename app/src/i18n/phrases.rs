@@ -3,10 +3,10 @@
 use crate::boot::Lang;
 
 /// "1-50 of 120".
-pub fn range_of(lang: Lang, first: u64, last: u64, all: u64) -> String {
+pub fn range_of(lang: Lang, first: u64, last: u64, total: u64) -> String {
     match lang {
-        Lang::En => format!("{first}-{last} of {all}"),
-        Lang::ZhCn => format!("第 {first}-{last} 项，共 {all} 项"),
+        Lang::En => format!("{first}-{last} of {total}"),
+        Lang::ZhCn => format!("第 {first}-{last} 项，共 {total} 项"),
     }
 }
 

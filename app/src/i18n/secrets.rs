@@ -21,7 +21,7 @@ words! {
         value: "Value", "值";
         value_help: "Up to 64 KiB, on one or more lines. It is never shown again.", "最多 64 KiB，可以有多行。保存后不再显示。";
         restart: "Restart the applications that use it", "重启使用此密钥的应用";
-        bad_path: "Enter a path such as /shop/db_password: a group, then a name made of letters, digits, _, - and inner dots.", "请输入类似 /shop/db_password 的路径：先写分组，再写名称。名称可包含字母、数字、_、- 和位于中间的点。";
+        bad_path: "Enter a path such as /shop/db_password: a group, then a name made of letters, digits, _, - and dots. The name cannot start or end with a dot.", "请输入类似 /shop/db_password 的路径：先写分组，再写名称。名称可包含字母、数字、_、- 和位于中间的点。";
         bad_value: "Enter a value of at most 64 KiB.", "请输入不超过 64 KiB 的值。";
         locked: "An application that uses this secret is being deployed. Try again later, or without the restart.", "有使用此密钥的应用正在部署。请稍后重试，或取消勾选重启。";
     }

@@ -62,7 +62,7 @@ words! {
         no_data_title: "No data right now", "暂时没有数据";
         late: "The data is taking too long. Retrying…", "数据加载时间过长，正在重试…";
         offline: "Connection lost.", "连接已断开。";
-        unreachable: "The server did not answer. Check whether the change was applied before you try again.", "服务器没有响应。请先确认更改是否已执行，再重试。";
+        unreachable: "The server did not respond. Check whether the change was applied before you try again.", "服务器没有响应。请先确认更改是否已执行，再重试。";
         stale: "Showing the last data received.", "显示的是最近一次收到的数据。";
         no_script: "JavaScript is off. This page reloads every 30 seconds.", "JavaScript 已关闭，本页每 30 秒自动刷新。";
         no_bundle: "This build has no live updates. Reload to see changes.", "此版本不含实时页面，请刷新以查看变化。";

@@ -11,33 +11,33 @@ const MAX_INLINE_WIDTH: usize = 60;
 /// The new value is formatted as in [`pretty`]; the surrounding text does not change.
 pub fn set(text: &str, keys: &[&str], value: &str) -> Option<String> {
     let root = parse(text)?;
-    let value = &laid_out(value, keys.len());
+    let value = &format_value(value, keys.len());
     let mut node = &root;
     for (depth, key) in keys.iter().enumerate() {
         let Kind::Object(members) = &node.kind else {
             // A value along the path is not an object, so replace it.
-            return Some(replaced(text, node, &nested(&keys[depth..], value, depth)));
+            return Some(replace_node(text, node, &nested(&keys[depth..], value, depth)));
         };
         match members.iter().find(|member| member.key == *key) {
             Some(member) => node = &member.value,
-            None => return Some(inserted(text, node, &keys[depth..], value, depth)),
+            None => return Some(insert_member(text, node, &keys[depth..], value, depth)),
         }
     }
-    Some(replaced(text, node, value))
+    Some(replace_node(text, node, value))
 }
 
 /// Removes the member at `keys`. `None` if there is none.
 pub fn remove(text: &str, keys: &[&str]) -> Option<String> {
-    let (last, above) = keys.split_last()?;
+    let (last, parent_keys) = keys.split_last()?;
     let root = parse(text)?;
     let mut node = &root;
-    for key in above {
+    for key in parent_keys {
         node = &node.member(key)?.value;
     }
     let members = node.members();
-    let at = members.iter().position(|member| member.key == *last)?;
-    let range = if at > 0 {
-        members[at - 1].value.span.end..members[at].value.span.end
+    let index = members.iter().position(|member| member.key == *last)?;
+    let range = if index > 0 {
+        members[index - 1].value.span.end..members[index].value.span.end
     } else if let Some(next) = members.get(1) {
         members[0].key_span.start..next.key_span.start
     } else {
@@ -46,7 +46,7 @@ pub fn remove(text: &str, keys: &[&str]) -> Option<String> {
     Some(format!("{}{}", &text[..range.start], &text[range.end..]))
 }
 
-fn laid_out(value: &str, depth: usize) -> String {
+fn format_value(value: &str, depth: usize) -> String {
     let mut out = String::new();
     match parse(value) {
         Some(node) => write(value, &node, depth, &mut out),
@@ -55,19 +55,19 @@ fn laid_out(value: &str, depth: usize) -> String {
     out
 }
 
-fn replaced(text: &str, node: &Node, value: &str) -> String {
+fn replace_node(text: &str, node: &Node, value: &str) -> String {
     format!("{}{value}{}", &text[..node.span.start], &text[node.span.end..])
 }
 
-fn inserted(text: &str, object: &Node, keys: &[&str], value: &str, depth: usize) -> String {
+fn insert_member(text: &str, object: &Node, keys: &[&str], value: &str, depth: usize) -> String {
     let indent = "  ".repeat(depth + 1);
-    let Some((key, below)) = keys.split_first() else { return text.to_owned() };
-    let value = if below.is_empty() { value.to_owned() } else { nested(below, value, depth + 1) };
+    let Some((key, rest)) = keys.split_first() else { return text.to_owned() };
+    let value = if rest.is_empty() { value.to_owned() } else { nested(rest, value, depth + 1) };
     let member = format!("\n{indent}{}: {value}", quoted(key));
     match object.members().last() {
         Some(last) => {
-            let at = last.value.span.end;
-            format!("{},{member}{}", &text[..at], &text[at..])
+            let offset = last.value.span.end;
+            format!("{},{member}{}", &text[..offset], &text[offset..])
         }
         None => {
             let outer = "  ".repeat(depth);
@@ -81,8 +81,8 @@ fn inserted(text: &str, object: &Node, keys: &[&str], value: &str, depth: usize)
 fn nested(keys: &[&str], value: &str, depth: usize) -> String {
     match keys.split_first() {
         None => value.to_owned(),
-        Some((key, below)) => {
-            let inner = nested(below, value, depth + 1);
+        Some((key, rest)) => {
+            let inner = nested(rest, value, depth + 1);
             let (indent, outer) = ("  ".repeat(depth + 1), "  ".repeat(depth));
             format!("{{\n{indent}{}: {inner}\n{outer}}}", quoted(key))
         }
@@ -109,8 +109,8 @@ fn write(text: &str, node: &Node, depth: usize, out: &mut String) {
         Kind::Object(members) if members.is_empty() => out.push_str("{}"),
         Kind::Array(items) if items.is_empty() => out.push_str("[]"),
         Kind::Object(members) => {
-            for (at, member) in members.iter().enumerate() {
-                out.push_str(if at == 0 { "{\n" } else { ",\n" });
+            for (index, member) in members.iter().enumerate() {
+                out.push_str(if index == 0 { "{\n" } else { ",\n" });
                 out.push_str(&indent);
                 out.push_str(&text[member.key_span.clone()]);
                 out.push_str(": ");
@@ -125,8 +125,8 @@ fn write(text: &str, node: &Node, depth: usize, out: &mut String) {
                 out.push_str(&line);
                 return;
             }
-            for (at, item) in items.iter().enumerate() {
-                out.push_str(if at == 0 { "[\n" } else { ",\n" });
+            for (index, item) in items.iter().enumerate() {
+                out.push_str(if index == 0 { "[\n" } else { ",\n" });
                 out.push_str(&indent);
                 write(text, item, depth + 1, out);
             }
@@ -155,13 +155,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_value_changes_and_the_rest_stays() {
+    fn set_changes_one_value_and_preserves_the_formatting() {
         let text = "{ \"cpus\":  0.20,\n\"id\": \"a\" }";
         assert_eq!(set(text, &["cpus"], "1").unwrap(), "{ \"cpus\":  1,\n\"id\": \"a\" }");
     }
 
     #[test]
-    fn what_is_missing_is_made() {
+    fn set_creates_missing_parent_objects() {
         let text = set("{}", &["container", "docker", "image"], "\"nginx\"").unwrap();
         assert_eq!(
             text,
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn a_member_goes_with_its_comma() {
+    fn remove_deletes_a_member_and_its_comma() {
         let text = "{\"a\": 1, \"b\": 2, \"c\": 3}";
         assert_eq!(remove(text, &["a"]).unwrap(), "{\"b\": 2, \"c\": 3}");
         assert_eq!(remove(text, &["c"]).unwrap(), "{\"a\": 1, \"b\": 2}");
@@ -186,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn formatting_keeps_order_and_short_arrays() {
+    fn pretty_keeps_member_order_and_inlines_short_arrays() {
         let text =
             "{\"z\":1,\"constraints\":[[\"hostname\",\"UNIQUE\",\"\"]],\"a\":[{\"b\":null}]}";
         let expected = "{\n  \"z\": 1,\n  \"constraints\": [[\"hostname\", \"UNIQUE\", \"\"]],\n  \"a\": [\n    {\n      \"b\": null\n    }\n  ]\n}\n";

@@ -19,11 +19,13 @@ pub fn paint(line: &str) -> Vec<Piece> {
                 let is_key = rest[length..].trim_start().starts_with(':');
                 (if is_key { "k" } else { "s" }, length)
             }
-            '-' | '0'..='9' => ("n", run(rest, |c| c.is_ascii_alphanumeric() || "+-.".contains(c))),
-            'a'..='z' => ("b", run(rest, |c| c.is_ascii_alphanumeric())),
+            '-' | '0'..='9' => {
+                ("n", prefix_length(rest, |c| c.is_ascii_alphanumeric() || "+-.".contains(c)))
+            }
+            'a'..='z' => ("b", prefix_length(rest, |c| c.is_ascii_alphanumeric())),
             _ => (
                 "",
-                run(rest, |c| {
+                prefix_length(rest, |c| {
                     !(c == '"' || c == '-' || c.is_ascii_digit() || c.is_ascii_lowercase())
                 }),
             ),
@@ -35,7 +37,7 @@ pub fn paint(line: &str) -> Vec<Piece> {
     pieces
 }
 
-fn run(text: &str, is_part: impl Fn(char) -> bool) -> usize {
+fn prefix_length(text: &str, is_part: impl Fn(char) -> bool) -> usize {
     text.find(|c| !is_part(c)).unwrap_or(text.len())
 }
 
@@ -61,20 +63,20 @@ mod tests {
     }
 
     #[test]
-    fn keys_strings_numbers_and_literals_differ() {
+    fn keys_strings_numbers_and_literals_get_different_classes() {
         let pieces = classes("  \"cpus\" : -0.2e3, \"a\\\"b\": true, [\"x\"");
-        let of = |class| {
-            let texts = pieces.iter().filter(|(known, _)| *known == class);
+        let texts_of = |class| {
+            let texts = pieces.iter().filter(|(piece_class, _)| *piece_class == class);
             texts.map(|(_, text)| text.as_str()).collect::<Vec<_>>()
         };
-        assert_eq!(of("k"), ["\"cpus\"", "\"a\\\"b\""]);
-        assert_eq!(of("n"), ["-0.2e3"]);
-        assert_eq!(of("b"), ["true"]);
-        assert_eq!(of("s"), ["\"x\""]);
+        assert_eq!(texts_of("k"), ["\"cpus\"", "\"a\\\"b\""]);
+        assert_eq!(texts_of("n"), ["-0.2e3"]);
+        assert_eq!(texts_of("b"), ["true"]);
+        assert_eq!(texts_of("s"), ["\"x\""]);
     }
 
     #[test]
-    fn the_pieces_are_the_line() {
+    fn concatenating_the_pieces_reproduces_the_line() {
         for line in ["", "日本 \"x", "{\"\\", "-", "Abc \u{1F600} 1x\"", "\t}\\\\"] {
             let joined: String = paint(line).into_iter().map(|piece| piece.text).collect();
             assert_eq!(joined, line);

@@ -6,7 +6,7 @@ use wire::json_text::{self, Mistake, MistakeKind};
 use super::tree::{Node, parse};
 
 /// Maps JSON paths in the current definition format to their equivalents in the older format.
-const OLDER: [(&str, &str); 3] = [
+const LEGACY_PATHS: [(&str, &str); 3] = [
     ("/container/portMappings", "/container/docker/portMappings"),
     ("/networks(0)/mode", "/container/docker/network"),
     ("/portDefinitions", "/ports"),
@@ -38,16 +38,16 @@ fn steps(path: &str) -> Vec<Step<'_>> {
 
 /// Follows the path as far as possible. Returns the number of steps taken and the byte offset reached.
 fn follow(root: &Node, steps: &[Step<'_>]) -> (usize, usize) {
-    let (mut node, mut at) = (root, root.span.start);
-    for (done, step) in steps.iter().enumerate() {
+    let (mut node, mut offset) = (root, root.span.start);
+    for (steps_taken, step) in steps.iter().enumerate() {
         let next = match step {
             Step::Key(key) => node.member(key).map(|member| (member.key_span.start, &member.value)),
             Step::Index(index) => node.items().get(*index).map(|item| (item.span.start, item)),
         };
-        let Some((start, inner)) = next else { return (done, at) };
-        (node, at) = (inner, start);
+        let Some((start, inner)) = next else { return (steps_taken, offset) };
+        (node, offset) = (inner, start);
     }
-    (steps.len(), at)
+    (steps.len(), offset)
 }
 
 /// Line number, starting at 1, of the value at `path` or of the closest value that contains it. `None` if `text` is not
@@ -55,14 +55,14 @@ fn follow(root: &Node, steps: &[Step<'_>]) -> (usize, usize) {
 pub fn line_of(text: &str, path: &str) -> Option<usize> {
     let root = parse(text)?;
     let direct = follow(&root, &steps(path));
-    let older = OLDER.iter().filter_map(|(new, old)| {
+    let older = LEGACY_PATHS.iter().filter_map(|(new, old)| {
         let rest = path.strip_prefix(new)?;
         let path = format!("{old}{rest}");
         let found = follow(&root, &steps(&path));
         Some(found)
     });
-    let (_, at) = older.fold(direct, |best, found| if found.0 > best.0 { found } else { best });
-    Some(text[..at].matches('\n').count() + 1)
+    let (_, offset) = older.fold(direct, |best, found| if found.0 > best.0 { found } else { best });
+    Some(text[..offset].matches('\n').count() + 1)
 }
 
 /// The value at `path` exactly as written in the text.
@@ -120,7 +120,7 @@ mod tests {
 }"#;
 
     #[test]
-    fn an_error_is_shown_at_its_line() {
+    fn error_paths_map_to_line_numbers() {
         for (path, line) in [
             ("/id", 2),
             ("/constraints(0)", 3),
@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_is_shown_at_what_is_around_it() {
+    fn a_missing_path_maps_to_the_line_of_its_closest_ancestor() {
         assert_eq!(line_of(NGINX, "/cpus"), Some(1));
         assert_eq!(line_of(NGINX, "/container/docker/portMappings(0)/hostPort"), Some(9));
         assert_eq!(line_of(NGINX, "/"), Some(1));
@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mistake_in_the_text_has_a_line() {
+    fn syntax_errors_have_a_line_number() {
         let mistake = problem("{\n  \"id\": \"a\"\n  \"cpus\": 1\n}").unwrap();
         assert_eq!(mistake.line, 3);
         assert!(mistake.to_string().contains("expected `,` or `}`"), "{mistake}");

@@ -70,7 +70,7 @@ impl Node {
 pub fn parse(text: &str) -> Option<Node> {
     let mut reader = Reader { text, at: 0 };
     let node = reader.value(0)?;
-    reader.blanks();
+    reader.skip_whitespace();
     (reader.at == text.len()).then_some(node)
 }
 
@@ -84,21 +84,21 @@ impl Reader<'_> {
         self.text.as_bytes().get(self.at).copied()
     }
 
-    fn blanks(&mut self) {
+    fn skip_whitespace(&mut self) {
         while matches!(self.peek(), Some(b' ' | b'\t' | b'\n' | b'\r')) {
             self.at += 1;
         }
     }
 
     fn eat(&mut self, byte: u8) -> bool {
-        self.blanks();
-        let is_there = self.peek() == Some(byte);
-        self.at += usize::from(is_there);
-        is_there
+        self.skip_whitespace();
+        let is_match = self.peek() == Some(byte);
+        self.at += usize::from(is_match);
+        is_match
     }
 
     fn value(&mut self, depth: usize) -> Option<Node> {
-        self.blanks();
+        self.skip_whitespace();
         let start = self.at;
         let kind = match self.peek()? {
             _ if depth > MAX_DEPTH => return None,
@@ -145,7 +145,7 @@ impl Reader<'_> {
             return Some(Kind::Object(members));
         }
         loop {
-            self.blanks();
+            self.skip_whitespace();
             if self.peek() != Some(b'"') {
                 return None;
             }
@@ -188,7 +188,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn values_know_their_places() {
+    fn nodes_record_their_byte_ranges() {
         let text = "{ \"a\": [1, {\"b\\\"\": \"x\"}] }";
         let root = parse(text).unwrap();
         let array = &root.member("a").unwrap().value;
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_json_is_not_taken_apart() {
+    fn invalid_or_too_deeply_nested_json_is_rejected() {
         for text in
             ["", "{", "{\"a\"}", "[1,]", "{\"a\": 1,}", "nul", "\"a", "1 2", "\"\\", "{\"a\": 日}"]
         {

@@ -16,7 +16,7 @@ use wasm_bindgen::JsValue;
 use web_sys::{BroadcastChannel, Event, EventSource, MessageEvent};
 use wire::console::{RESYNC, Topic};
 
-use super::stream::{Stream, StreamState, pause};
+use super::stream::{Stream, StreamState, reconnect_delay};
 
 const URL: &str = "/ui/api/v1/events";
 /// Name of the lock and the channel. Both are scoped to the origin, so each console has its own.
@@ -25,44 +25,46 @@ const NAME: &str = "ekiden-events";
 /// corresponding `EventSource` events.
 const OPEN: &str = "open";
 const BROKEN: &str = "error";
-const WHO: &str = "who";
+const STATE_REQUEST: &str = "who";
 /// Message indicating that the server rejected the event stream request. Browsers do not expose the HTTP status.
 const REFUSED: &str = "refused";
 
 impl Stream {
     /// Starts receiving change events, either from this tab's own stream or from the tab that holds the lock.
     pub fn connect(self) {
-        self.turned(document().hidden());
+        self.set_hidden(document().hidden());
         let shared = locks().zip(BroadcastChannel::new(NAME).ok());
-        let own = match shared {
+        let own_connection = match shared {
             Some((locks, channel)) => {
                 self.share(&locks, channel);
                 None
             }
-            None => Some(Line::new(move |name| self.hear(name))),
+            None => Some(Connection::new(move |name| self.handle_message(name))),
         };
-        let turn = move || {
+        let on_visibility_change = move || {
             let is_hidden = document().hidden();
-            self.turned(is_hidden);
-            match &own {
-                Some(line) if is_hidden => {
-                    line.close();
+            self.set_hidden(is_hidden);
+            match &own_connection {
+                Some(connection) if is_hidden => {
+                    connection.close();
                     self.state.set(StreamState::Polling);
                 }
-                Some(line) => line.open(),
+                Some(connection) => connection.open(),
                 None => {}
             }
         };
-        turn();
-        let turn = Closure::<dyn FnMut()>::new(turn);
-        let added = document()
-            .add_event_listener_with_callback("visibilitychange", turn.as_ref().unchecked_ref());
+        on_visibility_change();
+        let on_visibility_change = Closure::<dyn FnMut()>::new(on_visibility_change);
+        let added = document().add_event_listener_with_callback(
+            "visibilitychange",
+            on_visibility_change.as_ref().unchecked_ref(),
+        );
         debug_assert!(added.is_ok(), "could not add the event listener");
-        turn.forget(); // The listener exists as long as the page.
+        on_visibility_change.forget(); // The listener exists as long as the page.
     }
 
     /// Handles a message from the stream or from another tab.
-    fn hear(self, name: &str) {
+    fn handle_message(self, name: &str) {
         match name {
             OPEN => {
                 // Any events sent before the stream opened were missed, so reload all data.
@@ -84,39 +86,39 @@ impl Stream {
 
     fn share(self, locks: &JsValue, channel: BroadcastChannel) {
         let channel = Rc::new(channel);
-        let leads = Rc::new(Cell::new(false));
-        let heard = {
-            let (channel, leads) = (Rc::clone(&channel), Rc::clone(&leads));
+        let is_leader = Rc::new(Cell::new(false));
+        let listener = {
+            let (channel, is_leader) = (Rc::clone(&channel), Rc::clone(&is_leader));
             Closure::<dyn FnMut(MessageEvent)>::new(move |message: MessageEvent| {
                 let Some(name) = message.data().as_string() else { return };
-                if name != WHO {
-                    self.hear(&name);
-                } else if leads.get() && self.state.get_untracked() == StreamState::Live {
-                    say(&channel, OPEN);
+                if name != STATE_REQUEST {
+                    self.handle_message(&name);
+                } else if is_leader.get() && self.state.get_untracked() == StreamState::Live {
+                    broadcast(&channel, OPEN);
                 }
             })
         };
-        channel.set_onmessage(Some(heard.as_ref().unchecked_ref()));
-        heard.forget();
+        channel.set_onmessage(Some(listener.as_ref().unchecked_ref()));
+        listener.forget();
         // Ask for the stream's current state. The tab that owns the stream replies.
-        say(&channel, WHO);
-        let granted = Closure::<dyn FnMut() -> Promise>::new(move || {
-            leads.set(true);
+        broadcast(&channel, STATE_REQUEST);
+        let on_lock_granted = Closure::<dyn FnMut() -> Promise>::new(move || {
+            is_leader.set(true);
             let channel = Rc::clone(&channel);
-            let line = Line::new(move |name| {
-                self.hear(name);
-                say(&channel, name);
+            let connection = Connection::new(move |name| {
+                self.handle_message(name);
+                broadcast(&channel, name);
             });
-            line.open();
+            connection.open();
             // The browser holds the lock until this promise resolves. It never does, so the lock is held until the tab
             // closes.
             Promise::new(&mut |_, _| {})
         });
         let request = Reflect::get(locks, &"request".into()).and_then(JsCast::dyn_into::<Function>);
         if let Ok(request) = request {
-            let _ = request.call2(locks, &NAME.into(), granted.as_ref());
+            let _ = request.call2(locks, &NAME.into(), on_lock_granted.as_ref());
         }
-        granted.forget();
+        on_lock_granted.forget();
     }
 }
 
@@ -126,7 +128,7 @@ fn locks() -> Option<JsValue> {
     (!locks.is_undefined() && !locks.is_null()).then_some(locks)
 }
 
-fn say(channel: &BroadcastChannel, name: &str) {
+fn broadcast(channel: &BroadcastChannel, name: &str) {
     let _ = channel.post_message(&name.into());
 }
 
@@ -134,44 +136,46 @@ fn say(channel: &BroadcastChannel, name: &str) {
 ///
 /// Browsers reconnect after a lost connection, but give up after a response other than 200, such as a proxy's 502
 /// during a restart (WHATWG HTML, "server-sent events"). In that case a new stream is opened here.
-struct Line {
-    tell: Box<dyn Fn(&str)>,
+struct Connection {
+    on_event: Box<dyn Fn(&str)>,
     open: RefCell<Option<Open>>,
     failures: Cell<u32>,
-    again: Cell<Option<TimeoutHandle>>,
+    retry_timer: Cell<Option<TimeoutHandle>>,
 }
 
 /// An open stream with its event listener.
 struct Open {
     source: EventSource,
-    _heard: Closure<dyn FnMut(Event)>,
+    _listener: Closure<dyn FnMut(Event)>,
 }
 
-impl Line {
-    /// Creates a stream that is not open yet. `tell` is called with the name of every event.
-    fn new(tell: impl Fn(&str) + 'static) -> Rc<Self> {
+impl Connection {
+    /// Creates a stream that is not open yet. `on_event` is called with the name of every event.
+    fn new(on_event: impl Fn(&str) + 'static) -> Rc<Self> {
         Rc::new(Self {
-            tell: Box::new(tell),
+            on_event: Box::new(on_event),
             open: RefCell::new(None),
             failures: Cell::new(0),
-            again: Cell::new(None),
+            retry_timer: Cell::new(None),
         })
     }
 
     fn open(self: &Rc<Self>) {
         self.close();
         let Ok(source) = EventSource::new(URL) else { return };
-        let line = Rc::clone(self);
-        let heard = Closure::<dyn FnMut(Event)>::new(move |event: Event| line.hear(&event.type_()));
+        let connection = Rc::clone(self);
+        let listener = Closure::<dyn FnMut(Event)>::new(move |event: Event| {
+            connection.handle_message(&event.type_())
+        });
         for name in Topic::ALL.into_iter().map(Topic::name).chain([RESYNC, OPEN, BROKEN]) {
-            let function = heard.as_ref().unchecked_ref();
+            let function = listener.as_ref().unchecked_ref();
             let added = source.add_event_listener_with_callback(name, function);
             debug_assert!(added.is_ok(), "could not add the event listener for `{name}`");
         }
-        *self.open.borrow_mut() = Some(Open { source, _heard: heard });
+        *self.open.borrow_mut() = Some(Open { source, _listener: listener });
     }
 
-    fn hear(self: &Rc<Self>, name: &str) {
+    fn handle_message(self: &Rc<Self>, name: &str) {
         let has_given_up = self
             .open
             .borrow()
@@ -180,18 +184,20 @@ impl Line {
         if name == OPEN {
             self.failures.set(0);
         } else if name == BROKEN && has_given_up {
-            (self.tell)(REFUSED);
+            (self.on_event)(REFUSED);
             let failures = self.failures.get();
             self.failures.set(failures.saturating_add(1));
-            let line = Rc::clone(self);
-            self.again.set(set_timeout_with_handle(move || line.open(), pause(failures)).ok());
+            let connection = Rc::clone(self);
+            self.retry_timer.set(
+                set_timeout_with_handle(move || connection.open(), reconnect_delay(failures)).ok(),
+            );
         }
-        (self.tell)(name);
+        (self.on_event)(name);
     }
 
     fn close(&self) {
-        if let Some(again) = self.again.take() {
-            again.clear();
+        if let Some(retry_timer) = self.retry_timer.take() {
+            retry_timer.clear();
         }
         if let Some(open) = self.open.borrow_mut().take() {
             open.source.close();

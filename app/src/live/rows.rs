@@ -6,7 +6,7 @@ use std::time::Duration;
 use leptos::prelude::*;
 
 /// How long a changed row stays highlighted; slightly longer than the animation.
-const FLASH: Duration = Duration::from_millis(700);
+const FLASH_DURATION: Duration = Duration::from_millis(700);
 
 /// Renders keyed table rows. `cells` renders one row's cells from a memo of that row's data.
 #[component]
@@ -29,15 +29,16 @@ where
     let keys = move || rows.with(|rows| rows.iter().map(key).collect::<Vec<_>>());
     // Index the rows by key. Every row looks up its data after each change, so a linear search would make an update
     // quadratic.
-    let places = Memo::new(move |_| {
-        let places = rows.with(|rows| (0..).zip(rows).map(|(at, row)| (key(row), at)).collect());
-        let places: BTreeMap<String, usize> = places;
-        places
+    let indices = Memo::new(move |_| {
+        let indices =
+            rows.with(|rows| (0..).zip(rows).map(|(position, row)| (key(row), position)).collect());
+        let indices: BTreeMap<String, usize> = indices;
+        indices
     });
-    let row = move |wanted: String| {
+    let row = move |row_key: String| {
         let row = Memo::new(move |previous: Option<&T>| {
-            let place = places.with(|places| places.get(&wanted).copied());
-            rows.with(|rows| rows.get(place?).cloned())
+            let index = indices.with(|indices| indices.get(&row_key).copied());
+            rows.with(|rows| rows.get(index?).cloned())
                 .or_else(|| previous.cloned())
                 .expect("rows are created only for existing keys")
         });
@@ -52,15 +53,15 @@ where
 /// True for a short time after the row has changed.
 fn flashing<T: Clone + PartialEq + Send + Sync + 'static>(row: Memo<T>) -> RwSignal<bool> {
     let flash = RwSignal::new(false);
-    Effect::new(move |is_later: Option<bool>| {
+    Effect::new(move |previous_run: Option<bool>| {
         row.track();
-        if is_later.is_some() {
+        if previous_run.is_some() {
             flash.set(true);
             set_timeout(
                 move || {
                     flash.try_set(false);
                 },
-                FLASH,
+                FLASH_DURATION,
             );
         }
         true

@@ -22,38 +22,38 @@ pub struct Stream {
     pub state: RwSignal<StreamState>,
     counts: RwSignal<[u64; Topic::ALL.len()]>,
     #[cfg(feature = "hydrate")]
-    attention: StoredValue<Attention>,
+    visibility: StoredValue<Visibility>,
 }
 
 /// Tracks whether the page is visible. A hidden page does not reload on changes, and catches up when it is shown again.
 #[cfg(any(feature = "hydrate", test))]
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-struct Attention {
+struct Visibility {
     is_hidden: bool,
     has_missed: bool,
 }
 
 #[cfg(any(feature = "hydrate", test))]
-impl Attention {
+impl Visibility {
     /// Records a change. Returns whether the page has to update now.
-    fn heard(&mut self) -> bool {
+    fn record_change(&mut self) -> bool {
         self.has_missed |= self.is_hidden;
         !self.is_hidden
     }
 
     /// Records that the page was hidden or shown. Returns whether it must reload data that changed while it was hidden.
-    fn turned(&mut self, is_hidden: bool) -> bool {
+    fn set_hidden(&mut self, is_hidden: bool) -> bool {
         self.is_hidden = is_hidden;
         !is_hidden && std::mem::take(&mut self.has_missed)
     }
 }
 
-/// Pause before reopening a failed stream, depending on the number of consecutive failures.
+/// Delay before reopening a failed stream, depending on the number of consecutive failures.
 #[cfg(any(feature = "hydrate", test))]
-pub(super) fn pause(failures: u32) -> std::time::Duration {
-    /// Maximum pause in seconds, so that a page recovers within half a minute after the server is back.
-    const LONGEST: u64 = 30;
-    std::time::Duration::from_secs((1 << failures.min(5)).min(LONGEST))
+pub(super) fn reconnect_delay(failures: u32) -> std::time::Duration {
+    /// Maximum delay in seconds, so that a page recovers within half a minute after the server is back.
+    const MAX_SECONDS: u64 = 30;
+    std::time::Duration::from_secs((1 << failures.min(5)).min(MAX_SECONDS))
 }
 
 impl Stream {
@@ -63,7 +63,7 @@ impl Stream {
             state: RwSignal::new(StreamState::default()),
             counts: RwSignal::new([0; Topic::ALL.len()]),
             #[cfg(feature = "hydrate")]
-            attention: StoredValue::new(Attention::default()),
+            visibility: StoredValue::new(Visibility::default()),
         };
         provide_context(stream);
         stream
@@ -93,24 +93,26 @@ impl Stream {
 impl Stream {
     /// Records a change of `topic`.
     pub(super) fn changed(self, topic: Topic) {
-        if self.attention.try_update_value(Attention::heard) == Some(true) {
+        if self.visibility.try_update_value(Visibility::record_change) == Some(true) {
             self.counts.update(|counts| {
-                let both = Topic::ALL.iter().zip(counts.iter_mut());
-                both.filter(|(known, _)| **known == topic).for_each(|(_, count)| *count += 1);
+                let pairs = Topic::ALL.iter().zip(counts.iter_mut());
+                pairs
+                    .filter(|(candidate, _)| **candidate == topic)
+                    .for_each(|(_, count)| *count += 1);
             });
         }
     }
 
     /// Marks every topic as changed, so that the page reloads all its data.
     pub(super) fn resync(self) {
-        if self.attention.try_update_value(Attention::heard) == Some(true) {
+        if self.visibility.try_update_value(Visibility::record_change) == Some(true) {
             self.counts.update(|counts| counts.iter_mut().for_each(|count| *count += 1));
         }
     }
 
     /// Called when the page is hidden or shown.
-    pub(super) fn turned(self, is_hidden: bool) {
-        let catches_up = self.attention.try_update_value(|seen| seen.turned(is_hidden));
+    pub(super) fn set_hidden(self, is_hidden: bool) {
+        let catches_up = self.visibility.try_update_value(|state| state.set_hidden(is_hidden));
         if catches_up == Some(true) {
             self.resync();
         }
@@ -122,18 +124,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_hidden_page_hears_nothing_and_catches_up_once() {
-        let mut attention = Attention::default();
-        assert!(attention.heard());
-        assert!(!attention.turned(true));
-        assert!(!attention.heard() && !attention.heard());
-        assert!(attention.turned(false), "a change was missed while hidden");
-        assert!(!attention.turned(true) && !attention.turned(false), "nothing was missed");
+    fn a_hidden_page_ignores_changes_and_reloads_once_when_shown() {
+        let mut visibility = Visibility::default();
+        assert!(visibility.record_change());
+        assert!(!visibility.set_hidden(true));
+        assert!(!visibility.record_change() && !visibility.record_change());
+        assert!(visibility.set_hidden(false), "a change was missed while hidden");
+        assert!(
+            !visibility.set_hidden(true) && !visibility.set_hidden(false),
+            "nothing was missed"
+        );
     }
 
     #[test]
-    fn a_broken_stream_is_opened_again_ever_less_often() {
-        let pauses = [0, 1, 2, 4, 5, 60].map(|failures| pause(failures).as_secs());
-        assert_eq!(pauses, [1, 2, 4, 16, 30, 30]);
+    fn the_reconnect_delay_backs_off_exponentially_up_to_a_limit() {
+        let delays = [0, 1, 2, 4, 5, 60].map(|failures| reconnect_delay(failures).as_secs());
+        assert_eq!(delays, [1, 2, 4, 16, 30, 30]);
     }
 }

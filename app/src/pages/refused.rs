@@ -7,7 +7,7 @@ use leptos_router::hooks::use_location;
 use super::NotFound;
 use crate::api::apps::batch::Operation;
 use crate::boot::{Boot, Refused};
-use crate::components::{FormFields, Icon, PageTitle, WayBack};
+use crate::components::{FormFields, HomeLink, Icon, PageTitle};
 use crate::i18n::apps::folders::FolderWords;
 use crate::i18n::{AppWords, ShellWords};
 
@@ -25,7 +25,7 @@ pub fn RefusedPage() -> impl IntoView {
     let operation = action.with_untracked(|path| Operation::from_name(path.rsplit('/').next()?));
     let is_bulk = operation.is_some_and(Operation::is_bulk);
     let title = if is_bulk { FolderWords::here().incomplete } else { words.refused };
-    let again = again.map(|fields| {
+    let force_form = again.map(|fields| {
         view! {
             {operation.is_none().then(|| view! { <p>{AppWords::here().locked}</p> })}
             <form method="post" action=action>
@@ -42,8 +42,8 @@ pub fn RefusedPage() -> impl IntoView {
                 <section class="panel empty" data-testid="refused">
                     <h1>{title}</h1>
                     <p class="banner danger lines" role="alert"><Icon name="warn"/><span>{message}</span></p>
-                    {again}
-                    <WayBack/>
+                    {force_form}
+                    <HomeLink/>
                 </section>
             </main>
         </div>

@@ -69,13 +69,13 @@ fn sandbox(query: Memo<SandboxQuery>, live: Live<Sandbox>) -> impl IntoView {
     let folder = live.pick(|sandbox| sandbox.folder.page.clone());
     let streams = live.pick(|sandbox| sandbox.folder.streams.clone());
     // A new viewer is created for each file and starting offset. After that, the viewer manages its own content.
-    let place = live.pick(|sandbox| sandbox.opened.as_ref().map(|opened| opened.path.clone()));
-    let asked = Memo::new(move |_| query.with(|query| query.offset));
+    let open_path = live.pick(|sandbox| sandbox.opened.as_ref().map(|opened| opened.path.clone()));
+    let start_offset = Memo::new(move |_| query.with(|query| query.offset));
     let viewer = move || {
-        // Read `asked` now, although its value is not needed here. Otherwise leptos would treat the memo's first
+        // Read `start_offset` now, although its value is not needed here. Otherwise leptos would treat the memo's first
         // evaluation as a change, which would recreate the viewer and lose the user's search.
-        asked.with(|_| ());
-        if place.with(Option::is_none) {
+        start_offset.with(|_| ());
+        if open_path.with(Option::is_none) {
             return view! { <section class="panel empty"><p>{words.pick_file}</p></section> }
                 .into_any();
         }
@@ -150,7 +150,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_address_says_which_file_and_where() {
+    fn the_folder_file_offset_and_page_are_parsed_from_the_url() {
         let query = parse_query("S1".to_owned(), "?path=%2Fa%20b&file=stdout&offset=7&page=3");
         assert_eq!(query.list.page_number(), 3);
         assert_eq!(query.path, "/a b");
@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sandboxs_path_names_its_executor() {
+    fn the_executor_id_is_extracted_from_the_sandbox_path() {
         assert_eq!(executor_of("/frameworks/F/executors/nginx.1/runs/latest"), "nginx.1");
         assert_eq!(executor_of("/tmp"), "");
     }

@@ -150,8 +150,8 @@ impl Change {
             }
         };
         let forced = force && !matches!(self, Self::Rollback { .. } | Self::ResetDelay { .. });
-        let join = if path.contains('?') { '&' } else { '?' };
-        (method, if forced { format!("{path}{join}force=true") } else { path }, body)
+        let separator = if path.contains('?') { '&' } else { '?' };
+        (method, if forced { format!("{path}{separator}force=true") } else { path }, body)
     }
 }
 
@@ -227,8 +227,8 @@ impl Refusal {
     /// Parses an error response.
     pub fn from_body(status: u16, body: &str) -> Self {
         let Ok(error) = serde_json::from_str::<ErrorBody>(body) else {
-            let ours = serde_json::from_str::<ConsoleError>(body);
-            let message = match ours {
+            let console_error = serde_json::from_str::<ConsoleError>(body);
+            let message = match console_error {
                 Ok(error) => error.to_string(),
                 // A master sends its 403 message as plain text, which can be shown as is. A body that starts with `<`
                 // is probably a proxy's HTML error page, and is not shown.
@@ -255,9 +255,12 @@ impl Refusal {
 
     /// The error message including its details, because a message such as "Invalid JSON" is not enough on its own.
     pub fn reason(&self) -> String {
-        let details = |one: &Violation| {
-            let sentences =
-                if one.explanations.is_empty() { &one.errors } else { &one.explanations };
+        let details = |violation: &Violation| {
+            let sentences = if violation.explanations.is_empty() {
+                &violation.errors
+            } else {
+                &violation.explanations
+            };
             sentences.join("; ")
         };
         let details: Vec<String> = self.violations.iter().map(details).collect();
@@ -284,9 +287,9 @@ pub async fn send(change: Change, force: bool) -> Result<Outcome, Refusal> {
     let (method, path, body) = change.request(force);
     #[cfg(feature = "hydrate")]
     {
-        let answered = crate::api::fetch::send(method, &path, body.as_deref()).await;
+        let response = crate::api::fetch::send(method, &path, body.as_deref()).await;
         let (status, text) =
-            answered.map_err(|message| Refusal { message, ..Refusal::default() })?;
+            response.map_err(|message| Refusal { message, ..Refusal::default() })?;
         if (200..300).contains(&status) {
             Ok(Outcome::from_body(&text))
         } else {
@@ -310,7 +313,7 @@ mod tests {
     }
 
     #[test]
-    fn a_change_can_be_pasted_into_a_terminal() {
+    fn curl_commands_are_quoted_for_the_shell() {
         assert_eq!(
             curl("http://h:8080", &scale()),
             "curl -X PUT http://h:8080/v2/apps/prod/nginx -H 'Content-Type: application/json' -d '{\"instances\": 2}'"
@@ -328,7 +331,7 @@ mod tests {
     }
 
     #[test]
-    fn force_goes_into_the_address() {
+    fn force_is_added_to_the_query_string_except_for_rollbacks() {
         assert_eq!(scale().request(true).1, "/v2/apps/prod/nginx?force=true");
         let update = Update { body: "{}".to_owned(), is_whole: true };
         let apply = Change::Apply { app: "/a".to_owned(), update };
@@ -343,7 +346,7 @@ mod tests {
     }
 
     #[test]
-    fn killing_names_its_tasks() {
+    fn a_kill_request_lists_the_task_ids_in_its_body() {
         let kill = |scales| {
             let (app, tasks) = ("/a".to_owned(), vec!["a.1".to_owned()]);
             Change::Kill { app, tasks, scales }
@@ -362,7 +365,7 @@ mod tests {
     }
 
     #[test]
-    fn the_deployment_is_found_in_either_answer() {
+    fn the_deployment_id_is_parsed_from_both_response_formats() {
         let created = Outcome::from_body(r#"{"id": "/nginx", "deployments": [{"id": "d1"}]}"#);
         assert_eq!(
             (created.app.as_deref(), created.deployment.as_deref()),
@@ -382,7 +385,7 @@ mod tests {
     }
 
     #[test]
-    fn refusals_keep_their_paths_and_locks() {
+    fn refusals_include_violation_paths_and_blocking_deployments() {
         let refused = Refusal::from_body(
             422,
             r#"{"message": "Object is not valid", "details": [{"path": "/cpus", "errors": ["error.min"]}]}"#,

@@ -30,9 +30,9 @@ pub enum Operation {
 }
 
 impl Operation {
-    const OF_GROUPS: [Self; 4] =
+    const GROUP_OPERATIONS: [Self; 4] =
         [Self::NewGroup, Self::ScaleGroup, Self::SuspendGroup, Self::DestroyGroup];
-    const OF_APPS: [Self; 4] =
+    const APP_OPERATIONS: [Self; 4] =
         [Self::RestartApps, Self::ScaleApps, Self::SuspendApps, Self::DestroyApps];
 
     /// The operation's name, used in the URLs of its dialog and its form.
@@ -51,12 +51,15 @@ impl Operation {
 
     /// Parses [`Self::name`].
     pub fn from_name(name: &str) -> Option<Self> {
-        Self::OF_GROUPS.into_iter().chain(Self::OF_APPS).find(|known| known.name() == name)
+        Self::GROUP_OPERATIONS
+            .into_iter()
+            .chain(Self::APP_OPERATIONS)
+            .find(|known| known.name() == name)
     }
 
     /// Whether the operation applies to a selection of apps rather than to one group.
     pub fn is_bulk(self) -> bool {
-        Self::OF_APPS.contains(&self)
+        Self::APP_OPERATIONS.contains(&self)
     }
 }
 
@@ -103,22 +106,22 @@ impl Batch {
     /// # Errors
     ///
     /// A message for the user if the input or any subject is invalid.
-    pub fn changes(&self, lang: Lang, typed: &str) -> Result<Vec<(String, Change)>, String> {
-        let typed = typed.trim();
-        let most = if self.operation.is_bulk() { MAX_PAGE_SIZE as usize } else { 1 };
-        if !(1..=most).contains(&self.subjects.len()) {
-            return Err(folders::wrong_selection(lang, self.subjects.len(), most));
+    pub fn changes(&self, lang: Lang, input: &str) -> Result<Vec<(String, Change)>, String> {
+        let input = input.trim();
+        let max_subjects = if self.operation.is_bulk() { MAX_PAGE_SIZE as usize } else { 1 };
+        if !(1..=max_subjects).contains(&self.subjects.len()) {
+            return Err(folders::wrong_selection(lang, self.subjects.len(), max_subjects));
         }
-        if let Some(word) = self.confirmation().filter(|word| *word != typed) {
+        if let Some(word) = self.confirmation().filter(|word| *word != input) {
             return Err(phrases::type_to_confirm(lang, word));
         }
-        self.subjects.iter().map(|id| Ok((id.clone(), self.change(lang, id, typed)?))).collect()
+        self.subjects.iter().map(|id| Ok((id.clone(), self.change(lang, id, input)?))).collect()
     }
 
-    fn change(&self, lang: Lang, subject: &str, typed: &str) -> Result<Change, String> {
+    fn change(&self, lang: Lang, subject: &str, input: &str) -> Result<Change, String> {
         let id = match self.operation {
             Operation::NewGroup => {
-                format!("{}/{}", subject.trim_end_matches('/'), typed.trim_matches('/'))
+                format!("{}/{}", subject.trim_end_matches('/'), input.trim_matches('/'))
             }
             _ => subject.to_owned(),
         };
@@ -128,7 +131,7 @@ impl Batch {
         Ok(match self.operation {
             Operation::NewGroup => Change::CreateGroup { group: id },
             Operation::ScaleGroup => {
-                let factor = typed.parse::<f64>().ok().filter(|factor| factor.is_sign_positive());
+                let factor = input.parse::<f64>().ok().filter(|factor| factor.is_sign_positive());
                 let factor = factor.and_then(serde_json::Number::from_f64);
                 let factor = factor.ok_or(FolderWords::of(lang).factor_invalid)?;
                 Change::ScaleGroup { group: id, factor }
@@ -137,7 +140,7 @@ impl Batch {
             Operation::DestroyGroup => Change::DestroyGroup { group: id },
             Operation::RestartApps => Change::Restart { app: id },
             Operation::ScaleApps => {
-                let instances = typed.parse().map_err(|_| AppWords::of(lang).scale_invalid)?;
+                let instances = input.parse().map_err(|_| AppWords::of(lang).scale_invalid)?;
                 Change::Scale { app: id, instances }
             }
             Operation::SuspendApps => Change::Scale { app: id, instances: 0 },
@@ -167,13 +170,13 @@ pub struct Report(BTreeMap<String, Result<Outcome, Refusal>>);
 
 impl Report {
     /// Records a response, replacing any earlier response for the same subject.
-    pub fn record(&mut self, subject: String, answer: Result<Outcome, Refusal>) {
-        self.0.insert(subject, answer);
+    pub fn record(&mut self, subject: String, result: Result<Outcome, Refusal>) {
+        self.0.insert(subject, result);
     }
 
     /// The responses to the failed requests.
     pub fn refusals(&self) -> impl Iterator<Item = &Refusal> {
-        self.0.values().filter_map(|answer| answer.as_ref().err())
+        self.0.values().filter_map(|result| result.as_ref().err())
     }
 
     /// Whether any request failed.
@@ -210,8 +213,8 @@ impl Report {
         }
         let accepted = self.0.len() - self.refusals().count();
         let mut lines = vec![folders::accepted(lang, accepted, self.0.len())];
-        for (subject, answer) in &self.0 {
-            if let Err(refusal) = answer {
+        for (subject, result) in &self.0 {
+            if let Err(refusal) = result {
                 lines.push(format!("{subject}: {}", reason(refusal)));
             }
         }

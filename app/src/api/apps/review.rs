@@ -14,9 +14,9 @@ pub async fn review(app: &str, update: &Update) -> Result<Review, Refusal> {
     let path = format!("/ui/api/v1/app/review?id={}&whole={}", escape(app), update.is_whole);
     #[cfg(feature = "hydrate")]
     {
-        let answered = crate::api::fetch::send("POST", &path, Some(&update.body)).await;
+        let response = crate::api::fetch::send("POST", &path, Some(&update.body)).await;
         let (status, text) =
-            answered.map_err(|message| Refusal { message, ..Refusal::default() })?;
+            response.map_err(|message| Refusal { message, ..Refusal::default() })?;
         let refused = || Refusal::from_body(status, &text);
         if status == 200 {
             serde_json::from_str(&text).map_err(|_| refused())

@@ -8,19 +8,20 @@ pub fn return_focus() {
     use send_wrapper::SendWrapper;
     use web_sys::HtmlElement;
 
-    let Some(before) = document().active_element() else { return };
-    let Ok(before) = before.dyn_into::<HtmlElement>() else { return };
-    let before = SendWrapper::new(before);
+    let Some(previous) = document().active_element() else { return };
+    let Ok(previous) = previous.dyn_into::<HtmlElement>() else { return };
+    let previous = SendWrapper::new(previous);
     on_cleanup(move || {
         // Defer restoring the focus. During cleanup the component is still in the DOM, and if it is a modal dialog, no
         // element outside it can be focused.
-        let give_back = move || {
-            let is_lost = document().active_element().is_none_or(|at| at.tag_name() == "BODY");
-            if is_lost && before.is_connected() {
-                let _ = before.focus();
+        let restore = move || {
+            let is_lost =
+                document().active_element().is_none_or(|active| active.tag_name() == "BODY");
+            if is_lost && previous.is_connected() {
+                let _ = previous.focus();
             }
         };
-        set_timeout(give_back, std::time::Duration::ZERO);
+        set_timeout(restore, std::time::Duration::ZERO);
     });
 }
 
@@ -36,7 +37,7 @@ pub fn focus_on(css: impl Into<String>) {
     let css = css.into();
     let focus = move || {
         let found = document().query_selector(&css).ok().flatten();
-        if let Some(element) = found.and_then(|at| at.dyn_into::<web_sys::HtmlElement>().ok()) {
+        if let Some(element) = found.and_then(|node| node.dyn_into::<web_sys::HtmlElement>().ok()) {
             let _ = element.focus();
         }
     };

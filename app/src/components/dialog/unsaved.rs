@@ -68,9 +68,9 @@ mod browser {
         Callback::new(move |()| {
             is_leaving.set_value(true);
             // Remove our additional history entry first, or Back would open the dialog again.
-            let went =
-                has_entry.get_value() && window().history().is_ok_and(|it| it.back().is_ok());
-            if !went {
+            let went_back = has_entry.get_value()
+                && window().history().is_ok_and(|history| history.back().is_ok());
+            if !went_back {
                 close.run(());
             }
         })

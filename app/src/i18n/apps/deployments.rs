@@ -82,9 +82,8 @@ fn field(field: &FieldChange) -> String {
 
 /// Explains what rolling back a deployment will do. Starts with a warning that any apps it created will be deleted.
 pub fn rollback_question(lang: Lang, apps: &[String], created: &[String]) -> String {
-    let returning: Vec<String> =
-        apps.iter().filter(|app| !created.contains(app)).cloned().collect();
-    let go = (!created.is_empty()).then(|| {
+    let reverted: Vec<String> = apps.iter().filter(|app| !created.contains(app)).cloned().collect();
+    let deletion_warning = (!created.is_empty()).then(|| {
         let names = names(lang, created);
         match lang {
             Lang::En if created.len() == 1 => format!(
@@ -98,18 +97,20 @@ pub fn rollback_question(lang: Lang, apps: &[String], created: &[String]) -> Str
             }
         }
     });
-    let back =
-        (!returning.is_empty() || created.is_empty()).then(|| match (lang, &returning[..]) {
+    let revert_text =
+        (!reverted.is_empty() || created.is_empty()).then(|| match (lang, &reverted[..]) {
             (Lang::En, []) => {
                 "The deployment stops, and its applications return to their previous versions."
                     .to_owned()
             }
             (Lang::En, [one]) => format!("{one} returns to its previous version."),
-            (Lang::En, some) => format!("{} return to their previous versions.", names(lang, some)),
+            (Lang::En, several) => {
+                format!("{} return to their previous versions.", names(lang, several))
+            }
             (Lang::ZhCn, []) => "此部署会停止，其应用会恢复到之前的版本。".to_owned(),
-            (Lang::ZhCn, some) => format!("{} 会恢复到之前的版本。", names(lang, some)),
+            (Lang::ZhCn, several) => format!("{} 会恢复到之前的版本。", names(lang, several)),
         });
-    go.into_iter().chain(back).collect::<Vec<_>>().join(" ")
+    deletion_warning.into_iter().chain(revert_text).collect::<Vec<_>>().join(" ")
 }
 
 /// Formats an abbreviated list of apps: "/a, /b and 3 more".
@@ -135,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn undoing_a_first_deployment_says_that_the_application_goes() {
+    fn the_rollback_prompt_warns_that_newly_created_apps_are_deleted() {
         let nginx = apps(&["/nginx"]);
         assert_eq!(
             rollback_question(Lang::En, &nginx, &nginx),
@@ -154,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn a_change_is_told_field_by_field() {
+    fn a_change_is_described_field_by_field() {
         let field = |path: &str, from: &str, to: Option<&str>| FieldChange {
             path: path.to_owned(),
             from: Some(from.to_owned()),
@@ -173,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn many_applications_are_counted() {
+    fn long_app_lists_are_abbreviated() {
         assert_eq!(
             names(Lang::En, &apps(&["/a", "/b", "/c", "/d", "/e"])),
             "/a, /b, /c, /d and 1 more"

@@ -64,18 +64,18 @@ pub fn select(lang: Lang, app: &str) -> String {
 }
 
 /// "Accepted for 2 of 3 applications."
-pub fn accepted(lang: Lang, accepted: usize, all: usize) -> String {
+pub fn accepted(lang: Lang, accepted: usize, total: usize) -> String {
     match lang {
-        Lang::En => format!("Accepted for {accepted} of {}.", counted(all as u64, "application")),
-        Lang::ZhCn => format!("共 {all} 个应用，已受理 {accepted} 个。"),
+        Lang::En => format!("Accepted for {accepted} of {}.", counted(total as u64, "application")),
+        Lang::ZhCn => format!("共 {total} 个应用，已受理 {accepted} 个。"),
     }
 }
 
 /// The error shown when no apps or too many apps are selected.
-pub fn wrong_selection(lang: Lang, count: usize, most: usize) -> String {
+pub fn wrong_selection(lang: Lang, count: usize, max: usize) -> String {
     match lang {
-        Lang::En => format!("{count} rows are selected. Select at least 1 and at most {most}."),
-        Lang::ZhCn => format!("已选择 {count} 行。请至少选择 1 行，最多 {most} 行。"),
+        Lang::En => format!("{count} rows are selected. Select at least 1 and at most {max}."),
+        Lang::ZhCn => format!("已选择 {count} 行。请至少选择 1 行，最多 {max} 行。"),
     }
 }
 

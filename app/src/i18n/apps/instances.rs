@@ -58,14 +58,16 @@ pub fn kill_question(lang: Lang, count: usize, scales_to: Option<u32>) -> String
             "Kill this instance? A new one takes its place.".to_owned()
         }
         (Lang::En, None) => format!("Kill these {count} instances? New ones take their place."),
-        (Lang::En, Some(left)) if count == 1 => {
-            format!("Kill this instance and scale the application to {left}?")
+        (Lang::En, Some(remaining)) if count == 1 => {
+            format!("Kill this instance and scale the application to {remaining}?")
         }
-        (Lang::En, Some(left)) => {
-            format!("Kill these {count} instances and scale the application to {left}?")
+        (Lang::En, Some(remaining)) => {
+            format!("Kill these {count} instances and scale the application to {remaining}?")
         }
         (Lang::ZhCn, None) => format!("终止这 {count} 个实例？会启动新的实例来替代。"),
-        (Lang::ZhCn, Some(left)) => format!("终止这 {count} 个实例，并将应用缩容到 {left} 个？"),
+        (Lang::ZhCn, Some(remaining)) => {
+            format!("终止这 {count} 个实例，并将应用缩容到 {remaining} 个？")
+        }
     }
 }
 
@@ -101,7 +103,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_kill_says_what_is_left() {
+    fn the_kill_prompt_says_whether_instances_are_replaced_or_scaled_down() {
         assert_eq!(
             kill_question(Lang::En, 2, Some(1)),
             "Kill these 2 instances and scale the application to 1?"
@@ -113,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn only_later_attempts_are_counted() {
+    fn the_attempt_number_is_shown_only_after_the_first_attempt() {
         assert_eq!(attempt(Lang::En, 1), None);
         assert_eq!(attempt(Lang::En, 8).as_deref(), Some("Attempt 8"));
     }

@@ -10,23 +10,23 @@ use crate::pages::apps::Help;
 
 /// Formats running versus desired instances: "1 of 2". Surplus instances are shown separately: "3 of 3 +2".
 pub fn of_instances(lang: Lang, running: u32, wanted: u32) -> String {
-    let (there, more) = (running.min(wanted), running.saturating_sub(wanted));
-    let more = if more > 0 { format!(" +{more}") } else { String::new() };
+    let (present, surplus) = (running.min(wanted), running.saturating_sub(wanted));
+    let surplus = if surplus > 0 { format!(" +{surplus}") } else { String::new() };
     match lang {
-        Lang::En => format!("{there} of {wanted}{more}"),
-        Lang::ZhCn => format!("{there} / {wanted}{more}"),
+        Lang::En => format!("{present} of {wanted}{surplus}"),
+        Lang::ZhCn => format!("{present} / {wanted}{surplus}"),
     }
 }
 
 /// "(1 of 2 instances)", "(3 of 3 instances, 2 more are stopping)".
 pub fn instances_in_brackets(lang: Lang, running: u32, wanted: u32) -> String {
-    let (there, more) = (running.min(wanted), running.saturating_sub(wanted));
-    match (lang, more) {
-        (Lang::En, 0) => format!("({there} of {wanted} instances)"),
-        (Lang::En, 1) => format!("({there} of {wanted} instances, 1 more is ending)"),
-        (Lang::En, _) => format!("({there} of {wanted} instances, {more} more are stopping)"),
-        (Lang::ZhCn, 0) => format!("（{there} / {wanted} 个实例）"),
-        (Lang::ZhCn, _) => format!("（{there} / {wanted} 个实例，另有 {more} 个即将结束）"),
+    let (present, surplus) = (running.min(wanted), running.saturating_sub(wanted));
+    match (lang, surplus) {
+        (Lang::En, 0) => format!("({present} of {wanted} instances)"),
+        (Lang::En, 1) => format!("({present} of {wanted} instances, 1 more is stopping)"),
+        (Lang::En, _) => format!("({present} of {wanted} instances, {surplus} more are stopping)"),
+        (Lang::ZhCn, 0) => format!("（{present} / {wanted} 个实例）"),
+        (Lang::ZhCn, _) => format!("（{present} / {wanted} 个实例，另有 {surplus} 个即将结束）"),
     }
 }
 
@@ -42,7 +42,7 @@ pub fn apps_in_groups(lang: Lang, apps: u64, groups: u64) -> String {
     }
 }
 
-/// "Requested: CPU 6.8, memory 916 MiB, 3 of 4 instances are running".
+/// "Requested: CPU 6.8, memory 916 MiB. 3 of 4 instances are running."
 pub fn totals(lang: Lang, cpus: &str, mem: &str, running: u64, wanted: u64) -> String {
     match lang {
         Lang::En => {
@@ -173,7 +173,7 @@ pub fn done(lang: Lang, done: &Done) -> String {
         (Lang::En, Done::Scaled(app, n)) => format!("Scaling {app} to {n} instances."),
         (Lang::En, Done::Restarted(app)) => format!("Restarting {app}."),
         (Lang::En, Done::Destroyed(app)) => format!("Destroying {app}."),
-        (Lang::En, Done::DelayReset(app)) => format!("{app} retries now."),
+        (Lang::En, Done::DelayReset(app)) => format!("Retrying {app} now."),
         (Lang::En, Done::SecretSet(path)) => format!("Saved the secret {path}."),
         (Lang::ZhCn, Done::SecretSet(path)) => format!("已保存密钥 {path}。"),
         (Lang::En, Done::SecretDeleted(path)) => format!("Deleted the secret {path}."),
@@ -221,30 +221,30 @@ pub fn each(lang: Lang, instances: &str, cpus: &str, mem: &str) -> String {
 }
 
 /// "3 of 4 instances are running. One cannot be placed yet:"
-pub fn waiting_sentence(lang: Lang, running: u32, wanted: u32, waits: u32) -> String {
+pub fn waiting_sentence(lang: Lang, running: u32, wanted: u32, waiting: u32) -> String {
     match lang {
-        Lang::En if waits == 1 => {
+        Lang::En if waiting == 1 => {
             format!("{running} of {wanted} instances are running. One cannot be placed yet:")
         }
         Lang::En => {
-            format!("{running} of {wanted} instances are running. {waits} cannot be placed yet:")
+            format!("{running} of {wanted} instances are running. {waiting} cannot be placed yet:")
         }
-        Lang::ZhCn => format!("{running} / {wanted} 个实例运行中，{waits} 个暂时无法调度："),
+        Lang::ZhCn => format!("{running} / {wanted} 个实例运行中，{waiting} 个暂时无法调度："),
     }
 }
 
 /// "0 of 1 instances are running. One will retry after a failure:"
-pub fn delayed_sentence(lang: Lang, running: u32, wanted: u32, waits: u32) -> String {
+pub fn delayed_sentence(lang: Lang, running: u32, wanted: u32, waiting: u32) -> String {
     match lang {
-        Lang::En if waits == 1 => {
+        Lang::En if waiting == 1 => {
             format!("{running} of {wanted} instances are running. One will retry after a failure:")
         }
         Lang::En => {
             format!(
-                "{running} of {wanted} instances are running. {waits} will retry after a failure:"
+                "{running} of {wanted} instances are running. {waiting} will retry after a failure:"
             )
         }
-        Lang::ZhCn => format!("{running} / {wanted} 个实例运行中，{waits} 个失败后等待重试："),
+        Lang::ZhCn => format!("{running} / {wanted} 个实例运行中，{waiting} 个失败后等待重试："),
     }
 }
 
@@ -340,8 +340,8 @@ pub(crate) fn help(lang: Lang, help: &Help) -> (String, String) {
         (Lang::ZhCn, Help::ScaleTo(n)) => {
             (format!("扩缩容到 {n} 个实例"), "与正在运行的数量一致，不会重启任何实例。".to_owned())
         }
-        (_, Help::AskForLess { resource, asks, most }) => {
-            ask_for_less(lang, resource, *asks, *most)
+        (_, Help::AskForLess { resource, requested, largest_offer }) => {
+            ask_for_less(lang, resource, *requested, *largest_offer)
         }
         (Lang::En, Help::AnyPort) => (
             "Use host port 0".to_owned(),
@@ -366,7 +366,7 @@ pub(crate) fn help(lang: Lang, help: &Help) -> (String, String) {
         ),
         (Lang::En, Help::LastFailure) => (
             "Read the last task failure".to_owned(),
-            "Instances start and fail. The wait between attempts grows until one keeps running."
+            "Instances fail after starting. The retry delay grows until an instance stays running."
                 .to_owned(),
         ),
         (Lang::ZhCn, Help::LastFailure) => (
@@ -377,22 +377,31 @@ pub(crate) fn help(lang: Lang, help: &Help) -> (String, String) {
     (title, text)
 }
 
-fn ask_for_less(lang: Lang, resource: &str, asks: f64, most: f64) -> (String, String) {
+fn ask_for_less(
+    lang: Lang,
+    resource: &str,
+    requested: f64,
+    largest_offer: f64,
+) -> (String, String) {
     let number = |amount: f64| match resource {
         "cpus" => format::number(amount),
         _ => format::bytes_iec(amount * 1_048_576.0, 2),
     };
-    let (asks, most) = (number(asks), number(most));
+    let (requested, largest_offer) = (number(requested), number(largest_offer));
     let (en, zh) = match resource {
-        "cpus" => ("Ask for fewer CPUs", "减少 CPU 需求"),
-        "mem" => ("Ask for less memory", "减少内存需求"),
-        _ => ("Ask for less disk", "减少磁盘需求"),
+        "cpus" => ("Request fewer CPUs", "减少 CPU 需求"),
+        "mem" => ("Request less memory", "减少内存需求"),
+        _ => ("Request less disk", "减少磁盘需求"),
     };
     match lang {
-        Lang::En => {
-            (en.to_owned(), format!("One instance needs {asks}; the largest offer had {most}."))
-        }
-        Lang::ZhCn => (zh.to_owned(), format!("每个实例需要 {asks}，最大的 Offer 只有 {most}。")),
+        Lang::En => (
+            en.to_owned(),
+            format!("One instance needs {requested}; the largest offer had {largest_offer}."),
+        ),
+        Lang::ZhCn => (
+            zh.to_owned(),
+            format!("每个实例需要 {requested}，最大的 Offer 只有 {largest_offer}。"),
+        ),
     }
 }
 
@@ -448,7 +457,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_is_not_many() {
+    fn singular_and_plural_forms_follow_the_count() {
         assert_eq!(each(Lang::En, "1", "1", "32"), "1 × 1 CPU, 32 MiB");
         assert_eq!(each(Lang::En, "2", "0.5", "32"), "2 × 0.5 CPUs, 32 MiB");
         assert!(delayed_sentence(Lang::En, 0, 1, 1).contains("One will retry after a failure"));

@@ -18,8 +18,8 @@ pub fn unplaced(lang: Lang, item: &QueueItem, reason: &str) -> String {
 }
 
 fn constraint(lang: Lang, constraints: &[Vec<String>]) -> Option<String> {
-    let written = |words: &Vec<String>| words.join(":").trim_end_matches(':').to_owned();
-    let all: Vec<String> = constraints.iter().map(written).collect();
+    let to_text = |words: &Vec<String>| words.join(":").trim_end_matches(':').to_owned();
+    let all: Vec<String> = constraints.iter().map(to_text).collect();
     let text = match (lang, constraints) {
         (_, []) => return None,
         (Lang::En, [only]) if is_unique_host(only) => "every agent already runs one",
@@ -78,7 +78,7 @@ mod tests {
 
     use super::*;
 
-    fn wanting(port: u16) -> QueueItem {
+    fn item_requiring_port(port: u16) -> QueueItem {
         let mut item = QueueItem::default();
         item.app.require_ports = true;
         item.app.port_definitions =
@@ -91,24 +91,24 @@ mod tests {
     }
 
     #[test]
-    fn a_port_is_named_with_what_is_wrong() {
-        let told = |port| unplaced(Lang::En, &wanting(port), "InsufficientPorts");
-        assert_eq!(told(9), "port 9 is outside 31000–32000");
-        assert_eq!(told(31005), "port 31005 is in use on every agent");
-        assert_eq!(told(0), "too few ports are free");
+    fn port_explanations_name_the_port_and_why_it_is_unavailable() {
+        let explain = |port| unplaced(Lang::En, &item_requiring_port(port), "InsufficientPorts");
+        assert_eq!(explain(9), "port 9 is outside 31000–32000");
+        assert_eq!(explain(31005), "port 31005 is in use on every agent");
+        assert_eq!(explain(0), "too few ports are free");
     }
 
     #[test]
-    fn a_constraint_says_what_it_means() {
-        let told = |words: &[&str]| {
+    fn constraint_explanations_include_the_constraint() {
+        let explain = |words: &[&str]| {
             let mut item = QueueItem::default();
             item.app.constraints = vec![words.iter().map(ToString::to_string).collect()];
             unplaced(Lang::En, &item, "UnfulfilledConstraint")
         };
         assert_eq!(
-            told(&["hostname", "UNIQUE", ""]),
+            explain(&["hostname", "UNIQUE", ""]),
             "every agent already runs one (hostname:UNIQUE)"
         );
-        assert_eq!(told(&["rack", "LIKE", "b"]), "no agent meets the constraint (rack:LIKE:b)");
+        assert_eq!(explain(&["rack", "LIKE", "b"]), "no agent meets the constraint (rack:LIKE:b)");
     }
 }

@@ -13,7 +13,7 @@ words! {
         actions: "Actions", "操作";
         reload: "The server did not accept the form. Reload the page and try again.", "服务器未接受此表单，请刷新页面后重试。";
         drain: "Drain", "排空";
-        drain_effect: "The agent gets no new tasks, and those that run on it are moved or killed.", "该节点不再接收新任务，其上的任务将被迁移或终止。";
+        drain_effect: "The agent gets no new tasks, and its running tasks are moved or killed.", "该节点不再接收新任务，其上的任务将被迁移或终止。";
         drain_done: "The drain has started.", "已开始排空。";
         grace: "Maximum grace period in seconds", "最长宽限期（秒）";
         grace_hint: "How long a task may take to stop. If empty, each task keeps its own grace period.", "任务停止前最多等待的时间。留空则使用各任务自己的宽限期。";
@@ -22,7 +22,7 @@ words! {
         cancel_drain: "Cancel drain", "取消排空";
         cancel_drain_effect: "The agent gets new tasks again. Tasks that have moved or are being killed do not come back.", "该节点将重新接收任务。已迁移或正在终止的任务不会恢复。";
         deactivate: "Deactivate", "停用";
-        deactivate_effect: "The agent gets no new tasks. Those that run on it keep running.", "该节点不再接收新任务，现有任务继续运行。";
+        deactivate_effect: "The agent gets no new tasks. Its existing tasks keep running.", "该节点不再接收新任务，现有任务继续运行。";
         deactivate_done: "The agent has been deactivated.", "节点已停用。";
         reactivate: "Reactivate", "重新启用";
         reactivate_effect: "The agent gets new tasks again.", "该节点将重新接收任务。";
@@ -53,7 +53,7 @@ words! {
         window: "Window", "维护窗口";
         no_windows: "No maintenance is scheduled.", "没有维护计划。";
         scheduled: "Scheduled", "已安排";
-        window_open: "In its window", "维护窗口内";
+        window_open: "Window in progress", "维护窗口内";
         window_over: "Window has ended", "窗口已结束";
         down: "Down", "已下线";
         no_agent: "No registered agent has both this host name and this IP address.", "没有主机名和 IP 地址均匹配的已注册节点。";
@@ -75,7 +75,7 @@ words! {
         settings: "Set when the master starts", "主节点启动参数";
         allowed_roles: "Allowed roles", "允许的角色";
         any_role: "Any", "不限";
-        offer_timeout: "Time to answer an offer", "Offer 答复时限";
+        offer_timeout: "Offer timeout", "Offer 答复时限";
         removal_interval: "Shortest time between marking two agents unreachable", "将节点标记为失联的最短间隔";
         no_limit: "No limit", "不限";
     }

@@ -7,7 +7,7 @@ use crate::boot::Lang;
 use crate::definition::{Kind, Place, Problem};
 use crate::format;
 
-fn of(lang: Lang, en: &str, zh: &str) -> String {
+fn translate(lang: Lang, en: &str, zh: &str) -> String {
     match lang {
         Lang::En => en,
         Lang::ZhCn => zh,
@@ -18,44 +18,46 @@ fn of(lang: Lang, en: &str, zh: &str) -> String {
 /// The validation message for a problem, which tells the user how to correct the value.
 pub fn problem(lang: Lang, problem: Problem) -> String {
     match problem {
-        Problem::Missing => of(lang, "Enter a value.", "请填写此项。"),
-        Problem::Id => of(
+        Problem::Missing => translate(lang, "Enter a value.", "请填写此项。"),
+        Problem::Id => translate(
             lang,
             "Use lowercase letters, digits, hyphens and dots, with a slash after each group.",
             "请使用小写字母、数字、连字符和点，每个组后加斜杠。",
         ),
-        Problem::Constraint => of(
+        Problem::Constraint => translate(
             lang,
             "Write field:OPERATOR or field:OPERATOR:value. Operators are UNIQUE, CLUSTER, GROUP_BY, LIKE, UNLIKE, MAX_PER and IS.",
             "请写成 字段:操作符 或 字段:操作符:值。操作符有 UNIQUE、CLUSTER、GROUP_BY、LIKE、UNLIKE、MAX_PER 和 IS。",
         ),
-        Problem::Executor => of(
+        Problem::Executor => translate(
             lang,
             "Only //cmd is supported. Leave this blank to use it.",
             "仅支持 //cmd，留空即可。",
         ),
-        Problem::Twice => of(lang, "Another row has the same key.", "另一行已使用相同的键。"),
-        Problem::Number { least, most, is_whole } => range(lang, least, most, is_whole),
+        Problem::Duplicate => {
+            translate(lang, "Another row has the same key.", "另一行已使用相同的键。")
+        }
+        Problem::Number { min, max, is_whole } => range(lang, min, max, is_whole),
     }
 }
 
-fn range(lang: Lang, least: f64, most: f64, is_whole: bool) -> String {
-    let least = format::number(least);
+fn range(lang: Lang, min: f64, max: f64, is_whole: bool) -> String {
+    let min = format::number(min);
     // Omit very large maximums: they are implementation limits and would not help the user.
-    let most = (most < 1e9).then(|| format!("{most}"));
-    match (lang, most) {
-        (Lang::En, most) => {
+    let max = (max < 1e9).then(|| format!("{max}"));
+    match (lang, max) {
+        (Lang::En, max) => {
             let kind = if is_whole { "Enter a whole number" } else { "Enter a number" };
-            match most {
-                Some(most) => format!("{kind} from {least} to {most}."),
-                None => format!("{kind}, {least} or more."),
+            match max {
+                Some(max) => format!("{kind} from {min} to {max}."),
+                None => format!("{kind}, {min} or more."),
             }
         }
-        (Lang::ZhCn, most) => {
+        (Lang::ZhCn, max) => {
             let kind = if is_whole { "整数" } else { "数字" };
-            match most {
-                Some(most) => format!("请输入 {least} 到 {most} 之间的{kind}。"),
-                None => format!("请输入不小于 {least} 的{kind}。"),
+            match max {
+                Some(max) => format!("请输入 {min} 到 {max} 之间的{kind}。"),
+                None => format!("请输入不小于 {min} 的{kind}。"),
             }
         }
     }
@@ -70,7 +72,7 @@ pub fn refused(lang: Lang, place: Option<Place>, error: &str, explanation: &str)
         return problem(lang, Problem::Missing);
     }
     if error.starts_with("AppDefinition must either contain") {
-        return of(lang, "Enter a command or a container image.", "请填写命令或容器镜像。");
+        return translate(lang, "Enter a command or a container image.", "请填写命令或容器镜像。");
     }
     if place.map(Place::kind) == Some(Kind::Executor) {
         return problem(lang, Problem::Executor);
@@ -78,23 +80,31 @@ pub fn refused(lang: Lang, place: Option<Place>, error: &str, explanation: &str)
     let Some(key) = error.strip_prefix("error.") else { return explanation.to_owned() };
     match (place.map(Place::kind), key) {
         (_, "minLength") => problem(lang, Problem::Missing),
-        (Some(Kind::Number { least, most, is_whole }), _) => range(lang, least, most, is_whole),
+        (Some(Kind::Number { min, max, is_whole }), _) => range(lang, min, max, is_whole),
         (Some(Kind::Id), _) => problem(lang, Problem::Id),
-        (_, "min") => of(lang, "The number is too small.", "数字过小。"),
-        (_, "max") => of(lang, "The number is too large.", "数字过大。"),
-        (_, "pattern") => {
-            of(lang, "It contains characters that are not allowed.", "包含此处不允许的字符。")
-        }
+        (_, "min") => translate(lang, "The number is too small.", "数字过小。"),
+        (_, "max") => translate(lang, "The number is too large.", "数字过大。"),
+        (_, "pattern") => translate(
+            lang,
+            "It contains characters that are not allowed.",
+            "包含此处不允许的字符。",
+        ),
         (_, "unknown.enum.literal") => {
-            of(lang, "This is not one of the allowed values.", "不是可用的值。")
+            translate(lang, "This is not one of the allowed values.", "不是可用的值。")
         }
-        (_, "expected.jsnumber") => of(lang, "A number is expected.", "应为数字。"),
-        (_, "expected.int") => of(lang, "A whole number is expected.", "应为整数。"),
-        (_, "expected.jsstring") => of(lang, "Text in quotes is expected.", "应为带引号的文本。"),
-        (_, "expected.jsboolean") => of(lang, "true or false is expected.", "应为 true 或 false。"),
-        (_, "expected.jsarray") => of(lang, "A list in [ ] is expected.", "应为 [ ] 中的列表。"),
+        (_, "expected.jsnumber") => translate(lang, "A number is expected.", "应为数字。"),
+        (_, "expected.int") => translate(lang, "A whole number is expected.", "应为整数。"),
+        (_, "expected.jsstring") => {
+            translate(lang, "Text in quotes is expected.", "应为带引号的文本。")
+        }
+        (_, "expected.jsboolean") => {
+            translate(lang, "true or false is expected.", "应为 true 或 false。")
+        }
+        (_, "expected.jsarray") => {
+            translate(lang, "A list in [ ] is expected.", "应为 [ ] 中的列表。")
+        }
         (_, "expected.jsobject") => {
-            of(lang, "An object in { } is expected.", "应为 { } 中的对象。")
+            translate(lang, "An object in { } is expected.", "应为 { } 中的对象。")
         }
         _ => explanation.to_owned(),
     }
@@ -103,7 +113,7 @@ pub fn refused(lang: Lang, place: Option<Place>, error: &str, explanation: &str)
 /// Explains why the entered JSON is not a valid definition.
 pub fn not_json(lang: Lang, mistake: &MistakeKind) -> String {
     match (lang, mistake) {
-        (_, MistakeKind::Syntax(words)) => syntax(lang, words),
+        (_, MistakeKind::Syntax(message)) => syntax(lang, message),
         (Lang::En, MistakeKind::Comment(text)) => format!("JSON has no comments: {text}"),
         (Lang::ZhCn, MistakeKind::Comment(text)) => format!("JSON 不支持注释：{text}"),
         (Lang::En, MistakeKind::TrailingComma(bracket)) => {
@@ -131,15 +141,15 @@ pub fn not_json(lang: Lang, mistake: &MistakeKind) -> String {
             format!("请将 {found} 改为 {instead}")
         }
         (_, MistakeKind::Utf16 | MistakeKind::Gbk | MistakeKind::OtherEncoding) => {
-            of(lang, "The text is not UTF-8.", "文本不是 UTF-8 编码。")
+            translate(lang, "The text is not UTF-8.", "文本不是 UTF-8 编码。")
         }
     }
 }
 
 /// Translates messages of the JSON parser. Unknown ones are returned unchanged.
-fn syntax(lang: Lang, words: &str) -> String {
-    let words = words.split(" at line ").next().unwrap_or_default();
-    let (en, zh) = match words {
+fn syntax(lang: Lang, message: &str) -> String {
+    let message = message.split(" at line ").next().unwrap_or_default();
+    let (en, zh) = match message {
         "expected an object" => {
             ("A definition is one object in { }.", "定义应为 { } 中的一个对象。")
         }
@@ -160,16 +170,16 @@ fn syntax(lang: Lang, words: &str) -> String {
         "trailing characters" => {
             ("There is more text after the end of the definition.", "定义结束后还有多余的文本。")
         }
-        words if words.starts_with("EOF") => (
+        message if message.starts_with("EOF") => (
             "The text is incomplete: a closing quote or bracket is missing.",
             "文本过早结束：缺少结束引号或括号。",
         ),
-        words if words.starts_with("control character") => {
+        message if message.starts_with("control character") => {
             ("The quoted text contains a line break or a tab.", "引号内出现了换行或制表符。")
         }
         other => return other.to_owned(),
     };
-    of(lang, en, zh)
+    translate(lang, en, zh)
 }
 
 /// Describes how many instances a change restarts, starts and stops.
@@ -192,7 +202,7 @@ pub fn effect(lang: Lang, effect: Effect) -> String {
         })
         .collect();
     match lang {
-        _ if parts.is_empty() => of(lang, "No instance restarts.", "不会重启任何实例。"),
+        _ if parts.is_empty() => translate(lang, "No instance restarts.", "不会重启任何实例。"),
         Lang::En => format!("{}.", parts.join(", ")),
         Lang::ZhCn => format!("{}。", parts.join("，")),
     }
@@ -213,22 +223,22 @@ mod tests {
     use crate::definition::{Field, Form, List};
 
     #[test]
-    fn codes_become_words() {
+    fn error_codes_are_translated_into_messages() {
         let cpus = Some(Place::Field(Field::Cpus));
         assert_eq!(refused(Lang::En, cpus, "error.min", ""), "Enter a number, 0.001 or more.");
         let id = Some(Place::Field(Field::Id));
         assert!(refused(Lang::En, id, "error.pattern", "").starts_with("Use lowercase"));
         let executor = Some(Place::Field(Field::Executor));
-        let said = "an executor other than //cmd is not supported yet";
-        assert!(refused(Lang::ZhCn, executor, said, said).starts_with("仅支持"));
+        let message = "an executor other than //cmd is not supported yet";
+        assert!(refused(Lang::ZhCn, executor, message, message).starts_with("仅支持"));
         let mut form = Form::read("{}").unwrap();
         let port = Place::Cell(List::Mappings, form.add(List::Mappings), 1);
         assert_eq!(
             refused(Lang::En, Some(port), "error.max", ""),
             "Enter a whole number from 0 to 65535."
         );
-        let said = "operator must be one of the following UNIQUE";
-        assert_eq!(refused(Lang::ZhCn, None, "error.unknown", said), said);
+        let message = "operator must be one of the following UNIQUE";
+        assert_eq!(refused(Lang::ZhCn, None, "error.unknown", message), message);
         for code in ["min", "max", "pattern", "minLength", "expected.jsobject"] {
             assert!(!refused(Lang::ZhCn, None, &format!("error.{code}"), "").contains("error"));
         }
@@ -236,10 +246,10 @@ mod tests {
 
     #[test]
     fn an_effect_counts_instances() {
-        let told =
+        let describe =
             |restarted, started, stopped| effect(Lang::En, Effect { restarted, started, stopped });
-        assert_eq!(told(0, 0, 0), "No instance restarts.");
-        assert_eq!(told(2, 1, 0), "2 instances restart, 1 instance starts.");
+        assert_eq!(describe(0, 0, 0), "No instance restarts.");
+        assert_eq!(describe(2, 1, 0), "2 instances restart, 1 instance starts.");
         assert_eq!(
             effect(Lang::ZhCn, Effect { restarted: 2, ..Effect::default() }),
             "2 个实例将重启。"
@@ -247,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_with_a_text_is_said_in_words() {
+    fn json_syntax_errors_are_reworded_for_users() {
         for text in [
             "{a: 1}",
             "{\"a\" 1}",
@@ -261,15 +271,17 @@ mod tests {
             "{\"a\": \"\n\"}",
         ] {
             let mistake = crate::json::problem(text).unwrap();
-            let MistakeKind::Syntax(words) = &mistake.kind else { panic!("{text}: {mistake}") };
-            let told = not_json(Lang::En, &mistake.kind);
-            assert!(!words.starts_with(&told), "{text}: {told}");
+            let MistakeKind::Syntax(parser_message) = &mistake.kind else {
+                panic!("{text}: {mistake}")
+            };
+            let explanation = not_json(Lang::En, &mistake.kind);
+            assert!(!parser_message.starts_with(&explanation), "{text}: {explanation}");
         }
     }
 
     #[test]
-    fn what_guides_and_chats_add_to_json_is_named() {
-        for (text, told) in [
+    fn common_copy_and_paste_mistakes_get_specific_messages() {
+        for (text, expected) in [
             ("{\"id\": 1 # one\n}", "JSON has no comments: # one"),
             ("{\"id\": 1,}", "Remove the comma before the closing }."),
             ("```json\n{}\n```", "The lines with ``` are Markdown, not JSON."),
@@ -277,7 +289,7 @@ mod tests {
             ("{\u{a0}}", "This is a special space character. JSON allows only ordinary spaces."),
         ] {
             let mistake = crate::json::problem(text).unwrap();
-            assert_eq!(not_json(Lang::En, &mistake.kind), told);
+            assert_eq!(not_json(Lang::En, &mistake.kind), expected);
         }
         assert_eq!(crate::json::problem("\u{feff}{}"), None);
     }

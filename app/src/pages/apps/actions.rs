@@ -28,20 +28,20 @@ pub(super) use action::{Facts, done};
 pub(super) use batch::BatchDialogs;
 
 /// Shows a notification about the action, with a link to its deployment.
-pub(super) fn announce(lang: Lang, toasts: Toasts, what: &Done, outcome: &Outcome) {
+pub(super) fn announce(lang: Lang, toasts: Toasts, notification: &Done, outcome: &Outcome) {
     let link = outcome
         .deployment
         .as_ref()
         .map(|id| (place::deployment(id), phrases::deployment(lang, place::short(id))));
-    toasts.show(phrases::done(lang, what), link);
+    toasts.show(phrases::done(lang, notification), link);
 }
 
 /// Sends a change that needs no dialog, and reports success or failure in a notification.
 pub(super) fn act(lang: Lang, toasts: Toasts, change: Change) {
     leptos::task::spawn_local(async move {
-        let what = done(&change);
+        let notification = done(&change);
         match send(change, false).await {
-            Ok(outcome) => announce(lang, toasts, &what, &outcome),
+            Ok(outcome) => announce(lang, toasts, &notification, &outcome),
             Err(refusal) => toasts.show(refusal.reason(), None),
         }
     });
@@ -60,11 +60,11 @@ pub(super) fn ActionDialogs(
     preview: Signal<Option<RollbackPreview>>,
 ) -> impl IntoView {
     let modal = Modal::here();
-    let named = modal.value("app");
+    let app_param = modal.value("app");
     let search = use_location().search;
     let subject = Memo::new(move |_| {
-        let named = named.get();
-        if named.is_empty() { app.get() } else { named }
+        let app_param = app_param.get();
+        if app_param.is_empty() { app.get() } else { app_param }
     });
     let is_allowed = viewer::may_deploy_any();
     // Read the app's or deployment's details only when the dialog opens, so that live updates do not change the open
@@ -72,7 +72,8 @@ pub(super) fn ActionDialogs(
     let action = Memo::new(move |_| {
         let subject = subject.get();
         let facts = untrack(|| facts.run(subject.clone()));
-        let action = search.with(|it| Action::from_query(it.trim_start_matches('?'), facts))?;
+        let action =
+            search.with(|query| Action::from_query(query.trim_start_matches('?'), facts))?;
         (is_allowed && !subject.is_empty()).then_some((action, subject))
     });
     move || {
@@ -124,16 +125,16 @@ fn ActionDialog(
             let navigate = navigate.clone();
             is_busy.set(true);
             leptos::task::spawn_local(async move {
-                let what = done(&change);
+                let notification = done(&change);
                 let folder = match &change {
                     Change::Destroy { app } => Some(place::group(parent_of(app))),
                     _ => None,
                 };
-                let answer = send(change, force).await;
+                let result = send(change, force).await;
                 is_busy.try_set(false);
-                match answer {
+                match result {
                     Ok(outcome) => {
-                        announce(lang, toasts, &what, &outcome);
+                        announce(lang, toasts, &notification, &outcome);
                         if let Some(folder) = folder {
                             navigate(&folder, NavigateOptions::default());
                         } else {
@@ -154,11 +155,11 @@ fn ActionDialog(
     let command = {
         let (action, subject, origin) = (action.clone(), subject.clone(), boot.origin);
         Signal::derive(move || {
-            let known = change.get().or_else(|| match action {
+            let previewed = change.get().or_else(|| match action {
                 Action::Destroy => Some(Change::Destroy { app: subject.clone() }),
                 _ => None,
             });
-            known.map(|change| curl(&origin, &change)).unwrap_or_default()
+            previewed.map(|change| curl(&origin, &change)).unwrap_or_default()
         })
     };
     let problem = move || {
@@ -171,7 +172,7 @@ fn ActionDialog(
     };
     let label = move || if is_locked.get() { forced } else { title };
     let is_red = move || is_dangerous || is_locked.get();
-    let address = format!("/ui/do/{}", Modal::here().value("modal").get_untracked());
+    let url = format!("/ui/do/{}", Modal::here().value("modal").get_untracked());
     // The submit button may be disabled only once JavaScript is running. Without JavaScript, nothing would enable it
     // again, and the user could not submit the form.
     let has_script = RwSignal::new(false);
@@ -183,16 +184,16 @@ fn ActionDialog(
     if let Action::Restore(_, version) = &action {
         fields.push(("version".to_owned(), version.clone()));
     }
-    let is_off = move || has_script.get() && (change.with(Option::is_none) || is_busy.get());
+    let is_disabled = move || has_script.get() && (change.with(Option::is_none) || is_busy.get());
     view! {
         <Dialog title=title.to_owned() size="small" on_close=close>
-            <form class="dialog-form" method="post" action=address on:submit=submit>
+            <form class="dialog-form" method="post" action=url on:submit=submit>
                 <FormFields fields=fields/>
                 <div class="body">
                     {problem}
                     <p>{action.question(lang, &subject)}</p>
                     {is_rollback.then(|| view! { <Preview preview=preview/> })}
-                    <Asked action=action.clone() subject=subject.clone() typed=typed/>
+                    <ActionInput action=action.clone() subject=subject.clone() typed=typed/>
                     <details class="by-command">
                         <summary>{words.by_command}</summary>
                         <Command text=command/>
@@ -208,7 +209,7 @@ fn ActionDialog(
                         class:danger=is_red
                         class:solid=is_red
                         data-testid="dialog-confirm"
-                        disabled=is_off
+                        disabled=is_disabled
                     >
                         {label}
                     </button>
@@ -220,13 +221,13 @@ fn ActionDialog(
 
 /// Renders and focuses the action's input field, if it has one.
 #[component]
-fn Asked(action: Action, subject: String, typed: RwSignal<String>) -> impl IntoView {
+fn ActionInput(action: Action, subject: String, typed: RwSignal<String>) -> impl IntoView {
     let words = AppWords::here();
     let lang = Boot::here().lang;
-    let place = NodeRef::<html::Input>::new();
+    let input_ref = NodeRef::<html::Input>::new();
     #[cfg(feature = "hydrate")]
     Effect::new(move |_| {
-        if let Some(input) = place.get() {
+        if let Some(input) = input_ref.get() {
             let _ = input.focus();
             input.select();
         }
@@ -234,18 +235,18 @@ fn Asked(action: Action, subject: String, typed: RwSignal<String>) -> impl IntoV
     let label = match &action {
         Action::Scale(_) => words.instances.to_owned(),
         Action::Destroy => phrases::type_to_confirm(lang, last_part(&subject)),
-        Action::Kill { tasks, .. } => return killed(tasks).into_any(),
+        Action::Kill { tasks, .. } => return task_list(tasks).into_any(),
         Action::Restart | Action::Suspend | Action::Rollback { .. } | Action::Restore(..) => {
             return ().into_any();
         }
     };
     let is_number = matches!(action, Action::Scale(_));
-    let is_wrong = move || is_number && typed.with(|typed| typed.trim().parse::<u32>().is_err());
+    let is_invalid = move || is_number && typed.with(|typed| typed.trim().parse::<u32>().is_err());
     view! {
         <div class="field">
             <label for="dialog-input">{label}</label>
             <input
-                node_ref=place
+                node_ref=input_ref
                 name="typed"
                 id="dialog-input"
                 class="in"
@@ -253,19 +254,19 @@ fn Asked(action: Action, subject: String, typed: RwSignal<String>) -> impl IntoV
                 autofocus=true
                 autocomplete="off"
                 inputmode=if is_number { "numeric" } else { "text" }
-                aria-invalid=move || is_wrong().then_some("true")
+                aria-invalid=move || is_invalid().then_some("true")
                 prop:value=typed
                 value=typed.get_untracked()
                 on:input=move |event| typed.set(event_target_value(&event))
             />
-            <span class="help">{move || is_wrong().then_some(words.scale_invalid)}</span>
+            <span class="help">{move || is_invalid().then_some(words.scale_invalid)}</span>
         </div>
     }
     .into_any()
 }
 
 /// Lists the tasks that will be killed.
-fn killed(tasks: &[String]) -> impl IntoView + use<> {
+fn task_list(tasks: &[String]) -> impl IntoView + use<> {
     let rows = tasks.iter().map(|task| {
         view! { <li title=task.clone()>{format::short_task(task)}</li> }
     });

@@ -10,7 +10,7 @@ use crate::i18n::apps::traffic::{self, TrafficWords};
 /// A row for one kind of address. Rows are keyed by content, so unchanged rows keep their focus across updates.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 struct Line {
-    hook: &'static str,
+    test_id: &'static str,
     title: &'static str,
     /// The heading that names the port; set only if the app has several ports.
     port: Option<String>,
@@ -20,12 +20,12 @@ struct Line {
 
 impl Line {
     fn new(
-        hook: &'static str,
+        test_id: &'static str,
         title: &'static str,
         values: Vec<String>,
         note: impl Into<String>,
     ) -> Self {
-        Self { hook, title, port: None, values, note: note.into() }
+        Self { test_id, title, port: None, values, note: note.into() }
     }
 }
 
@@ -52,7 +52,7 @@ pub(super) fn AddressPanel(detail: Memo<AppDetail>) -> impl IntoView {
 }
 
 fn entry(line: Line) -> AnyView {
-    let Line { hook, title, port, values, note } = line;
+    let Line { test_id, title, port, values, note } = line;
     let label = TrafficWords::here().copy_address;
     let values = values.into_iter().map(|value| {
         let text = value.clone();
@@ -60,7 +60,7 @@ fn entry(line: Line) -> AnyView {
     });
     let port = port.map(|port| view! { " "<span class="label">{port}</span> });
     view! {
-        <div data-testid=format!("address-{hook}")>
+        <div data-testid=format!("address-{test_id}")>
             <dt>{title}{port}</dt>
             <dd>{values.collect_view()}<p class="muted">{note}</p></dd>
         </div>

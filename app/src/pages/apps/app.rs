@@ -20,7 +20,7 @@ use crate::api;
 use crate::api::apps::Change;
 use crate::boot::Boot;
 use crate::components::{
-    Crumb, Crumbs, HealthBar, Icon, Legs, PageTitle, Toasts, segment_word, segments,
+    Crumb, Crumbs, HealthBar, Icon, Legs, PageTitle, Toasts, segment_label, segments,
 };
 use crate::i18n::AppWords;
 use crate::i18n::apps::phrases;
@@ -34,36 +34,36 @@ use crate::viewer::ForDeployers;
 pub fn AppPage() -> impl IntoView {
     let location = use_location();
     // While the user navigates away, the URL no longer names an app, so keep the last query.
-    let asked = Memo::new(move |last: Option<&AppQuery>| {
+    let query = Memo::new(move |last: Option<&AppQuery>| {
         let place = location.pathname.with(|path| AppPlace::from_path(path));
-        let asked = place.map(|place| location.search.with(|search| place.asks(search)));
-        asked.or_else(|| last.cloned()).unwrap_or_default()
+        let query = place.map(|place| location.search.with(|search| place.into_query(search)));
+        query.or_else(|| last.cloned()).unwrap_or_default()
     });
     let topics = &[Topic::App, Topic::Deployment, Topic::Queue, Topic::Task];
-    live_page(asked, topics, api::apps::app, move |live| page(live, asked))
+    live_page(query, topics, api::apps::app, move |live| page(live, query))
 }
 
 /// Renders the app page. The tab content is chosen from the loaded data rather than from the URL, so it switches only
 /// once the new tab's data has arrived.
-fn page(live: Live<Option<AppDetail>>, asked: Memo<AppQuery>) -> impl IntoView {
+fn page(live: Live<Option<AppDetail>>, query: Memo<AppQuery>) -> impl IntoView {
     let found = live.pick(Clone::clone);
-    let is_there = Memo::new(move |_| found.with(Option::is_some));
+    let exists = Memo::new(move |_| found.with(Option::is_some));
     let detail = Memo::new(move |last: Option<&AppDetail>| {
         found.get().or_else(|| last.cloned()).unwrap_or_default()
     });
     #[cfg(feature = "ssr")]
-    if !is_there.get_untracked() {
-        let what = asked.with_untracked(|asked| asked.id.clone());
-        crate::pages::answer_with(&crate::backend::ConsoleError::NotFound { what });
+    if !exists.get_untracked() {
+        let what = query.with_untracked(|query| query.id.clone());
+        crate::pages::set_response_status(&crate::backend::ConsoleError::NotFound { what });
     }
     let is_task = Memo::new(move |_| detail.with(|detail| matches!(detail.part, AppPart::Task(_))));
     move || {
-        if !is_there.get() {
-            view! { <Gone id=Memo::new(move |_| asked.with(|asked| asked.id.clone()))/> }.into_any()
+        if !exists.get() {
+            view! { <Gone id=Memo::new(move |_| query.with(|query| query.id.clone()))/> }.into_any()
         } else if is_task.get() {
             view! { <TaskPage detail=detail/> }.into_any()
         } else {
-            view! { <Present detail=detail asked=asked/> }.into_any()
+            view! { <AppView detail=detail query=query/> }.into_any()
         }
     }
 }
@@ -95,7 +95,7 @@ pub(super) fn crumbs(id: &str, last: Vec<Crumb>) -> impl IntoView + use<> {
 }
 
 #[component]
-fn Present(detail: Memo<AppDetail>, asked: Memo<AppQuery>) -> impl IntoView {
+fn AppView(detail: Memo<AppDetail>, query: Memo<AppQuery>) -> impl IntoView {
     let id = Memo::new(move |_| detail.with(|detail| detail.row.id.clone()));
     let row = Memo::new(move |_| detail.with(|detail| detail.row.clone()));
     let title = move || id.get();
@@ -120,8 +120,8 @@ fn Present(detail: Memo<AppDetail>, asked: Memo<AppQuery>) -> impl IntoView {
                 <Head detail=detail id=id/>
                 <Headline row=row/>
                 <Bar detail=detail/>
-                <Running detail=detail/>
-                <Tabs detail=detail id=id asked=asked/>
+                <CurrentDeployment detail=detail/>
+                <Tabs detail=detail id=id query=query/>
                 {content}
             </main>
         </div>
@@ -153,15 +153,15 @@ fn Head(detail: Memo<AppDetail>, id: Memo<String>) -> impl IntoView {
             view! { <button type="button" class="btn scripted" data-testid="btn-reset-delay" on:click=reset><Icon name="refresh"/>{words.reset_delay}</button> }
         })
     };
-    let is_wanted = Memo::new(move |_| tally.with(|tally| tally.wanted > 0));
+    let has_instances = Memo::new(move |_| tally.with(|tally| tally.wanted > 0));
     // An app with 0 instances can be neither restarted nor suspended.
     let restart = move || {
-        is_wanted.get().then(|| {
+        has_instances.get().then(|| {
             view! { <a class="btn" href=move || modal.href("restart", "") data-noscroll="" data-testid="btn-restart"><Icon name="restart"/>{words.restart}</a> }
         })
     };
     let suspend = move || {
-        is_wanted.get().then(|| {
+        has_instances.get().then(|| {
             view! { <a href=move || modal.href("suspend", "") data-noscroll="" data-testid="btn-suspend"><Icon name="pause"/>{words.suspend}</a> }
         })
     };
@@ -220,31 +220,31 @@ fn Bar(detail: Memo<AppDetail>) -> impl IntoView {
 /// Counts of healthy, unhealthy and unknown instances, plus any other non-zero counts.
 fn numbers(tally: Tally) -> impl IntoView {
     let always = [("ok", tally.healthy), ("bad", tally.unhealthy), ("unk", tally.unknown())];
-    let rare =
+    let others =
         segments(tally).into_iter().filter(|part| !["ok", "bad", "unk"].contains(&part.class));
-    let rare = rare.map(|part| (part.class, part.number));
-    let numbers = always.into_iter().chain(rare).map(|(class, number)| {
+    let others = others.map(|part| (part.class, part.number));
+    let numbers = always.into_iter().chain(others).map(|(class, number)| {
         let percent = (number > 0 && tally.wanted > 0).then(|| {
             let percent = (100 * number + tally.wanted / 2) / tally.wanted;
             view! { " "<span class="muted">{format!("({percent}%)")}</span> }
         });
-        let class_of_dot = format!("dot {}", class.trim_end_matches(" go"));
-        view! { <span class:muted=number == 0><i class=class_of_dot></i>{format!("{number} {}", segment_word(class))}{percent}</span> }
+        let dot_class = format!("dot {}", class.trim_end_matches(" go"));
+        view! { <span class:muted=number == 0><i class=dot_class></i>{format!("{number} {}", segment_label(class))}{percent}</span> }
     });
     numbers.collect_view()
 }
 
 /// The deployment that is currently changing the app.
 #[component]
-fn Running(detail: Memo<AppDetail>) -> impl IntoView {
+fn CurrentDeployment(detail: Memo<AppDetail>) -> impl IntoView {
     let lang = Boot::here().lang;
     let deployment = Memo::new(move |_| detail.with(|detail| detail.deployment.clone()));
-    let is_there = Memo::new(move |_| deployment.with(Option::is_some));
+    let exists = Memo::new(move |_| deployment.with(Option::is_some));
     let row = Memo::new(move |last: Option<&_>| {
         deployment.get().or_else(|| last.cloned()).unwrap_or_default()
     });
     move || {
-        is_there.get().then(|| {
+        exists.get().then(|| {
             let text = move || row.with(|row| phrases::deployment(lang, place::short(&row.id)));
             view! {
                 <section class="panel strip-dep" data-testid="app-deployment">
@@ -258,12 +258,12 @@ fn Running(detail: Memo<AppDetail>) -> impl IntoView {
 }
 
 #[component]
-fn Tabs(detail: Memo<AppDetail>, id: Memo<String>, asked: Memo<AppQuery>) -> impl IntoView {
+fn Tabs(detail: Memo<AppDetail>, id: Memo<String>, query: Memo<AppQuery>) -> impl IntoView {
     let words = AppWords::here();
     let count = Memo::new(move |_| detail.with(|detail| detail.instance_count));
     // Highlight a clicked tab immediately, even before its content has arrived.
-    let at = Memo::new(move |_| {
-        asked.with(|asked| match asked.part {
+    let active = Memo::new(move |_| {
+        query.with(|query| match query.part {
             AppPart::Strategy => Tab::Strategy,
             AppPart::Timeline => Tab::Timeline,
             AppPart::Configuration => Tab::Configuration,
@@ -271,17 +271,17 @@ fn Tabs(detail: Memo<AppDetail>, id: Memo<String>, asked: Memo<AppQuery>) -> imp
             AppPart::All | AppPart::Instances | AppPart::Task(_) => Tab::Instances,
         })
     });
-    let is_at = move |tab: Tab| move || (at.get() == tab).then_some("page");
-    let href = move |at: Tab| move || id.with(|id| place::tab(id, at));
+    let aria_current = move |tab: Tab| move || (active.get() == tab).then_some("page");
+    let href = move |tab: Tab| move || id.with(|id| place::tab(id, tab));
     view! {
         <nav class="tabs" aria-label=words.applications>
-            <a href=href(Tab::Instances) aria-current=is_at(Tab::Instances) data-noscroll="" data-testid="tab-instances">
+            <a href=href(Tab::Instances) aria-current=aria_current(Tab::Instances) data-noscroll="" data-testid="tab-instances">
                 {words.instances_tab}<span class="n">{count}</span>
             </a>
-            <a href=href(Tab::Timeline) aria-current=is_at(Tab::Timeline) data-noscroll="" data-testid="tab-timeline">{TimelineWords::here().timeline}</a>
-            <a href=href(Tab::Configuration) aria-current=is_at(Tab::Configuration) data-noscroll="" data-testid="tab-configuration">{words.configuration}</a>
-            <a href=href(Tab::Strategy) aria-current=is_at(Tab::Strategy) data-noscroll="" data-testid="tab-strategy">{TrafficWords::here().strategy}</a>
-            <a href=href(Tab::Debug) aria-current=is_at(Tab::Debug) data-noscroll="" data-testid="tab-debug">{words.debug}</a>
+            <a href=href(Tab::Timeline) aria-current=aria_current(Tab::Timeline) data-noscroll="" data-testid="tab-timeline">{TimelineWords::here().timeline}</a>
+            <a href=href(Tab::Configuration) aria-current=aria_current(Tab::Configuration) data-noscroll="" data-testid="tab-configuration">{words.configuration}</a>
+            <a href=href(Tab::Strategy) aria-current=aria_current(Tab::Strategy) data-noscroll="" data-testid="tab-strategy">{TrafficWords::here().strategy}</a>
+            <a href=href(Tab::Debug) aria-current=aria_current(Tab::Debug) data-noscroll="" data-testid="tab-debug">{words.debug}</a>
         </nav>
     }
 }

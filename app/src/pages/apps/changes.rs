@@ -26,18 +26,19 @@ pub fn ChangesPage() -> impl IntoView {
 /// The page of one change.
 #[component]
 pub fn ChangePage() -> impl IntoView {
-    let asked = query(true);
-    live_page(asked, TOPICS, api::apps::changes, move |live| one::page(live, asked))
+    let page_query = query(true);
+    live_page(page_query, TOPICS, api::apps::changes, move |live| one::page(live, page_query))
 }
 
 /// Parses the page's query from the URL. While the user navigates away, the last query is kept.
 fn query(has_version: bool) -> Memo<ChangesQuery> {
     let location = use_location();
     Memo::new(move |last: Option<&ChangesQuery>| {
-        let asked =
+        let page_query =
             location.pathname.with(|path| location.search.with(|search| read(path, search)));
-        let asked = asked.filter(|asked| asked.version.is_empty() != has_version);
-        asked.or_else(|| last.cloned()).unwrap_or_default()
+        let page_query =
+            page_query.filter(|page_query| page_query.version.is_empty() != has_version);
+        page_query.or_else(|| last.cloned()).unwrap_or_default()
     })
 }
 
@@ -109,17 +110,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_change_of_the_page_is_previewed() {
+    fn a_rollback_is_previewed_only_for_the_change_that_the_page_shows() {
         let dialog = "?scope=%2Fa%2Fb&modal=restore-before&app=%2Fa&version=1%3A2";
-        let asked = read("/ui/changes/1:2", dialog).unwrap();
-        assert_eq!(asked.scope, "/a/b");
-        assert_eq!(asked.restore, Some((Side::Before, "/a".to_owned())));
+        let page_query = read("/ui/changes/1:2", dialog).unwrap();
+        assert_eq!(page_query.scope, "/a/b");
+        assert_eq!(page_query.restore, Some((Side::Before, "/a".to_owned())));
         assert_eq!(read("/ui/changes/1:3", dialog).unwrap().restore, None);
         assert_eq!(read("/ui/apps", ""), None);
     }
 
     #[test]
-    fn every_enclosing_scope_is_offered_once() {
+    fn each_enclosing_scope_is_listed_once() {
         assert_eq!(enclosing("/a/b"), ["/", "/a", "/a/b"]);
         assert_eq!(enclosing("/"), ["/"]);
     }

@@ -14,10 +14,10 @@ use crate::viewer::ForDeployers;
 
 /// Constraints such as "hostname:UNIQUE", one per line.
 fn constraints(app: &App) -> String {
-    let one = |words: &Vec<String>| {
+    let to_text = |words: &Vec<String>| {
         words.iter().filter(|word| !word.is_empty()).cloned().collect::<Vec<_>>().join(":")
     };
-    app.constraints.iter().map(one).collect::<Vec<_>>().join("\n")
+    app.constraints.iter().map(to_text).collect::<Vec<_>>().join("\n")
 }
 
 /// The variables and files that hold secrets, such as "$DB ← /shop/db", one per line.
@@ -183,7 +183,7 @@ mod tests {
     use crate::boot::Lang;
 
     #[test]
-    fn a_definition_is_told_in_words() {
+    fn a_definition_is_shown_as_labelled_values() {
         let app: App = serde_json::from_value(serde_json::json!({
             "id": "/nginx", "cpus": 0.2, "mem": 32.0, "instances": 2,
             "constraints": [["hostname", "UNIQUE", ""]],
@@ -194,11 +194,11 @@ mod tests {
         }))
         .unwrap();
         let facts = facts(AppWords::of(Lang::En), &app);
-        let of = |name| &facts.iter().find(|(known, _)| *known == name).unwrap().1;
-        assert_eq!(of("Constraints"), "hostname:UNIQUE");
-        assert_eq!(of("Ports"), "80 → 31030 (service 33180) tcp");
+        let value_of = |name| &facts.iter().find(|(label, _)| *label == name).unwrap().1;
+        assert_eq!(value_of("Constraints"), "hostname:UNIQUE");
+        assert_eq!(value_of("Ports"), "80 → 31030 (service 33180) tcp");
         assert_eq!(secrets(&app), "$DB ← /db");
-        assert_eq!(of("Command"), "");
-        assert_eq!(of("Memory"), "32 MiB");
+        assert_eq!(value_of("Command"), "");
+        assert_eq!(value_of("Memory"), "32 MiB");
     }
 }

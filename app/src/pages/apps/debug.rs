@@ -19,12 +19,12 @@ use crate::viewer;
 #[component]
 pub(super) fn Debug(detail: Memo<AppDetail>) -> impl IntoView {
     let queue = Memo::new(move |_| detail.with(|detail| detail.queue.clone()));
-    let waits = Memo::new(move |_| queue.with(Option::is_some));
+    let is_waiting = Memo::new(move |_| queue.with(Option::is_some));
     let item = Memo::new(move |last: Option<&QueueItem>| {
         queue.get().or_else(|| last.cloned()).unwrap_or_default()
     });
     move || {
-        if waits.get() {
+        if is_waiting.get() {
             view! {
                 <section class="panel" data-testid="explain"><Sentence item=item detail=detail/></section>
                 <div class="exp">
@@ -50,7 +50,7 @@ pub(super) fn Debug(detail: Memo<AppDetail>) -> impl IntoView {
 #[component]
 fn Sentence(item: Memo<QueueItem>, detail: Memo<AppDetail>) -> impl IntoView {
     let lang = Boot::here().lang;
-    let say = move || {
+    let explanation = move || {
         let (running, wanted) =
             detail.with(|detail| (detail.row.tally.running, detail.row.tally.wanted));
         item.with(|item| {
@@ -79,7 +79,7 @@ fn Sentence(item: Memo<QueueItem>, detail: Memo<AppDetail>) -> impl IntoView {
     view! {
         <div class="why">
             <Icon name="clock"/>
-            <p class="say" data-testid="why">{say}</p>
+            <p class="say" data-testid="why">{explanation}</p>
             <p class="meta"><TimeAgo at=since/>" · "{seen}</p>
         </div>
     }
@@ -138,12 +138,12 @@ fn Agents(item: Memo<QueueItem>) -> impl IntoView {
         let (cpus, mem) = needs.get();
         let offers = item.with(|item| item.last_unused_offers.clone().unwrap_or_default());
         let rows = offers.into_iter().map(|unused| {
-            let has = (offered(&unused.offer, "cpus"), offered(&unused.offer, "mem"));
-            let is_enough = (has.0 >= cpus, has.1 >= mem);
+            let amounts = (offered(&unused.offer, "cpus"), offered(&unused.offer, "mem"));
+            let is_enough = (amounts.0 >= cpus, amounts.1 >= mem);
             let reasons: Vec<String> =
                 unused.reason.iter().map(|reason| phrases::reject_reason(lang, reason)).collect();
-            let cpus_text = phrases::offered(lang, &format::number(has.0));
-            let mem_text = phrases::offered(lang, &mebibytes(has.1));
+            let cpus_text = phrases::offered(lang, &format::number(amounts.0));
+            let mem_text = phrases::offered(lang, &mebibytes(amounts.1));
             view! {
                 <tr>
                     <td class="head"><span class="name">{unused.offer.hostname}</span></td>
@@ -190,7 +190,7 @@ fn WhatHelps(item: Memo<QueueItem>, detail: Memo<AppDetail>) -> impl IntoView {
     let running = Memo::new(move |_| detail.with(|detail| detail.row.tally.running));
     let found = Memo::new(move |_| item.with(|item| helps(item, running.get())));
     let list = move || {
-        let helps = found.get().into_iter().enumerate().map(|(at, help)| {
+        let helps = found.get().into_iter().enumerate().map(|(index, help)| {
             let (title, text) = phrases::help(lang, &help);
             let button = match &help {
                 Help::ScaleTo(instances) => {
@@ -203,7 +203,7 @@ fn WhatHelps(item: Memo<QueueItem>, detail: Memo<AppDetail>) -> impl IntoView {
             };
             let button = button.filter(|_| viewer::may_deploy_any());
             let button = button.map(|(href, label)| view! { <a class="btn" href=href data-noscroll="">{label}</a> });
-            view! { <li><span class="k">{at + 1}</span><div>{title}<p>{text}</p></div>{button}</li> }
+            view! { <li><span class="k">{index + 1}</span><div>{title}<p>{text}</p></div>{button}</li> }
         });
         helps.collect_view()
     };
@@ -254,8 +254,8 @@ fn Failure(detail: Memo<AppDetail>) -> impl IntoView {
         None => view! { <p class="panel-body muted">{words.no_failure}</p> }.into_any(),
         Some(failure) => {
             let log = |file: &'static str| {
-                let view_at = place::view(&failure.task_id, file);
-                view! { <a href=view_at rel="external">{file}</a>" " }
+                let url = place::view(&failure.task_id, file);
+                view! { <a href=url rel="external">{file}</a>" " }
             };
             let logs = view! { {log("stderr")}{log("stdout")} };
             view! {

@@ -41,16 +41,16 @@ fn read(path: &str, search: &str) -> Option<DeploymentsQuery> {
 #[component]
 pub fn DeploymentsPage() -> impl IntoView {
     let location = use_location();
-    let asked = Memo::new(move |last: Option<&DeploymentsQuery>| {
-        let asked =
+    let page_query = Memo::new(move |last: Option<&DeploymentsQuery>| {
+        let page_query =
             location.pathname.with(|path| location.search.with(|search| read(path, search)));
-        asked.or_else(|| last.cloned()).unwrap_or_default()
+        page_query.or_else(|| last.cloned()).unwrap_or_default()
     });
     let topics = &[Topic::Deployment, Topic::App, Topic::Queue, Topic::Task];
-    live_page(asked, topics, api::apps::all_deployments, move |live| page(live, asked))
+    live_page(page_query, topics, api::apps::all_deployments, move |live| page(live, page_query))
 }
 
-fn page(live: Live<DeploymentList>, asked: Memo<DeploymentsQuery>) -> impl IntoView {
+fn page(live: Live<DeploymentList>, page_query: Memo<DeploymentsQuery>) -> impl IntoView {
     let rows = live.pick(|list| list.rows.clone());
     let facts = Callback::new(move |id: String| {
         let found = rows.with(|rows| rows.iter().find(|row| row.id == id).cloned());
@@ -58,12 +58,14 @@ fn page(live: Live<DeploymentList>, asked: Memo<DeploymentsQuery>) -> impl IntoV
         Facts { apps, created, ..Facts::default() }
     });
     let preview = live.pick(move |list| {
-        list.preview.clone().filter(|it| it.query == asked.with(DeploymentsQuery::to_query))
+        list.preview
+            .clone()
+            .filter(|loaded| loaded.query == page_query.with(DeploymentsQuery::to_query))
     });
-    let one = Memo::new(move |_| asked.with(|asked| asked.id.clone()));
-    let content = move || match one.get().as_str() {
-        "" => view! { <All live=live rows=rows/> }.into_any(),
-        id => view! { <One live=live rows=rows id=id.to_owned()/> }.into_any(),
+    let selected_id = Memo::new(move |_| page_query.with(|page_query| page_query.id.clone()));
+    let content = move || match selected_id.get().as_str() {
+        "" => view! { <AllDeployments live=live rows=rows/> }.into_any(),
+        id => view! { <SingleDeployment live=live rows=rows id=id.to_owned()/> }.into_any(),
     };
     view! {
         <div class="shell solo"><main class="main" id="main">{content}</main></div>
@@ -73,7 +75,7 @@ fn page(live: Live<DeploymentList>, asked: Memo<DeploymentsQuery>) -> impl IntoV
 
 /// Lists running and past deployments.
 #[component]
-fn All(live: Live<DeploymentList>, rows: Memo<Vec<DeploymentRow>>) -> impl IntoView {
+fn AllDeployments(live: Live<DeploymentList>, rows: Memo<Vec<DeploymentRow>>) -> impl IntoView {
     let words = DeploymentWords::here();
     let none = move || {
         rows.with(Vec::is_empty).then(|| {
@@ -96,7 +98,11 @@ fn All(live: Live<DeploymentList>, rows: Memo<Vec<DeploymentRow>>) -> impl IntoV
 
 /// Shows one deployment, whether it is in progress, has ended, or is unknown.
 #[component]
-fn One(live: Live<DeploymentList>, rows: Memo<Vec<DeploymentRow>>, id: String) -> impl IntoView {
+fn SingleDeployment(
+    live: Live<DeploymentList>,
+    rows: Memo<Vec<DeploymentRow>>,
+    id: String,
+) -> impl IntoView {
     let words = DeploymentWords::here();
     let lang = Boot::here().lang;
     let title = deployments::title(lang, place::short(&id));
@@ -136,9 +142,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_address_names_one_deployment_or_a_page_of_all() {
-        let one = read("/ui/deployments/97c136bf-aa", "").unwrap();
-        assert_eq!(one.id, "97c136bf-aa");
+    fn the_url_selects_one_deployment_or_a_page_of_the_list() {
+        let selected_id = read("/ui/deployments/97c136bf-aa", "").unwrap();
+        assert_eq!(selected_id.id, "97c136bf-aa");
         let older = read("/ui/deployments", "?before=17-x&modal=rollback").unwrap();
         assert_eq!((older.id.as_str(), older.before.as_str()), ("", "17-x"));
         assert_eq!(read("/ui/apps", ""), None);

@@ -27,7 +27,7 @@ use crate::i18n::{AppWords, FormWords};
 use crate::json;
 use aside::Aside;
 use draft::Draft;
-use editing::{Editing, Known};
+use editing::{Editing, ExistingApp};
 use outcome::{Discard, Problems};
 use unscripted::Unscripted;
 
@@ -77,47 +77,47 @@ pub(super) fn Editor(
     /// The app that is being edited.
     subject: Subject,
     /// The JSON definition that the editor starts with.
-    begin: String,
+    initial: String,
     /// Whether to start in JSON mode.
     is_json: bool,
     close: Callback<()>,
 ) -> impl IntoView {
     let words = FormWords::here();
     let (lang, toasts) = (Boot::here().lang, Toasts::here());
-    let draft = Draft::new(&begin, is_json);
-    let (purpose, known, reviewed, instances) = match subject {
+    let draft = Draft::new(&initial, is_json);
+    let (purpose, existing, reviewed, instances) = match subject {
         Subject::New => (Purpose::Create, None, None, 0),
         Subject::Running(running) => {
             let Running { now, applied, instances, latest } = *running;
-            let known = Known { id: now.id.clone(), text: text(&now), latest };
+            let existing = ExistingApp { id: now.id.clone(), text: text(&now), latest };
             let purpose = if applied.is_some() { Purpose::Apply } else { Purpose::Edit };
             let reviewed = applied.map(|after| Review { before: now, after, running: Vec::new() });
-            (purpose, Some(known), reviewed, instances)
+            (purpose, Some(existing), reviewed, instances)
         }
     };
-    let editing = Editing::new(draft, known, reviewed);
+    let editing = Editing::new(draft, existing, reviewed);
     if purpose == Purpose::Apply {
-        Effect::new(move |_| untrack(|| editing.review_at_once()));
+        Effect::new(move |_| untrack(|| editing.review_immediately()));
     }
     let is_asking = RwSignal::new(false);
-    let is_unsaved = Memo::new(move |_| draft.definition.with(|definition| *definition != begin));
+    let is_unsaved = Memo::new(move |_| draft.definition.with(|definition| *definition != initial));
     let ask = Callback::new(move |()| is_asking.set(true));
     let leave = keep_unsaved(is_unsaved, ask, close);
-    let wish_to_close = Callback::new(move |()| {
+    let request_close = Callback::new(move |()| {
         let next = if is_unsaved.get_untracked() { ask } else { leave };
         next.run(());
     });
-    let sent = Callback::new(move |(change, outcome): (Change, Outcome)| {
-        let what = match &change {
+    let on_sent = Callback::new(move |(change, outcome): (Change, Outcome)| {
+        let notification = match &change {
             Change::Apply { app, .. } => Done::Applied(app.clone()),
             _ => Done::Created(outcome.app.clone().unwrap_or_default()),
         };
-        announce(lang, toasts, &what, &outcome);
+        announce(lang, toasts, &notification, &outcome);
         leave.run(());
     });
     let submit = move |event: leptos::ev::SubmitEvent| {
         event.prevent_default();
-        editing.submit(words, sent);
+        editing.submit(words, on_sent);
     };
     let sheet = Sheet {
         form: draft.form,
@@ -141,20 +141,21 @@ pub(super) fn Editor(
         }
     };
     let origin = Boot::here().origin;
-    let command =
-        Signal::derive(move || editing.change().map(|it| curl(&origin, &it)).unwrap_or_default());
+    let command = Signal::derive(move || {
+        editing.change().map(|change| curl(&origin, &change)).unwrap_or_default()
+    });
     let switch = move || view! { <Switch draft=draft is_hidden=is_reviewing/> };
     // Without JavaScript the editor is hidden, because it cannot handle input. The dialog that restores a version takes
     // no input and only shows a diff, so it stays visible.
-    let is_typed = purpose != Purpose::Apply;
+    let takes_input = purpose != Purpose::Apply;
     view! {
-        <Dialog title=purpose.title(words).to_owned() size="wide" on_close=wish_to_close head=switch>
+        <Dialog title=purpose.title(words).to_owned() size="wide" on_close=request_close head=switch>
             <form class="dialog-form" method="post" action="/ui/do/create" novalidate on:submit=submit>
                 <Problems editing=editing issues=sheet.issues/>
                 <Unscripted is_new=purpose == Purpose::Create definition=draft.definition command=command/>
-                <div class="fill" class:scripted=is_typed>{body}</div>
+                <div class="fill" class:scripted=takes_input>{body}</div>
                 <Discard is_asking=is_asking leave=leave/>
-                <Foot editing=editing purpose=purpose command=command cancel=wish_to_close/>
+                <Foot editing=editing purpose=purpose command=command cancel=request_close/>
             </form>
         </Dialog>
     }
@@ -177,7 +178,7 @@ fn Foot(
         (Purpose::Edit | Purpose::Apply, true) => words.deploy,
         (Purpose::Edit | Purpose::Apply, false) => words.review,
     };
-    let hook = move || {
+    let test_id = move || {
         let sends = purpose == Purpose::Create || is_reviewing.get();
         if sends { "btn-submit-app" } else { "btn-review" }
     };
@@ -200,7 +201,7 @@ fn Foot(
             <button
                 type="submit"
                 class="btn primary"
-                data-testid=hook
+                data-testid=test_id
                 disabled=move || editing.is_busy.get() || editing.draft.is_broken()
             >
                 {label}

@@ -13,7 +13,7 @@ use rows::Rows;
 
 /// A delay long enough for a mouse click to finish.
 #[cfg(feature = "hydrate")]
-const CLICK: std::time::Duration = std::time::Duration::from_millis(250);
+const CLICK_DELAY: std::time::Duration = std::time::Duration::from_millis(250);
 
 /// An error in the definition.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -55,7 +55,7 @@ impl Sheet {
     /// mouse click, showing the message immediately could move the clicked button away before the click completes.
     fn leave(self, place: Place) {
         #[cfg(feature = "hydrate")]
-        set_timeout(move || self.show_problem(place), CLICK);
+        set_timeout(move || self.show_problem(place), CLICK_DELAY);
         #[cfg(not(feature = "hydrate"))]
         self.show_problem(place);
     }
@@ -86,7 +86,7 @@ struct Section {
 impl Section {
     fn has(&self, place: Place) -> bool {
         match place {
-            Place::Field(field) => self.fields.iter().any(|(known, _)| *known == field),
+            Place::Field(field) => self.fields.iter().any(|(candidate, _)| *candidate == field),
             Place::Cell(list, ..) => self.lists.contains(&list),
         }
     }
@@ -160,9 +160,10 @@ pub(super) fn AppForm(
     let words = FormWords::here();
     let section = move |section: Section| {
         let fields = section.fields.iter().map(|(field, width)| {
-            let is_fixed = is_running && *field == Field::Id;
+            let is_read_only = is_running && *field == Field::Id;
             let has_focus = *field == if is_running { Field::Cpus } else { Field::Id };
-            view! { <Input sheet=sheet place=Place::Field(*field) width=*width is_fixed=is_fixed has_focus=has_focus/> }
+            let place = Place::Field(*field);
+            view! { <Input sheet=sheet place=place width=*width is_read_only=is_read_only has_focus=has_focus/> }
         });
         let lists = section.lists.iter().map(|list| view! { <Rows sheet=sheet list=*list/> });
         view! {
@@ -199,14 +200,14 @@ fn Sections(sheet: Sheet) -> impl IntoView {
                 shown.map(|list| form.keys(*list).len()).sum::<usize>()
             })
         });
-        let is_bad = Memo::new(move |_| {
+        let has_errors = Memo::new(move |_| {
             let is_here = |issue: &Issue| issue.place.is_some_and(|place| section.has(place));
             issues.with(|issues| issues.iter().any(is_here))
         });
-        let mark = move || is_bad.get().then(|| view! { <Icon name="warn"/> });
+        let mark = move || has_errors.get().then(|| view! { <Icon name="warn"/> });
         let number = move || Some(count.get()).filter(|count| *count > 0);
         view! {
-            <button type="button" class:bad=is_bad on:click=move |_| show(name)>
+            <button type="button" class:bad=has_errors on:click=move |_| show(name)>
                 {title}<span class="n">{number}</span>{mark}
             </button>
         }
@@ -239,11 +240,13 @@ mod tests {
     use crate::boot::{Boot, ConsoleKind};
 
     /// The form for a definition, as HTML.
-    fn shown(definition: &str) -> String {
+    fn render(definition: &str) -> String {
         Owner::new().with(|| {
             provide_context(Boot::sample(ConsoleKind::Apps));
             let sheet = Sheet {
-                form: RwSignal::new(Form::read(definition).expect("the definition is readable")),
+                form: RwSignal::new(
+                    Form::read(definition).expect("the definition must be a JSON object"),
+                ),
                 flagged: RwSignal::new(Vec::new()),
                 issues: Memo::new(|_| Vec::new()),
             };
@@ -254,10 +257,11 @@ mod tests {
     }
 
     #[test]
-    fn a_section_without_rows_is_more_than_its_heading() {
+    fn a_section_without_rows_still_has_content_below_its_heading() {
         for mode in ["host", "container/bridge", "container"] {
-            let form =
-                shown(&format!(r#"{{"portDefinitions": [], "networks": [{{"mode": "{mode}"}}]}}"#));
+            let form = render(&format!(
+                r#"{{"portDefinitions": [], "networks": [{{"mode": "{mode}"}}]}}"#
+            ));
             let sections = form.split("</fieldset>").filter(|part| part.contains("<fieldset"));
             let sections: Vec<_> = sections.collect();
             assert_eq!(sections.len(), 9);
@@ -272,7 +276,7 @@ mod tests {
 
     #[test]
     fn a_reference_to_a_secret_is_read_only() {
-        let form = shown(r#"{"env": {"STAGE": "test", "PASSWORD": {"secret": "db"}}}"#);
+        let form = render(r#"{"env": {"STAGE": "test", "PASSWORD": {"secret": "db"}}}"#);
         assert_eq!(form.matches(" readonly").count(), 1);
         assert_eq!(form.matches("Refers to a secret").count(), 1);
     }

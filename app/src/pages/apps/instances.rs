@@ -27,7 +27,7 @@ pub(super) use task::TaskPage;
 const FORM: &str = "instances";
 
 /// The translated status of an instance.
-fn word(row: &InstanceRow) -> String {
+fn status_label(row: &InstanceRow) -> String {
     let words = AppWords::here();
     match row.condition.as_str() {
         _ if row.draining => TrafficWords::here().draining.to_owned(),
@@ -47,7 +47,7 @@ fn selected(rows: &[InstanceRow], chosen: &BTreeSet<String>) -> Vec<String> {
 }
 
 /// URL parameters that pass the tasks to a dialog.
-fn task_keys(tasks: &[String]) -> String {
+fn task_params(tasks: &[String]) -> String {
     tasks.iter().map(|task| format!("&task={}", escape(task))).collect()
 }
 
@@ -55,17 +55,17 @@ fn task_keys(tasks: &[String]) -> String {
 #[component]
 pub(super) fn Instances(detail: Memo<AppDetail>) -> impl IntoView {
     let words = AppWords::here();
-    let own = InstanceWords::here();
+    let instance_words = InstanceWords::here();
     let links = ListLinks::here("");
     let rows = Memo::new(move |_| detail.with(|detail| detail.instances.clone()));
     let numbers = Memo::new(move |_| detail.with(|detail| detail.instance_numbers));
-    let is_any = Memo::new(move |_| detail.with(|detail| detail.instance_count > 0));
+    let has_instances = Memo::new(move |_| detail.with(|detail| detail.instance_count > 0));
     let chosen = RwSignal::new(BTreeSet::<String>::new());
     let tasks = Memo::new(move |_| rows.with(|rows| chosen.with(|chosen| selected(rows, chosen))));
     let none = move || {
         rows.with(Vec::is_empty).then(|| {
-            if is_any.get() {
-                return view! { <p class="empty sm" data-testid="empty">{own.none_found}</p> }.into_any();
+            if has_instances.get() {
+                return view! { <p class="empty sm" data-testid="empty">{instance_words.none_found}</p> }.into_any();
             }
             view! {
                 <div class="empty" data-testid="empty"><h2>{words.no_instances}</h2><p>{words.no_instances_text}</p></div>
@@ -77,22 +77,24 @@ pub(super) fn Instances(detail: Memo<AppDetail>) -> impl IntoView {
     let sorted = move |column: &'static str, label: &'static str| {
         view! { <SortHead links=links column=column label=label default="id"/> }
     };
-    let are_all = move || tasks.with(Vec::len) == rows.with(Vec::len) && is_any.get();
+    let is_all_selected =
+        move || tasks.with(Vec::len) == rows.with(Vec::len) && has_instances.get();
     let select_all = move |event| {
-        let all = event_target_checked(&event);
-        let every = rows.with_untracked(|rows| rows.iter().map(|row| row.task.clone()).collect());
-        chosen.set(if all { every } else { BTreeSet::new() });
+        let is_checked = event_target_checked(&event);
+        let all_tasks =
+            rows.with_untracked(|rows| rows.iter().map(|row| row.task.clone()).collect());
+        chosen.set(if is_checked { all_tasks } else { BTreeSet::new() });
     };
     view! {
         <section class="panel">
-            <div class="panel-head"><ForDeployers><Kills tasks=tasks/></ForDeployers><span class="grow"></span><Find links=links/></div>
+            <div class="panel-head"><ForDeployers><KillButtons tasks=tasks/></ForDeployers><span class="grow"></span><Find links=links/></div>
             <form class="scroll" id=FORM method="get" action=use_location().pathname>
                 <table class="tbl to-cards tall instances" data-testid="table-instances">
                     <caption class="sr">{words.instances_tab}</caption>
                     <thead>
                         <tr>
                             <th class="pick" scope="col">
-                                <ForDeployers><input type="checkbox" class="scripted" aria-label=own.select_all data-testid="select-all" prop:checked=are_all on:change=select_all/></ForDeployers>
+                                <ForDeployers><input type="checkbox" class="scripted" aria-label=instance_words.select_all data-testid="select-all" prop:checked=is_all_selected on:change=select_all/></ForDeployers>
                             </th>
                             {sorted("id", words.id)} {sorted("host", words.host)} {sorted("health", words.health)} {sorted("status", words.status)}
                             {head(words.error_log)} {head(words.output_log)} {sorted("version", words.version)} {sorted("updated", words.updated)}
@@ -112,7 +114,7 @@ pub(super) fn Instances(detail: Memo<AppDetail>) -> impl IntoView {
 /// The kill buttons for the selected instances. They open the kill dialog; without JavaScript, they do so by submitting
 /// the form.
 #[component]
-fn Kills(tasks: Memo<Vec<String>>) -> impl IntoView {
+fn KillButtons(tasks: Memo<Vec<String>>) -> impl IntoView {
     let words = InstanceWords::here();
     let lang = Boot::here().lang;
     let modal = Modal::here();
@@ -120,14 +122,14 @@ fn Kills(tasks: Memo<Vec<String>>) -> impl IntoView {
     let is_none = move || tasks.with(Vec::is_empty);
     let button = |kind: &'static str, label: &'static str, testid: &'static str| {
         let navigate = navigate.clone();
-        let ask = move |event: MouseEvent| {
+        let open_dialog = move |event: MouseEvent| {
             event.prevent_default();
-            let address = untrack(|| modal.href(kind, ""));
-            let address = tasks.with_untracked(|tasks| address + &task_keys(tasks));
-            navigate(&address, NavigateOptions { scroll: false, ..NavigateOptions::default() });
+            let url = untrack(|| modal.href(kind, ""));
+            let url = tasks.with_untracked(|tasks| url + &task_params(tasks));
+            navigate(&url, NavigateOptions { scroll: false, ..NavigateOptions::default() });
         };
         view! {
-            <button type="submit" form=FORM name="modal" value=kind class="btn sm danger" data-testid=testid prop:disabled=is_none on:click=ask>
+            <button type="submit" form=FORM name="modal" value=kind class="btn sm danger" data-testid=testid prop:disabled=is_none on:click=open_dialog>
                 {label}
             </button>
         }
@@ -160,7 +162,7 @@ fn Cells(
     chosen: RwSignal<BTreeSet<String>>,
 ) -> impl IntoView {
     let words = AppWords::here();
-    let own = InstanceWords::here();
+    let instance_words = InstanceWords::here();
     let lang = Boot::here().lang;
     let task = Memo::new(move |_| row.with(|row| row.task.clone()));
     let ports = Memo::new(move |_| row.with(|row| (row.host.clone(), row.ports.clone())));
@@ -176,16 +178,18 @@ fn Cells(
         }
     };
     let check = move || {
-        let found = row.with(|row| row.check)?;
-        let text = phrases::check_found(lang, found);
+        let result = row.with(|row| row.check)?;
+        let text = phrases::check_found(lang, result);
         Some(view! { <span class="sub" title=words.check_hint data-testid="check">{text}</span> })
     };
-    let sick = Memo::new(move |_| row.with(|row| row.sick.clone()));
-    let sick = move || {
-        sick.get().map(|cause| view! { <span class="sub" data-testid="sick">{cause}</span> })
+    let health_failure = Memo::new(move |_| row.with(|row| row.sick.clone()));
+    let health_failure = move || {
+        health_failure
+            .get()
+            .map(|cause| view! { <span class="sub" data-testid="sick">{cause}</span> })
     };
     let draining = TrafficWords::of(lang).draining_help;
-    let news = move || {
+    let note = move || {
         row.with(|row| if row.draining { Some(draining.to_owned()) } else { row.news.clone() })
     };
     let is_chosen = move || chosen.with(|chosen| task.with(|task| chosen.contains(task)));
@@ -203,7 +207,7 @@ fn Cells(
     let page = move || task.with(|task| detail.with(|detail| place::task(&detail.row.id, task)));
     view! {
         <td class="pick">
-            <ForDeployers><input type="checkbox" name="task" value=task aria-label=own.select data-testid="select" prop:checked=is_chosen on:change=choose/></ForDeployers>
+            <ForDeployers><input type="checkbox" name="task" value=task aria-label=instance_words.select data-testid="select" prop:checked=is_chosen on:change=choose/></ForDeployers>
         </td>
         <td class="head" data-testid="cell-id">
             <span class="kid" title=task>
@@ -213,10 +217,10 @@ fn Cells(
             <span class="sub mono">{endpoints}</span>
         </td>
         <td data-l=words.host data-testid="cell-host">{move || row.with(|row| row.host.clone())}</td>
-        <td data-l=words.health data-testid="cell-health"><Health healthy=Signal::derive(move || row.with(|row| row.healthy))/>{sick}{check}</td>
+        <td data-l=words.health data-testid="cell-health"><Health healthy=Signal::derive(move || row.with(|row| row.healthy))/>{health_failure}{check}</td>
         <td data-l=words.status data-testid="cell-status">
-            {move || row.with(word)}
-            {move || news().map(|news| view! { <span class="sub" data-testid="news">{news}</span> })}
+            {move || row.with(status_label)}
+            {move || note().map(|text| view! { <span class="sub" data-testid="news">{text}</span> })}
         </td>
         <td data-l=words.error_log data-testid="cell-stderr">{log("stderr")}</td>
         <td data-l=words.output_log data-testid="cell-stdout">{log("stdout")}</td>
@@ -234,11 +238,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_selected_tasks_that_are_still_there_are_killed() {
+    fn only_selected_tasks_that_are_still_listed_are_killed() {
         let row = |task: &str| InstanceRow { task: task.to_owned(), ..InstanceRow::default() };
         let chosen = BTreeSet::from(["a.1".to_owned(), "a.3".to_owned(), "gone".to_owned()]);
         let tasks = selected(&[row("a.3"), row("a.2"), row("a.1")], &chosen);
         assert_eq!(tasks, ["a.3", "a.1"]);
-        assert_eq!(task_keys(&tasks), "&task=a.3&task=a.1");
+        assert_eq!(task_params(&tasks), "&task=a.3&task=a.1");
     }
 }

@@ -43,7 +43,7 @@ fn read(path: &str, search: &str) -> AppsQuery {
 }
 
 /// The app list query, parsed from the current URL.
-fn asked() -> Memo<AppsQuery> {
+fn current_query() -> Memo<AppsQuery> {
     let location = use_location();
     Memo::new(move |_| {
         location.pathname.with(|path| location.search.with(|search| read(path, search)))
@@ -51,7 +51,7 @@ fn asked() -> Memo<AppsQuery> {
 }
 
 /// Builds the app list URL for `query`.
-fn address(query: &AppsQuery) -> String {
+fn list_url(query: &AppsQuery) -> String {
     let query = query.to_query();
     if query.is_empty() { "/ui/apps".to_owned() } else { format!("/ui/apps?{query}") }
 }
@@ -59,7 +59,7 @@ fn address(query: &AppsQuery) -> String {
 /// The list of apps.
 #[component]
 pub fn AppsPage() -> impl IntoView {
-    let query = asked();
+    let query = current_query();
     let group = Memo::new(move |_| query.get().group.unwrap_or_default());
     view! {
         {live_page(query, TOPICS, api::apps::apps, list)}
@@ -71,12 +71,14 @@ fn list(live: Live<AppList>) -> impl IntoView {
     let words = AppWords::here();
     let lang = Boot::here().lang;
     let modal = Modal::here();
-    let query = asked();
+    let query = current_query();
     let group = Memo::new(move |_| query.with(|query| query.group.clone().unwrap_or_default()));
     let found = live.pick(|list| list.found);
     let rows = live.pick(|list| list.page.rows.clone());
     let is_empty = live.pick(|list| {
-        list.folder.as_ref().is_some_and(|it| it.id == "/" && it.apps == 0 && it.groups == 0)
+        list.folder
+            .as_ref()
+            .is_some_and(|root| root.id == "/" && root.apps == 0 && root.groups == 0)
     });
     let selection = Selection::default();
     let may_create = viewer::may_deploy_any();
@@ -151,17 +153,17 @@ fn Dialogs(live: Live<AppList>, rows: Memo<Vec<AppRow>>, selection: Selection) -
     });
     view! {
         <ActionDialogs app=String::new() facts=facts/>
-        <BatchDialogs list=asked() groups=groups on_accepted=deselect/>
+        <BatchDialogs list=current_query() groups=groups on_accepted=deselect/>
     }
 }
 
 /// Breadcrumbs for a group. Only its ancestors are links.
 fn crumbs(words: &AppWords, group: &str) -> AnyView {
-    let above = place::groups_above(group);
-    let above = above.into_iter().map(|(name, id)| Crumb::link(name, place::group(id)));
+    let ancestors = place::groups_above(group);
+    let ancestors = ancestors.into_iter().map(|(name, id)| Crumb::link(name, place::group(id)));
     let here = Crumb::here(group.rsplit('/').next().unwrap_or_default());
     let all = [Crumb::link(words.applications, "/ui/apps")];
-    view! { <Crumbs steps=all.into_iter().chain(above).chain([here]).collect()/> }.into_any()
+    view! { <Crumbs steps=all.into_iter().chain(ancestors).chain([here]).collect()/> }.into_any()
 }
 
 #[cfg(test)]
@@ -169,11 +171,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_group_is_named_by_old_and_new_addresses() {
+    fn the_group_is_parsed_from_current_and_legacy_urls() {
         let group = |path, search| read(path, search).group;
         assert_eq!(group("/ui/apps", ""), None);
         assert_eq!(group("/ui/apps", "?group=/prod").as_deref(), Some("/prod"));
         assert_eq!(group("/ui/group/prod/web/", "?q=a").as_deref(), Some("/prod/web"));
-        assert_eq!(address(&read("/ui/group/prod", "?q=a")), "/ui/apps?group=/prod&q=a");
+        assert_eq!(list_url(&read("/ui/group/prod", "?q=a")), "/ui/apps?group=/prod&q=a");
     }
 }

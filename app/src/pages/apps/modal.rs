@@ -25,10 +25,10 @@ impl Modal {
         let (path, search) = (location.pathname, location.search);
         let navigate = use_navigate();
         let close = Callback::new(move |()| {
-            let address = without_dialog(&path.get_untracked(), &search.get_untracked());
+            let url = without_dialog(&path.get_untracked(), &search.get_untracked());
             let options =
                 NavigateOptions { replace: true, scroll: false, ..NavigateOptions::default() };
-            navigate(&address, options);
+            navigate(&url, options);
         });
         Self { path, search, close }
     }
@@ -38,7 +38,9 @@ impl Modal {
         Memo::new(move |_| {
             self.search
                 .with(|search| {
-                    query_pairs(plain(search)).find(|(key, _)| key == name).map(|(_, value)| value)
+                    query_pairs(strip_question_mark(search))
+                        .find(|(key, _)| key == name)
+                        .map(|(_, value)| value)
                 })
                 .unwrap_or_default()
         })
@@ -61,21 +63,21 @@ impl Modal {
 
     /// URL that opens the dialog `kind`. Adds `key=value` unless `value` is empty.
     pub(crate) fn href_with(self, kind: &str, key: &str, value: &str) -> String {
-        let address = without_dialog(&self.path.get(), &self.search.get());
-        let join = if address.contains('?') { '&' } else { '?' };
+        let url = without_dialog(&self.path.get(), &self.search.get());
+        let separator = if url.contains('?') { '&' } else { '?' };
         let more =
             if value.is_empty() { String::new() } else { format!("&{key}={}", escape(value)) };
-        format!("{address}{join}modal={kind}{more}")
+        format!("{url}{separator}modal={kind}{more}")
     }
 }
 
-fn plain(search: &str) -> &str {
+fn strip_question_mark(search: &str) -> &str {
     search.trim_start_matches('?')
 }
 
 /// The URL with its dialog parameters removed.
 pub(crate) fn without_dialog(path: &str, search: &str) -> String {
-    let kept: Vec<&str> = plain(search)
+    let kept: Vec<&str> = strip_question_mark(search)
         .split('&')
         .filter(|pair| !pair.is_empty())
         .filter(|pair| !KEYS.contains(&pair.split('=').next().unwrap_or_default()))
@@ -88,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn closing_keeps_the_rest_of_the_address() {
+    fn closing_a_dialog_keeps_the_other_query_parameters() {
         assert_eq!(
             without_dialog("/ui/apps", "?status=running&modal=scale&app=%2Fa"),
             "/ui/apps?status=running"

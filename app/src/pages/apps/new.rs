@@ -23,14 +23,14 @@ pub(super) fn NewApp(
     move || {
         is_open.get().then(|| {
             let name = name.get_untracked();
-            let begin = inside(&viewer::group_for_new(&group.get_untracked()), template(&name));
-            view! { <Editor subject=Subject::New begin=begin is_json=name == "json" close=modal.closing()/> }
+            let initial = prefix_id_with_group(&viewer::group_for_new(&group.get_untracked()), template(&name));
+            view! { <Editor subject=Subject::New initial=initial is_json=name == "json" close=modal.closing()/> }
         })
     }
 }
 
 /// Returns the template with its app id prefixed by `group`.
-fn inside(group: &str, template: &str) -> String {
+fn prefix_id_with_group(group: &str, template: &str) -> String {
     const ID: &str = "\"id\": \"";
     if is_id(group) {
         template.replacen(ID, &format!("{ID}{group}/"), 1)
@@ -47,20 +47,22 @@ pub(super) fn EditApp(detail: Memo<AppDetail>) -> impl IntoView {
     let version = modal.value("version");
     // The current definition, including changes by others while the dialog is open.
     let latest = Memo::new(move |_| {
-        detail.with(|detail| detail.versions.first().map(|one| text(&one.definition)))
+        detail.with(|detail| detail.versions.first().map(|newest| text(&newest.definition)))
     });
-    let asked = Memo::new(move |_| match kind.get().as_str() {
+    let request = Memo::new(move |_| match kind.get().as_str() {
         "edit" => Some((false, version.get())),
         "apply" => Some((true, version.get())),
         _ => None,
     });
     move || {
-        let (is_applied, version) = asked.get()?;
+        let (is_applied, version) = request.get()?;
         let running =
             untrack(|| detail.with(|detail| running(detail, latest, &version, is_applied)));
-        let (begin, running) = running?;
+        let (initial, running) = running?;
         let subject = Subject::Running(Box::new(running));
-        Some(view! { <Editor subject=subject begin=begin is_json=false close=modal.closing()/> })
+        Some(
+            view! { <Editor subject=subject initial=initial is_json=false close=modal.closing()/> },
+        )
     }
 }
 
@@ -72,15 +74,15 @@ fn running(
     is_applied: bool,
 ) -> Option<(String, Running)> {
     let now = &detail.versions.first()?.definition;
-    let named = detail.versions.iter().find(|known| known.version == version);
-    let begin = if version.is_empty() { now } else { &named?.definition };
+    let named = detail.versions.iter().find(|row| row.version == version);
+    let initial = if version.is_empty() { now } else { &named?.definition };
     let running = Running {
         now: now.clone(),
-        applied: is_applied.then(|| begin.clone()),
+        applied: is_applied.then(|| initial.clone()),
         instances: detail.row.tally.running,
         latest,
     };
-    Some((text(begin), running))
+    Some((text(initial), running))
 }
 
 /// A definition as formatted JSON.
@@ -97,16 +99,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_new_app_starts_in_the_open_group() {
-        assert!(inside("/shop", template("")).contains("\"id\": \"/shop/\""));
-        assert!(inside("/shop", template("nginx")).contains("\"id\": \"/shop/nginx\""));
+    fn a_new_apps_id_is_prefixed_with_the_current_group() {
+        assert!(prefix_id_with_group("/shop", template("")).contains("\"id\": \"/shop/\""));
+        assert!(
+            prefix_id_with_group("/shop", template("nginx")).contains("\"id\": \"/shop/nginx\"")
+        );
         for group in ["", "/", "/a\", \"cmd\": \"b"] {
-            assert_eq!(inside(group, template("")), template(""), "{group}");
+            assert_eq!(prefix_id_with_group(group, template("")), template(""), "{group}");
         }
     }
 
     #[test]
-    fn an_older_version_is_where_editing_can_begin() {
+    fn editing_can_start_from_an_older_version() {
         let version = |version: &str, mem| VersionRow {
             version: version.to_owned(),
             definition: App { id: "/a".to_owned(), mem, ..App::default() },
@@ -116,12 +120,12 @@ mod tests {
         let detail = AppDetail { versions, ..AppDetail::default() };
         let owner = Owner::new();
         let latest = owner.with(|| Memo::new(|_| None));
-        let begin = |version, is_applied| running(&detail, latest, version, is_applied);
-        let (now, _) = begin("", false).unwrap();
+        let initial = |version, is_applied| running(&detail, latest, version, is_applied);
+        let (now, _) = initial("", false).unwrap();
         assert!(now.contains("\"mem\": 64.0"), "{now}");
-        let (older, running) = begin("1", true).unwrap();
+        let (older, running) = initial("1", true).unwrap();
         assert!(older.contains("\"mem\": 32.0"), "{older}");
         assert_eq!((running.now.mem, running.applied.unwrap().mem), (64.0, 32.0));
-        assert!(begin("0", true).is_none());
+        assert!(initial("0", true).is_none());
     }
 }

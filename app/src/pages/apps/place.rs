@@ -45,20 +45,20 @@ impl AppPlace {
     /// Parses paths such as `/ui/apps/prod/web/-/debug` and `/ui/apps/prod/web/-/tasks/<task>`.
     pub(super) fn from_path(path: &str) -> Option<Self> {
         let rest = path.strip_prefix("/ui/apps")?.trim_end_matches('/');
-        let (id, shown) = rest.split_once("/-/").unwrap_or((rest, ""));
-        let tab = match shown {
+        let (id, suffix) = rest.split_once("/-/").unwrap_or((rest, ""));
+        let tab = match suffix {
             "strategy" => Tab::Strategy,
             "timeline" => Tab::Timeline,
             "configuration" => Tab::Configuration,
             "debug" => Tab::Debug,
             _ => Tab::Instances,
         };
-        let task = shown.strip_prefix("tasks/").map(unescape);
+        let task = suffix.strip_prefix("tasks/").map(unescape);
         (!id.is_empty()).then(|| Self { id: id.to_owned(), tab, task })
     }
 
     /// The query for the page's data. `search` holds the instance list's sort order and page number.
-    pub(super) fn asks(self, search: &str) -> AppQuery {
+    pub(super) fn into_query(self, search: &str) -> AppQuery {
         let part = match (self.task, self.tab) {
             (Some(task), _) => AppPart::Task(task),
             (None, Tab::Instances) => AppPart::Instances,
@@ -147,14 +147,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_address_names_application_and_tab() {
-        for (path, id, at) in [
+    fn the_app_id_and_tab_are_parsed_from_the_path() {
+        for (path, id, expected_tab) in [
             ("/ui/apps/nginx", "/nginx", Tab::Instances),
             ("/ui/apps/prod/web/", "/prod/web", Tab::Instances),
             ("/ui/apps/prod/web/-/configuration", "/prod/web", Tab::Configuration),
             ("/ui/apps/a-b/-/debug", "/a-b", Tab::Debug),
         ] {
-            let place = AppPlace { id: id.to_owned(), tab: at, task: None };
+            let place = AppPlace { id: id.to_owned(), tab: expected_tab, task: None };
             assert_eq!(AppPlace::from_path(path), Some(place), "{path}");
         }
         assert_eq!(AppPlace::from_path("/ui/apps/"), None);
@@ -163,22 +163,23 @@ mod tests {
     }
 
     #[test]
-    fn a_task_has_an_address_below_its_application() {
+    fn task_urls_are_nested_under_their_app_and_round_trip() {
         let id = "prod_web.instance-f1a121be._app.2";
         let place = AppPlace::from_path(&task("/prod/web", id)).unwrap();
         assert_eq!((place.id.as_str(), place.task.as_deref()), ("/prod/web", Some(id)));
-        assert_eq!(place.asks("?page=2").part, AppPart::Task(id.to_owned()));
+        assert_eq!(place.into_query("?page=2").part, AppPart::Task(id.to_owned()));
     }
 
     #[test]
-    fn only_the_instances_are_paged() {
-        let asked = |path: &str| AppPlace::from_path(path).unwrap().asks("?page=2&modal=scale");
-        assert_eq!(asked("/ui/apps/a").instances.page, 2);
-        assert_eq!(asked("/ui/apps/a/-/debug").instances, ListQuery::default());
+    fn only_the_instances_tab_is_paginated() {
+        let query_for =
+            |path: &str| AppPlace::from_path(path).unwrap().into_query("?page=2&modal=scale");
+        assert_eq!(query_for("/ui/apps/a").instances.page, 2);
+        assert_eq!(query_for("/ui/apps/a/-/debug").instances, ListQuery::default());
     }
 
     #[test]
-    fn groups_lead_to_their_lists() {
+    fn ancestor_groups_are_listed_and_link_to_their_app_lists() {
         assert_eq!(groups_above("/prod/web/nginx"), [("prod", "/prod"), ("web", "/prod/web")]);
         assert_eq!(groups_above("/nginx"), []);
         assert_eq!(

@@ -45,7 +45,7 @@ pub(super) fn Comparison(
     let is_same = all.is_empty();
     let rest = all.len().saturating_sub(MAX_LISTED);
     let rest = (rest > 0).then(|| format!("+ {rest}"));
-    let named = all
+    let items = all
         .into_iter()
         .take(MAX_LISTED)
         .map(|change| view! { <li><code>{describe(&change)}</code></li> });
@@ -56,7 +56,7 @@ pub(super) fn Comparison(
     view! {
         <ul class="sumline" data-testid="changes">
             {is_same.then_some(words.nothing_differs)}
-            {named.collect_view()}
+            {items.collect_view()}
             {rest}
         </ul>
         <p class="sumline" data-testid="effect">
@@ -88,12 +88,12 @@ fn Ended(tasks: Vec<RunningTask>, count: u32) -> impl IntoView {
     let is_known = tasks.len() == count as usize;
     let more = tasks.len().saturating_sub(MAX_LISTED);
     let more = (more > 0).then(|| format!("+ {more}"));
-    let named = tasks.into_iter().take(MAX_LISTED).map(|one| {
-        let short = format::short_task(&one.task);
-        view! { <li><code title=one.task>{short}" · "{one.host}</code></li> }
+    let items = tasks.into_iter().take(MAX_LISTED).map(|running_task| {
+        let short = format::short_task(&running_task.task);
+        view! { <li><code title=running_task.task>{short}" · "{running_task.host}</code></li> }
     });
-    let named = named.collect_view();
-    is_known.then(|| view! { <ul class="sumline" data-testid="ended">{named}{more}</ul> })
+    let items = items.collect_view();
+    is_known.then(|| view! { <ul class="sumline" data-testid="ended">{items}{more}</ul> })
 }
 
 /// Describes a change in one line: `mem 32 → 64`. For arrays, objects and long strings, only the path is shown.
@@ -138,7 +138,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_change_is_told_in_one_line() {
+    fn a_change_is_described_in_one_line() {
         let change = |before: Option<&str>, after: Option<&str>| {
             let text = |value: Option<&str>| value.map(str::to_owned);
             describe(&Change { path: "a.b".to_owned(), before: text(before), after: text(after) })

@@ -87,9 +87,13 @@ fn Table(all: Memo<Vec<Summary>>) -> impl IntoView {
 /// Returns one page of secrets, matching the filter text against each secret's path and the apps that use it.
 fn page_of(all: &[Summary], query: &ListQuery) -> Page<Summary> {
     let needle = query.q.trim().to_lowercase();
-    let has = |text: &String| text.to_lowercase().contains(&needle);
-    let found: Vec<_> =
-        all.iter().filter(|it| has(&it.path) || it.used_by.iter().any(has)).collect();
+    let contains_needle = |text: &String| text.to_lowercase().contains(&needle);
+    let found: Vec<_> = all
+        .iter()
+        .filter(|secret| {
+            contains_needle(&secret.path) || secret.used_by.iter().any(contains_needle)
+        })
+        .collect();
     let (total, matching, size) = (all.len() as u64, found.len() as u64, query.page_size());
     let pages = (1..=query.page_number()).zip(found.chunks(size as usize));
     let (page, rows) = pages.last().unwrap_or((1, found.as_slice()));

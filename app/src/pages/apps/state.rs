@@ -6,7 +6,7 @@ use wire::console::{AppRow, AppStatus, Trouble};
 
 use super::place::{self, Tab};
 use crate::boot::{Boot, Now};
-use crate::components::{Icon, Status, TimeAgo, tone_of_app, word_of_app};
+use crate::components::{Icon, Status, TimeAgo, app_status_label, tone_of_app};
 use crate::i18n::apps::{instances, phrases};
 use crate::i18n::{AppWords, InstanceWords};
 
@@ -51,7 +51,7 @@ pub(super) fn AppState(
     let shown = view! {
         <Status
             tone=Signal::derive(move || tone_of_app(status.get()))
-            word=Signal::derive(move || word_of_app(status.get()).to_owned())
+            word=Signal::derive(move || app_status_label(status.get()).to_owned())
         />
     };
     let shown = if is_link {
@@ -70,23 +70,23 @@ fn RetryIn(row: Memo<AppRow>) -> impl IntoView {
     let countdown = Memo::new(move |_| {
         row.with(|row| (row.delay_seconds, row.trouble.as_ref().map(|trouble| trouble.at_ms)))
     });
-    let passed = RwSignal::new(0_u64);
+    let elapsed = RwSignal::new(0_u64);
     #[cfg(feature = "hydrate")]
     {
         Effect::new(move |_| {
             countdown.track();
-            passed.set(0);
+            elapsed.set(0);
         });
         let tick = move || {
-            passed.try_update(|passed| *passed += 1);
+            elapsed.try_update(|elapsed| *elapsed += 1);
         };
-        if let Ok(ticking) = set_interval_with_handle(tick, std::time::Duration::from_secs(1)) {
-            on_cleanup(move || ticking.clear());
+        if let Ok(timer) = set_interval_with_handle(tick, std::time::Duration::from_secs(1)) {
+            on_cleanup(move || timer.clear());
         }
     }
     move || {
         let (seconds, _) = countdown.get();
-        seconds.map(|seconds| phrases::retry_in(lang, seconds.saturating_sub(passed.get())))
+        seconds.map(|seconds| phrases::retry_in(lang, seconds.saturating_sub(elapsed.get())))
     }
 }
 
@@ -95,7 +95,7 @@ fn current_trouble(row: Memo<AppRow>) -> Memo<Option<Trouble>> {
     let now = Now::here();
     Memo::new(move |_| {
         let trouble = row.with(|row| row.trouble.clone())?;
-        trouble.over_ms.is_none_or(|over| now.get() < over).then_some(trouble)
+        trouble.over_ms.is_none_or(|end_ms| now.get() < end_ms).then_some(trouble)
     })
 }
 
@@ -114,8 +114,8 @@ pub(super) fn Cause(row: Memo<AppRow>, usual: ViewFn) -> impl IntoView {
             let output = trouble.output.as_deref().unwrap_or_default();
             let last =
                 output.lines().next_back().map(|line| view! { " "<code>{line.to_owned()}</code> });
-            let whole = [text.as_str(), output].join("\n");
-            view! { <span class="sub cause" title=whole.trim_end().to_owned() data-testid="cause">{attempt}{text}{last}</span> }
+            let tooltip = [text.as_str(), output].join("\n");
+            view! { <span class="sub cause" title=tooltip.trim_end().to_owned() data-testid="cause">{attempt}{text}{last}</span> }
                 .into_any()
         }
     }
@@ -160,7 +160,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_status_leads_to_its_explanation() {
+    fn a_status_links_to_the_tab_that_explains_it() {
         assert_eq!(explaining_tab(AppStatus::Running), Tab::Instances);
         assert_eq!(explaining_tab(AppStatus::Delayed), Tab::Debug);
     }

@@ -17,8 +17,8 @@ pub(super) fn TimelineTab(detail: Memo<AppDetail>) -> impl IntoView {
     let scope = Memo::new(move |_| detail.with(|detail| detail.row.id.clone()));
     let entries = Memo::new(move |_| detail.with(|detail| detail.timeline.entries.clone()));
     let problem = move || {
-        let why = detail.with(|detail| detail.timeline.problem.clone())?;
-        Some(view! { <p class="banner warn" role="status">{words.history_problem}" "{why}</p> })
+        let reason = detail.with(|detail| detail.timeline.problem.clone())?;
+        Some(view! { <p class="banner warn" role="status">{words.history_problem}" "{reason}</p> })
     };
     view! { {problem}<Entries scope=scope entries=entries/> }
 }

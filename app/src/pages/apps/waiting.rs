@@ -26,9 +26,9 @@ pub(crate) enum Help {
         /// `cpus`, `mem` or `disk`.
         resource: &'static str,
         /// What one instance requests.
-        asks: f64,
+        requested: f64,
         /// The largest amount that any offer contained.
-        most: f64,
+        largest_offer: f64,
     },
     /// Use a dynamically assigned host port instead of a fixed one.
     AnyPort,
@@ -62,7 +62,7 @@ pub(super) fn cause(item: &QueueItem) -> Cause {
 
 /// Constraints as text: `hostname:UNIQUE`.
 pub(super) fn constraints(item: &QueueItem) -> Vec<String> {
-    let all = item.app.constraints.iter().map(|words| words.join(":"));
+    let all = item.app.constraints.iter().map(|parts| parts.join(":"));
     all.map(|text| text.trim_end_matches(':').to_owned()).collect()
 }
 
@@ -79,15 +79,20 @@ pub(super) fn helps(item: &QueueItem, running: u32) -> Vec<Help> {
         Cause::NoOffer | Cause::Mixed => return vec![Help::AddAgent],
         Cause::Stage(reason) => reason,
     };
-    let less = |resource: &'static str, asks: f64| {
+    let ask_for_less = |resource: &'static str, requested: f64| {
         let offers = item.last_unused_offers.iter().flatten();
-        let most = offers.map(|unused| offered(&unused.offer, resource)).fold(0.0, f64::max);
-        (most < asks).then_some(Help::AskForLess { resource, asks, most })
+        let largest_offer =
+            offers.map(|unused| offered(&unused.offer, resource)).fold(0.0, f64::max);
+        (largest_offer < requested).then_some(Help::AskForLess {
+            resource,
+            requested,
+            largest_offer,
+        })
     };
-    let own = match reason.as_str() {
-        "InsufficientCpus" => less("cpus", item.app.cpus),
-        "InsufficientMemory" => less("mem", item.app.mem),
-        "InsufficientDisk" => less("disk", item.app.disk),
+    let specific = match reason.as_str() {
+        "InsufficientCpus" => ask_for_less("cpus", item.app.cpus),
+        "InsufficientMemory" => ask_for_less("mem", item.app.mem),
+        "InsufficientDisk" => ask_for_less("disk", item.app.disk),
         "InsufficientPorts" => Some(Help::AnyPort),
         "UnfulfilledConstraint" => Some(Help::Constraint(constraints(item))),
         _ => None,
@@ -95,7 +100,7 @@ pub(super) fn helps(item: &QueueItem, running: u32) -> Vec<Help> {
     // Suggest scaling down to the running instances only if some are running but not all. If none are, that would
     // suspend the app. If all are, the waiting instance is an extra one for an upgrade, so scaling would not help.
     let fewer = (1..item.app.instances).contains(&running).then_some(Help::ScaleTo(running));
-    fewer.into_iter().chain(own).chain([Help::AddAgent]).collect()
+    fewer.into_iter().chain(specific).chain([Help::AddAgent]).collect()
 }
 
 #[cfg(test)]
@@ -117,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn the_stage_that_nothing_passes_is_the_reason() {
+    fn the_blocking_requirement_is_the_first_that_rejects_every_offer() {
         let steps = [
             step("UnfulfilledRole", 0, 3),
             step("UnfulfilledConstraint", 3, 3),
@@ -129,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn back_off_comes_before_offers() {
+    fn back_off_takes_precedence_over_declined_offers() {
         let mut waiting = item(vec![step("InsufficientCpus", 2, 2)]);
         assert_eq!(cause(&waiting), Cause::Stage("InsufficientCpus".to_owned()));
         waiting.delay.overdue = false;
@@ -142,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn too_large_an_instance_is_told_what_the_largest_offer_had() {
+    fn suggestions_for_an_oversized_instance_include_the_largest_offer() {
         let mut waiting = item(vec![step("InsufficientCpus", 2, 2)]);
         waiting.app.cpus = 64.0;
         let offer = |cpus: f64| UnusedOffer {
@@ -159,19 +164,22 @@ mod tests {
         waiting.last_unused_offers = Some(vec![offer(1.0), offer(2.0)]);
         assert_eq!(
             helps(&waiting, 0),
-            [Help::AskForLess { resource: "cpus", asks: 64.0, most: 2.5 }, Help::AddAgent]
+            [
+                Help::AskForLess { resource: "cpus", requested: 64.0, largest_offer: 2.5 },
+                Help::AddAgent
+            ]
         );
         waiting.app.instances = 4;
         assert_eq!(helps(&waiting, 3)[0], Help::ScaleTo(3));
         let all = helps(&waiting, 4);
         assert!(
             !all.contains(&Help::ScaleTo(4)),
-            "the upgrade of an app needs more than it has: {all:?}"
+            "scaling does not help if only an upgrade's extra instance is waiting: {all:?}"
         );
     }
 
     #[test]
-    fn a_constraint_is_named() {
+    fn the_suggestion_names_the_unmet_constraint() {
         let mut waiting = item(vec![step("UnfulfilledConstraint", 2, 2)]);
         waiting.app.constraints =
             vec![vec!["hostname".to_owned(), "UNIQUE".to_owned(), String::new()]];

@@ -18,27 +18,30 @@ const DIALOGS: &[Action] =
     &[Action::Drain, Action::CancelDrain, Action::Deactivate, Action::Reactivate, Action::MarkGone];
 
 /// The operator actions available in the agent's current state.
-fn possible(agent: &AgentRow) -> Vec<Action> {
-    let set = &agent.switches;
-    let (is_draining, has_window) = (set.drain.is_some(), set.window.is_some());
+fn available_actions(agent: &AgentRow) -> Vec<Action> {
+    let settings = &agent.switches;
+    let (is_draining, has_window) = (settings.drain.is_some(), settings.window.is_some());
     let is_drainable = !matches!(agent.state, AgentState::Drained | AgentState::Unreachable);
     let all = [
         (Action::Drain, is_drainable && !is_draining && !has_window),
         (Action::CancelDrain, is_draining),
-        (Action::Deactivate, !set.is_deactivated),
-        (Action::Reactivate, set.is_deactivated && !is_draining),
+        (Action::Deactivate, !settings.is_deactivated),
+        (Action::Reactivate, settings.is_deactivated && !is_draining),
         (Action::AddWindow, !has_window),
         (Action::MarkGone, true),
     ];
-    let fitting = all.into_iter().filter(|(_, fits)| *fits && agent.state != AgentState::Gone);
-    fitting.map(|(action, _)| action).collect()
+    let available =
+        all.into_iter().filter(|(_, applies)| *applies && agent.state != AgentState::Gone);
+    available.map(|(action, _)| action).collect()
 }
 
 /// Links that open the dialogs for the agent's available actions, each with the CSS class `class`.
 pub(super) fn action_links(agent: Memo<AgentRow>, class: &'static str) -> AnyView {
     let modal = Modal::here();
     let offered = Memo::new(move |_| {
-        agent.with(|agent| (agent.id.clone(), agent.switches.machine.key(), possible(agent)))
+        agent.with(|agent| {
+            (agent.id.clone(), agent.switches.machine.key(), available_actions(agent))
+        })
     });
     let all = move || {
         let (id, machine, actions) = offered.get();
@@ -95,7 +98,9 @@ pub(super) fn notes(agent: Memo<AgentRow>, class: &'static str) -> AnyView {
 /// The action dialogs for the agent list.
 pub(super) fn list_dialogs(rows: Memo<Vec<AgentRow>>) -> AnyView {
     dialogs(DIALOGS, move |action, id| {
-        rows.with(|rows| rows.iter().find(|row| row.id == id && action != Action::Drain).map(named))
+        rows.with(|rows| {
+            rows.iter().find(|row| row.id == id && action != Action::Drain).map(agent_field)
+        })
     })
 }
 
@@ -104,11 +109,11 @@ pub(super) fn page_dialogs(detail: Memo<AgentDetail>) -> AnyView {
     dialogs(DIALOGS, move |action, _| {
         let detail = detail.get();
         let more = (action == Action::Drain).then(|| drain_fields(&detail));
-        Some((named(&detail.agent), more).into_any())
+        Some((agent_field(&detail.agent), more).into_any())
     })
 }
 
-fn named(agent: &AgentRow) -> AnyView {
+fn agent_field(agent: &AgentRow) -> AnyView {
     view! {
         <input type="hidden" name="agent" value=agent.id.clone()/>
         <p><b>{agent.host.clone()}</b>" "<span class="muted mono">{agent.address.clone()}</span></p>

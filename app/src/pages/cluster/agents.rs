@@ -39,7 +39,7 @@ pub(super) fn state_of(state: AgentState) -> (Tone, &'static str) {
     }
 }
 
-fn state_word(name: &str) -> String {
+fn state_label(name: &str) -> String {
     let states = [
         AgentState::Active,
         AgentState::Deactivated,
@@ -71,7 +71,7 @@ fn agents(live: Live<Page<AgentRow>>) -> impl IntoView {
                 <Crumbs steps=vec![Crumb::link(words.master, "/"), Crumb::here(words.agents)]/>
                 <div class="page-head">
                     <h1>{words.agents}</h1>
-                    <StateChips links=links total=total states=states word=state_word/>
+                    <StateChips links=links total=total states=states word=state_label/>
                     <span class="grow"></span>
                     <Find links=links/>
                 </div>

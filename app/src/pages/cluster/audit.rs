@@ -67,7 +67,7 @@ fn filters(query: Memo<String>) -> AnyView {
     ];
     let chosen = current("outcome");
     let choice = |outcome: Outcome| {
-        let (name, (_, label)) = (outcome.name(), look(outcome));
+        let (name, (_, label)) = (outcome.name(), tone_and_label(outcome));
         let is_chosen = move || chosen.get() == name;
         view! { <option value=name selected=is_chosen>{label}</option> }.into_any()
     };
@@ -82,7 +82,7 @@ fn filters(query: Memo<String>) -> AnyView {
     .into_any()
 }
 
-fn look(outcome: Outcome) -> (Tone, &'static str) {
+fn tone_and_label(outcome: Outcome) -> (Tone, &'static str) {
     let words = AuditWords::here();
     match outcome {
         Outcome::Done => (Tone::OK, words.done),
@@ -115,8 +115,8 @@ fn table(rows: Vec<Entry>) -> AnyView {
 
 fn row(entry: Entry) -> AnyView {
     let words = AuditWords::here();
-    let head = what(&entry);
-    let (tone, word) = look(entry.outcome);
+    let head = action_cell(&entry);
+    let (tone, word) = tone_and_label(entry.outcome);
     let (at, word) = (Signal::stored(Some(entry.at_ms)), word.to_owned());
     let cells = [
         (words.when, view! { <TimeAgo at=at/> }.into_any()),
@@ -128,7 +128,7 @@ fn row(entry: Entry) -> AnyView {
     view! { <tr data-testid="row">{head}{cells}</tr> }.into_any()
 }
 
-fn what(entry: &Entry) -> AnyView {
+fn action_cell(entry: &Entry) -> AnyView {
     let (label, apps_url) = (AuditWords::here().change, Boot::here().apps_url);
     let action = entry.action.clone().map(|action| view! { <b>{action}</b> }.into_any());
     let omitted = (entry.omitted > 0).then(|| format!("+{}", entry.omitted));

@@ -76,9 +76,9 @@ impl Action {
     /// A link that opens the action's dialog; `None` unless the user is an operator.
     pub(super) fn link(self, href: Signal<String>, class: &str) -> Option<AnyView> {
         let class = if self.is_dangerous() { format!("{class} danger") } else { class.to_owned() };
-        let (label, hook) = (format!("{}…", self.texts()[0]), format!("open-{}", self.name()));
+        let (label, test_id) = (format!("{}…", self.texts()[0]), format!("open-{}", self.name()));
         may_operate().then(|| {
-            view! { <a class=class href=href data-noscroll="" data-testid=hook>{label}</a> }
+            view! { <a class=class href=href data-noscroll="" data-testid=test_id>{label}</a> }
                 .into_any()
         })
     }
@@ -137,10 +137,10 @@ fn dialog(action: Action, fields: AnyView, close: Callback<()>) -> AnyView {
         .into_any()
     });
     let class = if action.is_dangerous() { "btn danger solid" } else { "btn primary" };
-    let address = format!("/ui/do/{}", action.name());
+    let url = format!("/ui/do/{}", action.name());
     view! {
         <Dialog title=title.to_owned() size="small" on_close=close>
-            <form class="dialog-form" method="post" action=address on:submit=submit>
+            <form class="dialog-form" method="post" action=url on:submit=submit>
                 <FormFields fields=Vec::new()/>
                 <div class="body">{problem}<p>{effect}</p>{fields}{confirmation}</div>
                 <footer>

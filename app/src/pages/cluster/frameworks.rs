@@ -107,7 +107,7 @@ pub(super) fn FrameworkTable(
 }
 
 /// The framework's own web page, if its URL is safe to link to.
-fn own_page(row: &FrameworkRow) -> Option<String> {
+fn web_ui_url(row: &FrameworkRow) -> Option<String> {
     let is_web = |url: &&String| url.starts_with("http://") || url.starts_with("https://");
     row.webui_url.as_ref().filter(is_web).cloned()
 }
@@ -118,7 +118,7 @@ fn FrameworkCells(row: Memo<FrameworkRow>) -> impl IntoView {
     let id = Memo::new(move |_| row.with(|row| row.id.clone()));
     let text = move |pick: fn(&FrameworkRow) -> String| move || row.with(pick);
     // Name and host link to the framework's own page. For Marathon, that is the application console.
-    let url = Memo::new(move |_| row.with(own_page));
+    let url = Memo::new(move |_| row.with(web_ui_url));
     let linked = move |pick: fn(&FrameworkRow) -> String, class: &'static str| {
         move || {
             match url.get() {
@@ -128,7 +128,7 @@ fn FrameworkCells(row: Memo<FrameworkRow>) -> impl IntoView {
         }
         }
     };
-    let cut = move |pick: fn(&FrameworkRow) -> String| {
+    let truncated = move |pick: fn(&FrameworkRow) -> String| {
         view! { <span class="cut" title=text(pick)>{text(pick)}</span> }
     };
     view! {
@@ -136,11 +136,11 @@ fn FrameworkCells(row: Memo<FrameworkRow>) -> impl IntoView {
             <span class="kid" title=id>{move || id.with(|id| format::short_id(id))}<CopyButton text=id/></span>
         </td>
         <td data-l=words.host class="nowrap" data-testid="cell-host">{linked(|row| row.host.clone(), "cut")}</td>
-        <td data-l=words.user data-testid="cell-user">{cut(|row| row.user.clone())}</td>
+        <td data-l=words.user data-testid="cell-user">{truncated(|row| row.user.clone())}</td>
         <td data-l=words.name data-testid="cell-name">{linked(|row| row.name.clone(), "strong cut")}</td>
-        <td data-l=words.roles data-testid="cell-roles">{cut(|row| row.roles.join(", "))}</td>
+        <td data-l=words.roles data-testid="cell-roles">{truncated(|row| row.roles.join(", "))}</td>
         <td data-l=words.principal data-testid="cell-principal">
-            {cut(|row| row.principal.clone().unwrap_or_else(|| "-".to_owned()))}
+            {truncated(|row| row.principal.clone().unwrap_or_else(|| "-".to_owned()))}
         </td>
         <td data-l=words.active_tasks class="num" data-testid="cell-tasks">{text(|row| format::count(row.tasks))}</td>
         <td data-l=words.cpus class="num" data-testid="cell-cpus">{text(|row| format::number(row.used.cpus))}</td>
@@ -162,9 +162,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_addresses_of_the_web_become_links() {
+    fn only_http_and_https_urls_become_links() {
         let page = |url: &str| {
-            own_page(&FrameworkRow { webui_url: Some(url.to_owned()), ..FrameworkRow::default() })
+            web_ui_url(&FrameworkRow { webui_url: Some(url.to_owned()), ..FrameworkRow::default() })
         };
         assert_eq!(page("http://127.0.0.1:8080").as_deref(), Some("http://127.0.0.1:8080"));
         assert_eq!((page("javascript:alert(1)"), page("")), (None, None));

@@ -156,10 +156,10 @@ fn Count<F>(label: &'static str, count: F) -> impl IntoView
 where
     F: Fn() -> u64 + Clone + Send + Sync + 'static,
 {
-    let (is_zero, is_zero_too) = (count.clone(), count.clone());
+    let (count_for_label, count_for_value) = (count.clone(), count.clone());
     view! {
-        <dt class:z=move || is_zero() == 0>{label}</dt>
-        <dd class:z=move || is_zero_too() == 0>{move || format::count(count())}</dd>
+        <dt class:z=move || count_for_label() == 0>{label}</dt>
+        <dd class:z=move || count_for_value() == 0>{move || format::count(count())}</dd>
     }
 }
 
@@ -167,23 +167,23 @@ where
 #[component]
 pub(super) fn TaskNumbers(counts: Signal<TaskCounts>) -> impl IntoView {
     let words = ClusterWords::here();
-    let of = move |pick: fn(&TaskCounts) -> u64| move || counts.with(pick);
+    let count_of = move |pick: fn(&TaskCounts) -> u64| move || counts.with(pick);
     let rare = move |label: &'static str, pick: fn(&TaskCounts) -> u64| {
-        move || (counts.with(pick) > 0).then(|| view! { <Count label=label count=of(pick)/> })
+        move || (counts.with(pick) > 0).then(|| view! { <Count label=label count=count_of(pick)/> })
     };
     view! {
         <section class="side-card" data-testid="sidebar-tasks">
             <h2>{words.tasks}</h2>
             <dl class="facts num two">
-                <Count label=words.staging count=of(|tasks| tasks.staging)/>
-                <Count label=words.starting count=of(|tasks| tasks.starting)/>
-                <Count label=words.running count=of(|tasks| tasks.running)/>
-                <Count label=words.unreachable count=of(|tasks| tasks.unreachable)/>
-                <Count label=words.killing count=of(|tasks| tasks.killing)/>
-                <Count label=words.finished count=of(|tasks| tasks.finished)/>
-                <Count label=words.killed count=of(|tasks| tasks.killed)/>
-                <Count label=words.failed count=of(|tasks| tasks.failed)/>
-                <Count label=words.lost count=of(|tasks| tasks.lost)/>
+                <Count label=words.staging count=count_of(|tasks| tasks.staging)/>
+                <Count label=words.starting count=count_of(|tasks| tasks.starting)/>
+                <Count label=words.running count=count_of(|tasks| tasks.running)/>
+                <Count label=words.unreachable count=count_of(|tasks| tasks.unreachable)/>
+                <Count label=words.killing count=count_of(|tasks| tasks.killing)/>
+                <Count label=words.finished count=count_of(|tasks| tasks.finished)/>
+                <Count label=words.killed count=count_of(|tasks| tasks.killed)/>
+                <Count label=words.failed count=count_of(|tasks| tasks.failed)/>
+                <Count label=words.lost count=count_of(|tasks| tasks.lost)/>
                 {rare(words.error, |tasks| tasks.error)}
                 {rare(words.dropped, |tasks| tasks.dropped)}
                 {rare(words.gone, |tasks| tasks.gone)}

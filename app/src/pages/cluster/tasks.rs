@@ -12,7 +12,7 @@ use crate::i18n::ClusterWords;
 use crate::live::Rows;
 
 /// Settings that differ between the three task tables.
-struct Shape {
+struct TableConfig {
     title: &'static str,
     slug: &'static str,
     empty: &'static str,
@@ -23,10 +23,10 @@ struct Shape {
     order: &'static str,
 }
 
-fn shape(scope: TaskScope) -> Shape {
+fn table_config(scope: TaskScope) -> TableConfig {
     let words = ClusterWords::here();
     match scope {
-        TaskScope::Active => Shape {
+        TaskScope::Active => TableConfig {
             title: words.active_tasks,
             slug: "table-active-tasks",
             empty: words.no_active_tasks,
@@ -35,7 +35,7 @@ fn shape(scope: TaskScope) -> Shape {
             has_stopped: false,
             order: "started",
         },
-        TaskScope::Unreachable => Shape {
+        TaskScope::Unreachable => TableConfig {
             title: words.unreachable_tasks,
             slug: "table-unreachable-tasks",
             empty: words.no_unreachable_tasks,
@@ -44,7 +44,7 @@ fn shape(scope: TaskScope) -> Shape {
             has_stopped: false,
             order: "started",
         },
-        TaskScope::Completed => Shape {
+        TaskScope::Completed => TableConfig {
             title: words.completed_tasks,
             slug: "table-completed-tasks",
             empty: words.no_completed_tasks,
@@ -57,7 +57,7 @@ fn shape(scope: TaskScope) -> Shape {
 }
 
 /// The label of a state filter button. States are spelled as in the Mesos API.
-fn state_word(state: &str) -> String {
+fn state_label(state: &str) -> String {
     format::short_state(state).to_owned()
 }
 
@@ -71,7 +71,7 @@ pub(super) fn TaskTable(
     /// The current page of tasks.
     page: Memo<Page<TaskRow>>,
 ) -> impl IntoView {
-    let Shape { title, empty, .. } = shape(scope);
+    let TableConfig { title, empty, .. } = table_config(scope);
     let words = ClusterWords::here();
     let links = ListLinks::here(prefix);
     let total = Memo::new(move |_| page.with(|page| page.total));
@@ -100,9 +100,9 @@ pub(super) fn TaskTable(
         if is_empty.get() {
             return view! { <span class="muted" data-testid="empty">{empty}</span> }.into_any();
         }
-        let chips = has_chips
-            .get()
-            .then(|| view! { <StateChips links=links total=total states=states word=state_word/> });
+        let chips = has_chips.get().then(
+            || view! { <StateChips links=links total=total states=states word=state_label/> },
+        );
         view! { {chips}<span class="grow"></span><Find links=links/> }.into_any()
     };
     view! {
@@ -119,7 +119,8 @@ pub(super) fn TaskTable(
 #[component]
 fn TaskRows(scope: TaskScope, links: ListLinks, rows: Memo<Vec<TaskRow>>) -> impl IntoView {
     let words = ClusterWords::here();
-    let Shape { title, slug, has_state, has_health, has_stopped, order, .. } = shape(scope);
+    let TableConfig { title, slug, has_state, has_health, has_stopped, order, .. } =
+        table_config(scope);
     let head = move |column: &'static str, label: &'static str| {
         view! { <SortHead links=links column=column label=label default=order/> }
     };
@@ -145,7 +146,7 @@ fn TaskRows(scope: TaskScope, links: ListLinks, rows: Memo<Vec<TaskRow>>) -> imp
 #[component]
 fn TaskCells(scope: TaskScope, row: Memo<TaskRow>) -> impl IntoView {
     let words = ClusterWords::here();
-    let Shape { has_state, has_health, has_stopped, .. } = shape(scope);
+    let TableConfig { has_state, has_health, has_stopped, .. } = table_config(scope);
     let framework = Memo::new(move |_| row.with(|row| row.framework_id.clone()));
     let id = Memo::new(move |_| row.with(|row| row.id.clone()));
     let name = Memo::new(move |_| row.with(|row| row.name.clone()));
@@ -212,7 +213,8 @@ pub(super) fn PlainTaskTable(
     scope: TaskScope,
     rows: Memo<Vec<TaskRow>>,
 ) -> impl IntoView {
-    let Shape { title, slug, empty, has_state, has_health, has_stopped, .. } = shape(scope);
+    let TableConfig { title, slug, empty, has_state, has_health, has_stopped, .. } =
+        table_config(scope);
     let words = ClusterWords::here();
     let is_empty = Memo::new(move |_| rows.with(Vec::is_empty));
     let head = |label: &'static str| view! { <th scope="col">{label}</th> };

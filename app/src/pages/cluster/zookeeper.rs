@@ -40,12 +40,14 @@ pub fn ZooKeeperPage() -> impl IntoView {
 
 fn page(live: Live<ZnodeLookup>, query: Memo<ZnodeQuery>) -> impl IntoView {
     let (words, cluster) = (ZnodeWords::here(), ClusterWords::here());
-    let path = live.pick(|it| it.path.clone());
-    let title = live.pick(|it| format!("{} · ZooKeeper", it.path));
-    let kind = live.pick(move |it| it.node.as_ref().map(|node| kind_text(words, node.kind)));
-    let is_readable = live.pick(|it| it.node.as_ref().map(|node| node.content.is_some()));
-    let data = live.pick(|it| content(it).and_then(|it| it.data.clone()));
-    let listing = live.pick(|it| content(it).map(|it| it.children.clone()).unwrap_or_default());
+    let path = live.pick(|lookup| lookup.path.clone());
+    let title = live.pick(|lookup| format!("{} · ZooKeeper", lookup.path));
+    let kind =
+        live.pick(move |lookup| lookup.node.as_ref().map(|node| kind_text(words, node.kind)));
+    let is_readable = live.pick(|lookup| lookup.node.as_ref().map(|node| node.content.is_some()));
+    let data = live.pick(|lookup| content(lookup).and_then(|znode| znode.data.clone()));
+    let listing =
+        live.pick(|lookup| content(lookup).map(|znode| znode.children.clone()).unwrap_or_default());
     let crumbs = move || {
         let mut steps = vec![Crumb::link(cluster.master, "/")];
         steps.extend(path.with(|path| crumbs_of(path)));
@@ -112,12 +114,14 @@ fn GoTo(path: Memo<String>) -> impl IntoView {
 fn Missing(live: Live<ZnodeLookup>) -> impl IntoView {
     let (words, lang) = (ZnodeWords::here(), Boot::here().lang);
     #[cfg(feature = "ssr")]
-    crate::pages::answer_with(&crate::backend::ConsoleError::NotFound { what: String::new() });
-    let is_valid = live.pick(|it| it.is_valid);
+    crate::pages::set_response_status(&crate::backend::ConsoleError::NotFound {
+        what: String::new(),
+    });
+    let is_valid = live.pick(|lookup| lookup.is_valid);
     let title = move || if is_valid.get() { words.missing_title } else { words.invalid_title };
     let text = move || if is_valid.get() { words.missing_text } else { words.invalid_text };
-    let href = live.pick(|it| links::znode(&it.closest));
-    let label = live.pick(move |it| go_to(lang, &format::clipped(&it.closest, MAX_NAME)));
+    let href = live.pick(|lookup| links::znode(&lookup.closest));
+    let label = live.pick(move |lookup| go_to(lang, &format::clipped(&lookup.closest, MAX_NAME)));
     view! {
         <section class="panel empty" role="status" data-testid="znode-missing">
             <h2>{title}</h2>
@@ -140,7 +144,7 @@ fn name_of(path: &str) -> String {
 fn crumbs_of(path: &str) -> Vec<Crumb> {
     let link = |path: &str| Crumb::link(name_of(path), links::znode(path));
     let mut ancestors =
-        path.rmatch_indices('/').map(|(at, _)| &path[..at]).filter(|it| !it.is_empty());
+        path.rmatch_indices('/').map(|(at, _)| &path[..at]).filter(|prefix| !prefix.is_empty());
     let mut steps = vec![Crumb::here(name_of(path))];
     steps.extend(ancestors.by_ref().take(MAX_ANCESTORS).map(link));
     steps.extend(ancestors.next().map(|path| Crumb::link("…", links::znode(path))));
@@ -169,11 +173,11 @@ mod tests {
     #[test]
     fn breadcrumbs_link_to_the_ancestors() {
         assert_eq!(crumbs_of("/"), [Crumb::here("ZooKeeper")]);
-        let wanted = [
+        let expected = [
             Crumb::link("ZooKeeper", "/ui/zookeeper?path=%2F"),
             Crumb::link("a #", "/ui/zookeeper?path=%2Fa%20%23"),
             Crumb::here("配置"),
         ];
-        assert_eq!(crumbs_of("/a #/配置"), wanted);
+        assert_eq!(crumbs_of("/a #/配置"), expected);
     }
 }

@@ -40,7 +40,7 @@ pub(super) fn read(raw: &str) -> (String, Vec<Span>) {
             Role::Escape => parameters.push(c),
             Role::Final => {
                 if let (Some(parameters), 'm') = (parameters.strip_prefix('['), c) {
-                    close(&mut spans, begin..text.len(), style);
+                    push_span(&mut spans, begin..text.len(), style);
                     begin = text.len();
                     style.apply(parameters);
                 }
@@ -58,7 +58,7 @@ pub(super) fn read(raw: &str) -> (String, Vec<Span>) {
             Role::Text => {}
         }
     }
-    close(&mut spans, begin..text.len(), style);
+    push_span(&mut spans, begin..text.len(), style);
     (text, spans)
 }
 
@@ -81,7 +81,7 @@ pub(super) fn open_escape(text: &str) -> usize {
     if escapes.is_within() { text.len() - begin } else { 0 }
 }
 
-fn close(spans: &mut Vec<Span>, range: Range<usize>, style: Style) {
+fn push_span(spans: &mut Vec<Span>, range: Range<usize>, style: Style) {
     if !range.is_empty() && style != Style::default() {
         spans.push(Span { range, style });
     }
@@ -94,11 +94,13 @@ pub(super) fn hits(text: &str, needle: &str) -> Vec<Range<usize>> {
         return found;
     }
     let mut next = 0;
-    for (at, _) in text.char_indices() {
-        let end = at + needle.len();
-        let here = text.as_bytes().get(at..end);
-        if at >= next && here.is_some_and(|here| here.eq_ignore_ascii_case(needle.as_bytes())) {
-            found.push(at..end);
+    for (index, _) in text.char_indices() {
+        let end = index + needle.len();
+        let candidate = text.as_bytes().get(index..end);
+        if index >= next
+            && candidate.is_some_and(|candidate| candidate.eq_ignore_ascii_case(needle.as_bytes()))
+        {
+            found.push(index..end);
             next = end;
         }
     }
@@ -139,7 +141,7 @@ pub(super) fn pieces(text: &str, spans: &[Span], needle: &str) -> Vec<Piece> {
 mod tests {
     use super::*;
 
-    fn shown(raw: &str) -> Vec<(String, String)> {
+    fn styled_pieces(raw: &str) -> Vec<(String, String)> {
         let (text, spans) = read(raw);
         let pieces = pieces(&text, &spans, "");
         pieces.into_iter().map(|piece| (piece.text, piece.class)).collect()
@@ -150,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn escape_sequences_are_not_shown() {
+    fn escape_sequences_are_stripped() {
         assert_eq!(read("\u{1b}[31mred\u{1b}[0m\u{7} end\r\n").0, "red end");
         assert_eq!(read("\u{1b}]0;title\u{7}text").0, "text");
         assert_eq!(read("cut \u{1b}[3").0, "cut ");
@@ -158,26 +160,34 @@ mod tests {
     }
 
     #[test]
-    fn what_is_written_over_is_not_shown() {
+    fn text_overwritten_after_a_carriage_return_is_dropped() {
         assert_eq!(read(" 10 %\r 20 %\r\n").0, " 20 %");
-        assert_eq!(shown("\u{1b}[31mold\rnew \u{1b}[32mok"), [pair("new ", ""), pair("ok", "c2")]);
+        assert_eq!(
+            styled_pieces("\u{1b}[31mold\rnew \u{1b}[32mok"),
+            [pair("new ", ""), pair("ok", "c2")]
+        );
         assert_eq!(read("text\r\n").0, "text");
     }
 
     #[test]
-    fn colours_and_weights_stay() {
+    fn text_colours_and_bold_are_preserved() {
         assert_eq!(
-            shown("a \u{1b}[1;31mred\u{1b}[22m thin\u{1b}[m plain"),
+            styled_pieces("a \u{1b}[1;31mred\u{1b}[22m thin\u{1b}[m plain"),
             [pair("a ", ""), pair("red", "ab c1"), pair(" thin", "c1"), pair(" plain", "")]
         );
-        assert_eq!(shown("\u{1b}[92mok\u{1b}[39m."), [pair("ok", "c2"), pair(".", "")]);
-        assert_eq!(shown("\u{1b}[38;5;3mw\u{1b}[38;2;1;2;3mx"), [pair("w", "c3"), pair("x", "")]);
+        assert_eq!(styled_pieces("\u{1b}[92mok\u{1b}[39m."), [pair("ok", "c2"), pair(".", "")]);
+        assert_eq!(
+            styled_pieces("\u{1b}[38;5;3mw\u{1b}[38;2;1;2;3mx"),
+            [pair("w", "c3"), pair("x", "")]
+        );
     }
 
     #[test]
-    fn grounds_and_inverse_stay() {
+    fn background_colours_and_inverse_video_are_preserved() {
         assert_eq!(
-            shown("\u{1b}[41m on red \u{1b}[7m turned \u{1b}[27;49m plain \u{1b}[48;2;0;0;250;9mb"),
+            styled_pieces(
+                "\u{1b}[41m on red \u{1b}[7m turned \u{1b}[27;49m plain \u{1b}[48;2;0;0;250;9mb"
+            ),
             [
                 pair(" on red ", "g1"),
                 pair(" turned ", "av g1"),
@@ -188,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_malformed_hides_nothing_and_colours_nothing() {
+    fn malformed_or_non_style_sequences_neither_hide_nor_style_text() {
         for (raw, text) in [
             ("\u{1b}[31日志\u{1b}[", "日志"),
             ("\u{1b}[>4;1mx\u{1b}[?1my", "xy"),
@@ -203,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sequence_that_has_no_end_yet_is_known() {
+    fn an_incomplete_trailing_sequence_is_detected() {
         for (text, open) in [
             ("", 0),
             ("text", 0),
@@ -218,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn a_search_finds_either_case_and_chinese() {
+    fn search_ignores_ascii_case_and_matches_chinese() {
         assert_eq!(hits("Error error", "ERROR"), [0..5, 6..11]);
         assert_eq!(hits("aaa aa", "aa"), [0..2, 4..6]);
         assert_eq!(hits("日志：错误，错误", "错误"), [9..15, 18..24]);

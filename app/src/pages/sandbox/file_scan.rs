@@ -9,7 +9,7 @@ use wire::console::Found;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Step {
     /// Send the next request, starting at [`FileScan::at`].
-    Ask,
+    Continue,
     /// The closest match starts at this offset.
     Found(u64),
     /// The whole file has no match.
@@ -65,11 +65,11 @@ impl FileScan {
     }
 
     /// Handles the response to a request that started at [`Self::at`].
-    pub(super) fn take(&mut self, answer: Found) -> Step {
-        if answer.size < self.size {
+    pub(super) fn take(&mut self, response: Found) -> Step {
+        if response.size < self.size {
             return Step::FileReplaced;
         }
-        if let Some(found) = answer.found {
+        if let Some(found) = response.found {
             return if self.has_wrapped && self.is_past(found) {
                 Step::Nothing
             } else {
@@ -78,31 +78,31 @@ impl FileScan {
         }
         // Do not continue past the size that the file had when the search began. Otherwise the search would never end
         // on a file that grows faster than it is searched.
-        let is_onward = |next: &u64| {
+        let makes_progress = |next: &u64| {
             if self.is_back { *next < self.at } else { *next > self.at && *next < self.size }
         };
-        match answer.next.filter(is_onward) {
+        match response.next.filter(makes_progress) {
             Some(next) if self.has_wrapped && self.is_past(next) => Step::Nothing,
             Some(next) => {
                 self.at = next;
-                Step::Ask
+                Step::Continue
             }
-            None => self.turn(),
+            None => self.wrap_around(),
         }
     }
 
-    /// Whether `place`, reached after wrapping around, has already been searched.
-    fn is_past(&self, place: u64) -> bool {
-        if self.is_back { place < self.from } else { place >= self.from }
+    /// Whether `offset`, reached after wrapping around, has already been searched.
+    fn is_past(&self, offset: u64) -> bool {
+        if self.is_back { offset < self.from } else { offset >= self.from }
     }
 
-    fn turn(&mut self) -> Step {
+    fn wrap_around(&mut self) -> Step {
         let other_end = if self.is_back { self.size } else { 0 };
         if self.has_wrapped || other_end == self.from {
             return Step::Nothing;
         }
         (self.has_wrapped, self.at) = (true, other_end);
-        Step::Ask
+        Step::Continue
     }
 }
 
@@ -113,32 +113,32 @@ mod tests {
     /// Runs a simulated search that scans `piece` bytes per request. Returns each request's offset and the final
     /// `Step`.
     fn run(mut scan: FileScan, matches: &[u64], size: u64, piece: u64) -> (Vec<u64>, Step) {
-        let mut asked = Vec::new();
+        let mut requests = Vec::new();
         loop {
             let at = scan.at();
-            asked.push(at);
+            requests.push(at);
             let (found, next) = if scan.is_back() {
                 let begin = at.saturating_sub(piece);
-                let found = matches.iter().copied().rfind(|place| (begin..at).contains(place));
+                let found = matches.iter().copied().rfind(|offset| (begin..at).contains(offset));
                 (found, (begin > 0).then_some(begin))
             } else {
                 let end = (at + piece).min(size);
-                let found = matches.iter().copied().find(|place| (at..end).contains(place));
+                let found = matches.iter().copied().find(|offset| (at..end).contains(offset));
                 (found, (end < size).then_some(end))
             };
             let next = next.filter(|_| found.is_none());
             assert!(scan.percent() <= 100);
             match scan.take(Found { found, next, size }) {
-                Step::Ask => {}
-                step => return (asked, step),
+                Step::Continue => {}
+                step => return (requests, step),
             }
         }
     }
 
     #[test]
-    fn the_nearest_match_is_found_either_way_and_round_the_ends() {
+    fn the_nearest_match_is_found_in_both_directions_with_wraparound() {
         let matches = [10, 40, 90];
-        for (from, is_back, wanted) in [
+        for (from, is_back, expected) in [
             (0, false, 10),
             (11, false, 40),
             (90, false, 90),
@@ -150,23 +150,23 @@ mod tests {
         ] {
             for piece in [1, 7, 1_000] {
                 let (_, step) = run(FileScan::new(from, is_back, 100), &matches, 100, piece);
-                assert_eq!(step, Step::Found(wanted), "{from} {is_back} {piece}");
+                assert_eq!(step, Step::Found(expected), "{from} {is_back} {piece}");
             }
         }
     }
 
     #[test]
-    fn the_only_match_is_found_again_from_behind_it() {
+    fn a_single_match_is_found_again_after_wrapping_around() {
         assert_eq!(run(FileScan::new(51, false, 100), &[50], 100, 30).1, Step::Found(50));
         assert_eq!(run(FileScan::new(50, true, 100), &[50], 100, 30).1, Step::Found(50));
     }
 
     #[test]
     fn a_file_without_a_match_is_searched_once() {
-        let (asked, step) = run(FileScan::new(50, false, 100), &[], 100, 30);
-        assert_eq!((asked, step), (vec![50, 80, 0, 30], Step::Nothing));
-        let (asked, step) = run(FileScan::new(50, true, 100), &[], 100, 30);
-        assert_eq!((asked, step), (vec![50, 20, 100, 70], Step::Nothing));
+        let (requests, step) = run(FileScan::new(50, false, 100), &[], 100, 30);
+        assert_eq!((requests, step), (vec![50, 80, 0, 30], Step::Nothing));
+        let (requests, step) = run(FileScan::new(50, true, 100), &[], 100, 30);
+        assert_eq!((requests, step), (vec![50, 20, 100, 70], Step::Nothing));
         for (from, is_back) in [(0, false), (100, true)] {
             assert_eq!(run(FileScan::new(from, is_back, 100), &[], 100, 1_000).0, [from]);
         }
@@ -174,31 +174,31 @@ mod tests {
     }
 
     #[test]
-    fn a_match_that_was_passed_before_the_turn_ends_the_search() {
+    fn a_match_in_an_already_searched_range_ends_the_search() {
         // The match was written after the search had passed its position.
         let mut scan = FileScan::new(50, false, 100);
         let none = Found { found: None, next: None, size: 100 };
-        assert_eq!(scan.take(none), Step::Ask);
+        assert_eq!(scan.take(none), Step::Continue);
         assert!(scan.has_wrapped());
         assert_eq!(scan.take(Found { found: Some(60), ..none }), Step::Nothing);
     }
 
     #[test]
-    fn it_tells_how_far_it_is() {
+    fn progress_is_reported_as_a_percentage() {
         let mut scan = FileScan::new(50, true, 200);
-        let on = |next| Found { found: None, next, size: 200 };
+        let no_match = |next| Found { found: None, next, size: 200 };
         assert_eq!(scan.percent(), 0);
-        scan.take(on(Some(10)));
+        scan.take(no_match(Some(10)));
         assert_eq!(scan.percent(), 20);
-        scan.take(on(None));
+        scan.take(no_match(None));
         assert_eq!(scan.percent(), 25);
-        scan.take(on(Some(100)));
+        scan.take(no_match(Some(100)));
         assert_eq!(scan.percent(), 75);
         assert_eq!(FileScan::new(0, false, 0).percent(), 100);
     }
 
     #[test]
-    fn it_ends_whatever_becomes_of_the_file() {
+    fn the_search_ends_on_a_replaced_or_growing_file_or_a_stuck_response() {
         // The file was replaced or truncated.
         let mut scan = FileScan::new(50, false, 100);
         assert_eq!(scan.take(Found { found: Some(7), next: None, size: 99 }), Step::FileReplaced);
@@ -207,19 +207,19 @@ mod tests {
             let mut scan = FileScan::new(50, is_back, 100);
             let stuck = Found { found: None, next: Some(50), size: 100 };
             let steps: Vec<_> = (0..3).map(|_| scan.take(stuck)).collect();
-            assert_eq!((steps[0], steps[2]), (Step::Ask, Step::Nothing), "{is_back}");
+            assert_eq!((steps[0], steps[2]), (Step::Continue, Step::Nothing), "{is_back}");
         }
         // A file that grows as fast as it is searched.
         let (mut scan, mut size) = (FileScan::new(50, false, 100), 100);
-        let mut questions = 0;
+        let mut request_count = 0;
         loop {
             size += 1_000;
-            questions += 1;
+            request_count += 1;
             let next = Some(scan.at() + 30);
             if scan.take(Found { found: None, next, size }) == Step::Nothing {
                 break;
             }
         }
-        assert_eq!(questions, 4);
+        assert_eq!(request_count, 4);
     }
 }

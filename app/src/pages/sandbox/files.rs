@@ -74,7 +74,7 @@ fn FileCells(query: Memo<SandboxQuery>, entry: Memo<FileEntry>) -> impl IntoView
     let shell = ShellWords::here();
     let now = Now::here();
     let agent = move || query.with(|query| query.agent.clone());
-    let own_name = Memo::new(move |_| entry.with(|entry| name(entry).to_owned()));
+    let entry_name = Memo::new(move |_| entry.with(|entry| name(entry).to_owned()));
     let is_dir = Memo::new(move |_| entry.with(is_folder));
     let href = move || {
         let (agent, folder) = query.with(|query| (query.agent.clone(), query.path.clone()));
@@ -83,12 +83,12 @@ fn FileCells(query: Memo<SandboxQuery>, entry: Memo<FileEntry>) -> impl IntoView
         } else {
             // Preserve the folder listing's filter, sort order and page when a file is opened.
             let list = query.with(|query| as_extra_params(&query.list));
-            own_name.with(|name| file_address(&agent, &folder, name)) + &list
+            entry_name.with(|name| file_address(&agent, &folder, name)) + &list
         }
     };
     let is_open = move || {
         let is_open =
-            query.with(|query| query.file.is_some() && query.file == Some(own_name.get()));
+            query.with(|query| query.file.is_some() && query.file == Some(entry_name.get()));
         is_open.then_some("true")
     };
     let download = move || {
@@ -105,7 +105,7 @@ fn FileCells(query: Memo<SandboxQuery>, entry: Memo<FileEntry>) -> impl IntoView
         <td data-testid="cell-name">
             <Icon name=Signal::derive(move || if is_dir.get() { "group" } else { "file" })/>
             " "
-            <a class="name" href=href aria-current=is_open>{own_name}</a>
+            <a class="name" href=href aria-current=is_open>{entry_name}</a>
         </td>
         <td class="mono muted small" data-testid="cell-mode">{move || entry.with(|entry| entry.mode.clone())}</td>
         <td class="num" data-testid="cell-size">{move || entry.with(|entry| size(entry.size))}</td>
@@ -169,8 +169,8 @@ fn FolderPath(query: Memo<SandboxQuery>) -> impl IntoView {
 fn steps_of(path: &str) -> Vec<(String, Option<String>)> {
     let parts: Vec<&str> = path.split('/').filter(|part| !part.is_empty()).collect();
     let first = parts.iter().position(|part| *part == "runs").map_or(0, |runs| runs + 1);
-    let target = |at: usize| (at >= first).then(|| format!("/{}", parts[..=at].join("/")));
-    parts.iter().enumerate().map(|(at, part)| ((*part).to_owned(), target(at))).collect()
+    let target = |index: usize| (index >= first).then(|| format!("/{}", parts[..=index].join("/")));
+    parts.iter().enumerate().map(|(index, part)| ((*part).to_owned(), target(index))).collect()
 }
 
 fn short(part: &str) -> String {
@@ -183,7 +183,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_folders_of_the_sandbox_are_links() {
+    fn only_folders_inside_the_sandbox_are_links() {
         let steps = steps_of("/frameworks/F/executors/E/runs/latest/conf");
         let links: Vec<_> = steps.iter().filter_map(|(_, target)| target.as_deref()).collect();
         assert_eq!(

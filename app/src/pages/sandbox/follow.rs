@@ -14,17 +14,17 @@ use crate::backend::ConsoleError;
 
 /// Long-poll timeout in seconds: how long the agent may wait for new data. Kept short, because the request is not
 /// cancelled when the user leaves the page.
-const WAIT: u64 = 2;
+const LONG_POLL_SECONDS: u64 = 2;
 /// Delay after receiving new data, so that a rapidly growing file is fetched in batches rather than line by line.
-const PACE: Duration = Duration::from_millis(50);
+const BATCH_DELAY: Duration = Duration::from_millis(50);
 /// Pause after an empty response.
-const IDLE: Duration = Duration::from_millis(100);
+const IDLE_DELAY: Duration = Duration::from_millis(100);
 /// Pause after an error, and while the page is hidden.
-const PAUSE: Duration = Duration::from_secs(1);
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// Scrolling counts as user-initiated for this long after an upward key, wheel or pointer event.
 const USER_SCROLL_WINDOW: Duration = Duration::from_millis(700);
 /// More of the file is loaded when the user scrolls within this many pixels of the top or bottom.
-const NEAR: i32 = 24;
+const EDGE_PIXELS: i32 = 24;
 
 /// An open file that is loaded incrementally.
 #[derive(Debug, Clone)]
@@ -40,11 +40,11 @@ pub(super) struct Followed {
     pub(super) has_failed: RwSignal<bool>,
     is_paging: RwSignal<bool>,
     /// Sequence numbers of the last started and the last completed auto-scroll to the end.
-    moves: StoredValue<(u32, u32)>,
+    auto_scrolls: StoredValue<(u32, u32)>,
     /// Whether the user is scrolling up.
     is_scrolling_up: StoredValue<bool>,
     /// Identifies the current follow loop, so that a stopped loop cannot run alongside its replacement.
-    turn: StoredValue<u32>,
+    generation: StoredValue<u32>,
 }
 
 impl Followed {
@@ -60,9 +60,9 @@ impl Followed {
             bytes: RwSignal::new(opened.part.size),
             has_failed: RwSignal::new(false),
             is_paging: RwSignal::new(false),
-            moves: StoredValue::new((0, 0)),
+            auto_scrolls: StoredValue::new((0, 0)),
             is_scrolling_up: StoredValue::new(false),
-            turn: StoredValue::new(0),
+            generation: StoredValue::new(0),
         }
     }
 
@@ -70,7 +70,7 @@ impl Followed {
         PartQuery { agent: self.agent.clone(), path: self.path.clone(), offset, length, wait }
     }
 
-    fn onward(&self, offset: u64, wait: u64) -> PartQuery {
+    fn part_from(&self, offset: u64, wait: u64) -> PartQuery {
         self.part(i64::try_from(offset).unwrap_or(i64::MAX), WINDOW, wait)
     }
 
@@ -79,14 +79,14 @@ impl Followed {
     pub(super) fn scrolled(&self, may_resume: bool) {
         let Some(lines) = self.lines.get_untracked() else { return };
         let rest = lines.scroll_height() - lines.scroll_top() - lines.client_height();
-        if rest >= NEAR {
+        if rest >= EDGE_PIXELS {
             // New lines and automatic scrolling also cause scroll events, which must not turn follow mode off.
-            let is_reader = self.is_scrolling_up.get_value()
-                || self.moves.with_value(|(begun, over)| begun == over);
-            if self.follow.get_untracked() && is_reader {
+            let is_user_scroll = self.is_scrolling_up.get_value()
+                || self.auto_scrolls.with_value(|(started, completed)| started == completed);
+            if self.follow.get_untracked() && is_user_scroll {
                 self.follow.set(false);
             }
-            if lines.scroll_top() < NEAR {
+            if lines.scroll_top() < EDGE_PIXELS {
                 self.page(true);
             }
             return;
@@ -106,11 +106,11 @@ impl Followed {
     /// follows.
     pub(super) fn mark_scrolling_up(&self) {
         self.is_scrolling_up.set_value(true);
-        let hand = self.is_scrolling_up;
-        let over = move || {
-            hand.try_set_value(false);
+        let flag = self.is_scrolling_up;
+        let expire = move || {
+            flag.try_set_value(false);
         };
-        set_timeout(over, USER_SCROLL_WINDOW);
+        set_timeout(expire, USER_SCROLL_WINDOW);
     }
 
     /// Loads the part before the first loaded line or after the last one, unless such a request is already in flight.
@@ -124,7 +124,7 @@ impl Followed {
             let offset = i64::try_from(before).unwrap_or(i64::MAX);
             self.part(offset, start - before, 0)
         } else {
-            self.onward(end, 0)
+            self.part_from(end, 0)
         };
         self.is_paging.set(true);
         let file = self.clone();
@@ -149,13 +149,13 @@ impl Followed {
     ///
     /// A forward search finds lines that start at or after the returned offset; a backward search finds earlier lines.
     pub(super) fn bound(&self, at: Option<u64>, is_back: bool) -> u64 {
-        let seen = view::seen(self.lines);
-        self.log.with_untracked(|log| bound(log, at, seen, is_back))
+        let visible = view::visible_range(self.lines);
+        self.log.with_untracked(|log| bound(log, at, visible, is_back))
     }
 
     /// Scrolls to a loaded line.
     pub(super) fn bring_into_view(&self, offset: u64) {
-        view::bring(self.lines, offset);
+        view::scroll_to_line(self.lines, offset);
     }
 
     /// Finds the next match in the file.
@@ -197,7 +197,7 @@ impl Followed {
     /// file that was just replaced may still be empty, leaving nothing to scroll.
     pub(super) fn show_end(&self, log: Log) {
         self.log.try_set(log);
-        self.to_end();
+        self.scroll_to_end();
         self.follow.try_set(true);
     }
 
@@ -211,11 +211,11 @@ impl Followed {
         }
     }
 
-    fn to_end(&self) {
-        let (lines, moves) = (self.lines, self.moves);
-        let Some(turn) = moves.try_update_value(|(begun, _)| {
-            *begun = begun.wrapping_add(1);
-            *begun
+    fn scroll_to_end(&self) {
+        let (lines, auto_scrolls) = (self.lines, self.auto_scrolls);
+        let Some(sequence) = auto_scrolls.try_update_value(|(started, _)| {
+            *started = started.wrapping_add(1);
+            *started
         }) else {
             return;
         };
@@ -226,7 +226,7 @@ impl Followed {
             // The scroll event that this causes arrives at the start of the next frame, so mark the auto-scroll as
             // completed only then.
             request_animation_frame(move || {
-                moves.try_update_value(|(_, over)| *over = turn);
+                auto_scrolls.try_update_value(|(_, completed)| *completed = sequence);
             });
         });
     }
@@ -236,8 +236,8 @@ impl Followed {
         self.bytes.try_set(part.size);
         if is_jump {
             self.log.try_set(Log::of(part));
-            self.to_end();
-            return (false, PACE);
+            self.scroll_to_end();
+            return (false, BATCH_DELAY);
         }
         let end = self.log.try_with_untracked(|log| log.end).unwrap_or_default();
         // The file was replaced, or grew by more than the viewer can hold, so skip to its end.
@@ -245,11 +245,11 @@ impl Followed {
             return (true, Duration::ZERO);
         }
         if part.data.is_empty() {
-            return (false, IDLE);
+            return (false, IDLE_DELAY);
         }
         self.log.try_update(|log| log.append(part));
-        self.to_end();
-        (false, if part.end() + WINDOW / 2 < part.size { Duration::ZERO } else { PACE })
+        self.scroll_to_end();
+        (false, if part.end() + WINDOW / 2 < part.size { Duration::ZERO } else { BATCH_DELAY })
     }
 }
 
@@ -258,69 +258,70 @@ pub(super) fn follow_file(file: &Followed) {
     let file = file.clone();
     Effect::new(move |_| {
         if file.follow.get() {
-            let turn = file.turn.with_value(|turn| turn + 1);
-            file.turn.set_value(turn);
+            let generation = file.generation.with_value(|generation| generation + 1);
+            file.generation.set_value(generation);
             file.is_scrolling_up.set_value(false);
-            file.to_end();
-            read_on(file.clone(), turn, false);
+            file.scroll_to_end();
+            poll(file.clone(), generation, false);
         }
     });
 }
 
 /// Reads the next part of the file in a loop, with pauses, until follow mode is turned off or the page is closed.
-fn read_on(file: Followed, turn: u32, is_jump: bool) {
+fn poll(file: Followed, generation: u32, is_jump: bool) {
     leptos::task::spawn_local(async move {
-        let is_mine = |file: &Followed| {
-            file.follow.try_get_untracked() == Some(true) && file.turn.try_get_value() == Some(turn)
+        let is_current = |file: &Followed| {
+            file.follow.try_get_untracked() == Some(true)
+                && file.generation.try_get_value() == Some(generation)
         };
-        let Some(end) = file.log.try_with_untracked(|log| log.end).filter(|_| is_mine(&file))
+        let Some(end) = file.log.try_with_untracked(|log| log.end).filter(|_| is_current(&file))
         else {
             return;
         };
-        let is_seen = is_seen();
+        let is_visible = is_visible();
         let query = if is_jump {
             file.part(-1, WINDOW, 0)
         } else {
-            file.onward(end, if is_seen { WAIT } else { 0 })
+            file.part_from(end, if is_visible { LONG_POLL_SECONDS } else { 0 })
         };
         let next = read(query).await;
-        if !is_mine(&file) {
+        if !is_current(&file) {
             return;
         }
         file.has_failed.try_set(next.is_err());
         let (jump, pause) = match next {
             Ok(part) => file.take(&part, is_jump),
-            Err(_) => (is_jump, PAUSE),
+            Err(_) => (is_jump, RETRY_DELAY),
         };
-        let pause = if is_seen { pause } else { pause.max(PAUSE) };
-        set_timeout(move || read_on(file, turn, jump), pause);
+        let pause = if is_visible { pause } else { pause.max(RETRY_DELAY) };
+        set_timeout(move || poll(file, generation, jump), pause);
     });
 }
 
 /// Whether the page is visible. A hidden page does not long-poll, because that would occupy one of the browser's few
 /// connections.
 #[cfg(feature = "hydrate")]
-fn is_seen() -> bool {
+fn is_visible() -> bool {
     !document().hidden()
 }
 
 #[cfg(not(feature = "hydrate"))]
-fn is_seen() -> bool {
+fn is_visible() -> bool {
     true
 }
 
-/// See [`Followed::bound`]. `seen` contains the offsets of the first and the last visible line.
-fn bound(log: &Log, at: Option<u64>, seen: Option<(u64, u64)>, is_back: bool) -> u64 {
-    let (first, last) = seen.unwrap_or((log.start, log.end));
-    let at = at.filter(|at| seen.is_none() || (first..=last).contains(at));
-    let behind = |offset: u64| {
+/// See [`Followed::bound`]. `visible` contains the offsets of the first and the last visible line.
+fn bound(log: &Log, at: Option<u64>, visible: Option<(u64, u64)>, is_back: bool) -> u64 {
+    let (first, last) = visible.unwrap_or((log.start, log.end));
+    let at = at.filter(|at| visible.is_none() || (first..=last).contains(at));
+    let next_line_after = |offset: u64| {
         let next = log.lines.partition_point(|line| line.offset <= offset);
         log.lines.get(next).map_or(log.end, |line| line.offset)
     };
     match (at, is_back) {
         (Some(at), true) => at,
-        (Some(at), false) => behind(at),
-        (None, true) => behind(last),
+        (Some(at), false) => next_line_after(at),
+        (None, true) => next_line_after(last),
         (None, false) => first,
     }
 }
@@ -330,18 +331,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_search_begins_where_the_reader_looks() {
+    fn a_search_starts_from_the_visible_lines() {
         let part = FilePart { offset: 0, data: "a\nb\nc\nd\ne".to_owned(), size: 9 };
         let log = Log::of(&part);
-        let seen = Some((2, 6));
-        for (at, seen, is_back, wanted) in [
-            (None, seen, false, 2),
-            (None, seen, true, 8),
-            (Some(4), seen, false, 6),
-            (Some(4), seen, true, 4),
+        let visible = Some((2, 6));
+        for (at, visible, is_back, expected) in [
+            (None, visible, false, 2),
+            (None, visible, true, 8),
+            (Some(4), visible, false, 6),
+            (Some(4), visible, true, 4),
             // The line was scrolled out of view.
-            (Some(0), seen, false, 2),
-            (Some(8), seen, true, 8),
+            (Some(0), visible, false, 2),
+            (Some(8), visible, true, 8),
             // The last line is visible.
             (Some(8), Some((2, 8)), false, 9),
             (None, Some((2, 8)), true, 9),
@@ -350,7 +351,7 @@ mod tests {
             (None, None, true, 9),
             (Some(4), None, true, 4),
         ] {
-            assert_eq!(bound(&log, at, seen, is_back), wanted, "{at:?} {seen:?} {is_back}");
+            assert_eq!(bound(&log, at, visible, is_back), expected, "{at:?} {visible:?} {is_back}");
         }
     }
 }

@@ -14,7 +14,7 @@ pub(super) const MAX_BYTES: u64 = 1 << 20;
 /// Maximum line length in bytes. Longer lines are split.
 const MAX_LINE: usize = 8_192;
 /// Maximum number of stray continuation bytes when a chunk of the file starts in the middle of a UTF-8 character.
-const CUT: usize = 3;
+const MAX_CONTINUATION_BYTES: usize = 3;
 
 /// Severity of a line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -87,18 +87,22 @@ pub(super) struct Log {
 impl Log {
     /// Splits a part of a file into lines. If the part starts inside a line, that line is left out.
     pub(super) fn of(part: &FilePart) -> Self {
-        let mut log = Self::all_of(part);
+        let mut log = Self::untrimmed(part);
         log.drop_oldest();
         log
     }
 
-    fn all_of(part: &FilePart) -> Self {
+    fn untrimmed(part: &FilePart) -> Self {
         let (mut start, mut text) = (part.offset, part.data.as_str());
         if start > 0 {
             let cut = match text.find('\n') {
                 Some(line_end) => line_end + 1,
                 // The part is a single long line and may start inside a character.
-                None => text.bytes().take(CUT).take_while(|byte| *byte == SUBSTITUTE as u8).count(),
+                None => text
+                    .bytes()
+                    .take(MAX_CONTINUATION_BYTES)
+                    .take_while(|byte| *byte == SUBSTITUTE as u8)
+                    .count(),
             };
             start += cut as u64;
             text = &text[cut..];
@@ -108,26 +112,26 @@ impl Log {
         log
     }
 
-    /// Splits `part` into lines, keeping the line that contains offset `wanted` even if its start is missing.
-    pub(super) fn around(part: &FilePart, wanted: u64) -> Self {
-        let mut log = Self::begun_before(part, wanted);
-        let at = log.lines.iter().rposition(|line| line.offset <= wanted).unwrap_or(0);
+    /// Splits `part` into lines, keeping the line that contains offset `target` even if its start is missing.
+    pub(super) fn around(part: &FilePart, target: u64) -> Self {
+        let mut log = Self::lines_including(part, target);
+        let at = log.lines.iter().rposition(|line| line.offset <= target).unwrap_or(0);
         log.keep_first(MAX_LINES.max(at + MAX_LINES / 2));
         log.drop_oldest();
         log
     }
 
-    fn begun_before(part: &FilePart, wanted: u64) -> Self {
-        let Ok(begin) = usize::try_from(wanted.saturating_sub(part.offset)) else {
-            return Self::all_of(part);
+    fn lines_including(part: &FilePart, target: u64) -> Self {
+        let Ok(begin) = usize::try_from(target.saturating_sub(part.offset)) else {
+            return Self::untrimmed(part);
         };
         let has_line_end = part.data.bytes().take(begin).any(|byte| byte == b'\n');
         if part.offset == 0 || has_line_end {
-            return Self::all_of(part);
+            return Self::untrimmed(part);
         }
         // The requested line starts before this part, so `Log::of` would drop it.
         let is_cut = |byte: &u8| *byte == SUBSTITUTE as u8;
-        let cut = part.data.bytes().take(CUT).take_while(is_cut).count();
+        let cut = part.data.bytes().take(MAX_CONTINUATION_BYTES).take_while(is_cut).count();
         let start = part.offset + cut as u64;
         let mut log = Self { start, end: start, ..Self::default() };
         log.add(&part.data[cut..]);
@@ -155,17 +159,19 @@ impl Log {
 
     /// Prepends the part of the file before the first loaded line. Ignores `part` if that would leave a gap.
     pub(super) fn prepend(&mut self, part: &FilePart) {
-        let Some(reach) = self.start.checked_sub(part.offset).filter(|reach| *reach > 0) else {
+        let Some(distance) = self.start.checked_sub(part.offset).filter(|distance| *distance > 0)
+        else {
             return;
         };
         let missing = self.start.saturating_sub(part.end());
         let mut whole = part.clone();
-        if missing > CUT as u64 {
+        if missing > MAX_CONTINUATION_BYTES as u64 {
             return;
         }
         whole.data.extend((0..missing).map(|_| SUBSTITUTE));
-        let reach = whole.data.floor_char_boundary(usize::try_from(reach).unwrap_or(usize::MAX));
-        whole.data.truncate(reach);
+        let distance =
+            whole.data.floor_char_boundary(usize::try_from(distance).unwrap_or(usize::MAX));
+        whole.data.truncate(distance);
         let mut before = Self::of(&whole);
         if before.lines.last().is_some_and(|line| line.end == End::Open) {
             // The lines that are already loaded follow this one with no line break in between, so mark it as a long
@@ -214,7 +220,7 @@ impl Log {
         let piece = format!("{}{}", self.open, &text[..max_len]);
         let open = open_escape(&piece);
         match max_len.checked_sub(open) {
-            Some(less) if less > 0 => less,
+            Some(shortened) if shortened > 0 => shortened,
             _ => max_len,
         }
     }
@@ -306,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_from_its_beginning_has_numbered_lines() {
+    fn lines_are_numbered_when_a_file_is_read_from_its_start() {
         let log = Log::of(&part(0, "one\ntwo\nthr"));
         assert_eq!(texts(&log), ["one", "two", "thr"]);
         assert_eq!(numbers(&log), [1, 2, 3]);
@@ -314,13 +320,13 @@ mod tests {
     }
 
     #[test]
-    fn a_part_from_the_middle_begins_with_a_whole_line() {
+    fn a_part_from_mid_file_drops_its_leading_partial_line() {
         let log = Log::of(&part(100, "half\nwhole\n"));
         assert_eq!((texts(&log), log.start, log.lines[0].number), (vec!["whole"], 105, None));
     }
 
     #[test]
-    fn a_part_that_begins_inside_a_character_counts_its_bytes() {
+    fn offsets_stay_correct_when_a_part_starts_inside_a_character() {
         let text = "字的一半\n日志\n";
         for cut in 1..6 {
             let bytes = &text.as_bytes()[cut..];
@@ -333,7 +339,7 @@ mod tests {
     }
 
     #[test]
-    fn an_open_line_grows() {
+    fn appended_data_extends_an_incomplete_line() {
         let mut log = Log::of(&part(0, "a\nhal"));
         log.append(&part(5, "f\nnext"));
         assert_eq!(texts(&log), ["a", "half", "next"]);
@@ -342,7 +348,7 @@ mod tests {
     }
 
     #[test]
-    fn offsets_are_bytes_in_chinese_too() {
+    fn offsets_count_bytes_in_multibyte_text() {
         let mut log = Log::of(&part(0, "中文\n"));
         assert_eq!(log.end, 7);
         log.append(&part(7, "日志\n"));
@@ -351,14 +357,14 @@ mod tests {
     }
 
     #[test]
-    fn old_lines_are_dropped_but_keep_their_numbers() {
+    fn dropping_old_lines_preserves_line_numbers() {
         let mut log = Log::of(&part(0, ""));
         log.append(&part(0, &"x\n".repeat(MAX_LINES + 10)));
         assert_eq!((log.lines.len(), log.lines[0].number, log.start), (MAX_LINES, Some(11), 20));
     }
 
     #[test]
-    fn a_file_of_one_endless_line_stays_small() {
+    fn memory_stays_bounded_for_one_very_long_line() {
         let mut log = Log::of(&part(0, ""));
         let piece = "字".repeat(10_000);
         for _ in 0..100 {
@@ -375,7 +381,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sequence_that_comes_in_two_parts_is_whole() {
+    fn an_escape_sequence_split_across_parts_is_reassembled() {
         let raw = "a\u{1b}[1;48;5;196m日志\u{1b}[0mb\n";
         let whole = Log::of(&part(0, raw));
         assert_eq!(texts(&whole), ["a日志b"]);
@@ -388,7 +394,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_line_is_not_cut_inside_of_a_sequence() {
+    fn a_long_line_is_not_split_inside_an_escape_sequence() {
         let sequence = "\u{1b}[48;2;250;20;60m";
         for before in MAX_LINE - 20..=MAX_LINE {
             let raw = format!("{}{sequence}{}\n", "x".repeat(before), "y".repeat(40));
@@ -400,7 +406,7 @@ mod tests {
     }
 
     #[test]
-    fn older_lines_come_in_front() {
+    fn older_lines_are_prepended_only_if_adjacent() {
         let text = "one\ntwo\nthree\nfour\nfive\n";
         let from = |at: u64| FilePart::of(at, &text.as_bytes()[usize::try_from(at).unwrap()..], 24);
         let mut log = Log::of(&from(9));
@@ -418,7 +424,7 @@ mod tests {
     }
 
     #[test]
-    fn reading_back_drops_the_newest_lines() {
+    fn paging_backwards_drops_the_newest_lines() {
         let lines = "0123456789abcde\n".repeat(65_536);
         let mut log = Log { start: 1 << 20, end: 1 << 20, ..Log::default() };
         log.append(&part(1 << 20, &lines[..1_024]));
@@ -435,7 +441,7 @@ mod tests {
     }
 
     #[test]
-    fn the_lines_around_a_byte_have_it() {
+    fn around_keeps_the_line_that_contains_the_offset() {
         let log = Log::around(&part(100, "half\nwhole\nlast"), 107);
         assert_eq!((texts(&log), log.line_at(107).unwrap().offset), (vec!["whole", "last"], 105));
         assert_eq!(log.line_at(111).unwrap().text, "last");
@@ -454,18 +460,18 @@ mod tests {
     }
 
     #[test]
-    fn of_many_short_lines_those_around_a_byte_stay() {
+    fn around_keeps_the_target_line_when_the_line_limit_is_exceeded() {
         let text = "12345\n".repeat(5_461);
-        for wanted in [7, 16_384, 32_760] {
-            let log = Log::around(&FilePart::of(0, text.as_bytes(), 1 << 20), wanted);
-            let line = log.line_at(wanted).unwrap();
-            assert!((line.offset..line.offset + 6).contains(&wanted), "{wanted}: {line:?}");
+        for target in [7, 16_384, 32_760] {
+            let log = Log::around(&FilePart::of(0, text.as_bytes(), 1 << 20), target);
+            let line = log.line_at(target).unwrap();
+            assert!((line.offset..line.offset + 6).contains(&target), "{target}: {line:?}");
             assert!(log.lines.len() <= MAX_LINES, "{} lines", log.lines.len());
         }
     }
 
     #[test]
-    fn pages_overlap_by_the_line_that_was_cut() {
+    fn the_next_page_repeats_an_incomplete_last_line() {
         let log = Log::of(&part(0, "one\ntwo\nthr"));
         assert_eq!(log.neighbours(4, 100), (None, Some(7)));
         assert_eq!(Log::of(&part(7, "\nthree\n")).lines[0].text, "three");
@@ -475,14 +481,14 @@ mod tests {
     }
 
     #[test]
-    fn bytes_that_are_no_text_are_noticed() {
+    fn binary_data_is_detected() {
         assert!(!Log::of(&part(0, "日志\n")).is_binary);
         assert!(Log::of(&part(0, "\u{0}")).is_binary);
         assert!(Log::of(&FilePart::of(0, b"\x89PNG", 4)).is_binary);
     }
 
     #[test]
-    fn errors_and_warnings_are_found_by_their_words() {
+    fn errors_and_warnings_are_detected_by_keyword() {
         assert_eq!(level_of("2026/11/22 [error] 7#7: open() failed"), Level::Error);
         assert_eq!(level_of("22-Nov-2026 WARNING [main] x"), Level::Warning);
         assert_eq!(level_of("GET /errors/warn HTTP/1.1"), Level::Plain);

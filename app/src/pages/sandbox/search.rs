@@ -15,13 +15,13 @@ use crate::components::{Icon, reason};
 use crate::i18n::{ClusterWords, phrases};
 
 /// Debounce delay between the last keystroke and searching the parts of the file that are not loaded.
-const TYPING: Duration = Duration::from_millis(300);
+const DEBOUNCE_DELAY: Duration = Duration::from_millis(300);
 /// Maximum length of the search text in UTF-16 units. The agent accepts up to 512 bytes, which is 170 three-byte (for
 /// example, Chinese) characters.
 const MAX_CHARACTERS: &str = "170";
 
 /// Maximum number of matches to remember from lines that are no longer loaded.
-const REMEMBERED: usize = 10_000;
+const MAX_REMEMBERED_MATCHES: usize = 10_000;
 
 /// State of the search through the file.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -42,20 +42,21 @@ enum State {
 
 /// The lines that are known to match the search text.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-struct Known {
+struct KnownMatches {
     needle: String,
     /// Offsets in ascending order.
     lines: Vec<u64>,
 }
 
-impl Known {
+impl KnownMatches {
     /// Updates the known matches with `found`, the matches in the newly loaded range from `start` to `end`.
     fn with(&self, needle: &str, found: &[u64], (start, end): (u64, u64)) -> Self {
         let known = if self.needle == needle { self.lines.as_slice() } else { &[] };
         let before = known.iter().filter(|line| **line < start);
         let after = known.iter().filter(|line| **line >= end);
         let lines: Vec<u64> = before.chain(found).chain(after).copied().collect();
-        let lines = if lines.len() > REMEMBERED + found.len() { found.to_vec() } else { lines };
+        let lines =
+            if lines.len() > MAX_REMEMBERED_MATCHES + found.len() { found.to_vec() } else { lines };
         Self { needle: needle.to_owned(), lines }
     }
 
@@ -75,12 +76,12 @@ pub(super) struct Search {
     /// Offsets of the loaded lines that match.
     found: Memo<Vec<u64>>,
     /// Matches in both the currently and the previously loaded lines.
-    known: Memo<Known>,
+    known: Memo<KnownMatches>,
     /// Offset of the selected match's line.
     pub(super) at: RwSignal<Option<u64>>,
     state: RwSignal<State>,
     /// Identifies the current search. Responses to a cancelled search are ignored.
-    turn: StoredValue<u32>,
+    generation: StoredValue<u32>,
     /// The user's position before typing, saved because the search scrolls the view as they type.
     origin: StoredValue<Option<u64>>,
 }
@@ -95,12 +96,12 @@ impl Search {
                 }
                 log.with(|log| {
                     let lines = log.lines.iter();
-                    let having = lines.filter(|line| !hits(&line.text, needle).is_empty());
-                    having.map(|line| line.offset).collect()
+                    let matching = lines.filter(|line| !hits(&line.text, needle).is_empty());
+                    matching.map(|line| line.offset).collect()
                 })
             })
         });
-        let known = Memo::new(move |last: Option<&Known>| {
+        let known = Memo::new(move |last: Option<&KnownMatches>| {
             let loaded = log.with(|log| (log.start, log.end.max(log.start + 1)));
             let last = last.cloned().unwrap_or_default();
             needle.with(|needle| found.with(|found| last.with(needle, found, loaded)))
@@ -111,14 +112,14 @@ impl Search {
             known,
             at: RwSignal::new(None),
             state: RwSignal::new(State::Idle),
-            turn: StoredValue::new(0),
+            generation: StoredValue::new(0),
             origin: StoredValue::new(None),
         }
     }
 
     /// Cancels the search in progress, if there is one.
     fn cancel(self) {
-        self.turn.update_value(|turn| *turn = turn.wrapping_add(1));
+        self.generation.update_value(|generation| *generation = generation.wrapping_add(1));
         self.state.set(State::Idle);
     }
 
@@ -137,14 +138,14 @@ impl Search {
         if self.step_loaded(file, bound, true) {
             return;
         }
-        let turn = self.turn.get_value();
+        let generation = self.generation.get_value();
         let file = file.clone();
         let scan = move || {
-            if self.turn.try_get_value() == Some(turn) {
+            if self.generation.try_get_value() == Some(generation) {
                 self.scan(file, bound, true);
             }
         };
-        set_timeout(scan, TYPING);
+        set_timeout(scan, DEBOUNCE_DELAY);
     }
 
     /// Selects the next or the previous match.
@@ -175,8 +176,8 @@ impl Search {
 
     /// Searches the file beyond the loaded lines.
     fn scan(self, file: Followed, bound: u64, is_back: bool) {
-        self.turn.update_value(|turn| *turn = turn.wrapping_add(1));
-        let turn = self.turn.get_value();
+        self.generation.update_value(|generation| *generation = generation.wrapping_add(1));
+        let generation = self.generation.get_value();
         let (from, size) = file.log.with_untracked(|log| {
             let size = file.bytes.get_untracked().max(log.end);
             (beyond(log, bound, is_back), size)
@@ -184,33 +185,35 @@ impl Search {
         let mut scan = FileScan::new(from, is_back, size);
         self.state.set(State::Scanning(0));
         leptos::task::spawn_local(async move {
-            let is_mine = || self.turn.try_get_value() == Some(turn);
+            let is_current = || self.generation.try_get_value() == Some(generation);
             let state = loop {
                 let Some(text) = self.needle.try_get_untracked() else { return };
-                let answer = file.search(|agent, path| SearchQuery {
+                let response = file.search(|agent, path| SearchQuery {
                     agent,
                     path,
                     text,
                     offset: scan.at(),
                     is_back,
                 });
-                let answer = answer.await;
-                if !is_mine() {
+                let response = response.await;
+                if !is_current() {
                     return;
                 }
-                match answer.map(|found| scan.take(found)) {
-                    Ok(Step::Ask) => {
+                match response.map(|found| scan.take(found)) {
+                    Ok(Step::Continue) => {
                         self.state.try_set(State::Scanning(scan.percent()));
                     }
-                    Ok(Step::Found(byte)) => break self.arrive(&file, byte, &scan, is_mine).await,
+                    Ok(Step::Found(byte)) => {
+                        break self.select_match(&file, byte, &scan, is_current).await;
+                    }
                     Ok(Step::Nothing) => break Some(State::Nothing),
                     Ok(Step::FileReplaced) => {
-                        let anew = file.read_end().await;
-                        if !is_mine() {
+                        let reloaded = file.read_end().await;
+                        if !is_current() {
                             return;
                         }
                         self.at.try_set(None);
-                        break Some(anew.map_or_else(State::Failed, |end| {
+                        break Some(reloaded.map_or_else(State::Failed, |end| {
                             file.show_end(end);
                             State::FileReplaced
                         }));
@@ -218,7 +221,7 @@ impl Search {
                     Err(error) => break Some(State::Failed(error)),
                 }
             };
-            if let Some(state) = state.filter(|_| is_mine()) {
+            if let Some(state) = state.filter(|_| is_current()) {
                 self.state.try_set(state);
             }
         });
@@ -226,17 +229,17 @@ impl Search {
 
     /// Selects the line that contains this offset, and loads the lines around it if necessary. Does nothing if this
     /// search has been cancelled or replaced in the meantime.
-    async fn arrive(
+    async fn select_match(
         self,
         file: &Followed,
         byte: u64,
         scan: &FileScan,
-        is_mine: impl Fn() -> bool,
+        is_current: impl Fn() -> bool,
     ) -> Option<State> {
         let line = || file.log.with_untracked(|log| log.line_at(byte).map(|line| line.offset));
         if line().is_none() {
             let read = file.read_around(byte).await;
-            if !is_mine() {
+            if !is_current() {
                 return None;
             }
             match read {
@@ -260,8 +263,8 @@ fn nearest(found: &[u64], bound: u64, is_back: bool) -> Option<u64> {
 }
 
 /// Whether an offset is within the loaded lines or at their edge.
-fn is_loaded(log: &Log, place: u64) -> bool {
-    (log.start..=log.end).contains(&place)
+fn is_loaded(log: &Log, offset: u64) -> bool {
+    (log.start..=log.end).contains(&offset)
 }
 
 /// Where to continue the search beyond the loaded lines, starting at `bound`.
@@ -280,8 +283,9 @@ pub(super) fn SearchBox(search: Search, file: Followed) -> impl IntoView {
     let words = ClusterWords::here();
     let (log, bytes) = (file.log, file.bytes);
     let is_whole = Memo::new(move |_| log.with(|log| log.start == 0 && log.end >= bytes.get()));
-    let place = move || search.known.with(|known| known.counter(search.at.get(), is_whole.get()));
-    let is_off = move || search.needle.with(String::is_empty);
+    let counter_text =
+        move || search.known.with(|known| known.counter(search.at.get(), is_whole.get()));
+    let is_disabled = move || search.needle.with(String::is_empty);
     let file = StoredValue::new(file);
     // Jumping to a match stops the viewer from following the end of the file.
     let step = move |is_back: bool| {
@@ -291,14 +295,14 @@ pub(super) fn SearchBox(search: Search, file: Followed) -> impl IntoView {
         });
     };
     let set = move |needle: String| file.with_value(|file| search.set(file, needle));
-    let typed = move |event| {
+    let on_input = move |event| {
         let needle = event_target_value(&event);
         if !needle.is_empty() {
             file.with_value(|file| file.follow.set(false));
         }
         set(needle);
     };
-    let pressed = move |event: leptos::ev::KeyboardEvent| match event.key().as_str() {
+    let on_keydown = move |event: leptos::ev::KeyboardEvent| match event.key().as_str() {
         "Enter" if !event.is_composing() => {
             event.prevent_default();
             step(event.shift_key());
@@ -310,7 +314,7 @@ pub(super) fn SearchBox(search: Search, file: Followed) -> impl IntoView {
         _ => {}
     };
     view! {
-        <label class="find needs-js" class:on=move || !is_off()>
+        <label class="find needs-js" class:on=move || !is_disabled()>
             <Icon name="search"/>
             <span class="sr">{words.search_log}</span>
             <input
@@ -321,16 +325,16 @@ pub(super) fn SearchBox(search: Search, file: Followed) -> impl IntoView {
                 autocomplete="off"
                 data-testid="log-search"
                 prop:value=search.needle
-                on:input=typed
-                on:keydown=pressed
+                on:input=on_input
+                on:keydown=on_keydown
             />
-            <span class="hits" role="status" title=words.loaded_matches>{place}</span>
+            <span class="hits" role="status" title=words.loaded_matches>{counter_text}</span>
         </label>
         <div class="btn-group needs-js">
-            <button type="button" class="btn sm icon" aria-label=words.match_before title=words.match_before disabled=is_off on:click=move |_| step(true)>
+            <button type="button" class="btn sm icon" aria-label=words.match_before title=words.match_before disabled=is_disabled on:click=move |_| step(true)>
                 <Icon name="up"/>
             </button>
-            <button type="button" class="btn sm icon" aria-label=words.match_after title=words.match_after disabled=is_off on:click=move |_| step(false)>
+            <button type="button" class="btn sm icon" aria-label=words.match_after title=words.match_after disabled=is_disabled on:click=move |_| step(false)>
                 <Icon name="down"/>
             </button>
         </div>
@@ -349,7 +353,7 @@ pub(super) fn SearchState(search: Search) -> impl IntoView {
             State::Wrapped { is_back: true } => words.from_the_end.to_owned(),
             State::Wrapped { is_back: false } => words.from_the_beginning.to_owned(),
             State::Nothing => words.no_match_in_file.to_owned(),
-            State::FileReplaced => words.begun_anew.to_owned(),
+            State::FileReplaced => words.file_replaced.to_owned(),
             State::Failed(error) => phrases::search_failed(lang, &reason(error)),
         })
     };
@@ -382,9 +386,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_search_goes_from_where_the_reader_is() {
+    fn nearest_finds_the_closest_match_in_the_search_direction() {
         let found = [10, 20, 30];
-        for (bound, is_back, wanted) in [
+        for (bound, is_back, expected) in [
             (0, false, Some(10)),
             (10, false, Some(10)),
             (11, false, Some(20)),
@@ -393,15 +397,15 @@ mod tests {
             (30, true, Some(20)),
             (10, true, None),
         ] {
-            assert_eq!(nearest(&found, bound, is_back), wanted, "{bound} {is_back}");
+            assert_eq!(nearest(&found, bound, is_back), expected, "{bound} {is_back}");
         }
         assert_eq!(nearest(&[], 5, true), None);
     }
 
     #[test]
-    fn the_counter_goes_on_with_the_search() {
+    fn the_match_counter_accumulates_as_more_of_the_file_is_loaded() {
         // Each step loads another part of the file, which has one match.
-        let first = Known::default().with("x", &[500], (400, 600));
+        let first = KnownMatches::default().with("x", &[500], (400, 600));
         assert_eq!(first.counter(Some(500), false).as_deref(), Some("1 / 1+"));
         let next = first.with("x", &[900], (800, 1_000));
         assert_eq!(next.counter(Some(900), false).as_deref(), Some("2 / 2+"));
@@ -414,11 +418,11 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_loaded_is_searched_from_there_on() {
+    fn the_remote_search_starts_at_the_edge_of_the_loaded_lines() {
         let part =
             wire::console::FilePart { offset: 100, data: "\nwhole\nopen".to_owned(), size: 900 };
         let log = Log::of(&part);
-        for (bound, is_back, wanted) in [
+        for (bound, is_back, expected) in [
             // The incomplete last line is searched again, because a match may extend beyond the loaded part.
             (101, false, 107),
             (107, false, 107),
@@ -429,7 +433,7 @@ mod tests {
             (50, true, 50),
             (500, true, 500),
         ] {
-            assert_eq!(beyond(&log, bound, is_back), wanted, "{bound} {is_back}");
+            assert_eq!(beyond(&log, bound, is_back), expected, "{bound} {is_back}");
         }
     }
 }

@@ -5,28 +5,28 @@ use leptos::prelude::*;
 
 /// Offsets of the first and the last visible line.
 #[cfg(feature = "hydrate")]
-pub(super) fn seen(lines: NodeRef<Div>) -> Option<(u64, u64)> {
+pub(super) fn visible_range(lines: NodeRef<Div>) -> Option<(u64, u64)> {
     let lines = lines.try_get_untracked().flatten()?;
     let frame = lines.get_bounding_client_rect();
-    let mut seen = None;
+    let mut range = None;
     let mut line = lines.first_element_child();
-    while let Some(here) = line {
-        let place = here.get_bounding_client_rect();
-        if place.top() >= frame.bottom() {
+    while let Some(element) = line {
+        let rect = element.get_bounding_client_rect();
+        if rect.top() >= frame.bottom() {
             break;
         }
-        if place.bottom() > frame.top()
-            && let Some(offset) = offset_of(&here.id())
+        if rect.bottom() > frame.top()
+            && let Some(offset) = offset_of(&element.id())
         {
-            seen = Some(seen.map_or((offset, offset), |(first, _)| (first, offset)));
+            range = Some(range.map_or((offset, offset), |(first, _)| (first, offset)));
         }
-        line = here.next_element_sibling();
+        line = element.next_element_sibling();
     }
-    seen
+    range
 }
 
 #[cfg(not(feature = "hydrate"))]
-pub(super) fn seen(_lines: NodeRef<Div>) -> Option<(u64, u64)> {
+pub(super) fn visible_range(_lines: NodeRef<Div>) -> Option<(u64, u64)> {
     None
 }
 
@@ -42,23 +42,22 @@ fn offset_of(anchor: &str) -> Option<u64> {
 
 /// Scrolls a line to the middle of the viewer, unless it is already visible.
 #[cfg(feature = "hydrate")]
-pub(super) fn bring(lines: NodeRef<Div>, offset: u64) {
+pub(super) fn scroll_to_line(lines: NodeRef<Div>, offset: u64) {
     // Wait until the page has rendered its new lines.
     request_animation_frame(move || {
         let line = document().get_element_by_id(&anchor(offset));
         if let (Some(lines), Some(line)) = (lines.try_get_untracked().flatten(), line) {
-            let (frame, place) =
-                (lines.get_bounding_client_rect(), line.get_bounding_client_rect());
-            if place.top() < frame.top() || place.bottom() > frame.bottom() {
-                let over = place.top() - frame.top() - (frame.height() - place.height()) / 2.0;
-                lines.set_scroll_top(lines.scroll_top() + pixels(over));
+            let (frame, rect) = (lines.get_bounding_client_rect(), line.get_bounding_client_rect());
+            if rect.top() < frame.top() || rect.bottom() > frame.bottom() {
+                let delta = rect.top() - frame.top() - (frame.height() - rect.height()) / 2.0;
+                lines.set_scroll_top(lines.scroll_top() + pixels(delta));
             }
         }
     });
 }
 
 #[cfg(not(feature = "hydrate"))]
-pub(super) fn bring(_lines: NodeRef<Div>, _offset: u64) {}
+pub(super) fn scroll_to_line(_lines: NodeRef<Div>, _offset: u64) {}
 
 #[cfg(feature = "hydrate")]
 #[expect(clippy::cast_possible_truncation, reason = "pixels of a page")]
@@ -71,7 +70,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_lines_name_is_its_offset() {
+    fn a_line_anchor_encodes_its_offset() {
         assert_eq!(offset_of(&anchor(7)), Some(7));
         assert_eq!((offset_of("B"), offset_of("main")), (None, None));
     }

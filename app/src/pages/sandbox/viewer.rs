@@ -97,8 +97,8 @@ fn Lines(file: Followed, wrap: RwSignal<bool>, search: Search) -> impl IntoView 
         let anchor = anchor(line.offset);
         let href = format!("#{anchor}");
         let class = line.level().class();
-        let is_now = move || follow.get() && last.get() == Some(key);
-        let is_at = move || search.at.get() == Some(line.offset);
+        let is_latest = move || follow.get() && last.get() == Some(key);
+        let is_selected = move || search.at.get() == Some(line.offset);
         let text = move || {
             let pieces = search.needle.with(|needle| pieces(&line.text, &line.spans, needle));
             let pieces =
@@ -110,23 +110,23 @@ fn Lines(file: Followed, wrap: RwSignal<bool>, search: Search) -> impl IntoView 
             pieces.collect_view()
         };
         view! {
-            <p class=class class:now=is_now class:at=is_at id=anchor><a href=href rel="external">{label}</a><span>{text}</span></p>
+            <p class=class class:now=is_latest class:at=is_selected id=anchor><a href=href rel="external">{label}</a><span>{text}</span></p>
         }
     };
     // While the search box contains text, scrolling to the end does not resume follow mode. Otherwise, jumping to a
     // match near the end would resume it, and new lines would push the match out of view.
-    let turned = file.clone();
+    let input_file = file.clone();
     let scrolled = move || file.scrolled(search.needle.with_untracked(String::is_empty));
-    let by_wheel = {
-        let file = turned.clone();
+    let on_wheel = {
+        let file = input_file.clone();
         move |event: ev::WheelEvent| {
             if event.delta_y() < 0.0 {
                 file.mark_scrolling_up();
             }
         }
     };
-    let by_key = {
-        let file = turned.clone();
+    let on_keydown = {
+        let file = input_file.clone();
         move |event: ev::KeyboardEvent| {
             let is_up = matches!(event.key().as_str(), "ArrowUp" | "PageUp" | "Home");
             if is_up || (event.key() == " " && event.shift_key()) {
@@ -134,8 +134,8 @@ fn Lines(file: Followed, wrap: RwSignal<bool>, search: Search) -> impl IntoView 
             }
         }
     };
-    let by_bar = {
-        let file = turned.clone();
+    let on_pointer_down = {
+        let file = input_file.clone();
         move |event: ev::PointerEvent| {
             // If the event targets the container rather than one of its lines, it came from the scroll bar.
             let lines = file.lines.get_untracked();
@@ -145,7 +145,7 @@ fn Lines(file: Followed, wrap: RwSignal<bool>, search: Search) -> impl IntoView 
             }
         }
     };
-    let by_finger = move || turned.mark_scrolling_up();
+    let on_touch_move = move || input_file.mark_scrolling_up();
     let is_empty = Memo::new(move |_| log.with(|log| log.lines.is_empty()));
     let empty = move || is_empty.get().then(|| view! { <p class="none">{words.empty_file}</p> });
     view! {
@@ -157,10 +157,10 @@ fn Lines(file: Followed, wrap: RwSignal<bool>, search: Search) -> impl IntoView 
             aria-label=words.log
             node_ref=lines
             on:scroll=move |_| scrolled()
-            on:wheel=by_wheel
-            on:keydown=by_key
-            on:pointerdown=by_bar
-            on:touchmove=move |_| by_finger()
+            on:wheel=on_wheel
+            on:keydown=on_keydown
+            on:pointerdown=on_pointer_down
+            on:touchmove=move |_| on_touch_move()
         >
             {empty}
             <For each=all key=Line::key children=line/>
@@ -171,7 +171,7 @@ fn Lines(file: Followed, wrap: RwSignal<bool>, search: Search) -> impl IntoView 
 #[component]
 fn Foot(query: Memo<SandboxQuery>, file: Followed) -> impl IntoView {
     let words = ClusterWords::here();
-    let jumping = file.clone();
+    let jump_file = file.clone();
     let Followed { log, follow, has_failed, bytes, .. } = file;
     let base = query.with_untracked(|query| {
         file_address(&query.agent, &query.path, query.file.as_deref().unwrap_or_default())
@@ -188,7 +188,7 @@ fn Foot(query: Memo<SandboxQuery>, file: Followed) -> impl IntoView {
         } else if follow.get() {
             view! { <span class="sash needs-js">{words.following}</span> }.into_any()
         } else {
-            let file = jumping.clone();
+            let file = jump_file.clone();
             view! {
                 <button type="button" class="btn sm needs-js" data-testid="log-latest" on:click=move |_| file.jump_to_latest()>
                     <Icon name="down"/>

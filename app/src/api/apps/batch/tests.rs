@@ -8,7 +8,7 @@ fn batch(dialog: &str) -> Batch {
 
 #[test]
 fn each_subject_gets_one_request() {
-    for (dialog, typed, wanted) in [
+    for (dialog, input, expected) in [
         ("new-group", " eu/web ", r#"POST /v2/groups {"id":"/shop/eu/web"}"#),
         ("new-group&app=/", "eu", r#"POST /v2/groups {"id":"/eu"}"#),
         ("scale-group", ".5", r#"PUT /v2/groups/shop {"scaleBy": 0.5}"#),
@@ -18,18 +18,18 @@ fn each_subject_gets_one_request() {
         ("restart-apps&app=/a&app=/a", "", "POST /v2/apps/a/restart "),
         ("destroy-apps&app=/b&app=/a", "destroy", "DELETE /v2/apps/a DELETE /v2/apps/b "),
     ] {
-        let changes = batch(dialog).changes(Lang::En, typed).unwrap();
+        let changes = batch(dialog).changes(Lang::En, input).unwrap();
         let requests = changes.iter().map(|(_, change)| {
             let (method, path, body) = change.request(false);
             format!("{method} {path} {}", body.unwrap_or_default())
         });
-        assert_eq!(requests.collect::<String>(), wanted);
+        assert_eq!(requests.collect::<String>(), expected);
     }
 }
 
 #[test]
-fn bad_input_makes_no_request() {
-    for (dialog, typed) in [
+fn invalid_input_is_rejected() {
+    for (dialog, input) in [
         ("new-group", ""),
         ("new-group", "Web"),
         ("new-group", "../web"),
@@ -42,13 +42,13 @@ fn bad_input_makes_no_request() {
         ("destroy-apps&app=/a", ""),
         ("destroy-apps&app=/a&app=/../groups", "destroy"),
     ] {
-        assert!(batch(dialog).changes(Lang::En, typed).is_err(), "{dialog} {typed}");
+        assert!(batch(dialog).changes(Lang::En, input).is_err(), "{dialog} {input}");
     }
     assert_eq!(Batch::from_query("modal=restart-apps", "/shop"), None);
 }
 
 #[test]
-fn a_second_attempt_repeats_nothing_and_forces_only_what_was_blocked() {
+fn a_retry_skips_successes_and_forces_only_blocked_requests() {
     let mut report = Report::default();
     let locked = Refusal { locked_by: vec!["d".to_owned()], ..Refusal::default() };
     report.record("/a".to_owned(), Ok(Outcome::default()));
@@ -64,7 +64,7 @@ fn a_second_attempt_repeats_nothing_and_forces_only_what_was_blocked() {
 }
 
 #[test]
-fn the_list_keeps_its_filters_unless_its_group_is_gone() {
+fn list_filters_are_kept_unless_a_group_was_created_or_destroyed() {
     let after = |dialog| batch(dialog).afterwards(AppsQuery::from_query("group=/shop&label=a:b"));
     assert_eq!(after("restart-apps&app=/shop/a"), "/ui/apps?group=/shop&label=a:b");
     assert_eq!(after("new-group"), "/ui/apps?group=/shop");

@@ -57,14 +57,15 @@ impl Action {
         };
         let kill = |scales: bool| {
             let tasks: Vec<String> = values("task").collect();
-            let left =
+            let remaining =
                 facts.instances.saturating_sub(u32::try_from(tasks.len()).unwrap_or(u32::MAX));
-            (!tasks.is_empty()).then(|| Self::Kill { tasks, scales_to: scales.then_some(left) })
+            (!tasks.is_empty())
+                .then(|| Self::Kill { tasks, scales_to: scales.then_some(remaining) })
         };
         match values("modal").next()?.as_str() {
             "scale" => {
-                let asked = values("instances").next().and_then(|text| text.parse().ok());
-                Some(Self::Scale(asked.unwrap_or(facts.instances)))
+                let requested = values("instances").next().and_then(|text| text.parse().ok());
+                Some(Self::Scale(requested.unwrap_or(facts.instances)))
             }
             "restart" => Some(Self::Restart),
             "suspend" => Some(Self::Suspend),
@@ -185,14 +186,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_number_is_asked_for_and_a_name_to_destroy() {
+    fn scale_requires_a_whole_number_and_destroy_requires_the_app_name() {
         let scale = Action::Scale(1);
         assert_eq!(
             scale.change("/a", " 3 "),
             Some(Change::Scale { app: "/a".to_owned(), instances: 3 })
         );
-        for wrong in ["", "-1", "1.5", "many"] {
-            assert_eq!(scale.change("/a", wrong), None, "{wrong}");
+        for invalid in ["", "-1", "1.5", "many"] {
+            assert_eq!(scale.change("/a", invalid), None, "{invalid}");
         }
         let destroyed = Some(Change::Destroy { app: "/prod/web".to_owned() });
         assert_eq!(Action::Destroy.change("/prod/web", "web"), destroyed);
@@ -201,17 +202,17 @@ mod tests {
     }
 
     #[test]
-    fn an_address_that_names_a_number_opens_the_dialog_with_it() {
+    fn the_scale_dialog_takes_its_initial_count_from_the_url_if_present() {
         let facts = || Facts { instances: 4, ..Facts::default() };
-        let of = |query| Action::from_query(query, facts());
-        assert_eq!(of("modal=scale&instances=3"), Some(Action::Scale(3)));
-        assert_eq!(of("modal=scale"), Some(Action::Scale(4)));
-        assert_eq!(of("modal=new-app"), None);
-        assert_eq!(of("q=scale"), None);
+        let parse = |query| Action::from_query(query, facts());
+        assert_eq!(parse("modal=scale&instances=3"), Some(Action::Scale(3)));
+        assert_eq!(parse("modal=scale"), Some(Action::Scale(4)));
+        assert_eq!(parse("modal=new-app"), None);
+        assert_eq!(parse("q=scale"), None);
     }
 
     #[test]
-    fn a_kill_has_its_tasks_in_the_address() {
+    fn the_kill_dialog_reads_its_tasks_from_the_url() {
         let facts = || Facts { instances: 3, ..Facts::default() };
         let tasks = vec!["a.1".to_owned(), "a.2".to_owned()];
         let killed = Action::from_query("modal=kill&task=a.1&task=a.2", facts()).unwrap();

@@ -31,23 +31,23 @@ pub(in crate::pages::apps) fn BatchDialogs(
     let close = Modal::here().closing();
     let search = use_location().search;
     let navigate = use_navigate();
-    let asked = Memo::new(move |_| {
+    let requested = Memo::new(move |_| {
         let folder = list.get().group.unwrap_or_else(|| "/".to_owned());
         search.with(|search| Batch::from_query(search.trim_start_matches('?'), &folder))
     });
     let group = Memo::new(move |_| {
-        let batch = asked.get()?;
+        let batch = requested.get()?;
         groups.with(|groups| groups.iter().find(|group| group.id == batch.group()).cloned())
     });
     // For an operation on an existing group, do not show the dialog until the group's data is available.
     let shown = Memo::new(move |_| {
-        asked.get().filter(|Batch { operation, .. }| {
+        requested.get().filter(|Batch { operation, .. }| {
             operation.is_bulk() || *operation == Operation::NewGroup || group.with(Option::is_some)
         })
     });
     let finish = Callback::new(move |batch: Batch| {
         // Navigate only if this dialog is still open. The user may have left it while the requests were in flight.
-        if asked.get_untracked().as_ref() == Some(&batch) {
+        if requested.get_untracked().as_ref() == Some(&batch) {
             let options =
                 NavigateOptions { replace: true, scroll: false, ..NavigateOptions::default() };
             navigate(&batch.afterwards(list.get_untracked()), options);
@@ -104,15 +104,15 @@ impl State {
         changes.retain(|(subject, _)| report.is_due(subject));
         leptos::task::spawn_local(async move {
             for (subject, change) in changes {
-                let what = done(&change);
-                let answer = send(change, force).await;
-                if let Ok(outcome) = &answer {
+                let notification = done(&change);
+                let result = send(change, force).await;
+                if let Ok(outcome) = &result {
                     self.on_accepted.try_run(subject.clone());
                     if !self.operation.is_bulk() {
-                        announce(self.lang, self.toasts, &what, outcome);
+                        announce(self.lang, self.toasts, &notification, outcome);
                     }
                 }
-                report.record(subject, answer);
+                report.record(subject, result);
             }
             self.conclude(batch, report);
         });
@@ -143,7 +143,7 @@ fn BatchDialog(
     close: Callback<()>,
 ) -> impl IntoView {
     let (title, question) = title_and_question(state.operation);
-    let address = format!("/ui/do/{}", state.operation.name());
+    let url = format!("/ui/do/{}", state.operation.name());
     let mut fields = vec![("list".to_owned(), list.with_untracked(AppsQuery::to_query))];
     fields
         .extend(state.batch.get_value().subjects.into_iter().map(|id| ("subject".to_owned(), id)));
@@ -153,7 +153,7 @@ fn BatchDialog(
     };
     view! {
         <Dialog title=title.to_owned() size="small" on_close=close>
-            <form class="dialog-form batch" method="post" action=address on:submit=submit>
+            <form class="dialog-form batch" method="post" action=url on:submit=submit>
                 <FormFields fields=fields/>
                 <div class="body">
                     <Failures state=state/>

@@ -13,8 +13,8 @@ pub(super) fn Preview(preview: Signal<Option<RollbackPreview>>) -> impl IntoView
     let words = TimelineWords::here();
     let content = move || match preview.get() {
         None => view! { <p class="muted">{words.loading}</p> }.into_any(),
-        Some(RollbackPreview { refusal: Some(why), .. }) => {
-            view! { <p class="banner danger">{why}</p> }.into_any()
+        Some(RollbackPreview { refusal: Some(reason), .. }) => {
+            view! { <p class="banner danger">{reason}</p> }.into_any()
         }
         Some(found) if found.is_empty() => {
             view! { <p class="banner info">{words.nothing_to_do}</p> }.into_any()
@@ -26,16 +26,16 @@ pub(super) fn Preview(preview: Signal<Option<RollbackPreview>>) -> impl IntoView
 
 /// Whether the preview has loaded and reports no reason to reject the rollback.
 pub(super) fn allows(preview: Signal<Option<RollbackPreview>>) -> bool {
-    preview.with(|preview| preview.as_ref().is_some_and(|it| it.refusal.is_none()))
+    preview.with(|preview| preview.as_ref().is_some_and(|loaded| loaded.refusal.is_none()))
 }
 
 fn effects(preview: &RollbackPreview) -> AnyView {
     let words = TimelineWords::here();
     let lang = Boot::here().lang;
     let apps = preview.apps.iter().map(|(app, counts)| {
-        let what = named_line(&app.app, deployments::change(lang, app));
+        let description = named_line(&app.app, deployments::change(lang, app));
         let effect = (preview.apps.len() > 1).then(|| timeline::effect(lang, *counts));
-        view! { <div>{what}<p class="dim">{effect}</p></div> }.into_any()
+        view! { <div>{description}<p class="dim">{effect}</p></div> }.into_any()
     });
     let groups =
         preview.groups.iter().map(|group| named_line(&group.id, timeline::group(lang, group)));

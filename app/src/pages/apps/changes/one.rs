@@ -14,14 +14,16 @@ use crate::i18n::apps::timeline::{self, TimelineWords};
 use crate::live::Live;
 use crate::viewer;
 
-pub(super) fn page(live: Live<ChangeList>, asked: Memo<ChangesQuery>) -> AnyView {
+pub(super) fn page(live: Live<ChangeList>, page_query: Memo<ChangesQuery>) -> AnyView {
     let words = TimelineWords::here();
     let scope = live.pick(|list| list.scope.clone());
     let row = live.pick(|list| list.rows.first().cloned());
     let version = live.pick(|list| list.rows.first().map(|row| row.version.clone()));
     let definitions = live.pick(|list| list.definitions.clone());
     let preview = live.pick(move |list| {
-        list.preview.clone().filter(|it| it.query == asked.with(ChangesQuery::to_query))
+        list.preview
+            .clone()
+            .filter(|loaded| loaded.query == page_query.with(ChangesQuery::to_query))
     });
     let top = move || row.get().map_or_else(unknown, |row| head(&scope.get(), &row));
     let buttons = move || version.get().map(|version| rollbacks(&scope.get(), &version));
@@ -38,7 +40,9 @@ pub(super) fn page(live: Live<ChangeList>, asked: Memo<ChangesQuery>) -> AnyView
 fn unknown() -> AnyView {
     let words = TimelineWords::here();
     #[cfg(feature = "ssr")]
-    crate::pages::answer_with(&crate::backend::ConsoleError::NotFound { what: String::new() });
+    crate::pages::set_response_status(&crate::backend::ConsoleError::NotFound {
+        what: String::new(),
+    });
     view! {
         <section class="panel empty" data-testid="error-row">
             <h1>{words.unknown}</h1>
@@ -95,9 +99,9 @@ fn diffs(row: &ChangeRow, definitions: &[DefinitionPair]) -> AnyView {
         .apps
         .iter()
         .enumerate()
-        .map(|(at, app)| app_diff(&row.version, app, definitions.get(at)));
+        .map(|(index, app)| app_diff(&row.version, app, definitions.get(index)));
     let groups = row.groups.iter().map(|group| {
-        let link = narrowing(&row.version, &group.id, timeline::group(lang, group));
+        let link = scoped_heading(&row.version, &group.id, timeline::group(lang, group));
         view! { <section class="panel changed">{link}</section> }.into_any()
     });
     let more = timeline::more(lang, row.unlisted).map(|text| named_line("…", text));
@@ -105,15 +109,15 @@ fn diffs(row: &ChangeRow, definitions: &[DefinitionPair]) -> AnyView {
 }
 
 fn app_diff(version: &str, app: &AppChange, definitions: Option<&DefinitionPair>) -> AnyView {
-    let link = narrowing(version, &app.app, deployments::change(Boot::here().lang, app));
+    let link = scoped_heading(version, &app.app, deployments::change(Boot::here().lang, app));
     let diff = definitions
-        .filter(|it| it.before != it.after)
-        .map(|it| review::diff(&it.before, &it.after));
+        .filter(|pair| pair.before != pair.after)
+        .map(|pair| review::diff(&pair.before, &pair.after));
     view! { <section class="panel changed">{link}{diff}</section> }.into_any()
 }
 
 /// A heading that links to the same change, filtered to one app or group.
-fn narrowing(version: &str, id: &str, what: String) -> AnyView {
+fn scoped_heading(version: &str, id: &str, text: String) -> AnyView {
     let (href, id) = (place::change(version, id), id.to_owned());
-    view! { <div class="panel-head"><h2><a href=href>{id}</a></h2><span class="dim">{what}</span></div> }.into_any()
+    view! { <div class="panel-head"><h2><a href=href>{id}</a></h2><span class="dim">{text}</span></div> }.into_any()
 }

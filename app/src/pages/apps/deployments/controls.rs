@@ -35,18 +35,18 @@ fn button(deployment: String, control: Signal<Control>) -> AnyView {
             Change::Control { deployment: deployment.clone(), control: control.get_untracked() },
         );
     };
-    let look = move || match control.get() {
+    let icon_and_label = move || match control.get() {
         Control::Pause => ("pause", words.pause),
         Control::Resume => ("run", words.resume),
         Control::Promote => ("right", words.promote),
     };
-    let (icon, text) = (Signal::derive(move || look().0), move || look().1);
-    let address = move || format!("/ui/do/{}", control.get().name());
-    let hook = move || format!("btn-{}", control.get().name());
+    let (icon, text) = (Signal::derive(move || icon_and_label().0), move || icon_and_label().1);
+    let url = move || format!("/ui/do/{}", control.get().name());
+    let test_id = move || format!("btn-{}", control.get().name());
     view! {
-        <form method="post" action=address on:submit=submit>
+        <form method="post" action=url on:submit=submit>
             <FormFields fields=fields/>
-            <button type="submit" class="btn sm" data-testid=hook><Icon name=icon/>{text}</button>
+            <button type="submit" class="btn sm" data-testid=test_id><Icon name=icon/>{text}</button>
         </form>
     }
     .into_any()
@@ -63,8 +63,9 @@ pub(in crate::pages::apps) fn Waits(row: Memo<DeploymentRow>) -> impl IntoView {
     #[cfg(feature = "hydrate")]
     count_from_last_change(waits, elapsed_ms);
     move || {
-        let reason =
-            row.with(|row| row.reason.as_deref().map(|it| timeline::rollback_reason(lang, it)));
+        let reason = row.with(|row| {
+            row.reason.as_deref().map(|reason| timeline::rollback_reason(lang, reason))
+        });
         let paused = row.with(|row| row.is_paused).then(|| words.paused_text.to_owned());
         let causes = waits.get().into_iter().map(|wait| {
             format!("{} · {}", wait.app, timeline::wait(lang, &wait.cause, elapsed_ms.get()))

@@ -50,8 +50,8 @@ pub(super) fn EndedTable(live: Live<DeploymentList>) -> impl IntoView {
     let next = live.pick(|list| list.next.clone());
     let problem = live.pick(|list| list.problem.clone());
     let problem = move || {
-        problem.get().map(|why| {
-            view! { <p class="panel-body" role="status" data-testid="history-problem">{words.history_problem}" "{why}</p> }
+        problem.get().map(|explanation| {
+            view! { <p class="panel-body" role="status" data-testid="history-problem">{words.history_problem}" "{explanation}</p> }
         })
     };
     let none = move || {
@@ -65,8 +65,8 @@ pub(super) fn EndedTable(live: Live<DeploymentList>) -> impl IntoView {
     };
     let search = use_location().search;
     let newest = move || {
-        let is_later = search.with(|search| search.contains("before="));
-        is_later.then(|| view! { <a href=PATH>{words.newest}</a> })
+        let is_past_first_page = search.with(|search| search.contains("before="));
+        is_past_first_page.then(|| view! { <a href=PATH>{words.newest}</a> })
     };
     let head = |label: &'static str| view! { <th scope="col">{label}</th> };
     view! {
@@ -102,7 +102,7 @@ fn Cells(row: Memo<EndedDeployment>) -> impl IntoView {
         let only = row.changes.first().filter(|_| row.apps.len() == 1);
         let changes =
             only.map_or_else(|| actions(&row), |change| deployments::change(lang, change));
-        let whole = changes.clone();
+        let full = changes.clone();
         let name = match &row.apps[..] {
             [app] => view! { <a class="name" href=place::app(app)>{app.clone()}</a> }.into_any(),
             apps => deployments::names(lang, apps).into_any(),
@@ -110,7 +110,7 @@ fn Cells(row: Memo<EndedDeployment>) -> impl IntoView {
         let page = place::deployment(&row.id);
         view! {
             <td class="head" data-testid="cell-apps">{name}</td>
-            <td data-l=words.changes data-testid="cell-changes"><span class="changes" title=whole>{changes}</span></td>
+            <td data-l=words.changes data-testid="cell-changes"><span class="changes" title=full>{changes}</span></td>
             <td data-l=words.result data-testid="cell-result" title=row.reason.clone()><Status tone=tone word=word.to_owned()/></td>
             <td data-l=words.took class="nowrap" data-testid="cell-took">{took(lang, &row)}</td>
             <td data-l=words.ended class="nowrap" data-testid="cell-ended"><TimeAgo at=Some(row.ended_ms.unwrap_or(row.started_ms))/></td>
@@ -125,7 +125,7 @@ pub(super) fn EndedPage(deployment: EndedDeployment) -> impl IntoView {
     let words = DeploymentWords::here();
     let lang = Boot::here().lang;
     let (tone, word) = outcome(lang, &deployment);
-    let why = match (&deployment.reason, deployment.outcome.as_str()) {
+    let explanation = match (&deployment.reason, deployment.outcome.as_str()) {
         (reason, _) if deployment.change.is_some() => {
             reason.as_deref().map(|reason| timeline::rollback_reason(lang, reason))
         }
@@ -147,14 +147,14 @@ pub(super) fn EndedPage(deployment: EndedDeployment) -> impl IntoView {
     };
     let rest = deployment.apps.len().saturating_sub(changes.len());
     let changes = changes.into_iter().map(|change| {
-        let what = deployments::change(lang, &change);
-        view! { <li><a class="name" href=place::app(&change.app)>{change.app.clone()}</a>" "{what}</li> }
+        let description = deployments::change(lang, &change);
+        view! { <li><a class="name" href=place::app(&change.app)>{change.app.clone()}</a>" "{description}</li> }
     });
     view! {
         <section class="panel" data-testid="ended-deployment">
             <dl class="facts panel-body task-facts">
                 <dt>{words.result}</dt>
-                <dd data-testid="result"><Status tone=tone word=word.to_owned()/>" "{why}</dd>
+                <dd data-testid="result"><Status tone=tone word=word.to_owned()/>" "{explanation}</dd>
                 <dt>{words.took}</dt>
                 <dd>{took(lang, &deployment)}</dd>
                 <dt>{words.ordered}</dt>
@@ -208,7 +208,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_deployment_that_nobody_saw_end_has_no_duration() {
+    fn a_deployment_without_a_recorded_end_has_no_duration() {
         let mut deployment = EndedDeployment { started_ms: 1_000, ..EndedDeployment::default() };
         assert_eq!(took(Lang::En, &deployment), None);
         deployment.ended_ms = Some(49_000);

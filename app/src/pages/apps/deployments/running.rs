@@ -17,9 +17,9 @@ use crate::viewer;
 pub(super) fn Running(rows: Memo<Vec<DeploymentRow>>) -> impl IntoView {
     let keys = move || rows.with(|rows| rows.iter().map(|row| row.id.clone()).collect::<Vec<_>>());
     let row = move |id: String| {
-        let wanted = id.clone();
+        let row_id = id.clone();
         let row = Memo::new(move |last: Option<&DeploymentRow>| {
-            rows.with(|rows| rows.iter().find(|row| row.id == wanted).cloned())
+            rows.with(|rows| rows.iter().find(|row| row.id == row_id).cloned())
                 .or_else(|| last.cloned())
                 .unwrap_or_default()
         });
@@ -62,10 +62,12 @@ fn Deployment(row: Memo<DeploymentRow>) -> impl IntoView {
     };
     let changes = Memo::new(move |_| row.with(|row| row.changes.clone()));
     let changes = move || {
-        let told = changes.get().into_iter().filter(|change| change.kind != ChangeKind::Created);
-        let told: Vec<String> = told.map(|change| deployments::change(lang, &change)).collect();
-        (!told.is_empty())
-            .then(|| view! { <p class="muted changes" data-testid="changes">{told.join("; ")}</p> })
+        let descriptions =
+            changes.get().into_iter().filter(|change| change.kind != ChangeKind::Created);
+        let descriptions: Vec<String> =
+            descriptions.map(|change| deployments::change(lang, &change)).collect();
+        (!descriptions.is_empty())
+            .then(|| view! { <p class="muted changes" data-testid="changes">{descriptions.join("; ")}</p> })
     };
     let progress = move || {
         row.with(|row| {
@@ -102,7 +104,7 @@ fn Deployment(row: Memo<DeploymentRow>) -> impl IntoView {
 
 /// The distinct action types in the current step.
 fn current_actions(row: &DeploymentRow) -> Vec<String> {
-    let current = (row.current_step as usize).checked_sub(1).and_then(|at| row.steps.get(at));
+    let current = (row.current_step as usize).checked_sub(1).and_then(|index| row.steps.get(index));
     let mut names: Vec<String> =
         current.into_iter().flatten().map(|action| action.action.clone()).collect();
     names.dedup();

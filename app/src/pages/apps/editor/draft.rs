@@ -25,14 +25,14 @@ pub(super) struct Draft {
     pub(super) flagged: RwSignal<Vec<Place>>,
     /// Saved on entering JSON mode, so that switching back can restore the form: the JSON that the form was filled
     /// from, and the JSON that it produced.
-    under_form: StoredValue<(String, String)>,
+    form_snapshot: StoredValue<(String, String)>,
 }
 
 impl Draft {
-    /// Creates a draft from the initial definition `begin`.
-    pub(super) fn new(begin: &str, is_json: bool) -> Self {
-        let text = RwSignal::new(begin.to_owned());
-        let form = RwSignal::new(read(begin));
+    /// Creates a draft from the JSON definition `initial`.
+    pub(super) fn new(initial: &str, is_json: bool) -> Self {
+        let text = RwSignal::new(initial.to_owned());
+        let form = RwSignal::new(read(initial));
         let is_json = RwSignal::new(is_json);
         let definition = Memo::new(move |_| {
             if is_json.get() {
@@ -43,9 +43,9 @@ impl Draft {
             }
         });
         let mistake = Memo::new(move |_| definition.with(|text| json::problem(text)));
-        let under_form = StoredValue::new((String::new(), String::new()));
+        let form_snapshot = StoredValue::new((String::new(), String::new()));
         let flagged = RwSignal::new(Vec::new());
-        Self { text, form, is_json, definition, mistake, flagged, under_form }
+        Self { text, form, is_json, definition, mistake, flagged, form_snapshot }
     }
 
     /// Whether the definition is not a JSON object.
@@ -64,12 +64,12 @@ impl Draft {
     pub(super) fn switch(self, is_json: bool) {
         if is_json {
             let definition = self.definition.get_untracked();
-            self.under_form.set_value((self.text.get_untracked(), definition.clone()));
+            self.form_snapshot.set_value((self.text.get_untracked(), definition.clone()));
             self.text.set(definition);
         } else {
             let text = self.definition.get_untracked();
-            match self.under_form.get_value() {
-                (under, made) if made == text => self.text.set(under),
+            match self.form_snapshot.get_value() {
+                (source, produced) if produced == text => self.text.set(source),
                 _ => {
                     // The form is rebuilt with new rows, and `flagged` still refers to the old ones, so clear it.
                     self.flagged.set(Vec::new());
@@ -108,8 +108,8 @@ impl Draft {
         if self.is_json.get_untracked() {
             return false;
         }
-        let wrong = self.form.with_untracked(Form::problems).into_iter().map(|(place, _)| place);
-        self.flagged.set(wrong.collect());
+        let invalid = self.form.with_untracked(Form::problems).into_iter().map(|(place, _)| place);
+        self.flagged.set(invalid.collect());
         self.flagged.with_untracked(|flagged| !flagged.is_empty())
     }
 }
@@ -125,11 +125,11 @@ mod tests {
     use crate::definition::{Field, template};
 
     #[test]
-    fn a_look_at_the_json_loses_nothing() {
+    fn switching_to_json_and_back_preserves_the_form() {
         let owner = Owner::new();
         owner.with(|| {
-            let begin = template("tomcat");
-            let draft = Draft::new(begin, false);
+            let initial = template("tomcat");
+            let draft = Draft::new(initial, false);
             let choose = |network: &str| {
                 draft
                     .form
@@ -143,12 +143,12 @@ mod tests {
             );
             draft.switch(false);
             choose("bridge");
-            assert_eq!(draft.definition.get_untracked(), begin);
+            assert_eq!(draft.definition.get_untracked(), initial);
         });
     }
 
     #[test]
-    fn a_text_from_a_guide_is_mended() {
+    fn pasted_json_with_a_bom_or_comments_is_accepted_or_repaired() {
         let owner = Owner::new();
         owner.with(|| {
             let draft = Draft::new(template(""), true);
@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_typed_in_json_mode_is_in_the_form() {
+    fn json_edits_appear_in_the_form() {
         let owner = Owner::new();
         owner.with(|| {
             let draft = Draft::new(template(""), true);

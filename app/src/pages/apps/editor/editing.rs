@@ -14,7 +14,7 @@ use crate::pages::apps::form::Issue;
 
 /// The existing app that is being changed.
 #[derive(Debug, Clone)]
-pub(super) struct Known {
+pub(super) struct ExistingApp {
     pub(super) id: String,
     /// The definition when the dialog was opened.
     pub(super) text: String,
@@ -34,31 +34,35 @@ pub(super) struct Editing {
     pub(super) is_busy: RwSignal<bool>,
     /// Whether the user has tried to submit. From then on, all errors are also listed above the form.
     was_tried: RwSignal<bool>,
-    known: StoredValue<Option<Known>>,
+    existing: StoredValue<Option<ExistingApp>>,
 }
 
 impl Editing {
     /// Starts editing a draft. If `reviewed` is set, the dialog opens on the review instead of the editor.
-    pub(super) fn new(draft: Draft, known: Option<Known>, reviewed: Option<Review>) -> Self {
+    pub(super) fn new(
+        draft: Draft,
+        existing: Option<ExistingApp>,
+        reviewed: Option<Review>,
+    ) -> Self {
         Self {
             draft,
             reviewed: RwSignal::new(reviewed),
             refused: RwSignal::new(None),
             is_busy: RwSignal::new(false),
             was_tried: RwSignal::new(false),
-            known: StoredValue::new(known),
+            existing: StoredValue::new(existing),
         }
     }
 
     /// The request for the current definition; `None` if nothing was changed.
     pub(super) fn change(self) -> Option<Change> {
         let definition = self.draft.definition.get();
-        self.known.with_value(|known| {
-            let Some(known) = known else { return Some(Change::Create { definition }) };
-            let latest = known.latest.get();
-            let latest = latest.as_ref().unwrap_or(&known.text);
-            let update = update(&known.text, latest, &definition)?;
-            Some(Change::Apply { app: known.id.clone(), update })
+        self.existing.with_value(|existing| {
+            let Some(existing) = existing else { return Some(Change::Create { definition }) };
+            let latest = existing.latest.get();
+            let latest = latest.as_ref().unwrap_or(&existing.text);
+            let update = update(&existing.text, latest, &definition)?;
+            Some(Change::Apply { app: existing.id.clone(), update })
         })
     }
 
@@ -66,7 +70,9 @@ impl Editing {
     /// deployment.
     pub(super) fn is_locked(self) -> bool {
         let definition = self.draft.definition.get();
-        self.refused.with(|refused| refused.as_ref().is_some_and(|it| it.is_locked(&definition)))
+        self.refused.with(|refused| {
+            refused.as_ref().is_some_and(|rejection| rejection.is_locked(&definition))
+        })
     }
 
     /// All errors that still apply, found by the form or reported by Marathon.
@@ -84,8 +90,8 @@ impl Editing {
         self.was_tried.get() || self.refused.with(Option::is_some)
     }
 
-    /// Advances to the review, or sends the request. Calls `sent` on success.
-    pub(super) fn submit(self, words: &'static FormWords, sent: Callback<(Change, Outcome)>) {
+    /// Advances to the review, or sends the request. Calls `on_sent` on success.
+    pub(super) fn submit(self, words: &'static FormWords, on_sent: Callback<(Change, Outcome)>) {
         if self.is_busy.get_untracked() || untrack(|| self.draft.is_broken()) {
             return;
         }
@@ -94,8 +100,8 @@ impl Editing {
             return focus_on(SUMMARY);
         }
         let definition = self.draft.definition.get_untracked();
-        let is_other = self.known.with_value(|known| {
-            known.as_ref().is_some_and(|known| is_other_app(&known.id, &definition))
+        let is_other = self.existing.with_value(|existing| {
+            existing.as_ref().is_some_and(|existing| is_other_app(&existing.id, &definition))
         });
         if is_other {
             return self.refuse(definition, Refused::at("/id", words.other_id));
@@ -105,17 +111,17 @@ impl Editing {
             Some(Change::Apply { app, update })
                 if self.reviewed.with_untracked(Option::is_none) =>
             {
-                self.ask_for_review(definition, app, update);
+                self.request_review(definition, app, update);
             }
-            Some(change) => self.send(definition, change, sent),
+            Some(change) => self.send(definition, change, on_sent),
         }
     }
 
     /// Skips the editor and asks the server for the review (the preview of the change), when an earlier version is
     /// being restored. The browser cannot compute the review, because only Marathon knows which instances will restart.
-    pub(super) fn review_at_once(self) {
+    pub(super) fn review_immediately(self) {
         if let Some(Change::Apply { app, update }) = self.change() {
-            self.ask_for_review(self.draft.definition.get_untracked(), app, update);
+            self.request_review(self.draft.definition.get_untracked(), app, update);
         }
     }
 
@@ -126,12 +132,12 @@ impl Editing {
         focus_on(SUMMARY);
     }
 
-    fn ask_for_review(self, definition: String, app: String, update: Update) {
+    fn request_review(self, definition: String, app: String, update: Update) {
         self.is_busy.set(true);
         leptos::task::spawn_local(async move {
-            let answer = review(&app, &update).await;
+            let result = review(&app, &update).await;
             self.is_busy.try_set(false);
-            match answer {
+            match result {
                 Ok(review) => {
                     self.refused.try_set(None);
                     self.reviewed.try_set(Some(review));
@@ -142,16 +148,16 @@ impl Editing {
         });
     }
 
-    fn send(self, definition: String, change: Change, sent: Callback<(Change, Outcome)>) {
+    fn send(self, definition: String, change: Change, on_sent: Callback<(Change, Outcome)>) {
         let force = untrack(|| self.is_locked());
         self.is_busy.set(true);
         leptos::task::spawn_local(async move {
-            let answer = send(change.clone(), force).await;
+            let result = send(change.clone(), force).await;
             self.is_busy.try_set(false);
-            match answer {
+            match result {
                 Ok(outcome) => {
                     // The user may have left the page in the meantime, which disposes of the callback. Hence `try_run`.
-                    sent.try_run((change, outcome));
+                    on_sent.try_run((change, outcome));
                 }
                 // A deployment blocks the change. Keep the review open; the submit button now offers to force the
                 // change.

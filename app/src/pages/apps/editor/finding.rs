@@ -33,14 +33,14 @@ impl Refused {
         Refusal { violations: vec![violation], ..Refusal::default() }
     }
 
-    /// Whether the request was blocked by a deployment and the current definition (`now`) has not been edited since. If
-    /// so, resubmitting forces the change. After an edit, the user must confirm again.
-    pub(super) fn is_locked(&self, now: &str) -> bool {
-        !self.refusal.locked_by.is_empty() && self.definition == now
+    /// Whether the request was blocked by a deployment and the definition (`current`) has not been edited since.
+    /// If so, resubmitting forces the change. After an edit, the user must confirm again.
+    pub(super) fn is_locked(&self, current: &str) -> bool {
+        !self.refusal.locked_by.is_empty() && self.definition == current
     }
 
     /// The errors that still apply to the current definition.
-    pub(super) fn issues(&self, lang: Lang, now: &str) -> Vec<Issue> {
+    pub(super) fn issues(&self, lang: Lang, current: &str) -> Vec<Issue> {
         if !self.refusal.locked_by.is_empty() {
             return Vec::new();
         }
@@ -50,17 +50,17 @@ impl Refused {
                 _ => self.refusal.message.clone(),
             };
             let issue = Issue { place: None, path: "/".to_owned(), text };
-            return if self.definition == now { vec![issue] } else { Vec::new() };
+            return if self.definition == current { vec![issue] } else { Vec::new() };
         }
-        let form = Form::read(now);
-        let stands = |violation: &&Violation| {
+        let form = Form::read(current);
+        let still_applies = |violation: &&Violation| {
             let path = &violation.path;
-            json::text_at_path(&self.definition, path) == json::text_at_path(now, path)
+            json::text_at_path(&self.definition, path) == json::text_at_path(current, path)
         };
-        let issues = self.refusal.violations.iter().filter(stands).flat_map(|violation| {
+        let issues = self.refusal.violations.iter().filter(still_applies).flat_map(|violation| {
             let place = form.as_ref().and_then(|form| form.place_of(&violation.path));
-            violation.errors.iter().enumerate().map(move |(at, error)| {
-                let explanation = violation.explanations.get(at);
+            violation.errors.iter().enumerate().map(move |(index, error)| {
+                let explanation = violation.explanations.get(index);
                 Issue {
                     place,
                     path: violation.path.clone(),
@@ -77,13 +77,13 @@ mod tests {
     use super::*;
     use crate::definition::{Field, Place};
 
-    fn issues(refused: &Refused, now: &str) -> Vec<(String, String)> {
-        let issues = refused.issues(Lang::En, now).into_iter();
+    fn issues(refused: &Refused, current: &str) -> Vec<(String, String)> {
+        let issues = refused.issues(Lang::En, current).into_iter();
         issues.map(|issue| (issue.path, issue.text)).collect()
     }
 
     #[test]
-    fn an_error_goes_with_the_value_that_it_speaks_of() {
+    fn a_field_error_clears_when_its_value_changes() {
         let body = r#"{"message": "Invalid JSON", "details": [
             {"path": "/cpus", "errors": ["error.min"]}, {"path": "/mem", "errors": ["error.min"]}]}"#;
         let sent = "{\"id\": \"a\", \"cpus\": -1, \"mem\": -1}";
@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn an_error_about_everything_goes_with_any_change() {
+    fn a_general_error_clears_on_any_edit() {
         let refusal = Refusal { status: 409, message: "taken".to_owned(), ..Refusal::default() };
         let refused = Refused::new("{}".to_owned(), refusal);
         assert_eq!(issues(&refused, "{}"), [("/".to_owned(), "taken".to_owned())]);

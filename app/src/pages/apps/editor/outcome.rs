@@ -23,18 +23,18 @@ pub(super) fn Problems(editing: Editing, issues: Memo<Vec<Issue>>) -> impl IntoV
     let has_issues = Memo::new(move |_| editing.shows_summary() && !issues.with(Vec::is_empty));
     let content = move || {
         if let Some(mistake) = draft.mistake.get() {
-            view! { <Unreadable draft=draft mistake=mistake/> }.into_any()
+            view! { <SyntaxError draft=draft mistake=mistake/> }.into_any()
         } else if is_locked.get() {
             AppWords::here().locked.into_any()
         } else {
-            let line = |issue: Issue| view! { <li><Where issue=issue.clone() is_json=draft.is_json.get()/>{issue.text}</li> };
+            let line = |issue: Issue| view! { <li><IssueLocation issue=issue.clone() is_json=draft.is_json.get()/>{issue.text}</li> };
             let lines = issues.get().into_iter().map(line).collect_view();
             view! { <b>{words.problem}</b><ul>{lines}</ul> }.into_any()
         }
     };
-    let is_there = Memo::new(move |_| draft.is_broken() || is_locked.get() || has_issues.get());
+    let is_visible = Memo::new(move |_| draft.is_broken() || is_locked.get() || has_issues.get());
     move || {
-        is_there.get().then(|| {
+        is_visible.get().then(|| {
             view! {
                 <div class="alert">
                     <div class="banner danger" role="alert" data-testid="form-errors" tabindex="-1">
@@ -49,10 +49,10 @@ pub(super) fn Problems(editing: Editing, issues: Memo<Vec<Issue>>) -> impl IntoV
 
 /// Explains a JSON syntax error, with a button that fixes it if possible.
 #[component]
-fn Unreadable(draft: Draft, mistake: Mistake) -> impl IntoView {
+fn SyntaxError(draft: Draft, mistake: Mistake) -> impl IntoView {
     let words = FormWords::here();
     let lang = Boot::here().lang;
-    let cure = untrack(|| draft.mended()).map(|mended| {
+    let fix_button = untrack(|| draft.mended()).map(|mended| {
         let clean = move |_| {
             draft.text.set(mended.clone());
             focus_on("[data-testid=json-editor]");
@@ -63,18 +63,18 @@ fn Unreadable(draft: Draft, mistake: Mistake) -> impl IntoView {
     view! {
         <b>{words.not_json}</b>
         <ul><li>{place}": "{phrases::not_json(lang, &mistake.kind)}</li></ul>
-        {cure}
+        {fix_button}
     }
 }
 
 /// Shows where an error is: a link to the field in form mode, or the path in JSON mode.
 #[component]
-fn Where(issue: Issue, is_json: bool) -> impl IntoView {
+fn IssueLocation(issue: Issue, is_json: bool) -> impl IntoView {
     let words = FormWords::here();
     match issue.place.filter(|_| !is_json) {
         Some(place) => {
-            let go = move |_| focus_on(format!("#{}", place.id()));
-            view! { <button type="button" class="link" on:click=go>{words.label(place)}</button>": " }.into_any()
+            let focus = move |_| focus_on(format!("#{}", place.id()));
+            view! { <button type="button" class="link" on:click=focus>{words.label(place)}</button>": " }.into_any()
         }
         None if issue.path == "/" => ().into_any(),
         None => view! { <code>{issue.path}</code>": " }.into_any(),
@@ -92,7 +92,7 @@ fn Question(is_asking: RwSignal<bool>, leave: Callback<()>) -> impl IntoView {
     let words = FormWords::here();
     return_focus();
     focus_on("[data-testid=dialog-keep]".to_owned());
-    let press = move |event: KeyboardEvent| {
+    let on_keydown = move |event: KeyboardEvent| {
         if event.key() == "Escape" {
             // Keep Esc from reaching the dialog, which would prompt again.
             event.prevent_default();
@@ -101,7 +101,7 @@ fn Question(is_asking: RwSignal<bool>, leave: Callback<()>) -> impl IntoView {
         }
     };
     view! {
-        <div class="alert" role="alertdialog" aria-label=words.not_saved on:keydown=press>
+        <div class="alert" role="alertdialog" aria-label=words.not_saved on:keydown=on_keydown>
             <div class="banner warn">
                 <Icon name="warn"/>
                 <div class="grow">{words.not_saved}</div>

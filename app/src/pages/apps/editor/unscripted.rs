@@ -16,7 +16,7 @@ pub(super) fn Unscripted(
     command: Signal<String>,
 ) -> impl IntoView {
     let words = AppWords::here();
-    let way = if is_new {
+    let fallback = if is_new {
         view! {
             <FormFields fields=Vec::new()/>
             <textarea class="in code" name="definition" rows="16" spellcheck="false" aria-label=words.json_label>
@@ -28,5 +28,5 @@ pub(super) fn Unscripted(
     } else {
         view! { <p>{words.no_script_action}</p><Command text=command/> }.into_any()
     };
-    view! { <div class="unscripted by-hand">{way}</div> }
+    view! { <div class="unscripted by-hand">{fallback}</div> }
 }

@@ -18,18 +18,18 @@ pub(super) fn Input(
     width: u8,
     /// Whether the field is read-only.
     #[prop(optional)]
-    is_fixed: bool,
+    is_read_only: bool,
     /// Whether the field has the focus when the dialog opens.
     #[prop(optional)]
     has_focus: bool,
 ) -> impl IntoView {
     let is_shown = Memo::new(move |_| sheet.form.with(|form| form.is_shown(place)));
-    let is_secret = sheet.form.with_untracked(|form| form.is_fixed(place));
+    let is_secret = sheet.form.with_untracked(|form| form.is_read_only(place));
     let style = format!("--c:{width}");
     move || {
         is_shown.get().then(|| {
-            let is_fixed = is_fixed || is_secret;
-            let control = Control { sheet, place, is_fixed, is_secret, has_focus };
+            let is_read_only = is_read_only || is_secret;
+            let control = Control { sheet, place, is_read_only, is_secret, has_focus };
             if place.kind() == Kind::Flag {
                 return view! { <div style=style.clone()><Flag control=control/></div> }.into_any();
             }
@@ -44,7 +44,7 @@ pub(super) fn Input(
 struct Control {
     sheet: Sheet,
     place: Place,
-    is_fixed: bool,
+    is_read_only: bool,
     /// Whether the value refers to a secret.
     is_secret: bool,
     has_focus: bool,
@@ -63,8 +63,9 @@ impl Control {
         self.sheet.leave(self.place);
     }
 
-    /// Test hook, such as `field-cpus` or `field-dockerPortMappings.0.hostPort`, where 0 is the row's current index.
-    fn hook(self) -> String {
+    /// The `data-testid`, such as `field-cpus` or `field-dockerPortMappings.0.hostPort`, where 0 is the row's current
+    /// index.
+    fn test_id(self) -> String {
         match self.place {
             Place::Field(field) => format!("field-{}", field.name()),
             Place::Cell(list, key, column) => {
@@ -86,7 +87,7 @@ fn Flag(control: Control) -> impl IntoView {
             <input
                 type="checkbox"
                 id=control.place.id()
-                data-testid=move || control.hook()
+                data-testid=move || control.test_id()
                 prop:checked=is_on
                 checked=untrack(is_on)
                 on:change=move |event| control.put(event_target_checked(&event).to_string())
@@ -112,21 +113,21 @@ fn Labelled(control: Control) -> impl IntoView {
         None if control.is_secret => words.secret_help.into_any(),
         None => words.help(place).into_any(),
     };
-    let is_needed = (place == Place::Field(Field::Id) && !control.is_fixed)
+    let required_marker = (place == Place::Field(Field::Id) && !control.is_read_only)
         .then(|| view! { " "<span class="opt">{words.required}</span> });
-    let is_wrong = Memo::new(move |_| problem.with(Option::is_some));
+    let has_error = Memo::new(move |_| problem.with(Option::is_some));
     view! {
-        <label for=id>{words.label(place)}{is_needed}</label>
-        {element(control, is_wrong, note.clone())}
+        <label for=id>{words.label(place)}{required_marker}</label>
+        {element(control, has_error, note.clone())}
         <span class="help" id=note>{below}</span>
     }
 }
 
 /// The input, text area or select element.
-fn element(control: Control, is_wrong: Memo<bool>, note: String) -> AnyView {
+fn element(control: Control, has_error: Memo<bool>, note: String) -> AnyView {
     let words = FormWords::here();
     let (place, value) = (control.place, control.value());
-    let is_invalid = move || is_wrong.get().then_some("true");
+    let is_invalid = move || has_error.get().then_some("true");
     match place.kind() {
         Kind::Choice(choices) => {
             let options = choices.iter().map(|choice| {
@@ -137,7 +138,7 @@ fn element(control: Control, is_wrong: Memo<bool>, note: String) -> AnyView {
                 <select
                     class="in"
                     id=place.id()
-                    data-testid=move || control.hook()
+                    data-testid=move || control.test_id()
                     aria-describedby=note
                     aria-invalid=is_invalid
                     prop:value=value
@@ -153,7 +154,7 @@ fn element(control: Control, is_wrong: Memo<bool>, note: String) -> AnyView {
                 class="in code"
                 rows="3"
                 id=place.id()
-                data-testid=move || control.hook()
+                data-testid=move || control.test_id()
                 spellcheck="false"
                 aria-describedby=note
                 aria-invalid=is_invalid
@@ -169,13 +170,13 @@ fn element(control: Control, is_wrong: Memo<bool>, note: String) -> AnyView {
             <input
                 class="in"
                 id=place.id()
-                data-testid=move || control.hook()
+                data-testid=move || control.test_id()
                 autocomplete="off"
                 autocapitalize="off"
                 spellcheck="false"
                 inputmode=if matches!(kind, Kind::Number { .. }) { "decimal" } else { "text" }
                 placeholder=place.default()
-                readonly=control.is_fixed
+                readonly=control.is_read_only
                 autofocus=control.has_focus
                 aria-describedby=note
                 aria-invalid=is_invalid

@@ -26,7 +26,7 @@ fn widths(list: List) -> &'static [u8] {
 pub(super) fn Rows(sheet: Sheet, list: List) -> impl IntoView {
     let form = sheet.form;
     let words = FormWords::here();
-    let is_there = Memo::new(move |_| form.with(|form| form.has(list)));
+    let is_visible = Memo::new(move |_| form.with(|form| form.has(list)));
     let keys = Memo::new(move |_| form.with(|form| form.keys(list)));
     let (title, help, add) = words.list(list);
     let add_row = move |_| {
@@ -40,21 +40,21 @@ pub(super) fn Rows(sheet: Sheet, list: List) -> impl IntoView {
             let place = Place::Cell(list, key, column);
             view! { <Input sheet=sheet place=place width=*width/> }
         });
-        let take = move |_| {
+        let remove = move |_| {
             form.update(|form| form.take(list, key));
             focus_on(format!("#add-{}", list.name()));
         };
         view! {
             <div class="grid list-row">
                 {fields.collect_view()}
-                <button type="button" class="btn icon take" aria-label=words.remove title=words.remove on:click=take>
+                <button type="button" class="btn icon take" aria-label=words.remove title=words.remove on:click=remove>
                     <Icon name="minus"/>
                 </button>
             </div>
         }
     };
     move || {
-        is_there.get().then(|| {
+        is_visible.get().then(|| {
             let title = (!title.is_empty()).then(|| view! { <h4>{title}</h4> });
             let help = (!help.is_empty())
                 .then(|| view! { <p class="fitline"><Icon name="info"/>{help}</p> });

@@ -28,15 +28,15 @@ pub(in crate::pages::apps) fn TaskPage(detail: Memo<AppDetail>) -> impl IntoView
     });
     let crumbs = move || {
         app.with(|app| {
-            let own = app.rsplit('/').next().unwrap_or_default();
+            let app_name = app.rsplit('/').next().unwrap_or_default();
             let task = name.with(|name| format::short_task(name));
-            crumbs(app, vec![Crumb::link(own, place::app(app)), Crumb::here(task)])
+            crumbs(app, vec![Crumb::link(app_name, place::app(app)), Crumb::here(task)])
         })
     };
     let task = Memo::new(move |_| detail.with(|detail| detail.task.clone()));
     let content = move || match task.get() {
-        Some(task) => view! { <Known app=app task=task/> }.into_any(),
-        None => view! { <Unknown app=app name=name/> }.into_any(),
+        Some(task) => view! { <TaskView app=app task=task/> }.into_any(),
+        None => view! { <UnknownTask app=app name=name/> }.into_any(),
     };
     view! {
         <PageTitle text=move || name.with(|name| format::short_task(name))/>
@@ -48,7 +48,7 @@ pub(in crate::pages::apps) fn TaskPage(detail: Memo<AppDetail>) -> impl IntoView
 }
 
 #[component]
-fn Unknown(app: Memo<String>, name: Memo<String>) -> impl IntoView {
+fn UnknownTask(app: Memo<String>, name: Memo<String>) -> impl IntoView {
     let words = InstanceWords::here();
     view! {
         <section class="panel empty" data-testid="error-row">
@@ -72,7 +72,7 @@ fn text(text: &str) -> Option<AnyView> {
 }
 
 #[component]
-fn Known(app: Memo<String>, task: TaskDetail) -> impl IntoView {
+fn TaskView(app: Memo<String>, task: TaskDetail) -> impl IntoView {
     let words = InstanceWords::here();
     let modal = Modal::here();
     let row = task.row;
@@ -81,7 +81,7 @@ fn Known(app: Memo<String>, task: TaskDetail) -> impl IntoView {
     let kill = |kind: &'static str, label: &'static str, testid: &'static str| {
         let id = id.clone();
         let href = move || {
-            format!("{}{}", modal.href(kind, ""), super::task_keys(std::slice::from_ref(&id)))
+            format!("{}{}", modal.href(kind, ""), super::task_params(std::slice::from_ref(&id)))
         };
         (is_live && viewer::may_deploy_any()).then(|| view! { <a class="btn danger" href=href data-noscroll="" data-testid=testid>{label}</a> })
     };
@@ -109,8 +109,8 @@ fn Known(app: Memo<String>, task: TaskDetail) -> impl IntoView {
             {kill("kill", words.kill, "btn-kill")}
             {kill("kill-scale", words.kill_and_scale, "btn-kill-scale")}
         </div>
-        <End message=task.message output=task.output/>
-        <Earlier app=app failure=task.earlier/>
+        <EndReason message=task.message output=task.output/>
+        <EarlierFailure app=app failure=task.earlier/>
         <section class="panel">
             <dl class="facts panel-body task-facts" data-testid="task-facts">
                 {fact(words.task, "task-id", Some(view! { <span class="mono">{id.clone()}</span> }.into_any()))}
@@ -133,7 +133,7 @@ fn Known(app: Memo<String>, task: TaskDetail) -> impl IntoView {
 
 /// Shows why the task ended.
 #[component]
-fn End(message: Option<String>, output: Option<String>) -> impl IntoView {
+fn EndReason(message: Option<String>, output: Option<String>) -> impl IntoView {
     let words = InstanceWords::here();
     message.filter(|message| !message.is_empty()).map(|message| {
         let output =
@@ -149,7 +149,7 @@ fn End(message: Option<String>, output: Option<String>) -> impl IntoView {
 
 /// Shows the failure of an earlier attempt to run this instance, if there was one.
 #[component]
-fn Earlier(app: Memo<String>, failure: Option<Trouble>) -> impl IntoView {
+fn EarlierFailure(app: Memo<String>, failure: Option<Trouble>) -> impl IntoView {
     let words = InstanceWords::here();
     let lang = Boot::here().lang;
     failure.map(|failure| {
@@ -169,7 +169,7 @@ fn Earlier(app: Memo<String>, failure: Option<Trouble>) -> impl IntoView {
 #[component]
 fn Checks(checks: Vec<HealthCheckResult>) -> impl IntoView {
     let words = InstanceWords::here();
-    let found = |check: HealthCheckResult| {
+    let check_row = |check: HealthCheckResult| {
         let at = |time: Option<String>| {
             let at = time.as_deref().and_then(format::from_iso);
             view! { <TimeAgo at=at/> }
@@ -197,7 +197,7 @@ fn Checks(checks: Vec<HealthCheckResult>) -> impl IntoView {
                                 <th scope="col" class="num">{words.failures_in_a_row}</th>
                             </tr>
                         </thead>
-                        <tbody>{checks.into_iter().map(found).collect_view()}</tbody>
+                        <tbody>{checks.into_iter().map(check_row).collect_view()}</tbody>
                     </table>
                 </div>
             </section>

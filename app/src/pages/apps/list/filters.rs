@@ -4,8 +4,8 @@ use leptos::prelude::*;
 use wire::console::{AppHealth, AppList, AppStatus, AppsQuery, StateCount};
 
 use super::labels::LabelFacets;
-use super::{address, asked};
-use crate::components::{Icon, Tone, tone_of_app, word_of_app};
+use super::{current_query, list_url};
+use crate::components::{Icon, Tone, app_status_label, tone_of_app};
 use crate::format;
 use crate::i18n::AppWords;
 use crate::live::Live;
@@ -14,10 +14,10 @@ use crate::live::Live;
 #[component]
 pub(super) fn StatusChips(live: Live<AppList>) -> impl IntoView {
     let words = AppWords::here();
-    let query = asked();
+    let query = current_query();
     let states = live.pick(|list| list.page.states.clone());
     let chip = move |status: Option<AppStatus>, label: AnyView, count: u64| {
-        let href = move || address(&query.get().only_status(status));
+        let href = move || list_url(&query.get().only_status(status));
         let is_on = move || {
             query.with(|query| query.status.as_slice() == status.as_slice()).then_some("true")
         };
@@ -28,7 +28,7 @@ pub(super) fn StatusChips(live: Live<AppList>) -> impl IntoView {
         let all = chip(None, words.all.into_any(), count);
         let shown = chips_of(&states.get(), &query.get().status);
         let shown = shown.into_iter().map(|(status, count)| {
-            let label = view! { <Icon name=tone_of_app(status).icon/>{word_of_app(status)} };
+            let label = view! { <Icon name=tone_of_app(status).icon/>{app_status_label(status)} };
             chip(Some(status), label.into_any(), count)
         });
         view! { {all}{shown.collect_view()} }
@@ -38,7 +38,7 @@ pub(super) fn StatusChips(live: Live<AppList>) -> impl IntoView {
 
 /// The statuses to show as filter buttons: those that are selected or have at least one app. Statuses that need
 /// attention come first.
-fn chips_of(states: &[StateCount], asked: &[AppStatus]) -> Vec<(AppStatus, u64)> {
+fn chips_of(states: &[StateCount], selected: &[AppStatus]) -> Vec<(AppStatus, u64)> {
     let order = [
         AppStatus::Waiting,
         AppStatus::Delayed,
@@ -48,15 +48,15 @@ fn chips_of(states: &[StateCount], asked: &[AppStatus]) -> Vec<(AppStatus, u64)>
         AppStatus::Unscheduled,
     ];
     let counted = order.into_iter().map(|status| (status, count_of(states, status.name())));
-    counted.filter(|(status, count)| *count > 0 || asked.contains(status)).collect()
+    counted.filter(|(status, count)| *count > 0 || selected.contains(status)).collect()
 }
 
 /// The filter sidebar of the app list. Each option is a link that toggles that filter.
 #[component]
 pub(super) fn Facets(live: Live<AppList>) -> impl IntoView {
     let words = AppWords::here();
-    let query = asked();
-    let href = |query: AppsQuery| address(&query);
+    let query = current_query();
+    let href = |query: AppsQuery| list_url(&query);
     let states = live.pick(|list| list.page.states.clone());
     let healths = live.pick(|list| list.health.clone());
     let statuses = AppStatus::ALL.into_iter().filter(|status| *status != AppStatus::Unscheduled);
@@ -66,7 +66,7 @@ pub(super) fn Facets(live: Live<AppList>) -> impl IntoView {
                 href=Signal::derive(move || href(query.get().toggled_status(status)))
                 is_on=Signal::derive(move || query.with(|query| query.status.contains(&status)))
                 tone=tone_of_app(status)
-                word=word_of_app(status)
+                word=app_status_label(status)
                 count=Signal::derive(move || states.with(|states| count_of(states, status.name())))
                 testid=format!("filter-status-{}", status.name())
             />
@@ -146,7 +146,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn chips_show_what_occurs_and_what_is_asked_for() {
+    fn chips_show_statuses_that_have_apps_or_are_selected() {
         let states = [("running", 6), ("waiting", 1), ("delayed", 0), ("suspended", 0)];
         let states =
             states.map(|(state, count)| StateCount { state: state.to_owned(), count }).to_vec();

@@ -5,7 +5,7 @@ use wire::console::GroupRow;
 
 use super::super::modal::Modal;
 use super::super::place;
-use super::asked;
+use super::current_query;
 use crate::api::apps::batch::Operation;
 use crate::boot::Boot;
 use crate::components::Icon;
@@ -32,7 +32,7 @@ pub(super) fn FolderButtons(folder: Memo<Option<GroupRow>>) -> impl IntoView {
             view! { <a class="btn" href=href data-testid="btn-changes"><Icon name="clock"/>{words.changes}</a> },
         )
     };
-    let query = asked();
+    let query = current_query();
     let open = Memo::new(move |_| query.get().group.unwrap_or_default());
     let create = move || {
         let href = move || modal.href(Operation::NewGroup.name(), "");
@@ -64,10 +64,10 @@ pub(super) fn GroupMenu(
     }
     let words = FolderWords::here();
     let modal = Modal::here();
-    let (class, hook) =
+    let (class, test_id) =
         if is_open_group { ("btn icon", "folder-menu") } else { ("btn quiet icon sm", "row-menu") };
     let name = phrases::actions_for(Boot::here().lang, id.trim_start_matches('/'));
-    let menu = format!("{hook}{}", id.replace('/', "_").replace('.', "__"));
+    let menu = format!("{test_id}{}", id.replace('/', "_").replace('.', "__"));
     let (anchor, position) = (format!("anchor-name:--{menu}"), format!("position-anchor:--{menu}"));
     let (target, history) = (menu.clone(), changes(&id));
     let id = StoredValue::new(id);
@@ -85,7 +85,7 @@ pub(super) fn GroupMenu(
         })
     };
     view! {
-        <button type="button" class=class aria-label=name popovertarget=target style=anchor data-testid=hook><Icon name="more"/></button>
+        <button type="button" class=class aria-label=name popovertarget=target style=anchor data-testid=test_id><Icon name="more"/></button>
         <div class="menu" popover="auto" id=menu style=position>
             {scaling}
             <a href=history><Icon name="clock"/>{words.changes}</a>
@@ -99,17 +99,18 @@ pub(super) fn GroupMenu(
 /// Says why the list has no rows.
 #[component]
 pub(super) fn NoRows(folder: Memo<Option<GroupRow>>) -> impl IntoView {
-    let (words, own) = (AppWords::here(), FolderWords::here());
-    let query = asked();
+    let (words, folder_words) = (AppWords::here(), FolderWords::here());
+    let query = current_query();
     move || {
         let (title, text, link) = match folder.get() {
-            None => (own.gone, words.gone_text, Some((place::group("/"), words.show_all))),
+            None => (folder_words.gone, words.gone_text, Some((place::group("/"), words.show_all))),
             Some(folder) if query.get().is_filtered() => {
-                let label = if folder.id == "/" { words.show_all } else { own.clear_filters };
+                let label =
+                    if folder.id == "/" { words.show_all } else { folder_words.clear_filters };
                 (words.none_found, words.none_found_text, Some((place::group(&folder.id), label)))
             }
-            Some(_) if !viewer::may_deploy_any() => (own.empty, "", None),
-            Some(_) => (own.empty, own.empty_text, None),
+            Some(_) if !viewer::may_deploy_any() => (folder_words.empty, "", None),
+            Some(_) => (folder_words.empty, folder_words.empty_text, None),
         };
         let link = link.map(|(href, label)| view! { <a class="btn" href=href>{label}</a> });
         view! { <div class="empty" data-testid="empty"><h2>{title}</h2><p>{text}</p>{link}</div> }

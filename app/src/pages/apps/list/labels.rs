@@ -4,7 +4,7 @@
 use leptos::prelude::*;
 use wire::console::{AppsQuery, LabelCount};
 
-use super::{address, asked};
+use super::{current_query, list_url};
 use crate::format;
 use crate::i18n::AppWords;
 
@@ -12,11 +12,11 @@ use crate::i18n::AppWords;
 #[component]
 pub(super) fn LabelFacets(labels: Memo<Vec<LabelCount>>) -> impl IntoView {
     let words = AppWords::here();
-    let query = asked();
+    let query = current_query();
     let clear = move || {
         let query = query.get();
         let is_on = !query.labels.is_empty();
-        let href = address(&AppsQuery { labels: Vec::new(), ..query });
+        let href = list_url(&AppsQuery { labels: Vec::new(), ..query });
         is_on.then(|| view! { <a href=href>{words.clear}</a> })
     };
     let option = move |option: LabelCount| view! { <li>{link(query, option, "facet")}</li> };
@@ -33,7 +33,7 @@ pub(super) fn LabelFacets(labels: Memo<Vec<LabelCount>>) -> impl IntoView {
 #[component]
 pub(super) fn LabelChips(labels: Memo<Vec<LabelCount>>) -> impl IntoView {
     let words = AppWords::here();
-    let query = asked();
+    let query = current_query();
     let options =
         move || labels.get().into_iter().map(|option| link(query, option, "chip")).collect_view();
     view! { <nav class="status-chips label-filter" aria-label=words.labels hidden=move || labels.with(Vec::is_empty)>{options}</nav> }
@@ -41,7 +41,7 @@ pub(super) fn LabelChips(labels: Memo<Vec<LabelCount>>) -> impl IntoView {
 
 fn link(query: Memo<AppsQuery>, option: LabelCount, class: &'static str) -> AnyView {
     let label = StoredValue::new(option.label);
-    let href = move || address(&query.get().toggled_label(label.get_value()));
+    let href = move || list_url(&query.get().toggled_label(label.get_value()));
     let is_on = move || query.get().labels.contains(&label.get_value());
     let class = move || if is_on() { format!("{class} on") } else { class.to_owned() };
     view! {

@@ -11,7 +11,7 @@ use leptos_router::hooks::use_navigate;
 use wire::console::{AppRow, escape, query_pairs};
 
 use super::super::modal::Modal;
-use super::asked;
+use super::current_query;
 use crate::api::apps::batch::Operation;
 use crate::boot::Boot;
 use crate::i18n::AppWords;
@@ -48,18 +48,19 @@ pub(super) fn Checkbox(id: Memo<String>, selection: Selection) -> impl IntoView 
 pub(super) fn BulkBar(rows: Memo<Vec<AppRow>>, selection: Selection) -> impl IntoView {
     let words = AppWords::here();
     let lang = Boot::here().lang;
-    let query = asked();
+    let query = current_query();
     let shown: Memo<BTreeSet<String>> =
         Memo::new(move |_| rows.with(|rows| rows.iter().map(|row| row.id.clone()).collect()));
     let apps: Memo<BTreeSet<String>> =
         Memo::new(move |_| shown.get().intersection(&selection.get()).cloned().collect());
-    let is_any = move || !apps.with(BTreeSet::is_empty);
-    let are_all = move || is_any() && apps.get() == shown.get();
+    let has_selection = move || !apps.with(BTreeSet::is_empty);
+    let is_all_selected = move || has_selection() && apps.get() == shown.get();
     let select_all = move |event| {
         let is_on = event_target_checked(&event);
         selection.set(if is_on { shown.get_untracked() } else { BTreeSet::new() });
     };
-    let count = move || is_any().then(|| instances::selected(lang, apps.with(BTreeSet::len)));
+    let count =
+        move || has_selection().then(|| instances::selected(lang, apps.with(BTreeSet::len)));
     let filters = move || {
         let pairs: Vec<_> = query_pairs(&query.get().to_query()).collect();
         pairs
@@ -68,10 +69,10 @@ pub(super) fn BulkBar(rows: Memo<Vec<AppRow>>, selection: Selection) -> impl Int
             .collect_view()
     };
     view! {
-        <form class="bulk of-apps" class:on=is_any id=FORM method="get" action="/ui/apps" hidden=move || shown.with(BTreeSet::is_empty)>
+        <form class="bulk of-apps" class:on=has_selection id=FORM method="get" action="/ui/apps" hidden=move || shown.with(BTreeSet::is_empty)>
             {filters}
             <label class="check scripted">
-                <input type="checkbox" data-testid="select-all" prop:checked=are_all on:change=select_all/>
+                <input type="checkbox" data-testid="select-all" prop:checked=is_all_selected on:change=select_all/>
                 {FolderWords::here().select_all}
             </label>
             <span class="strong grow" role="status" data-testid="selected">{count}</span>
@@ -96,13 +97,13 @@ fn BulkButton(
     let name = operation.name();
     let open = move |event: MouseEvent| {
         event.prevent_default();
-        let mut address = untrack(|| modal.href(name, ""));
-        address.extend(apps.get_untracked().iter().map(|app| format!("&app={}", escape(app))));
-        navigate(&address, NavigateOptions { scroll: false, ..NavigateOptions::default() });
+        let mut url = untrack(|| modal.href(name, ""));
+        url.extend(apps.get_untracked().iter().map(|app| format!("&app={}", escape(app))));
+        navigate(&url, NavigateOptions { scroll: false, ..NavigateOptions::default() });
     };
     let class = if operation == Operation::DestroyApps { "btn sm danger" } else { "btn sm" };
-    let is_off = move || apps.with(BTreeSet::is_empty);
+    let is_disabled = move || apps.with(BTreeSet::is_empty);
     view! {
-        <button type="submit" name="modal" value=name class=class data-testid=format!("btn-{name}") prop:disabled=is_off on:click=open>{label}</button>
+        <button type="submit" name="modal" value=name class=class data-testid=format!("btn-{name}") prop:disabled=is_disabled on:click=open>{label}</button>
     }
 }

@@ -8,9 +8,9 @@ use super::super::place;
 use super::super::state::{AppState, Cause};
 use super::folder::{GroupMenu, NoRows};
 use super::selection::{BulkBar, Checkbox, Selection};
-use super::{address, asked};
+use super::{current_query, list_url};
 use crate::boot::Boot;
-use crate::components::{HealthBar, Icon, ListLinks, Pager, Status, tone_of_app, word_of_app};
+use crate::components::{HealthBar, Icon, ListLinks, Pager, Status, app_status_label, tone_of_app};
 use crate::format;
 use crate::i18n::AppWords;
 use crate::i18n::apps::phrases;
@@ -35,8 +35,8 @@ pub(super) fn Table(
         phrases::totals(lang, &format::number(totals.cpus), &mem, totals.running, totals.wanted)
     };
     // Inside a group, ids are shown relative to it. In filtered results they are shown in full.
-    let query = asked();
-    let above = Memo::new(move |_| {
+    let query = current_query();
+    let id_prefix = Memo::new(move |_| {
         query.with(|query| match &query.group {
             Some(group) if !query.is_filtered() => format!("{}/", group.trim_end_matches('/')),
             _ => "/".to_owned(),
@@ -67,7 +67,7 @@ pub(super) fn Table(
                     </thead>
                     <tbody>
                         <Rows rows=groups key=|row: &GroupRow| row.id.clone() cells=|row| view! { <GroupCells row=row/> }/>
-                        <Rows rows=rows key=|row: &AppRow| row.id.clone() cells=move |row| view! { <Cells row=row above=above selection=selection/> }/>
+                        <Rows rows=rows key=|row: &AppRow| row.id.clone() cells=move |row| view! { <Cells row=row id_prefix=id_prefix selection=selection/> }/>
                     </tbody>
                 </table>
             </div>
@@ -86,14 +86,14 @@ fn Head(
     #[prop(optional)] is_key: bool,
 ) -> impl IntoView {
     let class = if is_key { Some("head") } else { is_number.then_some("num") };
-    let query = asked();
+    let query = current_query();
     let order = Memo::new(move |_| {
         query.with(|query| match query.order() {
             (current, is_descending) if current == column => Some(is_descending),
             _ => None,
         })
     });
-    let href = move || query.with(|query| address(&query.sorted_by(column)));
+    let href = move || query.with(|query| list_url(&query.sorted_by(column)));
     let arrow = move || {
         order.get().map(
             |is_descending| view! { <Icon name=if is_descending { "sortd" } else { "sortu" }/> },
@@ -110,7 +110,7 @@ fn Head(
 }
 
 #[component]
-fn Cells(row: Memo<AppRow>, above: Memo<String>, selection: Selection) -> impl IntoView {
+fn Cells(row: Memo<AppRow>, id_prefix: Memo<String>, selection: Selection) -> impl IntoView {
     let words = AppWords::here();
     let lang = Boot::here().lang;
     let id = Memo::new(move |_| row.with(|row| row.id.clone()));
@@ -123,7 +123,7 @@ fn Cells(row: Memo<AppRow>, above: Memo<String>, selection: Selection) -> impl I
             .map(|label| view! { " "<span class="label" title=label>{label.clone()}</span> });
         labels.collect_view()
     };
-    let what = ViewFn::from(move || {
+    let image_or_command = ViewFn::from(move || {
         row.with(|row| match (&row.image, &row.cmd) {
             (Some(image), _) => {
                 view! { <span class="sub" title=row.cmd.clone()>{image.clone()}</span> }.into_any()
@@ -136,7 +136,9 @@ fn Cells(row: Memo<AppRow>, above: Memo<String>, selection: Selection) -> impl I
         })
     });
     let name = move || {
-        id.with(|id| above.with(|above| id.strip_prefix(above.as_str()).unwrap_or(id).to_owned()))
+        id.with(|id| {
+            id_prefix.with(|id_prefix| id.strip_prefix(id_prefix.as_str()).unwrap_or(id).to_owned())
+        })
     };
     view! {
         <td class="head" data-testid="cell-name">
@@ -145,7 +147,7 @@ fn Cells(row: Memo<AppRow>, above: Memo<String>, selection: Selection) -> impl I
                 <span>
                     <a class="name" href=move || id.with(|id| place::app(id)) title=id>{name}</a>
                     {labels}
-                    <Cause row=row usual=what/>
+                    <Cause row=row usual=image_or_command/>
                 </span>
             </span>
         </td>
@@ -176,7 +178,7 @@ fn GroupCells(row: Memo<GroupRow>) -> impl IntoView {
         alarm.get().map(|(status, count)| {
             let href =
                 row.with(|row| format!("{}&status={}", place::group(&row.id), status.name()));
-            let word = format!("{} {count}", word_of_app(status));
+            let word = format!("{} {count}", app_status_label(status));
             view! { <a class="state" href=href><Status tone=tone_of_app(status) word=word/></a> }
         })
     };

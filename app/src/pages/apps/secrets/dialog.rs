@@ -40,7 +40,12 @@ fn SetSecret(path: String, all: Memo<Vec<Summary>>) -> impl IntoView {
     let read = Callback::new(move |()| {
         let path = name.get_untracked().map(|field| field.value()).unwrap_or_default();
         let value = value.get_untracked().map(|field| field.value()).unwrap_or_default();
-        secrets::set(lang, &path, &value, restart.get_untracked().is_some_and(|it| it.checked()))
+        secrets::set(
+            lang,
+            &path,
+            &value,
+            restart.get_untracked().is_some_and(|checkbox| checkbox.checked()),
+        )
     });
     let help = move || {
         let exists = secrets::parse_path(lang, &path.get())
@@ -98,12 +103,12 @@ fn SecretForm(
         };
         is_busy.set(true);
         leptos::task::spawn_local(async move {
-            let what = done(&change);
-            let answer = send(change, false).await;
+            let notification = done(&change);
+            let result = send(change, false).await;
             is_busy.try_set(false);
-            match answer {
+            match result {
                 Ok(outcome) => {
-                    announce(lang, toasts, &what, &outcome);
+                    announce(lang, toasts, &notification, &outcome);
                     close.try_run(());
                 }
                 Err(refusal) => {

@@ -59,7 +59,10 @@ impl Draft {
 
     pub(super) fn problem(self, field: Field) -> Option<Expected> {
         let problems = self.parsed.get().err().filter(|_| self.shows_errors.get())?;
-        problems.into_iter().find(|(at, _)| *at == field).map(|(_, expected)| expected)
+        problems
+            .into_iter()
+            .find(|(candidate, _)| *candidate == field)
+            .map(|(_, expected)| expected)
     }
 
     pub(super) fn is_in_effect(self) -> bool {
@@ -90,13 +93,13 @@ impl Draft {
             return;
         };
         leptos::task::spawn_local(async move {
-            let done = traffic::saved(lang, &app);
-            let answer = send(Change::set_strategy(app, &strategy), false).await;
-            if answer.is_ok() {
-                toasts.show(done, None);
+            let message = traffic::saved(lang, &app);
+            let result = send(Change::set_strategy(app, &strategy), false).await;
+            if result.is_ok() {
+                toasts.show(message, None);
                 self.saved.try_set(Some(form));
             }
-            self.refusal.try_set(answer.err().map(|refusal| refusal.reason()));
+            self.refusal.try_set(result.err().map(|refusal| refusal.reason()));
         });
     }
 }

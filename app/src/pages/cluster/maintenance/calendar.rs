@@ -15,16 +15,16 @@ const WINDOWS_SHOWN: usize = 3;
 /// Renders the calendar for the month given in the URL, defaulting to the current month.
 pub(super) fn calendar(rows: Memo<Vec<MachineRow>>, modal: Modal) -> AnyView {
     let (words, lang, now) = (SwitchWords::here(), Boot::here().lang, Now::here());
-    let (asked, filter) = (modal.value("month"), modal.value("q"));
+    let (month_param, filter) = (modal.value("month"), modal.value("q"));
     let today = Memo::new(move |_| now.get() / DAY);
     let current =
         move || Month::parse(&format::iso(today.get() * DAY)[..7]).unwrap_or(Month::FIRST);
-    let month = Memo::new(move |_| Month::parse(&asked.get()).unwrap_or_else(current));
-    let link = move |label: &'static str, hook: &'static str, target: Signal<Month>| {
+    let month = Memo::new(move |_| Month::parse(&month_param.get()).unwrap_or_else(current));
+    let link = move |label: &'static str, test_id: &'static str, target: Signal<Month>| {
         let href = move || {
             format!("/ui/maintenance?month={}&q={}", target.get().name(), escape(&filter.get()))
         };
-        view! { <a class="btn sm" href=href data-testid=hook>{label}</a> }.into_any()
+        view! { <a class="btn sm" href=href data-testid=test_id>{label}</a> }.into_any()
     };
     let heads =
         words.weekdays.split(' ').map(|name| view! { <th scope="col">{name}</th> }).collect_view();
@@ -58,7 +58,7 @@ fn cell(day: Option<u64>, today: u64, rows: &[MachineRow]) -> AnyView {
     let Some(day) = day else { return view! { <td class="outside"></td> }.into_any() };
     let number = format::iso(day * DAY)[8..10].trim_start_matches('0').to_owned();
     let mut windows =
-        rows.chunk_by(|a, b| a.window == b.window).filter(|rows| touches(rows[0].window, day));
+        rows.chunk_by(|a, b| a.window == b.window).filter(|rows| covers_day(rows[0].window, day));
     let shown: Vec<_> = windows
         .by_ref()
         .take(WINDOWS_SHOWN)
@@ -83,7 +83,7 @@ fn plus(count: usize) -> Option<String> {
 }
 
 /// Whether a window is shown on a day. A window that ends at midnight is not shown on the following day.
-fn touches(window: Period, day: u64) -> bool {
+fn covers_day(window: Period, day: u64) -> bool {
     let first = window.start_ms / DAY;
     first == day || (first < day && window.end_ms.is_none_or(|end| end > day * DAY))
 }
@@ -136,20 +136,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_month_fills_whole_weeks_from_monday() {
-        for (name, wanted) in
+    fn the_month_grid_is_padded_to_whole_weeks_starting_on_monday() {
+        for (name, expected) in
             [("2026-11", (6, 30, 42)), ("2027-02", (0, 28, 28)), ("2028-02", (1, 29, 35))]
         {
             let grid = Month::parse(name).unwrap().grid();
             let padding = grid.iter().position(Option::is_some).unwrap();
-            assert_eq!((padding, grid.iter().flatten().count(), grid.len()), wanted, "{name}");
+            assert_eq!((padding, grid.iter().flatten().count(), grid.len()), expected, "{name}");
         }
         assert_eq!(["", "2026-13", "2026-0", "1-1"].map(Month::parse), [None; 4]);
     }
 
     #[test]
-    fn a_window_touches_the_days_from_its_start_to_its_end() {
-        let days = |end_ms| [0, 1, 2].map(|day| touches(Period { start_ms: DAY, end_ms }, day));
+    fn a_window_covers_the_days_from_its_start_to_its_end() {
+        let days = |end_ms| [0, 1, 2].map(|day| covers_day(Period { start_ms: DAY, end_ms }, day));
         assert_eq!(days(Some(DAY)), [false, true, false]);
         assert_eq!(days(Some(2 * DAY)), [false, true, false]);
         assert_eq!(days(None), [false, true, true]);

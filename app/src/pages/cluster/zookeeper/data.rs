@@ -14,33 +14,33 @@ use crate::pages::cluster::links;
 pub(super) fn DataPanel(query: Memo<ZnodeQuery>, data: Memo<Option<ZnodeData>>) -> impl IntoView {
     let (words, lang) = (ZnodeWords::here(), Boot::here().lang);
     // Use separate memos, so that a data update does not reset the focus or the scroll position.
-    let current = Memo::new(move |_| data.with(|data| data.as_ref().map(|it| it.format)));
-    let absence = Memo::new(move |_| {
+    let current = Memo::new(move |_| data.with(|data| data.as_ref().map(|value| value.format)));
+    let placeholder = Memo::new(move |_| {
         data.with(|data| match data {
             None => Some(words.null_data),
             Some(data) => (data.length == 0).then_some(words.empty_data),
         })
     });
-    let choice = move |format: DataFormat, label: &'static str, hook: &'static str| {
+    let choice = move |format: DataFormat, label: &'static str, test_id: &'static str| {
         let href = move || {
             let query = ZnodeQuery { format: Some(format), ..query.get() };
             format!("{}?{}", links::ZOOKEEPER, query.to_query())
         };
         let is_current = move || (current.get() == Some(format)).then_some("true");
-        view! { <a class="btn sm" href=href aria-current=is_current data-testid=hook>{label}</a> }
+        view! { <a class="btn sm" href=href aria-current=is_current data-testid=test_id>{label}</a> }
     };
     let switch = move || {
-        absence.get().is_none().then(|| {
+        placeholder.get().is_none().then(|| {
             let text = choice(DataFormat::Text, words.text, "format-text");
             let hex = choice(DataFormat::Hex, words.hex, "format-hex");
             view! { <div class="btn-group" role="group" aria-label=words.data_format>{text}{hex}</div> }
         })
     };
-    let text = move || data.get().map(|it| it.text).unwrap_or_default();
+    let text = move || data.get().map(|value| value.text).unwrap_or_default();
     let is_hex = move || current.get() == Some(DataFormat::Hex);
     let shown = move || {
-        match absence.get() {
-            Some(why) => view! { <p class="empty sm" data-testid="znode-data">{why}</p> }.into_any(),
+        match placeholder.get() {
+            Some(reason) => view! { <p class="empty sm" data-testid="znode-data">{reason}</p> }.into_any(),
             // Avoid a `pre` element here, because the HTML parser would drop a leading line break in the data.
             None => view! {
                 <div class="code" class:hex=is_hex tabindex="0" role="region" aria-label=words.data data-testid="znode-data">{text}</div>
@@ -49,8 +49,9 @@ pub(super) fn DataPanel(query: Memo<ZnodeQuery>, data: Memo<Option<ZnodeData>>) 
     };
     let notes = move || {
         let data = data.get()?;
-        let cut = (data.shown < data.length).then(|| truncated(lang, data.shown, data.length));
-        let notes = cut.into_iter().chain(data.is_lossy.then(|| words.lossy.to_owned()));
+        let truncation =
+            (data.shown < data.length).then(|| truncated(lang, data.shown, data.length));
+        let notes = truncation.into_iter().chain(data.is_lossy.then(|| words.lossy.to_owned()));
         let note = |text: String| view! { <p class="panel-foot"><Icon name="info"/><span class="grow">{text}</span></p> };
         Some(notes.map(note).collect_view())
     };

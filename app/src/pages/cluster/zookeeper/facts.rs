@@ -13,11 +13,11 @@ use crate::live::Live;
 #[component]
 pub(super) fn Facts(live: Live<ZnodeLookup>) -> impl IntoView {
     let (words, cluster) = (ZnodeWords::here(), ClusterWords::here());
-    let owner = live.pick(|it| it.node.as_ref().and_then(|node| node.owner.clone()));
-    let stat = live.pick(|it| it.node.as_ref().map(|node| node.stat.clone()));
-    let acl = live.pick(|it| it.node.as_ref().map(|node| node.acl.clone()));
-    let nodes = live.pick(|it| format::count(it.tree_nodes));
-    let memory = live.pick(|it| format::bytes(it.tree_bytes as f64));
+    let owner = live.pick(|lookup| lookup.node.as_ref().and_then(|node| node.owner.clone()));
+    let stat = live.pick(|lookup| lookup.node.as_ref().map(|node| node.stat.clone()));
+    let acl = live.pick(|lookup| lookup.node.as_ref().map(|node| node.acl.clone()));
+    let nodes = live.pick(|lookup| format::count(lookup.tree_nodes));
+    let memory = live.pick(|lookup| format::bytes(lookup.tree_bytes as f64));
     view! {
         <aside class="side" aria-label=words.details>
             {move || owner.get().map(|owner| owner_card(words, owner))}

@@ -13,13 +13,13 @@ fn tokens_of(property: &str) -> Vec<&'static str> {
 }
 
 #[test]
-fn every_ink_can_be_read_on_every_ground_in_both_themes() {
-    let (mut inks, mut grounds) = (tokens_of("fg"), tokens_of("back"));
-    assert_eq!((inks.len(), grounds.len()), (7, 8), "{inks:?} {grounds:?}");
+fn every_text_colour_is_readable_on_every_background_in_both_themes() {
+    let (mut foregrounds, mut backgrounds) = (tokens_of("fg"), tokens_of("back"));
+    assert_eq!((foregrounds.len(), backgrounds.len()), (7, 8), "{foregrounds:?} {backgrounds:?}");
     // The default colours. Inverse video uses the same pairs the other way round.
-    inks.push("text");
-    grounds.push("well");
-    for ink in &inks {
-        grounds.iter().for_each(|ground| assert_readable(ink, ground));
+    foregrounds.push("text");
+    backgrounds.push("well");
+    for foreground in &foregrounds {
+        backgrounds.iter().for_each(|background| assert_readable(foreground, background));
     }
 }

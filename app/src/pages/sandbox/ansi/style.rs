@@ -15,9 +15,9 @@ pub(in crate::pages::sandbox) struct Style {
     hidden: bool,
     inverse: bool,
     /// Text colour.
-    ink: Option<Colour>,
+    foreground: Option<Colour>,
     /// Background colour.
-    ground: Option<Colour>,
+    background: Option<Colour>,
 }
 
 /// A palette index: 0 to 7 are the standard ANSI colours, and 8 is grey.
@@ -42,10 +42,10 @@ impl Style {
         let flags =
             flags.into_iter().filter(|(is_on, _)| *is_on).map(|(_, class)| class.to_owned());
         // Black or white text would be invisible in one of the themes, so it gets the default colour.
-        let ink = self.ink.filter(|ink| !matches!(*ink, BLACK | WHITE));
-        let ink = ink.map(|ink| format!("c{ink}"));
-        let ground = self.ground.map(|ground| format!("g{ground}"));
-        flags.chain(ink).chain(ground).collect::<Vec<_>>().join(" ")
+        let foreground = self.foreground.filter(|foreground| !matches!(*foreground, BLACK | WHITE));
+        let foreground = foreground.map(|foreground| format!("c{foreground}"));
+        let background = self.background.map(|background| format!("g{background}"));
+        flags.chain(foreground).chain(background).collect::<Vec<_>>().join(" ")
     }
 
     /// Applies the parameters of one "select graphic rendition" sequence (ECMA-48, 8.3.117). Invalid parameters are
@@ -55,16 +55,16 @@ impl Style {
         if !parameters.bytes().all(|byte| byte.is_ascii_digit() || matches!(byte, b';' | b':')) {
             return;
         }
-        let mut left = parameters.split(';');
-        while let Some(parameter) = left.next() {
+        let mut rest = parameters.split(';');
+        while let Some(parameter) = rest.next() {
             match parameter.split_once(':') {
-                None => self.set(number(parameter), &mut left),
-                Some((name, values)) => self.set_by_colons(number(name), values),
+                None => self.set(number(parameter), &mut rest),
+                Some((name, values)) => self.set_with_sub_parameters(number(name), values),
             }
         }
     }
 
-    fn set<'a>(&mut self, number: Option<u16>, left: &mut impl Iterator<Item = &'a str>) {
+    fn set<'a>(&mut self, number: Option<u16>, rest: &mut impl Iterator<Item = &'a str>) {
         let Some(number) = number else { return };
         match number {
             0 => *self = Self::default(),
@@ -83,26 +83,26 @@ impl Style {
             28 => self.hidden = false,
             29 => self.strike = false,
             38 | 48 | 58 => {
-                let colour = in_semicolons(left);
+                let colour = parse_semicolon_colour(rest);
                 self.colour(number, colour);
             }
-            39 => self.ink = None,
-            49 => self.ground = None,
-            30..=37 => self.ink = of_256(number - 30),
-            40..=47 => self.ground = of_256(number - 40),
-            90..=97 => self.ink = of_256(number - 90 + 8),
-            100..=107 => self.ground = of_256(number - 100 + 8),
+            39 => self.foreground = None,
+            49 => self.background = None,
+            30..=37 => self.foreground = from_256(number - 30),
+            40..=47 => self.background = from_256(number - 40),
+            90..=97 => self.foreground = from_256(number - 90 + 8),
+            100..=107 => self.background = from_256(number - 100 + 8),
             _ => {}
         }
     }
 
     /// Applies a parameter that has colon-separated sub-parameters. ISO 8613-6 writes colours this way (`38:5:196`,
     /// `48:2::255:0:0`), and `4:3` is a wavy underline.
-    fn set_by_colons(&mut self, name: Option<u16>, values: &str) {
+    fn set_with_sub_parameters(&mut self, name: Option<u16>, values: &str) {
         match name {
             Some(4) => self.underline = values != "0",
             Some(name @ (38 | 48)) => {
-                let colour = in_colons(values);
+                let colour = parse_colon_colour(values);
                 self.colour(name, colour);
             }
             _ => {}
@@ -113,8 +113,8 @@ impl Style {
     /// colour.
     fn colour(&mut self, name: u16, colour: Option<Colour>) {
         match name {
-            38 if colour.is_some() => self.ink = colour,
-            48 if colour.is_some() => self.ground = colour,
+            38 if colour.is_some() => self.foreground = colour,
+            48 if colour.is_some() => self.background = colour,
             _ => {}
         }
     }
@@ -126,42 +126,42 @@ fn number(text: &str) -> Option<u16> {
 }
 
 /// Reads a colour from the next semicolon-separated parameters, consuming them even if the colour is invalid.
-fn in_semicolons<'a>(left: &mut impl Iterator<Item = &'a str>) -> Option<Colour> {
-    match number(left.next()?)? {
-        5 => of_256(number(left.next()?)?),
+fn parse_semicolon_colour<'a>(rest: &mut impl Iterator<Item = &'a str>) -> Option<Colour> {
+    match number(rest.next()?)? {
+        5 => from_256(number(rest.next()?)?),
         2 => {
-            let parts = [left.next()?, left.next()?, left.next()?];
-            of_parts(parts)
+            let parts = [rest.next()?, rest.next()?, rest.next()?];
+            from_rgb(parts)
         }
         _ => None,
     }
 }
 
 /// Reads a colour from sub-parameters. An optional colour space may come before red, green and blue.
-fn in_colons(values: &str) -> Option<Colour> {
+fn parse_colon_colour(values: &str) -> Option<Colour> {
     let values: Vec<&str> = values.split(':').collect();
     match values[..] {
-        ["5", colour, ..] => of_256(number(colour)?),
-        ["2", red, green, blue] | ["2", _, red, green, blue, ..] => of_parts([red, green, blue]),
+        ["5", colour, ..] => from_256(number(colour)?),
+        ["2", red, green, blue] | ["2", _, red, green, blue, ..] => from_rgb([red, green, blue]),
         _ => None,
     }
 }
 
-fn of_parts(parts: [&str; 3]) -> Option<Colour> {
+fn from_rgb(parts: [&str; 3]) -> Option<Colour> {
     let [red, green, blue] = parts.map(|part| number(part).and_then(|part| part.try_into().ok()));
     Some(nearest(red?, green?, blue?))
 }
 
 /// The palette colour for one of a terminal's 256 colours: 16 named colours, a 6×6×6 colour cube, and shades of grey.
-fn of_256(colour: u16) -> Option<Colour> {
+fn from_256(colour: u16) -> Option<Colour> {
     let level = |step: u8| if step == 0 { 0 } else { 55 + 40 * step };
     let colour = u8::try_from(colour).ok()?;
     Some(match colour {
         0..=8 => colour,
         9..=15 => colour - 8,
         16..=231 => {
-            let place = colour - 16;
-            nearest(level(place / 36), level(place / 6 % 6), level(place % 6))
+            let index = colour - 16;
+            nearest(level(index / 36), level(index / 6 % 6), level(index % 6))
         }
         232..=255 => {
             let grey = 8 + 10 * (colour - 232);
@@ -172,14 +172,14 @@ fn of_256(colour: u16) -> Option<Colour> {
 
 /// Maps an RGB colour to the palette by its strongest channels. If no channel stands out, returns black, white or grey.
 fn nearest(red: u8, green: u8, blue: u8) -> Colour {
-    let (most, least) = (red.max(green).max(blue), red.min(green).min(blue));
-    if most < 64 {
+    let (brightest, darkest) = (red.max(green).max(blue), red.min(green).min(blue));
+    if brightest < 64 {
         return BLACK;
     }
-    if most - least < 32 {
-        return if most >= 192 { WHITE } else { GREY };
+    if brightest - darkest < 32 {
+        return if brightest >= 192 { WHITE } else { GREY };
     }
-    let middle = least + (most - least) / 2;
+    let middle = darkest + (brightest - darkest) / 2;
     let strong = |part: u8| u8::from(part > middle);
     strong(red) | strong(green) << 1 | strong(blue) << 2
 }
@@ -196,8 +196,8 @@ mod tests {
     }
 
     #[test]
-    fn every_attribute_is_set_and_taken_back() {
-        for (set, off, wanted) in [
+    fn every_attribute_can_be_set_and_reset() {
+        for (set, off, expected) in [
             ("1", "22", "ab"),
             ("2", "22", "ad"),
             ("3", "23", "ai"),
@@ -210,7 +210,7 @@ mod tests {
             ("31", "39", "c1"),
             ("41", "49", "g1"),
         ] {
-            assert_eq!(class(set), wanted);
+            assert_eq!(class(set), expected);
             assert_eq!(class(&format!("{set};{off}")), "", "{set};{off}");
             assert_eq!(class(&format!("{set};0")), "", "{set};0");
             assert_eq!(class(&format!("{set};")), "", "{set};");
@@ -219,19 +219,19 @@ mod tests {
     }
 
     #[test]
-    fn the_sixteen_named_colours_are_letters_and_grounds() {
-        let of = |first: u16| (first..first + 8).map(|number| class(&number.to_string()));
-        assert!(of(30).eq(["", "c1", "c2", "c3", "c4", "c5", "c6", ""]));
-        assert!(of(90).eq(["c8", "c1", "c2", "c3", "c4", "c5", "c6", ""]));
-        assert!(of(40).eq(["g0", "g1", "g2", "g3", "g4", "g5", "g6", "g7"]));
-        assert!(of(100).eq(["g8", "g1", "g2", "g3", "g4", "g5", "g6", "g7"]));
+    fn the_sixteen_named_colours_map_to_text_and_background_classes() {
+        let classes_from = |first: u16| (first..first + 8).map(|number| class(&number.to_string()));
+        assert!(classes_from(30).eq(["", "c1", "c2", "c3", "c4", "c5", "c6", ""]));
+        assert!(classes_from(90).eq(["c8", "c1", "c2", "c3", "c4", "c5", "c6", ""]));
+        assert!(classes_from(40).eq(["g0", "g1", "g2", "g3", "g4", "g5", "g6", "g7"]));
+        assert!(classes_from(100).eq(["g8", "g1", "g2", "g3", "g4", "g5", "g6", "g7"]));
     }
 
     #[test]
-    fn colours_of_256_and_of_three_parts_have_a_near_one() {
-        let near = [1, 9, 8, 15, 196, 46, 21, 208, 226, 51, 231, 16, 235, 240, 255].map(of_256);
-        let wanted = [1, 1, 8, 7, 1, 2, 4, 3, 3, 6, 7, 0, 0, 8, 7].map(Some);
-        assert_eq!(near, wanted);
+    fn indexed_and_rgb_colours_map_to_the_nearest_palette_colour() {
+        let near = [1, 9, 8, 15, 196, 46, 21, 208, 226, 51, 231, 16, 235, 240, 255].map(from_256);
+        let expected = [1, 1, 8, 7, 1, 2, 4, 3, 3, 6, 7, 0, 0, 8, 7].map(Some);
+        assert_eq!(near, expected);
         assert_eq!(
             [nearest(250, 20, 60), nearest(20, 250, 240), nearest(255, 200, 200)],
             [1, 6, 1]
@@ -240,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn both_ways_of_writing_a_colour_are_read() {
+    fn colours_are_parsed_in_semicolon_and_colon_syntax() {
         for parameters in [
             "48;5;196",
             "48:5:196",
@@ -260,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_malformed_changes_nothing() {
+    fn malformed_parameters_are_ignored() {
         for parameters in [
             "38",
             "38;5",

@@ -71,9 +71,9 @@ pub(super) fn Input(state: State) -> impl IntoView {
         (Operation::ScaleApps, _) => (words.instances.to_owned(), "numeric"),
         _ => return untrack(|| state.changes()).err().into_any(),
     };
-    let asked = label.clone();
+    let prompt = label.clone();
     let problem = Memo::new(move |_| {
-        state.changes().err().filter(|problem| *problem != asked && !typed.with(String::is_empty))
+        state.changes().err().filter(|problem| *problem != prompt && !typed.with(String::is_empty))
     });
     view! {
         <div class="field">
@@ -117,27 +117,27 @@ pub(super) fn Commands(state: State) -> impl IntoView {
 
 #[component]
 pub(super) fn Buttons(state: State, title: &'static str, close: Callback<()>) -> impl IntoView {
-    let (words, own) = (AppWords::here(), FolderWords::here());
+    let (words, folder_words) = (AppWords::here(), FolderWords::here());
     let is_locked = move || state.report.with(Report::is_locked);
     let is_partial = move || state.operation.is_bulk() && state.report.with(Report::has_failures);
     let label = move || match (is_locked(), is_partial()) {
-        (true, _) => own.force,
-        (false, true) => own.retry,
+        (true, _) => folder_words.force,
+        (false, true) => folder_words.retry,
         (false, false) => title,
     };
     // Requests cannot be cancelled once sent, so from then on the "Cancel" button reads "Close".
-    let leave =
+    let close_label =
         move || if state.is_busy.get() || is_partial() { words.close } else { words.cancel };
     let destroys = state.batch.with_value(|batch| batch.confirmation().is_some());
     let class = move || if destroys || is_locked() { "btn danger solid" } else { "btn primary" };
     // `disabled` is bound as a DOM property, not as an attribute. The server does not render properties, so the submit
     // button stays enabled in browsers without JavaScript.
-    let is_off = move || state.is_busy.get() || state.changes().is_err();
+    let is_disabled = move || state.is_busy.get() || state.changes().is_err();
     view! {
         <footer>
             <span class="grow"></span>
-            <button type="button" class="btn scripted" data-testid="dialog-cancel" on:click=move |_| close.run(())>{leave}</button>
-            <button type="submit" class=class data-testid="dialog-confirm" prop:disabled=is_off>{label}</button>
+            <button type="button" class="btn scripted" data-testid="dialog-cancel" on:click=move |_| close.run(())>{close_label}</button>
+            <button type="submit" class=class data-testid="dialog-confirm" prop:disabled=is_disabled>{label}</button>
         </footer>
     }
 }
