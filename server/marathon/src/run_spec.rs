@@ -146,7 +146,7 @@ impl RunSpec {
     /// Whether the app has a GROUP_BY constraint, in which case placing an instance affects where the next may be
     /// placed.
     pub fn spreads(&self) -> bool {
-        self.constraints.iter().any(|one| matches!(one.operator, Operator::GroupBy(_)))
+        self.constraints.iter().any(|it| matches!(it.operator, Operator::GroupBy(_)))
     }
 
     /// The container; `None` if the definition has none.

@@ -41,7 +41,7 @@ mod tests {
     }
 
     #[test]
-    fn a_network_without_a_name_gets_the_default_one_in_every_form() {
+    fn unnamed_networks_get_the_default_name_in_every_format() {
         let blue = Ok(Some("blue".to_owned()));
         let user = |more: Value| {
             let mut app = json!({"container": {"docker": {"image": "a", "network": "USER"}}});
@@ -59,7 +59,7 @@ mod tests {
     }
 
     #[test]
-    fn other_networks_stay_what_they_are() {
+    fn host_and_bridge_networks_are_left_unchanged() {
         for mode in ["host", "container/bridge"] {
             assert_eq!(network(json!({"networks": [{"mode": mode}]})), Ok(None));
         }

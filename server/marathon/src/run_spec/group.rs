@@ -9,7 +9,7 @@ use model::{PathId, Timestamp};
 use wire::marathon::{PostedApp, PostedGroup};
 
 use super::limits::MAX_ID;
-use super::parse::no_id;
+use super::parse::invalid_id_message;
 use super::{Message, Refusal, RunSpec, Violations, name_networks};
 use crate::command::{GroupChange, GroupUpdate};
 use crate::tree::Tree;
@@ -54,10 +54,10 @@ fn scaling_or_version(
     let has_contents =
         posted.apps.is_some() || posted.groups.is_some() || posted.dependencies.is_some();
     if let Some(factor) = posted.scale_by {
-        let mut found = Violations::default();
-        found.forbid(has_contents || posted.version.is_some(), "/scaleBy", NOT_ALONE);
-        found.forbid(factor < 0.0, "/scaleBy", Message::too_small(0, factor));
-        return found.or_invalid().map(|()| Some(GroupChange::ScaleBy(factor)));
+        let mut errors = Violations::default();
+        errors.forbid(has_contents || posted.version.is_some(), "/scaleBy", NOT_ALONE);
+        errors.forbid(factor < 0.0, "/scaleBy", Message::too_small(0, factor));
+        return errors.or_invalid().map(|()| Some(GroupChange::ScaleBy(factor)));
     }
     let Some(text) = &posted.version else { return Ok(None) };
     let version = Timestamp::parse(text).map_err(|_| {
@@ -135,9 +135,11 @@ impl Parser<'_> {
             }
             match RunSpec::parse(app) {
                 Ok(spec) => specs.push(spec),
-                Err(Refusal::Schema(found)) => self.schema.add_below(&at, found),
+                Err(Refusal::Schema(errors)) => self.schema.add_nested(&at, errors),
                 // Compat: the original validates the resulting tree, so its error paths name apps by id, not by index.
-                Err(Refusal::Invalid(found)) => self.rules.add_below(&format!("/apps/{id}"), found),
+                Err(Refusal::Invalid(errors)) => {
+                    self.rules.add_nested(&format!("/apps/{id}"), errors)
+                }
                 Err(other @ (Refusal::Empty | Refusal::Syntax(_))) => {
                     self.rules.add(at, other.to_string())
                 }
@@ -178,7 +180,7 @@ impl Parser<'_> {
     ) -> Option<PathId> {
         let error = match text.map(|text| PathId::resolve(text, group)) {
             None => Message::missing("id"),
-            Some(Err(_)) => no_id(),
+            Some(Err(_)) => invalid_id_message(),
             Some(Ok(id)) if id.parent().as_ref() != Some(group) => not_a_child(group),
             Some(Ok(id)) if listed.contains(&id) => {
                 format!("'{id}' is listed twice; every app and group needs a unique id").into()
@@ -197,7 +199,7 @@ impl Parser<'_> {
         for (index, text) in texts.iter().enumerate() {
             let path = format!("{at}/dependencies({index})");
             match PathId::resolve(text, group) {
-                Err(_) => self.rules.add(path, no_id()),
+                Err(_) => self.rules.add(path, invalid_id_message()),
                 Ok(id) if id.is_within(group) || group.is_within(&id) => {
                     let explanation = format!(
                         "`{group}` cannot depend on `{id}`, because one contains the other; write `../NAME` for a sibling"

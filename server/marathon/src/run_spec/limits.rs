@@ -17,18 +17,18 @@ pub(super) const MAX_ID: usize = MAX_FILE_NAME - TASK_NAME;
 pub(super) const MAX_ARGUMENT: usize = (128 << 10) - 1;
 
 /// Reports an id that is too long for the file names derived from it.
-pub(super) fn check_id(spec: &RunSpec, found: &mut Violations) {
+pub(super) fn check_id(spec: &RunSpec, errors: &mut Violations) {
     let length = spec.id().as_str().trim_start_matches('/').len();
     let error = format!("must have at most {MAX_ID} characters, got {length}");
-    found.forbid(length > MAX_ID, "/id", error);
+    errors.forbid(length > MAX_ID, "/id", error);
 }
 
 /// Reports arguments and variables that are too long to pass to a program.
-pub(super) fn check_arguments(spec: &RunSpec, found: &mut Violations) {
+pub(super) fn check_arguments(spec: &RunSpec, errors: &mut Violations) {
     let mut check = |path: &str, length: usize| {
         if length > MAX_ARGUMENT {
             let error = format!("must have at most {MAX_ARGUMENT} bytes, got {length}");
-            found.add(path, error);
+            errors.add(path, error);
         }
     };
     match spec.command() {

@@ -29,7 +29,7 @@ impl RunSpec {
                 container.port_mappings = None;
             }
         }
-        let spec = Self::parse_known(overlay(old, update))?;
+        let spec = Self::parse_without_limits(overlay(old, update))?;
         // Tolerate oversized values that the update leaves unchanged, since an earlier release accepted them. That way
         // the app can still be scaled to 0, or fixed one value at a time.
         too_long(&spec).without(&too_long(self)).or_invalid()?;
@@ -83,7 +83,7 @@ fn overlay(old: PostedApp, update: PostedApp) -> PostedApp {
 }
 
 fn too_long(spec: &RunSpec) -> Violations {
-    let mut found = Violations::default();
-    limits::check_arguments(spec, &mut found);
-    found
+    let mut errors = Violations::default();
+    limits::check_arguments(spec, &mut errors);
+    errors
 }

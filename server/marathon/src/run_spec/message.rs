@@ -3,7 +3,7 @@
 use std::fmt::Display;
 
 /// Longest piece of client input, in characters, that an explanation quotes.
-const QUOTED: usize = 80;
+const MAX_QUOTED_CHARS: usize = 80;
 
 /// A validation error, without its path.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -20,12 +20,12 @@ impl Message {
         Self { error: error.into(), explanation: Some(explanation.into()) }
     }
 
-    pub(super) fn too_small(least: impl Display, found: impl Display) -> Self {
-        Self::explained("error.min", format!("must be at least {least}, got {found}"))
+    pub(super) fn too_small(min: impl Display, actual: impl Display) -> Self {
+        Self::explained("error.min", format!("must be at least {min}, got {actual}"))
     }
 
-    pub(super) fn too_large(most: impl Display, found: impl Display) -> Self {
-        Self::explained("error.max", format!("must be at most {most}, got {found}"))
+    pub(super) fn too_large(max: impl Display, actual: impl Display) -> Self {
+        Self::explained("error.max", format!("must be at most {max}, got {actual}"))
     }
 
     pub(super) fn empty() -> Self {
@@ -33,13 +33,13 @@ impl Message {
     }
 
     /// The error for a value that does not match its pattern. `rule` describes the pattern in words.
-    pub(super) fn no_match(rule: &str, found: &str) -> Self {
-        Self::explained("error.pattern", format!("must be {rule}, got {}", quoted(found)))
+    pub(super) fn no_match(rule: &str, actual: &str) -> Self {
+        Self::explained("error.pattern", format!("must be {rule}, got {}", quoted(actual)))
     }
 
-    pub(super) fn unknown_word(known: &[&str], found: &str) -> Self {
-        let known = known.join(", ");
-        let explanation = format!("must be one of {known}, got {}", quoted(found));
+    pub(super) fn not_one_of(allowed: &[&str], actual: &str) -> Self {
+        let allowed = allowed.join(", ");
+        let explanation = format!("must be one of {allowed}, got {}", quoted(actual));
         Self::explained("error.unknown.enum.literal", explanation)
     }
 
@@ -61,9 +61,9 @@ impl From<String> for Message {
 }
 
 fn quoted(text: &str) -> String {
-    if text.chars().nth(QUOTED).is_none() {
+    if text.chars().nth(MAX_QUOTED_CHARS).is_none() {
         return format!("`{text}`");
     }
-    let beginning: String = text.chars().take(QUOTED).collect();
-    format!("`{beginning}…`")
+    let prefix: String = text.chars().take(MAX_QUOTED_CHARS).collect();
+    format!("`{prefix}…`")
 }

@@ -14,28 +14,28 @@ use super::{Refusal, Violations};
 
 /// Converts a posted definition or update to the canonical form.
 pub(super) fn migrate(mut posted: PostedApp) -> Result<PostedApp, Refusal> {
-    let mut found = Violations::default();
-    let old_network = take_docker_network(&mut posted, &mut found);
-    let old_network = take_ip_address(&mut posted, old_network, &mut found);
-    move_port_mappings(&mut posted, &mut found);
+    let mut errors = Violations::default();
+    let old_network = take_docker_network(&mut posted, &mut errors);
+    let old_network = take_ip_address(&mut posted, old_network, &mut errors);
+    move_port_mappings(&mut posted, &mut errors);
     if let Some(network) = &old_network {
-        use_old_network(&mut posted, network, &mut found);
+        use_old_network(&mut posted, network, &mut errors);
     } else if posted.networks.as_ref().is_none_or(Vec::is_empty) && posted.networks.is_some() {
         posted.networks = None;
     }
-    move_ports(&mut posted, old_network.is_some(), &mut found);
-    found.or_invalid()?;
+    move_ports(&mut posted, old_network.is_some(), &mut errors);
+    errors.or_invalid()?;
     Ok(posted)
 }
 
-fn take_docker_network(posted: &mut PostedApp, found: &mut Violations) -> Option<PostedNetwork> {
+fn take_docker_network(posted: &mut PostedApp, errors: &mut Violations) -> Option<PostedNetwork> {
     let network = posted.container.as_mut()?.docker.as_mut()?.network.take()?;
     let mode = match network.to_ascii_uppercase().as_str() {
         "BRIDGE" => "container/bridge",
         "HOST" => "host",
         "USER" => "container",
         _ => {
-            found.add("/", format!("unsupported docker network type {network}"));
+            errors.add("/", format!("unsupported docker network type {network}"));
             return None;
         }
     };
@@ -49,42 +49,42 @@ fn take_docker_network(posted: &mut PostedApp, found: &mut Violations) -> Option
 fn take_ip_address(
     posted: &mut PostedApp,
     network: Option<PostedNetwork>,
-    found: &mut Violations,
+    errors: &mut Violations,
 ) -> Option<PostedNetwork> {
     let Some(given) = posted.ip_address.take() else { return network };
     let is_given = |value: &Option<serde_json::Value>| value.as_ref().is_some_and(|v| !is_blank(v));
     let ports = given.discovery.as_ref().and_then(|discovery| discovery.get("ports"));
     let error = "ipAddress/discovery is not allowed for Docker containers";
-    found.forbid(is_given(&ports.cloned()), "/ipAddress", error);
-    found.forbid(is_given(&given.groups), "/ipAddress/groups", "groups are not supported");
+    errors.forbid(is_given(&ports.cloned()), "/ipAddress", error);
+    errors.forbid(is_given(&given.groups), "/ipAddress/groups", "groups are not supported");
     let mode = network.as_ref().map(mode_of);
     let error = "must not specify ipAddress unless container.docker.network is USER";
-    found.forbid(mode.is_some_and(|mode| mode != "container"), "/", error);
+    errors.forbid(mode.is_some_and(|mode| mode != "container"), "/", error);
     let definitions = posted.port_definitions.iter().flatten().count();
     let has_ports = posted.ports.iter().flatten().count() + definitions > 0;
     // Allow `ports` and `portDefinitions` if `docker.network` is set, because they then merely repeat the service ports
     // of the port mappings.
     let error = "cannot specify both an IP address and port";
-    found.forbid(has_ports && network.is_none(), "/", error);
+    errors.forbid(has_ports && network.is_none(), "/", error);
     let from_address = PostedNetwork {
         mode: Some("container".to_owned()),
         name: given.network_name,
         labels: given.labels,
     };
-    if network.is_none() && posted.networks.as_ref().is_some_and(|known| !known.is_empty()) {
+    if network.is_none() && posted.networks.as_ref().is_some_and(|networks| !networks.is_empty()) {
         let is_same = posted.networks.as_deref() == Some(std::slice::from_ref(&from_address));
-        found.forbid(!is_same, "/", "must not specify both networks and ipAddress");
+        errors.forbid(!is_same, "/", "must not specify both networks and ipAddress");
         return None;
     }
     Some(from_address)
 }
 
-fn use_old_network(posted: &mut PostedApp, old: &PostedNetwork, found: &mut Violations) {
+fn use_old_network(posted: &mut PostedApp, old: &PostedNetwork, errors: &mut Violations) {
     match &posted.networks {
         Some(networks) if !networks.is_empty() => {
             let is_same = networks.len() == 1 && mode_of(&networks[0]) == mode_of(old);
             let error = "must not specify both container.docker.network and networks";
-            found.forbid(!is_same, "/", error);
+            errors.forbid(!is_same, "/", error);
         }
         Some(_) | None => posted.networks = Some(vec![old.clone()]),
     }
@@ -96,39 +96,39 @@ fn use_old_network(posted: &mut PostedApp, old: &PostedNetwork, found: &mut Viol
     }
 }
 
-fn move_port_mappings(posted: &mut PostedApp, found: &mut Violations) {
+fn move_port_mappings(posted: &mut PostedApp, errors: &mut Violations) {
     let Some(container) = &mut posted.container else { return };
     let Some(old) = container.docker.as_mut().and_then(|docker| docker.port_mappings.take()) else {
         return;
     };
     match &container.port_mappings {
         Some(new) if *new != old => {
-            found.add("/", "cannot specify both portMappings and docker.portMappings");
+            errors.add("/", "cannot specify both portMappings and docker.portMappings");
         }
         Some(_) | None => container.port_mappings = Some(old),
     }
 }
 
-fn move_ports(posted: &mut PostedApp, is_old_form: bool, found: &mut Violations) {
+fn move_ports(posted: &mut PostedApp, is_old_form: bool, errors: &mut Violations) {
     let ports = posted.ports.take();
-    found.forbid(ports.as_deref().is_some_and(has_twice), "/", "ports must be unique");
+    errors.forbid(ports.as_deref().is_some_and(has_duplicates), "/", "ports must be unique");
     let mode = posted.networks.as_ref().and_then(|networks| networks.first()).map(mode_of);
     let has_mappings = mode.is_some_and(|mode| mode != "host");
     if has_mappings && is_old_form {
         // Compat: Marathon 1.4 repeats the service ports in `ports` and `portDefinitions`. Only their count matters.
         let definitions = posted.port_definitions.take().unwrap_or_default();
         let count = definitions.len().max(ports.unwrap_or_default().len());
-        return widen_port_mappings(posted, count);
+        return pad_port_mappings(posted, count);
     }
     let Some(ports) = ports else { return };
     if has_mappings {
-        return found.forbid(!ports.is_empty(), "/", PORTS_NEED_HOST);
+        return errors.forbid(!ports.is_empty(), "/", PORTS_NEED_HOST);
     }
     match &posted.port_definitions {
         Some(definitions) => {
             let given = definitions.iter().map(|definition| definition.port.unwrap_or(0));
             let error = "cannot specify both ports and port definitions";
-            found.forbid(!given.eq(ports.iter().copied()), "/", error);
+            errors.forbid(!given.eq(ports.iter().copied()), "/", error);
         }
         None => {
             posted.port_definitions = Some(ports.into_iter().map(port_definition).collect());
@@ -144,7 +144,7 @@ pub(super) fn mode_of(network: &PostedNetwork) -> String {
 }
 
 /// Adds port mappings without port numbers until there are `count`.
-fn widen_port_mappings(posted: &mut PostedApp, count: usize) {
+fn pad_port_mappings(posted: &mut PostedApp, count: usize) {
     let Some(container) = posted.container.as_mut().filter(|_| count > 0) else { return };
     let mappings = container.port_mappings.get_or_insert_with(|| vec![default_port_mapping()]);
     let unnamed = PostedPortMapping { container_port: Some(0), ..PostedPortMapping::default() };
@@ -156,7 +156,7 @@ fn port_definition(port: i64) -> PostedPortDefinition {
 }
 
 /// Whether a port other than 0 occurs twice.
-pub(super) fn has_twice(ports: &[i64]) -> bool {
+pub(super) fn has_duplicates(ports: &[i64]) -> bool {
     let mut seen = BTreeSet::new();
     ports.iter().any(|port| *port != 0 && !seen.insert(port))
 }

@@ -43,22 +43,22 @@ impl RunSpec {
     /// # Errors
     /// If the definition violates the schema or a rule, asks for something that is not supported, or can never run.
     pub fn parse(posted: PostedApp) -> Result<Self, Refusal> {
-        let spec = Self::parse_known(posted)?;
-        let mut found = Violations::default();
-        limits::check_id(&spec, &mut found);
-        limits::check_arguments(&spec, &mut found);
-        found.or_invalid()?;
+        let spec = Self::parse_without_limits(posted)?;
+        let mut errors = Violations::default();
+        limits::check_id(&spec, &mut errors);
+        limits::check_arguments(&spec, &mut errors);
+        errors.or_invalid()?;
         Ok(spec)
     }
 
     /// Like [`Self::parse`], but without the size limits, because an earlier release may have accepted oversized apps.
-    pub(super) fn parse_known(posted: PostedApp) -> Result<Self, Refusal> {
+    pub(super) fn parse_without_limits(posted: PostedApp) -> Result<Self, Refusal> {
         schema::check(&posted)?;
         let posted = migrate::migrate(posted)?;
         schema::check(&posted)?;
-        let mut found = Violations::default();
-        let spec = assemble(&posted, &mut found);
-        found.or_invalid()?;
+        let mut errors = Violations::default();
+        let spec = assemble(&posted, &mut errors);
+        errors.or_invalid()?;
         Ok(spec)
     }
 
@@ -69,22 +69,22 @@ impl RunSpec {
 }
 
 /// Builds a best-effort run spec, and records a violation wherever it departs from the client's input.
-fn assemble(posted: &PostedApp, found: &mut Violations) -> RunSpec {
-    let id = id_of(posted, found);
-    let command = command_of(posted, found);
-    let container = container::parse(posted, found);
+fn assemble(posted: &PostedApp, errors: &mut Violations) -> RunSpec {
+    let id = id_of(posted, errors);
+    let command = command_of(posted, errors);
+    let container = container::parse(posted, errors);
     let role = Role::new(posted.role.as_deref().unwrap_or("*"));
-    found.forbid(role.as_str() != "*", "/role", format!("got {role}, expected one of: *"));
-    unbuilt::check(posted, found);
-    let networking = networking::parse(posted, found);
+    errors.forbid(role.as_str() != "*", "/role", format!("got {role}, expected one of: *"));
+    unbuilt::check(posted, errors);
+    let networking = networking::parse(posted, errors);
     let names = environment::declared(&networking).into_iter().map(|(_, name)| name);
     let ports = health::Ports { count: names.len(), names: names.flatten().collect() };
-    let health_checks = health::health_checks(posted, &ports, found);
+    let health_checks = health::health_checks(posted, &ports, errors);
     let is_docker = posted.container.as_ref().is_some_and(container::is_docker);
-    let check = check::parse(posted, is_docker, &ports, found);
-    let readiness_check = health::readiness_check(posted, &ports, found);
+    let check = check::parse(posted, is_docker, &ports, errors);
+    let readiness_check = health::readiness_check(posted, &ports, errors);
     let selection = posted.kill_selection.as_deref().and_then(KillSelection::from_name);
-    let secrets = secrets::parse(posted, id.as_ref(), found);
+    let secrets = secrets::parse(posted, id.as_ref(), errors);
     let spec = RunSpec {
         id: id.unwrap_or_else(PathId::root),
         command,
@@ -92,10 +92,10 @@ fn assemble(posted: &PostedApp, found: &mut Violations) -> RunSpec {
         cpus: quantity(posted.cpus, 1.0),
         mem: quantity(posted.mem, 128.0),
         disk: quantity(posted.disk, 0.0),
-        resource_limits: resource_limits::parse(posted, found),
+        resource_limits: resource_limits::parse(posted, errors),
         instances: posted.instances.map_or(1, |count| u32::try_from(count).unwrap_or(u32::MAX)),
-        constraints: constraints::parse(posted.constraints.as_deref().unwrap_or_default(), found),
-        fetch: fetch::parse(posted, found),
+        constraints: constraints::parse(posted.constraints.as_deref().unwrap_or_default(), errors),
+        fetch: fetch::parse(posted, errors),
         health_checks,
         check,
         readiness_check,
@@ -105,22 +105,22 @@ fn assemble(posted: &PostedApp, found: &mut Violations) -> RunSpec {
         labels: posted.labels.clone().unwrap_or_default(),
         backoff: backoff_of(posted),
         upgrade_strategy: upgrade_strategy_of(posted),
-        dependencies: dependencies_of(posted, found),
+        dependencies: dependencies_of(posted, errors),
         task_kill_grace_period: posted.task_kill_grace_period_seconds.map(seconds),
         kill_selection: selection.unwrap_or_default(),
-        unreachable_strategy: unreachable_strategy_of(posted, found),
-        accepted_resource_roles: roles_of(posted, &role, found),
+        unreachable_strategy: unreachable_strategy_of(posted, errors),
+        accepted_resource_roles: roles_of(posted, &role, errors),
         role,
         container,
     };
-    let is_of_host = matches!(spec.networking, Networking::Host { .. });
+    let is_host_network = matches!(spec.networking, Networking::Host { .. });
     let error = unbuilt::text("a bridge or container network without a Docker container");
-    found.forbid(!is_docker && !is_of_host, "/networks", error);
-    check_single_instance(&spec, found);
+    errors.forbid(!is_docker && !is_host_network, "/networks", error);
+    check_single_instance(&spec, errors);
     spec
 }
 
-pub(super) fn no_id() -> Message {
+pub(super) fn invalid_id_message() -> Message {
     Message::explained(
         format!("must fully match regular expression '{ID_GRAMMAR}'"),
         "must be lower-case letters, digits, inner `-` and `.`, with `/` between groups",
@@ -129,36 +129,36 @@ pub(super) fn no_id() -> Message {
 
 /// The error returned for an invalid id in a request path.
 pub fn invalid_id() -> Refusal {
-    Refusal::rule("/id", no_id())
+    Refusal::rule("/id", invalid_id_message())
 }
 
-fn id_of(posted: &PostedApp, found: &mut Violations) -> Option<AppId> {
+fn id_of(posted: &PostedApp, errors: &mut Violations) -> Option<AppId> {
     let Some(text) = &posted.id else {
-        found.add("/id", Message::missing("id"));
+        errors.add("/id", Message::missing("id"));
         return None;
     };
     match PathId::parse(text) {
         Ok(id) => {
-            found.forbid(id.is_root(), "/", "must not be root");
+            errors.forbid(id.is_root(), "/", "must not be root");
             let is_reserved = id.name().is_some_and(|name| RESERVED.contains(&name));
             let error = format!(
                 "must not end with any of the following reserved keywords: {}",
                 RESERVED.join(", ")
             );
-            found.forbid(is_reserved, "/id", error);
+            errors.forbid(is_reserved, "/id", error);
             Some(id)
         }
         Err(_) => {
-            found.add("/id", no_id());
+            errors.add("/id", invalid_id_message());
             None
         }
     }
 }
 
 /// Parses the command. Exactly one of `cmd` and `args` must be set, though an app with an image may omit both.
-fn command_of(posted: &PostedApp, found: &mut Violations) -> Command {
+fn command_of(posted: &PostedApp, errors: &mut Violations) -> Command {
     let args = posted.args.clone().unwrap_or_default();
-    let is_broken = match (&posted.cmd, args.is_empty()) {
+    let is_invalid = match (&posted.cmd, args.is_empty()) {
         (Some(_), false) => true,
         (None, true) => !posted.container.as_ref().is_some_and(container::has_image),
         (Some(_), true) | (None, false) => false,
@@ -167,7 +167,7 @@ fn command_of(posted: &PostedApp, found: &mut Violations) -> Command {
         "AppDefinition must either contain one of 'cmd' or 'args', and/or a 'container'.",
         "must have `cmd`, `args` or a container image with its own command, but not both `cmd` and `args`",
     );
-    found.forbid(is_broken, "/", error);
+    errors.forbid(is_invalid, "/", error);
     match &posted.cmd {
         Some(shell) => Command::Shell(shell.clone()),
         None if args.is_empty() => Command::OfImage,
@@ -217,17 +217,17 @@ fn is_single_instance(posted: &PostedApp) -> bool {
     label.is_some_and(|value| value.eq_ignore_ascii_case("true"))
 }
 
-fn check_single_instance(spec: &RunSpec, found: &mut Violations) {
+fn check_single_instance(spec: &RunSpec, errors: &mut Violations) {
     let is_single = spec.is_single_instance();
     let error = "Single instance app may only have one instance";
-    found.forbid(is_single && spec.instances > 1, "/", error);
+    errors.forbid(is_single && spec.instances > 1, "/", error);
     let strategy = spec.upgrade_strategy;
     let is_zero = strategy.minimum_health_capacity <= 0.0 && strategy.maximum_over_capacity <= 0.0;
     let error = "a single instance app must set both upgradeStrategy capacities to 0";
-    found.forbid(is_single && !is_zero, "/upgradeStrategy", error);
+    errors.forbid(is_single && !is_zero, "/upgradeStrategy", error);
 }
 
-fn unreachable_strategy_of(posted: &PostedApp, found: &mut Violations) -> UnreachableStrategy {
+fn unreachable_strategy_of(posted: &PostedApp, errors: &mut Violations) -> UnreachableStrategy {
     let (inactive, expunge) = match &posted.unreachable_strategy {
         None => return UnreachableStrategy::default(),
         Some(PostedUnreachableStrategy::Text(_)) => return UnreachableStrategy::Disabled,
@@ -239,14 +239,14 @@ fn unreachable_strategy_of(posted: &PostedApp, found: &mut Violations) -> Unreac
     let error = format!(
         "inactiveAfterSeconds ({inactive}) must be less or equal to expungeAfterSeconds, which is {expunge}"
     );
-    found.forbid(inactive > expunge, "/unreachableStrategy/inactiveAfterSeconds", error);
+    errors.forbid(inactive > expunge, "/unreachableStrategy/inactiveAfterSeconds", error);
     UnreachableStrategy::Window {
         inactive_after: seconds(inactive),
         expunge_after: seconds(expunge),
     }
 }
 
-fn dependencies_of(posted: &PostedApp, found: &mut Violations) -> BTreeSet<PathId> {
+fn dependencies_of(posted: &PostedApp, errors: &mut Violations) -> BTreeSet<PathId> {
     let mut dependencies = BTreeSet::new();
     for (index, text) in posted.dependencies.iter().flatten().enumerate() {
         // Relative ids are resolved against the app's group.
@@ -259,17 +259,17 @@ fn dependencies_of(posted: &PostedApp, found: &mut Violations) -> BTreeSet<PathI
             Ok(id) => {
                 dependencies.insert(id);
             }
-            Err(_) => found.add(format!("/dependencies({index})"), no_id()),
+            Err(_) => errors.add(format!("/dependencies({index})"), invalid_id_message()),
         }
     }
     dependencies
 }
 
-fn roles_of(posted: &PostedApp, role: &Role, found: &mut Violations) -> Option<BTreeSet<Role>> {
+fn roles_of(posted: &PostedApp, role: &Role, errors: &mut Violations) -> Option<BTreeSet<Role>> {
     let given = posted.accepted_resource_roles.as_ref()?;
     let is_known = |text: &String| text == "*" || text == role.as_str();
     let error = format!("acceptedResourceRoles can only contain * and {role}");
-    found.forbid(!given.iter().all(is_known), "/acceptedResourceRoles", error);
+    errors.forbid(!given.iter().all(is_known), "/acceptedResourceRoles", error);
     Some(given.iter().map(|text| Role::new(text.as_str())).collect())
 }
 

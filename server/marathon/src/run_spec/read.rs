@@ -25,7 +25,7 @@ pub fn read<T: DeserializeOwned>(body: &[u8]) -> Result<T, Refusal> {
         return Err(Refusal::Empty);
     }
     let mut value =
-        json_text::read(body).map_err(|mistake| Refusal::Syntax(mistake.to_string()))?;
+        json_text::read(body).map_err(|syntax_error| Refusal::Syntax(syntax_error.to_string()))?;
     let mut violations = Violations::default();
     for _ in 0..(MAX_REPARSED_BYTES / body.len()).clamp(2, MAX_VIOLATIONS) {
         match serde_path_to_error::deserialize(&value) {
@@ -59,7 +59,7 @@ fn path_of(path: &Path) -> String {
 ///
 /// Compat: the keys come from Marathon's validation library (`play.api.data.validation`).
 fn message_of(error: &str) -> Message {
-    let Some((found, expected)) = error.split_once("expected ") else {
+    let Some((actual, expected)) = error.split_once("expected ") else {
         let fits_none = error.starts_with("data did not match any variant");
         return if fits_none {
             Message::explained("error.expected.jsobject", "must be an object {…}")
@@ -68,7 +68,7 @@ fn message_of(error: &str) -> Message {
         };
     };
     let (key, wanted) = match expected {
-        "an integer" if found.contains("floating point") => {
+        "an integer" if actual.contains("floating point") => {
             ("error.expected.int", "a whole number")
         }
         "an integer" | "f64" | "i64" => ("error.expected.jsnumber", "a number"),
@@ -80,19 +80,20 @@ fn message_of(error: &str) -> Message {
         }
         _ => return error.into(),
     };
-    Message::explained(key, format!("must be {wanted}, got {}", value_in(found)))
+    Message::explained(key, format!("must be {wanted}, got {}", value_in(actual)))
 }
 
 /// The unexpected value in a serde error, as the client wrote it: `1` in "invalid type: integer `1`, ".
-fn value_in(found: &str) -> &str {
-    let found = found.split_once(": ").map_or(found, |(_, found)| found).trim_end_matches(", ");
-    match found {
+fn value_in(actual: &str) -> &str {
+    let actual =
+        actual.split_once(": ").map_or(actual, |(_, actual)| actual).trim_end_matches(", ");
+    match actual {
         "sequence" => "a list",
         "map" => "an object",
         _ => ["integer ", "floating point ", "boolean ", "string "]
             .iter()
-            .find_map(|kind| found.strip_prefix(kind))
-            .unwrap_or(found),
+            .find_map(|kind| actual.strip_prefix(kind))
+            .unwrap_or(actual),
     }
 }
 
@@ -103,19 +104,19 @@ fn remove_field(value: &mut Value, path: &Path) -> bool {
         .filter(|segment| matches!(segment, Segment::Seq { .. } | Segment::Map { .. }))
         .collect();
     let Some((last, parents)) = segments.split_last() else { return false };
-    let mut at = value;
+    let mut current = value;
     for segment in parents {
         let next = match segment {
-            Segment::Seq { index } => at.get_mut(index),
-            Segment::Map { key } => at.get_mut(key),
+            Segment::Seq { index } => current.get_mut(index),
+            Segment::Map { key } => current.get_mut(key),
             Segment::Enum { .. } | Segment::Unknown => None,
         };
         match next {
-            Some(next) => at = next,
+            Some(next) => current = next,
             None => return false,
         }
     }
-    match (last, at) {
+    match (last, current) {
         (Segment::Map { key }, Value::Object(members)) => members.remove(key).is_some(),
         // Removing a single element would shift the indices of those after it.
         (Segment::Seq { index }, Value::Array(elements)) => {

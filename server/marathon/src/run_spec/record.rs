@@ -20,8 +20,8 @@ impl RunSpec {
     pub fn restore(record: &[u8]) -> Result<Self, Refusal> {
         // [`read`] gives better messages but is ten times slower, and every record is read at startup.
         match serde_json::from_slice(record) {
-            Ok(posted) => Self::parse_known(posted),
-            Err(_) => Self::parse_known(read(record)?),
+            Ok(posted) => Self::parse_without_limits(posted),
+            Err(_) => Self::parse_without_limits(read(record)?),
         }
     }
 }

@@ -69,9 +69,9 @@ impl Violations {
     /// Adds an error at `path`, such as `/cpus`, `/constraints(0)`, or `/` for the whole definition.
     pub fn add(&mut self, path: impl Into<String>, message: impl Into<Message>) {
         let (path, Message { error, explanation }) = (path.into(), message.into());
-        let known = self.0.iter().position(|violation| violation.path == path);
-        let index = known.unwrap_or(self.0.len());
-        if known.is_none() {
+        let existing = self.0.iter().position(|violation| violation.path == path);
+        let index = existing.unwrap_or(self.0.len());
+        if existing.is_none() {
             if index == MAX_PATHS {
                 return;
             }
@@ -89,20 +89,20 @@ impl Violations {
         errors.push(error);
     }
 
-    /// Adds `message` at `path` if `is_broken`.
+    /// Adds `message` at `path` if `is_violated`.
     pub fn forbid(
         &mut self,
-        is_broken: bool,
+        is_violated: bool,
         path: impl Into<String>,
         message: impl Into<Message>,
     ) {
-        if is_broken {
+        if is_violated {
             self.add(path, message);
         }
     }
 
     /// Adds the violations of an object that is nested at `prefix`.
-    pub(super) fn add_below(&mut self, prefix: &str, nested: Self) {
+    pub(super) fn add_nested(&mut self, prefix: &str, nested: Self) {
         for violation in nested.0.into_iter().take(MAX_PATHS - self.0.len()) {
             let path = format!("{prefix}{}", violation.path.trim_end_matches('/'));
             self.0.push(Violation { path, ..violation });

@@ -39,14 +39,14 @@ impl Limit {
     /// The original's message, if the value is not valid.
     pub(super) fn read(value: &Value, request: Scalar) -> Result<Self, String> {
         let number = match value.as_str() {
-            Some(word) if word.eq_ignore_ascii_case(UNLIMITED) => return Ok(Self::Unlimited),
-            Some(word) => word.parse().ok(),
+            Some(text) if text.eq_ignore_ascii_case(UNLIMITED) => return Ok(Self::Unlimited),
+            Some(text) => text.parse().ok(),
             None => value.as_f64(),
         };
         let Some(limit) = number.and_then(|number| Scalar::from_f64(number).ok()) else {
             let shown = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-            let wanted = format!("It must be '{UNLIMITED}' or a number");
-            return Err(format!("'{shown}' is an invalid resource limit. {wanted}"));
+            let hint = format!("It must be '{UNLIMITED}' or a number");
+            return Err(format!("'{shown}' is an invalid resource limit. {hint}"));
         };
         if limit < request {
             let request = request.to_f64();

@@ -34,58 +34,58 @@ const NAME_RULE: &str = "lower-case letters, digits and inner `-`";
 
 /// Checks each field on its own; absent ones are valid.
 pub(super) fn check(posted: &PostedApp) -> Result<(), Refusal> {
-    let mut found = Violations::default();
+    let mut errors = Violations::default();
     if let Some(id) = &posted.id {
-        check_id(&mut found, id);
+        check_id(&mut errors, id);
     }
-    not_empty(&mut found, "/cmd", posted.cmd.as_deref());
-    not_empty(&mut found, "/role", posted.role.as_deref());
-    within(&mut found, "/cpus", posted.cpus, MIN_CPUS, MAX_QUANTITY);
-    within(&mut found, "/mem", posted.mem, 0.0, MAX_QUANTITY);
-    within(&mut found, "/disk", posted.disk, 0.0, MAX_QUANTITY);
-    within(&mut found, "/backoffFactor", posted.backoff_factor, 1.0, f64::MAX);
+    not_empty(&mut errors, "/cmd", posted.cmd.as_deref());
+    not_empty(&mut errors, "/role", posted.role.as_deref());
+    within(&mut errors, "/cpus", posted.cpus, MIN_CPUS, MAX_QUANTITY);
+    within(&mut errors, "/mem", posted.mem, 0.0, MAX_QUANTITY);
+    within(&mut errors, "/disk", posted.disk, 0.0, MAX_QUANTITY);
+    within(&mut errors, "/backoffFactor", posted.backoff_factor, 1.0, f64::MAX);
     for (path, number) in [
         ("/gpus", posted.gpus),
         ("/backoffSeconds", posted.backoff_seconds),
         ("/maxLaunchDelaySeconds", posted.max_launch_delay_seconds),
         ("/taskKillGracePeriodSeconds", posted.task_kill_grace_period_seconds),
     ] {
-        within(&mut found, path, number, 0, MAX_INT);
+        within(&mut errors, path, number, 0, MAX_INT);
     }
     // Compat: the original accepts any 32-bit number and then runs out of memory.
-    within(&mut found, "/instances", posted.instances, 0, MAX_INSTANCES.into());
+    within(&mut errors, "/instances", posted.instances, 0, MAX_INSTANCES.into());
     if let Some(strategy) = &posted.upgrade_strategy {
         let path = |name| format!("/upgradeStrategy/{name}");
         let over = strategy.maximum_over_capacity;
-        within(&mut found, path("maximumOverCapacity"), over, 0.0, 1.0);
+        within(&mut errors, path("maximumOverCapacity"), over, 0.0, 1.0);
         let healthy = strategy.minimum_health_capacity;
-        within(&mut found, path("minimumHealthCapacity"), healthy, 0.0, 1.0);
+        within(&mut errors, path("minimumHealthCapacity"), healthy, 0.0, 1.0);
     }
-    one_of(&mut found, "/killSelection", &KillSelection::NAMES, posted.kill_selection.as_deref());
-    check_unreachable(&mut found, posted.unreachable_strategy.as_ref());
+    one_of(&mut errors, "/killSelection", &KillSelection::NAMES, posted.kill_selection.as_deref());
+    check_unreachable(&mut errors, posted.unreachable_strategy.as_ref());
     let no_roles = posted.accepted_resource_roles.as_ref().is_some_and(Vec::is_empty);
-    found.forbid(no_roles, "/acceptedResourceRoles", Message::empty());
-    check_env(&mut found, posted);
-    check_secrets(&mut found, posted);
-    check_networks(&mut found, posted);
+    errors.forbid(no_roles, "/acceptedResourceRoles", Message::empty());
+    check_env(&mut errors, posted);
+    check_secrets(&mut errors, posted);
+    check_networks(&mut errors, posted);
     for (index, definition) in posted.port_definitions.iter().flatten().enumerate() {
-        check_port_definition(&mut found, index, definition);
+        check_port_definition(&mut errors, index, definition);
     }
     for (index, port) in posted.ports.iter().flatten().enumerate() {
-        within(&mut found, format!("/ports({index})"), Some(*port), 0, 65_535);
+        within(&mut errors, format!("/ports({index})"), Some(*port), 0, 65_535);
     }
     if let Some(container) = &posted.container {
-        check_container(&mut found, container);
+        check_container(&mut errors, container);
     }
-    health::check(&mut found, posted);
+    health::check(&mut errors, posted);
     if let Some(given) = &posted.check {
-        check::check(&mut found, given);
+        check::check(&mut errors, given);
     }
-    found.or_schema()
+    errors.or_schema()
 }
 
 fn within<T: PartialOrd + Display>(
-    found: &mut Violations,
+    errors: &mut Violations,
     path: impl Into<String>,
     value: Option<T>,
     min: T,
@@ -93,27 +93,27 @@ fn within<T: PartialOrd + Display>(
 ) {
     let Some(value) = value else { return };
     if value < min {
-        found.add(path, Message::too_small(min, value));
+        errors.add(path, Message::too_small(min, value));
     } else if value > max {
-        found.add(path, Message::too_large(max, value));
+        errors.add(path, Message::too_large(max, value));
     }
 }
 
-fn not_empty(found: &mut Violations, path: impl Into<String>, text: Option<&str>) {
-    found.forbid(text.is_some_and(str::is_empty), path, Message::empty());
+fn not_empty(errors: &mut Violations, path: impl Into<String>, text: Option<&str>) {
+    errors.forbid(text.is_some_and(str::is_empty), path, Message::empty());
 }
 
-/// Checks that `given` is one of the values in `known`, ignoring case.
-fn one_of(found: &mut Violations, path: impl Into<String>, known: &[&str], given: Option<&str>) {
+/// Checks that `given` is one of the values in `allowed`, ignoring case.
+fn one_of(errors: &mut Violations, path: impl Into<String>, allowed: &[&str], given: Option<&str>) {
     let Some(given) = given else { return };
-    if !known.iter().any(|word| word.eq_ignore_ascii_case(given)) {
-        found.add(path, Message::unknown_word(known, given));
+    if !allowed.iter().any(|value| value.eq_ignore_ascii_case(given)) {
+        errors.add(path, Message::not_one_of(allowed, given));
     }
 }
 
 /// Checks the syntax of a full id, in which a segment may be `..`.
-fn check_id(found: &mut Violations, id: &str) {
-    not_empty(found, "/id", Some(id));
+fn check_id(errors: &mut Violations, id: &str) {
+    not_empty(errors, "/id", Some(id));
     let is_label = |label: &str| {
         !label.is_empty()
             && label.bytes().all(|b| matches!(b, b'a'..=b'z' | b'0'..=b'9' | b'-'))
@@ -124,28 +124,28 @@ fn check_id(found: &mut Violations, id: &str) {
         .split('/')
         .all(|segment| segment.is_empty() || segment == ".." || segment.split('.').all(is_label));
     if !fits {
-        found.add("/id", Message::no_match(ID_RULE, id));
+        errors.add("/id", Message::no_match(ID_RULE, id));
     }
 }
 
-fn check_unreachable(found: &mut Violations, strategy: Option<&PostedUnreachableStrategy>) {
+fn check_unreachable(errors: &mut Violations, strategy: Option<&PostedUnreachableStrategy>) {
     match strategy {
         Some(PostedUnreachableStrategy::Text(text)) => {
-            one_of(found, "/unreachableStrategy", &["disabled"], Some(text));
+            one_of(errors, "/unreachableStrategy", &["disabled"], Some(text));
         }
         Some(PostedUnreachableStrategy::Window {
             inactive_after_seconds,
             expunge_after_seconds,
         }) => {
             let path = |name| format!("/unreachableStrategy/{name}");
-            within(found, path("inactiveAfterSeconds"), *inactive_after_seconds, 0, MAX_INT);
-            within(found, path("expungeAfterSeconds"), *expunge_after_seconds, 0, MAX_INT);
+            within(errors, path("inactiveAfterSeconds"), *inactive_after_seconds, 0, MAX_INT);
+            within(errors, path("expungeAfterSeconds"), *expunge_after_seconds, 0, MAX_INT);
         }
         None => {}
     }
 }
 
-fn check_secrets(found: &mut Violations, posted: &PostedApp) {
+fn check_secrets(errors: &mut Violations, posted: &PostedApp) {
     for (name, secret) in posted.secrets.iter().filter_map(Value::as_object).flatten() {
         let error = match secret.get("source").map(Value::as_str) {
             None => Message::missing("source"),
@@ -153,66 +153,70 @@ fn check_secrets(found: &mut Violations, posted: &PostedApp) {
             Some(Some("")) => Message::empty(),
             Some(Some(_)) => continue,
         };
-        found.add(format!("/secrets/{name}/source"), error);
+        errors.add(format!("/secrets/{name}/source"), error);
     }
 }
 
-fn check_env(found: &mut Violations, posted: &PostedApp) {
+fn check_env(errors: &mut Violations, posted: &PostedApp) {
     for (name, value) in posted.env.iter().flatten() {
         if name.is_empty() {
             let nameless = Message::explained("error.minLength", "a variable must have a name");
-            found.add("/env/", nameless);
+            errors.add("/env/", nameless);
         }
         let is_secret = value.get("secret").is_some_and(Value::is_string);
         if !value.is_string() && !is_secret {
             // Compat: numbers are not converted to strings.
             let explanation = format!("must be text: write it as {:?}", value.to_string());
             let no_text = Message::explained("error.expected.jsstring", explanation);
-            found.add(format!("/env/{name}"), no_text);
+            errors.add(format!("/env/{name}"), no_text);
         }
     }
 }
 
-fn check_networks(found: &mut Violations, posted: &PostedApp) {
+fn check_networks(errors: &mut Violations, posted: &PostedApp) {
     let modes = ["host", "container/bridge", "container"];
     for (index, network) in posted.networks.iter().flatten().enumerate() {
-        one_of(found, format!("/networks({index})/mode"), &modes, network.mode.as_deref());
+        one_of(errors, format!("/networks({index})/mode"), &modes, network.mode.as_deref());
         if let Some(name) = &network.name
             && (!is_name(name, "-_") || name.len() > 63)
         {
             let rule = "at most 63 lower-case letters, digits and inner `-` or `_`";
-            found.add(format!("/networks({index})/name"), Message::no_match(rule, name));
+            errors.add(format!("/networks({index})/name"), Message::no_match(rule, name));
         }
     }
 }
 
-fn check_container(found: &mut Violations, container: &PostedContainer) {
-    one_of(found, "/container/type", &["DOCKER", "MESOS"], container.kind.as_deref());
+fn check_container(errors: &mut Violations, container: &PostedContainer) {
+    one_of(errors, "/container/type", &["DOCKER", "MESOS"], container.kind.as_deref());
     for (index, mapping) in container.port_mappings.iter().flatten().enumerate() {
-        check_port_mapping(found, &format!("/container/portMappings({index})"), mapping);
+        check_port_mapping(errors, &format!("/container/portMappings({index})"), mapping);
     }
     for (index, volume) in container.volumes.iter().flatten().enumerate() {
-        check_volume(found, &format!("/container/volumes({index})"), volume);
+        check_volume(errors, &format!("/container/volumes({index})"), volume);
     }
     let Some(docker) = &container.docker else { return };
     for (index, parameter) in docker.parameters.iter().flatten().enumerate() {
         let path = format!("/container/docker/parameters({index})");
-        found.forbid(parameter.key.is_none(), format!("{path}/key"), Message::missing("key"));
-        found.forbid(parameter.value.is_none(), format!("{path}/value"), Message::missing("value"));
+        errors.forbid(parameter.key.is_none(), format!("{path}/key"), Message::missing("key"));
+        errors.forbid(
+            parameter.value.is_none(),
+            format!("{path}/value"),
+            Message::missing("value"),
+        );
     }
     let is_mesos = container.kind.as_deref().is_some_and(|kind| kind.eq_ignore_ascii_case("MESOS"));
     let no_image = docker.image.is_none() && !is_mesos;
-    found.forbid(no_image, "/container/docker/image", Message::missing("image"));
+    errors.forbid(no_image, "/container/docker/image", Message::missing("image"));
     let networks = ["BRIDGE", "HOST", "USER", "NONE"];
-    one_of(found, "/container/docker/network", &networks, docker.network.as_deref());
+    one_of(errors, "/container/docker/network", &networks, docker.network.as_deref());
     for (index, mapping) in docker.port_mappings.iter().flatten().enumerate() {
-        check_port_mapping(found, &format!("/container/docker/portMappings({index})"), mapping);
+        check_port_mapping(errors, &format!("/container/docker/portMappings({index})"), mapping);
     }
 }
 
 /// A host volume needs `containerPath`, `hostPath` and `mode`; other kinds of volume have their own rules.
-fn check_volume(found: &mut Violations, path: &str, volume: &PostedVolume) {
-    one_of(found, format!("{path}/mode"), &["RO", "RW"], volume.mode.as_deref());
+fn check_volume(errors: &mut Violations, path: &str, volume: &PostedVolume) {
+    one_of(errors, format!("{path}/mode"), &["RO", "RW"], volume.mode.as_deref());
     let is_other =
         [&volume.persistent, &volume.external, &volume.secret].iter().any(|kind| kind.is_some());
     for (name, is_missing) in [
@@ -220,35 +224,45 @@ fn check_volume(found: &mut Violations, path: &str, volume: &PostedVolume) {
         ("hostPath", volume.host_path.is_none() && !is_other),
         ("mode", volume.mode.is_none() && !is_other),
     ] {
-        found.forbid(is_missing, format!("{path}/{name}"), Message::missing(name));
+        errors.forbid(is_missing, format!("{path}/{name}"), Message::missing(name));
     }
 }
 
-fn check_port_mapping(found: &mut Violations, path: &str, mapping: &PostedPortMapping) {
-    within(found, format!("{path}/containerPort"), mapping.container_port, 0, 65_535);
-    within(found, format!("{path}/hostPort"), mapping.host_port, 0, 65_535);
-    within(found, format!("{path}/servicePort"), mapping.service_port, 0, 65_535);
-    check_port_words(found, path, mapping.name.as_deref(), mapping.protocol.as_deref());
+fn check_port_mapping(errors: &mut Violations, path: &str, mapping: &PostedPortMapping) {
+    within(errors, format!("{path}/containerPort"), mapping.container_port, 0, 65_535);
+    within(errors, format!("{path}/hostPort"), mapping.host_port, 0, 65_535);
+    within(errors, format!("{path}/servicePort"), mapping.service_port, 0, 65_535);
+    check_port_name_and_protocol(
+        errors,
+        path,
+        mapping.name.as_deref(),
+        mapping.protocol.as_deref(),
+    );
 }
 
-fn check_port_definition(found: &mut Violations, index: usize, definition: &PostedPortDefinition) {
+fn check_port_definition(errors: &mut Violations, index: usize, definition: &PostedPortDefinition) {
     let path = format!("/portDefinitions({index})");
-    within(found, format!("{path}/port"), definition.port, 0, 65_535);
-    check_port_words(found, &path, definition.name.as_deref(), definition.protocol.as_deref());
+    within(errors, format!("{path}/port"), definition.port, 0, 65_535);
+    check_port_name_and_protocol(
+        errors,
+        &path,
+        definition.name.as_deref(),
+        definition.protocol.as_deref(),
+    );
 }
 
-fn check_port_words(
-    found: &mut Violations,
+fn check_port_name_and_protocol(
+    errors: &mut Violations,
     path: &str,
     name: Option<&str>,
     protocol: Option<&str>,
 ) {
     if let Some(name) = name.filter(|name| !is_name(name, "-")) {
-        found.add(format!("{path}/name"), Message::no_match(NAME_RULE, name));
+        errors.add(format!("{path}/name"), Message::no_match(NAME_RULE, name));
     }
     if let Some(protocol) = protocol.filter(|protocol| Protocol::from_name(protocol).is_none()) {
-        let unknown = Message::unknown_word(&["tcp", "udp", "udp,tcp"], protocol);
-        found.add(format!("{path}/protocol"), unknown);
+        let unknown = Message::not_one_of(&["tcp", "udp", "udp,tcp"], protocol);
+        errors.add(format!("{path}/protocol"), unknown);
     }
 }
 

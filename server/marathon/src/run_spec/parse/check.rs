@@ -11,16 +11,16 @@ use crate::run_spec::{CheckPort, Scheme, Violations};
 
 const PATH: &str = "/check";
 
-/// Parses the check, if there is one; adds any errors to `found`.
+/// Parses the check, if there is one; adds any violations to `errors`.
 pub(super) fn parse(
     posted: &PostedApp,
     is_docker: bool,
     ports: &Ports<'_>,
-    found: &mut Violations,
+    errors: &mut Violations,
 ) -> Option<Check> {
     let given = posted.check.as_ref()?;
-    found.forbid(is_docker, "/", "AppDefinition must not use 'checks' if using docker");
-    let question = question(given, ports, found)?;
+    errors.forbid(is_docker, "/", "AppDefinition must not use 'checks' if using docker");
+    let question = question(given, ports, errors)?;
     Some(Check {
         question,
         interval: seconds(given.interval_seconds, 60),
@@ -29,27 +29,27 @@ pub(super) fn parse(
     })
 }
 
-fn question(given: &PostedCheck, ports: &Ports<'_>, found: &mut Violations) -> Option<Question> {
+fn question(given: &PostedCheck, ports: &Ports<'_>, errors: &mut Violations) -> Option<Question> {
     match (&given.http, &given.tcp, &given.exec) {
         (Some(http), None, None) => {
             // Compat: HTTPS is refused, because a Mesos `CheckInfo` has no field for the scheme. The original also
             // fails on HTTPS.
             let is_https = Scheme::from_protocol(http.scheme.as_deref()) == Scheme::Https;
-            found.forbid(is_https, format!("{PATH}/http/scheme"), unbuilt::text("HTTPS"));
-            let port = port(http.port, http.port_index, ports, found);
+            errors.forbid(is_https, format!("{PATH}/http/scheme"), unbuilt::text("HTTPS"));
+            let port = port(http.port, http.port_index, ports, errors);
             Some(Question::Http { path: http.path.clone(), port })
         }
         (None, Some(tcp), None) => {
-            Some(Question::Tcp { port: port(tcp.port, tcp.port_index, ports, found) })
+            Some(Question::Tcp { port: port(tcp.port, tcp.port_index, ports, errors) })
         }
         (None, None, Some(exec)) => {
             let command = exec.command.as_ref().and_then(command);
             let error = "must be either a shell command or an argv that names a program";
-            found.forbid(command.is_none(), format!("{PATH}/exec/command"), error);
+            errors.forbid(command.is_none(), format!("{PATH}/exec/command"), error);
             command.map(Question::Exec)
         }
         _ => {
-            found.add(PATH, "must be exactly one of http, tcp and exec");
+            errors.add(PATH, "must be exactly one of http, tcp and exec");
             None
         }
     }
@@ -60,7 +60,7 @@ fn port(
     number: Option<i64>,
     index: Option<i64>,
     ports: &Ports<'_>,
-    found: &mut Violations,
+    errors: &mut Violations,
 ) -> CheckPort {
     if let Some(number) = number.and_then(|number| u16::try_from(number).ok()) {
         return CheckPort::Number(number);
@@ -68,7 +68,7 @@ fn port(
     let index = u32::try_from(index.unwrap_or(0)).unwrap_or(u32::MAX);
     let error =
         "check port index must address an element of the ports array or container port mappings.";
-    found.forbid(index as usize >= ports.count, PATH, error);
+    errors.forbid(index as usize >= ports.count, PATH, error);
     CheckPort::Index(index)
 }
 

@@ -10,20 +10,20 @@ const OPERATORS: &str =
 const NO_PATTERN: &str = "LIKE and UNLIKE require a non-empty, regular expression value";
 const IS_TEXT: &str = "IS only supports Mesos text and float values (see http://mesos.apache.org/documentation/latest/attributes-resources/)";
 
-/// Parses the constraints; adds any errors to `found`.
-pub(super) fn parse(given: &[Vec<String>], found: &mut Violations) -> Vec<Constraint> {
+/// Parses the constraints; adds any violations to `errors`.
+pub(super) fn parse(given: &[Vec<String>], errors: &mut Violations) -> Vec<Constraint> {
     let mut constraints = Vec::with_capacity(given.len());
-    for (index, words) in given.iter().enumerate() {
-        match parse_one(words) {
+    for (index, parts) in given.iter().enumerate() {
+        match parse_one(parts) {
             Ok(constraint) => constraints.push(constraint),
-            Err(error) => found.add(format!("/constraints({index})"), error),
+            Err(error) => errors.add(format!("/constraints({index})"), error),
         }
     }
     constraints
 }
 
-fn parse_one(words: &[String]) -> Result<Constraint, &'static str> {
-    let (field, operator, value) = match words {
+fn parse_one(parts: &[String]) -> Result<Constraint, &'static str> {
+    let (field, operator, value) = match parts {
         [field, operator] => (field, operator, None),
         [field, operator, value] => (field, operator, Some(value.as_str())),
         _ => return Err("Each constraint must have either 2 or 3 fields"),

@@ -4,13 +4,13 @@ use wire::marathon::PostedDocker;
 
 use crate::run_spec::{Docker, Parameter, Violations};
 
-/// Parses the options; adds any errors to `found`.
+/// Parses the options; adds any violations to `errors`.
 ///
 /// Docker `parameters` are not checked here, because only the agent knows which are supported. The agent names any
 /// parameter that it refuses.
-pub(super) fn parse(docker: &PostedDocker, found: &mut Violations) -> Docker {
+pub(super) fn parse(docker: &PostedDocker, errors: &mut Violations) -> Docker {
     let image = docker.image.clone().unwrap_or_default();
-    found.forbid(image.trim().is_empty(), "/container/docker/image", "must not be empty");
+    errors.forbid(image.trim().is_empty(), "/container/docker/image", "must not be empty");
     let parameters = docker.parameters.iter().flatten().map(|parameter| Parameter {
         key: parameter.key.clone().unwrap_or_default(),
         value: parameter.value.clone().unwrap_or_default(),

@@ -11,8 +11,8 @@ const MAX_URI: usize = 1_024;
 const ARCHIVES: [&str; 9] =
     [".tar", ".tar.gz", ".tar.bz2", ".tar.xz", ".gz", ".tgz", ".tbz2", ".txz", ".zip"];
 
-/// Parses the files to fetch; adds any errors to `found`.
-pub(super) fn parse(posted: &PostedApp, found: &mut Violations) -> Vec<Fetch> {
+/// Parses the files to fetch; adds any violations to `errors`.
+pub(super) fn parse(posted: &PostedApp, errors: &mut Violations) -> Vec<Fetch> {
     let fetch = posted.fetch.as_deref().unwrap_or_default();
     let mut uris = posted.uris.as_deref().unwrap_or_default();
     // Compat: Marathon 1.4 responds with both fields, and its clients send both back.
@@ -20,15 +20,15 @@ pub(super) fn parse(posted: &PostedApp, found: &mut Violations) -> Vec<Fetch> {
         uris = &[];
     }
     let error = "may not be set in conjunction with fetch";
-    found.forbid(!fetch.is_empty() && !uris.is_empty(), "/uris", error);
+    errors.forbid(!fetch.is_empty() && !uris.is_empty(), "/uris", error);
     let mut all = Vec::with_capacity(fetch.len() + uris.len());
     for (index, given) in fetch.iter().enumerate() {
         let path = format!("/fetch({index})");
         let uri = given.uri.clone().unwrap_or_default();
-        check_uri(&uri, &format!("{path}/uri"), found);
+        check_uri(&uri, &format!("{path}/uri"), errors);
         if let Some(name) = &given.dest_path {
             let error = "must be a relative path inside the sandbox without '..'";
-            found.forbid(!stays_inside(name), format!("{path}/destPath"), error);
+            errors.forbid(!stays_inside(name), format!("{path}/destPath"), error);
         }
         all.push(Fetch {
             uri,
@@ -39,11 +39,11 @@ pub(super) fn parse(posted: &PostedApp, found: &mut Violations) -> Vec<Fetch> {
         });
     }
     for uri in uris {
-        check_uri(uri, "/uris", found);
+        check_uri(uri, "/uris", errors);
         let file = uri.split(['?', '#']).next().unwrap_or_default();
         all.push(Fetch {
             uri: uri.clone(),
-            extract: ARCHIVES.iter().any(|ending| file.ends_with(ending)),
+            extract: ARCHIVES.iter().any(|extension| file.ends_with(extension)),
             executable: false,
             cache: false,
             dest_path: None,
@@ -52,11 +52,11 @@ pub(super) fn parse(posted: &PostedApp, found: &mut Violations) -> Vec<Fetch> {
     all
 }
 
-fn check_uri(uri: &str, path: &str, found: &mut Violations) {
-    found.forbid(uri.chars().count() > MAX_URI, path, "must not be longer than 1024 characters");
-    let is_wrong = |c: char| c.is_control() || c.is_whitespace() || matches!(c, '\'' | '\\');
-    let is_nothing = uri.trim().is_empty();
-    found.forbid(is_nothing || uri.contains(is_wrong), path, "URI has invalid syntax.");
+fn check_uri(uri: &str, path: &str, errors: &mut Violations) {
+    errors.forbid(uri.chars().count() > MAX_URI, path, "must not be longer than 1024 characters");
+    let is_invalid = |c: char| c.is_control() || c.is_whitespace() || matches!(c, '\'' | '\\');
+    let is_blank = uri.trim().is_empty();
+    errors.forbid(is_blank || uri.contains(is_invalid), path, "URI has invalid syntax.");
 }
 
 /// Whether a relative path stays inside its folder.

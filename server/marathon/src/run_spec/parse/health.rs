@@ -17,20 +17,20 @@ pub(super) struct Ports<'a> {
     pub(super) names: Vec<&'a str>,
 }
 
-/// Parses the health checks; adds any errors to `found`.
+/// Parses the health checks; adds any violations to `errors`.
 pub(super) fn health_checks(
     posted: &PostedApp,
     ports: &Ports<'_>,
-    found: &mut Violations,
+    errors: &mut Violations,
 ) -> Vec<HealthCheck> {
     let given = posted.health_checks.iter().flatten().enumerate();
     let checks: Vec<HealthCheck> =
-        given.map(|(index, check)| health_check(index, check, posted, ports, found)).collect();
-    let of_mesos = || checks.iter().filter(|check| check.prober() == Prober::Mesos);
+        given.map(|(index, check)| health_check(index, check, posted, ports, errors)).collect();
+    let mesos_checks = || checks.iter().filter(|check| check.prober() == Prober::Mesos);
     // Compat: several COMMAND checks are accepted, but only the first one is used.
-    let only_commands = of_mesos().all(|check| matches!(check.probe, Probe::Command(_)));
+    let only_commands = mesos_checks().all(|check| matches!(check.probe, Probe::Command(_)));
     let error = "AppDefinition can contain at most one Mesos health check";
-    found.forbid(of_mesos().count() > 1 && !only_commands, "/", error);
+    errors.forbid(mesos_checks().count() > 1 && !only_commands, "/", error);
     checks
 }
 
@@ -39,17 +39,17 @@ fn health_check(
     given: &PostedHealthCheck,
     posted: &PostedApp,
     ports: &Ports<'_>,
-    found: &mut Violations,
+    errors: &mut Violations,
 ) -> HealthCheck {
     let path = format!("/healthChecks({index})");
     let protocol = given.protocol.as_deref().unwrap_or("HTTP").to_ascii_uppercase();
-    let probe = probe(given, &protocol, &path, ports, found);
+    let probe = probe(given, &protocol, &path, ports, errors);
     let ip_protocol = given.ip_protocol.as_deref().and_then(IpProtocol::from_name);
     let is_v6 = ip_protocol == Some(IpProtocol::V6);
     let is_docker = posted.container.as_ref().is_some_and(is_docker);
     let error =
         "IPv6 can only be used for container type DOCKER and Mesos http/https/tcp health checks";
-    found.forbid(is_v6 && !(is_docker && protocol.starts_with("MESOS_")), &path, error);
+    errors.forbid(is_v6 && !(is_docker && protocol.starts_with("MESOS_")), &path, error);
     HealthCheck {
         probe,
         grace_period: seconds(given.grace_period_seconds, 300),
@@ -69,12 +69,12 @@ fn probe(
     protocol: &str,
     path: &str,
     ports: &Ports<'_>,
-    found: &mut Violations,
+    errors: &mut Violations,
 ) -> Probe {
     let is_command = protocol == "COMMAND";
     let command = given.command.as_ref().map(|command| command.value.clone());
     let error = "a command is required with protocol COMMAND and not allowed with any other";
-    found.forbid(command.is_some() != is_command, format!("{path}/command"), error);
+    errors.forbid(command.is_some() != is_command, format!("{path}/command"), error);
     if is_command {
         return Probe::Command(command.unwrap_or_default());
     }
@@ -84,7 +84,7 @@ fn probe(
             let index = given.port_index.unwrap_or(0);
             let index = u32::try_from(index).unwrap_or(u32::MAX);
             let error = "Health check port indices must address an element of the ports array or container port mappings.";
-            found.forbid(index as usize >= ports.count, path, error);
+            errors.forbid(index as usize >= ports.count, path, error);
             CheckPort::Index(index)
         }
     };
@@ -102,22 +102,22 @@ fn probe(
     }
 }
 
-/// Parses the readiness check, if there is one; adds any errors to `found`.
+/// Parses the readiness check, if there is one; adds any violations to `errors`.
 pub(super) fn readiness_check(
     posted: &PostedApp,
     ports: &Ports<'_>,
-    found: &mut Violations,
+    errors: &mut Violations,
 ) -> Option<ReadinessCheck> {
     let given = posted.readiness_checks.as_deref().unwrap_or_default();
-    found.forbid(given.len() > 1, "/readinessChecks", "only one readiness check is supported");
+    errors.forbid(given.len() > 1, "/readinessChecks", "only one readiness check is supported");
     let check = readiness(given.first()?);
     let path = "/readinessChecks(0)";
     let error = format!("No port definition reference for portName {}", check.port_name);
     let is_known = ports.names.contains(&check.port_name.as_str());
-    found.forbid(!is_known, format!("{path}/portName"), error);
+    errors.forbid(!is_known, format!("{path}/portName"), error);
     let (timeout, interval) = (check.timeout.as_secs(), check.interval.as_secs());
     let error = format!("got {timeout}, expected less than {interval}");
-    found.forbid(timeout >= interval, format!("{path}/timeoutSeconds"), error);
+    errors.forbid(timeout >= interval, format!("{path}/timeoutSeconds"), error);
     Some(check)
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use wire::marathon::{PostedApp, PostedNetwork, PostedPortDefinition, PostedPortMapping};
 
-use crate::run_spec::migrate::{PORTS_NEED_HOST, has_twice, mode_of};
+use crate::run_spec::migrate::{PORTS_NEED_HOST, has_duplicates, mode_of};
 use crate::run_spec::{
     ContainerNetwork, Networking, PortDefinition, PortMapping, Protocol, Violations,
 };
@@ -12,57 +12,58 @@ use crate::run_spec::{
 /// Name of the port that an app gets if it declares none.
 const DEFAULT_PORT: &str = "default";
 
-/// Parses the network mode and the ports; adds any errors to `found`.
-pub(super) fn parse(posted: &PostedApp, found: &mut Violations) -> Networking {
+/// Parses the network mode and the ports; adds any violations to `errors`.
+pub(super) fn parse(posted: &PostedApp, errors: &mut Violations) -> Networking {
     let Some(networks) = &posted.networks else {
         // Compat: the port mappings of a definition without networks are silently dropped.
-        return host(posted, found);
+        return host(posted, errors);
     };
-    check_networks(networks, found);
-    let has_ports = |list: bool, error, found: &mut Violations| found.forbid(list, "/", error);
+    check_networks(networks, errors);
+    let forbid_ports =
+        |is_present: bool, error, errors: &mut Violations| errors.forbid(is_present, "/", error);
     match networks.first().map(mode_of).as_deref() {
         Some("host") => {
             let container = posted.container.as_ref();
             let mappings = container.and_then(|container| container.port_mappings.as_ref());
             let is_mapped = mappings.is_some_and(|mappings| !mappings.is_empty());
-            has_ports(is_mapped, "portMappings are not allowed with host-networking", found);
-            host(posted, found)
+            forbid_ports(is_mapped, "portMappings are not allowed with host-networking", errors);
+            host(posted, errors)
         }
         mode => {
             let definitions = posted.port_definitions.as_ref();
             let is_defined = definitions.is_some_and(|definitions| !definitions.is_empty());
-            has_ports(is_defined, PORTS_NEED_HOST, found);
+            forbid_ports(is_defined, PORTS_NEED_HOST, errors);
             if mode == Some("container/bridge") {
                 let labels = networks.first().and_then(|network| network.labels.clone());
-                let port_mappings = port_mappings(posted, Some(0), found);
+                let port_mappings = port_mappings(posted, Some(0), errors);
                 Networking::Bridge { port_mappings, labels: labels.unwrap_or_default() }
             } else {
                 let network = container_network(networks.first());
-                let port_mappings = port_mappings(posted, None, found);
+                let port_mappings = port_mappings(posted, None, errors);
                 Networking::Container { network, port_mappings }
             }
         }
     }
 }
 
-fn check_networks(networks: &[PostedNetwork], found: &mut Violations) {
+fn check_networks(networks: &[PostedNetwork], errors: &mut Violations) {
     let modes: Vec<String> = networks.iter().map(mode_of).collect();
     let all_containers = modes.iter().all(|mode| mode == "container");
     let error = "May specify a single host network, single bridge network, or else 1-to-n container networks";
-    found.forbid(networks.len() > 1 && !all_containers, "/networks", error);
+    errors.forbid(networks.len() > 1 && !all_containers, "/networks", error);
     for (network, mode) in networks.iter().zip(&modes) {
         let has_labels = network.labels.as_ref().is_some_and(|labels| !labels.is_empty());
         let has_name = network.name.is_some();
         match mode.as_str() {
             "host" => {
                 let error = "Host networks may not have names or labels";
-                found.forbid(has_name || has_labels, "/networks", error);
+                errors.forbid(has_name || has_labels, "/networks", error);
             }
             "container/bridge" => {
-                found.forbid(has_name, "/networks", "Bridge networks may not have names");
+                errors.forbid(has_name, "/networks", "Bridge networks may not have names");
             }
             _ => {
-                found.forbid(
+                errors.forbid(
                     !has_name,
                     "/networks",
                     "Network name must be specified when container network is selected.",
@@ -72,11 +73,11 @@ fn check_networks(networks: &[PostedNetwork], found: &mut Violations) {
     }
     let mut seen = BTreeSet::new();
     let mut all = networks.iter().zip(modes);
-    let is_twice = all.any(|(it, mode)| !seen.insert((mode, &it.name, &it.labels)));
-    found.forbid(is_twice, "/networks", "Duplicate networks are not allowed");
+    let has_duplicate = all.any(|(it, mode)| !seen.insert((mode, &it.name, &it.labels)));
+    errors.forbid(has_duplicate, "/networks", "Duplicate networks are not allowed");
     let error =
         "may only specify a single container network when using the Docker container engine";
-    found.forbid(networks.len() > 1 && all_containers, "/", error);
+    errors.forbid(networks.len() > 1 && all_containers, "/", error);
 }
 
 fn container_network(given: Option<&PostedNetwork>) -> ContainerNetwork {
@@ -86,7 +87,7 @@ fn container_network(given: Option<&PostedNetwork>) -> ContainerNetwork {
     }
 }
 
-fn host(posted: &PostedApp, found: &mut Violations) -> Networking {
+fn host(posted: &PostedApp, errors: &mut Violations) -> Networking {
     let port_definitions = match &posted.port_definitions {
         Some(given) => given.iter().map(port_definition).collect(),
         None => vec![PortDefinition {
@@ -98,9 +99,9 @@ fn host(posted: &PostedApp, found: &mut Violations) -> Networking {
     };
     let ports: Vec<i64> =
         port_definitions.iter().map(|definition| definition.port.into()).collect();
-    found.forbid(has_twice(&ports), "/portDefinitions", "Ports must be unique.");
+    errors.forbid(has_duplicates(&ports), "/portDefinitions", "Ports must be unique.");
     let names = port_definitions.iter().filter_map(|definition| definition.name.as_deref());
-    check_names(names.collect(), "/portDefinitions", found);
+    check_names(names.collect(), "/portDefinitions", errors);
     Networking::Host { port_definitions, require_ports: posted.require_ports.unwrap_or(false) }
 }
 
@@ -108,7 +109,7 @@ fn host(posted: &PostedApp, found: &mut Violations) -> Networking {
 fn port_mappings(
     posted: &PostedApp,
     host_port: Option<u16>,
-    found: &mut Violations,
+    errors: &mut Violations,
 ) -> Vec<PortMapping> {
     let given = posted.container.as_ref().and_then(|container| container.port_mappings.as_ref());
     let port_mappings: Vec<_> = match given {
@@ -116,10 +117,10 @@ fn port_mappings(
         None => vec![port_mapping(&default_port_mapping(), host_port)],
     };
     for (index, mapping) in given.into_iter().flatten().enumerate() {
-        check_network_names(posted, index, mapping, found);
+        check_network_names(posted, index, mapping, errors);
     }
     let names = port_mappings.iter().filter_map(|mapping| mapping.name.as_deref());
-    check_names(names.collect(), "/container/portMappings", found);
+    check_names(names.collect(), "/container/portMappings", errors);
     port_mappings
 }
 
@@ -128,21 +129,21 @@ fn check_network_names(
     posted: &PostedApp,
     index: usize,
     mapping: &PostedPortMapping,
-    found: &mut Violations,
+    errors: &mut Violations,
 ) {
     let networks = posted.networks.iter().flatten();
     let known: Vec<&str> = networks.filter_map(|network| network.name.as_deref()).collect();
-    for (at, name) in mapping.network_names.iter().flatten().enumerate() {
-        let path = format!("/container/portMappings({index})/networkNames({at})");
+    for (position, name) in mapping.network_names.iter().flatten().enumerate() {
+        let path = format!("/container/portMappings({index})/networkNames({position})");
         let error = format!("is not one of ({})", known.join(","));
-        found.forbid(!known.contains(&name.as_str()), path, error);
+        errors.forbid(!known.contains(&name.as_str()), path, error);
     }
 }
 
-fn check_names(names: Vec<&str>, path: &str, found: &mut Violations) {
+fn check_names(names: Vec<&str>, path: &str, errors: &mut Violations) {
     let mut seen = BTreeSet::new();
-    let is_twice = names.into_iter().any(|name| !seen.insert(name));
-    found.forbid(is_twice, path, "Port names must be unique.");
+    let has_duplicate = names.into_iter().any(|name| !seen.insert(name));
+    errors.forbid(has_duplicate, path, "Port names must be unique.");
 }
 
 /// The default port mapping for a container that declares no mappings.

@@ -8,11 +8,11 @@ use crate::run_spec::resource_limits::{Limit, ResourceLimits};
 use crate::run_spec::{Message, Violations};
 
 /// Parses the limits; `None` if they are absent or empty.
-pub(super) fn parse(posted: &PostedApp, found: &mut Violations) -> Option<ResourceLimits> {
+pub(super) fn parse(posted: &PostedApp, errors: &mut Violations) -> Option<ResourceLimits> {
     let given = posted.resource_limits.as_ref().filter(|given| !is_blank(given))?;
     let Value::Object(members) = given else {
         let message = Message::explained("error.expected.jsobject", "must be an object {…}");
-        found.add("/resourceLimits", message);
+        errors.add("/resourceLimits", message);
         return None;
     };
     let mut limits = ResourceLimits::default();
@@ -22,13 +22,13 @@ pub(super) fn parse(posted: &PostedApp, found: &mut Violations) -> Option<Resour
             "mem" => (&mut limits.mem, quantity(posted.mem, 128.0)),
             _ => {
                 let what = format!("a limit of {}", name.escape_debug());
-                found.add("/resourceLimits", unbuilt::text(&what));
+                errors.add("/resourceLimits", unbuilt::text(&what));
                 continue;
             }
         };
         match Limit::read(value, request) {
             Ok(read) => *limit = Some(read),
-            Err(error) => found.add(format!("/resourceLimits/{name}"), error),
+            Err(error) => errors.add(format!("/resourceLimits/{name}"), error),
         }
     }
     (limits != ResourceLimits::default()).then_some(limits)

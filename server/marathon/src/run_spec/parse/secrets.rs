@@ -14,10 +14,10 @@ use crate::secret::SecretPath;
 /// offer must fit into one call to the master.
 const MAX_USES: usize = 50;
 
-/// Parses the secrets of `app`, which is `None` if its id is invalid; adds any errors to `found`.
-pub(super) fn parse(posted: &PostedApp, app: Option<&AppId>, found: &mut Violations) -> Secrets {
+/// Parses the secrets of `app`, which is `None` if its id is invalid; adds any violations to `errors`.
+pub(super) fn parse(posted: &PostedApp, app: Option<&AppId>, errors: &mut Violations) -> Secrets {
     let declared = posted.secrets.as_ref().unwrap_or(&Value::Null);
-    let sources = sources(declared, app, found);
+    let sources = sources(declared, app, errors);
     let used = |target: &str, name: &str| {
         let path = sources.get(name)?.path.clone();
         Some(SecretUse { target: target.to_owned(), name: name.to_owned(), path })
@@ -26,7 +26,7 @@ pub(super) fn parse(posted: &PostedApp, app: Option<&AppId>, found: &mut Violati
     for (variable, value) in posted.env.iter().flatten() {
         let Some(name) = value["secret"].as_str() else { continue };
         let path = format!("/env/{variable}/secret");
-        found.forbid(declared.get(name).is_none(), path, "references an undefined secret");
+        errors.forbid(declared.get(name).is_none(), path, "references an undefined secret");
         variables.extend(used(variable, name));
     }
     let mut files = Vec::new();
@@ -36,51 +36,51 @@ pub(super) fn parse(posted: &PostedApp, app: Option<&AppId>, found: &mut Violati
         let (Some(name), Some(target)) = (&volume.secret, &volume.container_path) else { continue };
         let path = format!("/container/volumes({index})");
         let name = name.as_str().filter(|name| declared.get(*name).is_some());
-        found.forbid(name.is_none(), &path, "volume.secret must refer to an existing secret");
-        check_file(&path, target, volume, found);
+        errors.forbid(name.is_none(), &path, "volume.secret must refer to an existing secret");
+        check_file(&path, target, volume, errors);
         files.extend(name.and_then(|name| used(target, name)));
     }
     let count = variables.len() + files.len();
     let error =
         format!("at most {MAX_USES} variables and volumes may refer to secrets, got {count}");
-    found.forbid(count > MAX_USES, "/secrets", error);
+    errors.forbid(count > MAX_USES, "/secrets", error);
     Secrets { sources, variables, files }
 }
 
 fn sources(
     declared: &Value,
     app: Option<&AppId>,
-    found: &mut Violations,
+    errors: &mut Violations,
 ) -> BTreeMap<String, SecretSource> {
     let error = r#"must be an object like {"db": {"source": "/team/db"}}"#;
-    found.forbid(!declared.is_object() && !is_blank(declared), "/secrets", error);
+    errors.forbid(!declared.is_object() && !is_blank(declared), "/secrets", error);
     let mut sources = BTreeMap::new();
     for (name, secret) in declared.as_object().into_iter().flatten() {
-        found.forbid(name.is_empty(), "/secrets", "a secret must have a name");
+        errors.forbid(name.is_empty(), "/secrets", "a secret must have a name");
         let at = format!("/secrets/{name}/source");
         let text = secret["source"].as_str().unwrap_or_default();
         match SecretPath::parse(text) {
             Ok(path) => {
                 let scope = path.scope();
                 let error = format!("only apps in `{scope}` may use the secret `{path}`");
-                found.forbid(app.is_some_and(|app| !app.is_within(scope)), at, error);
+                errors.forbid(app.is_some_and(|app| !app.is_within(scope)), at, error);
                 sources.insert(name.clone(), SecretSource { text: text.to_owned(), path });
             }
-            Err(invalid) => found.add(at, invalid.to_string()),
+            Err(invalid) => errors.add(at, invalid.to_string()),
         }
     }
     sources
 }
 
-fn check_file(path: &str, target: &str, volume: &PostedVolume, found: &mut Violations) {
+fn check_file(path: &str, target: &str, volume: &PostedVolume, errors: &mut Violations) {
     let is_folder = matches!(target.rsplit('/').next(), Some("" | "."));
     let is_writable = volume.mode.as_deref().is_some_and(|mode| mode.eq_ignore_ascii_case("RW"));
-    for (is_broken, field, error) in [
+    for (is_violated, field, error) in [
         (is_folder, "containerPath", "must be the path of a file"),
         (target.contains('\0'), "containerPath", "must not contain a NUL character"),
         (volume.host_path.is_some(), "hostPath", "must not be set for a secret"),
         (is_writable, "mode", "must be RO for a secret"),
     ] {
-        found.forbid(is_broken, format!("{path}/{field}"), error);
+        errors.forbid(is_violated, format!("{path}/{field}"), error);
     }
 }

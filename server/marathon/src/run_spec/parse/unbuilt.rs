@@ -16,42 +16,42 @@ pub(super) fn text(what: &str) -> String {
 }
 
 /// Reports every field that asks for something unsupported.
-pub(super) fn check(posted: &PostedApp, found: &mut Violations) {
+pub(super) fn check(posted: &PostedApp, errors: &mut Violations) {
     for (name, value) in
         [("executorResources", &posted.executor_resources), ("residency", &posted.residency)]
     {
-        refuse(found, &format!("/{name}"), name, value.as_ref());
+        refuse(errors, &format!("/{name}"), name, value.as_ref());
     }
     let executor = posted.executor.as_deref().unwrap_or_default();
     let is_other = !matches!(executor, "" | "//cmd");
-    found.forbid(is_other, "/executor", text("an executor other than //cmd"));
-    found.forbid(posted.tty == Some(true), "/tty", text("tty"));
-    check_gpus(posted, found);
-    check_container(posted, found);
+    errors.forbid(is_other, "/executor", text("an executor other than //cmd"));
+    errors.forbid(posted.tty == Some(true), "/tty", text("tty"));
+    check_gpus(posted, errors);
+    check_container(posted, errors);
 }
 
 /// Compat: Marathon also refuses `gpus` for Docker containers, which have to request GPUs through Docker options.
-fn check_gpus(posted: &PostedApp, found: &mut Violations) {
+fn check_gpus(posted: &PostedApp, errors: &mut Violations) {
     if posted.gpus.is_none_or(|count| count == 0) {
         return;
     }
     if posted.container.as_ref().is_some_and(is_docker) {
-        found.add("/", "GPU resources only work with the Mesos containerizer");
+        errors.add("/", "GPU resources only work with the Mesos containerizer");
     } else {
-        found.add("/gpus", "GPUs are not supported yet: agents do not offer any");
+        errors.add("/gpus", "GPUs are not supported yet: agents do not offer any");
     }
 }
 
-fn refuse(found: &mut Violations, path: &str, name: &str, value: Option<&Value>) {
-    found.forbid(value.is_some_and(|value| !is_blank(value)), path, text(name));
+fn refuse(errors: &mut Violations, path: &str, name: &str, value: Option<&Value>) {
+    errors.forbid(value.is_some_and(|value| !is_blank(value)), path, text(name));
 }
 
-fn check_container(posted: &PostedApp, found: &mut Violations) {
+fn check_container(posted: &PostedApp, errors: &mut Violations) {
     let Some(container) = &posted.container else { return };
-    refuse(found, "/container/linuxInfo", "linuxInfo", container.linux_info.as_ref());
+    refuse(errors, "/container/linuxInfo", "linuxInfo", container.linux_info.as_ref());
     let Some(docker) = &container.docker else { return };
-    refuse(found, "/container/docker/credential", "credential", docker.credential.as_ref());
+    refuse(errors, "/container/docker/credential", "credential", docker.credential.as_ref());
     let has_config = docker.pull_config.is_some();
     let error = "pullConfig is not supported with Docker containerizer";
-    found.forbid(has_config, "/container/docker/pullConfig", error);
+    errors.forbid(has_config, "/container/docker/pullConfig", error);
 }

@@ -5,23 +5,23 @@ use wire::marathon::{PostedApp, PostedHealthCheck, PostedReadinessCheck};
 use super::{MAX_INT, NAME_RULE, is_name, not_empty, one_of, within};
 use crate::run_spec::{HealthCheck, IpProtocol, Message, Scheme, Violations};
 
-pub(super) fn check(found: &mut Violations, posted: &PostedApp) {
+pub(super) fn check(errors: &mut Violations, posted: &PostedApp) {
     for (index, check) in posted.health_checks.iter().flatten().enumerate() {
-        check_health_check(found, &format!("/healthChecks({index})"), check);
+        check_health_check(errors, &format!("/healthChecks({index})"), check);
     }
     for (index, check) in posted.readiness_checks.iter().flatten().enumerate() {
-        check_readiness_check(found, &format!("/readinessChecks({index})"), check);
+        check_readiness_check(errors, &format!("/readinessChecks({index})"), check);
     }
 }
 
-fn check_health_check(found: &mut Violations, path: &str, check: &PostedHealthCheck) {
+fn check_health_check(errors: &mut Violations, path: &str, check: &PostedHealthCheck) {
     let protocols = &HealthCheck::PROTOCOLS;
-    one_of(found, format!("{path}/protocol"), protocols, check.protocol.as_deref());
+    one_of(errors, format!("{path}/protocol"), protocols, check.protocol.as_deref());
     let versions = [IpProtocol::V4.name(), IpProtocol::V6.name()];
-    one_of(found, format!("{path}/ipProtocol"), &versions, check.ip_protocol.as_deref());
-    check_path(found, path, check.path.as_deref());
+    one_of(errors, format!("{path}/ipProtocol"), &versions, check.ip_protocol.as_deref());
+    check_path(errors, path, check.path.as_deref());
     let command = check.command.as_ref().map(|command| command.value.as_str());
-    not_empty(found, format!("{path}/command/value"), command);
+    not_empty(errors, format!("{path}/command/value"), command);
     // Compat: the original accepts an interval or a time-out of 0, and then probes continuously or never succeeds.
     for (name, number, min, max) in [
         ("port", check.port, 1, 65_535),
@@ -32,33 +32,33 @@ fn check_health_check(found: &mut Violations, path: &str, check: &PostedHealthCh
         ("maxConsecutiveFailures", check.max_consecutive_failures, 0, MAX_INT),
         ("delaySeconds", check.delay_seconds, 0, MAX_INT),
     ] {
-        within(found, format!("{path}/{name}"), number, min, max);
+        within(errors, format!("{path}/{name}"), number, min, max);
     }
 }
 
-fn check_readiness_check(found: &mut Violations, path: &str, check: &PostedReadinessCheck) {
-    one_of(found, format!("{path}/protocol"), &Scheme::PROTOCOLS, check.protocol.as_deref());
-    check_path(found, path, check.path.as_deref());
-    not_empty(found, format!("{path}/name"), check.name.as_deref());
+fn check_readiness_check(errors: &mut Violations, path: &str, check: &PostedReadinessCheck) {
+    one_of(errors, format!("{path}/protocol"), &Scheme::PROTOCOLS, check.protocol.as_deref());
+    check_path(errors, path, check.path.as_deref());
+    not_empty(errors, format!("{path}/name"), check.name.as_deref());
     if let Some(name) = check.port_name.as_deref().filter(|name| !is_name(name, "-")) {
-        found.add(format!("{path}/portName"), Message::no_match(NAME_RULE, name));
+        errors.add(format!("{path}/portName"), Message::no_match(NAME_RULE, name));
     }
-    within(found, format!("{path}/intervalSeconds"), check.interval_seconds, 1, MAX_INT);
-    within(found, format!("{path}/timeoutSeconds"), check.timeout_seconds, 1, MAX_INT);
+    within(errors, format!("{path}/intervalSeconds"), check.interval_seconds, 1, MAX_INT);
+    within(errors, format!("{path}/timeoutSeconds"), check.timeout_seconds, 1, MAX_INT);
     let statuses = check.http_status_codes_for_ready.as_ref();
     let name = "httpStatusCodesForReady";
-    found.forbid(statuses.is_some_and(Vec::is_empty), format!("{path}/{name}"), Message::empty());
+    errors.forbid(statuses.is_some_and(Vec::is_empty), format!("{path}/{name}"), Message::empty());
     for (index, status) in statuses.into_iter().flatten().enumerate() {
-        within(found, format!("{path}/{name}({index})"), Some(*status), 100, 999);
+        within(errors, format!("{path}/{name}({index})"), Some(*status), 100, 999);
     }
 }
 
 /// Checks the path of a probe, which is sent without escaping.
-pub(super) fn check_path(found: &mut Violations, path: &str, given: Option<&str>) {
+pub(super) fn check_path(errors: &mut Violations, path: &str, given: Option<&str>) {
     let Some(given) = given else { return };
-    not_empty(found, format!("{path}/path"), Some(given));
+    not_empty(errors, format!("{path}/path"), Some(given));
     if given.bytes().any(|byte| !byte.is_ascii_graphic()) {
         let rule = "printable ASCII without spaces (write a space as %20)";
-        found.add(format!("{path}/path"), Message::no_match(rule, given));
+        errors.add(format!("{path}/path"), Message::no_match(rule, given));
     }
 }

@@ -26,7 +26,7 @@ fn refuses(change: Value, path: &str, error: &str) {
 }
 
 #[test]
-fn wrong_types_are_named_at_their_path() {
+fn type_errors_are_reported_with_their_path() {
     for (change, path, error) in [
         (json!({"id": 1}), "/id", "error.expected.jsstring"),
         (json!({"cmd": ["a"]}), "/cmd", "error.expected.jsstring"),
@@ -66,7 +66,7 @@ fn all_wrong_types_are_reported_together() {
 }
 
 #[test]
-fn members_outside_of_the_schema_are_named() {
+fn schema_violations_name_the_field() {
     for (change, path, error) in [
         (json!({"id": "/Foo_Bar"}), "/id", "error.pattern"),
         (json!({"id": "a..b"}), "/id", "error.pattern"),
@@ -183,7 +183,7 @@ fn constraints_are_checked_one_by_one() {
 }
 
 #[test]
-fn empty_third_values_count_as_none() {
+fn an_empty_constraint_value_counts_as_absent() {
     for operator in ["UNIQUE", "CLUSTER", "GROUP_BY"] {
         let app = spec(&with(nginx(), json!({"constraints": [["hostname", operator, ""]]})));
         assert_eq!(app.constraints()[0].operator.value(), None, "{operator}");
@@ -207,7 +207,7 @@ fn ids_that_collide_with_the_api_are_refused() {
 }
 
 #[test]
-fn a_command_or_a_container_is_needed_but_not_two_commands() {
+fn an_app_needs_a_command_or_container_and_cannot_have_both_cmd_and_args() {
     const EITHER: &str =
         "AppDefinition must either contain one of 'cmd' or 'args', and/or a 'container'.";
     assert_eq!(refused(&json!({"id": "/x"})), body("Object is not valid", "/", EITHER));
@@ -294,7 +294,7 @@ fn strategies_and_roles_have_limits() {
 }
 
 #[test]
-fn members_without_effect_are_refused_by_name() {
+fn unsupported_fields_are_refused_by_name() {
     let docker = |more: Value| json!({"container": {"docker": with(json!({"image": "a", "network": "BRIDGE"}), more)}});
     for (change, path) in [
         (json!({"residency": {"taskLostBehavior": "WAIT_FOREVER"}}), "/residency"),
@@ -325,7 +325,7 @@ fn members_without_effect_are_refused_by_name() {
 }
 
 #[test]
-fn members_without_effect_pass_when_they_say_nothing() {
+fn unsupported_fields_are_accepted_when_blank() {
     let blank = json!({
         "healthChecks": [], "readinessChecks": [], "check": null, "fetch": [], "uris": [],
         "storeUrls": ["ignored since 1.5"], "ipAddress": null, "residency": null, "executor": "", "user": null,

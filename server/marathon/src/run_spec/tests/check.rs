@@ -19,9 +19,9 @@ fn refuses(app: &Value, path: &str, error: &str) {
 }
 
 #[test]
-fn a_check_keeps_every_member_and_reads_back() {
+fn a_check_round_trips_with_all_of_its_fields() {
     let times = json!({"intervalSeconds": 60, "timeoutSeconds": 20, "delaySeconds": 15});
-    for (posted, answered) in [
+    for (posted, expected) in [
         (json!({"http": {}}), json!({"http": {"portIndex": 0, "scheme": "HTTP"}})),
         (
             json!({"http": {"portIndex": 1, "path": "/up?a=b", "scheme": "HTTP"}}),
@@ -49,7 +49,7 @@ fn a_check_keeps_every_member_and_reads_back() {
         ),
     ] {
         let app = rendered(&checked(posted.clone()));
-        assert_eq!(app["check"], with(times.clone(), answered), "{posted}");
+        assert_eq!(app["check"], with(times.clone(), expected), "{posted}");
         let again = spec(&app);
         assert_eq!(again, spec(&checked(posted)));
         assert_eq!(RunSpec::restore(&again.to_record()).unwrap(), again);
@@ -58,7 +58,7 @@ fn a_check_keeps_every_member_and_reads_back() {
 }
 
 #[test]
-fn records_of_the_time_before_there_were_checks_are_read() {
+fn old_records_without_a_check_are_still_readable() {
     let old = br#"{"id":"/basic","cmd":"sleep 1","instances":2}"#;
     let restored = RunSpec::restore(old).unwrap();
     assert_eq!((restored.check(), restored.instances()), (None, 2));
@@ -75,7 +75,7 @@ fn an_update_replaces_the_check_and_is_an_upgrade() {
 }
 
 #[test]
-fn rules_of_the_check_are_refused_with_the_messages_of_the_reference() {
+fn invalid_checks_are_refused_with_the_expected_messages() {
     let docker = with(nginx(), json!({"check": {"tcp": {}}}));
     refuses(&docker, "/", "AppDefinition must not use 'checks' if using docker");
     const INDEX: &str =
@@ -112,7 +112,7 @@ fn rules_of_the_check_are_refused_with_the_messages_of_the_reference() {
 }
 
 #[test]
-fn members_outside_of_the_schema_are_named() {
+fn schema_violations_name_the_field() {
     for (check, path, error) in [
         (json!({"intervalSeconds": 0}), "/intervalSeconds", "error.min"),
         (json!({"timeoutSeconds": -1}), "/timeoutSeconds", "error.min"),

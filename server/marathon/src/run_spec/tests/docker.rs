@@ -20,7 +20,7 @@ fn volumes(list: Value) -> Value {
 }
 
 #[test]
-fn volumes_of_the_agent_are_kept_as_they_are() {
+fn host_volumes_are_kept_unchanged() {
     let list = json!([
         {"containerPath": "/data", "hostPath": "/srv/data", "mode": "RO"},
         {"containerPath": "/var/cache", "hostPath": "cache", "mode": "RW"},
@@ -31,7 +31,7 @@ fn volumes_of_the_agent_are_kept_as_they_are() {
 }
 
 #[test]
-fn volumes_that_cannot_be_had_are_refused_with_the_reason() {
+fn invalid_and_unsupported_volumes_are_refused_with_the_reason() {
     let one = |volume: Value| violation(volumes(json!([volume])));
     let at = |name: &str| format!("/container/volumes(0){name}");
     for (volume, path, error) in [
@@ -93,7 +93,7 @@ fn a_user_is_kept() {
 }
 
 #[test]
-fn options_of_the_engine_are_kept_in_their_order() {
+fn docker_parameters_keep_their_order() {
     let parameters = json!([
         {"key": "hostname", "value": "web"}, {"key": "env", "value": "A=1"}, {"key": "env", "value": "B=2"},
     ]);
@@ -109,14 +109,14 @@ fn options_of_the_engine_are_kept_in_their_order() {
 }
 
 #[test]
-fn labels_of_a_bridge_are_kept() {
+fn bridge_network_labels_are_kept() {
     let networks = json!([{"mode": "container/bridge", "labels": {"a": "b"}}]);
     let app = json!({"id": "/web", "networks": networks, "container": {"docker": {"image": "a"}}});
     assert_eq!(rendered(&app)["networks"], networks);
 }
 
 #[test]
-fn all_forms_of_a_named_network_mean_the_same() {
+fn all_forms_of_a_named_network_are_equivalent() {
     let new = json!({
         "id": "/web", "networks": [{"mode": "container", "name": "blue", "labels": {"a": "b"}}],
         "container": {"docker": {"image": "a"}, "portMappings": [{"containerPort": 80}]},
@@ -141,14 +141,14 @@ fn all_forms_of_a_named_network_mean_the_same() {
     ] {
         assert_eq!(spec(&old), expected, "{old}");
     }
-    let answer = rendered(&new);
-    assert_eq!(answer["networks"], new["networks"]);
+    let response = rendered(&new);
+    assert_eq!(response["networks"], new["networks"]);
     assert_eq!(
-        answer["container"]["portMappings"],
+        response["container"]["portMappings"],
         json!([{"containerPort": 80, "labels": {}, "protocol": "tcp", "servicePort": 0}]),
         "a mapping without a host port shows none"
     );
-    assert_eq!(answer.get("portDefinitions"), None);
+    assert_eq!(response.get("portDefinitions"), None);
 }
 
 #[test]

@@ -12,7 +12,7 @@ fn explanations(change: Value) -> Value {
 }
 
 #[test]
-fn keys_come_with_a_sentence() {
+fn error_keys_come_with_an_explanation() {
     for (change, sentence) in [
         (json!({"cpus": 0}), "must be at least 0.001, got 0"),
         (json!({"instances": 1_000_000}), "must be at most 200000, got 1000000"),
@@ -35,12 +35,12 @@ fn keys_come_with_a_sentence() {
 }
 
 #[test]
-fn sentences_of_the_original_stand_alone_unless_a_key_is_beside_them() {
+fn explanations_are_omitted_unless_the_path_has_an_error_key() {
     assert_eq!(explanations(json!({"constraints": [["a"]]})), Value::Null);
-    let mut found = crate::run_spec::Violations::default();
-    found.add("/", "a sentence");
-    found.add("/", crate::run_spec::Message::explained("error.min", "too small"));
-    assert_eq!(found.as_slice()[0].explanations, ["a sentence", "too small"]);
+    let mut errors = crate::run_spec::Violations::default();
+    errors.add("/", "a sentence");
+    errors.add("/", crate::run_spec::Message::explained("error.min", "too small"));
+    assert_eq!(errors.as_slice()[0].explanations, ["a sentence", "too small"]);
 }
 
 #[track_caller]
@@ -53,13 +53,13 @@ fn syntax_error(body: impl AsRef<[u8]>) -> String {
 
 /// The first example file in the deployment guide has a comment after the image, which is not valid JSON.
 #[test]
-fn the_guides_file_with_its_comment_is_refused_with_the_cure() {
+fn a_comment_in_json_is_refused_with_a_hint_to_remove_it() {
     let file = include_str!("../../../tests/fixtures/nginx.json");
     let comment = "\"docker.io/nginx\",       #这个nginx镜像是在slave节点机上查看到的";
     let printed = file.replace("\"docker.io/nginx\",", comment);
     assert_ne!(printed, file);
-    let cure = "JSON has no comments: remove `#这个nginx镜像是在slave节点机上查看到的`";
-    assert!(syntax_error(&printed).starts_with(cure), "{}", syntax_error(&printed));
+    let hint = "JSON has no comments: remove `#这个nginx镜像是在slave节点机上查看到的`";
+    assert!(syntax_error(&printed).starts_with(hint), "{}", syntax_error(&printed));
     // `curl -d @file` sends the file without its line breaks.
     let sent = printed.replace('\n', "");
     assert!(syntax_error(&sent).starts_with("JSON has no comments: remove `#这个nginx镜像"));
@@ -67,7 +67,7 @@ fn the_guides_file_with_its_comment_is_refused_with_the_cure() {
 }
 
 #[test]
-fn a_byte_order_mark_is_taken() {
+fn a_byte_order_mark_is_accepted() {
     let body = format!("\u{feff}{}", nginx());
     assert!(read(body.as_bytes()).and_then(RunSpec::parse).is_ok());
 }

@@ -35,7 +35,7 @@ fn repeated(service: u16) -> Value {
 }
 
 #[test]
-fn bridge_apps_repeat_their_service_ports() {
+fn bridge_apps_may_repeat_their_service_ports() {
     let container = json!({"container": docker("BRIDGE", json!([mapping(10_004)]))});
     let app = rendered(&with(exported(repeated(10_004)), container));
     assert_eq!(app["networks"], json!([{"mode": "container/bridge"}]));
@@ -44,7 +44,7 @@ fn bridge_apps_repeat_their_service_ports() {
 }
 
 #[test]
-fn apps_of_a_named_network_do_too() {
+fn named_network_apps_may_repeat_their_service_ports() {
     let address =
         json!({"groups": [], "labels": {}, "discovery": {"ports": []}, "networkName": "blue"});
     let container =
@@ -55,7 +55,7 @@ fn apps_of_a_named_network_do_too() {
 }
 
 #[test]
-fn apps_of_the_hosts_network_and_commands_keep_their_definitions() {
+fn host_network_apps_and_commands_keep_their_port_definitions() {
     let host = with(exported(repeated(10_006)), json!({"container": docker("HOST", json!([]))}));
     let command = with(exported(repeated(10_006)), json!({"cmd": "sleep 1"}));
     for app in [host, command] {
@@ -64,7 +64,7 @@ fn apps_of_the_hosts_network_and_commands_keep_their_definitions() {
 }
 
 #[test]
-fn what_is_fetched_stands_in_both_forms() {
+fn uris_may_repeat_the_fetch_list() {
     let uri = "http://files/site.tgz";
     let fetch = json!([{"uri": uri, "extract": true, "executable": false, "cache": false}]);
     let app = exported(json!({"cmd": "sleep 1", "uris": [uri], "fetch": fetch}));
@@ -73,7 +73,7 @@ fn what_is_fetched_stands_in_both_forms() {
 
 /// Old clients send only `ports`. With bridge networking, these are converted to port mappings.
 #[test]
-fn a_bridge_has_as_many_ports_as_were_asked_for() {
+fn a_bridge_app_gets_one_mapping_per_requested_port() {
     let bridge = |more: Value| {
         let container = json!({"docker": {"image": "a", "network": "BRIDGE"}});
         spec(&with(json!({"id": "/a", "container": container}), more)).service_ports().len()

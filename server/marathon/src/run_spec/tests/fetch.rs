@@ -9,7 +9,7 @@ fn fetched(change: Value) -> Value {
 }
 
 #[test]
-fn what_is_not_said_of_a_file_has_the_originals_defaults() {
+fn omitted_fetch_fields_get_the_defaults_of_marathon() {
     let fetch = fetched(json!({"fetch": [{"uri": "http://files/app.tgz"}]}));
     let full = json!([
         {"uri": "http://files/app.tgz", "extract": true, "executable": false, "cache": false}
@@ -19,29 +19,29 @@ fn what_is_not_said_of_a_file_has_the_originals_defaults() {
 }
 
 #[test]
-fn a_file_may_get_another_name_in_words_of_either_version() {
-    for word in ["destPath", "outputFile"] {
-        let fetch = fetched(json!({"fetch": [{"uri": "/opt/run", word: "bin/run"}]}));
+fn dest_path_and_output_file_both_set_the_file_name() {
+    for field in ["destPath", "outputFile"] {
+        let fetch = fetched(json!({"fetch": [{"uri": "/opt/run", field: "bin/run"}]}));
         assert_eq!(fetch[0]["destPath"], "bin/run");
     }
 }
 
 #[test]
-fn old_uris_become_files_and_archives_are_unpacked_by_their_name() {
+fn uris_become_fetch_entries_and_archives_are_detected_by_extension() {
     let fetch = fetched(json!({"uris": ["http://h/a.tar.gz?x=1", "/b.txt", "/c.zip"]}));
-    let unpacked: Vec<_> = fetch.as_array().unwrap().iter().map(|one| &one["extract"]).collect();
+    let unpacked: Vec<_> = fetch.as_array().unwrap().iter().map(|it| &it["extract"]).collect();
     assert_eq!(unpacked, [&json!(true), &json!(false), &json!(true)]);
     let shown = rendered(&with(nginx(), json!({"uris": ["/b.txt"]})));
     assert_eq!(shown.get("uris"), None);
 }
 
 #[test]
-fn nothing_to_fetch_is_not_shown() {
+fn an_empty_fetch_list_is_omitted() {
     assert_eq!(rendered(&with(nginx(), json!({"fetch": [], "uris": []}))).get("fetch"), None);
 }
 
 #[test]
-fn what_cannot_be_fetched_is_refused_at_its_place() {
+fn invalid_fetch_entries_are_refused_with_their_path() {
     let long = format!("http://h/{}", "x".repeat(1_024));
     for (change, path) in [
         (json!({"fetch": [{"uri": "/a"}, {"uri": ""}]}), "/fetch(1)/uri"),
@@ -59,7 +59,7 @@ fn what_cannot_be_fetched_is_refused_at_its_place() {
 }
 
 #[test]
-fn another_file_replaces_the_instances() {
+fn changing_the_fetch_list_is_an_upgrade() {
     let (old, new) = (spec(&nginx()), spec(&with(nginx(), json!({"fetch": [{"uri": "/a"}]}))));
     assert!(new.is_upgrade_from(&old));
 }

@@ -41,7 +41,7 @@ fn ids_and_dependencies_are_relative_to_their_group() {
 }
 
 #[test]
-fn a_version_is_restored_only_if_it_stands_alone() {
+fn a_version_is_restored_only_if_it_is_sent_without_contents() {
     let change = |body: Value| parse(&body).unwrap().1;
     assert!(matches!(change(json!({"id": "/shop", "version": EARLIER})), GroupChange::Version(_)));
     assert!(matches!(change(json!({"version": CURRENT, "apps": []})), GroupChange::Update(_)));
@@ -51,7 +51,7 @@ fn a_version_is_restored_only_if_it_stands_alone() {
 }
 
 #[test]
-fn every_refusal_names_its_place() {
+fn every_refusal_names_the_invalid_field() {
     let nested = |app: Value| json!({"groups": [{"id": "a", "apps": [app]}]});
     for (body, wanted) in [
         (json!({"id": "/other"}), "/id: Identifier is not child of '/shop'"),

@@ -10,7 +10,7 @@ fn fixture(text: &str) -> Value {
 }
 
 /// The response for the guide's three container apps, which differ only in these values.
-fn answer(id: &str, image: &str, cpus: f64, mem: f64, mapping: Value) -> Value {
+fn expected_response(id: &str, image: &str, cpus: f64, mem: f64, mapping: Value) -> Value {
     json!({
         "id": id, "backoffFactor": 1.15, "backoffSeconds": 1, "constraints": [["hostname", "UNIQUE"]],
         "container": {
@@ -32,25 +32,28 @@ fn answer(id: &str, image: &str, cpus: f64, mem: f64, mapping: Value) -> Value {
 fn nginx_gets_a_dynamic_host_port() {
     let app = fixture(include_str!("../../../tests/fixtures/nginx.json"));
     let mapping = json!({"containerPort": 80, "hostPort": 0, "servicePort": 0});
-    assert_eq!(rendered(&app), answer("/nginx", "docker.io/nginx", 0.2, 32.0, mapping));
+    assert_eq!(rendered(&app), expected_response("/nginx", "docker.io/nginx", 0.2, 32.0, mapping));
 }
 
 #[test]
 fn nginx_keeps_its_fixed_host_port() {
     let app = fixture(include_str!("../../../tests/fixtures/nginx-fixed-port.json"));
     let mapping = json!({"containerPort": 80, "hostPort": 31030, "servicePort": 33180});
-    assert_eq!(rendered(&app), answer("/nginx", "docker.io/nginx", 0.2, 32.0, mapping));
+    assert_eq!(rendered(&app), expected_response("/nginx", "docker.io/nginx", 0.2, 32.0, mapping));
 }
 
 #[test]
 fn tomcat_is_accepted() {
     let app = fixture(include_str!("../../../tests/fixtures/tomcat.json"));
     let mapping = json!({"containerPort": 8080, "hostPort": 0, "servicePort": 0});
-    assert_eq!(rendered(&app), answer("/tomcat", "docker.io/tomcat", 1.0, 128.0, mapping));
+    assert_eq!(
+        rendered(&app),
+        expected_response("/tomcat", "docker.io/tomcat", 1.0, 128.0, mapping)
+    );
 }
 
 #[test]
-fn members_are_sent_in_the_originals_order() {
+fn fields_are_serialized_in_the_same_order_as_in_marathon() {
     let app = fixture(include_str!("../../../tests/fixtures/nginx.json"));
     let text = serde_json::to_string(&crate::render::definition(&spec(&app))).unwrap();
     assert!(
@@ -62,10 +65,10 @@ fn members_are_sent_in_the_originals_order() {
 }
 
 #[test]
-fn nginx_sees_a_folder_of_its_agent() {
+fn nginx_mounts_a_host_volume() {
     let app = fixture(include_str!("../../../tests/fixtures/nginx-volume.json"));
     let mapping = json!({"containerPort": 80, "hostPort": 0, "servicePort": 0});
-    let mut expected = answer("/nginx", "docker.io/nginx", 1.0, 128.0, mapping);
+    let mut expected = expected_response("/nginx", "docker.io/nginx", 1.0, 128.0, mapping);
     expected.as_object_mut().unwrap().remove("constraints");
     expected["container"]["volumes"] = json!([
         {"containerPath": "/usr/share/nginx/html", "hostPath": "/opt/web/www", "mode": "RW"}
@@ -74,7 +77,7 @@ fn nginx_sees_a_folder_of_its_agent() {
 }
 
 #[test]
-fn a_shell_task_has_no_container_and_the_hosts_network() {
+fn a_shell_task_has_no_container_and_uses_host_networking() {
     let app = fixture(include_str!("../../../tests/fixtures/basic-0.json"));
     let wanted = json!({
         "id": "/basic-0", "backoffFactor": 1.15, "backoffSeconds": 1, "constraints": [],
@@ -87,15 +90,15 @@ fn a_shell_task_has_no_container_and_the_hosts_network() {
         "killSelection": "YOUNGEST_FIRST",
         "unreachableStrategy": {"inactiveAfterSeconds": 0, "expungeAfterSeconds": 0}, "role": "*",
     });
-    let mut found = rendered(&app);
+    let mut actual = rendered(&app);
     // It does not matter here whether an app without constraints shows an empty list.
-    found.as_object_mut().unwrap().entry("constraints").or_insert_with(|| json!([]));
-    assert_eq!(found, wanted);
+    actual.as_object_mut().unwrap().entry("constraints").or_insert_with(|| json!([]));
+    assert_eq!(actual, wanted);
     assert_eq!(spec(&app).container(), None);
 }
 
 #[test]
-fn both_network_forms_mean_the_same() {
+fn the_old_and_new_network_formats_are_equivalent() {
     let new = json!({
         "id": "nginx", "cpus": 0.2, "mem": 32, "networks": [{"mode": "container/bridge"}],
         "container": {"type": "DOCKER", "docker": {"image": "nginx"}, "portMappings": [{"containerPort": 80, "hostPort": 0}]},
@@ -145,14 +148,14 @@ fn host_networking_has_port_definitions() {
 }
 
 #[test]
-fn old_ports_beside_a_bridge_widen_the_mappings() {
+fn the_old_ports_field_adds_mappings_to_a_bridge_app() {
     let app = spec(&with(nginx(), json!({"ports": [0, 0]})));
     let Networking::Bridge { port_mappings, .. } = app.networking() else { panic!("{app:?}") };
     assert_eq!(port_mappings.len(), 2);
 }
 
 #[test]
-fn commands_are_told_apart() {
+fn cmd_args_and_the_image_default_are_distinguished() {
     assert_eq!(spec(&nginx()).command(), &Command::OfImage);
     let shell = spec(&with(nginx(), json!({"cmd": "sleep 1"})));
     assert_eq!(shell.command(), &Command::Shell("sleep 1".to_owned()));

@@ -16,7 +16,7 @@ fn refuses(app: &Value, path: &str, error: &str) {
 }
 
 #[test]
-fn a_check_without_members_has_the_defaults_of_the_reference() {
+fn an_empty_health_check_gets_the_defaults_of_marathon() {
     assert_eq!(
         rendered(&checks(json!([{}])))["healthChecks"],
         json!([{"gracePeriodSeconds": 300, "ignoreHttp1xx": false, "intervalSeconds": 60,
@@ -28,8 +28,8 @@ fn a_check_without_members_has_the_defaults_of_the_reference() {
 }
 
 #[test]
-fn every_protocol_keeps_its_members_and_reads_back() {
-    for (posted, members) in [
+fn every_protocol_round_trips_with_its_fields() {
+    for (posted, fields) in [
         (
             json!({"protocol": "HTTP", "path": "/health", "ignoreHttp1xx": true}),
             json!({"path": "/health", "ignoreHttp1xx": true, "portIndex": 0}),
@@ -49,9 +49,9 @@ fn every_protocol_keeps_its_members_and_reads_back() {
     ] {
         let defaults = json!({"gracePeriodSeconds": 300, "intervalSeconds": 60, "maxConsecutiveFailures": 3,
             "ipProtocol": "IPv4", "timeoutSeconds": 20, "delaySeconds": 15, "protocol": posted["protocol"]});
-        let answered = rendered(&checks(json!([posted])));
-        assert_eq!(answered["healthChecks"], json!([with(defaults, members)]), "{posted}");
-        let again = spec(&answered);
+        let response = rendered(&checks(json!([posted])));
+        assert_eq!(response["healthChecks"], json!([with(defaults, fields)]), "{posted}");
+        let again = spec(&response);
         assert_eq!(again, spec(&checks(json!([posted]))));
         assert_eq!(crate::run_spec::RunSpec::restore(&again.to_record()).unwrap(), again);
     }
@@ -68,7 +68,7 @@ fn an_update_replaces_all_checks_and_is_an_upgrade() {
 }
 
 #[test]
-fn rules_of_health_checks_are_refused_with_the_messages_of_the_reference() {
+fn invalid_health_checks_are_refused_with_the_expected_messages() {
     const INDEX: &str = "Health check port indices must address an element of the ports array or container port mappings.";
     const V6: &str =
         "IPv6 can only be used for container type DOCKER and Mesos http/https/tcp health checks";
@@ -91,7 +91,7 @@ fn rules_of_health_checks_are_refused_with_the_messages_of_the_reference() {
 }
 
 #[test]
-fn members_outside_of_the_schema_are_named() {
+fn schema_violations_name_the_field() {
     for (check, path, error) in [
         (json!({"protocol": "UDP"}), "/protocol", "error.unknown.enum.literal"),
         (json!({"ipProtocol": "IPX"}), "/ipProtocol", "error.unknown.enum.literal"),
@@ -113,7 +113,7 @@ fn members_outside_of_the_schema_are_named() {
 }
 
 #[test]
-fn a_readiness_check_names_a_port_and_waits_no_longer_than_its_interval() {
+fn a_readiness_check_needs_a_named_port_and_a_timeout_below_its_interval() {
     let named = json!({"container": {"docker": {"image": "a", "network": "BRIDGE",
         "portMappings": [{"containerPort": 80, "name": "http-api"}, {"containerPort": 81, "name": "admin"}]}}});
     let readiness =
@@ -126,9 +126,9 @@ fn a_readiness_check_names_a_port_and_waits_no_longer_than_its_interval() {
     );
     let full = json!({"name": "up", "protocol": "HTTPS", "path": "/ready", "portName": "admin",
         "intervalSeconds": 5, "timeoutSeconds": 4, "httpStatusCodesForReady": [200, 204], "preserveLastResponse": true});
-    let answered = rendered(&readiness(full.clone()));
-    assert_eq!(answered["readinessChecks"], json!([full]));
-    assert_eq!(spec(&answered), spec(&readiness(full)));
+    let response = rendered(&readiness(full.clone()));
+    assert_eq!(response["readinessChecks"], json!([full]));
+    assert_eq!(spec(&response), spec(&readiness(full)));
     let path = "/readinessChecks(0)";
     refuses(
         &readiness(json!({"portName": "x"})),

@@ -47,9 +47,9 @@ impl Field<'_> {
 /// All fields whose parent occurs in an example.
 fn fields(schema: &Value) -> Vec<Field<'_>> {
     let root = |example| Field { example, pointer: String::new(), rule: schema };
-    let mut open: Vec<_> = list(&schema["examples"]).iter().map(root).collect();
+    let mut pending: Vec<_> = list(&schema["examples"]).iter().map(root).collect();
     let mut all = Vec::new();
-    while let Some(field) = open.pop() {
+    while let Some(field) = pending.pop() {
         let (example, rule) = (field.example, field.rule);
         if example.pointer(&field.pointer).is_some() {
             let named = rule["properties"].as_object().into_iter().flatten();
@@ -57,7 +57,7 @@ fn fields(schema: &Value) -> Vec<Field<'_>> {
                 rule.get("items").or(rule.get("additionalProperties")).filter(|it| it.is_object());
             let children = named.map(|(name, rule)| (name.as_str(), rule));
             for (name, rule) in children.chain(unnamed.map(|rule| ("0", rule))) {
-                open.push(Field { example, pointer: format!("{}/{name}", field.pointer), rule });
+                pending.push(Field { example, pointer: format!("{}/{name}", field.pointer), rule });
             }
         }
         all.extend(Some(field).filter(|field| !field.pointer.is_empty()));
@@ -90,7 +90,7 @@ fn allows(rule: &Value, value: &Value) -> bool {
         Value::Array(_) => is("array") && within(0.0, "minItems", "maxItems"),
         Value::Object(_) => is("object") && rule.get("required").is_none(),
     };
-    fits && rule.get("enum").is_none_or(|words| list(words).contains(value))
+    fits && rule.get("enum").is_none_or(|allowed| list(allowed).contains(value))
 }
 
 fn samples(rule: &Value) -> Vec<Value> {
@@ -100,15 +100,15 @@ fn samples(rule: &Value) -> Vec<Value> {
         all.extend(rule.get(name).cloned());
         all.extend(rule[name].as_i64().map(|bound| Value::from(bound + step)));
     }
-    if let Some(most) = rule["maxLength"].as_u64() {
-        let most = usize::try_from(most).unwrap();
-        all.extend([most, most + 1].map(|length| Value::from("a".repeat(length))));
+    if let Some(max_length) = rule["maxLength"].as_u64() {
+        let max_length = usize::try_from(max_length).unwrap();
+        all.extend([max_length, max_length + 1].map(|length| Value::from("a".repeat(length))));
     }
     all
 }
 
 #[test]
-fn the_schema_and_the_parser_agree_on_types_bounds_patterns_and_words() {
+fn the_schema_and_the_parser_agree_on_types_bounds_patterns_and_enums() {
     let schema = schema();
     for example in list(&schema["examples"]) {
         rendered(example);
@@ -116,7 +116,7 @@ fn the_schema_and_the_parser_agree_on_types_bounds_patterns_and_words() {
     let mut differences = BTreeSet::new();
     // A value that the schema allows may still break a cross-field rule, so the parser only has to accept it in one of
     // the examples.
-    let mut taken = BTreeMap::<String, bool>::new();
+    let mut accepted = BTreeMap::<String, bool>::new();
     for field in fields(&schema) {
         for value in samples(field.rule) {
             let (case, outcome) =
@@ -124,7 +124,7 @@ fn the_schema_and_the_parser_agree_on_types_bounds_patterns_and_words() {
             if allows(field.rule, &value) {
                 let is_other_rule =
                     matches!(outcome, Err(Refusal::Invalid(_))) && field.rule.get("enum").is_none();
-                *taken.entry(case).or_default() |= outcome.is_ok() || is_other_rule;
+                *accepted.entry(case).or_default() |= outcome.is_ok() || is_other_rule;
             // Serde also accepts a list in place of a struct, but the schema deliberately does not.
             } else if outcome.is_ok() && !(value.is_array() && field.rule["properties"].is_object())
             {
@@ -132,21 +132,21 @@ fn the_schema_and_the_parser_agree_on_types_bounds_patterns_and_words() {
             }
         }
     }
-    taken.retain(|_, is_taken| !*is_taken);
-    differences.extend(taken.keys().map(|case| format!("only the schema accepts {case}")));
+    accepted.retain(|_, is_accepted| !*is_accepted);
+    differences.extend(accepted.keys().map(|case| format!("only the schema accepts {case}")));
     assert!(differences.is_empty(), "{differences:#?}");
     let properties = &schema["properties"];
     let protocol = &properties["healthChecks"]["items"]["properties"]["protocol"];
-    assert!(HealthCheck::PROTOCOLS.iter().all(|word| allows(protocol, &(*word).into())));
+    assert!(HealthCheck::PROTOCOLS.iter().all(|name| allows(protocol, &(*name).into())));
     assert!(
         KillSelection::NAMES
             .iter()
-            .all(|word| allows(&properties["killSelection"], &(*word).into()))
+            .all(|name| allows(&properties["killSelection"], &(*name).into()))
     );
 }
 
 #[test]
-fn a_default_in_the_schema_is_what_a_missing_field_means() {
+fn schema_defaults_match_the_defaults_of_the_parser() {
     for field in fields(&schema()) {
         let Some(default) = field.rule.get("default") else { continue };
         let read = |value| parse(&field.set_to(value)).ok();
@@ -184,7 +184,7 @@ fn assert_fields<T: DeserializeOwned>(fields: &[Field<'_>], parent: &str) {
     let read = T::deserialize(FieldNames).map(drop).unwrap_err().to_string();
     let places = fields.iter().filter_map(|field| field.pointer.rsplit_once('/'));
     let described: BTreeSet<_> =
-        places.filter(|(above, _)| *above == parent).map(|(_, name)| name).collect();
+        places.filter(|(owner, _)| *owner == parent).map(|(_, name)| name).collect();
     assert_eq!(described, read.split(' ').collect(), "at `{parent}`");
 }
 

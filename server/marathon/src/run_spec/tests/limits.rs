@@ -44,7 +44,7 @@ fn variables_and_arguments_have_the_kernels_limit() {
 }
 
 #[test]
-fn an_app_of_an_earlier_version_is_read_and_can_be_changed() {
+fn an_oversized_app_from_an_earlier_release_can_be_read_and_scaled() {
     let long = "x".repeat(MAX_ARGUMENT);
     let stored = with(named(MAX_ID + 5), json!({"env": {"A": long}})).to_string();
     let old = RunSpec::restore(stored.as_bytes()).unwrap();
@@ -71,7 +71,7 @@ fn values_that_are_too_long_can_be_repaired_one_at_a_time() {
 }
 
 #[test]
-fn a_body_with_thousands_of_mistakes_is_refused_soon_and_briefly() {
+fn at_most_200_errors_are_reported_and_a_large_valid_body_is_accepted() {
     let env: serde_json::Map<_, _> = (0..50_000).map(|n| (format!("A{n}"), json!(1))).collect();
     let (_, body) = refused(&with(nginx(), json!({"env": env})));
     assert_eq!(body["details"].as_array().unwrap().len(), 200);

@@ -35,10 +35,10 @@ fn a_command_keeps_its_volumes_in_every_form_without_an_image() {
         json!({"type": "mesos"}),
     ] {
         let app = command(with(docker.clone(), json!({"volumes": volumes})));
-        let answered = rendered(&app);
-        assert_eq!(answered["container"], wanted, "{docker}");
-        assert_eq!(answered["networks"], json!([{"mode": "host"}]));
-        assert_eq!(answered["portDefinitions"][0]["name"], "default");
+        let response = rendered(&app);
+        assert_eq!(response["container"], wanted, "{docker}");
+        assert_eq!(response["networks"], json!([{"mode": "host"}]));
+        assert_eq!(response["portDefinitions"][0]["name"], "default");
         let spec = spec(&app);
         assert_eq!(spec.docker(), None);
         let volume = |source: &str, target: &str, is_writable| Volume {
@@ -65,8 +65,8 @@ fn a_command_needs_something_to_run() {
 }
 
 #[test]
-fn what_needs_an_image_or_a_network_of_its_own_is_refused_with_the_reason() {
-    const OF_DOCKER: &str = "is only supported with container type DOCKER";
+fn images_and_non_host_networks_are_refused_with_the_reason() {
+    const DOCKER_ONLY: &str = "is only supported with container type DOCKER";
     const NETWORK: &str =
         "a bridge or container network without a Docker container is not supported yet";
     for (docker, path, error) in [
@@ -75,12 +75,12 @@ fn what_needs_an_image_or_a_network_of_its_own_is_refused_with_the_reason() {
             "/container/type",
             "an image in the MESOS containerizer is not supported yet",
         ),
-        (json!({"privileged": true}), "/container/docker/privileged", OF_DOCKER),
-        (json!({"forcePullImage": true}), "/container/docker/forcePullImage", OF_DOCKER),
+        (json!({"privileged": true}), "/container/docker/privileged", DOCKER_ONLY),
+        (json!({"forcePullImage": true}), "/container/docker/forcePullImage", DOCKER_ONLY),
         (
             json!({"parameters": [{"key": "env", "value": "A=1"}]}),
             "/container/docker/parameters",
-            OF_DOCKER,
+            DOCKER_ONLY,
         ),
         (json!({"network": "BRIDGE"}), "/networks", NETWORK),
     ] {

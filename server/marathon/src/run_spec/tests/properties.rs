@@ -44,7 +44,7 @@ fn check() -> impl Strategy<Value = Value> {
 }
 
 /// Generates an app with two ports whose command runs without Docker.
-fn own_command() -> impl Strategy<Value = Value> {
+fn command_without_docker() -> impl Strategy<Value = Value> {
     let volume = (word(), word(), "RO|RW").prop_map(|(source, target, mode)| {
         json!({"containerPath": target, "hostPath": format!("/{source}"), "mode": mode})
     });
@@ -59,7 +59,7 @@ fn ports() -> impl Strategy<Value = Value> {
     let mapping = (port(), port(), port(), "tcp|udp|udp,tcp");
     let host = (vec((0..3_u16, "tcp|udp"), 0..1), any::<bool>());
     prop_oneof![
-        own_command(),
+        command_without_docker(),
         vec(mapping, 0..4).prop_map(|mappings| {
             let list: Vec<_> = mappings
                 .into_iter()
@@ -158,7 +158,7 @@ fn nonsense() -> impl Strategy<Value = Value> {
 
 proptest! {
     #[test]
-    fn what_is_rendered_reads_back(app in app()) {
+    fn a_rendered_definition_parses_back_unchanged(app in app()) {
         let parsed = read(app.to_string().as_bytes()).and_then(RunSpec::parse);
         // Skip generated ids that happen to end with a reserved name.
         prop_assume!(!matches!(&parsed, Err(refusal) if refusal.to_string().contains("reserved")));

@@ -10,7 +10,7 @@ fn limited(limits: Value) -> Value {
 }
 
 #[test]
-fn limits_are_kept_as_they_are_and_empty_ones_are_none() {
+fn limits_are_kept_unchanged_and_empty_limits_count_as_absent() {
     for limits in [
         json!({"cpus": 2.0}),
         json!({"mem": "unlimited"}),
@@ -27,7 +27,7 @@ fn limits_are_kept_as_they_are_and_empty_ones_are_none() {
 }
 
 #[test]
-fn limits_below_the_request_and_words_are_refused_with_the_originals_words() {
+fn invalid_limits_and_limits_below_the_request_are_refused() {
     let below = "resource limit must be greater than or equal to requested resource";
     let invalid = "is an invalid resource limit. It must be 'unlimited' or a number";
     for (limits, path, error) in [
@@ -50,7 +50,7 @@ fn limits_below_the_request_and_words_are_refused_with_the_originals_words() {
 
 /// Compat: the original loses the limits in an update that does not repeat them.
 #[test]
-fn limits_survive_an_update_that_says_nothing_of_them_and_are_an_upgrade_when_changed() {
+fn an_update_keeps_omitted_limits_and_changing_them_is_an_upgrade() {
     let old = parse(&limited(json!({"mem": "unlimited"}))).unwrap();
     let update = |change: Value| old.merged(serde_json::from_value(change).unwrap()).unwrap();
     let scaled = update(json!({"instances": 3}));

@@ -36,7 +36,7 @@ fn only_apps_in_the_group_of_a_secret_may_use_it() {
 }
 
 #[test]
-fn wrong_secrets_are_refused_at_their_path() {
+fn invalid_secrets_are_refused_with_their_path() {
     let file = |more: Value| {
         let volume = with(json!({"containerPath": "db", "secret": "db"}), more);
         json!({"container": {"type": "MESOS", "volumes": [volume]}})

@@ -15,7 +15,7 @@ fn at(seconds: i64) -> Timestamp {
 }
 
 #[test]
-fn an_update_replaces_top_level_members_whole() {
+fn an_update_replaces_top_level_fields_entirely() {
     let old = with(nginx(), json!({"env": {"A": "1", "B": "2"}, "labels": {"x": "y"}}));
     let new = merged(&old, json!({"instances": 3, "env": {"A": "5"}, "labels": null})).unwrap();
     assert_eq!(new, spec(&with(old, json!({"instances": 3, "env": {"A": "5"}}))));
@@ -51,7 +51,7 @@ fn an_update_is_validated_as_a_whole() {
 }
 
 #[test]
-fn only_instances_are_no_upgrade() {
+fn changing_only_the_instance_count_is_not_an_upgrade() {
     let old = VersionedRunSpec::new(spec(&nginx()), at(1));
     let same = old.updated(spec(&nginx()), at(2));
     assert_eq!(same, old, "an unchanged definition keeps its version");
@@ -84,7 +84,7 @@ fn service_ports_are_the_lowest_free_ones() {
 }
 
 #[test]
-fn relative_dependencies_count_from_the_apps_group() {
+fn relative_dependencies_are_resolved_against_the_group_of_the_app() {
     let app =
         spec(&with(nginx(), json!({"id": "/web/nginx", "dependencies": ["db", "/cache", "../x"]})));
     let ids: Vec<_> = app.dependencies().iter().map(|id| id.as_str().to_owned()).collect();

@@ -30,7 +30,7 @@ fn definitions() -> [Value; 3] {
 }
 
 /// The fields with a fixed set of values.
-const WORDS: [&str; 10] = [
+const ENUM_FIELDS: [&str; 10] = [
     "type",
     "network",
     "protocol",
@@ -51,32 +51,32 @@ fn swapped(word: &str) -> String {
     word.chars().map(swap).collect()
 }
 
-/// Swaps upper and lower case in the values of the fields listed in `WORDS`.
-fn swap_words(value: &mut Value, name: &str) {
+/// Swaps upper and lower case in the values of the fields listed in `ENUM_FIELDS`.
+fn swap_enum_case(value: &mut Value, name: &str) {
     match value {
         Value::String(text) => {
             // A constraint's first element is a field name, which is case-sensitive.
             let is_name = matches!(text.as_str(), "hostname" | "rack");
-            if WORDS.contains(&name) && !is_name {
+            if ENUM_FIELDS.contains(&name) && !is_name {
                 *text = swapped(text);
             }
         }
         Value::Array(elements) => {
-            elements.iter_mut().for_each(|element| swap_words(element, name));
+            elements.iter_mut().for_each(|element| swap_enum_case(element, name));
         }
         Value::Object(members) => {
-            members.iter_mut().for_each(|(name, member)| swap_words(member, name));
+            members.iter_mut().for_each(|(name, member)| swap_enum_case(member, name));
         }
         Value::Null | Value::Bool(_) | Value::Number(_) => {}
     }
 }
 
 #[test]
-fn words_count_in_either_case() {
+fn enum_values_are_case_insensitive() {
     for definition in definitions() {
         let mut other = definition.clone();
-        swap_words(&mut other, "");
-        assert_ne!(other, definition, "something has changed");
+        swap_enum_case(&mut other, "");
+        assert_ne!(other, definition, "the case was swapped");
         assert_eq!(spec(&other), spec(&definition), "{other}");
         assert_eq!(rendered(&other), rendered(&definition), "responses always use the same case");
     }
