@@ -32,11 +32,11 @@ fn main() -> Outcome<()> {
     let mut number = |default: u32| arguments.next().map_or(Ok(default), |text| text.parse());
     let (apps, instances) = (number(10_000)?, number(1_000)?);
     println!("one app with {instances} instances on 10 agents");
-    for (name, more) in [
+    for (name, overrides) in [
         ("plain", json!({})),
         ("spread over hosts", json!({"constraints": [["hostname", "GROUP_BY"]]})),
     ] {
-        one_large_app(name, instances, &more)?;
+        one_large_app(name, instances, &overrides)?;
     }
     println!("{apps} apps in one request");
     one_large_request(apps)?;
@@ -53,8 +53,8 @@ fn one_large_request(apps: u32) -> Outcome<()> {
             for number in 0..apps {
                 let container =
                     json!({"docker": {"image": "nginx"}, "portMappings": [{"containerPort": 80}]});
-                let more = json!({"labels": {"turn": label}, "container": container});
-                let spec = Box::new(app(&format!("/app{number}"), 0, &more)?);
+                let overrides = json!({"labels": {"turn": label}, "container": container});
+                let spec = Box::new(app(&format!("/app{number}"), 0, &overrides)?);
                 changes.push(AppChange::Put { spec, based_on: None });
             }
             Ok(())
@@ -68,10 +68,10 @@ fn one_large_request(apps: u32) -> Outcome<()> {
 }
 
 /// Creates, upgrades and deletes one app.
-fn one_large_app(name: &str, instances: u32, more: &Value) -> Outcome<()> {
+fn one_large_app(name: &str, instances: u32, overrides: &Value) -> Outcome<()> {
     let mut cluster = Cluster::new(10)?;
     cluster.timed(&format!("{name}: POST to running"), instances, |cluster| {
-        cluster.change(AppChange::Create(app("/large", instances, more)?));
+        cluster.change(AppChange::Create(app("/large", instances, overrides)?));
         cluster.settle();
         Ok(())
     })?;
@@ -105,7 +105,7 @@ fn many_apps(apps: u32) -> Outcome<()> {
         }
         Ok(())
     })?;
-    cluster.pass(Duration::from_secs(1)); // Flushes the deferred writes.
+    cluster.advance(Duration::from_secs(1)); // Flushes the deferred writes.
     let tasks: Vec<_> =
         cluster.tasks.iter().step_by(50).map(|(t, a)| (t.clone(), a.clone())).collect();
     let count = u32::try_from(tasks.len())?;
@@ -113,12 +113,12 @@ fn many_apps(apps: u32) -> Outcome<()> {
         for (task, agent) in tasks {
             cluster.send(Command::StatusUpdate(update(&task, &agent, TaskState::Failed)));
         }
-        cluster.pass(Duration::from_secs(2));
+        cluster.advance(Duration::from_secs(2));
         cluster.settle();
         Ok(())
     })?;
-    cluster.pass(Duration::from_secs(1));
-    let records = std::mem::take(&mut cluster.records);
+    cluster.advance(Duration::from_secs(1));
+    let records = std::mem::handle_call(&mut cluster.records);
     println!("{:<38} {:>8} records", "stored", records.len());
     cluster.timed("recovery from records", apps, |cluster| {
         let stored = records.iter().map(|(path, value)| (path.as_str(), value));
@@ -154,13 +154,13 @@ fn unplaceable_apps(cluster: &mut Cluster, apps: u32) -> Outcome<()> {
     })
 }
 
-fn app(id: &str, instances: u32, more: &Value) -> Outcome<RunSpec> {
+fn app(id: &str, instances: u32, overrides: &Value) -> Outcome<RunSpec> {
     let mut posted = json!({"id": id, "cpus": 0.1, "mem": 32, "instances": instances,
         "container": {"type": "DOCKER", "docker": {"image": "nginx"},
             "portMappings": [{"containerPort": 80, "hostPort": 0, "servicePort": 30_000}]},
         "networks": [{"mode": "container/bridge"}]});
-    if let (Some(posted), Some(more)) = (posted.as_object_mut(), more.as_object()) {
-        posted.extend(more.clone());
+    if let (Some(posted), Some(overrides)) = (posted.as_object_mut(), overrides.as_object()) {
+        posted.extend(overrides.clone());
     }
     let posted = read(posted.to_string().as_bytes()).map_err(|refusal| format!("{refusal:?}"))?;
     Ok(RunSpec::parse(posted).map_err(|refusal| format!("{refusal:?}"))?)
@@ -177,7 +177,7 @@ struct Cluster {
     updates: Vec<StatusUpdate>,
     is_suppressed: bool,
     wakes_at: Option<model::Instant>,
-    minted: u64,
+    last_id: u64,
     effects: u64,
 }
 
@@ -195,7 +195,7 @@ impl Cluster {
             updates: Vec::new(),
             is_suppressed: false,
             wakes_at: None,
-            minted: 0,
+            last_id: 0,
             effects: 0,
         };
         cluster.subscribe();
@@ -216,8 +216,8 @@ impl Cluster {
     }
 
     fn change_all(&mut self, changes: Vec<AppChange>) {
-        self.minted += 1;
-        let request = RequestId(self.minted);
+        self.last_id += 1;
+        let request = RequestId(self.last_id);
         let change = ChangeApps { request, changes, force: true, caller: None };
         self.send(Command::ChangeApps(change));
     }
@@ -231,21 +231,21 @@ impl Cluster {
                     None => drop(self.records.remove(&write.path)),
                 },
                 Effect::WakeAt(at) => self.wakes_at = Some(at),
-                Effect::Call(call) => self.take(call),
+                Effect::Call(call) => self.handle_call(call),
                 Effect::Reply { .. } | Effect::Publish(_) | Effect::Probe(_) => {}
             }
         }
     }
 
-    fn take(&mut self, call: Call) {
+    fn handle_call(&mut self, call: Call) {
         match call {
             Call::Revive => self.is_suppressed = false,
             Call::Suppress => self.is_suppressed = true,
             Call::Accept { launches, .. } => {
                 for task in launches.iter().filter_map(|launch| launch.instance.task.as_ref()) {
                     self.tasks.insert(task.id.clone(), task.agent.clone());
-                    let tell = |state| update(&task.id, &task.agent, state);
-                    self.updates.extend([tell(TaskState::Starting), tell(TaskState::Running)]);
+                    let status = |state| update(&task.id, &task.agent, state);
+                    self.updates.extend([status(TaskState::Starting), status(TaskState::Running)]);
                 }
             }
             Call::Kill { task, .. } => {
@@ -264,7 +264,7 @@ impl Cluster {
     /// advances when nothing is pending.
     fn settle(&mut self) {
         loop {
-            let updates = std::mem::take(&mut self.updates);
+            let updates = std::mem::handle_call(&mut self.updates);
             if !updates.is_empty() {
                 updates.into_iter().for_each(|update| self.send(Command::StatusUpdate(update)));
             } else if !self.is_suppressed {
@@ -274,22 +274,22 @@ impl Cluster {
                 return;
             } else {
                 // A deployment is still running but nothing is pending: let the timers fire.
-                self.pass(Duration::from_millis(200));
+                self.advance(Duration::from_millis(200));
             }
         }
     }
 
-    fn pass(&mut self, time: Duration) {
+    fn advance(&mut self, time: Duration) {
         self.now = self.now + time;
         self.send(Command::Tick);
     }
 
     fn offers(&mut self, count: usize) -> Vec<Offer> {
         let offer = |agent: usize| {
-            self.minted += 1;
+            self.last_id += 1;
             let agent = agent % self.agents;
             Offer {
-                id: OfferId::new(format!("O{}", self.minted)),
+                id: OfferId::new(format!("O{}", self.last_id)),
                 agent: AgentId::new(format!("S{agent}")),
                 host: format!("host{agent}").into(),
                 resources: self.total.clone(),
@@ -309,12 +309,12 @@ impl Cluster {
         work: impl FnOnce(&mut Self) -> Outcome<()>,
     ) -> Outcome<()> {
         let effects = self.effects;
-        let (began, cpu_before) = (Instant::now(), cpu_time()?);
+        let (started, cpu_before) = (Instant::now(), cpu_time()?);
         work(self)?;
-        let (took, cpu) = (began.elapsed(), cpu_time()?.saturating_sub(cpu_before));
+        let (elapsed, cpu) = (started.elapsed(), cpu_time()?.saturating_sub(cpu_before));
         println!(
             "{name:<38} {count:>8} in {:>8.1} ms, cpu {:>8.1} ms  {:>8.1} us each  {:>8} effects",
-            took.as_secs_f64() * 1e3,
+            elapsed.as_secs_f64() * 1e3,
             cpu.as_secs_f64() * 1e3,
             cpu.as_secs_f64() * 1e6 / f64::from(count.max(1)),
             self.effects - effects

@@ -89,7 +89,7 @@ impl Scope {
         match command {
             Command::ChangeApps(request) => {
                 request.changes.iter().try_for_each(|change| self.check_id(change.app()))?;
-                let planned = Edit::of_apps(request.changes.clone()).try_out(state)?;
+                let planned = Edit::of_apps(request.changes.clone()).dry_run(state)?;
                 self.check_plan(state, &planned, request.force)
             }
             Command::ChangeGroup(request) => {
@@ -98,7 +98,7 @@ impl Scope {
             Command::CancelDeployment { deployment, force: false, .. } => {
                 self.check_deployment(state, deployment)?;
                 let edit = Edit::reverting(state, state.running(deployment)?, Outcome::RolledBack);
-                self.check_plan(state, &edit.try_out(state)?, true)
+                self.check_plan(state, &edit.dry_run(state)?, true)
             }
             Command::CancelDeployment { deployment, .. }
             | Command::ControlDeployment { deployment, .. } => {
@@ -127,7 +127,7 @@ impl Scope {
         force: bool,
     ) -> Result<(), Refusal> {
         require(self.overlaps(id), || Forbidden::Outside(id.clone(), self.clone()))?;
-        match Edit::of_group(state, id, change.clone()).and_then(|edit| edit.try_out(state)) {
+        match Edit::of_group(state, id, change.clone()).and_then(|edit| edit.dry_run(state)) {
             Ok(planned) => self.check_plan(state, &planned, force),
             Err(refusal) if self.contains(id) => Err(refusal),
             // Hide the real reason, which might name an app outside the scope.
@@ -154,7 +154,10 @@ impl Scope {
             // Check every upgrade, even of an app that already has host access: the deployer could abuse that access
             // through a new command, image or variable.
             if !self.may_access_agents
-                && state.tree.get(spec.id()).is_none_or(|now| spec.is_upgrade_from(&now.spec))
+                && state
+                    .tree
+                    .get(spec.id())
+                    .is_none_or(|current| spec.is_upgrade_from(&current.spec))
                 && let Some(access) = host::access_of(spec)
             {
                 return Err(Forbidden::ReachesHost(spec.id().clone(), access).into());
@@ -189,8 +192,8 @@ impl Scope {
     }
 }
 
-fn require(is_allowed: bool, why_not: impl FnOnce() -> Forbidden) -> Result<(), Refusal> {
-    if is_allowed { Ok(()) } else { Err(why_not().into()) }
+fn require(is_allowed: bool, reason: impl FnOnce() -> Forbidden) -> Result<(), Refusal> {
+    if is_allowed { Ok(()) } else { Err(reason().into()) }
 }
 
 fn app_of_task(task: &TaskId) -> Option<AppId> {

@@ -26,11 +26,11 @@ impl Backoffs {
     pub(crate) fn failed(&mut self, definition: &VersionedRunSpec, now: Instant) -> Instant {
         let backoff = definition.spec.backoff();
         let configuration = definition.info.last_config_change_at;
-        let known = self.0.get(definition.spec.id()).filter(|known| {
-            known.configuration == configuration && now <= known.reference + backoff.max
+        let previous = self.0.get(definition.spec.id()).filter(|previous| {
+            previous.configuration == configuration && now <= previous.reference + backoff.max
         });
-        let delay = match known {
-            Some(known) => grown(known.delay, backoff.factor).min(backoff.max),
+        let delay = match previous {
+            Some(previous) => next_delay(previous.delay, backoff.factor).min(backoff.max),
             None => backoff.initial.min(backoff.max),
         };
         let not_before = now + delay;
@@ -62,7 +62,7 @@ impl Backoffs {
     }
 }
 
-fn grown(delay: Duration, factor: f64) -> Duration {
+fn next_delay(delay: Duration, factor: f64) -> Duration {
     Duration::try_from_secs_f64(delay.as_secs_f64() * factor).unwrap_or(Duration::MAX)
 }
 
@@ -80,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn each_failure_delays_longer_up_to_the_limit() {
+    fn the_delay_grows_with_each_failure_up_to_the_limit() {
         let (mut backoffs, definition) = (Backoffs::default(), definition(1));
         let mut now = Instant::from_secs(100);
         let mut delays = Vec::new();
@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_configuration_and_a_long_life_start_fresh() {
+    fn a_new_configuration_or_a_long_quiet_period_resets_the_delay() {
         let (mut backoffs, old) = (Backoffs::default(), definition(1));
         backoffs.failed(&old, Instant::from_secs(1));
         let second = backoffs.failed(&old, Instant::from_secs(1));
@@ -102,7 +102,7 @@ mod tests {
         assert_eq!(backoffs.until(&definition(2)), None, "another configuration");
         backoffs.alive(old.spec.id(), Instant::from_secs(5));
         let soon = backoffs.failed(&old, Instant::from_secs(8));
-        assert!(soon > Instant::from_secs(9), "remembered: {soon:?}");
+        assert!(soon > Instant::from_secs(9), "the earlier failures still count: {soon:?}");
         let later = backoffs.failed(&old, Instant::from_secs(100));
         assert_eq!(later, Instant::from_secs(101));
         assert!(backoffs.reset(old.spec.id()) && !backoffs.reset(old.spec.id()));

@@ -26,12 +26,12 @@ pub struct DeploymentPlan {
     /// The old and the new definition of each app that appears in a step.
     pub intents: Vec<Intent>,
     /// Index from app to its positions in `steps` and `intents`.
-    places: OrdMap<AppId, Place>,
+    positions: OrdMap<AppId, Position>,
 }
 
 /// Positions of an app in a plan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Place {
+struct Position {
     /// The 1-based number and the action of the step that brings the app to its target.
     last: Option<(usize, ActionKind)>,
     /// The 1-based number of the first step that has an action for the app.
@@ -47,39 +47,39 @@ impl DeploymentPlan {
         steps: Vec<DeploymentStep>,
         intents: Vec<Intent>,
     ) -> Self {
-        let mut places: OrdMap<AppId, Place> = OrdMap::new();
+        let mut positions: OrdMap<AppId, Position> = OrdMap::new();
         for (number, step) in (1..).zip(&steps) {
             for action in &step.actions {
-                let new = Place { last: None, first: number, intent: None };
-                let place = places.entry(action.app.clone()).or_insert(new);
+                let new = Position { last: None, first: number, intent: None };
+                let position = positions.entry(action.app.clone()).or_insert(new);
                 // A `Start` action launches no instances, so it is the later `Scale` action that brings the app to its
                 // target.
                 if action.kind != ActionKind::Start {
-                    place.last = Some((number, action.kind));
+                    position.last = Some((number, action.kind));
                 }
             }
         }
         for (index, intent) in intents.iter().enumerate() {
-            if let Some(place) = places.get_mut(&intent.app) {
-                place.intent = Some(index);
+            if let Some(position) = positions.get_mut(&intent.app) {
+                position.intent = Some(index);
             }
         }
-        Self { id, version, steps, intents, places }
+        Self { id, version, steps, intents, positions }
     }
 
     /// The 1-based number and the action of the step that brings `app` to its target.
     pub fn action_of(&self, app: &AppId) -> Option<(usize, ActionKind)> {
-        self.places.get(app)?.last
+        self.positions.get(app)?.last
     }
 
     /// The 1-based number of the first step that has an action for `app`.
     pub fn first_step_of(&self, app: &AppId) -> Option<usize> {
-        self.places.get(app).map(|place| place.first)
+        self.positions.get(app).map(|position| position.first)
     }
 
     /// The old and the new definition of `app`.
     pub fn intent_of(&self, app: &AppId) -> Option<&Intent> {
-        self.intents.get(self.places.get(app)?.intent?)
+        self.intents.get(self.positions.get(app)?.intent?)
     }
 }
 

@@ -52,13 +52,13 @@ fn compare(path: &str, from: Option<&Value>, to: Option<&Value>, found: &mut Vec
             let added = new.keys().filter(|name| !old.contains_key(*name));
             for name in old.keys().chain(added) {
                 if !path.is_empty() || !IGNORED_FIELDS.contains(&name.as_str()) {
-                    compare(&below(path, name), old.get(name), new.get(name), found);
+                    compare(&child_path(path, name), old.get(name), new.get(name), found);
                 }
             }
         }
         (Some(Value::Array(old)), Some(Value::Array(new))) if old.len() == new.len() => {
-            for (at, (old, new)) in old.iter().zip(new).enumerate() {
-                compare(&below(path, &at.to_string()), Some(old), Some(new), found);
+            for (index, (old, new)) in old.iter().zip(new).enumerate() {
+                compare(&child_path(path, &index.to_string()), Some(old), Some(new), found);
             }
         }
         _ => {
@@ -69,7 +69,7 @@ fn compare(path: &str, from: Option<&Value>, to: Option<&Value>, found: &mut Vec
 }
 
 /// The path of a member or an element of the value at `path`.
-fn below(path: &str, name: &str) -> String {
+fn child_path(path: &str, name: &str) -> String {
     if path.is_empty() { name.to_owned() } else { format!("{path}.{name}") }
 }
 
@@ -87,13 +87,14 @@ pub fn without_secrets(path: &str, value: &Value) -> Value {
     match value {
         Value::Object(members) => {
             let member = |(name, value): (&String, &Value)| {
-                (name.clone(), without_secrets(&below(path, name), value))
+                (name.clone(), without_secrets(&child_path(path, name), value))
             };
             Value::Object(members.iter().map(member).collect())
         }
         Value::Array(items) => {
-            let item =
-                |(at, item): (usize, &Value)| without_secrets(&below(path, &at.to_string()), item);
+            let item = |(index, item): (usize, &Value)| {
+                without_secrets(&child_path(path, &index.to_string()), item)
+            };
             Value::Array(items.iter().enumerate().map(item).collect())
         }
         // `--env NAME=VALUE` among the options of `docker run` sets a variable too.

@@ -86,7 +86,7 @@ impl Edit {
             } else {
                 original.spec.clone()
             };
-            put_back(spec, &state.tree, &outside)
+            restore_app(spec, &state.tree, &outside)
         });
         let dependencies = |group: Option<&Group>| group.map(|group| group.dependencies.clone());
         let change = state.changes.get(&deployment.plan.version);
@@ -166,7 +166,7 @@ impl Edit {
         let mut outside = state.tree.clone();
         state.tree.apps_within(id).for_each(|(app, _)| outside.remove(app));
         self.apps.extend(
-            past.apps.values().map(|app| put_back(app.spec.clone(), &state.tree, &outside)),
+            past.apps.values().map(|app| restore_app(app.spec.clone(), &state.tree, &outside)),
         );
     }
 }
@@ -184,8 +184,8 @@ fn last_rolled_out(state: &Snapshot, original: &VersionedRunSpec) -> RunSpec {
 
 /// Restores a definition, but drops any service port that has since been taken by an app in `outside`, the apps that
 /// are not being rolled back.
-fn put_back(spec: RunSpec, tree: &Tree, outside: &Tree) -> AppChange {
-    let own = tree.get(spec.id()).map(|now| now.spec.service_ports()).unwrap_or_default();
+fn restore_app(spec: RunSpec, tree: &Tree, outside: &Tree) -> AppChange {
+    let own = tree.get(spec.id()).map(|current| current.spec.service_ports()).unwrap_or_default();
     put(spec.without_service_ports(|port| {
         outside.port_range().contains(&port) && outside.users_of(port) > 0 && !own.contains(&port)
     }))

@@ -241,9 +241,9 @@ pub enum Refusal {
 }
 
 impl Refusal {
-    pub(crate) fn check_size(what: impl ToString, bytes: usize, most: usize) -> Result<(), Self> {
-        if bytes > most {
-            Err(Self::TooLarge { what: what.to_string(), bytes, most })
+    pub(crate) fn check_size(what: impl ToString, bytes: usize, limit: usize) -> Result<(), Self> {
+        if bytes > limit {
+            Err(Self::TooLarge { what: what.to_string(), bytes, most: limit })
         } else {
             Ok(())
         }

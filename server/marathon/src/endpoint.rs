@@ -18,12 +18,12 @@ pub(crate) fn of_check(spec: &RunSpec, task: &Task, check: &HealthCheck) -> Opti
 /// The address at which Marathon reaches the declared port with this name.
 pub(crate) fn of_port_name(spec: &RunSpec, task: &Task, name: &str) -> Option<(String, u16)> {
     let declared = environment::declared(spec.networking());
-    let index = declared.iter().position(|(_, known)| *known == Some(name))?;
+    let index = declared.iter().position(|(_, port_name)| *port_name == Some(name))?;
     of_port(spec, task, index)
 }
 
 /// The port that the agent probes locally: the container's own port if the container has its own network.
-pub(crate) fn beside_task(spec: &RunSpec, task: &Task, port: CheckPort) -> Option<u16> {
+pub(crate) fn local_port(spec: &RunSpec, task: &Task, port: CheckPort) -> Option<u16> {
     match port {
         CheckPort::Number(number) => Some(number),
         CheckPort::Index(index) => {

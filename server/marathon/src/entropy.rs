@@ -87,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_time_uuid_carries_its_time_and_type() {
+    fn a_time_uuid_encodes_its_timestamp_and_version() {
         let mut entropy = Entropy::new(7);
         // The uuid 3f6a2c10-8d1e-11ee-… holds a time close to this one.
         let uuid = entropy.time_uuid(Timestamp::parse("2023-11-27T08:15:02.417Z").unwrap());

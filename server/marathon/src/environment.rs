@@ -20,10 +20,11 @@ const MAX_LABEL_NAME: usize = 493;
 pub(crate) fn variables(launch: &Launch, task: &Task) -> BTreeMap<String, String> {
     let spec = &launch.definition.spec;
     let mut variables = context(launch, task);
-    let mut of_place = BTreeMap::from([("HOST".to_owned(), task.host.to_string())]);
-    add_ports(&mut of_place, spec, &ports::effective(spec.networking(), task));
+    let mut host_and_ports = BTreeMap::from([("HOST".to_owned(), task.host.to_string())]);
+    add_ports(&mut host_and_ports, spec, &ports::effective(spec.networking(), task));
     let prefix = &launch.env_vars_prefix;
-    variables.extend(of_place.into_iter().map(|(name, value)| (format!("{prefix}{name}"), value)));
+    variables
+        .extend(host_and_ports.into_iter().map(|(name, value)| (format!("{prefix}{name}"), value)));
     variables.extend(spec.env().iter().map(|(name, value)| (name.clone(), value.clone())));
     for secret in &spec.secrets().variables {
         variables.remove(&secret.target);

@@ -110,7 +110,7 @@ pub(crate) fn status_update(
         app_id: instance.app.to_string(),
         host: task.host.to_string(),
         ip_addresses: render::addresses(task),
-        ports: ports::of_host(&task.ports),
+        ports: ports::host_ports(&task.ports),
         version: instance.version.to_string(),
         timestamp: at.to_string(),
     })

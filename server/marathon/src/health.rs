@@ -121,7 +121,7 @@ pub struct Health {
 }
 
 /// The failure message of a task that was killed because a health check failed.
-pub(crate) fn killed_since(reason: &str) -> String {
+pub(crate) fn kill_message(reason: &str) -> String {
     format!("Task was killed since health check failed. Reason: {reason}")
 }
 
@@ -137,7 +137,7 @@ pub(crate) struct Judgement {
 }
 
 impl Health {
-    /// Applies one health check result. `ran` is how long the task has been running, or `None` if it is not running.
+    /// Applies one health check result. `uptime` is how long the task has been running, or `None` if it is not running.
     ///
     /// Failures are ignored while the task is not running, and during the grace period until the first success.
     /// The task must be killed if `maxConsecutiveFailures` failures had already happened **before** this one.
@@ -146,7 +146,7 @@ impl Health {
     pub(crate) fn judge(
         &self,
         check: &HealthCheck,
-        ran: Option<Duration>,
+        uptime: Option<Duration>,
         finding: Finding,
         at: Timestamp,
     ) -> Judgement {
@@ -166,13 +166,13 @@ impl Health {
             Finding::Bad(cause) => cause,
         };
         let is_ignored =
-            ran.is_none_or(|ran| self.first_success.is_none() && ran < check.grace_period);
+            uptime.is_none_or(|uptime| self.first_success.is_none() && uptime < check.grace_period);
         if is_ignored {
             return unchanged();
         }
-        let forgiven = check.max_consecutive_failures;
+        let tolerated = check.max_consecutive_failures;
         Judgement {
-            gives_up: forgiven > 0 && self.consecutive_failures >= forgiven,
+            gives_up: tolerated > 0 && self.consecutive_failures >= tolerated,
             has_failed: true,
             health: Self {
                 is_alive: false,
@@ -262,7 +262,7 @@ impl Checks {
 
     /// Whether a deployment has to wait for the readiness check.
     pub(crate) fn waits_for_readiness(&self) -> bool {
-        self.needs_readiness && !self.readiness.as_ref().is_some_and(|found| found.is_ready)
+        self.needs_readiness && !self.readiness.as_ref().is_some_and(|readiness| readiness.is_ready)
     }
 
     /// Withholds traffic until the readiness check, if there is one, has passed.
@@ -277,7 +277,7 @@ impl Checks {
     }
 
     /// Treats the instance as ready because it became ready before this process started.
-    pub(crate) fn take_as_ready(&mut self) {
+    pub(crate) fn assume_ready(&mut self) {
         self.needs_readiness = false;
         self.has_served = true;
     }
@@ -296,8 +296,9 @@ impl Checks {
     pub(crate) fn health(&self, before: Option<bool>) -> Option<bool> {
         let is_alive =
             |result: &Option<Health>| result.as_ref().is_some_and(|health| health.is_alive);
-        let stands = before == Some(true) && self.results.iter().flatten().all(|it| it.is_alive);
-        if stands || self.results.iter().all(is_alive) {
+        let stays_healthy =
+            before == Some(true) && self.results.iter().flatten().all(|it| it.is_alive);
+        if stays_healthy || self.results.iter().all(is_alive) {
             return Some(true);
         }
         self.results.iter().all(Option::is_some).then_some(false)
@@ -307,11 +308,11 @@ impl Checks {
 impl HealthCheck {
     /// The delay between the start of a run and Marathon's first probe.
     pub(crate) fn first_delay(&self) -> Duration {
-        const LONGEST: Duration = Duration::from_secs(5);
-        self.interval.min(LONGEST)
+        const MAX_DELAY: Duration = Duration::from_secs(5);
+        self.interval.min(MAX_DELAY)
     }
 
-    pub(crate) fn is_by_marathon(&self) -> bool {
+    pub(crate) fn is_run_by_marathon(&self) -> bool {
         self.prober() == Prober::Marathon
     }
 }

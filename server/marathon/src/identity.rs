@@ -30,7 +30,7 @@ impl DeploymentId {
         &self.0
     }
 
-    pub(crate) fn mint(entropy: &mut Entropy) -> Self {
+    pub(crate) fn generate(entropy: &mut Entropy) -> Self {
         Self(entropy.random_uuid().into())
     }
 }
@@ -41,7 +41,7 @@ impl fmt::Display for DeploymentId {
     }
 }
 
-pub(crate) fn mint_instance(app: &AppId, wall: Timestamp, entropy: &mut Entropy) -> InstanceId {
+pub(crate) fn new_instance_id(app: &AppId, wall: Timestamp, entropy: &mut Entropy) -> InstanceId {
     InstanceId::new(format!("{}.instance-{}", app.safe_path(), entropy.time_uuid(wall)))
 }
 
@@ -118,10 +118,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_task_id_leads_back_to_its_instance_and_app() {
+    fn the_instance_and_app_can_be_parsed_from_a_task_id() {
         let app = AppId::parse("/web/prod.eu/nginx").unwrap();
         let mut entropy = Entropy::new(3);
-        let instance = mint_instance(&app, Timestamp::from_millis(1_700_000_000_000), &mut entropy);
+        let instance =
+            new_instance_id(&app, Timestamp::from_millis(1_700_000_000_000), &mut entropy);
         assert!(instance.as_str().starts_with("web_prod.eu_nginx.instance-"));
         let task = task_of(&instance, 12);
         assert!(task.as_str().ends_with("._app.12"));
@@ -130,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn foreign_task_ids_are_no_instances() {
+    fn task_ids_in_other_formats_have_no_instance() {
         for text in ["", "task", "nginx.f1a121be-2e79-11e8", "nginx.instance-1.web.1", "a.b._app.1"]
         {
             assert_eq!(instance_of(&TaskId::new(text)), None, "{text}");
@@ -140,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn the_ids_of_all_ages_have_a_uuid_in_their_place() {
+    fn old_and_new_task_id_formats_are_valid_if_they_contain_a_uuid() {
         let uuid = "f1a121be-2e79-11e8-8c1c-5b0e2f574d0b";
         for valid in [
             format!("nginx.{uuid}"),

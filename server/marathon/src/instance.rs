@@ -205,7 +205,7 @@ impl Instance {
     }
 
     /// Resets `since` and `staged_at` to `wall` if they are later. Time-outs are measured from these timestamps.
-    pub fn bring_back_to(&mut self, wall: Timestamp) {
+    pub fn clamp_timestamps_to(&mut self, wall: Timestamp) {
         self.since = self.since.min(wall);
         if let Some(task) = &mut self.task {
             task.staged_at = task.staged_at.min(wall);
@@ -267,17 +267,17 @@ impl Counts {
         }
     }
 
-    pub(crate) fn add(&mut self, more: Self) {
-        self.staged += more.staged;
-        self.running += more.running;
-        self.healthy += more.healthy;
-        self.unhealthy += more.unhealthy;
+    pub(crate) fn add(&mut self, other: Self) {
+        self.staged += other.staged;
+        self.running += other.running;
+        self.healthy += other.healthy;
+        self.unhealthy += other.unhealthy;
     }
 
-    pub(crate) fn sub(&mut self, less: Self) {
-        self.staged -= less.staged;
-        self.running -= less.running;
-        self.healthy -= less.healthy;
-        self.unhealthy -= less.unhealthy;
+    pub(crate) fn sub(&mut self, other: Self) {
+        self.staged -= other.staged;
+        self.running -= other.running;
+        self.healthy -= other.healthy;
+        self.unhealthy -= other.unhealthy;
     }
 }

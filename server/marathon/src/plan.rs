@@ -68,7 +68,7 @@ struct Levels<'a> {
 }
 
 /// An app or group whose level is being computed.
-struct Open<'a> {
+struct Frame<'a> {
     app: AppId,
     dependencies: Vec<&'a AppId>,
     level: usize,
@@ -78,27 +78,27 @@ impl<'a> Levels<'a> {
     /// Computes the dependency level of `app`. Avoids recursion, because a dependency chain may include every app.
     fn of(&mut self, app: &AppId) -> Result<usize, CyclicDependencies> {
         let mut path = Vec::new();
-        let mut reached = self.look_up(app, &mut path)?;
-        while let Some(open) = path.last_mut() {
-            if let Some(level) = reached.take() {
-                open.level = open.level.max(level);
+        let mut last_level = self.look_up(app, &mut path)?;
+        while let Some(frame) = path.last_mut() {
+            if let Some(level) = last_level.take() {
+                frame.level = frame.level.max(level);
             }
-            if let Some(next) = open.dependencies.pop() {
-                reached = self.look_up(next, &mut path)?;
-            } else if let Some(Open { app, level, .. }) = path.pop() {
+            if let Some(next) = frame.dependencies.pop() {
+                last_level = self.look_up(next, &mut path)?;
+            } else if let Some(Frame { app, level, .. }) = path.pop() {
                 let level = level + usize::from(self.tree.get(&app).is_some());
                 self.known.insert(app, Some(level));
-                reached = Some(level);
+                last_level = Some(level);
             }
         }
-        Ok(reached.unwrap_or(0))
+        Ok(last_level.unwrap_or(0))
     }
 
     /// Returns the level if it is known, otherwise starts to compute it.
     fn look_up(
         &mut self,
         app: &AppId,
-        path: &mut Vec<Open<'a>>,
+        path: &mut Vec<Frame<'a>>,
     ) -> Result<Option<usize>, CyclicDependencies> {
         match self.known.get(app) {
             Some(Some(level)) => return Ok(Some(*level)),
@@ -115,7 +115,7 @@ impl<'a> Levels<'a> {
             }
             None => tree.apps_within(app).map(|(id, _)| id).collect(),
         };
-        path.push(Open { app: app.clone(), dependencies, level: 0 });
+        path.push(Frame { app: app.clone(), dependencies, level: 0 });
         Ok(None)
     }
 }

@@ -133,16 +133,16 @@ pub(crate) fn replace(target: &VersionedRunSpec, mix: Mix, observed: &Instances)
     let mut serving: Vec<&Instance> = old().filter(|i| i.condition == Condition::Running).collect();
 
     let ready_new = new.iter().filter(|instance| instance.is_ready()).count();
-    let sick = serving.iter().filter(|instance| !instance.is_available()).count();
+    let unhealthy = serving.iter().filter(|instance| !instance.is_available()).count();
     let healthy =
-        serving.len() - sick + ready_new + staying.iter().filter(|i| i.is_available()).count();
+        serving.len() - unhealthy + ready_new + staying.iter().filter(|i| i.is_available()).count();
     let (min, cap) = capacity(target, healthy);
     // A blue/green upgrade runs all old and all new instances at once, even if that exceeds the strategy's limit.
     let cap = cap.max(mix.old + mix.new);
     // Each new instance that is ready replaces an old one, but `min` healthy instances must remain.
     let spare = healthy.saturating_sub(min);
     let replaced = (serving.len() + ready_new).saturating_sub(wanted);
-    let kill = spare.max(replaced).min(sick + spare);
+    let kill = spare.max(replaced).min(unhealthy + spare);
     if kill > 0 {
         kill_order::sort(&mut serving, target);
         serving.sort_by_key(|instance| instance.is_available());
@@ -163,9 +163,9 @@ pub(crate) fn replace(target: &VersionedRunSpec, mix: Mix, observed: &Instances)
     let missing = wanted.saturating_sub(new.len());
     let schedule = missing.min(cap.saturating_sub(used + schedule_old));
     // If unhealthy old instances use up the whole `cap`, kill one to make room. Compat: Marathon waits forever.
-    let sick = serving.iter().filter(|instance| !instance.is_available());
+    let unhealthy = serving.iter().filter(|instance| !instance.is_available());
     let is_stuck = missing > 0 && schedule == 0 && decommission.is_empty() && !has_leaving;
-    let making_room = sick.take(usize::from(is_stuck)).map(|instance| instance.id.clone());
+    let making_room = unhealthy.take(usize::from(is_stuck)).map(|instance| instance.id.clone());
     decommission.extend(making_room);
     let only_new = all().all(|i| i.goal == Goal::Running && is_new(i));
     let is_done = surplus == 0 && ready_new == wanted && only_new;

@@ -97,9 +97,12 @@ fn agent_id(agent: &AgentId) -> v1::AgentId {
 
 /// Converts an offer; resources that are not supported yet, such as volumes, are left out.
 pub fn offer_from_v1(offer: &v1::Offer) -> Offer {
-    let usable =
-        offer.resources.iter().filter_map(|one| resources_from_v1(std::slice::from_ref(one)).ok());
-    let resources = usable.fold(Resources::new(), |sum, one| sum.checked_add(&one).unwrap_or(sum));
+    let usable = offer
+        .resources
+        .iter()
+        .filter_map(|resource| resources_from_v1(std::slice::from_ref(resource)).ok());
+    let resources =
+        usable.fold(Resources::new(), |sum, resource| sum.checked_add(&resource).unwrap_or(sum));
     let role = offer.allocation_info.as_ref().and_then(|info| info.role.as_deref());
     Offer {
         id: OfferId::new(offer.id.value.as_str()),
@@ -181,7 +184,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_offer_is_read_without_what_cannot_be_used() {
+    fn unsupported_resources_are_dropped_from_an_offer() {
         let offer: v1::Offer = serde_json::from_value(json!({
             "id": {"value": "M-O7"}, "framework_id": {"value": "M-0000"},
             "agent_id": {"value": "M-S0"}, "hostname": "agent1",
@@ -232,8 +235,8 @@ mod tests {
     }
 
     #[test]
-    fn what_a_plain_check_has_found_is_kept_with_or_without_an_answer() {
-        let found = |check_status: serde_json::Value| {
+    fn check_results_are_converted_with_or_without_a_response() {
+        let convert = |check_status: serde_json::Value| {
             let status = serde_json::from_value(json!({
                 "task_id": {"value": "t"}, "state": "TASK_RUNNING", "check_status": check_status}));
             status_from_v1(&status.unwrap()).unwrap().check
@@ -249,14 +252,14 @@ mod tests {
             ),
             (json!({"type": "COMMAND", "command": {}}), Command { exit_code: None }),
         ] {
-            assert_eq!(found(status.clone()), Some(expected), "{status}");
+            assert_eq!(convert(status.clone()), Some(expected), "{status}");
         }
-        assert_eq!(found(json!({})), None);
-        assert_eq!(found(serde_json::Value::Null), None);
+        assert_eq!(convert(json!({})), None);
+        assert_eq!(convert(serde_json::Value::Null), None);
     }
 
     #[test]
-    fn calls_survive_the_wire() {
+    fn calls_round_trip_through_the_wire_format() {
         let framework = FrameworkId::new("M-0000");
         let calls = [
             (Call::Revive, "REVIVE"),

@@ -35,9 +35,9 @@ impl SecretPath {
     /// # Errors
     /// If a segment is empty or invalid, or the path is too long.
     pub fn parse(text: &str) -> Result<Self, InvalidSecretPath> {
-        let whole = format!("/{}", text.strip_prefix('/').unwrap_or(text));
+        let absolute = format!("/{}", text.strip_prefix('/').unwrap_or(text));
         let parse = || {
-            let (group, name) = whole.rsplit_once('/')?;
+            let (group, name) = absolute.rsplit_once('/')?;
             let path =
                 Self { scope: PathId::parse(&format!("/{group}")).ok()?, name: name.to_owned() };
             let is_name = !name.is_empty()
@@ -46,7 +46,7 @@ impl SecretPath {
             // Require the canonical form: group id parsing accepts `..` and repeated slashes, which could disguise the
             // scope.
             let canonical = path.to_string();
-            (is_name && canonical == whole && whole.len() <= MAX_PATH_BYTES).then_some(path)
+            (is_name && canonical == absolute && absolute.len() <= MAX_PATH_BYTES).then_some(path)
         };
         parse().ok_or_else(|| InvalidSecretPath(text.chars().take(MAX_PATH_BYTES).collect()))
     }

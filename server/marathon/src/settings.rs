@@ -20,7 +20,7 @@ pub struct Settings {
     ///
     /// Compat: Marathon stops after `--offer_matching_timeout`. Limiting attempts instead of time keeps the core
     /// deterministic.
-    pub max_match_questions: usize,
+    pub max_match_attempts: usize,
     /// The filter duration for an offer that is declined because matching stopped before every app was tried against
     /// it. Equals Mesos' default filter duration.
     pub short_decline_duration: Duration,
@@ -82,7 +82,7 @@ impl Default for Settings {
             service_ports: 10_000..=20_000,
             max_instances_per_offer: 5,
             decline_offer_duration: Duration::from_secs(120),
-            max_match_questions: 20_000,
+            max_match_attempts: 20_000,
             short_decline_duration: Duration::from_secs(5),
             min_revive_interval: Duration::from_millis(200),
             maintenance_lead: Some(Duration::ZERO),

@@ -172,7 +172,7 @@ impl Snapshot {
         }
         versions.retain(|version| {
             self.version_of(app, *version)
-                .is_some_and(|known| !target.spec.is_upgrade_from(&known.spec))
+                .is_some_and(|stored| !target.spec.is_upgrade_from(&stored.spec))
         });
         self.live_instances(app).filter(|it| versions.contains(&it.version)).cloned().collect()
     }

@@ -160,10 +160,10 @@ fn check_steps(steps: &[posted::CanaryStep]) -> Result<(), InvalidStrategy> {
     Ok(())
 }
 
-fn check_seconds(path: &str, least: u32, value: u32) -> Result<(), InvalidStrategy> {
-    if (least..=MAX_SECONDS).contains(&value) {
+fn check_seconds(path: &str, min: u32, value: u32) -> Result<(), InvalidStrategy> {
+    if (min..=MAX_SECONDS).contains(&value) {
         return Ok(());
     }
-    let problem = format!("must be between {least} and {MAX_SECONDS} (one week), got {value}");
+    let problem = format!("must be between {min} and {MAX_SECONDS} (one week), got {value}");
     Err(InvalidStrategy { path: path.to_owned(), problem })
 }

@@ -41,7 +41,7 @@ pub fn task_info(launch: &Launch) -> Option<v1::TaskInfo> {
         discovery: Some(v1::DiscoveryInfo {
             visibility: v1::discovery_info::Visibility::Framework.into(),
             name: Some(spec.id().hostname()),
-            ports: Some(v1::Ports { ports: discovered(spec, task) }),
+            ports: Some(v1::Ports { ports: discovery_ports(spec, task) }),
             ..v1::DiscoveryInfo::default()
         }),
         ..v1::TaskInfo::default()
@@ -133,9 +133,9 @@ fn container(
 }
 
 /// Builds a `NetworkInfo` that exposes the bridge network's labels to tools that inspect the task.
-fn bridge_info(of_network: &BTreeMap<String, String>) -> Vec<v1::NetworkInfo> {
+fn bridge_info(network_labels: &BTreeMap<String, String>) -> Vec<v1::NetworkInfo> {
     let info = |labels| v1::NetworkInfo { labels: Some(labels), ..v1::NetworkInfo::default() };
-    (!of_network.is_empty()).then(|| info(labels(of_network))).into_iter().collect()
+    (!network_labels.is_empty()).then(|| info(labels(network_labels))).into_iter().collect()
 }
 
 fn network_info(network: &ContainerNetwork) -> v1::NetworkInfo {
@@ -199,7 +199,7 @@ fn port_mappings(spec: &RunSpec, task: &Task) -> Vec<v1::container_info::docker_
 type Declared<'a> = (Option<&'a String>, Protocol, &'a BTreeMap<String, String>);
 
 /// The ports for service discovery: the host port or, without one, the container port.
-fn discovered(spec: &RunSpec, task: &Task) -> Vec<v1::Port> {
+fn discovery_ports(spec: &RunSpec, task: &Task) -> Vec<v1::Port> {
     let declared: Vec<Declared<'_>> = match spec.networking() {
         Networking::Host { port_definitions, .. } => port_definitions
             .iter()
@@ -215,12 +215,12 @@ fn discovered(spec: &RunSpec, task: &Task) -> Vec<v1::Port> {
     let effective = ports::effective(spec.networking(), task);
     let numbers = effective.into_iter().zip(&task.ports);
     let mut all = Vec::new();
-    for ((name, protocol, of_port), (number, host_port)) in declared.into_iter().zip(numbers) {
-        let mut of_port = of_port.clone();
+    for ((name, protocol, port_labels), (number, host_port)) in declared.into_iter().zip(numbers) {
+        let mut port_labels = port_labels.clone();
         let scope = if *host_port == 0 { "container" } else { "host" };
-        of_port.insert("network-scope".to_owned(), scope.to_owned());
+        port_labels.insert("network-scope".to_owned(), scope.to_owned());
         if let (0, Networking::Container { network, .. }) = (*host_port, spec.networking()) {
-            of_port.insert("network-name".to_owned(), network.name.clone());
+            port_labels.insert("network-name".to_owned(), network.name.clone());
         }
         for transport in protocol.transports() {
             all.push(v1::Port {
@@ -228,7 +228,7 @@ fn discovered(spec: &RunSpec, task: &Task) -> Vec<v1::Port> {
                 name: name.cloned(),
                 protocol: Some((*transport).to_owned()),
                 visibility: None,
-                labels: Some(labels(&of_port)),
+                labels: Some(labels(&port_labels)),
             });
         }
     }

@@ -48,38 +48,38 @@ pub(crate) enum Timer {
 /// The armed timers, ordered by time; each is armed at most once.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Timers {
-    by_moment: BTreeSet<(Instant, Timer)>,
-    moments: BTreeMap<Timer, Instant>,
+    by_deadline: BTreeSet<(Instant, Timer)>,
+    deadlines: BTreeMap<Timer, Instant>,
 }
 
 impl Timers {
     /// Arms `timer`, replacing its deadline if it is already armed.
     pub(crate) fn arm(&mut self, at: Instant, timer: Timer) {
-        if let Some(before) = self.moments.insert(timer.clone(), at) {
-            self.by_moment.remove(&(before, timer.clone()));
+        if let Some(before) = self.deadlines.insert(timer.clone(), at) {
+            self.by_deadline.remove(&(before, timer.clone()));
         }
-        self.by_moment.insert((at, timer));
+        self.by_deadline.insert((at, timer));
     }
 
     /// Removes and returns the first timer that is due.
     pub(crate) fn take_due(&mut self, now: Instant) -> Option<Timer> {
-        if self.by_moment.first()?.0 > now {
+        if self.by_deadline.first()?.0 > now {
             return None;
         }
-        let (_, timer) = self.by_moment.pop_first()?;
-        self.moments.remove(&timer);
+        let (_, timer) = self.by_deadline.pop_first()?;
+        self.deadlines.remove(&timer);
         Some(timer)
     }
 
     /// The time of the next timer.
     pub(crate) fn next(&self) -> Option<Instant> {
-        self.by_moment.first().map(|(at, _)| *at)
+        self.by_deadline.first().map(|(at, _)| *at)
     }
 
     /// Cancels `timer` if it is armed.
     pub(crate) fn disarm(&mut self, timer: &Timer) {
-        if let Some(at) = self.moments.remove(timer) {
-            self.by_moment.remove(&(at, timer.clone()));
+        if let Some(at) = self.deadlines.remove(timer) {
+            self.by_deadline.remove(&(at, timer.clone()));
         }
     }
 }
@@ -89,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_timer_armed_again_fires_once_at_its_new_moment() {
+    fn a_rearmed_timer_fires_once_at_its_new_deadline() {
         let mut timers = Timers::default();
         timers.arm(Instant::from_secs(5), Timer::Kills);
         timers.arm(Instant::from_secs(3), Timer::Revive);

@@ -17,8 +17,8 @@ impl WallClock {
 
     /// The wall time at `now`.
     pub fn read(&self, now: Instant) -> Timestamp {
-        let passed = i64::try_from(now.duration_since(self.at).as_millis()).unwrap_or(i64::MAX);
-        Timestamp::from_millis(self.wall.as_millis().saturating_add(passed))
+        let elapsed = i64::try_from(now.duration_since(self.at).as_millis()).unwrap_or(i64::MAX);
+        Timestamp::from_millis(self.wall.as_millis().saturating_add(elapsed))
     }
 
     /// The monotonic time that corresponds to `wall`, limited to the range from zero to `now`.

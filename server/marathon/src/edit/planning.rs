@@ -109,12 +109,12 @@ impl Edit {
         for deployment in replaced.into_iter().filter_map(|id| state.deployments.get(id)) {
             for Intent { app, original, .. } in &deployment.plan.intents {
                 let Some(target) = draft.tree.get(app) else { continue };
-                let configured = target.info.last_config_change_at;
+                let configured_at = target.info.last_config_change_at;
                 let was_upgrading = original
                     .as_ref()
-                    .is_none_or(|old| old.info.last_config_change_at != configured);
+                    .is_none_or(|old| old.info.last_config_change_at != configured_at);
                 if was_upgrading
-                    && configured != draft.version
+                    && configured_at != draft.version
                     && has_outdated_instances(state, &target.spec)
                 {
                     let staged = deployment.staged.get(app).filter(|_| target.spec.instances() > 0);
@@ -170,8 +170,8 @@ impl Draft {
 
     /// Includes the app in this change by giving its unchanged definition a new version.
     fn renew(&mut self, app: &AppId) {
-        let Some(known) = self.tree.get(app) else { return };
-        let renewed = VersionedRunSpec { version: self.version, ..(**known).clone() };
+        let Some(current) = self.tree.get(app) else { return };
+        let renewed = VersionedRunSpec { version: self.version, ..(**current).clone() };
         self.tree.insert(Arc::new(renewed));
         self.touch_ancestors(app);
     }
@@ -182,13 +182,13 @@ impl Draft {
         change: &AppChange,
     ) -> Result<Option<VersionedRunSpec>, Refusal> {
         let (id, version) = (change.app(), self.version);
-        let known = self.tree.get(id).cloned();
+        let current = self.tree.get(id).cloned();
         if let AppChange::Put { based_on: Some(base), .. } = change
-            && known.as_ref().is_none_or(|known| known.version != *base)
+            && current.as_ref().is_none_or(|current| current.version != *base)
         {
             return Err(Refusal::Outdated(id.clone()));
         }
-        let Some(known) = known else {
+        let Some(current) = current else {
             let spec = change.spec().ok_or_else(|| Refusal::AppUnknown(id.clone()))?;
             self.clear_path(id)?;
             return Ok(Some(VersionedRunSpec::new(self.with_ports(spec, None)?, version)));
@@ -196,12 +196,12 @@ impl Draft {
         Ok(match change {
             AppChange::Create(_) => return Err(Refusal::AppExists(id.clone())),
             AppChange::Put { spec, .. } => {
-                Some(known.updated(self.with_ports(spec, Some(&known.spec))?, version))
+                Some(current.updated(self.with_ports(spec, Some(&current.spec))?, version))
             }
             AppChange::Scale { instances, .. } => {
-                Some(known.updated(known.spec.with_instances(*instances), version))
+                Some(current.updated(current.spec.with_instances(*instances), version))
             }
-            AppChange::Restart(_) => Some(known.restarted(version)),
+            AppChange::Restart(_) => Some(current.restarted(version)),
             AppChange::Delete(_) => None,
         })
     }
@@ -227,7 +227,7 @@ impl Draft {
     }
 
     fn check_ancestors(&self, id: &PathId) -> Result<(), Refusal> {
-        if ancestors(id).any(|above| self.tree.get(&above).is_some()) {
+        if ancestors(id).any(|ancestor| self.tree.get(&ancestor).is_some()) {
             return Err(Refusal::BelowApp(id.clone()));
         }
         Ok(())
@@ -309,7 +309,7 @@ fn check_sizes(
     plan: &DeploymentPlan,
     groups: &OrdMap<PathId, Transition<Group>>,
 ) -> Result<(), Refusal> {
-    let mut whole = 0;
+    let mut total = 0;
     for definition in plan.intents.iter().filter_map(|intent| intent.target.as_ref()) {
         let bytes = records::put_version(definition).value.map_or(0, |value| value.len());
         Refusal::check_size(
@@ -317,7 +317,7 @@ fn check_sizes(
             bytes,
             records::MAX_BYTES,
         )?;
-        whole += bytes;
+        total += bytes;
     }
     for (id, Transition { before, after }) in groups {
         for group in before.iter().chain(after) {
@@ -329,8 +329,8 @@ fn check_sizes(
                 records::extensions::MAX_GROUP_BYTES,
             )?;
             // The group is stored twice: in its own record and in the change record.
-            whole += 2 * bytes;
+            total += 2 * bytes;
         }
     }
-    Refusal::check_size("The change as a whole", whole, records::MAX_CHANGE_BYTES)
+    Refusal::check_size("The change as a whole", total, records::MAX_CHANGE_BYTES)
 }

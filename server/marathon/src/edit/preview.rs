@@ -42,7 +42,7 @@ pub struct AppPreview {
 
 impl Edit {
     /// Plans the edit with placeholders for the deployment's id and version.
-    pub(crate) fn try_out(&self, state: &Snapshot) -> Result<Planned, Refusal> {
+    pub(crate) fn dry_run(&self, state: &Snapshot) -> Result<Planned, Refusal> {
         let version = Timestamp::from_millis(state.root_version.as_millis() + 1);
         self.plan(state, DeploymentId::new("preview"), version)
     }
@@ -67,7 +67,7 @@ impl Snapshot {
     }
 
     fn preview_edit(&self, edit: &Edit) -> Result<Preview, Refusal> {
-        let planned = edit.try_out(self)?;
+        let planned = edit.dry_run(self)?;
         let apps = planned.plan.intents.iter().map(|it| self.preview_app(&planned, it)).collect();
         let plan = planned.plan;
         self.check_secrets_exist(edit, &plan)?;
@@ -101,8 +101,8 @@ impl Snapshot {
         let Intent { app, original: Some(original), target: Some(target) } = intent else {
             return 0;
         };
-        let configured = target.info.last_config_change_at;
-        let new = self.live_instances(app).filter(|it| it.version >= configured).count();
+        let configured_at = target.info.last_config_change_at;
+        let new = self.live_instances(app).filter(|it| it.version >= configured_at).count();
         let count = new.max(self.matching_instances(intent).len());
         let staged = planned.inherited.get(app).and_then(|upgrade| upgrade.staged.as_ref());
         staged.map_or(count, |it| count.min(Mix::of(it.stage.split, original, target).new))

@@ -6,9 +6,9 @@ use serde_json::json;
 use super::*;
 use crate::run_spec::RunSpec;
 
-fn check(grace: u64, most: u32) -> HealthCheck {
+fn check(grace: u64, max_failures: u32) -> HealthCheck {
     let posted = json!({"id": "/a", "container": {"docker": {"image": "a", "network": "BRIDGE"}},
-        "healthChecks": [{"gracePeriodSeconds": grace, "maxConsecutiveFailures": most}]});
+        "healthChecks": [{"gracePeriodSeconds": grace, "maxConsecutiveFailures": max_failures}]});
     RunSpec::parse(serde_json::from_value(posted).unwrap()).unwrap().health_checks()[0].clone()
 }
 
@@ -22,13 +22,13 @@ fn finding(good: bool) -> Finding {
 
 /// Applies results `(second, good)` and returns the effect of each: `.` ignored, `g` good, `f` a failure that
 /// counts, `k` a failure that kills.
-fn fate(check: &HealthCheck, results: &[(u64, bool)]) -> String {
+fn verdicts(check: &HealthCheck, results: &[(u64, bool)]) -> String {
     let mut health = Health::default();
-    let mut fate = String::new();
+    let mut verdicts = String::new();
     for (second, good) in results {
-        let ran = Some(Duration::from_secs(*second));
-        let judgement = health.judge(check, ran, finding(*good), at(*second));
-        fate.push(match (good, judgement.has_failed, judgement.gives_up) {
+        let uptime = Some(Duration::from_secs(*second));
+        let judgement = health.judge(check, uptime, finding(*good), at(*second));
+        verdicts.push(match (good, judgement.has_failed, judgement.gives_up) {
             (true, false, false) => 'g',
             (false, false, false) => '.',
             (false, true, false) => 'f',
@@ -37,13 +37,13 @@ fn fate(check: &HealthCheck, results: &[(u64, bool)]) -> String {
         });
         health = judgement.health;
     }
-    fate
+    verdicts
 }
 
 #[test]
-fn a_task_is_killed_at_one_failure_more_than_is_forgiven() {
+fn a_task_is_killed_once_it_exceeds_max_consecutive_failures() {
     let (good, bad) = (true, false);
-    for (grace, most, results, expected) in [
+    for (grace, max_failures, results, expected) in [
         // Without a grace period every failure counts; if three are tolerated, the fourth one kills.
         (0, 3, vec![(1, bad), (2, bad), (3, bad), (4, bad), (5, bad)], "fffkk"),
         (0, 1, vec![(1, bad), (2, bad)], "fk"),
@@ -56,39 +56,43 @@ fn a_task_is_killed_at_one_failure_more_than_is_forgiven() {
         // The first success ends the grace period.
         (10, 1, vec![(1, bad), (2, good), (3, bad), (4, bad)], ".gfk"),
     ] {
-        assert_eq!(fate(&check(grace, most), &results), expected, "{grace} {most} {results:?}");
+        assert_eq!(
+            verdicts(&check(grace, max_failures), &results),
+            expected,
+            "{grace} {max_failures} {results:?}"
+        );
     }
 }
 
 #[test]
-fn a_task_that_does_not_run_collects_no_failures() {
+fn failures_are_ignored_while_the_task_is_not_running() {
     let judgement = Health::default().judge(&check(0, 1), None, finding(false), at(1));
     assert_eq!(judgement.health, Health::default());
     assert!(!judgement.has_failed && !judgement.gives_up);
 }
 
 #[test]
-fn a_result_that_says_nothing_changes_nothing() {
-    let known = Health { consecutive_failures: 2, ..Health::default() };
-    let ran = Some(Duration::from_secs(9));
-    assert_eq!(known.judge(&check(0, 1), ran, Finding::Nothing, at(1)).health, known);
+fn an_inconclusive_result_leaves_the_health_unchanged() {
+    let health = Health { consecutive_failures: 2, ..Health::default() };
+    let uptime = Some(Duration::from_secs(9));
+    assert_eq!(health.judge(&check(0, 1), uptime, Finding::Nothing, at(1)).health, health);
 }
 
 #[test]
 fn times_and_causes_are_kept() {
-    let (check, ran) = (check(0, 9), Some(Duration::from_secs(99)));
-    let known = Health::default().judge(&check, ran, finding(true), at(1)).health;
-    let known = known.judge(&check, ran, finding(true), at(2)).health;
-    let known = known.judge(&check, ran, finding(false), at(3)).health;
-    assert_eq!((known.first_success, known.last_success), (Some(at(1)), Some(at(2))));
-    assert_eq!((known.last_failure, known.is_alive), (Some(at(3)), false));
-    assert_eq!(known.last_failure_cause.as_deref(), Some("503 Service Unavailable"));
-    let known = known.judge(&check, ran, finding(true), at(4)).health;
-    assert_eq!((known.is_alive, known.consecutive_failures), (true, 0));
+    let (check, uptime) = (check(0, 9), Some(Duration::from_secs(99)));
+    let health = Health::default().judge(&check, uptime, finding(true), at(1)).health;
+    let health = health.judge(&check, uptime, finding(true), at(2)).health;
+    let health = health.judge(&check, uptime, finding(false), at(3)).health;
+    assert_eq!((health.first_success, health.last_success), (Some(at(1)), Some(at(2))));
+    assert_eq!((health.last_failure, health.is_alive), (Some(at(3)), false));
+    assert_eq!(health.last_failure_cause.as_deref(), Some("503 Service Unavailable"));
+    let health = health.judge(&check, uptime, finding(true), at(4)).health;
+    assert_eq!((health.is_alive, health.consecutive_failures), (true, 0));
 }
 
 #[test]
-fn http_answers_from_200_to_399_are_good() {
+fn http_statuses_from_200_to_399_are_healthy() {
     let answer = |status, reason: &str| {
         let (reason, content_type, body) = (reason.to_owned(), String::new(), String::new());
         Outcome::Answered(Answer { status, reason, content_type, body })
@@ -110,7 +114,7 @@ fn http_answers_from_200_to_399_are_good() {
 }
 
 #[test]
-fn all_checks_together_are_healthy_only_when_each_is() {
+fn an_instance_is_healthy_only_if_all_of_its_checks_pass() {
     let result = |is_alive| Some(Health { is_alive, ..Health::default() });
     let health = |results| Checks { results, ..Checks::default() }.health(None);
     assert_eq!(health(vec![result(true), result(true)]), Some(true));
@@ -121,19 +125,19 @@ fn all_checks_together_are_healthy_only_when_each_is() {
 
 proptest! {
     #[test]
-    fn no_task_is_killed_without_so_many_failures_in_a_row_after_its_grace_period(
+    fn only_too_many_consecutive_failures_after_the_grace_period_kill_a_task(
         grace in 0..20_u64,
-        most in 0..4_u32,
+        max_failures in 0..4_u32,
         results in prop::collection::vec((0..5_u64, any::<bool>()), 0..40),
     ) {
-        let check = check(grace, most);
+        let check = check(grace, max_failures);
         let mut second = 0;
         let results: Vec<(u64, bool)> = results
             .into_iter()
-            .map(|(more, good)| { second += more; (second, good) })
+            .map(|(gap, good)| { second += gap; (second, good) })
             .collect();
-        let fate = fate(&check, &results);
-        for (index, what) in fate.char_indices() {
+        let verdicts = verdicts(&check, &results);
+        for (index, verdict) in verdicts.char_indices() {
             let before = &results[..=index];
             let in_a_row = before.iter().rev().take_while(|(_, good)| !good).count();
             let had_success = before.iter().any(|(_, good)| *good);
@@ -142,8 +146,8 @@ proptest! {
                 .iter()
                 .filter(|(second, _)| had_success || *second >= grace)
                 .count();
-            let must_kill = most > 0 && counted > most as usize;
-            prop_assert_eq!(what == 'k', must_kill, "{} at {} of {:?}", fate, index, results);
+            let must_kill = max_failures > 0 && counted > max_failures as usize;
+            prop_assert_eq!(verdict == 'k', must_kill, "{} at {} of {:?}", verdicts, index, results);
         }
     }
 }

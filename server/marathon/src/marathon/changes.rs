@@ -44,7 +44,7 @@ impl Marathon {
         let group = group.unwrap_or_else(AppId::root);
         let Planned { plan, tree, groups, kind, inherited } = self
             .plan_change(edit, force, version)
-            .inspect_err(|refusal| self.tell_failure(&group, version, refusal))?;
+            .inspect_err(|refusal| self.publish_failure(&group, version, refusal))?;
         if let Some((deployment, outcome)) = &edit.reverts {
             self.drop_deployment(deployment, outcome.clone());
         }
@@ -96,11 +96,11 @@ impl Marathon {
         force: bool,
         version: Timestamp,
     ) -> Result<Planned, Refusal> {
-        let most = self.settings.max_running_deployments;
-        if !force && self.state.deployments.len() >= most as usize {
-            return Err(Refusal::TooManyDeployments(most));
+        let limit = self.settings.max_running_deployments;
+        if !force && self.state.deployments.len() >= limit as usize {
+            return Err(Refusal::TooManyDeployments(limit));
         }
-        let planned = edit.plan(&self.state, DeploymentId::mint(&mut self.entropy), version)?;
+        let planned = edit.plan(&self.state, DeploymentId::generate(&mut self.entropy), version)?;
         self.state.check_secrets_exist(edit, &planned.plan)?;
         let conflicts = self.state.conflicts_of(&planned.plan);
         if force || conflicts.is_empty() {
@@ -166,7 +166,7 @@ impl Marathon {
         self.persist_ahead(head);
     }
 
-    fn tell_failure(&mut self, group: &AppId, version: Timestamp, refusal: &Refusal) {
+    fn publish_failure(&mut self, group: &AppId, version: Timestamp, refusal: &Refusal) {
         let is_conflict = !matches!(
             refusal,
             Refusal::AppUnknown(_)

@@ -12,11 +12,11 @@ use crate::records::extensions::{self, Path};
 
 impl Marathon {
     pub(super) fn put_document(&mut self, put: PutDocument) -> Result<(), Refusal> {
-        let found = self.state.documents.get(&put.key).map(|document| document.revision);
+        let current = self.state.documents.get(&put.key).map(|document| document.revision);
         let is_expected = match put.expected {
             Expected::Any => true,
-            Expected::Absent => found.is_none(),
-            Expected::Revision(revision) => found == Some(revision),
+            Expected::Absent => current.is_none(),
+            Expected::Revision(revision) => current == Some(revision),
         };
         if !is_expected {
             return Err(Refusal::DocumentChanged(put.key.name));
@@ -35,14 +35,15 @@ impl Marathon {
     pub(super) fn store_document(&mut self, key: DocumentKey, value: Bytes) -> Result<(), Refusal> {
         Refusal::check_size("The name", key.name.len(), MAX_NAME_BYTES)?;
         Refusal::check_size(format_args!("'{}'", key.name), value.len(), MAX_VALUE_BYTES)?;
-        let known = self.state.documents.get(&key).map(|document| document.record);
-        if known.is_none() && self.state.documents_in(key.collection).count() >= MAX_PER_COLLECTION
+        let existing = self.state.documents.get(&key).map(|document| document.record);
+        if existing.is_none()
+            && self.state.documents_in(key.collection).count() >= MAX_PER_COLLECTION
         {
             return Err(Refusal::TooManyDocuments(MAX_PER_COLLECTION));
         }
         // Limited to 53 bits, which every JSON parser reads without losing precision.
         let revision = self.entropy.below(1 << 53);
-        let document = Document { value, revision, record: known.unwrap_or(revision) };
+        let document = Document { value, revision, record: existing.unwrap_or(revision) };
         self.persist(extensions::put_document(&key, &document));
         self.state.documents.insert(key, document);
         Ok(())

@@ -69,10 +69,10 @@ impl Marathon {
         target: &VersionedRunSpec,
         wanted: usize,
         observed: &Instances,
-        belongs: impl Fn(&Instance) -> bool,
+        is_included: impl Fn(&Instance) -> bool,
     ) -> NextActions {
         let all = || observed.values().map(|instance| &**instance);
-        let part: Vec<&Instance> = all().filter(|it| belongs(it)).collect();
+        let part: Vec<&Instance> = all().filter(|it| is_included(it)).collect();
         let spare = rollout::spare(target, all());
         rollout::evacuate(target, wanted, &part, spare, |it| self.vacating.displaces(it))
     }
@@ -84,13 +84,14 @@ impl Marathon {
         observed: &Instances,
     ) -> NextActions {
         let mut next = rollout::next_actions(ActionKind::Restart, Some(target), observed);
-        let serves = |it: &Instance| is_old(it, target) && it.is_wanted() && it.is_available();
+        let is_serving_old =
+            |it: &Instance| is_old(it, target) && it.is_wanted() && it.is_available();
         let chosen: BTreeSet<InstanceId> = next.decommission.iter().cloned().collect();
-        let urgent = observed
-            .values()
-            .filter(|it| serves(it) && self.vacating.displaces(it) && !chosen.contains(&it.id));
+        let urgent = observed.values().filter(|it| {
+            is_serving_old(it) && self.vacating.displaces(it) && !chosen.contains(&it.id)
+        });
         let can_wait = next.decommission.iter_mut().filter(|id| {
-            observed.get(&**id).is_some_and(|it| serves(it) && !self.vacating.displaces(it))
+            observed.get(&**id).is_some_and(|it| is_serving_old(it) && !self.vacating.displaces(it))
         });
         for (id, instance) in can_wait.zip(urgent) {
             id.clone_from(&instance.id);

@@ -58,7 +58,7 @@ impl Tally {
 
 /// The instance properties that the reconciler depends on. It only needs to run again when one of them changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Relevance {
+struct ReconcilerInput {
     version: Timestamp,
     goal: Goal,
     is_wanted: bool,
@@ -70,7 +70,7 @@ struct Relevance {
     waits: bool,
 }
 
-impl Relevance {
+impl ReconcilerInput {
     fn of(instance: &Instance) -> Self {
         Self {
             version: instance.version,
@@ -87,12 +87,12 @@ impl Relevance {
 }
 
 /// The instance state that matters to load balancers; `None` if the instance cannot be serving requests.
-fn routing(instance: &Instance) -> Option<(Relevance, Condition, &[IpAddr])> {
+fn routing(instance: &Instance) -> Option<(ReconcilerInput, Condition, &[IpAddr])> {
     let task = instance.task.as_ref().filter(|task| task.started_at.is_some())?;
     instance
         .condition
         .is_active()
-        .then(|| (Relevance::of(instance), instance.condition, task.addresses.as_slice()))
+        .then(|| (ReconcilerInput::of(instance), instance.condition, task.addresses.as_slice()))
 }
 
 /// When to write a changed instance to storage.
@@ -119,8 +119,8 @@ impl Marathon {
     pub(super) fn put(&mut self, mut instance: Instance, write: Write) {
         instance.checks.has_served |= instance.is_ready();
         let instance = Arc::new(instance);
-        let of_app = self.state.instances.entry(instance.app.clone()).or_default();
-        let old = of_app.insert(instance.id.clone(), Arc::clone(&instance));
+        let instances = self.state.instances.entry(instance.app.clone()).or_default();
+        let old = instances.insert(instance.id.clone(), Arc::clone(&instance));
         self.index(&instance.app, old.as_deref(), Some(&instance));
         match write {
             Write::Now => {
@@ -145,17 +145,17 @@ impl Marathon {
     /// Adds an instance that was read from its record, without publishing an event.
     pub(super) fn restore(&mut self, instance: Instance) {
         let instance = Arc::new(instance);
-        let of_app = self.state.instances.entry(instance.app.clone()).or_default();
-        of_app.insert(instance.id.clone(), Arc::clone(&instance));
+        let instances = self.state.instances.entry(instance.app.clone()).or_default();
+        instances.insert(instance.id.clone(), Arc::clone(&instance));
         self.index(&instance.app, None, Some(&instance));
     }
 
     /// Removes an instance and its record.
     pub(super) fn remove(&mut self, id: &InstanceId) {
         let Some(instance) = self.instance(id).cloned() else { return };
-        if let Some(of_app) = self.state.instances.get_mut(&instance.app) {
-            of_app.remove(id);
-            if of_app.is_empty() {
+        if let Some(instances) = self.state.instances.get_mut(&instance.app) {
+            instances.remove(id);
+            if instances.is_empty() {
                 self.state.instances.remove(&instance.app);
             }
         }
@@ -188,20 +188,20 @@ impl Marathon {
         if before.counts != tally.counts {
             self.change_app(app, |app| app.counts = tally.counts);
         }
-        let waited = old.filter(|old| old.waits_for_launch()).map(|old| &old.id);
-        let waits = new.filter(|new| new.waits_for_launch()).map(|new| &new.id);
-        if waited != waits {
-            if let Some(id) = waited {
+        let was_waiting = old.filter(|old| old.waits_for_launch()).map(|old| &old.id);
+        let is_waiting = new.filter(|new| new.waits_for_launch()).map(|new| &new.id);
+        if was_waiting != is_waiting {
+            if let Some(id) = was_waiting {
                 self.launches.remove(app, id);
             }
-            if let Some(id) = waits {
+            if let Some(id) = is_waiting {
                 self.launches.add(app, id);
             }
-            self.subscription.wants_offers |= waits.is_some();
+            self.subscription.wants_offers |= is_waiting.is_some();
             self.refresh_launchable(app);
         }
         self.launches.mark_stale(app);
-        if old.map(Relevance::of) != new.map(Relevance::of) {
+        if old.map(ReconcilerInput::of) != new.map(ReconcilerInput::of) {
             self.pending.touch(app);
         }
         if old.and_then(routing) != new.and_then(routing) {
@@ -262,7 +262,7 @@ impl Marathon {
     /// Queues a new instance for launch.
     pub(super) fn schedule(&mut self, definition: &VersionedRunSpec) -> InstanceId {
         let (app, wall) = (definition.spec.id(), self.wall());
-        let id = identity::mint_instance(app, wall, &mut self.entropy);
+        let id = identity::new_instance_id(app, wall, &mut self.entropy);
         let mut checks = Checks::of(&definition.spec);
         if self.vacating.concerns(app) {
             checks.gate();
@@ -293,8 +293,9 @@ impl Marathon {
         }
         instance.goal = Goal::Decommissioned;
         let task = instance.task.clone();
-        let lives = instance.condition.is_active() && instance.condition != Condition::Unreachable;
-        if let (true, Some(task)) = (lives, task) {
+        let is_reachable =
+            instance.condition.is_active() && instance.condition != Condition::Unreachable;
+        if let (true, Some(task)) = (is_reachable, task) {
             self.put(instance, Write::Now);
             self.kill(&task);
         } else {

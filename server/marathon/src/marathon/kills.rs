@@ -44,18 +44,18 @@ impl Marathon {
         if !self.subscription.is_connected {
             return;
         }
-        let (retry, most) = (self.settings.kill_retry, self.settings.max_kills_in_flight);
-        for (task, agent) in self.kills.take_due(self.now, retry, most) {
+        let (retry, limit) = (self.settings.kill_retry, self.settings.max_kills_in_flight);
+        for (task, agent) in self.kills.take_due(self.now, retry, limit) {
             self.call(Call::Kill { task, agent });
         }
-        if let Some(again) = self.kills.next_retry(retry) {
-            self.timers.arm(again, Timer::Kills);
+        if let Some(retry_at) = self.kills.next_retry(retry) {
+            self.timers.arm(retry_at, Timer::Kills);
         }
     }
 
     /// Sends all kills again on a new connection, because those sent on the old one may be lost.
     pub(super) fn resend_kills(&mut self) {
-        self.kills.start_over();
+        self.kills.requeue_sent();
         self.send_kills();
     }
 
@@ -63,10 +63,10 @@ impl Marathon {
     ///
     /// Such a kill cannot be derived from other records, so it is stored in the instance's record.
     pub(super) fn is_being_killed(&self, instance: &Instance) -> bool {
-        let is_ordered = instance.task.as_ref().is_some_and(|task| {
+        let is_requested = instance.task.as_ref().is_some_and(|task| {
             self.kills.contains(&task.id) || self.state.draining.contains(&task.id)
         });
-        is_ordered && instance.goal == Goal::Running && instance.condition.is_active()
+        is_requested && instance.goal == Goal::Running && instance.condition.is_active()
     }
 
     /// Handles a client's request to kill tasks.
@@ -75,10 +75,12 @@ impl Marathon {
             Ok(selected) => selected,
             Err(refusal) => return self.refuse(kill.request, refusal),
         };
-        let most = self.settings.max_kills_per_request;
-        if selected.len() > most {
-            return self
-                .refuse(kill.request, Refusal::TooManyKills { count: selected.len(), most });
+        let limit = self.settings.max_kills_per_request;
+        if selected.len() > limit {
+            return self.refuse(
+                kill.request,
+                Refusal::TooManyKills { count: selected.len(), most: limit },
+            );
         }
         match kill.after {
             AfterKill::Relaunch => {
@@ -144,15 +146,15 @@ impl Marathon {
 
     /// Kills tasks and reduces the number of instances accordingly, in one deployment.
     fn kill_and_scale(&mut self, kill: &KillTasks, selected: Vec<Arc<Instance>>) {
-        let mut fewer: BTreeMap<AppId, u32> = BTreeMap::new();
+        let mut kill_counts: BTreeMap<AppId, u32> = BTreeMap::new();
         for instance in
             selected.iter().filter(|i| i.is_wanted() && i.condition != Condition::Killing)
         {
-            *fewer.entry(instance.app.clone()).or_default() += 1;
+            *kill_counts.entry(instance.app.clone()).or_default() += 1;
         }
-        let changes = fewer.iter().filter_map(|(app, fewer)| {
+        let changes = kill_counts.iter().filter_map(|(app, killed)| {
             let wanted = self.state.apps.get(app)?.definition.spec.instances();
-            let instances = wanted.saturating_sub(*fewer);
+            let instances = wanted.saturating_sub(*killed);
             Some(AppChange::Scale { app: app.clone(), instances })
         });
         let edit = Edit::of_apps(changes.collect());

@@ -57,7 +57,7 @@ impl Launches {
     }
 
     /// The app to try first on the next offer. Apps take turns so that none starves.
-    pub(super) fn first_in_turn(&self) -> Option<AppId> {
+    pub(super) fn next_in_turn(&self) -> Option<AppId> {
         match &self.last_placed {
             Some(app) => self.after(app),
             None => self.launchable.first().cloned(),

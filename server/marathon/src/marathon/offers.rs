@@ -33,7 +33,7 @@ struct OfferInMatching {
 /// The offers being matched, and the remaining budget of match attempts.
 struct Pass {
     offers_in_matching: Vec<OfferInMatching>,
-    questions: usize,
+    attempts_left: usize,
 }
 
 impl Marathon {
@@ -48,12 +48,12 @@ impl Marathon {
             is_done: false,
         };
         let offers_in_matching = offers.into_iter().map(matching).collect();
-        let mut pass = Pass { offers_in_matching, questions: self.settings.max_match_questions };
+        let mut pass = Pass { offers_in_matching, attempts_left: self.settings.max_match_attempts };
         while self.fill_one_round(&mut pass) {}
         for matching in &pass.offers_in_matching {
-            self.count(matching);
+            self.record_statistics(matching);
         }
-        self.answer(pass.offers_in_matching);
+        self.accept_or_decline(pass.offers_in_matching);
     }
 
     /// Places at most one instance on each offer; returns whether any was placed.
@@ -65,7 +65,8 @@ impl Marathon {
             {
                 continue;
             }
-            let Some(spreads) = self.fill(&mut pass.offers_in_matching[index], &mut pass.questions)
+            let Some(spreads) =
+                self.fill(&mut pass.offers_in_matching[index], &mut pass.attempts_left)
             else {
                 continue;
             };
@@ -86,21 +87,21 @@ impl Marathon {
     fn fill(
         &mut self,
         matching: &mut OfferInMatching,
-        questions: &mut usize,
+        attempts_left: &mut usize,
     ) -> Option<Option<AppId>> {
-        let mut asked = self.launches.first_in_turn()?;
-        let first = asked.clone();
+        let mut app = self.launches.next_in_turn()?;
+        let first = app.clone();
         loop {
-            // Skipping an app that is known not to fit does not use up a match attempt (`questions`).
-            if !matching.refused.contains_key(&asked) {
-                *questions = questions.checked_sub(1)?;
-                if let Some(definition) = self.place(&asked, matching) {
-                    self.launches.end_turn(&asked);
-                    return Some(definition.spec.spreads().then_some(asked));
+            // Skipping an app that is known not to fit does not use up a match attempt (`attempts_left`).
+            if !matching.refused.contains_key(&app) {
+                *attempts_left = attempts_left.checked_sub(1)?;
+                if let Some(definition) = self.place(&app, matching) {
+                    self.launches.end_turn(&app);
+                    return Some(definition.spec.spreads().then_some(app));
                 }
             }
-            asked = self.launches.after(&asked)?;
-            if asked == first {
+            app = self.launches.after(&app)?;
+            if app == first {
                 matching.is_done = true;
                 return None;
             }
@@ -207,7 +208,7 @@ impl Marathon {
     }
 
     /// Records for `/v2/queue` whether each app could use the offer.
-    fn count(&mut self, matching: &OfferInMatching) {
+    fn record_statistics(&mut self, matching: &OfferInMatching) {
         let wall = self.wall();
         let used: BTreeSet<&AppId> =
             matching.launches.iter().map(|launch| &launch.instance.app).collect();
@@ -224,7 +225,7 @@ impl Marathon {
         }
     }
 
-    fn answer(&mut self, offers_in_matching: Vec<OfferInMatching>) {
+    fn accept_or_decline(&mut self, offers_in_matching: Vec<OfferInMatching>) {
         // If more instances are waiting, ask the master to re-offer the unused resources immediately.
         let refuse = if self.launches.is_idle() {
             self.settings.decline_offer_duration
@@ -232,21 +233,21 @@ impl Marathon {
             Duration::ZERO
         };
         let mut declined = Vec::new();
-        let mut unasked = Vec::new();
-        let asked_nobody = self.launches.is_idle();
+        let mut untried = Vec::new();
+        let is_idle = self.launches.is_idle();
         for matching in offers_in_matching {
             let offer = matching.offer.id.clone();
             if !matching.launches.is_empty() {
                 self.call(Call::Accept { offer, launches: matching.launches, refuse });
-            } else if matching.is_done || asked_nobody {
+            } else if matching.is_done || is_idle {
                 declined.push(offer);
             } else {
-                unasked.push(offer);
+                untried.push(offer);
             }
         }
         let long = self.settings.decline_offer_duration;
-        // Decline the `unasked` offers only briefly, because matching stopped before every app was tried on them.
-        for (offers, refuse) in [(declined, long), (unasked, self.settings.short_decline_duration)]
+        // Decline the `untried` offers only briefly, because matching stopped before every app was tried on them.
+        for (offers, refuse) in [(declined, long), (untried, self.settings.short_decline_duration)]
         {
             if !offers.is_empty() {
                 self.call(Call::Decline { offers, refuse });

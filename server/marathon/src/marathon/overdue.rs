@@ -20,10 +20,10 @@ impl Marathon {
         self.state.clock = WallClock::new(self.now, wall);
         self.review_vacating();
         let all = self.state.instances.values().flat_map(|instances| instances.values());
-        let ahead: Vec<_> = all.filter(|one| one.is_ahead_of(wall)).cloned().collect();
+        let ahead: Vec<_> = all.filter(|it| it.is_ahead_of(wall)).cloned().collect();
         for instance in ahead {
             let mut instance = (*instance).clone();
-            instance.bring_back_to(wall);
+            instance.clamp_timestamps_to(wall);
             self.put(instance, Write::Behind);
         }
     }
@@ -78,8 +78,8 @@ impl Marathon {
         if is_unconfirmed || !self.subscription.is_connected {
             // The instance's state is unconfirmed, and its agent may be back, so wait for the master's reconciliation
             // reply. That reply is handled as soon as it arrives; this timer is needed only if there is no reply.
-            let again = self.now + self.settings.reconciliation_initial_delay;
-            return self.timers.arm(again, Timer::Unreachable(id.clone()));
+            let retry_at = self.now + self.settings.reconciliation_initial_delay;
+            return self.timers.arm(retry_at, Timer::Unreachable(id.clone()));
         }
         let instance = (**instance).clone();
         self.age_unreachable(instance);
@@ -87,8 +87,8 @@ impl Marathon {
 
     /// Starts the launch time-out if `instance` is being launched.
     pub(super) fn watch_launch(&mut self, instance: &Instance) {
-        if let Some(overdue) = self.launch_deadline(instance) {
-            self.timers.arm(overdue, Timer::Launch(instance.id.clone()));
+        if let Some(deadline) = self.launch_deadline(instance) {
+            self.timers.arm(deadline, Timer::Launch(instance.id.clone()));
         }
     }
 
@@ -123,9 +123,9 @@ impl Marathon {
     /// Kills the task of a launch that has timed out, so that the instance is launched again.
     pub(super) fn check_launch(&mut self, id: &InstanceId) {
         let Some(instance) = self.instance(id).cloned() else { return };
-        let Some(overdue) = self.launch_deadline(&instance) else { return };
-        let Some(judges_from) = self.subscription.judges_from else { return };
-        let due = overdue.max(judges_from);
+        let Some(deadline) = self.launch_deadline(&instance) else { return };
+        let Some(launch_timeouts_from) = self.subscription.launch_timeouts_from else { return };
+        let due = deadline.max(launch_timeouts_from);
         if due > self.now {
             self.timers.arm(due, Timer::Launch(id.clone()));
         } else if let Some(task) = &instance.task {

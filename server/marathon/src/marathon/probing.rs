@@ -30,13 +30,13 @@ use crate::timers::Timer;
 /// The outstanding probes.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Probes {
-    asked: BTreeMap<(InstanceId, CheckId), Asked>,
+    sent: BTreeMap<(InstanceId, CheckId), SentProbe>,
     checks: BTreeMap<ProbeId, (InstanceId, CheckId)>,
-    minted: u64,
+    last_id: u64,
 }
 
 #[derive(Debug, Clone)]
-struct Asked {
+struct SentProbe {
     id: ProbeId,
     task: TaskId,
     at: Instant,
@@ -44,38 +44,38 @@ struct Asked {
 
 impl Probes {
     /// Registers an outstanding probe, replacing any earlier probe for the same check.
-    fn ask(
+    fn register(
         &mut self,
         instance: &InstanceId,
         check: CheckId,
         task: &TaskId,
         at: Instant,
     ) -> ProbeId {
-        self.minted += 1;
-        let id = ProbeId(self.minted);
+        self.last_id += 1;
+        let id = ProbeId(self.last_id);
         self.forget(instance, check);
         let key = (instance.clone(), check);
         self.checks.insert(id, key.clone());
-        self.asked.insert(key, Asked { id, task: task.clone(), at });
+        self.sent.insert(key, SentProbe { id, task: task.clone(), at });
         id
     }
 
     /// Whether a probe of this check is still outstanding for `task`.
-    fn is_out(&self, instance: &InstanceId, check: CheckId, task: &TaskId) -> bool {
-        self.asked.get(&(instance.clone(), check)).is_some_and(|asked| asked.task == *task)
+    fn is_outstanding(&self, instance: &InstanceId, check: CheckId, task: &TaskId) -> bool {
+        self.sent.get(&(instance.clone(), check)).is_some_and(|sent| sent.task == *task)
     }
 
     fn forget(&mut self, instance: &InstanceId, check: CheckId) {
-        if let Some(asked) = self.asked.remove(&(instance.clone(), check)) {
-            self.checks.remove(&asked.id);
+        if let Some(sent) = self.sent.remove(&(instance.clone(), check)) {
+            self.checks.remove(&sent.id);
         }
     }
 
     /// Removes and returns the probe that a result belongs to; `None` if it is no longer outstanding.
-    fn answered(&mut self, id: ProbeId) -> Option<(InstanceId, CheckId, Asked)> {
+    fn complete(&mut self, id: ProbeId) -> Option<(InstanceId, CheckId, SentProbe)> {
         let (instance, check) = self.checks.remove(&id)?;
-        let asked = self.asked.remove(&(instance.clone(), check))?;
-        Some((instance, check, asked))
+        let sent = self.sent.remove(&(instance.clone(), check))?;
+        Some((instance, check, sent))
     }
 }
 
@@ -87,7 +87,7 @@ impl Marathon {
         }
         let Some(definition) = self.state.definition_of(instance).cloned() else { return };
         for (number, check) in (0..).zip(definition.spec.health_checks()) {
-            if check.is_by_marathon() {
+            if check.is_run_by_marathon() {
                 let timer = Timer::Probe(instance.id.clone(), CheckId::Health(number));
                 self.timers.arm(self.now + check.first_delay(), timer);
             }
@@ -122,27 +122,27 @@ impl Marathon {
     /// Sends the probe of a check that is due.
     pub(super) fn probe(&mut self, id: &InstanceId, check: CheckId) {
         let Some(instance) = self.instance(id).cloned() else { return };
-        let is_asked = instance.condition == Condition::Running && instance.goal == Goal::Running;
-        let (Some(task), true) = (&instance.task, is_asked && !self.is_being_killed(&instance))
+        let is_running = instance.condition == Condition::Running && instance.goal == Goal::Running;
+        let (Some(task), true) = (&instance.task, is_running && !self.is_being_killed(&instance))
         else {
             return;
         };
-        if self.probes.is_out(id, check, &task.id) {
+        if self.probes.is_outstanding(id, check, &task.id) {
             return; // Its result will schedule the next one.
         }
         let Some(definition) = self.state.definition_of(&instance).cloned() else { return };
-        let Some(asks) = Asks::of(&definition.spec, check) else { return };
+        let Some(local_check) = LocalCheck::of(&definition.spec, check) else { return };
         if check == CheckId::Readiness && !self.is_readiness_wanted(&instance) {
             return;
         }
-        let number = self.probes.ask(id, check, &task.id, self.now);
-        match asks.endpoint(&definition.spec, task) {
+        let probe_id = self.probes.register(id, check, &task.id, self.now);
+        match local_check.endpoint(&definition.spec, task) {
             Some((host, port)) => {
-                let (question, timeout) = (asks.question(), asks.timeout());
-                let order = ProbeOrder { id: number, question, host, port, timeout };
+                let (question, timeout) = (local_check.question(), local_check.timeout());
+                let order = ProbeOrder { id: probe_id, question, host, port, timeout };
                 self.effects.push(Effect::Probe(Box::new(order)));
             }
-            None => self.probed(number, Outcome::Failed("Invalid port index".to_owned())),
+            None => self.probed(probe_id, Outcome::Failed("Invalid port index".to_owned())),
         }
     }
 
@@ -154,33 +154,33 @@ impl Marathon {
 
     /// Handles the result of a probe.
     pub(super) fn probed(&mut self, id: ProbeId, outcome: Outcome) {
-        let Some((id, check, asked)) = self.probes.answered(id) else { return };
+        let Some((id, check, sent)) = self.probes.complete(id) else { return };
         let Some(instance) = self.instance(&id).map(|instance| (**instance).clone()) else {
             return;
         };
         // Ignore the result if the probed task has ended in the meantime.
-        if instance.task.as_ref().is_none_or(|task| task.id != asked.task) {
+        if instance.task.as_ref().is_none_or(|task| task.id != sent.task) {
             return;
         }
         let Some(definition) = self.state.definition_of(&instance).cloned() else { return };
-        match Asks::of(&definition.spec, check) {
-            Some(Asks::Health(of_app)) => {
-                let next = (asked.at + of_app.interval).max(self.now);
+        match LocalCheck::of(&definition.spec, check) {
+            Some(LocalCheck::Health(spec)) => {
+                let next = (sent.at + spec.interval).max(self.now);
                 self.timers.arm(next, Timer::Probe(id, check));
                 let CheckId::Health(number) = check else { return };
-                let ignores = matches!(of_app.probe, Probe::Http { ignore_1xx: true, .. });
-                self.found(instance, number as usize, of_app, outcome.finding(ignores));
+                let ignores = matches!(spec.probe, Probe::Http { ignore_1xx: true, .. });
+                self.apply_health_result(instance, number as usize, spec, outcome.finding(ignores));
             }
-            Some(Asks::Readiness(of_app)) => {
-                self.timers.arm(self.now + of_app.interval, Timer::Probe(id, check));
-                self.readiness_found(instance, of_app, outcome);
+            Some(LocalCheck::Readiness(spec)) => {
+                self.timers.arm(self.now + spec.interval, Timer::Probe(id, check));
+                self.apply_readiness_result(instance, spec, outcome);
             }
             None => {}
         }
     }
 
     /// Handles the result of a health check that Marathon runs.
-    fn found(
+    fn apply_health_result(
         &mut self,
         mut instance: Instance,
         number: usize,
@@ -194,7 +194,7 @@ impl Marathon {
         }
         let health = judgement.health;
         if judgement.gives_up && !self.is_being_killed(&instance) {
-            self.give_up(&instance, &health);
+            self.kill_unhealthy(&instance, &health);
         }
         if judgement.was_alive != health.is_alive {
             self.publish(events::health_status_changed(&instance, health.is_alive, wall));
@@ -211,15 +211,15 @@ impl Marathon {
     ) -> bool {
         let Some(is_healthy) = update.healthy else { return false };
         let definition = self.state.definition_of(instance).cloned();
-        let checks = definition.as_ref().map_or(&[][..], |known| known.spec.health_checks());
-        let of_mesos = |check: &HealthCheck| check.prober() == Prober::Mesos;
-        let Some(number) = checks.iter().position(of_mesos) else {
+        let checks = definition.as_ref().map_or(&[][..], |it| it.spec.health_checks());
+        let is_run_by_mesos = |check: &HealthCheck| check.prober() == Prober::Mesos;
+        let Some(number) = checks.iter().position(is_run_by_mesos) else {
             return self.update_health(instance, Some(is_healthy));
         };
-        let known = instance.checks.results.get(number).and_then(Option::as_ref);
+        let previous = instance.checks.results.get(number).and_then(Option::as_ref);
         // Only an update triggered by the check carries a new result; other updates repeat the last one.
         let is_report = update.reason.as_deref() == Some("REASON_TASK_HEALTH_CHECK_STATUS_UPDATED");
-        if known.is_some_and(|known| known.is_alive == is_healthy) && !is_report {
+        if previous.is_some_and(|previous| previous.is_alive == is_healthy) && !is_report {
             return false;
         }
         let cause = update.message.clone().unwrap_or_default();
@@ -237,16 +237,16 @@ impl Marathon {
         number: usize,
         check: &HealthCheck,
         finding: Finding,
-    ) -> Option<Counted> {
+    ) -> Option<AppliedResult> {
         let is_running = instance.condition == Condition::Running;
         let since = self.state.clock.instant_of(instance.since, self.now);
-        let ran = is_running.then(|| self.now.duration_since(since));
+        let uptime = is_running.then(|| self.now.duration_since(since));
         let result = instance.checks.results.get_mut(number)?;
-        let known = result.take().unwrap_or_default();
-        let judgement = known.judge(check, ran, finding, self.state.clock.read(self.now));
+        let previous = result.take().unwrap_or_default();
+        let judgement = previous.judge(check, uptime, finding, self.state.clock.read(self.now));
         *result = Some(judgement.health.clone());
-        Some(Counted {
-            was_alive: known.is_alive,
+        Some(AppliedResult {
+            was_alive: previous.is_alive,
             health: judgement.health,
             has_failed: judgement.has_failed,
             gives_up: judgement.gives_up,
@@ -269,7 +269,7 @@ impl Marathon {
     }
 
     /// Kills a task whose health check has failed too often; its instance is relaunched.
-    fn give_up(&mut self, instance: &Instance, health: &Health) {
+    fn kill_unhealthy(&mut self, instance: &Instance, health: &Health) {
         let Some(task) = instance.task.clone() else { return };
         let reason = health.last_failure_cause.clone().unwrap_or_else(|| "unknown".to_owned());
         let wall = self.wall();
@@ -278,19 +278,19 @@ impl Marathon {
         let failure = TaskFailure {
             task: task.id.clone(),
             state: model::TaskState::Killed,
-            message: crate::health::killed_since(&reason),
+            message: crate::health::kill_message(&reason),
             host: task.host.to_string(),
             agent: Some(task.agent.clone()),
             version: instance.version,
             timestamp: wall,
         };
-        self.keep_failure(&instance.app, failure);
+        self.store_failure(&instance.app, failure);
         self.kill(&task);
         // Store the pending kill, so that the next leader completes it.
         self.put(instance.clone(), Write::Now);
     }
 
-    fn readiness_found(
+    fn apply_readiness_result(
         &mut self,
         mut instance: Instance,
         check: &ReadinessCheck,
@@ -321,7 +321,7 @@ impl Marathon {
 }
 
 /// The outcome of applying a health check result, and whether the check was passing before.
-struct Counted {
+struct AppliedResult {
     was_alive: bool,
     health: Health,
     has_failed: bool,
@@ -329,17 +329,17 @@ struct Counted {
 }
 
 /// A check that Marathon itself runs.
-enum Asks<'a> {
+enum LocalCheck<'a> {
     Health(&'a HealthCheck),
     Readiness(&'a ReadinessCheck),
 }
 
-impl<'a> Asks<'a> {
+impl<'a> LocalCheck<'a> {
     fn of(spec: &'a RunSpec, check: CheckId) -> Option<Self> {
         match check {
             CheckId::Health(number) => {
                 let check = spec.health_checks().get(number as usize);
-                check.filter(|check| check.is_by_marathon()).map(Self::Health)
+                check.filter(|check| check.is_run_by_marathon()).map(Self::Health)
             }
             CheckId::Readiness => spec.readiness_check().map(Self::Readiness),
         }

@@ -61,14 +61,14 @@ impl Moves {
 impl Marathon {
     /// Starts a move for each app that could be spread more evenly by using one of `offers`.
     pub(super) fn start_moves(&mut self, offers: &[Offer]) {
-        let free = self.moves.apps.iter().filter(|(app, from)| {
-            **from <= self.now
+        let eligible = self.moves.apps.iter().filter(|(app, not_before)| {
+            **not_before <= self.now
                 && self.moves.of(app).is_none()
                 && !self.vacating.concerns(app)
                 && !self.state.locks.contains_key(*app)
         });
         let definitions: Vec<_> =
-            free.filter_map(|(app, _)| self.state.tree.get(app).cloned()).collect();
+            eligible.filter_map(|(app, _)| self.state.tree.get(app).cloned()).collect();
         for definition in definitions {
             let Some(mut planned) = self.plan_move(&definition, offers) else { continue };
             let app = definition.spec.id();
@@ -98,16 +98,17 @@ impl Marathon {
         let grouped =
             spec.constraints().iter().find(|it| matches!(it.operator, Operator::GroupBy(_)));
         let field = grouped.map_or("hostname", |constraint| constraint.field.as_str());
-        let place = |host: &str, attributes: &Attributes| field_value(field, host, attributes);
-        let mut places: BTreeMap<_, Vec<&InstanceId>> = BTreeMap::new();
+        let location = |host: &str, attributes: &Attributes| field_value(field, host, attributes);
+        let mut locations: BTreeMap<_, Vec<&InstanceId>> = BTreeMap::new();
         for instance in all() {
             let task = instance.task.as_ref()?;
-            places.entry(place(&task.host, &task.attributes)).or_default().push(&instance.id);
+            locations.entry(location(&task.host, &task.attributes)).or_default().push(&instance.id);
         }
-        let fullest = places.values().max_by_key(|here| here.len())?;
+        let fullest = locations.values().max_by_key(|ids| ids.len())?;
         let leaving = *fullest.first()?;
-        let count =
-            |offer: &&Offer| places.get(&place(&offer.host, &offer.attributes)).map_or(0, Vec::len);
+        let count = |offer: &&Offer| {
+            locations.get(&location(&offer.host, &offer.attributes)).map_or(0, Vec::len)
+        };
         let usable: Vec<&Offer> = offers.iter().filter(|offer| !self.avoids(offer)).collect();
         let fitting =
             usable.into_iter().filter(|offer| count(offer) + 2 <= fullest.len()).filter(|offer| {
@@ -173,7 +174,10 @@ impl Marathon {
             planned.to
         );
         self.cancel_move(app);
-        self.moves.apps.entry(app.clone()).and_modify(|from| *from = self.now + COOL_DOWN);
+        self.moves
+            .apps
+            .entry(app.clone())
+            .and_modify(|not_before| *not_before = self.now + COOL_DOWN);
         self.timers.arm(self.now + COOL_DOWN, Timer::App(app.clone()));
         false
     }

@@ -61,8 +61,9 @@ impl Marathon {
                     ..held
                 };
             }
-            let goes_on = is_held || self.evaluate_stage(deployment, upgrade, new, is_ready);
-            return if goes_on {
+            let should_continue =
+                is_held || self.evaluate_stage(deployment, upgrade, new, is_ready);
+            return if should_continue {
                 NextActions { is_done: false, ..next }
             } else {
                 NextActions::default()
@@ -81,9 +82,9 @@ impl Marathon {
         if next.is_done && original.is_none() {
             // This deployment creates the app. If it superseded the deletion of an earlier app with the same id, stop
             // any instances that are left over from that app.
-            let left =
+            let leftover =
                 self.state.instances_of(app).filter(|it| it.version < deployment.plan.version);
-            next.decommission = left.map(|it| it.id.clone()).collect();
+            next.decommission = leftover.map(|it| it.id.clone()).collect();
             next.is_done = next.decommission.is_empty();
         }
         next

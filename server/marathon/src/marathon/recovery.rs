@@ -97,7 +97,7 @@ impl Marathon {
         let mut core = Self::new(start);
         let mut records = Records::default();
         for (path, value) in stored {
-            core.take_record(path, value, &mut records)?;
+            core.load_record(path, value, &mut records)?;
         }
         core.assemble_deployments(&mut records)?;
         core.redo(&mut records);
@@ -126,7 +126,7 @@ impl Marathon {
         Ok(core)
     }
 
-    fn take_record(
+    fn load_record(
         &mut self,
         path: &str,
         value: &Bytes,
@@ -166,15 +166,15 @@ impl Marathon {
     /// Reassembles each deployment from its head record and part records. A missing part is an error. Parts without a
     /// head belong to changes that were never committed, and are deleted.
     fn assemble_deployments(&mut self, records: &mut Records) -> Result<(), DamagedRecord> {
-        let mut whole = BTreeSet::new();
+        let mut single_record = BTreeSet::new();
         for (id, head) in std::mem::take(&mut records.heads) {
             let deployment = match head {
                 Head::V1(deployment) => {
-                    whole.insert(id.clone());
+                    single_record.insert(id.clone());
                     deployment
                 }
                 Head::V2(head) => {
-                    self.writes.found_parts(&id, head.parts);
+                    self.writes.note_parts(&id, head.parts);
                     head.assemble(&id, &mut records.parts)?
                 }
             };
@@ -183,7 +183,7 @@ impl Marathon {
         // Delete the leftover parts, unless their deployment is stored in the old single-record format. Such a
         // deployment is about to be rewritten in parts, at the same paths.
         for (id, part) in std::mem::take(&mut records.parts).into_keys() {
-            if !whole.contains(&id) {
+            if !single_record.contains(&id) {
                 self.persist(records::delete(&Path::DeploymentPart(id, part)));
             }
         }
@@ -241,13 +241,13 @@ impl Marathon {
 
     fn restore_instance(&mut self, mut instance: Instance) {
         let is_ahead = instance.is_ahead_of(self.wall());
-        instance.bring_back_to(self.wall());
+        instance.clamp_timestamps_to(self.wall());
         if let Some(definition) = self.state.definition_of(&instance) {
             instance.checks = Checks::of(&definition.spec);
             let is_locked = self.state.locks.contains_key(&instance.app);
             // Treat a running instance as ready if no deployment is waiting for its readiness check.
             if instance.condition == Condition::Running && !is_locked {
-                instance.checks.take_as_ready();
+                instance.checks.assume_ready();
             }
         }
         let is_leaving = instance.goal == Goal::Decommissioned && instance.condition.is_active();

@@ -83,15 +83,15 @@ impl Marathon {
 
     /// Deletes versions newer than the current one: they belong to changes that were never committed.
     fn drop_uncommitted_versions(&mut self, records: &Records) {
-        let mut undecided = Vec::new();
+        let mut uncommitted = Vec::new();
         for (app, versions) in &self.state.versions {
             // A removed app has no current-version pointer, but its versions may have been kept for a rollback. Compare
             // those versions with the root version instead.
             let current = records.pointers.get(app).unwrap_or(&self.state.root_version);
             let newer = versions.iter().filter(|(version, _)| *version > current);
-            undecided.extend(newer.map(|(version, _)| (app.clone(), *version)));
+            uncommitted.extend(newer.map(|(version, _)| (app.clone(), *version)));
         }
-        for (app, version) in undecided {
+        for (app, version) in uncommitted {
             self.state.versions.get_mut(&app).map(|versions| versions.remove(&version));
             self.persist(records::delete(&Path::Version(app, version)));
         }

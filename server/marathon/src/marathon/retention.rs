@@ -15,7 +15,7 @@ use crate::records::{self, Path, extensions};
 impl Marathon {
     /// Keeps only the newest change records, counting scaling changes separately from the others.
     pub(super) fn prune_changes(&mut self) {
-        let most = self.settings.kept_changes;
+        let limit = self.settings.kept_changes;
         let (mut scalings, mut others) = (0, 0);
         let mut expired = Vec::new();
         for change in self.state.changes.values().rev() {
@@ -27,7 +27,7 @@ impl Marathon {
             }
             // Past states are rebuilt by undoing changes, newest first. That cannot continue past an expired
             // non-scaling change, so all older records expire with it.
-            if others > most || (is_scaling && scalings > most) {
+            if others > limit || (is_scaling && scalings > limit) {
                 expired.push(change.version);
             }
         }

@@ -130,11 +130,11 @@ impl Marathon {
             .filter(|it| it.version == target.version && it.goal == Goal::Running);
         new.find_map(|instance| {
             let host = instance.host()?;
-            let has_fallen_ill = instance.checks.has_served && instance.healthy == Some(false);
+            let became_unhealthy = instance.checks.has_served && instance.healthy == Some(false);
             if instance.condition == Condition::Finished {
                 Some(format!("exited on {host}"))
             } else {
-                (has_fallen_ill && instance.condition == Condition::Running)
+                (became_unhealthy && instance.condition == Condition::Running)
                     .then(|| format!("became unhealthy on {host}"))
             }
         })

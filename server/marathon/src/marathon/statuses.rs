@@ -42,9 +42,9 @@ impl Marathon {
         let condition = condition_of(update);
         if condition.is_terminal() {
             let instance = update.instance().map(|(instance, _)| instance);
-            let known = instance.filter(|instance| self.instance(instance).is_none());
+            let unknown = instance.filter(|instance| self.instance(instance).is_none());
             if let Some((instance, app)) =
-                known.and_then(|id| Some((id.clone(), identity::app_of(&id)?)))
+                unknown.and_then(|id| Some((id.clone(), identity::app_of(&id)?)))
             {
                 let wall = self.wall();
                 self.publish(events::unknown_instance_terminated(&instance, &app, condition, wall));
@@ -65,7 +65,7 @@ impl Marathon {
         if !update.addresses.is_empty() {
             task.addresses.clone_from(&update.addresses);
         }
-        if progress == TaskProgress::Lives(Condition::Running) && task.started_at.is_none() {
+        if progress == TaskProgress::Alive(Condition::Running) && task.started_at.is_none() {
             task.started_at = Some(self.state.clock.read(self.now));
         }
         let has_new_details =
@@ -76,25 +76,25 @@ impl Marathon {
         if is_event {
             self.publish(event);
         }
-        let is_alive = matches!(progress, TaskProgress::Lives(_));
+        let is_alive = matches!(progress, TaskProgress::Alive(_));
         // Record the health even if nothing else in the update is new.
         let is_new_health = is_alive && self.apply_reported_health(&mut instance, update);
         let is_repeat = !is_event && !is_new_health;
         match progress {
-            TaskProgress::Ended(condition) => self.ended(instance, update, condition),
+            TaskProgress::Ended(condition) => self.task_ended(instance, update, condition),
             // Handle repeated reports too, because the unreachable time-out may have expired since.
             TaskProgress::Unreachable => self.became_unreachable(instance, update),
-            TaskProgress::Lives(condition) if is_repeat && instance.condition == condition => {
+            TaskProgress::Alive(condition) if is_repeat && instance.condition == condition => {
                 if has_new_details {
                     self.put(instance, Write::Never);
                 }
             }
-            TaskProgress::Lives(condition) => self.lives(instance, condition),
+            TaskProgress::Alive(condition) => self.task_alive(instance, condition),
             TaskProgress::Stale => {}
         }
     }
 
-    fn lives(&mut self, mut instance: Instance, condition: Condition) {
+    fn task_alive(&mut self, mut instance: Instance, condition: Condition) {
         if instance.condition != condition {
             instance.condition = condition;
             instance.since = self.wall();
@@ -109,29 +109,29 @@ impl Marathon {
         }
     }
 
-    fn ended(&mut self, mut instance: Instance, update: &StatusUpdate, condition: Condition) {
+    fn task_ended(&mut self, mut instance: Instance, update: &StatusUpdate, condition: Condition) {
         // If a task that should be running was killed without our request, assume that the agent killed it for failing
         // a health check.
         let is_killed_by_agent = condition == Condition::Killed
             && instance.goal == Goal::Running
             && !self.is_being_killed(&instance);
-        let sick = is_killed_by_agent.then(|| instance.checks.failure()).flatten();
+        let health_failure = is_killed_by_agent.then(|| instance.checks.failure()).flatten();
         if let Some(task) = &instance.task {
             let id = task.id.clone();
             self.forget_kill(&id);
         }
-        let was = std::mem::replace(&mut instance.condition, condition);
+        let previous = std::mem::replace(&mut instance.condition, condition);
         instance.since = self.wall();
         instance.healthy = None;
         self.forget_probes(&instance);
         instance.checks.clear();
-        self.note_failure(&instance, update, sick);
+        self.note_failure(&instance, update, health_failure);
         if instance.goal == Goal::Decommissioned {
             let id = instance.id.clone();
             self.put(instance, Write::Never);
             return self.remove(&id);
         }
-        if condition.delays_launch() && !never_started(was, update) {
+        if condition.delays_launch() && !never_started(previous, update) {
             self.delay_launch(&instance);
         }
         self.put(instance, Write::Now);
@@ -149,11 +149,16 @@ impl Marathon {
         }
     }
 
-    /// Records the app's last failure. If the agent killed the task for failing a health check, `sick` holds the cause
-    /// of that failure.
-    fn note_failure(&mut self, instance: &Instance, update: &StatusUpdate, sick: Option<String>) {
+    /// Records the app's last failure. If the agent killed the task for failing a health check, `health_failure`
+    /// holds the cause.
+    fn note_failure(
+        &mut self,
+        instance: &Instance,
+        update: &StatusUpdate,
+        health_failure: Option<String>,
+    ) {
         let is_failure = match update.state {
-            TaskState::GoneByOperator if is_from_drain(update) => sick.is_some(),
+            TaskState::GoneByOperator if is_from_drain(update) => health_failure.is_some(),
             TaskState::Failed
             | TaskState::Error
             | TaskState::Lost
@@ -167,7 +172,7 @@ impl Marathon {
             | TaskState::Killing
             | TaskState::Finished
             | TaskState::Killed
-            | TaskState::Unreachable => sick.is_some(),
+            | TaskState::Unreachable => health_failure.is_some(),
         };
         if !is_failure || !self.state.apps.contains_key(&instance.app) {
             return;
@@ -175,8 +180,8 @@ impl Marathon {
         let failure = TaskFailure {
             task: update.task.clone(),
             state: update.state,
-            message: match sick {
-                Some(reason) => crate::health::killed_since(&reason),
+            message: match health_failure {
+                Some(reason) => crate::health::kill_message(&reason),
                 None => update.message.clone().unwrap_or_default(),
             },
             host: instance.host().unwrap_or_default().to_owned(),
@@ -184,10 +189,10 @@ impl Marathon {
             version: instance.version,
             timestamp: self.wall(),
         };
-        self.keep_failure(&instance.app, failure);
+        self.store_failure(&instance.app, failure);
     }
 
-    pub(super) fn keep_failure(&mut self, app: &AppId, failure: TaskFailure) {
+    pub(super) fn store_failure(&mut self, app: &AppId, failure: TaskFailure) {
         self.persist(records::put_failure(app, &failure));
         self.change_app(app, |app| app.last_failure = Some(Arc::new(failure)));
         self.pending.touch(app);
@@ -211,8 +216,8 @@ fn record_progress(task: &mut Task, update: &StatusUpdate) -> bool {
 
 /// Records the result of the app's `check` (not a health check) for the task. Returns whether the result is new.
 fn record_check(checks: &mut Checks, update: &StatusUpdate) -> bool {
-    let Some(found) = update.check else { return false };
-    checks.found.replace(found) != Some(found)
+    let Some(result) = update.check else { return false };
+    checks.found.replace(result) != Some(result)
 }
 
 /// Whether the update reports the result of a check that Mesos runs.
@@ -228,7 +233,7 @@ fn is_check_report(update: &StatusUpdate) -> bool {
 enum TaskProgress {
     /// The update is older than the instance's known state.
     Stale,
-    Lives(Condition),
+    Alive(Condition),
     Unreachable,
     Ended(Condition),
 }
@@ -236,19 +241,19 @@ enum TaskProgress {
 impl TaskProgress {
     /// Compat: the original ignores all further updates for a task that has ended. Here a task presumed dead without
     /// confirmation from its executor is reinstated if it turns out to be alive; otherwise it would run twice.
-    fn of(known: Condition, reported: Condition) -> Self {
-        if known.is_terminal() {
+    fn of(current: Condition, reported: Condition) -> Self {
+        if current.is_terminal() {
             let is_presumed =
-                matches!(known, Condition::Gone | Condition::Dropped | Condition::Unknown);
+                matches!(current, Condition::Gone | Condition::Dropped | Condition::Unknown);
             return match life_stage(reported) {
-                Some(_) if is_presumed => Self::Lives(reported),
+                Some(_) if is_presumed => Self::Alive(reported),
                 Some(_) | None => Self::Stale,
             };
         }
-        match (life_stage(known), life_stage(reported)) {
+        match (life_stage(current), life_stage(reported)) {
             // A stale reconciliation reply or repeated update: a newer update has already arrived.
-            (Some(known), Some(reported)) if reported < known => Self::Stale,
-            (_, Some(_)) => Self::Lives(reported),
+            (Some(current), Some(reported)) if reported < current => Self::Stale,
+            (_, Some(_)) => Self::Alive(reported),
             (_, None) if reported.is_terminal() => Self::Ended(reported),
             (_, None) => Self::Unreachable,
         }
@@ -279,9 +284,9 @@ fn life_stage(condition: Condition) -> Option<u8> {
 /// Whether the task was lost before it started, which is not the app's fault and causes no back-off.
 ///
 /// Compat: the original counts these as failures of the app and waits `backoffSeconds`.
-fn never_started(was: Condition, update: &StatusUpdate) -> bool {
+fn never_started(previous: Condition, update: &StatusUpdate) -> bool {
     let is_lost = matches!(update.state, TaskState::Dropped | TaskState::Lost | TaskState::Gone);
-    let is_launch = was == Condition::Provisioned;
+    let is_launch = previous == Condition::Provisioned;
     match update.reason.as_deref() {
         Some("REASON_INVALID_OFFERS") => is_lost,
         Some(

@@ -33,7 +33,7 @@ pub(super) struct Subscription {
     pub(super) unconfirmed: BTreeMap<TaskId, AgentId>,
     confirmation_delay: Duration,
     /// The earliest time a launch can time out; `None` while disconnected, because no updates can arrive.
-    pub(super) judges_from: Option<Instant>,
+    pub(super) launch_timeouts_from: Option<Instant>,
 }
 
 impl Marathon {
@@ -44,7 +44,7 @@ impl Marathon {
             is_connected: true,
             wants_offers: true,
             revived: self.subscription.revived,
-            judges_from: Some(self.now + self.settings.overdue_initial_delay),
+            launch_timeouts_from: Some(self.now + self.settings.overdue_initial_delay),
             ..Subscription::default()
         };
         let (wall, id) = (self.wall(), framework.to_string());
@@ -68,7 +68,7 @@ impl Marathon {
             return;
         }
         self.subscription.is_connected = false;
-        self.subscription.judges_from = None;
+        self.subscription.launch_timeouts_from = None;
         self.state.master = None;
         let timestamp = self.wall().to_string();
         self.publish(Event::SchedulerDisconnected { timestamp });
@@ -161,10 +161,10 @@ impl Marathon {
         if !self.subscription.is_connected || self.subscription.unconfirmed.is_empty() {
             return;
         }
-        let asked = self.subscription.unconfirmed.iter();
-        let asked = asked.map(|(task, agent)| (task.clone(), Some(agent.clone())));
-        for asked in asked.collect::<Vec<_>>().chunks(MAX_TASKS_PER_CALL) {
-            self.call(Call::Reconcile(asked.to_vec()));
+        let tasks = self.subscription.unconfirmed.iter();
+        let tasks = tasks.map(|(task, agent)| (task.clone(), Some(agent.clone())));
+        for chunk in tasks.collect::<Vec<_>>().chunks(MAX_TASKS_PER_CALL) {
+            self.call(Call::Reconcile(chunk.to_vec()));
         }
         let delay = self.subscription.confirmation_delay;
         self.subscription.confirmation_delay =

@@ -21,9 +21,9 @@ enum Stage {
     /// Records that nothing refers to yet: app definitions, change records and deployment parts.
     Definition,
     /// Commits a change, or a step of its deployment.
-    Decision,
+    Commit,
     /// Follow-up writes that result from a committed change or from an event.
-    Consequence,
+    FollowUp,
 }
 
 /// The pending writes, and the bookkeeping that later writes need.
@@ -37,7 +37,7 @@ pub(super) struct Writes {
 
 impl Writes {
     /// Notes that recovery has found `deployment` stored in `count` parts.
-    pub(super) fn found_parts(&mut self, deployment: &DeploymentId, count: u32) {
+    pub(super) fn note_parts(&mut self, deployment: &DeploymentId, count: u32) {
         self.parts.insert(deployment.clone(), count);
     }
 
@@ -56,7 +56,7 @@ impl Writes {
 
 impl Marathon {
     pub(super) fn persist(&mut self, write: RecordWrite) {
-        self.writes.queued.push((Stage::Consequence, write));
+        self.writes.queued.push((Stage::FollowUp, write));
     }
 
     pub(super) fn persist_definition(&mut self, definition: &VersionedRunSpec) {
@@ -84,7 +84,7 @@ impl Marathon {
             u32::try_from(count).unwrap_or(u32::MAX)
         });
         self.writes.parts.insert(id.clone(), parts);
-        self.writes.queued.push((Stage::Decision, records::put_head(deployment, parts)));
+        self.writes.queued.push((Stage::Commit, records::put_head(deployment, parts)));
     }
 
     /// Deletes a deployment's records. The head record goes first, because recovery discards parts that have no head.
@@ -106,15 +106,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn definitions_come_before_the_decision_and_consequences_after_it() {
+    fn definitions_are_written_before_the_commit_and_follow_ups_after_it() {
         let write = |path: &str| RecordWrite::delete(path.to_owned());
         let mut writes = Writes {
             queued: vec![
-                (Stage::Consequence, write("pointer")),
-                (Stage::Decision, write("step 1")),
+                (Stage::FollowUp, write("pointer")),
+                (Stage::Commit, write("step 1")),
                 (Stage::Definition, write("version")),
-                (Stage::Decision, write("step 2")),
-                (Stage::Consequence, write("end")),
+                (Stage::Commit, write("step 2")),
+                (Stage::FollowUp, write("end")),
             ],
             ..Writes::default()
         };

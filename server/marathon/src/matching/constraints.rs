@@ -11,7 +11,7 @@ use crate::run_spec::{Constraint, Operator, VersionedRunSpec};
 /// Whether `instance` counts when constraints are evaluated: it must be placed on an agent, and its version must not be
 /// older than `configuration`, the time of the app's last configuration change.
 pub(super) fn is_counted(instance: &Instance, configuration: Timestamp) -> bool {
-    let is_somewhere = match instance.condition {
+    let is_placed = match instance.condition {
         Condition::Scheduled
         | Condition::Unreachable
         | Condition::Gone
@@ -28,7 +28,7 @@ pub(super) fn is_counted(instance: &Instance, configuration: Timestamp) -> bool 
         | Condition::Failed
         | Condition::Error => !instance.waits_for_launch(),
     };
-    is_somewhere && instance.version >= configuration
+    is_placed && instance.version >= configuration
 }
 
 /// Whether the constraints allow another instance on the offer's agent, given those in `placed`.
@@ -44,38 +44,38 @@ pub(super) fn are_met<'a>(
     let configuration = definition.info.last_config_change_at;
     let placed: Vec<_> = placed.filter(|instance| is_counted(instance, configuration)).collect();
     constraints.iter().all(|constraint| {
-        let here = field_value(&constraint.field, &offer.host, &offer.attributes);
+        let offered = field_value(&constraint.field, &offer.host, &offer.attributes);
         let used: Vec<String> = placed
             .iter()
             .filter_map(|instance| instance.task.as_ref())
             .filter_map(|task| field_value(&constraint.field, &task.host, &task.attributes))
             .collect();
-        is_met(constraint, here.as_deref(), &used, definition.spec.instances())
+        is_met(constraint, offered.as_deref(), &used, definition.spec.instances())
     })
 }
 
-fn is_met(constraint: &Constraint, here: Option<&str>, used: &[String], instances: u32) -> bool {
-    let Some(here) = here else { return matches!(constraint.operator, Operator::Unlike(_)) };
-    let same = used.iter().filter(|value| *value == here).count();
+fn is_met(constraint: &Constraint, offered: Option<&str>, used: &[String], instances: u32) -> bool {
+    let Some(offered) = offered else { return matches!(constraint.operator, Operator::Unlike(_)) };
+    let same = used.iter().filter(|value| *value == offered).count();
     match &constraint.operator {
         Operator::Unique => same == 0,
-        Operator::Cluster(Some(value)) => value == here,
-        Operator::Cluster(None) => used.first().is_none_or(|first| first == here),
-        Operator::GroupBy(groups) => group_by(here, used, *groups, instances),
-        Operator::Like(pattern) => pattern.matches(here),
-        Operator::Unlike(pattern) => !pattern.matches(here),
-        Operator::MaxPer(most) => same < *most as usize,
-        Operator::Is(value) => value == here || numbers_equal(value, here),
+        Operator::Cluster(Some(value)) => value == offered,
+        Operator::Cluster(None) => used.first().is_none_or(|first| first == offered),
+        Operator::GroupBy(groups) => group_by(offered, used, *groups, instances),
+        Operator::Like(pattern) => pattern.matches(offered),
+        Operator::Unlike(pattern) => !pattern.matches(offered),
+        Operator::MaxPer(limit) => same < *limit as usize,
+        Operator::Is(value) => value == offered || numbers_equal(value, offered),
     }
 }
 
 /// Spreads instances evenly. Uses Marathon 1.10's rule if a group count is given, and 1.9's rule otherwise.
-fn group_by(here: &str, used: &[String], groups: Option<u32>, instances: u32) -> bool {
+fn group_by(offered: &str, used: &[String], groups: Option<u32>, instances: u32) -> bool {
     let mut counts: BTreeMap<&str, u32> = BTreeMap::new();
     for value in used {
         *counts.entry(value).or_default() += 1;
     }
-    let count = counts.get(here).copied().unwrap_or(0);
+    let count = counts.get(offered).copied().unwrap_or(0);
     let Some(groups) = groups.filter(|groups| *groups > 0) else {
         return count == 0 || counts.values().min() == Some(&count);
     };

@@ -104,13 +104,13 @@ fn own_port(task: &model::TaskId, taken: &[u16]) -> u16 {
 }
 
 /// Returns a task's host ports. Entries of 0, which mark ports that need no host port, are skipped.
-pub(crate) fn of_host(ports: &[u16]) -> Vec<u16> {
+pub(crate) fn host_ports(ports: &[u16]) -> Vec<u16> {
     ports.iter().copied().filter(|port| *port != 0).collect()
 }
 
 /// The host ports among `ports`, as the ranges that Mesos uses.
 pub(super) fn as_ranges(ports: &[u16]) -> Ranges {
-    Ranges::from_pairs(of_host(ports).into_iter().map(|port| (u64::from(port), u64::from(port))))
+    Ranges::from_pairs(host_ports(ports).into_iter().map(|port| (u64::from(port), u64::from(port))))
 }
 
 fn nth(ranges: &Ranges, mut index: u64) -> Option<u64> {

@@ -93,22 +93,26 @@ fn a_placement_takes_its_resources_and_a_port_from_the_offer() {
 fn host_ports(network: Value, mappings: Value, offered: &str) -> Option<Vec<u16>> {
     let container = json!({"docker": {"image": "x"}, "portMappings": mappings});
     let definition = definition(json!({"networks": [network], "container": container}));
-    numbers(&definition, offered)
+    assigned_ports(&definition, offered)
 }
 
-fn numbers(definition: &VersionedRunSpec, offered: &str) -> Option<Vec<u16>> {
+fn assigned_ports(definition: &VersionedRunSpec, offered: &str) -> Option<Vec<u16>> {
     let resources = format!("cpus:2;mem:64;ports:[{offered}]");
     let offer = Offer { resources: Resources::parse(&resources).unwrap(), ..offer("h", "") };
     let none: [Instance; 0] = [];
-    let given =
+    let assigned =
         place(definition, &offer, &offer.resources, none.iter(), &mut Entropy::new(7)).ok()?;
-    let used = offer.resources.ports().checked_sub(&given.left.ports()).unwrap();
-    assert_eq!(ports::as_ranges(&given.ports), used, "what is used is taken from the offer");
-    Some(given.ports)
+    let used = offer.resources.ports().checked_sub(&assigned.left.ports()).unwrap();
+    assert_eq!(
+        ports::as_ranges(&assigned.ports),
+        used,
+        "the assigned ports are taken from the offer"
+    );
+    Some(assigned.ports)
 }
 
 #[test]
-fn each_form_of_a_mapping_gets_its_host_port_whatever_its_transport() {
+fn every_kind_of_mapping_gets_the_right_host_port_for_any_protocol() {
     let bridge = || json!({"mode": "container/bridge"});
     let named = || json!({"name": "blue"});
     for protocol in ["tcp", "udp", "udp,tcp"] {
@@ -127,8 +131,8 @@ fn each_form_of_a_mapping_gets_its_host_port_whatever_its_transport() {
                     31_000 => "31000-31000",
                     _ => "31000-31000,31007-31007",
                 };
-                let given = host_ports(network.clone(), with(host_port.clone()), exact);
-                assert_eq!(given, Some(vec![expected]), "{network} {host_port}");
+                let assigned = host_ports(network.clone(), with(host_port.clone()), exact);
+                assert_eq!(assigned, Some(vec![expected]), "{network} {host_port}");
                 let elsewhere = host_ports(network, with(host_port.clone()), "31001-31001");
                 let wanted = match expected {
                     0 => Some(vec![0]),
@@ -142,26 +146,29 @@ fn each_form_of_a_mapping_gets_its_host_port_whatever_its_transport() {
 }
 
 #[test]
-fn one_port_of_a_container_may_be_mapped_by_transport() {
+fn a_container_port_can_be_mapped_separately_for_tcp_and_udp() {
     let rows = |tcp: Value, udp: Value| {
         json!([{"containerPort": 53, "hostPort": tcp, "protocol": "tcp"},
             {"containerPort": 53, "hostPort": udp, "protocol": "udp"}])
     };
     for network in [json!({"mode": "container/bridge"}), json!({"name": "blue"})] {
-        let given = |tcp, udp, offered| host_ports(network.clone(), rows(tcp, udp), offered);
+        let assigned = |tcp, udp, offered| host_ports(network.clone(), rows(tcp, udp), offered);
         // TCP and UDP can share the same port number.
-        let both = given(json!(31_000), json!(31_000), "31000-31000");
+        let both = assigned(json!(31_000), json!(31_000), "31000-31000");
         assert_eq!(both, Some(vec![31_000, 31_000]));
-        assert_eq!(given(json!(31_000), json!(31_001), "31000-31001"), Some(vec![31_000, 31_001]));
+        assert_eq!(
+            assigned(json!(31_000), json!(31_001), "31000-31001"),
+            Some(vec![31_000, 31_001])
+        );
         // A port that one mapping requests explicitly is not assigned to the other mapping.
-        assert_eq!(given(json!(31_000), json!(0), "31000-31001"), Some(vec![31_000, 31_001]));
-        assert_eq!(given(json!(0), json!(31_000), "31000-31001"), Some(vec![31_001, 31_000]));
-        assert_eq!(given(json!(31_000), json!(0), "31000-31000"), None);
+        assert_eq!(assigned(json!(31_000), json!(0), "31000-31001"), Some(vec![31_000, 31_001]));
+        assert_eq!(assigned(json!(0), json!(31_000), "31000-31001"), Some(vec![31_001, 31_000]));
+        assert_eq!(assigned(json!(31_000), json!(0), "31000-31000"), None);
     }
 }
 
 #[test]
-fn ports_of_host_networking_are_numbers_of_the_offer_unless_they_are_required() {
+fn host_networking_uses_any_offered_port_unless_require_ports_is_set() {
     let host = |more: Value| {
         let mut posted = json!({"networks": null, "container": {"docker": {"image": "x"}}});
         posted.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
@@ -171,33 +178,41 @@ fn ports_of_host_networking_are_numbers_of_the_offer_unless_they_are_required() 
         host(json!({"portDefinitions": [{"port": 31_005}], "requirePorts": required}))
     };
     assert_eq!(
-        numbers(&one(false), "31001-31001"),
+        assigned_ports(&one(false), "31001-31001"),
         Some(vec![31_001]),
         "the number is only a service port"
     );
-    assert_eq!(numbers(&one(true), "31001-31001"), None);
-    assert_eq!(numbers(&one(true), "31001-31009"), Some(vec![31_005]));
-    assert_eq!(numbers(&host(json!({})), "31001-31001"), Some(vec![31_001]), "the default one");
-    assert_eq!(numbers(&host(json!({"portDefinitions": []})), "31001-31001"), Some(Vec::new()));
+    assert_eq!(assigned_ports(&one(true), "31001-31001"), None);
+    assert_eq!(assigned_ports(&one(true), "31001-31009"), Some(vec![31_005]));
+    assert_eq!(
+        assigned_ports(&host(json!({})), "31001-31001"),
+        Some(vec![31_001]),
+        "the default port"
+    );
+    assert_eq!(
+        assigned_ports(&host(json!({"portDefinitions": []})), "31001-31001"),
+        Some(Vec::new())
+    );
 }
 
 #[test]
-fn without_mappings_there_is_one_by_default_and_none_where_none_are_wanted() {
-    let given = |network: Value, mappings| host_ports(network, mappings, "31001-31001");
+fn omitted_mappings_default_to_one_port_and_an_empty_list_to_none() {
+    let assigned = |network: Value, mappings| host_ports(network, mappings, "31001-31001");
     let bridge = || json!({"mode": "container/bridge"});
-    assert_eq!(given(bridge(), Value::Null), Some(vec![31_001]));
-    assert_eq!(given(bridge(), json!([])), Some(Vec::new()));
+    assert_eq!(assigned(bridge(), Value::Null), Some(vec![31_001]));
+    assert_eq!(assigned(bridge(), json!([])), Some(Vec::new()));
     let named = || json!({"name": "blue"});
-    assert_eq!(given(named(), Value::Null), Some(vec![0]), "no host port");
-    assert_eq!(given(named(), json!([])), Some(Vec::new()));
+    assert_eq!(assigned(named(), Value::Null), Some(vec![0]), "no host port");
+    assert_eq!(assigned(named(), json!([])), Some(Vec::new()));
 }
 
 #[test]
-fn everything_that_speaks_against_an_offer_is_named_in_the_order_of_the_funnel() {
-    let wants = definition(json!({"cpus": 3, "mem": 65, "disk": 1,
+fn all_reject_reasons_are_listed_in_the_order_of_the_reject_summary() {
+    let app_definition = definition(json!({"cpus": 3, "mem": 65, "disk": 1,
         "constraints": [["hostname", "LIKE", "other"]]}));
     let offer = offer("h", "");
-    let reasons = place(&wants, &offer, &offer.resources, std::iter::empty(), &mut Entropy::new(1));
+    let reasons =
+        place(&app_definition, &offer, &offer.resources, std::iter::empty(), &mut Entropy::new(1));
     assert_eq!(
         reasons.unwrap_err(),
         [
@@ -220,9 +235,14 @@ fn reserved_resources_are_used_first_and_only_where_they_are_accepted() {
     let resources = Resources::parse("cpus:2;cpus(web):1;mem:64;ports:[31000-31001]").unwrap();
     let offer = Offer { resources, ..offer("h", "") };
     let used = |more: Value| {
-        let wants = definition(more);
-        let placed =
-            place(&wants, &offer, &offer.resources, std::iter::empty(), &mut Entropy::new(1));
+        let app_definition = definition(more);
+        let placed = place(
+            &app_definition,
+            &offer,
+            &offer.resources,
+            std::iter::empty(),
+            &mut Entropy::new(1),
+        );
         placed.unwrap().used
     };
     assert_eq!(used(json!({"cpus": 1.5})).only(|role| role.is_some()).to_string(), "cpus(web):1");
@@ -230,9 +250,10 @@ fn reserved_resources_are_used_first_and_only_where_they_are_accepted() {
     assert_eq!(unreserved, unreserved.unreserved());
     let only_reserved =
         Offer { resources: Resources::parse("cpus(web):9").unwrap(), ..offer.clone() };
-    let wants = definition(json!({"acceptedResourceRoles": ["*"]}));
+    let app_definition = definition(json!({"acceptedResourceRoles": ["*"]}));
     let left = &only_reserved.resources;
-    let refused = place(&wants, &only_reserved, left, std::iter::empty(), &mut Entropy::new(1));
+    let refused =
+        place(&app_definition, &only_reserved, left, std::iter::empty(), &mut Entropy::new(1));
     assert_eq!(refused.unwrap_err()[0], RejectReason::UnfulfilledRole);
 }
 
@@ -248,7 +269,7 @@ fn unique_and_max_per_count_the_instances_of_the_same_value() {
 }
 
 #[test]
-fn only_instances_of_this_configuration_that_are_somewhere_count() {
+fn constraints_count_only_placed_instances_of_the_current_configuration() {
     let here = offer("h", "");
     let unique = constrained(json!(["hostname", "UNIQUE"]));
     let with = |change: fn(&mut Instance)| {
@@ -265,7 +286,7 @@ fn only_instances_of_this_configuration_that_are_somewhere_count() {
 }
 
 #[test]
-fn cluster_keeps_to_one_value() {
+fn cluster_places_all_instances_on_one_value() {
     let (a, b) = (offer("h1", "rack:a"), offer("h2", "rack:b"));
     assert!(fits(&constrained(json!(["rack", "CLUSTER", "b"])), &b, &[]));
     assert!(!fits(&constrained(json!(["rack", "CLUSTER", "b"])), &a, &[]));
@@ -294,7 +315,10 @@ fn group_by_spreads_evenly_over_the_groups_given() {
     assert_eq!(racks.each_ref().map(|rack| fits(&three, rack, &placed)), [false, true, true]);
     let four = definition(json!({"instances": 4, "constraints": [["rack", "GROUP_BY", "3"]]}));
     let all: Vec<Instance> = racks.iter().map(on).collect();
-    assert!(racks.iter().all(|rack| fits(&four, rack, &all)), "any of them once");
+    assert!(
+        racks.iter().all(|rack| fits(&four, rack, &all)),
+        "any rack may take the fourth instance"
+    );
     let mut one_more = all;
     one_more.push(on(&racks[0]));
     assert!(!racks.iter().any(|rack| fits(&four, rack, &one_more)));
@@ -304,19 +328,20 @@ fn group_by_spreads_evenly_over_the_groups_given() {
 }
 
 /// Whether the values of all placed instances satisfy the constraint.
-fn keeps(operator: &str, number: usize, values: &[String]) -> bool {
+fn satisfies(operator: &str, number: usize, values: &[String]) -> bool {
     let counts = values.iter().fold(std::collections::BTreeMap::new(), |mut counts, value| {
         *counts.entry(value.as_str()).or_insert(0_usize) += 1;
         counts
     });
-    let most = counts.values().copied().max().unwrap_or(0);
+    let largest = counts.values().copied().max().unwrap_or(0);
     match operator {
-        "UNIQUE" => most <= 1,
-        "MAX_PER" => most <= number,
+        "UNIQUE" => largest <= 1,
+        "MAX_PER" => largest <= number,
         "CLUSTER" => counts.len() <= 1,
         // At most `number` groups, none of them much larger than the average.
         "GROUP_BY" => {
-            counts.len() <= number && most <= values.len().div_ceil(counts.len().max(1)).max(1) + 1
+            counts.len() <= number
+                && largest <= values.len().div_ceil(counts.len().max(1)).max(1) + 1
         }
         _ => unreachable!("no such operator"),
     }
@@ -324,7 +349,7 @@ fn keeps(operator: &str, number: usize, values: &[String]) -> bool {
 
 proptest::proptest! {
     #[test]
-    fn whatever_is_offered_the_placed_instances_keep_their_constraint(
+    fn placed_instances_satisfy_their_constraint_for_any_sequence_of_offers(
         operator in proptest::sample::select(vec!["UNIQUE", "MAX_PER", "CLUSTER", "GROUP_BY"]),
         number in 1..5_usize,
         instances in 1..9_u32,
@@ -342,20 +367,20 @@ proptest::proptest! {
                 placed.push(on(&offer));
                 values.push(format!("r{rack}"));
             }
-            proptest::prop_assert!(keeps(operator, number, &values), "{} {}: {:?}", operator, number, values);
+            proptest::prop_assert!(satisfies(operator, number, &values), "{} {}: {:?}", operator, number, values);
         }
         if operator == "GROUP_BY" && values.len() == instances as usize {
             // All instances are placed: no group exceeds its share by more than one.
             let of = |group: u8| values.iter().filter(|v| **v == format!("r{group}")).count();
             let counts: Vec<usize> = (0..5).map(of).filter(|count| *count > 0).collect();
-            let (least, most) = (counts.iter().min().unwrap(), counts.iter().max().unwrap());
+            let (smallest, largest) = (counts.iter().min().unwrap(), counts.iter().max().unwrap());
             let share = instances as usize / number;
-            proptest::prop_assert!(*most <= share + 1 && *least <= *most, "{:?}", values);
+            proptest::prop_assert!(*largest <= share + 1 && *smallest <= *largest, "{:?}", values);
         }
     }
 
     #[test]
-    fn a_placement_gives_each_port_mapping_a_port_of_the_offer_of_its_own(
+    fn each_port_mapping_gets_a_distinct_port_from_the_offer(
         wanted in 1..5_u16,
         free in proptest::collection::btree_set(31_000..31_020_u16, 0..8),
         seed in proptest::prelude::any::<u64>(),
@@ -371,9 +396,9 @@ proptest::proptest! {
             place(&definition, &offer, &offer.resources, none.iter(), &mut Entropy::new(seed.into()));
         proptest::prop_assert_eq!(placed.is_ok(), free.len() >= usize::from(wanted));
         if let Ok(placement) = placed {
-            let given: std::collections::BTreeSet<u16> = placement.ports.iter().copied().collect();
-            proptest::prop_assert_eq!(given.len(), usize::from(wanted), "no port twice");
-            proptest::prop_assert!(given.is_subset(&free));
+            let assigned: std::collections::BTreeSet<u16> = placement.ports.iter().copied().collect();
+            proptest::prop_assert_eq!(assigned.len(), usize::from(wanted), "no port is assigned twice");
+            proptest::prop_assert!(assigned.is_subset(&free));
         }
     }
 }

@@ -34,9 +34,9 @@ fn steps(
     let plan = build(DeploymentId::new("d"), NEW, intents.collect(), &tree)?;
     let step = |step: &DeploymentStep| {
         let actions = step.actions.iter();
-        let words: Vec<String> =
+        let names: Vec<String> =
             actions.map(|action| format!("{}{}", action.kind.name(), action.app)).collect();
-        words.join(" ")
+        names.join(" ")
     };
     Ok(plan.steps.iter().map(step).collect())
 }
@@ -52,7 +52,7 @@ fn removed_apps_stop_before_new_ones_start() {
 }
 
 #[test]
-fn a_changed_number_scales_and_a_changed_definition_restarts() {
+fn a_new_instance_count_scales_and_a_new_definition_restarts() {
     let old = definition("/a", 1, &[]);
     let scaled = Arc::new(old.updated(old.spec.with_instances(3), NEW));
     assert_eq!(
@@ -69,7 +69,7 @@ fn a_changed_number_scales_and_a_changed_definition_restarts() {
 }
 
 #[test]
-fn each_level_of_dependency_is_a_step_of_its_own() {
+fn each_dependency_level_gets_its_own_step() {
     let changes = vec![
         (None, Some(definition("/web", 1, &["/backend"]))),
         (None, Some(definition("/backend/api", 1, &["/backend/db"]))),
@@ -89,7 +89,7 @@ fn each_level_of_dependency_is_a_step_of_its_own() {
 }
 
 #[test]
-fn levels_count_unchanged_apps_too_and_unknown_ones_not() {
+fn levels_include_unchanged_apps_and_ignore_unknown_ones() {
     let kept = [definition("/middle", 1, &["/base"])];
     let changes = vec![
         (None, Some(definition("/top", 1, &["/middle", "/nowhere"]))),
@@ -100,13 +100,13 @@ fn levels_count_unchanged_apps_too_and_unknown_ones_not() {
 }
 
 #[test]
-fn circles_are_refused() {
-    let circle = vec![
+fn dependency_cycles_are_refused() {
+    let cycle = vec![
         (None, Some(definition("/a", 1, &["/b"]))),
         (None, Some(definition("/b", 1, &["/c"]))),
         (None, Some(definition("/c", 1, &["/a"]))),
     ];
-    assert_eq!(steps(circle, &[]), Err(CyclicDependencies));
+    assert_eq!(steps(cycle, &[]), Err(CyclicDependencies));
     let itself = vec![(None, Some(definition("/a", 1, &["/a"])))];
     assert_eq!(steps(itself, &[]), Err(CyclicDependencies));
 }
@@ -147,12 +147,12 @@ fn longest(masks: &[u8], app: usize, left: usize) -> Option<usize> {
     let left = left.checked_sub(1)?;
     below
         .map(|n| longest(masks, n, left).map(|length| length + 1))
-        .try_fold(0, |most, length| Some(most.max(length?)))
+        .try_fold(0, |max, length| Some(max.max(length?)))
 }
 
 proptest::proptest! {
     #[test]
-    fn an_app_is_scaled_in_the_step_of_its_longest_path_of_dependencies(
+    fn the_longest_dependency_chain_determines_the_step_of_an_app(
         masks in proptest::collection::vec(0..64_u8, 6),
         changed in proptest::collection::vec(proptest::prelude::any::<bool>(), 6),
     ) {

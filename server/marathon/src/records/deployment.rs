@@ -33,12 +33,12 @@ pub(crate) enum Head {
     /// The old format, with everything in one record.
     V1(StoredDeployment),
     /// The current format, with the apps in separate parts.
-    V2(HeadOfParts),
+    V2(MultiPartHead),
 }
 
 /// The head of a deployment whose apps are stored in parts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct HeadOfParts {
+pub(crate) struct MultiPartHead {
     version: Timestamp,
     current_step: usize,
     /// How many parts there are.
@@ -87,7 +87,7 @@ pub(crate) fn put_parts(plan: &DeploymentPlan, apps: usize) -> Vec<RecordWrite> 
 /// Returns the write that stores a deployment's head record.
 pub(crate) fn put_head(deployment: &Deployment, parts: u32) -> RecordWrite {
     let (version, current_step) = (deployment.plan.version, deployment.current_step);
-    let head = Head::V2(HeadOfParts { version, current_step, parts });
+    let head = Head::V2(MultiPartHead { version, current_step, parts });
     put(&Path::Deployment(deployment.plan.id.clone()), &head)
 }
 
@@ -99,7 +99,7 @@ pub(crate) fn read_part(path: &str, value: &Bytes) -> Result<Part, DamagedRecord
     read(path, value)
 }
 
-impl HeadOfParts {
+impl MultiPartHead {
     /// Assembles the deployment from its parts, which are taken out of `parts`.
     pub(crate) fn assemble(
         self,

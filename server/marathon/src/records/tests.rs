@@ -15,7 +15,7 @@ fn id(app: &str) -> AppId {
 }
 
 #[test]
-fn every_path_reads_back() {
+fn every_path_round_trips() {
     let paths = [
         (Path::Framework, "/marathon/framework"),
         (Path::Root, "/marathon/root"),
@@ -39,7 +39,7 @@ fn every_path_reads_back() {
 }
 
 #[test]
-fn an_instance_reads_back_as_it_was() {
+fn an_instance_round_trips() {
     let id = InstanceId::new("web_nginx.instance-c0caec0a");
     let at = Timestamp::from_millis(1_700_000_000_000);
     let instance = Instance {
@@ -71,7 +71,7 @@ fn an_instance_reads_back_as_it_was() {
 }
 
 #[test]
-fn a_definition_reads_back_and_must_be_the_apps_own() {
+fn a_definition_round_trips_and_must_match_the_app_in_its_path() {
     let posted = json!({"id": "/web/nginx", "cpus": 0.2, "labels": {"a": "b"},
         "constraints": [["hostname", "UNIQUE", ""]],
         "container": {"docker": {"image": "nginx", "network": "BRIDGE",
@@ -87,7 +87,7 @@ fn a_definition_reads_back_and_must_be_the_apps_own() {
 
 /// Records written by the first release must stay readable in all later releases.
 #[test]
-fn records_of_the_first_version_are_read() {
+fn records_from_the_first_release_are_still_readable() {
     let root = Bytes::from_static(&[0, 128, 208, 149, 255, 188, 49]);
     assert_eq!(read("/marathon/root", &root), Ok(Timestamp::from_millis(850_000_000_000)));
     let framework = Bytes::from_static(b"\x00\x06M-0000");
@@ -117,14 +117,17 @@ fn a_damaged_record_names_its_path() {
 }
 
 /// Stores a plan in parts and assembles it again.
-fn stored_and_read(plan: DeploymentPlan, current_step: usize, size: usize) -> StoredDeployment {
+fn round_trip(plan: DeploymentPlan, current_step: usize, size: usize) -> StoredDeployment {
     let id = plan.id.clone();
     let written = put_parts(&plan, size);
     let mut parts = BTreeMap::new();
     for write in &written {
-        let Some(Path::DeploymentPart(of, number)) = Path::parse(&write.path) else { panic!() };
-        assert_eq!(of, id);
-        parts.insert((of, number), read_part(&write.path, write.value.as_ref().unwrap()).unwrap());
+        let Some(Path::DeploymentPart(owner, number)) = Path::parse(&write.path) else { panic!() };
+        assert_eq!(owner, id);
+        parts.insert(
+            (owner, number),
+            read_part(&write.path, write.value.as_ref().unwrap()).unwrap(),
+        );
     }
     let count = u32::try_from(written.len()).unwrap();
     let head = put_head(&Deployment::new(plan, current_step), count);
@@ -136,7 +139,7 @@ fn stored_and_read(plan: DeploymentPlan, current_step: usize, size: usize) -> St
 
 proptest::proptest! {
     #[test]
-    fn a_deployment_reads_back_from_parts_of_any_size(
+    fn a_deployment_round_trips_with_any_part_size(
         apps in proptest::collection::vec((0..4_u8, 1..4_i64, 0..3_usize), 0..20),
         size in 1..8_usize,
         current_step in 1..5_usize,
@@ -169,7 +172,7 @@ proptest::proptest! {
         }).collect();
         let version = Timestamp::from_millis(9);
         let plan = DeploymentPlan::new(DeploymentId::new("d"), version, steps, intents.clone());
-        let read = stored_and_read(plan, current_step, size);
+        let read = round_trip(plan, current_step, size);
         proptest::prop_assert_eq!(read.steps, wanted_steps);
         proptest::prop_assert_eq!((read.version, read.current_step), (version, current_step));
         let of = |definition: Option<Arc<VersionedRunSpec>>| definition.map(|d| d.version);

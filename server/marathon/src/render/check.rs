@@ -7,7 +7,7 @@ use crate::run_spec::{Check, CheckPort, ExecCommand, Question};
 
 /// The check as shown in responses.
 pub(super) fn check(check: &Check) -> marathon::Check {
-    let answered = marathon::Check {
+    let base = marathon::Check {
         interval_seconds: check.interval.as_secs(),
         timeout_seconds: check.timeout.as_secs(),
         delay_seconds: check.delay.as_secs(),
@@ -22,10 +22,10 @@ pub(super) fn check(check: &Check) -> marathon::Check {
         Question::Http { path, .. } => {
             let (path, scheme) = (path.clone(), "HTTP".to_owned());
             let http = Some(marathon::HttpCheck { port, port_index, path, scheme });
-            marathon::Check { http, ..answered }
+            marathon::Check { http, ..base }
         }
         Question::Tcp { .. } => {
-            marathon::Check { tcp: Some(marathon::TcpCheck { port, port_index }), ..answered }
+            marathon::Check { tcp: Some(marathon::TcpCheck { port, port_index }), ..base }
         }
         Question::Exec(command) => {
             let command = match command {
@@ -36,7 +36,7 @@ pub(super) fn check(check: &Check) -> marathon::Check {
                     marathon::ExecCommand { shell: None, argv: Some(argv.clone()) }
                 }
             };
-            marathon::Check { exec: Some(marathon::ExecCheck { command }), ..answered }
+            marathon::Check { exec: Some(marathon::ExecCheck { command }), ..base }
         }
     }
 }
@@ -44,21 +44,21 @@ pub(super) fn check(check: &Check) -> marathon::Check {
 /// The last result of the check.
 ///
 /// Compat: as in Marathon, the result is empty if the probe got no response.
-pub(super) fn check_result(found: health::CheckResult) -> marathon::CheckResult {
+pub(super) fn check_result(result: health::CheckResult) -> marathon::CheckResult {
     use health::CheckResult::{Command, Http, Tcp};
-    let nothing = marathon::CheckResult::default();
-    match found {
+    let empty = marathon::CheckResult::default();
+    match result {
         Http { status } => marathon::CheckResult {
             http: status.map(|status_code| marathon::HttpCheckResult { status_code }),
-            ..nothing
+            ..empty
         },
         Tcp { succeeded } => marathon::CheckResult {
             tcp: succeeded.map(|succeeded| marathon::TcpCheckResult { succeeded }),
-            ..nothing
+            ..empty
         },
         Command { exit_code } => marathon::CheckResult {
             command: exit_code.map(|exit_code| marathon::CommandCheckResult { exit_code }),
-            ..nothing
+            ..empty
         },
     }
 }

@@ -108,9 +108,9 @@ pub(crate) fn posted(spec: &RunSpec) -> PostedApp {
 
 fn constraint(constraint: &Constraint) -> Vec<String> {
     let operator = &constraint.operator;
-    let mut words = vec![constraint.field.clone(), operator.name().to_owned()];
-    words.extend(operator.value());
-    words
+    let mut parts = vec![constraint.field.clone(), operator.name().to_owned()];
+    parts.extend(operator.value());
+    parts
 }
 
 fn container(spec: &RunSpec, container: &crate::run_spec::Container) -> Container {

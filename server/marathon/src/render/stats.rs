@@ -11,19 +11,19 @@ pub fn task_stats(snapshot: &Snapshot, app: &App, now: Timestamp) -> TaskStatsBy
     let info = app.definition.info;
     let instances = snapshot.instances_of(app.definition.spec.id()).map(|instance| &**instance);
     let tasks: Vec<&Instance> =
-        instances.filter(|one| one.task.is_some() && !one.waits_for_launch()).collect();
-    let of = |is_meant: &dyn Fn(&Instance) -> bool| {
-        stats(tasks.iter().copied().filter(|instance| is_meant(instance)), now)
+        instances.filter(|it| it.task.is_some() && !it.waits_for_launch()).collect();
+    let stats_for = |include: &dyn Fn(&Instance) -> bool| {
+        stats(tasks.iter().copied().filter(|instance| include(instance)), now)
     };
     let is_latest = |instance: &Instance| instance.version >= info.last_config_change_at;
     TaskStatsByVersion {
-        started_after_last_scaling: of(&|instance| {
+        started_after_last_scaling: stats_for(&|instance| {
             let staged_at = instance.task.as_ref().map(|task| task.staged_at);
             staged_at.is_some_and(|staged_at| staged_at >= info.last_scaling_at)
         }),
-        with_latest_config: of(&is_latest),
-        with_outdated_config: of(&|instance| !is_latest(instance)),
-        total_summary: of(&|_| true),
+        with_latest_config: stats_for(&is_latest),
+        with_outdated_config: stats_for(&|instance| !is_latest(instance)),
+        total_summary: stats_for(&|_| true),
     }
 }
 

@@ -25,7 +25,7 @@ pub fn task(instance: &Instance) -> Option<Task> {
         host: task.host.to_string(),
         id: task.id.to_string(),
         ip_addresses: addresses(task),
-        ports: if is_active { ports::of_host(&task.ports) } else { Vec::new() },
+        ports: if is_active { ports::host_ports(&task.ports) } else { Vec::new() },
         service_ports: Vec::new(),
         slave_id: Some(task.agent.to_string()),
         state: state.to_owned(),
@@ -59,16 +59,16 @@ fn health_check_results(instance: &Instance) -> Vec<HealthCheckResult> {
 /// The readiness check results of an app's instances.
 pub fn readiness_results(snapshot: &Snapshot, app: &model::AppId) -> Vec<ReadinessCheckResult> {
     let result = |instance: &Instance| {
-        let found = instance.checks.readiness.as_ref()?;
-        let answer = found.last_answer.as_ref();
+        let readiness = instance.checks.readiness.as_ref()?;
+        let response = readiness.last_answer.as_ref();
         Some(ReadinessCheckResult {
-            name: found.name.clone(),
+            name: readiness.name.clone(),
             task_id: instance.task.as_ref()?.id.to_string(),
-            ready: found.is_ready,
-            last_response: answer.map(|answer| ReadinessResponse {
-                status: answer.status,
-                content_type: answer.content_type.clone(),
-                body: answer.body.clone(),
+            ready: readiness.is_ready,
+            last_response: response.map(|response| ReadinessResponse {
+                status: response.status,
+                content_type: response.content_type.clone(),
+                body: response.body.clone(),
             }),
         })
     };

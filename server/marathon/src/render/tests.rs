@@ -99,7 +99,7 @@ fn only_app(snapshot: &Snapshot) -> &Arc<App> {
 }
 
 #[test]
-fn an_app_that_is_being_scaled() {
+fn an_app_being_scaled_is_rendered_as_in_marathon() {
     let snapshot = scaling();
     let body = json_of(app_with_status(&snapshot, only_app(&snapshot), Embed::SINGLE));
     let running = json!({
@@ -144,7 +144,7 @@ fn an_app_that_is_being_scaled() {
 }
 
 #[test]
-fn embeds_add_to_what_is_always_there() {
+fn embed_values_add_to_the_default_fields() {
     let snapshot = scaling();
     let list = json_of(app_with_status(&snapshot, only_app(&snapshot), Embed::LIST));
     assert_eq!((list.get("tasks"), &list["tasksRunning"]), (None, &json!(1)));
@@ -194,7 +194,7 @@ fn a_created_app_has_no_version_info_and_no_service_port_yet() {
 }
 
 #[test]
-fn a_running_deployment() {
+fn a_running_deployment_is_rendered_as_in_marathon() {
     let snapshot = scaling();
     assert_eq!(
         json_of(deployments(&snapshot)),
@@ -220,7 +220,7 @@ fn the_text_form_lists_running_tasks_with_a_tab_before_each_line_end() {
 }
 
 #[test]
-fn the_text_form_leaves_out_a_task_where_it_has_no_host_port() {
+fn the_text_form_omits_tasks_without_a_host_port() {
     let mut snapshot = scaling();
     let running = instance(RUNNING, "10.0.0.11", "S0", Some(TaskState::Running));
     let mut unmapped = Instance::clone(&running);
@@ -245,7 +245,7 @@ fn a_task_that_waits_for_relaunch_keeps_only_its_state() {
 }
 
 #[test]
-fn the_queue_says_why_an_app_waits() {
+fn the_queue_shows_the_delay_and_the_reject_summary() {
     let mut snapshot = scaling();
     let id = AppId::parse("/nginx").unwrap();
     let offers = OfferStatistics {

@@ -64,8 +64,8 @@ fn group_size(instance: &Instance, all: &[&Instance], fields: &[&str]) -> u32 {
         field_value(field, &task.host, &task.attributes)
     };
     let sharing = fields.iter().map(|field| {
-        let here = value(instance, field);
-        let same = all.iter().filter(|other| here.is_some() && value(other, field) == here);
+        let own = value(instance, field);
+        let same = all.iter().filter(|other| own.is_some() && value(other, field) == own);
         u32::try_from(same.count()).unwrap_or(u32::MAX)
     });
     sharing.sum()

@@ -67,7 +67,7 @@ fn numbers(ids: &[InstanceId]) -> Vec<usize> {
 }
 
 #[test]
-fn the_arithmetic_of_a_restart_is_that_of_the_reference() {
+fn a_restart_kills_and_starts_as_many_instances_as_marathon() {
     // Columns: instance count, `minimumHealthCapacity`, `maximumOverCapacity`, running old instances; then the expected
     // numbers of instances killed and started immediately.
     let table = [
@@ -92,7 +92,7 @@ fn the_arithmetic_of_a_restart_is_that_of_the_reference() {
 }
 
 #[test]
-fn each_new_instance_that_serves_lets_one_old_one_go() {
+fn one_old_instance_is_killed_for_each_ready_new_instance() {
     let target = target(3, 1.0, 1.0);
     let new = |ready| (ready, NEW, Condition::Running);
     for ready in 0..=3 {
@@ -122,7 +122,7 @@ fn checked(groups: &[(usize, Timestamp, bool)]) -> Instances {
 }
 
 #[test]
-fn sick_old_instances_are_no_capacity_and_go_before_healthy_ones() {
+fn unhealthy_old_instances_add_no_capacity_and_are_killed_first() {
     // Columns: instance count, `minimumHealthCapacity`, `maximumOverCapacity`, (old healthy, old unhealthy, new
     // healthy); then the expected (killed, unhealthy among the killed) and started.
     let table = [
@@ -136,20 +136,22 @@ fn sick_old_instances_are_no_capacity_and_go_before_healthy_ones() {
         (2, 1.0, 0.0, (0, 2, 0), (1, 1), 0),
         (2, 0.5, 0.0, (0, 2, 0), (1, 1), 0),
     ];
-    for (wanted, min, over, (healthy, sick, new), (killed, killed_sick), started) in table {
-        let observed = checked(&[(healthy, OLD, true), (sick, OLD, false), (new, NEW, true)]);
+    for (wanted, min, over, (healthy, unhealthy, new), (killed, killed_unhealthy), started) in table
+    {
+        let observed = checked(&[(healthy, OLD, true), (unhealthy, OLD, false), (new, NEW, true)]);
         let target = target(wanted, min, over);
         let next = next_actions(ActionKind::Restart, Some(&target), &observed);
-        let case = format!("{wanted} {min}/{over} of {healthy} + {sick} + {new}");
+        let case = format!("{wanted} {min}/{over} of {healthy} + {unhealthy} + {new}");
         assert_eq!((next.decommission.len(), next.schedule), (killed, started), "{case}");
-        let of_sick = numbers(&next.decommission);
-        let of_sick = of_sick.iter().filter(|number| (healthy..healthy + sick).contains(number));
-        assert_eq!(of_sick.count(), killed_sick, "{case}");
+        let victims = numbers(&next.decommission);
+        let victims =
+            victims.iter().filter(|number| (healthy..healthy + unhealthy).contains(number));
+        assert_eq!(victims.count(), killed_unhealthy, "{case}");
     }
 }
 
 #[test]
-fn old_instances_that_do_not_serve_go_at_once() {
+fn old_instances_that_are_not_running_are_killed_immediately() {
     let observed = instances(&[(1, OLD, Condition::Staging), (1, OLD, Condition::Failed)]);
     let next = next_actions(ActionKind::Restart, Some(&target(2, 1.0, 0.0)), &observed);
     assert_eq!(numbers(&next.decommission), [0, 1]);
@@ -157,7 +159,7 @@ fn old_instances_that_do_not_serve_go_at_once() {
 }
 
 #[test]
-fn scaling_down_takes_waiting_ones_first_then_old_ones_then_the_youngest() {
+fn scaling_down_kills_waiting_then_outdated_then_youngest_instances() {
     let observed = instances(&[
         (1, NEW, Condition::Running),
         (1, OLD, Condition::Running),
@@ -195,7 +197,7 @@ fn scaling_down_keeps_groups_even() {
 }
 
 #[test]
-fn scaling_up_schedules_what_is_missing_and_is_done_when_all_serve() {
+fn scaling_up_schedules_the_missing_instances_and_ends_when_all_run() {
     let target = target(3, 1.0, 1.0);
     let next = |groups: &[_]| next_actions(ActionKind::Scale, Some(&target), &instances(groups));
     assert_eq!(next(&[(1, NEW, Condition::Running)]).schedule, 2);
@@ -206,7 +208,7 @@ fn scaling_up_schedules_what_is_missing_and_is_done_when_all_serve() {
 }
 
 #[test]
-fn an_app_that_is_removed_or_scaled_to_nothing_is_stopped() {
+fn an_app_that_is_removed_or_scaled_to_zero_is_stopped() {
     let observed =
         instances(&[(1, NEW, Condition::Running), (1, NEW, Condition::UnreachableInactive)]);
     for (kind, target) in [

@@ -11,8 +11,8 @@ use crate::run_spec::{ExecCommand, Question, RunSpec};
 pub(super) fn of_task(spec: &RunSpec, task: &Task) -> Option<v1::CheckInfo> {
     let check = spec.check()?;
     let port = check.question.port();
-    let port = port.and_then(|port| endpoint::beside_task(spec, task, port)).map(u32::from);
-    let mut described = v1::CheckInfo {
+    let port = port.and_then(|port| endpoint::local_port(spec, task, port)).map(u32::from);
+    let mut info = v1::CheckInfo {
         delay_seconds: Some(check.delay.as_secs_f64()),
         interval_seconds: Some(check.interval.as_secs_f64()),
         timeout_seconds: Some(check.timeout.as_secs_f64()),
@@ -20,19 +20,19 @@ pub(super) fn of_task(spec: &RunSpec, task: &Task) -> Option<v1::CheckInfo> {
     };
     match &check.question {
         Question::Http { path, .. } => {
-            described.r#type = Some(Type::Http.into());
-            described.http = Some(Http { port: port?, path: path.clone() });
+            info.r#type = Some(Type::Http.into());
+            info.http = Some(Http { port: port?, path: path.clone() });
         }
         Question::Tcp { .. } => {
-            described.r#type = Some(Type::Tcp.into());
-            described.tcp = Some(Tcp { port: port? });
+            info.r#type = Some(Type::Tcp.into());
+            info.tcp = Some(Tcp { port: port? });
         }
         Question::Exec(exec) => {
-            described.r#type = Some(Type::Command.into());
-            described.command = Some(Command { command: command(exec) });
+            info.r#type = Some(Type::Command.into());
+            info.command = Some(Command { command: command(exec) });
         }
     }
-    Some(described)
+    Some(info)
 }
 
 fn command(exec: &ExecCommand) -> v1::CommandInfo {

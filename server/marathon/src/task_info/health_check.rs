@@ -11,8 +11,8 @@ use crate::run_spec::{HealthCheck, IpProtocol, Probe, Prober, RunSpec};
 pub(super) fn of_task(spec: &RunSpec, task: &Task) -> Option<v1::HealthCheck> {
     let check = spec.health_checks().iter().find(|check| check.prober() == Prober::Mesos)?;
     let port = endpoint::port_of(check);
-    let port = port.and_then(|port| endpoint::beside_task(spec, task, port)).map(u32::from);
-    let mut described = v1::HealthCheck {
+    let port = port.and_then(|port| endpoint::local_port(spec, task, port)).map(u32::from);
+    let mut info = v1::HealthCheck {
         delay_seconds: Some(check.delay.as_secs_f64()),
         interval_seconds: Some(check.interval.as_secs_f64()),
         timeout_seconds: Some(check.timeout.as_secs_f64()),
@@ -22,8 +22,8 @@ pub(super) fn of_task(spec: &RunSpec, task: &Task) -> Option<v1::HealthCheck> {
     };
     match &check.probe {
         Probe::Http { scheme, path, .. } => {
-            described.r#type = Some(Type::Http.into());
-            described.http = Some(HttpCheckInfo {
+            info.r#type = Some(Type::Http.into());
+            info.http = Some(HttpCheckInfo {
                 protocol: Some(protocol(check)),
                 scheme: Some(scheme.name().to_owned()),
                 port: port?,
@@ -32,19 +32,19 @@ pub(super) fn of_task(spec: &RunSpec, task: &Task) -> Option<v1::HealthCheck> {
             });
         }
         Probe::Tcp { .. } => {
-            described.r#type = Some(Type::Tcp.into());
-            described.tcp = Some(TcpCheckInfo { protocol: Some(protocol(check)), port: port? });
+            info.r#type = Some(Type::Tcp.into());
+            info.tcp = Some(TcpCheckInfo { protocol: Some(protocol(check)), port: port? });
         }
         Probe::Command(value) => {
-            described.r#type = Some(Type::Command.into());
-            described.command = Some(v1::CommandInfo {
+            info.r#type = Some(Type::Command.into());
+            info.command = Some(v1::CommandInfo {
                 shell: Some(true),
                 value: Some(value.clone()),
                 ..v1::CommandInfo::default()
             });
         }
     }
-    Some(described)
+    Some(info)
 }
 
 fn protocol(check: &HealthCheck) -> i32 {

@@ -58,15 +58,15 @@ fn nginx() -> Value {
 }
 
 #[test]
-fn the_check_of_mesos_asks_the_container_at_its_own_port() {
-    let described = |check: Value, network: Value| {
+fn a_mesos_health_check_probes_the_container_port() {
+    let check_info = |check: Value, network: Value| {
         let mut posted = nginx();
         posted.as_object_mut().unwrap().extend(network.as_object().unwrap().clone());
         posted["healthChecks"] = json!([{"path": "/marathon"}, check]);
         let info = task_info(&launch(posted, &[31_030, 31_500])).unwrap();
         serde_json::to_value(info.health_check).unwrap()
     };
-    let http = described(
+    let http = check_info(
         json!({"protocol": "MESOS_HTTPS", "path": "/up", "delaySeconds": 1, "intervalSeconds": 2,
         "timeoutSeconds": 3, "maxConsecutiveFailures": 4, "gracePeriodSeconds": 5}),
         json!({}),
@@ -77,7 +77,7 @@ fn the_check_of_mesos_asks_the_container_at_its_own_port() {
             "consecutive_failures": 4, "grace_period_seconds": 5.0,
             "http": {"protocol": "IPv4", "scheme": "https", "port": 80, "path": "/up"}})
     );
-    let same = described(json!({"protocol": "MESOS_TCP", "portIndex": 1}), json!({}));
+    let same = check_info(json!({"protocol": "MESOS_TCP", "portIndex": 1}), json!({}));
     assert_eq!(
         same["tcp"],
         json!({"protocol": "IPv4", "port": 31500}),
@@ -85,10 +85,10 @@ fn the_check_of_mesos_asks_the_container_at_its_own_port() {
     );
     let host = json!({"container": {"docker": {"image": "a", "network": "HOST"}},
         "portDefinitions": [{"port": 0}, {"port": 0}]});
-    let host = described(json!({"protocol": "MESOS_TCP", "portIndex": 1}), host);
+    let host = check_info(json!({"protocol": "MESOS_TCP", "portIndex": 1}), host);
     assert_eq!(host["tcp"]["port"], 31_500);
     let command =
-        described(json!({"protocol": "COMMAND", "command": {"value": "true"}}), json!({}));
+        check_info(json!({"protocol": "COMMAND", "command": {"value": "true"}}), json!({}));
     assert_eq!(
         (&command["type"], &command["command"]["value"]),
         (&json!("COMMAND"), &json!("true"))
@@ -96,8 +96,8 @@ fn the_check_of_mesos_asks_the_container_at_its_own_port() {
 }
 
 #[test]
-fn the_plain_check_of_a_command_asks_its_own_port_and_judges_nothing() {
-    let described = |check: Value| {
+fn a_general_check_probes_the_task_port_and_adds_no_health_check() {
+    let check_info = |check: Value| {
         let posted = json!({"id": "/a", "cmd": "sleep 1", "check": check,
             "portDefinitions": [{"port": 10_000}, {"port": 10_001}]});
         let info = task_info(&launch(posted, &[31_030, 31_500])).unwrap();
@@ -105,7 +105,7 @@ fn the_plain_check_of_a_command_asks_its_own_port_and_judges_nothing() {
         serde_json::to_value(info.check).unwrap()
     };
     assert_eq!(
-        described(json!({"http": {"portIndex": 1, "path": "/up"}, "delaySeconds": 1,
+        check_info(json!({"http": {"portIndex": 1, "path": "/up"}, "delaySeconds": 1,
             "intervalSeconds": 2, "timeoutSeconds": 3})),
         json!({"type": "HTTP", "delay_seconds": 1.0, "interval_seconds": 2.0,
             "timeout_seconds": 3.0, "http": {"port": 31_500, "path": "/up"}})
@@ -132,13 +132,13 @@ fn the_plain_check_of_a_command_asks_its_own_port_and_judges_nothing() {
         let members = wanted.as_object_mut().unwrap();
         members.insert("type".to_owned(), kind.into());
         members.extend(expected.as_object().unwrap().clone());
-        assert_eq!(described(check.clone()), wanted, "{check}");
+        assert_eq!(check_info(check.clone()), wanted, "{check}");
     }
-    assert_eq!(described(Value::Null), Value::Null);
+    assert_eq!(check_info(Value::Null), Value::Null);
 }
 
 #[test]
-fn a_bridge_task_is_described_as_mesos_wants_it() {
+fn the_task_info_of_a_bridge_task_has_its_ports_and_docker_options() {
     let info = task_info(&launch(nginx(), &[31_030, 31_500])).unwrap();
     assert_eq!(info.name, "nginx.web");
     let json = serde_json::to_value(&info).unwrap();
@@ -179,7 +179,7 @@ fn a_command_without_a_container_names_its_program() {
 }
 
 #[test]
-fn a_command_of_type_mesos_takes_its_volumes_along_and_nothing_else() {
+fn a_mesos_container_carries_only_its_volumes() {
     let posted = json!({"id": "/a", "args": ["sleep", "1"], "container": {"type": "MESOS", "volumes": [
         {"containerPath": "data", "hostPath": "/srv/data", "mode": "RO"},
         {"containerPath": "/opt/own", "hostPath": "own", "mode": "RW"}]}});
@@ -226,7 +226,7 @@ fn the_environment_names_the_app_its_ports_and_its_labels() {
 }
 
 #[test]
-fn a_prefix_stands_before_the_host_and_the_ports_and_nothing_else() {
+fn the_prefix_applies_only_to_the_host_and_port_variables() {
     let plain = launch(nginx(), &[31_030, 31_500]);
     let prefixed = Launch { env_vars_prefix: Arc::from("EKIDEN_"), ..plain.clone() };
     let variables =
@@ -261,7 +261,7 @@ fn host_networking_names_ports_by_their_definition() {
 }
 
 #[test]
-fn a_task_in_a_named_network_is_reached_by_host_ports_and_by_its_own() {
+fn a_task_in_a_named_network_uses_both_host_and_container_ports() {
     let posted = json!({"id": "/a", "networks": [{"name": "blue", "labels": {"k": "v"}}],
         "container": {"docker": {"image": "busybox", "privileged": true,
                 "parameters": [{"key": "hostname", "value": "web"}]},
@@ -308,12 +308,12 @@ fn a_task_in_a_named_network_is_reached_by_host_ports_and_by_its_own() {
     let discovered = json["discovery"]["ports"]["ports"].as_array().unwrap().clone();
     let numbers: Vec<_> = discovered.iter().map(|port| port["number"].to_string()).collect();
     assert_eq!(numbers, ["80", "31500", own.as_str()]);
-    let scope = |at: usize| {
-        let labels = discovered[at]["labels"]["labels"].as_array().unwrap();
+    let scope = |index: usize| {
+        let labels = discovered[index]["labels"]["labels"].as_array().unwrap();
         labels.iter().find(|label| label["key"] == "network-scope").unwrap()["value"].clone()
     };
     assert_eq!([scope(0), scope(1)], ["container", "host"]);
-    let ranges = json["resources"].as_array().unwrap().iter().find(|one| one["name"] == "ports");
+    let ranges = json["resources"].as_array().unwrap().iter().find(|it| it["name"] == "ports");
     assert_eq!(ranges.unwrap()["ranges"]["range"], json!([{"begin": 31500, "end": 31500}]));
     assert_eq!(crate::render::task(&launch.instance).unwrap().ports, [31_500]);
 }
@@ -336,7 +336,7 @@ fn port(number: u16, name: Option<&str>, protocol: &str, labels: &[(&str, &str)]
 }
 
 #[test]
-fn discovery_tells_each_ports_own_labels_and_where_it_is_reached() {
+fn discovery_info_lists_the_labels_and_network_scope_of_each_port() {
     let mappings = json!([
         {"containerPort": 80, "name": "http", "labels": {"VIP_0": "/web:80", "zone": "a"}},
         {"containerPort": 53, "hostPort": 0, "protocol": "udp,tcp", "labels": {"a": "b"}},
@@ -378,7 +378,7 @@ fn discovery_tells_each_ports_own_labels_and_where_it_is_reached() {
 }
 
 #[test]
-fn a_port_of_a_container_mapped_by_transport_is_published_and_told_twice() {
+fn a_port_mapped_for_tcp_and_udp_is_published_and_listed_for_both() {
     let posted = json!({"id": "/a", "networks": [{"mode": "container/bridge"}],
         "container": {"docker": {"image": "busybox"}, "portMappings": [
             {"containerPort": 53, "hostPort": 31_053, "protocol": "tcp"},
@@ -390,7 +390,7 @@ fn a_port_of_a_container_mapped_by_transport_is_published_and_told_twice() {
         json!([{"host_port": 31053, "container_port": 53, "protocol": "tcp"},
             {"host_port": 31053, "container_port": 53, "protocol": "udp"}])
     );
-    let ranges = json["resources"].as_array().unwrap().iter().find(|one| one["name"] == "ports");
+    let ranges = json["resources"].as_array().unwrap().iter().find(|it| it["name"] == "ports");
     assert_eq!(ranges.unwrap()["ranges"]["range"], json!([{"begin": 31053, "end": 31053}]));
     let host = ("network-scope", "host");
     assert_eq!(
@@ -424,7 +424,7 @@ fn a_task_without_ports_gets_no_port_variables() {
 }
 
 #[test]
-fn marathons_checks_ask_a_container_with_an_address_of_its_own_where_it_has_no_host_port() {
+fn marathon_probes_the_container_address_if_there_is_no_host_port() {
     let check = |more: Value| {
         let mut check = json!({"protocol": "TCP"});
         check.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
@@ -438,15 +438,15 @@ fn marathons_checks_ask_a_container_with_an_address_of_its_own_where_it_has_no_h
     let launch = launch(posted, &[0, 31_500]);
     let spec = &launch.definition.spec;
     let mut task = launch.instance.task.clone().unwrap();
-    let asked = |task: &Task| -> Vec<Option<(String, u16)>> {
+    let endpoints = |task: &Task| -> Vec<Option<(String, u16)>> {
         let checks = spec.health_checks().iter();
         checks.map(|check| crate::endpoint::of_check(spec, task, check)).collect()
     };
     let on_host = Some(("10.0.0.11".to_owned(), 31_500));
-    assert_eq!(asked(&task), [None, on_host.clone(), None], "its address is not known yet");
+    assert_eq!(endpoints(&task), [None, on_host.clone(), None], "its address is not known yet");
     task.addresses = vec!["172.18.0.2".parse().unwrap()];
     let own = |port| Some(("172.18.0.2".to_owned(), port));
-    assert_eq!(asked(&task), [own(80), on_host, own(9)]);
+    assert_eq!(endpoints(&task), [own(80), on_host, own(9)]);
 }
 
 #[test]
@@ -460,7 +460,7 @@ fn limits_go_to_mesos_and_unlimited_is_infinite() {
 }
 
 #[test]
-fn labels_of_a_bridge_stand_in_the_tasks_description() {
+fn bridge_network_labels_appear_in_the_task_info() {
     let mut posted = nginx();
     let infos = |posted: &Value| {
         task_info(&launch(posted.clone(), &[31_030, 31_500]))

@@ -12,8 +12,8 @@ pub(crate) struct Orders {
     /// Kills that have not been sent yet, in the order they were requested.
     waiting: BTreeMap<u64, TaskId>,
     /// Kills that have been sent but not confirmed, oldest first.
-    under_way: BTreeSet<(Instant, TaskId)>,
-    ordered: u64,
+    in_flight: BTreeSet<(Instant, TaskId)>,
+    last_sequence: u64,
 }
 
 #[derive(Debug, Clone)]
@@ -25,7 +25,7 @@ struct Kill {
 #[derive(Debug, Clone, Copy)]
 enum Stage {
     Waiting(u64),
-    UnderWay(Instant),
+    InFlight(Instant),
 }
 
 impl Orders {
@@ -34,14 +34,14 @@ impl Orders {
         if self.kills.contains_key(&task) {
             return;
         }
-        let stage = self.wait(task.clone());
+        let stage = self.enqueue(task.clone());
         self.kills.insert(task, Kill { agent, stage });
     }
 
     /// Removes a kill, whether queued or sent. Returns whether this frees an in-flight slot for another kill.
     pub(crate) fn remove(&mut self, task: &TaskId) -> bool {
         match self.kills.remove(task).map(|kill| kill.stage) {
-            Some(Stage::UnderWay(since)) => self.under_way.remove(&(since, task.clone())),
+            Some(Stage::InFlight(since)) => self.in_flight.remove(&(since, task.clone())),
             Some(Stage::Waiting(number)) => {
                 self.waiting.remove(&number);
                 false
@@ -59,18 +59,18 @@ impl Orders {
     }
 
     /// Returns the kills to send at `now`: those that have gone unanswered for the duration `retry`, plus new ones as
-    /// long as no more than `most` are in flight.
+    /// long as no more than `max_in_flight` are in flight.
     pub(crate) fn take_due(
         &mut self,
         now: Instant,
         retry: Duration,
-        most: usize,
+        max_in_flight: usize,
     ) -> Vec<(TaskId, Option<AgentId>)> {
         let mut due = Vec::new();
-        while self.under_way.first().is_some_and(|(since, _)| *since + retry <= now) {
-            due.extend(self.under_way.pop_first().map(|(_, task)| task));
+        while self.in_flight.first().is_some_and(|(since, _)| *since + retry <= now) {
+            due.extend(self.in_flight.pop_first().map(|(_, task)| task));
         }
-        while self.under_way.len() + due.len() < most
+        while self.in_flight.len() + due.len() < max_in_flight
             && let Some((_, task)) = self.waiting.pop_first()
         {
             due.push(task);
@@ -78,8 +78,8 @@ impl Orders {
         let mut sent = Vec::with_capacity(due.len());
         for task in due {
             let Some(kill) = self.kills.get_mut(&task) else { continue };
-            kill.stage = Stage::UnderWay(now);
-            self.under_way.insert((now, task.clone()));
+            kill.stage = Stage::InFlight(now);
+            self.in_flight.insert((now, task.clone()));
             sent.push((task, kill.agent.clone()));
         }
         sent
@@ -87,23 +87,23 @@ impl Orders {
 
     /// When the next kill is due for a retry.
     pub(crate) fn next_retry(&self, retry: Duration) -> Option<Instant> {
-        self.under_way.first().map(|(since, _)| *since + retry)
+        self.in_flight.first().map(|(since, _)| *since + retry)
     }
 
     /// Queues all sent kills again, because they may have been lost.
-    pub(crate) fn start_over(&mut self) {
-        for (_, task) in std::mem::take(&mut self.under_way) {
-            let stage = self.wait(task.clone());
+    pub(crate) fn requeue_sent(&mut self) {
+        for (_, task) in std::mem::take(&mut self.in_flight) {
+            let stage = self.enqueue(task.clone());
             if let Some(kill) = self.kills.get_mut(&task) {
                 kill.stage = stage;
             }
         }
     }
 
-    fn wait(&mut self, task: TaskId) -> Stage {
-        self.ordered += 1;
-        self.waiting.insert(self.ordered, task);
-        Stage::Waiting(self.ordered)
+    fn enqueue(&mut self, task: TaskId) -> Stage {
+        self.last_sequence += 1;
+        self.waiting.insert(self.last_sequence, task);
+        Stage::Waiting(self.last_sequence)
     }
 }
 
@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn first_ordered_is_first_sent_and_each_end_makes_room_for_one() {
+    fn kills_are_sent_in_order_and_each_completed_kill_frees_a_slot() {
         let mut orders = Orders::default();
         for name in ["c", "b", "a", "b"] {
             orders.add(task(name), None);
@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn unanswered_kills_are_due_again_without_making_room() {
+    fn unanswered_kills_are_retried_and_keep_their_slots() {
         let mut orders = Orders::default();
         for name in ["a", "b", "c"] {
             orders.add(task(name), Some(AgentId::new("S")));
@@ -146,15 +146,15 @@ mod tests {
         assert!(due(&mut orders, 30).is_empty());
         assert_eq!(due(&mut orders, 31), ["a", "b"]);
         assert_eq!(orders.next_retry(RETRY), Some(Instant::from_secs(61)));
-        assert!(!orders.remove(&task("c")), "it was waiting");
+        assert!(!orders.remove(&task("c")), "a queued kill holds no slot");
     }
 
     #[test]
-    fn starting_over_sends_everything_again() {
+    fn requeued_kills_are_sent_again_before_newer_ones() {
         let mut orders = Orders::default();
         orders.add(task("a"), None);
         assert_eq!(due(&mut orders, 1), ["a"]);
-        orders.start_over();
+        orders.requeue_sent();
         assert_eq!(orders.next_retry(RETRY), None);
         orders.add(task("b"), None);
         orders.add(task("c"), None);

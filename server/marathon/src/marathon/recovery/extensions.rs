@@ -85,8 +85,8 @@ impl Marathon {
 
     fn has_definitions(&self, change: &Change) -> bool {
         change.apps.iter().all(|(app, versions)| {
-            let mut named = versions.before.into_iter().chain(versions.after);
-            named.all(|version| self.state.version_of(app, version).is_some())
+            let mut referenced = versions.before.into_iter().chain(versions.after);
+            referenced.all(|version| self.state.version_of(app, version).is_some())
         })
     }
 
@@ -107,7 +107,7 @@ impl Marathon {
         let (tree, root) = (&mut self.state.tree, PathId::root());
         for (id, group) in groups {
             if ancestors(&id).chain([id.clone()]).all(|id| tree.get(&id).is_none()) {
-                ancestors(&id).for_each(|above| tree.touch_group(&above, group.version));
+                ancestors(&id).for_each(|ancestor| tree.touch_group(&ancestor, group.version));
                 tree.set_group(&id, Some(group));
             }
         }

@@ -20,7 +20,7 @@ fn service_ports_are_allocated_from_the_lowest_free_number_and_kept() {
 }
 
 #[test]
-fn a_service_port_is_not_handed_on_within_one_change() {
+fn a_freed_service_port_is_not_reused_within_the_same_change() {
     let mut world = world(1);
     world.create(app("/a", 0, json!({}))).unwrap();
     let swap = vec![AppChange::Delete(id("/a")), AppChange::Create(app("/b", 0, json!({})))];
@@ -45,7 +45,7 @@ fn versions_never_repeat_within_a_millisecond() {
 }
 
 #[test]
-fn the_newest_ten_versions_are_kept_and_those_in_use() {
+fn the_newest_ten_versions_and_those_in_use_are_kept() {
     let mut world = world_of(&["cpus:1;mem:64;ports:[31000-31000]"]);
     world.keep(3, 10); // Change records keep their versions too.
     let first = world.create(app("/a", 1, json!({}))).unwrap().version;
@@ -55,7 +55,7 @@ fn the_newest_ten_versions_are_kept_and_those_in_use() {
     for number in 0..20 {
         let spec = Box::new(labelled(number));
         world.change(vec![AppChange::Put { spec, based_on: None }], true).unwrap();
-        world.pass(Duration::from_secs(1));
+        world.advance(Duration::from_secs(1));
     }
     let versions = |world: &World| -> Vec<_> {
         world.core.snapshot().versions[&id("/a")].keys().copied().collect()
@@ -66,7 +66,7 @@ fn the_newest_ten_versions_are_kept_and_those_in_use() {
         json!({"upgradeStrategy": {"minimumHealthCapacity": 0, "maximumOverCapacity": 0}});
     let spec = Box::new(app("/a", 1, recreate));
     world.change(vec![AppChange::Put { spec, based_on: None }], true).unwrap();
-    world.pass(Duration::from_secs(5));
+    world.advance(Duration::from_secs(5));
     world.put(app("/a", 1, json!({}))).unwrap();
     let kept = versions(&world);
     assert!(!kept.contains(&first) && kept.len() == 10, "{}", kept.len());
@@ -74,7 +74,7 @@ fn the_newest_ten_versions_are_kept_and_those_in_use() {
 }
 
 #[test]
-fn the_hundred_and_first_deployment_is_refused() {
+fn more_than_100_running_deployments_are_refused() {
     let mut world = world(0);
     for number in 0..100 {
         world.create(app(&format!("/a{number}"), 1, json!({}))).unwrap();
@@ -84,7 +84,7 @@ fn the_hundred_and_first_deployment_is_refused() {
 }
 
 #[test]
-fn apps_that_wait_for_each_other_are_refused() {
+fn cyclic_dependencies_are_refused() {
     let mut world = world(0);
     world.create(app("/a", 0, json!({}))).unwrap();
     world.create(app("/b", 0, json!({"dependencies": ["/a"]}))).unwrap();
@@ -93,7 +93,7 @@ fn apps_that_wait_for_each_other_are_refused() {
 }
 
 #[test]
-fn a_posted_app_is_told_with_its_caller_as_stored() {
+fn api_post_event_contains_the_caller_and_the_stored_definition() {
     let mut world = world(0);
     let effects = world.send(Command::ChangeApps(ChangeApps {
         request: model::RequestId(7),

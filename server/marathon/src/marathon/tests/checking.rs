@@ -31,9 +31,9 @@ fn seconds(count: u64) -> Duration {
 }
 
 /// A test world in which probes stay pending until the test answers them.
-fn holding() -> World {
+fn with_manual_probes() -> World {
     let mut world = world(3);
-    world.finds = None;
+    world.probe_result = None;
     world
 }
 
@@ -47,13 +47,13 @@ fn counts(world: &World) -> (u32, u32) {
 }
 
 #[test]
-fn a_running_instance_is_asked_at_its_host_port_and_counts_when_it_answers() {
-    let mut world = holding();
+fn an_instance_is_probed_at_its_host_port_and_is_healthy_once_it_responds() {
+    let mut world = with_manual_probes();
     world.create(app("/a", 1, checked(json!({})))).unwrap();
     world.settle();
-    world.pass(seconds(4));
+    world.advance(seconds(4));
     assert!(world.probes.is_empty(), "not before min(interval, 5 s)");
-    world.pass(seconds(1));
+    world.advance(seconds(1));
     let order = world.probes.pop().unwrap();
     let instance = &world.instances("/a")[0];
     let task = instance.task.as_ref().unwrap();
@@ -66,11 +66,11 @@ fn a_running_instance_is_asked_at_its_host_port_and_counts_when_it_answers() {
         (1, (0, 0)),
         "the deployment waits for the health check"
     );
-    world.told();
+    world.take_events();
     world.send(Command::Probed { probe: order.id, outcome: status(200) });
     assert_eq!((world.deployments().len(), counts(&world)), (0, (1, 0)));
     assert_eq!(
-        world.told(),
+        world.take_events(),
         [
             "health_status_changed_event",
             "instance_health_changed_event",
@@ -78,25 +78,26 @@ fn a_running_instance_is_asked_at_its_host_port_and_counts_when_it_answers() {
             "deployment_success"
         ]
     );
-    world.pass(seconds(9));
+    world.advance(seconds(9));
     assert!(world.probes.is_empty());
-    world.pass(seconds(1));
+    world.advance(seconds(1));
     assert_eq!(world.probes.len(), 1, "again after the interval");
 }
 
 #[test]
-fn checks_are_told_of_when_their_version_appears_and_when_its_app_goes() {
+fn creating_and_deleting_an_app_publishes_health_check_events() {
     let mut world = world(1);
     world.create(app("/a", 1, checked(json!({})))).unwrap();
     world.settle();
-    world.pass(seconds(6));
-    let told = world.told();
-    let added: Vec<_> = told.iter().filter(|told| *told == "add_health_check_event").collect();
-    assert_eq!(added.len(), 1, "{told:?}");
-    let first = told.iter().position(|told| told == "deployment_info").unwrap();
-    assert_eq!(told[first + 1], "add_health_check_event");
+    world.advance(seconds(6));
+    let events = world.take_events();
+    let added: Vec<_> =
+        events.iter().filter(|events| *events == "add_health_check_event").collect();
+    assert_eq!(added.len(), 1, "{events:?}");
+    let first = events.iter().position(|events| events == "deployment_info").unwrap();
+    assert_eq!(events[first + 1], "add_health_check_event");
     world.change(vec![AppChange::Delete(id("/a"))], true).unwrap();
-    assert!(world.told().contains(&"remove_health_check_event".to_owned()));
+    assert!(world.take_events().contains(&"remove_health_check_event".to_owned()));
 }
 
 #[test]
@@ -104,25 +105,25 @@ fn an_instance_that_fails_too_often_is_killed_and_replaced() {
     let mut world = world(3);
     world.create(app("/a", 1, checked(json!({"maxConsecutiveFailures": 2})))).unwrap();
     world.settle();
-    world.pass(seconds(6));
+    world.advance(seconds(6));
     let first = world.live_tasks();
     assert_eq!(counts(&world), (1, 0));
-    world.finds = Some(status(503));
-    world.pass(seconds(20));
+    world.probe_result = Some(status(503));
+    world.advance(seconds(20));
     assert_eq!(
         (world.live_tasks(), counts(&world)),
         (first.clone(), (0, 1)),
         "two failures are tolerated"
     );
-    world.told();
-    world.pass(seconds(10));
-    let told = world.told();
+    world.take_events();
+    world.advance(seconds(10));
+    let events = world.take_events();
     assert_eq!(
-        told[..2],
+        events[..2],
         ["failed_health_check_event", "unhealthy_instance_kill_event"],
-        "{told:?}"
+        "{events:?}"
     );
-    assert!(told.contains(&"TASK_KILLED".to_owned()));
+    assert!(events.contains(&"TASK_KILLED".to_owned()));
     assert_ne!(world.live_tasks(), first);
     assert_eq!(world.conditions("/a"), [Condition::Running]);
     assert_eq!(
@@ -136,21 +137,21 @@ fn an_instance_that_fails_too_often_is_killed_and_replaced() {
         failure.message,
         "Task was killed since health check failed. Reason: 503 Service Unavailable"
     );
-    world.finds = Some(status(200));
-    world.pass(seconds(6));
+    world.probe_result = Some(status(200));
+    world.advance(seconds(6));
     assert_eq!(counts(&world), (1, 0));
 }
 
 #[test]
-fn nobody_is_killed_in_the_grace_period_or_where_all_failures_are_forgiven() {
+fn no_task_is_killed_during_the_grace_period_or_without_a_failure_limit() {
     for more in [json!({"gracePeriodSeconds": 3_600}), json!({"maxConsecutiveFailures": 0})] {
         let mut world = world(1);
-        world.finds = Some(status(500));
+        world.probe_result = Some(status(500));
         world.create(app("/a", 1, checked(more.clone()))).unwrap();
         world.settle();
-        world.pass(seconds(6));
+        world.advance(seconds(6));
         let task = world.live_tasks();
-        world.pass(seconds(600));
+        world.advance(seconds(600));
         assert_eq!(world.live_tasks(), task, "{more}");
         assert_eq!(counts(&world), (0, 1));
         let shown = render::tasks_of(&world.core.snapshot(), &id("/a"));
@@ -159,36 +160,36 @@ fn nobody_is_killed_in_the_grace_period_or_where_all_failures_are_forgiven() {
 }
 
 #[test]
-fn answers_that_had_to_wait_for_their_turn_count_and_nothing_is_asked_meanwhile() {
-    let mut world = holding();
-    let forgiving = json!({"maxConsecutiveFailures": 0});
-    world.create(app("/a", 1, checked(forgiving))).unwrap();
+fn a_late_probe_result_counts_and_no_other_probe_is_sent_meanwhile() {
+    let mut world = with_manual_probes();
+    let no_limit = json!({"maxConsecutiveFailures": 0});
+    world.create(app("/a", 1, checked(no_limit))).unwrap();
     world.settle();
-    world.pass(seconds(5));
+    world.advance(seconds(5));
     let first = world.probes.pop().unwrap();
-    world.pass(seconds(600));
+    world.advance(seconds(600));
     assert!(world.probes.is_empty(), "one probe is outstanding");
     let outcome = Outcome::Failed("no answer within 20 s".to_owned());
     world.send(Command::Probed { probe: first.id, outcome });
     assert_eq!(counts(&world), (0, 1));
-    world.pass(seconds(1));
+    world.advance(seconds(1));
     assert_eq!(world.probes.len(), 1, "the interval ended long ago");
 }
 
 #[test]
-fn answers_for_an_earlier_run_and_second_answers_count_for_nothing() {
-    let mut world = holding();
+fn stale_and_duplicate_probe_results_are_ignored() {
+    let mut world = with_manual_probes();
     world.create(app("/a", 1, checked(json!({})))).unwrap();
     world.settle();
-    world.pass(seconds(5));
+    world.advance(seconds(5));
     let late = world.probes.pop().unwrap();
     let task = world.live_tasks()[0].clone();
     world.set_state(&task, TaskState::Killed);
-    world.pass(seconds(1));
+    world.advance(seconds(1));
     assert_ne!(world.live_tasks(), [task]);
     world.send(Command::Probed { probe: late.id, outcome: status(200) });
     assert_eq!(healths(&world), [None], "the result belongs to the previous run");
-    world.pass(seconds(5));
+    world.advance(seconds(5));
     let answered = world.probes.pop().unwrap();
     for status_code in [200, 503] {
         let outcome = status(status_code);
@@ -198,17 +199,17 @@ fn answers_for_an_earlier_run_and_second_answers_count_for_nothing() {
 }
 
 #[test]
-fn every_check_has_a_result_of_its_own() {
+fn each_health_check_has_its_own_result() {
     let two = json!({"healthChecks": [{"path": "/a", "intervalSeconds": 5}, {"protocol": "TCP", "intervalSeconds": 3}]});
-    let mut world = holding();
+    let mut world = with_manual_probes();
     world.create(app("/a", 1, two)).unwrap();
     world.settle();
-    world.pass(seconds(5));
-    let of = |world: &World, http: bool| -> ProbeOrder {
+    world.advance(seconds(5));
+    let probe_of = |world: &World, http: bool| -> ProbeOrder {
         let is_http = |order: &&ProbeOrder| (order.question != Question::Tcp) == http;
         world.probes.iter().find(is_http).unwrap().clone()
     };
-    let (http, tcp) = (of(&world, true), of(&world, false));
+    let (http, tcp) = (probe_of(&world, true), probe_of(&world, false));
     world.send(Command::Probed { probe: tcp.id, outcome: Outcome::Connected });
     assert_eq!((healths(&world), world.deployments().len()), (vec![None], 1));
     assert_eq!(counts(&world), (1, 0), "all results so far are good");
@@ -221,72 +222,72 @@ fn a_rolling_upgrade_keeps_the_old_instances_until_the_new_ones_are_healthy() {
     let mut world = world(3);
     world.create(app("/a", 2, checked(json!({"gracePeriodSeconds": 600})))).unwrap();
     world.settle();
-    world.pass(seconds(6));
+    world.advance(seconds(6));
     let old = world.live_tasks();
-    world.finds = Some(status(503));
+    world.probe_result = Some(status(503));
     let mut next = checked(json!({"gracePeriodSeconds": 600}));
     next["env"] = json!({"A": "1"});
     world.put(app("/a", 2, next)).unwrap();
     world.settle();
-    world.finds = None;
-    world.pass(seconds(60));
+    world.probe_result = None;
+    world.advance(seconds(60));
     let live = world.live_tasks();
     assert_eq!(live.len(), 4, "both old ones and both new ones");
     assert!(old.iter().all(|task| live.contains(task)));
     assert_eq!(world.deployments().len(), 1);
-    world.finds = Some(status(200));
-    world.pass(seconds(60));
+    world.probe_result = Some(status(200));
+    world.advance(seconds(60));
     assert!(old.iter().all(|task| !world.live_tasks().contains(task)));
     assert_eq!((world.live_tasks().len(), world.deployments().len()), (2, 0));
 }
 
 #[test]
-fn a_sick_instance_does_not_keep_a_deployment_from_scaling() {
+fn unhealthy_instances_do_not_block_scaling_down() {
     let mut world = world(3);
     world.create(app("/a", 2, checked(json!({"maxConsecutiveFailures": 0})))).unwrap();
     world.settle();
-    world.pass(seconds(6));
-    world.finds = Some(status(503));
-    world.pass(seconds(10));
+    world.advance(seconds(6));
+    world.probe_result = Some(status(503));
+    world.advance(seconds(10));
     assert_eq!(counts(&world), (0, 2));
     world.scale("/a", 1).unwrap();
-    world.pass(seconds(1));
+    world.advance(seconds(1));
     assert_eq!((world.live_tasks().len(), world.deployments().len()), (1, 0));
 }
 
 #[test]
-fn another_leader_goes_on_asking_and_believes_what_was_stored() {
+fn a_new_leader_trusts_the_stored_health_and_resumes_probing() {
     let mut world = world(1);
     world.create(app("/a", 1, checked(json!({"maxConsecutiveFailures": 1})))).unwrap();
     world.settle();
-    world.pass(seconds(6));
+    world.advance(seconds(6));
     world.restart();
     world.settle();
     assert_eq!((healths(&world), counts(&world)), (vec![Some(true)], (1, 0)));
     assert!(render::tasks_of(&world.core.snapshot(), &id("/a"))[0].health_check_results.is_empty());
     let task = world.live_tasks();
-    world.finds = Some(status(503));
-    world.pass(seconds(6));
+    world.probe_result = Some(status(503));
+    world.advance(seconds(6));
     assert_eq!(
         (world.live_tasks(), counts(&world)),
         (task.clone(), (0, 1)),
         "the new leader has seen only one failure"
     );
-    world.pass(seconds(10));
+    world.advance(seconds(10));
     assert_ne!(world.live_tasks(), task);
 }
 
 #[test]
-fn a_kill_for_bad_health_is_not_forgotten_by_the_next_leader() {
+fn the_pending_kill_of_an_unhealthy_task_survives_a_failover() {
     let mut world = world(1);
     world.create(app("/a", 1, checked(json!({"maxConsecutiveFailures": 1})))).unwrap();
     world.settle();
-    world.pass(seconds(6));
+    world.advance(seconds(6));
     let task = world.live_tasks();
-    world.finds = Some(status(503));
-    world.pass(seconds(10));
+    world.probe_result = Some(status(503));
+    world.advance(seconds(10));
     world.loses_kills = true;
-    world.pass(seconds(10));
+    world.advance(seconds(10));
     assert_eq!(world.live_tasks(), task);
     world.loses_kills = false;
     world.restart();
@@ -295,7 +296,7 @@ fn a_kill_for_bad_health_is_not_forgotten_by_the_next_leader() {
 }
 
 #[test]
-fn what_mesos_finds_is_taken_as_it_is_told() {
+fn mesos_health_check_results_are_recorded_without_probing_or_killing() {
     let mut world = world(1);
     world.holds_tasks = true;
     let check = json!({"healthChecks": [{"protocol": "MESOS_HTTP", "path": "/"}]});
@@ -303,27 +304,27 @@ fn what_mesos_finds_is_taken_as_it_is_told() {
     world.settle();
     let (task, agent) =
         world.tasks.iter().map(|(id, task)| (id.clone(), task.agent.clone())).next().unwrap();
-    let tell = |world: &mut World, healthy, reason: Option<&str>| {
+    let report = |world: &mut World, healthy, reason: Option<&str>| {
         let reason = reason.map(str::to_owned);
         let update = StatusUpdate { healthy, reason, ..update(&task, &agent, TaskState::Running) };
         world.send(Command::StatusUpdate(update));
     };
     const REPORT: Option<&str> = Some("REASON_TASK_HEALTH_CHECK_STATUS_UPDATED");
-    tell(&mut world, None, None);
-    world.pass(seconds(60));
+    report(&mut world, None, None);
+    world.advance(seconds(60));
     assert!(world.probes.is_empty(), "Marathon sends no probes");
     assert_eq!((healths(&world), world.deployments().len()), (vec![None], 1));
-    tell(&mut world, Some(true), REPORT);
+    report(&mut world, Some(true), REPORT);
     assert_eq!((healths(&world), world.deployments().len()), (vec![Some(true)], 0));
-    world.pass(seconds(600));
-    tell(&mut world, Some(false), REPORT);
-    tell(&mut world, Some(false), REPORT);
+    world.advance(seconds(600));
+    report(&mut world, Some(false), REPORT);
+    report(&mut world, Some(false), REPORT);
     let failures = |world: &World| {
         render::tasks_of(&world.core.snapshot(), &id("/a"))[0].health_check_results[0]
             .consecutive_failures
     };
     assert_eq!(failures(&world), 2);
-    tell(&mut world, Some(false), Some("REASON_RECONCILIATION"));
+    report(&mut world, Some(false), Some("REASON_RECONCILIATION"));
     assert_eq!(failures(&world), 2, "a repeated result does not count");
     let is_check_event = |event: &Event| {
         matches!(event, Event::FailedHealthCheck(_) | Event::HealthStatusChanged(_))
@@ -339,19 +340,19 @@ fn health_that_mesos_reports_without_a_check_is_published_when_it_changes() {
     world.settle();
     let task = world.live_tasks().pop().unwrap();
     let agent = world.tasks[&task].agent.clone();
-    world.told();
-    let mut told_after = |is_healthy| {
+    world.take_events();
+    let mut events_after = |is_healthy| {
         let update = update(&task, &agent, TaskState::Running);
         world.send(Command::StatusUpdate(StatusUpdate { healthy: Some(is_healthy), ..update }));
-        world.told()
+        world.take_events()
     };
-    assert_eq!(told_after(true), ["instance_health_changed_event"]);
-    assert!(told_after(true).is_empty(), "nothing has changed");
-    assert_eq!(told_after(false), ["instance_health_changed_event"]);
+    assert_eq!(events_after(true), ["instance_health_changed_event"]);
+    assert!(events_after(true).is_empty(), "nothing has changed");
+    assert_eq!(events_after(false), ["instance_health_changed_event"]);
 }
 
 /// The recorded failure of a task that was killed while its health check was failing.
-fn failure_of_killed(is_asked_for: bool) -> Option<String> {
+fn failure_of_killed(is_requested: bool) -> Option<String> {
     const REPORT: Option<&str> = Some("REASON_TASK_HEALTH_CHECK_STATUS_UPDATED");
     let mut world = world(1);
     world.holds_tasks = true;
@@ -361,25 +362,25 @@ fn failure_of_killed(is_asked_for: bool) -> Option<String> {
     world.settle();
     let (task, agent) =
         world.tasks.iter().map(|(id, task)| (id.clone(), task.agent.clone())).next().unwrap();
-    let tell = |world: &mut World, state, healthy, reason: Option<&str>| {
+    let report = |world: &mut World, state, healthy, reason: Option<&str>| {
         let (reason, message) = (reason.map(str::to_owned), Some("exit code 1".to_owned()));
         let update = StatusUpdate { healthy, reason, message, ..update(&task, &agent, state) };
         world.send(Command::StatusUpdate(update));
     };
-    tell(&mut world, TaskState::Running, None, None);
-    tell(&mut world, TaskState::Running, Some(false), REPORT);
+    report(&mut world, TaskState::Running, None, None);
+    report(&mut world, TaskState::Running, Some(false), REPORT);
     assert_eq!(world.core.snapshot().apps[&id("/a")].last_failure, None, "it still runs");
-    if is_asked_for {
+    if is_requested {
         let selection = TaskSelection::One { app: id("/a"), task: task.clone() };
         world.kill(selection, AfterKill::Relaunch);
     }
-    tell(&mut world, TaskState::Killed, None, None);
+    report(&mut world, TaskState::Killed, None, None);
     let failure = world.core.snapshot().apps[&id("/a")].last_failure.clone();
     failure.map(|failure| failure.message.clone())
 }
 
 #[test]
-fn a_task_that_its_agent_gives_up_for_its_health_has_failed() {
+fn an_unhealthy_task_killed_by_its_agent_is_recorded_as_a_failure() {
     assert_eq!(
         failure_of_killed(false).as_deref(),
         Some("Task was killed since health check failed. Reason: exit code 1")
@@ -388,7 +389,7 @@ fn a_task_that_its_agent_gives_up_for_its_health_has_failed() {
 }
 
 #[test]
-fn what_a_plain_check_finds_is_shown_and_decides_nothing() {
+fn a_general_check_result_is_shown_but_has_no_other_effect() {
     let mut world = world(1);
     world.holds_tasks = true;
     let checked =
@@ -397,7 +398,7 @@ fn what_a_plain_check_finds_is_shown_and_decides_nothing() {
     world.settle();
     let (task, agent) =
         world.tasks.iter().map(|(id, task)| (id.clone(), task.agent.clone())).next().unwrap();
-    let tell = |world: &mut World, state, check, reason: Option<&str>| {
+    let report = |world: &mut World, state, check, reason: Option<&str>| {
         let reason = reason.map(str::to_owned);
         let update = StatusUpdate { check, reason, ..update(&task, &agent, state) };
         world.send(Command::StatusUpdate(update));
@@ -407,24 +408,24 @@ fn what_a_plain_check_finds_is_shown_and_decides_nothing() {
         serde_json::to_value(task).unwrap().get("checkResult").cloned()
     };
     const REPORT: Option<&str> = Some("REASON_TASK_CHECK_STATUS_UPDATED");
-    tell(&mut world, TaskState::Running, None, None);
+    report(&mut world, TaskState::Running, None, None);
     assert_eq!(
         (shown(&world), world.deployments().len()),
         (None, 0),
         "the deployment does not wait for the check"
     );
     let events = world.events.len();
-    tell(&mut world, TaskState::Running, Some(CheckResult::Http { status: Some(503) }), REPORT);
+    report(&mut world, TaskState::Running, Some(CheckResult::Http { status: Some(503) }), REPORT);
     assert_eq!(shown(&world), Some(json!({"http": {"statusCode": 503}})));
     assert_eq!(world.events.len(), events + 1, "a status update is published");
     assert_eq!(healths(&world), [None]);
     // A reconciliation reply repeats the last check result, in case the original update was missed.
     const RECONCILED: Option<&str> = Some("REASON_RECONCILIATION");
-    tell(&mut world, TaskState::Running, Some(CheckResult::Http { status: None }), RECONCILED);
+    report(&mut world, TaskState::Running, Some(CheckResult::Http { status: None }), RECONCILED);
     assert_eq!(shown(&world), Some(json!({})), "the check got no response");
-    tell(&mut world, TaskState::Running, None, RECONCILED);
+    report(&mut world, TaskState::Running, None, RECONCILED);
     assert_eq!(shown(&world), Some(json!({})));
-    tell(&mut world, TaskState::Failed, None, None);
+    report(&mut world, TaskState::Failed, None, None);
     assert_eq!(shown(&world), None, "the run has ended");
 }
 
@@ -436,12 +437,12 @@ fn ready_app(name: &str) -> Value {
 }
 
 #[test]
-fn a_deployment_waits_until_its_instances_are_ready_and_shows_what_they_answer() {
+fn a_deployment_waits_for_readiness_and_shows_the_last_response() {
     let mut world = world(2);
-    world.finds = Some(status(503));
+    world.probe_result = Some(status(503));
     world.create(app("/a", 1, ready_app("one"))).unwrap();
     world.settle();
-    world.pass(seconds(20));
+    world.advance(seconds(20));
     assert_eq!(world.deployments().len(), 1);
     let snapshot = world.core.snapshot();
     let shown = serde_json::to_value(render::deployments(&snapshot)).unwrap();
@@ -454,11 +455,11 @@ fn a_deployment_waits_until_its_instances_are_ready_and_shows_what_they_answer()
     let embed = render::Embed::LIST.with("apps.readiness");
     let shown = render::app_with_status(&snapshot, &snapshot.apps[&id("/a")], embed);
     assert_eq!(shown.readiness_check_results.unwrap().len(), 1);
-    world.finds = Some(status(200));
-    world.pass(seconds(5));
+    world.probe_result = Some(status(200));
+    world.advance(seconds(5));
     assert_eq!(world.deployments().len(), 0);
-    world.finds = None;
-    world.pass(seconds(60));
+    world.probe_result = None;
+    world.advance(seconds(60));
     assert!(world.probes.is_empty(), "a ready instance is not probed again");
     let snapshot = world.core.snapshot();
     let shown = render::app_with_status(&snapshot, &snapshot.apps[&id("/a")], embed);
@@ -466,23 +467,23 @@ fn a_deployment_waits_until_its_instances_are_ready_and_shows_what_they_answer()
 }
 
 #[test]
-fn an_upgrade_waits_for_readiness_also_under_another_leader() {
+fn an_upgrade_keeps_waiting_for_readiness_after_a_failover() {
     let mut world = world(2);
-    world.finds = Some(status(200));
+    world.probe_result = Some(status(200));
     world.create(app("/a", 1, ready_app("one"))).unwrap();
     world.settle();
-    world.pass(seconds(5));
+    world.advance(seconds(5));
     let old = world.live_tasks()[0].clone();
-    world.finds = Some(Outcome::Failed("connection refused".to_owned()));
+    world.probe_result = Some(Outcome::Failed("connection refused".to_owned()));
     world.put(app("/a", 1, ready_app("two"))).unwrap();
     world.settle();
-    world.pass(seconds(20));
+    world.advance(seconds(20));
     world.restart();
-    world.pass(seconds(20));
+    world.advance(seconds(20));
     assert_eq!((world.live_tasks().len(), world.deployments().len()), (2, 1));
     assert!(world.live_tasks().contains(&old));
-    world.finds = Some(status(200));
-    world.pass(seconds(10));
+    world.probe_result = Some(status(200));
+    world.advance(seconds(10));
     assert_eq!((world.live_tasks().len(), world.deployments().len()), (1, 0));
     assert!(!world.live_tasks().contains(&old));
 }

@@ -12,7 +12,7 @@ use crate::instance::{Condition, Goal};
 use crate::{Command, records};
 
 /// The table's columns: a heading for each Mesos task state. TASK_LOST has one column per kind of reason.
-const TOLD: [(&str, TaskState, Option<&str>); 16] = [
+const REPORTS: [(&str, TaskState, Option<&str>); 16] = [
     ("STAG", TaskState::Staging, None),
     ("STAR", TaskState::Starting, None),
     ("RUNN", TaskState::Running, None),
@@ -32,7 +32,7 @@ const TOLD: [(&str, TaskState, Option<&str>); 16] = [
 ];
 
 /// Every condition that an instance with a task can have, and its name in the tables.
-const KNOWN: [(Condition, &str); 14] = [
+const CONDITIONS: [(Condition, &str); 14] = [
     (Condition::Provisioned, "Prov"),
     (Condition::Staging, "Stag"),
     (Condition::Starting, "Star"),
@@ -79,13 +79,13 @@ Runn  .    .    .    Kill gone gone gone gone gone gone gone gone gone gone gone
 Kill  .    .    .    .    gone gone gone gone gone gone gone gone gone gone gone gone
 ";
 
-const PATIENT: &str = "disabled";
+const NEVER_REPLACE: &str = "disabled";
 
 /// A test world recovered from records in which the only instance of `/nginx` has the given condition and goal.
-fn with(condition: Condition, goal: Goal) -> (World, TaskId) {
+fn world_in(condition: Condition, goal: Goal) -> (World, TaskId) {
     let mut world = world(1);
     world.holds_tasks = true;
-    world.create(app("/nginx", 1, json!({"unreachableStrategy": PATIENT}))).unwrap();
+    world.create(app("/nginx", 1, json!({"unreachableStrategy": NEVER_REPLACE}))).unwrap();
     world.settle();
     let mut instance = (*world.instances("/nginx")[0]).clone();
     (instance.condition, instance.goal) = (condition, goal);
@@ -96,9 +96,9 @@ fn with(condition: Condition, goal: Goal) -> (World, TaskId) {
     (world, instance.task.unwrap().id)
 }
 
-fn told(task: &TaskId, state: TaskState, reason: Option<&str>) -> StatusUpdate {
-    let told = update(task, &AgentId::new("S0"), state);
-    StatusUpdate { reason: reason.map(str::to_owned), uuid: Some(Arc::from([7; 8])), ..told }
+fn status(task: &TaskId, state: TaskState, reason: Option<&str>) -> StatusUpdate {
+    let base = update(task, &AgentId::new("S0"), state);
+    StatusUpdate { reason: reason.map(str::to_owned), uuid: Some(Arc::from([7; 8])), ..base }
 }
 
 /// Formats the condition of the task's instance as a table cell: `.` if unchanged, `gone` if removed.
@@ -106,15 +106,15 @@ fn cell(world: &World, task: &TaskId, known: Condition) -> &'static str {
     let snapshot = world.core.snapshot();
     let Some(instance) = snapshot.instance_of_task(task) else { return "gone" };
     let name = |(condition, _): &&(Condition, &str)| *condition == instance.condition;
-    if instance.condition == known { "." } else { KNOWN.iter().find(name).unwrap().1 }
+    if instance.condition == known { "." } else { CONDITIONS.iter().find(name).unwrap().1 }
 }
 
 fn table(goal: Goal, conditions: &[(Condition, &str)]) -> String {
-    let mut lines = vec![format!("{:<6}{}", "known", TOLD.map(|(name, _, _)| name).join(" "))];
+    let mut lines = vec![format!("{:<6}{}", "known", REPORTS.map(|(name, _, _)| name).join(" "))];
     for (known, name) in conditions {
-        let cells = TOLD.map(|(_, state, reason)| {
-            let (mut world, task) = with(*known, goal);
-            world.send(Command::StatusUpdate(told(&task, state, reason)));
+        let cells = REPORTS.map(|(_, state, reason)| {
+            let (mut world, task) = world_in(*known, goal);
+            world.send(Command::StatusUpdate(status(&task, state, reason)));
             let acknowledged =
                 world.calls.iter().any(|call| matches!(call, Call::Acknowledge { .. }));
             assert!(acknowledged, "{name} {state:?}");
@@ -127,23 +127,23 @@ fn table(goal: Goal, conditions: &[(Condition, &str)]) -> String {
 }
 
 #[test]
-fn every_state_moves_every_condition_of_a_wanted_instance_as_the_table_says() {
-    let table = table(Goal::Running, &KNOWN);
+fn transitions_of_an_instance_that_should_run_match_the_table() {
+    let table = table(Goal::Running, &CONDITIONS);
     assert!(table == WANTED, "{table}");
 }
 
 #[test]
-fn every_state_moves_every_condition_of_an_unwanted_instance_as_the_table_says() {
-    let living = &KNOWN[..5];
-    let table = table(Goal::Decommissioned, living);
+fn transitions_of_a_decommissioned_instance_match_the_table() {
+    let live = &CONDITIONS[..5];
+    let table = table(Goal::Decommissioned, live);
     assert!(table == UNWANTED, "{table}");
 }
 
 #[test]
-fn a_living_unwanted_task_is_killed_whatever_it_tells() {
-    for (_, state, reason) in &TOLD[..4] {
-        let (mut world, task) = with(Condition::Provisioned, Goal::Decommissioned);
-        world.send(Command::StatusUpdate(told(&task, *state, *reason)));
+fn a_decommissioned_task_is_killed_in_every_live_state() {
+    for (_, state, reason) in &REPORTS[..4] {
+        let (mut world, task) = world_in(Condition::Provisioned, Goal::Decommissioned);
+        world.send(Command::StatusUpdate(status(&task, *state, *reason)));
         // The first kill was sent on subscribing. Advance the clock so that the unanswered kill is retried.
         world.now = world.now + std::time::Duration::from_secs(30);
         world.send(Command::Tick);
@@ -154,12 +154,12 @@ fn a_living_unwanted_task_is_killed_whatever_it_tells() {
 
 /// Which terminal states delay the next launch, and which are recorded as the app's last failure.
 #[test]
-fn the_ends_that_delay_and_the_ends_that_are_failures_are_the_references() {
+fn terminal_states_cause_back_off_and_count_as_failures_as_in_marathon() {
     let mut delaying = Vec::new();
     let mut failures = Vec::new();
-    for (name, state, reason) in TOLD {
-        let (mut world, task) = with(Condition::Running, Goal::Running);
-        let effects = world.send(Command::StatusUpdate(told(&task, state, reason)));
+    for (name, state, reason) in REPORTS {
+        let (mut world, task) = world_in(Condition::Running, Goal::Running);
+        let effects = world.send(Command::StatusUpdate(status(&task, state, reason)));
         let snapshot = world.core.snapshot();
         let queued = snapshot.queue.get(&id("/nginx"));
         if queued.is_some_and(|entry| entry.delayed_until.is_some()) {
@@ -183,7 +183,7 @@ fn the_ends_that_delay_and_the_ends_that_are_failures_are_the_references() {
 }
 
 #[test]
-fn a_launch_that_was_lost_on_its_way_delays_nothing() {
+fn a_launch_lost_in_transit_causes_no_back_off() {
     for (state, reason, known, delays) in [
         (TaskState::Dropped, "REASON_INVALID_OFFERS", Condition::Provisioned, false),
         (TaskState::Lost, "REASON_INVALID_OFFERS", Condition::Provisioned, false),
@@ -194,54 +194,55 @@ fn a_launch_that_was_lost_on_its_way_delays_nothing() {
         (TaskState::Dropped, "REASON_AGENT_REMOVED", Condition::Staging, true),
         (TaskState::Error, "REASON_TASK_INVALID", Condition::Provisioned, true),
     ] {
-        let (mut world, task) = with(known, Goal::Running);
-        world.send(Command::StatusUpdate(told(&task, state, Some(reason))));
+        let (mut world, task) = world_in(known, Goal::Running);
+        world.send(Command::StatusUpdate(status(&task, state, Some(reason))));
         let entry = world.core.snapshot().queue[&id("/nginx")].clone();
         assert_eq!(entry.delayed_until.is_some(), delays, "{state:?} {reason} {known:?}");
     }
 }
 
 #[test]
-fn a_task_taken_for_dead_that_shows_up_keeps_its_place() {
-    let (mut world, task) = with(Condition::Unknown, Goal::Running);
-    world.send(Command::StatusUpdate(told(&task, TaskState::Running, None)));
+fn a_task_presumed_dead_is_reinstated_when_it_reappears() {
+    let (mut world, task) = world_in(Condition::Unknown, Goal::Running);
+    world.send(Command::StatusUpdate(status(&task, TaskState::Running, None)));
     assert_eq!(world.conditions("/nginx"), [Condition::Running]);
     world.set_state(&task, TaskState::Running);
-    world.pass(std::time::Duration::from_secs(60));
+    world.advance(std::time::Duration::from_secs(60));
     assert_eq!(world.live_tasks(), [task], "it is not launched a second time");
 }
 
 #[test]
 fn a_task_of_an_earlier_run_is_killed() {
-    let (mut world, task) = with(Condition::Failed, Goal::Running);
+    let (mut world, task) = world_in(Condition::Failed, Goal::Running);
     world.tasks.remove(&task);
     world.holds_tasks = false;
-    world.pass(std::time::Duration::from_secs(5));
+    world.advance(std::time::Duration::from_secs(5));
     assert_eq!(world.instances("/nginx")[0].incarnation, 2);
     world.calls.clear();
-    world.send(Command::StatusUpdate(told(&task, TaskState::Running, None)));
+    world.send(Command::StatusUpdate(status(&task, TaskState::Running, None)));
     let agent = Some(AgentId::new("S0"));
     assert!(world.calls.contains(&Call::Kill { task, agent }), "{:?}", world.calls);
     assert_eq!(world.conditions("/nginx"), [Condition::Running]);
 }
 
 #[test]
-fn what_is_said_of_a_launch_is_kept_until_it_goes_on_and_is_not_stored() {
-    let (mut world, task) = with(Condition::Provisioned, Goal::Running);
+fn staging_progress_is_kept_in_memory_until_the_task_starts() {
+    let (mut world, task) = world_in(Condition::Provisioned, Goal::Running);
     let staging_progress = |world: &World| {
         world.instances("/nginx")[0].task.as_ref().unwrap().staging_progress.clone()
     };
-    let say = |world: &mut World, state, reason, text: &str| {
-        let update = StatusUpdate { message: Some(text.to_owned()), ..told(&task, state, reason) };
+    let report = |world: &mut World, state, reason, text: &str| {
+        let update =
+            StatusUpdate { message: Some(text.to_owned()), ..status(&task, state, reason) };
         world.send(Command::StatusUpdate(update))
     };
-    say(&mut world, TaskState::Staging, None, "1 of 3 layers");
+    report(&mut world, TaskState::Staging, None, "1 of 3 layers");
     assert_eq!(staging_progress(&world).as_deref(), Some("1 of 3 layers"));
-    let effects = say(&mut world, TaskState::Staging, None, "2 of 3 layers");
+    let effects = report(&mut world, TaskState::Staging, None, "2 of 3 layers");
     assert_eq!(staging_progress(&world).as_deref(), Some("2 of 3 layers"));
     assert!(!effects.iter().any(|effect| matches!(effect, Effect::Persist(_))), "{effects:?}");
-    say(&mut world, TaskState::Staging, Some("REASON_RECONCILIATION"), "Reconciliation");
+    report(&mut world, TaskState::Staging, Some("REASON_RECONCILIATION"), "Reconciliation");
     assert_eq!(staging_progress(&world).as_deref(), Some("2 of 3 layers"));
-    say(&mut world, TaskState::Starting, None, "");
+    report(&mut world, TaskState::Starting, None, "");
     assert_eq!(staging_progress(&world), None);
 }

@@ -10,9 +10,9 @@ use crate::instance::Condition;
 use crate::queue::RejectReason;
 
 #[test]
-fn a_posted_app_is_stored_before_it_is_answered_and_runs_after_an_offer() {
+fn a_new_app_runs_after_an_offer_and_publishes_its_events_in_order() {
     let mut world = world(1);
-    world.told();
+    world.take_events();
     world.create(app("/nginx", 1, json!({}))).unwrap();
     assert_eq!(world.conditions("/nginx"), [Condition::Scheduled]);
     assert_eq!(world.deployments().len(), 1);
@@ -20,7 +20,7 @@ fn a_posted_app_is_stored_before_it_is_answered_and_runs_after_an_offer() {
     assert_eq!(world.conditions("/nginx"), [Condition::Running]);
     assert!(world.deployments().is_empty());
     assert_eq!(
-        world.told(),
+        world.take_events(),
         [
             "group_change_success",
             "deployment_info",
@@ -44,13 +44,14 @@ fn a_posted_app_is_stored_before_it_is_answered_and_runs_after_an_offer() {
 }
 
 #[test]
-fn writes_come_before_the_reply_and_the_accept() {
+fn writes_come_before_the_reply_and_the_revive() {
     let mut world = world(1);
     let request = model::RequestId(99);
     let changes = vec![crate::command::AppChange::Create(app("/a", 1, json!({})))];
     let change = crate::command::ChangeApps { request, changes, force: false, caller: None };
     let effects = world.core.apply(world.now, crate::Command::ChangeApps(change));
-    let position = |found: &dyn Fn(&Effect) -> bool| effects.iter().position(found).unwrap();
+    let position =
+        |predicate: &dyn Fn(&Effect) -> bool| effects.iter().position(predicate).unwrap();
     let reply = position(&|effect| matches!(effect, Effect::Reply { .. }));
     let writes = effects.iter().filter(|effect| matches!(effect, Effect::Persist(_))).count();
     assert!(effects[..reply].iter().filter(|e| matches!(e, Effect::Persist(_))).count() == writes);
@@ -58,7 +59,7 @@ fn writes_come_before_the_reply_and_the_accept() {
 }
 
 #[test]
-fn an_id_is_taken_once() {
+fn ids_that_clash_with_an_app_or_group_are_refused() {
     let mut world = world(1);
     world.create(app("/a/b", 0, json!({}))).unwrap();
     let again = world.create(app("/a/b", 0, json!({})));
@@ -86,7 +87,7 @@ fn instances_spread_over_the_agents_that_offer() {
 }
 
 #[test]
-fn unique_hosts_hold_one_instance_each_and_the_rest_waits_with_its_reason() {
+fn hostname_unique_places_one_instance_per_host_and_queues_the_rest() {
     let mut world = world(2);
     let unique = json!({"constraints": [["hostname", "UNIQUE"]]});
     world.create(app("/nginx", 3, unique)).unwrap();
@@ -103,7 +104,7 @@ fn unique_hosts_hold_one_instance_each_and_the_rest_waits_with_its_reason() {
 }
 
 #[test]
-fn a_fixed_port_that_is_taken_or_not_offered_refuses_the_offer() {
+fn an_offer_without_the_fixed_host_port_is_declined() {
     let mut world = world(1);
     let fixed = |port: u16| {
         json!({"container": {"type": "DOCKER", "docker": {"image": "x"},
@@ -114,7 +115,7 @@ fn a_fixed_port_that_is_taken_or_not_offered_refuses_the_offer() {
     assert_eq!(world.instances("/first")[0].task.as_ref().unwrap().ports, [31_003]);
     for (name, port) in [("/second", 31_003), ("/never", 8_080)] {
         world.create(app(name, 1, fixed(port))).unwrap();
-        world.pass(Duration::from_secs(1));
+        world.advance(Duration::from_secs(1));
         assert_eq!(world.conditions(name), [Condition::Scheduled]);
         let entry = world.core.snapshot().queue[&id(name)].clone();
         let last = entry.offers.last_unused.values().next().unwrap().reasons.clone();
@@ -134,7 +135,7 @@ fn random_ports_of_one_agent_never_repeat() {
 }
 
 #[test]
-fn an_app_too_large_for_every_agent_says_what_is_missing() {
+fn the_queue_shows_which_resources_are_insufficient() {
     let mut world = world_of(&["cpus:1;mem:64;ports:[31000-31001]"]);
     world.create(app("/big", 1, json!({"cpus": 2, "mem": 128}))).unwrap();
     world.settle();
@@ -160,22 +161,22 @@ fn several_apps_share_one_pass_over_the_offers() {
 }
 
 #[test]
-fn offers_are_suppressed_while_nothing_waits_and_revived_at_once_when_something_does() {
+fn offers_are_suppressed_when_idle_and_revived_immediately_on_demand() {
     let mut world = world(1);
     world.settle();
     assert_eq!(world.calls.last(), Some(&Call::Suppress));
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     world.calls.clear();
     world.create(app("/a", 1, json!({}))).unwrap();
     assert_eq!(world.calls, [Call::Revive]);
     world.create(app("/b", 1, json!({}))).unwrap();
     assert_eq!(world.calls, [Call::Revive], "the next revive waits for the interval");
-    world.pass(Duration::from_millis(200));
+    world.advance(Duration::from_millis(200));
     assert_eq!(world.conditions("/b"), [Condition::Running]);
 }
 
 #[test]
-fn what_cannot_be_stored_is_refused_and_changes_nothing() {
+fn changes_too_large_to_store_are_refused() {
     let mut world = world(1);
     let text = "x".repeat(1_100_000);
     let refusal = world.create(app("/big", 1, json!({"labels": {"TEXT": text}}))).unwrap_err();
@@ -193,7 +194,7 @@ fn what_cannot_be_stored_is_refused_and_changes_nothing() {
 }
 
 #[test]
-fn one_app_after_the_other_waits_for_no_interval() {
+fn the_revive_interval_does_not_apply_while_offers_are_suppressed() {
     let mut world = world(1);
     world.settle();
     for name in ["/a", "/b", "/c"] {
@@ -218,13 +219,13 @@ fn dependencies_are_started_first() {
     assert!(world.instances("/web").is_empty());
     let task = world.live_tasks().pop().unwrap();
     world.set_state(&task, model::TaskState::Running);
-    world.pass(Duration::from_millis(200));
+    world.advance(Duration::from_millis(200));
     assert_eq!(world.conditions("/db"), [Condition::Running]);
     assert_eq!(world.conditions("/web"), [Condition::Provisioned]);
 }
 
 #[test]
-fn an_app_that_came_up_once_holds_up_no_step() {
+fn an_app_that_fails_after_starting_does_not_block_the_step() {
     let mut world = world(1);
     world.holds_tasks = true;
     let both = ["/first", "/second"].map(|name| app(name, 1, json!({"backoffSeconds": 600})));
@@ -244,7 +245,7 @@ fn an_app_that_came_up_once_holds_up_no_step() {
 }
 
 #[test]
-fn a_deployment_is_awaited_anew_by_the_next_leader() {
+fn a_new_leader_waits_for_the_rest_of_a_deployment() {
     let mut world = world(1);
     world.holds_tasks = true;
     let both = ["/first", "/second"].map(|name| app(name, 1, json!({})));
@@ -252,7 +253,7 @@ fn a_deployment_is_awaited_anew_by_the_next_leader() {
     world.settle();
     let tasks = world.live_tasks();
     world.set_state(&tasks[0], model::TaskState::Running);
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     world.restart();
     world.settle();
     assert_eq!(world.deployments().len(), 1);

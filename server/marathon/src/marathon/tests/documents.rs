@@ -12,12 +12,12 @@ fn put(world: &mut World, value: Option<Vec<u8>>, expected: Expected) -> Reply {
     let key = DocumentKey { collection: Collection::Certificates, name: NAME.to_owned() };
     let value = value.map(Into::into);
     world
-        .ask(|request| Command::PutDocument(PutDocument { request, key, value, expected }))
+        .send_request(|request| Command::PutDocument(PutDocument { request, key, value, expected }))
         .unwrap()
 }
 
 #[test]
-fn a_document_is_written_only_if_it_is_as_expected() {
+fn a_document_is_written_only_if_its_precondition_holds() {
     let mut world = world(0);
     let (records, changed) =
         (world.records.clone(), Reply::Refused(Refusal::DocumentChanged(NAME.to_owned())));

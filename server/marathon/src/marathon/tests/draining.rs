@@ -23,7 +23,7 @@ fn scale_down(world: &mut World) -> Vec<TaskId> {
 }
 
 #[test]
-fn an_instance_leaves_traffic_at_once_and_is_killed_when_every_balancer_has_drained_it() {
+fn a_task_leaves_rotation_at_once_and_is_killed_after_all_balancers_drain_it() {
     let mut world = balanced();
     let draining = scale_down(&mut world);
     world.report("one", &draining);
@@ -35,7 +35,7 @@ fn an_instance_leaves_traffic_at_once_and_is_killed_when_every_balancer_has_drai
 }
 
 #[test]
-fn a_kill_waits_no_longer_than_the_app_allows_or_the_balancers_live() {
+fn a_kill_waits_at_most_until_the_drain_or_the_balancers_time_out() {
     for (allowed, waited) in [(5, 5), (300, 15)] {
         let mut world = balanced();
         world.set_strategy("/a", json!({"drain_seconds": allowed}));
@@ -55,7 +55,7 @@ fn a_new_leader_waits_for_the_same_balancers_unless_they_leave() {
     world.report("one", &draining);
     world.wait(5);
     assert_eq!((world.traffic("/a").len(), world.live_tasks().len()), (1, 2));
-    world.ask(|request| Command::Balancer {
+    world.send_request(|request| Command::Balancer {
         request,
         name: "two".to_owned(),
         report: BalancerReport::Leaving,
@@ -64,7 +64,7 @@ fn a_new_leader_waits_for_the_same_balancers_unless_they_leave() {
 }
 
 #[test]
-fn an_instance_that_a_client_has_killed_is_drained_and_no_longer_counts_as_healthy() {
+fn a_task_killed_by_a_client_is_drained_and_no_longer_counts_as_healthy() {
     let half = json!({"upgradeStrategy": {"minimumHealthCapacity": 0.5, "maximumOverCapacity": 0}});
     for change in [marked_with("/a", 2, 'b', half), marked("/a", 1, 'a')] {
         for killed in 0..2 {
@@ -80,11 +80,11 @@ fn an_instance_that_a_client_has_killed_is_drained_and_no_longer_counts_as_healt
 }
 
 #[test]
-fn only_healthy_instances_get_traffic_and_unhealthy_ones_are_not_waited_for() {
+fn unhealthy_instances_get_no_traffic_and_are_killed_without_draining() {
     let mut world = cluster();
     world.report("one", &[]);
     let refused = Outcome::Failed("refused".to_owned());
-    world.finds = Some(refused.clone());
+    world.probe_result = Some(refused.clone());
     world.deploy(marked_with(
         "/a",
         1,
@@ -93,7 +93,7 @@ fn only_healthy_instances_get_traffic_and_unhealthy_ones_are_not_waited_for() {
     ));
     assert_eq!(world.traffic("/a"), []);
     for (outcome, targets) in [(healthy(), 1), (refused, 0)] {
-        world.finds = Some(outcome);
+        world.probe_result = Some(outcome);
         world.wait(2);
         assert_eq!(world.traffic("/a").len(), targets);
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use model::{AgentId, TaskId, TaskState, Timestamp};
 use serde_json::json;
 
-use super::world::{BEGINNING, World, app, id, update, world};
+use super::world::{START_MILLIS, World, app, id, update, world};
 use crate::Command;
 use crate::command::AppChange;
 use crate::effect::{Call, Effect};
@@ -21,9 +21,9 @@ fn running(agents: usize, more: serde_json::Value) -> (World, TaskId) {
 }
 
 #[test]
-fn a_failed_task_waits_for_its_back_off_and_returns_with_the_next_incarnation() {
+fn a_failed_task_is_relaunched_as_the_next_incarnation_after_its_back_off() {
     let (mut world, task) = running(1, json!({}));
-    world.pass(Duration::from_secs(10));
+    world.advance(Duration::from_secs(10));
     world.set_state(&task, TaskState::Failed);
     world.settle();
     assert_eq!(world.conditions("/nginx"), [Condition::Failed]);
@@ -32,16 +32,16 @@ fn a_failed_task_waits_for_its_back_off_and_returns_with_the_next_incarnation() 
     assert_eq!(entry.delayed_until, Some(world.now + Duration::from_secs(1)));
     let failure = snapshot.apps[&id("/nginx")].last_failure.clone().unwrap();
     assert_eq!((&failure.task, failure.state), (&task, TaskState::Failed));
-    world.pass(Duration::from_millis(999));
+    world.advance(Duration::from_millis(999));
     assert_eq!(world.conditions("/nginx"), [Condition::Failed]);
-    world.pass(Duration::from_millis(1));
+    world.advance(Duration::from_millis(1));
     let instance = world.instances("/nginx")[0].clone();
     assert_eq!((instance.condition, instance.incarnation), (Condition::Running, 2));
     assert!(instance.task.as_ref().unwrap().id.as_str().ends_with("._app.2"));
 }
 
 #[test]
-fn a_terminal_update_is_stored_before_it_is_acknowledged_and_only_once_acted_upon() {
+fn a_terminal_update_is_stored_before_its_acknowledgement_and_applied_once() {
     let (mut world, task) = running(1, json!({}));
     let mut failed = update(&task, &AgentId::new("S0"), TaskState::Failed);
     failed.uuid = Some(Arc::from([7; 16]));
@@ -55,7 +55,7 @@ fn a_terminal_update_is_stored_before_it_is_acknowledged_and_only_once_acted_upo
 }
 
 #[test]
-fn a_running_update_is_written_behind() {
+fn the_write_for_a_running_update_is_deferred() {
     let mut world = world(1);
     world.holds_tasks = true;
     world.create(app("/nginx", 1, json!({}))).unwrap();
@@ -79,34 +79,34 @@ fn a_running_update_is_written_behind() {
 fn a_finished_task_is_launched_again() {
     let (mut world, task) = running(1, json!({}));
     world.set_state(&task, TaskState::Finished);
-    world.pass(Duration::from_secs(2));
+    world.advance(Duration::from_secs(2));
     assert_eq!(world.instances("/nginx")[0].incarnation, 2);
     assert!(world.core.snapshot().apps[&id("/nginx")].last_failure.is_none());
 }
 
 #[test]
-fn a_task_nobody_owns_is_killed_and_its_end_is_told() {
+fn an_unknown_task_is_killed_and_its_termination_is_published() {
     let mut world = world(1);
     world.calls.clear();
     let stray = TaskId::new("nginx.instance-c0caec0a-863a-11e9-915b-c610fee06dff._app.1");
     let agent = AgentId::new("S0");
     world.send(Command::StatusUpdate(update(&stray, &agent, TaskState::Running)));
     assert_eq!(world.calls, [Call::Kill { task: stray.clone(), agent: Some(agent.clone()) }]);
-    world.told();
+    world.take_events();
     world.send(Command::StatusUpdate(update(&stray, &agent, TaskState::Killed)));
-    assert_eq!(world.told(), ["unknown_instance_terminated_event"]);
+    assert_eq!(world.take_events(), ["unknown_instance_terminated_event"]);
     assert_eq!(world.calls.len(), 1);
 }
 
 #[test]
-fn a_lost_agents_instance_is_replaced_elsewhere_at_once_and_killed_when_it_returns() {
+fn an_unreachable_instance_is_replaced_at_once_and_killed_if_it_returns() {
     let (mut world, _) = running(2, json!({}));
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     let before = world.instances("/nginx")[0].clone();
-    world.told();
+    world.take_events();
     let agent = before.agent().unwrap().to_string();
     world.lose_agent(&agent);
-    assert!(world.told().contains(&"instance UnreachableInactive".to_owned()));
+    assert!(world.take_events().contains(&"instance UnreachableInactive".to_owned()));
     world.settle();
     let after = world.instances("/nginx");
     assert_eq!((after.len(), after[0].condition), (1, Condition::Running));
@@ -118,30 +118,30 @@ fn a_lost_agents_instance_is_replaced_elsewhere_at_once_and_killed_when_it_retur
 }
 
 #[test]
-fn a_patient_app_waits_for_its_agent_before_it_replaces_and_forgets() {
-    let patient =
+fn the_unreachable_strategy_delays_replacing_and_expunging_an_instance() {
+    let strategy =
         json!({"unreachableStrategy": {"inactiveAfterSeconds": 60, "expungeAfterSeconds": 120}});
-    let (mut world, _) = running(2, patient);
+    let (mut world, _) = running(2, strategy);
     let agent = world.instances("/nginx")[0].agent().unwrap().to_string();
     world.lose_agent(&agent);
-    world.pass(Duration::from_secs(59));
+    world.advance(Duration::from_secs(59));
     assert_eq!(world.conditions("/nginx"), [Condition::Unreachable]);
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     let mut conditions = world.conditions("/nginx");
     conditions.sort();
     assert_eq!(conditions, [Condition::Running, Condition::UnreachableInactive]);
-    world.pass(Duration::from_secs(60));
+    world.advance(Duration::from_secs(60));
     assert_eq!(world.conditions("/nginx"), [Condition::Running]);
 }
 
 #[test]
-fn an_agent_that_returns_in_time_leaves_one_instance_too_many_which_is_ended() {
-    let patient =
+fn the_surplus_instance_is_killed_when_a_replaced_instance_returns() {
+    let strategy =
         json!({"unreachableStrategy": {"inactiveAfterSeconds": 5, "expungeAfterSeconds": 600}});
-    let (mut world, _) = running(2, patient);
+    let (mut world, _) = running(2, strategy);
     let agent = world.instances("/nginx")[0].agent().unwrap().to_string();
     world.lose_agent(&agent);
-    world.pass(Duration::from_secs(10));
+    world.advance(Duration::from_secs(10));
     assert_eq!(world.instances("/nginx").len(), 2);
     world.return_agent(&agent);
     world.settle();
@@ -158,55 +158,55 @@ fn an_instance_that_returns_is_kept_when_it_is_wanted_again() {
     let (mut world, lost) = running(2, unique);
     let agent = world.instances("/nginx")[0].agent().unwrap().to_string();
     world.lose_agent(&agent);
-    world.pass(Duration::from_secs(10));
+    world.advance(Duration::from_secs(10));
     // Two instances are wanted now; the second one waits for another host.
     world.scale("/nginx", 2).unwrap();
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     assert_eq!((world.instances("/nginx").len(), world.deployments().len()), (3, 1));
     world.return_agent(&agent);
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     assert_eq!(world.conditions("/nginx"), [Condition::Running; 2]);
     assert!(world.live_tasks().contains(&lost) && world.deployments().is_empty());
 }
 
 #[test]
 fn an_instance_that_returns_after_it_was_expunged_is_killed() {
-    let patient =
+    let strategy =
         json!({"unreachableStrategy": {"inactiveAfterSeconds": 5, "expungeAfterSeconds": 20}});
-    let (mut world, lost) = running(2, patient);
+    let (mut world, lost) = running(2, strategy);
     let agent = world.instances("/nginx")[0].agent().unwrap().to_string();
     world.lose_agent(&agent);
-    world.pass(Duration::from_secs(20));
+    world.advance(Duration::from_secs(20));
     assert_eq!(world.conditions("/nginx"), [Condition::Running]);
     assert!(!world.records.keys().any(|path| path.contains(&lost.as_str()[..40])));
     world.return_agent(&agent);
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     assert!(!world.live_tasks().contains(&lost) && world.live_tasks().len() == 1);
     assert_eq!(world.conditions("/nginx"), [Condition::Running]);
 }
 
 /// A command that reports the wall clock as shifted forward by `ahead` seconds.
-fn reading(world: &World, ahead: i64) -> Command {
+fn clock_reading(world: &World, ahead: i64) -> Command {
     let passed = i64::try_from(world.now.as_millis()).unwrap();
-    Command::WallClockRead(Timestamp::from_millis(BEGINNING + passed + ahead * 1_000))
+    Command::WallClockRead(Timestamp::from_millis(START_MILLIS + passed + ahead * 1_000))
 }
 
 #[test]
-fn a_clock_that_is_put_back_delays_nobodys_end() {
-    let patient =
+fn setting_the_clock_back_does_not_delay_expunging_an_instance() {
+    let strategy =
         json!({"unreachableStrategy": {"inactiveAfterSeconds": 5, "expungeAfterSeconds": 20}});
     for restarts in [false, true] {
-        let (mut world, lost) = running(2, patient.clone());
+        let (mut world, lost) = running(2, strategy.clone());
         let agent = world.instances("/nginx")[0].agent().unwrap().to_string();
-        world.send(reading(&world, 3_600));
+        world.send(clock_reading(&world, 3_600));
         world.lose_agent(&agent);
-        world.pass(Duration::from_secs(1));
+        world.advance(Duration::from_secs(1));
         if restarts {
             world.restart();
         } else {
-            world.send(reading(&world, 0));
+            world.send(clock_reading(&world, 0));
         }
-        world.pass(Duration::from_secs(21));
+        world.advance(Duration::from_secs(21));
         world.settle();
         assert_eq!(world.conditions("/nginx"), [Condition::Running], "{restarts}");
         assert!(!world.records.keys().any(|path| path.contains(&lost.as_str()[..40])));
@@ -214,55 +214,55 @@ fn a_clock_that_is_put_back_delays_nobodys_end() {
 }
 
 #[test]
-fn a_clock_that_is_put_back_delays_no_end_of_a_launch() {
+fn setting_the_clock_back_does_not_delay_the_launch_timeout() {
     let mut world = world(1);
     world.holds_tasks = true;
-    world.send(reading(&world, 3_600));
+    world.send(clock_reading(&world, 3_600));
     world.create(app("/nginx", 1, json!({}))).unwrap();
     world.settle();
-    world.send(reading(&world, 0));
-    world.pass(Duration::from_secs(301));
+    world.send(clock_reading(&world, 0));
+    world.advance(Duration::from_secs(301));
     assert_eq!(world.instances("/nginx")[0].incarnation, 2);
 }
 
 #[test]
-fn a_disabled_strategy_waits_for_ever() {
+fn a_disabled_unreachable_strategy_never_replaces_the_instance() {
     let (mut world, _) = running(2, json!({"unreachableStrategy": "disabled"}));
     let agent = world.instances("/nginx")[0].agent().unwrap().to_string();
     world.lose_agent(&agent);
-    world.pass(Duration::from_secs(100_000));
+    world.advance(Duration::from_secs(100_000));
     assert_eq!(world.conditions("/nginx"), [Condition::Unreachable]);
 }
 
 #[test]
-fn a_launch_without_news_is_given_up_after_five_minutes() {
+fn a_launch_without_status_updates_times_out_after_five_minutes() {
     let mut world = world(1);
     world.holds_tasks = true;
     world.create(app("/nginx", 1, json!({}))).unwrap();
     world.settle();
     let first = world.live_tasks();
-    world.pass(Duration::from_secs(299));
+    world.advance(Duration::from_secs(299));
     assert_eq!(world.live_tasks(), first);
-    world.pass(Duration::from_secs(2));
+    world.advance(Duration::from_secs(2));
     assert_eq!(world.instances("/nginx")[0].incarnation, 2);
 }
 
 #[test]
-fn a_launch_may_take_five_minutes_after_a_pull_however_long_that_was() {
+fn the_launch_timeout_starts_only_after_the_image_pull() {
     let mut world = world(1);
     world.holds_tasks = true;
     world.create(app("/nginx", 1, json!({}))).unwrap();
     world.settle();
     let task = world.live_tasks().pop().unwrap();
-    let mut told = update(&task, &AgentId::new("S0"), TaskState::Staging);
-    told.message = Some("1 of 3 layers".to_owned());
-    world.send(Command::StatusUpdate(told));
-    world.pass(Duration::from_secs(3_000));
+    let mut staging = update(&task, &AgentId::new("S0"), TaskState::Staging);
+    staging.message = Some("1 of 3 layers".to_owned());
+    world.send(Command::StatusUpdate(staging));
+    world.advance(Duration::from_secs(3_000));
     world.set_state(&task, TaskState::Starting);
     world.settle();
-    world.pass(Duration::from_secs(299));
+    world.advance(Duration::from_secs(299));
     assert_eq!(world.live_tasks(), [task]);
-    world.pass(Duration::from_secs(2));
+    world.advance(Duration::from_secs(2));
     assert_eq!(world.instances("/nginx")[0].incarnation, 2);
 }
 
@@ -275,20 +275,20 @@ fn a_launch_that_never_arrived_is_repeated_after_the_next_reconciliation() {
     assert_eq!(world.conditions("/nginx"), [Condition::Provisioned]);
     world.loses_launches = false;
     // The master offers the unused resources again.
-    world.pass(Duration::from_secs(15));
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(15));
+    world.advance(Duration::from_secs(1));
     let instance = world.instances("/nginx")[0].clone();
     assert_eq!((instance.condition, instance.incarnation), (Condition::Running, 2));
 }
 
 #[test]
-fn a_launch_is_overdue_half_a_minute_after_a_subscription_at_the_earliest() {
+fn no_launch_times_out_within_30_seconds_of_subscribing() {
     let mut world = world(1);
     world.holds_tasks = true;
     world.create(app("/nginx", 1, json!({}))).unwrap();
     world.settle();
     world.send(Command::Disconnected);
-    world.pass(Duration::from_secs(1_000));
+    world.advance(Duration::from_secs(1_000));
     let kills =
         |world: &World| world.calls.iter().filter(|call| matches!(call, Call::Kill { .. })).count();
     world.subscribe();
@@ -311,15 +311,15 @@ fn a_launch_on_a_stale_offer_is_repeated_without_delay() {
     dropped.reason = Some("REASON_INVALID_OFFERS".to_owned());
     world.tasks.remove(&task);
     world.send(Command::StatusUpdate(dropped));
-    world.pass(Duration::from_millis(200));
+    world.advance(Duration::from_millis(200));
     assert_eq!(world.instances("/nginx")[0].incarnation, 2);
 }
 
 #[test]
-fn a_delay_that_a_client_clears_is_over() {
+fn resetting_the_delay_relaunches_the_task_immediately() {
     let (mut world, task) = running(1, json!({"backoffSeconds": 100}));
     world.set_state(&task, TaskState::Failed);
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     let request = model::RequestId(1_000);
     world.send(Command::ResetDelay { request, app: id("/nginx") });
     world.settle();
@@ -327,28 +327,28 @@ fn a_delay_that_a_client_clears_is_over() {
 }
 
 #[test]
-fn a_removed_framework_launches_everything_anew() {
-    let patient =
+fn all_apps_are_relaunched_after_the_framework_is_removed() {
+    let strategy =
         json!({"unreachableStrategy": {"inactiveAfterSeconds": 5, "expungeAfterSeconds": 600}});
-    let (mut world, _) = running(2, patient);
+    let (mut world, _) = running(2, strategy);
     let agent = world.instances("/nginx")[0].agent().unwrap().to_string();
     world.lose_agent(&agent);
-    world.pass(Duration::from_secs(10));
+    world.advance(Duration::from_secs(10));
     world.create(app("/other", 2, json!({}))).unwrap();
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     world.change(vec![AppChange::Scale { app: id("/other"), instances: 1 }], false).unwrap();
     // The master kills all tasks of a removed framework, so the pending kill is no longer needed.
     world.send(Command::FrameworkRemoved);
     world.tasks.clear();
     assert_eq!(world.core.snapshot().framework, None);
     assert!(!world.records.contains_key("/marathon/framework"));
-    let told = world.told();
-    assert!(told.contains(&"scheduler_disconnected_event".to_owned()), "{told:?}");
+    let events = world.take_events();
+    assert!(events.contains(&"scheduler_disconnected_event".to_owned()), "{events:?}");
     world.return_agent(&agent);
     world.calls.clear();
     world.subscribe();
-    world.pass(Duration::from_secs(2));
-    assert!(world.told().contains(&"scheduler_registered_event".to_owned()));
+    world.advance(Duration::from_secs(2));
+    assert!(world.take_events().contains(&"scheduler_registered_event".to_owned()));
     assert_eq!(
         world.conditions("/nginx"),
         [Condition::Running],

@@ -21,9 +21,9 @@ fn put(more: Value) -> AppChange {
 fn stuck_upgrade() -> (World, Deploying) {
     let mut world = world_of(&["cpus:1;mem:64;ports:[31000-31000]"]);
     world.create(app("/nginx", 1, json!({"env": {"A": "old"}}))).unwrap();
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     let upgrade = world.change(vec![put(json!({"env": {"A": "stuck"}}))], false).unwrap();
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     assert_eq!(world.conditions("/nginx").len(), 2);
     (world, upgrade)
 }
@@ -33,25 +33,25 @@ fn env(world: &World) -> String {
 }
 
 /// Runs `act` on a stuck upgrade repeatedly, crashing after a different effect each time, and once without a crash.
-fn with_every_death(act: impl Fn(&mut World, &Deploying), holds: impl Fn(&World, &str)) {
-    for more in 0.. {
+fn with_crash_at_each_effect(act: impl Fn(&mut World, &Deploying), verify: impl Fn(&World, &str)) {
+    for count in 0.. {
         let (mut world, upgrade) = stuck_upgrade();
-        let deaths = world.deaths;
-        world.dies_after = Some(world.performed + more);
+        let crashes = world.crashes;
+        world.crashes_after = Some(world.performed + count);
         act(&mut world, &upgrade);
-        world.pass(Duration::from_secs(1));
-        world.pass(Duration::from_secs(30));
-        holds(&world, &format!("crash after {more} effects"));
+        world.advance(Duration::from_secs(1));
+        world.advance(Duration::from_secs(30));
+        verify(&world, &format!("crash after {count} effects"));
         assert!(world.deployments().len() == world.core.snapshot().locks.len());
-        if world.deaths == deaths {
-            assert!(more > 10, "only {more} effects were tested");
+        if world.crashes == crashes {
+            assert!(count > 10, "only {count} effects were tested");
             return;
         }
     }
 }
 
 #[test]
-fn a_locked_app_is_not_changed_and_says_who_locks_it() {
+fn changes_to_a_locked_app_are_refused_with_the_deployment_id() {
     let (mut world, upgrade) = stuck_upgrade();
     for change in [
         put(json!({"env": {"A": "new"}})),
@@ -68,7 +68,7 @@ fn a_locked_app_is_not_changed_and_says_who_locks_it() {
 }
 
 #[test]
-fn a_forced_change_takes_over_wherever_the_process_dies() {
+fn a_forced_change_takes_over_despite_a_crash_at_any_point() {
     let recreate = || {
         put(json!({"env": {"A": "forced"},
             "upgradeStrategy": {"minimumHealthCapacity": 0, "maximumOverCapacity": 0}}))
@@ -78,21 +78,26 @@ fn a_forced_change_takes_over_wherever_the_process_dies() {
             drop(world.try_change(vec![recreate()], true));
         }
     };
-    with_every_death(act, |world, when| {
-        assert_eq!(env(world), "forced", "{when}");
-        assert_eq!(world.conditions("/nginx"), [Condition::Running], "{when}");
-        assert!(world.deployments().is_empty(), "{when}");
-        assert_eq!(world.live_tasks().len(), 1, "{when}");
+    with_crash_at_each_effect(act, |world, context| {
+        assert_eq!(env(world), "forced", "{context}");
+        assert_eq!(world.conditions("/nginx"), [Condition::Running], "{context}");
+        assert!(world.deployments().is_empty(), "{context}");
+        assert_eq!(world.live_tasks().len(), 1, "{context}");
     });
 }
 
 fn cancel(world: &mut World, upgrade: &Deploying, force: bool) -> Option<Reply> {
     let deployment = upgrade.id.clone();
-    world.ask(|request| Command::CancelDeployment { request, deployment, force, caller: None })
+    world.send_request(|request| Command::CancelDeployment {
+        request,
+        deployment,
+        force,
+        caller: None,
+    })
 }
 
 #[test]
-fn a_rollback_brings_the_old_definition_back_wherever_the_process_dies() {
+fn a_rollback_restores_the_old_definition_despite_a_crash_at_any_point() {
     let act = |world: &mut World, upgrade: &Deploying| {
         if cancel(world, upgrade, false).is_none() {
             // The rollback is atomic, so a retry either starts it or finds that the deployment is already gone.
@@ -101,47 +106,47 @@ fn a_rollback_brings_the_old_definition_back_wherever_the_process_dies() {
             assert!(matches!(again, Some(Reply::Deploying(_))) || again == Some(unknown));
         }
     };
-    with_every_death(act, |world, when| {
-        assert_eq!(env(world), "old", "{when}");
+    with_crash_at_each_effect(act, |world, context| {
+        assert_eq!(env(world), "old", "{context}");
         // The original instance, which holds the only port, was never replaced and is still running.
         let instances = world.instances("/nginx");
-        assert_eq!(instances.len(), 1, "{when}");
+        assert_eq!(instances.len(), 1, "{context}");
         assert_eq!((instances[0].condition, instances[0].incarnation), (Condition::Running, 1));
-        assert_eq!(world.live_tasks(), [instances[0].task.clone().unwrap().id], "{when}");
-        assert!(world.deployments().is_empty(), "{when}");
-        assert_eq!(world.tasks.len(), 1, "no other task was launched: {when}");
+        assert_eq!(world.live_tasks(), [instances[0].task.clone().unwrap().id], "{context}");
+        assert!(world.deployments().is_empty(), "{context}");
+        assert_eq!(world.tasks.len(), 1, "no other task was launched: {context}");
     });
 }
 
 #[test]
-fn taking_an_upgrade_back_by_hand_keeps_what_runs_the_old_definition() {
+fn reverting_an_upgrade_manually_keeps_the_old_instances() {
     let (mut world, _) = stuck_upgrade();
     world.change(vec![put(json!({"env": {"A": "old"}}))], true).unwrap();
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     assert!(world.deployments().is_empty());
     assert_eq!(world.tasks.len(), 1);
     // The instance now counts as running the current version, so the next change replaces it.
     let recreate = json!({"env": {"A": "new"},
         "upgradeStrategy": {"minimumHealthCapacity": 0, "maximumOverCapacity": 0}});
     world.change(vec![put(recreate)], false).unwrap();
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     assert_eq!((world.tasks.len(), world.live_tasks().len()), (2, 1));
 }
 
 #[test]
-fn a_restart_replaces_instances_that_run_an_earlier_version_of_the_same_definition() {
+fn a_restart_also_replaces_instances_launched_before_the_app_was_scaled() {
     let mut world = world_of(&["cpus:4;mem:1024;ports:[31000-31009]"]);
     world.create(app("/nginx", 1, json!({}))).unwrap();
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     world.scale("/nginx", 2).unwrap();
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     world.change(vec![AppChange::Restart(id("/nginx"))], false).unwrap();
-    world.pass(Duration::from_secs(5));
+    world.advance(Duration::from_secs(5));
     assert_eq!((world.tasks.len(), world.live_tasks().len()), (4, 2));
 }
 
 #[test]
-fn a_rollback_can_be_looked_at_before() {
+fn a_rollback_can_be_previewed() {
     let (mut world, upgrade) = stuck_upgrade();
     let created = world.create(app("/new", 1, json!({}))).unwrap();
     let snapshot = world.core.snapshot();
@@ -161,30 +166,30 @@ fn a_stopped_deployment_leaves_things_as_they_are() {
     };
     let (mut world, upgrade) = stuck_upgrade();
     act(&mut world, &upgrade);
-    world.pass(Duration::from_secs(30));
+    world.advance(Duration::from_secs(30));
     assert_eq!((env(&world).as_str(), world.live_tasks().len()), ("stuck", 1));
     assert!(world.deployments().is_empty() && world.core.snapshot().locks.is_empty());
 }
 
 #[test]
-fn a_rolled_back_creation_removes_the_app_and_a_rolled_back_deletion_restores_it() {
+fn the_creation_and_the_deletion_of_an_app_can_be_rolled_back() {
     let mut world = world_of(&["cpus:1;mem:64;ports:[31000-31000]"]);
     let created = world.create(app("/new", 2, json!({}))).unwrap();
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     assert_eq!(world.live_tasks().len(), 1, "there is no port for the second instance");
     assert!(matches!(cancel(&mut world, &created, false), Some(Reply::Deploying(_))));
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     assert!(world.core.snapshot().apps.is_empty() && world.live_tasks().is_empty());
-    world.outlive_changes();
+    world.expire_changes();
     assert!(!world.records.keys().any(|path| path.contains("new")), "no record of the app is left");
 
     world.create(app("/old", 1, json!({}))).unwrap();
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     world.send(Command::Disconnected);
     let deleted = world.change(vec![AppChange::Delete(id("/old"))], true).unwrap();
     assert!(matches!(cancel(&mut world, &deleted, false), Some(Reply::Deploying(_))));
     world.subscribe();
-    world.pass(Duration::from_secs(5));
+    world.advance(Duration::from_secs(5));
     assert_eq!(world.conditions("/old"), [Condition::Running]);
     assert!(world.deployments().is_empty());
 }
@@ -194,7 +199,7 @@ fn force_scale(world: &mut World, instances: u32) -> Deploying {
 }
 
 #[test]
-fn a_forced_scaling_finishes_the_upgrades_of_the_deployment_that_it_replaces() {
+fn forced_scaling_finishes_the_upgrades_of_the_superseded_deployment() {
     let both = |mark| apps([marked("/a", 2, mark), marked("/b", 2, mark)]);
     let mut world = cluster();
     world.keep(1, 1);
@@ -211,7 +216,7 @@ fn a_forced_scaling_finishes_the_upgrades_of_the_deployment_that_it_replaces() {
 }
 
 #[test]
-fn a_forced_scaling_does_not_promote_a_canary() {
+fn forced_scaling_does_not_promote_a_canary() {
     let mut world = cluster();
     world.deploy(marked("/a", 4, 'a'));
     world.set_strategy("/a", canary(&[(0.5, None)]));

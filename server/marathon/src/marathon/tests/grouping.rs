@@ -31,7 +31,7 @@ fn with_shop() -> World {
 }
 
 #[test]
-fn nested_groups_start_in_one_deployment_in_the_order_of_their_dependencies() {
+fn nested_groups_start_in_dependency_order_within_one_deployment() {
     let mut world = cluster();
     world.holds_tasks = true;
     world.group("/shop", GroupChange::Create(shop('a'))).unwrap();
@@ -57,7 +57,7 @@ fn an_app_that_waits_for_its_dependency_is_relaunched_with_its_old_definition() 
 }
 
 #[test]
-fn an_update_replaces_the_members_that_it_gives_and_keeps_the_others() {
+fn a_group_update_replaces_the_given_fields_and_keeps_the_others() {
     let mut world = with_shop();
     let site = world.tasks_of("/shop/web/site", 'a');
     world.deploy_group("/shop/web", apps([marked("/shop/web/site", 2, 'a')]));
@@ -86,7 +86,7 @@ fn empty_groups_stay_until_they_are_deleted() {
     world.deploy(marked("/a/b/app", 1, 'a'));
     world.deploy_group("/a-b", GroupUpdate::default());
     world.change(vec![AppChange::Delete(id("/a/b/app"))], false).unwrap();
-    world.outlive_changes();
+    world.expire_changes();
     world.restart();
     assert_eq!(world.listing(), ["/a/", "/a-b/", "/a/b/"]);
     let root = render::group(&world.core.state, &id("/"), GroupEmbed::ALL, &|_| ()).unwrap();
@@ -107,7 +107,7 @@ fn scaling_a_group_rounds_up_and_restarts_nothing() {
 }
 
 #[test]
-fn a_refused_change_writes_nothing_and_its_dry_run_says_the_same() {
+fn a_refused_change_writes_nothing_and_its_dry_run_is_refused_too() {
     let mut world = with_shop();
     let (empty, never) = (GroupUpdate::default, Timestamp::from_millis(5));
     world.written.clear();
@@ -138,7 +138,7 @@ fn a_refused_change_writes_nothing_and_its_dry_run_says_the_same() {
 }
 
 #[test]
-fn a_group_has_a_version_for_each_change_inside_it_and_can_return_to_one() {
+fn each_change_inside_a_group_creates_a_version_that_can_be_restored() {
     let mut world = with_shop();
     let first = world.core.state.root_version;
     world.deploy(marked("/other", 1, 'a'));
@@ -177,7 +177,7 @@ fn the_writes_for_one_group_do_not_grow_with_the_cluster() {
 #[test]
 fn a_new_app_does_not_inherit_the_instances_of_a_deleted_one() {
     let mut world = cluster();
-    world.deploy(marked("/g/a", 5, 'a')); // More than one command kills.
+    world.deploy(marked("/g/a", 5, 'a')); // Too many instances to kill in one command.
     world.try_group("/g", GroupChange::Delete, false);
     world.try_group("/g", GroupChange::Create(apps([marked("/g/a", 2, 'b')])), true);
     world.wait(2);

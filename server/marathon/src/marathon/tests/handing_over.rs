@@ -16,7 +16,7 @@ fn shop(mark: char) -> GroupUpdate {
 }
 
 /// Resends a change that was lost in a crash. A change must never be partially applied.
-fn insist(world: &mut World, group: &str, change: &GroupChange) {
+fn change_with_retry(world: &mut World, group: &str, change: &GroupChange) {
     let before = world.core.snapshot();
     if world.try_group(group, change.clone(), false).is_none()
         && world.core.state.root_version == before.root_version
@@ -29,19 +29,19 @@ fn insist(world: &mut World, group: &str, change: &GroupChange) {
 }
 
 /// The scenario: groups are created, one canary fails, a second is paused and promoted, then all is rolled back.
-fn story(world: &mut World) {
-    insist(world, "/s", &GroupChange::Create(shop('a')));
+fn scenario(world: &mut World) {
+    change_with_retry(world, "/s", &GroupChange::Create(shop('a')));
     let created = world.core.state.root_version;
     while world.set_strategy("/s/x/db", canary(&[(0.5, None)])).is_none() {}
-    insist(world, "/empty", &GroupChange::Create(GroupUpdate::default()));
+    change_with_retry(world, "/empty", &GroupChange::Create(GroupUpdate::default()));
 
-    insist(world, "/s", &GroupChange::Update(shop('b')));
+    change_with_retry(world, "/s", &GroupChange::Update(shop('b')));
     assert_eq!(world.marks("/s/x/db"), "ab");
     world.set_state(&world.tasks_of("/s/x/db", 'b')[0], TaskState::Failed);
     world.wait(3);
     assert_eq!(world.marks("/s/x/db"), "a");
 
-    insist(world, "/s", &GroupChange::Update(shop('c')));
+    change_with_retry(world, "/s", &GroupChange::Update(shop('c')));
     let upgrade = world.deployments()[0].plan.id.clone();
     for control in [Control::Pause, Control::Resume, Control::Promote] {
         assert_eq!(world.marks("/s/x/db"), "ac");
@@ -50,7 +50,7 @@ fn story(world: &mut World) {
     }
     assert_eq!(world.marks("/s/x/db"), "c");
 
-    insist(world, "/", &GroupChange::Rollback(Moment::After(created)));
+    change_with_retry(world, "/", &GroupChange::Rollback(Moment::After(created)));
     assert_eq!((world.marks("/s/x/db").as_str(), world.live_tasks().len()), ("a", 1));
     assert_eq!(world.listing(), ["/s/", "/s/w/", "/s/x/", "/s/w/site", "/s/x/db"]);
     assert_eq!(
@@ -64,17 +64,17 @@ fn story(world: &mut World) {
 }
 
 #[test]
-fn a_crash_after_any_effect_changes_nothing_in_a_story_of_groups_canaries_and_rollbacks() {
-    for more in 0.. {
-        println!("crash after {more} effects");
+fn groups_canaries_and_rollbacks_survive_a_crash_after_any_effect() {
+    for count in 0.. {
+        println!("crash after {count} effects");
         let mut world = cluster();
-        world.dies_after = Some(world.performed + more);
-        story(&mut world);
-        world.dies_after = None;
+        world.crashes_after = Some(world.performed + count);
+        scenario(&mut world);
+        world.crashes_after = None;
         world.assert_stored();
         world.assert_nothing_is_left_behind();
-        if world.deaths == 0 {
-            assert!(more > 200, "the story has only {more} effects");
+        if world.crashes == 0 {
+            assert!(count > 200, "the scenario has only {count} effects");
             return;
         }
     }
@@ -137,7 +137,7 @@ fn a_stage_whose_step_an_older_leader_has_finished_is_forgotten() {
 }
 
 #[test]
-fn changes_under_an_older_leader_end_the_history_but_keep_the_groups() {
+fn changes_under_an_older_leader_clear_the_history_but_keep_the_groups() {
     let mut world = with_canary();
     under_an_older_leader(&mut world, |world| {
         world.change(vec![AppChange::Delete(id("/s/x/db"))], false).unwrap();
@@ -154,7 +154,7 @@ fn changes_under_an_older_leader_end_the_history_but_keep_the_groups() {
 }
 
 #[test]
-fn no_rollback_is_offered_to_an_app_whose_versions_an_older_leader_has_deleted() {
+fn the_history_is_dropped_if_an_older_leader_deleted_versions_it_needs() {
     let mut world = with_canary();
     world.group("/s/x", GroupChange::Delete).unwrap();
     under_an_older_leader(&mut world, |_| {});
@@ -163,7 +163,7 @@ fn no_rollback_is_offered_to_an_app_whose_versions_an_older_leader_has_deleted()
 }
 
 #[test]
-fn a_record_of_a_newer_version_is_left_alone() {
+fn records_from_a_newer_release_are_left_alone() {
     let mut world = with_canary();
     world.records.insert(format!("{PREFIX}/pods/a"), vec![9].into());
     let records = world.records.clone();

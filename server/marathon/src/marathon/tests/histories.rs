@@ -19,11 +19,11 @@ use crate::edit::Preview;
 use crate::effect::{Deploying, Refusal, Reply};
 use crate::instance::{Goal, Instance};
 use crate::{Marathon, Snapshot};
-use steps::{SCOPES, after_a_start, crash, fault, group_step, pick, request, strategy, take};
+use steps::{SCOPES, crash, fault, group_step, pick, request, strategy, take, with_setup};
 
-/// Asserts that a command that stops a healthy instance respects `minimumHealthCapacity`. Every test world checks this
-/// after every command, except for kills that a client requested.
-pub(super) fn assert_promise(served: &BTreeSet<InstanceId>, core: &Marathon) {
+/// Asserts that a command that stops a healthy instance respects `minimumHealthCapacity`. `served` holds the instances
+/// that were serving before the command. Every test world checks this after every command, except for client kills.
+pub(super) fn assert_minimum_capacity(served: &BTreeSet<InstanceId>, core: &Marathon) {
     let after = &core.state;
     for id in after.instances.keys() {
         let mut leaving =
@@ -36,12 +36,12 @@ pub(super) fn assert_promise(served: &BTreeSet<InstanceId>, core: &Marathon) {
             && let Some(app) = after.apps.get(id)
         {
             let spec = &app.definition.spec;
-            let promised =
+            let required =
                 f64::from(spec.instances()) * spec.upgrade_strategy().minimum_health_capacity;
             let left = after.instances_of(id).filter(|it| serves(core, it)).count();
             assert!(
-                left as f64 + 1e-9 >= promised,
-                "{id} is left with {left} healthy instances, but {promised} were promised"
+                left as f64 + 1e-9 >= required,
+                "{id} is left with {left} healthy instances, but {required} are required"
             );
         }
     }
@@ -58,7 +58,7 @@ fn serves(core: &Marathon, instance: &Instance) -> bool {
 
 /// Ends all faults, and resumes and promotes deployments until every app has its healthy instances.
 fn converge(world: &mut World) {
-    (world.dies_after, world.finds) = (None, Some(healthy()));
+    (world.crashes_after, world.probe_result) = (None, Some(healthy()));
     world.return_agent("S0");
     world.return_agent("S1");
     for _ in 0..200 {
@@ -88,9 +88,9 @@ fn assert_upgraded(state: &Snapshot) {
             change.apps.contains_key(id) && change.end.as_ref().unwrap().outcome == Outcome::Stopped
         });
         for instance in state.instances_of(id) {
-            let runs = &state.definition_of(instance).unwrap().spec;
+            let running = &state.definition_of(instance).unwrap().spec;
             assert!(
-                is_stopped || !app.definition.spec.is_upgrade_from(runs),
+                is_stopped || !app.definition.spec.is_upgrade_from(running),
                 "{} is outdated after {upgrade:?}",
                 instance.id
             );
@@ -161,9 +161,9 @@ fn assert_as_previewed(
             app.intent.target.as_ref().map(|it| &it.spec)
         );
         let (old, new) = (tasks(before, id), tasks(end, id));
-        let happened = [&old & &new, &old - &new, &new - &old].map(|tasks| tasks.len());
+        let actual = [&old & &new, &old - &new, &new - &old].map(|tasks| tasks.len());
         assert_eq!(
-            happened,
+            actual,
             [app.kept, app.restarted + app.stopped, app.restarted + app.started],
             "{id}"
         );
@@ -186,12 +186,12 @@ proptest! {
     })]
 
     #[test]
-    fn every_app_converges_and_keeps_its_promised_instances_on_the_way(
+    fn every_app_converges_without_dropping_below_its_minimum_capacity(
         strategies in vec(strategy(false), 0..4),
         steps in vec(prop_oneof![12 => request(), 1 => strategy(true), 6 => fault()], 1..40),
     ) {
         let mut world = cluster();
-        after_a_start([strategies, steps].concat()).for_each(|step| take(&mut world, step));
+        with_setup([strategies, steps].concat()).for_each(|step| take(&mut world, step));
         converge(&mut world);
         assert_upgraded(&world.core.state);
         world.assert_stored();
@@ -199,7 +199,7 @@ proptest! {
     }
 
     #[test]
-    fn the_past_equals_a_model_that_forgets_nothing(
+    fn reconstructed_past_states_match_a_model_with_full_history(
         (changes, versions) in (1..4_usize, 1..3_usize),
         steps in vec(prop_oneof![6 => request(), 1 => crash()], 1..30),
     ) {
@@ -207,7 +207,7 @@ proptest! {
         world.keep(changes, versions);
         let now = |world: &World| (world.core.state.root_version, world.core.state.subtree(&id("/")));
         let mut model = BTreeMap::from([now(&world)]);
-        for step in after_a_start(steps) {
+        for step in with_setup(steps) {
             take(&mut world, step);
             let (version, tree) = now(&world);
             assert_eq!(*model.entry(version).or_insert_with(|| tree.clone()), tree);
@@ -216,14 +216,14 @@ proptest! {
     }
 
     #[test]
-    fn a_preview_equals_what_then_happens(
+    fn a_preview_matches_the_actual_deployment(
         strategies in vec(strategy(false), 0..4),
         steps in vec(request(), 0..10),
         last in group_step(),
         cancels in any::<bool>(),
     ) {
         let mut world = cluster();
-        after_a_start([strategies, steps].concat()).for_each(|step| take(&mut world, step));
+        with_setup([strategies, steps].concat()).for_each(|step| take(&mut world, step));
         world.wait(1);
         let before = world.core.snapshot();
         let (preview, reply) = if let Some(running) = pick(world.deployments(), 0).filter(|_| cancels) {

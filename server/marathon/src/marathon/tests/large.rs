@@ -15,7 +15,7 @@ use crate::records::{self, Head, Path};
 use crate::run_spec::RunSpec;
 
 /// The stored deployment records, by path.
-fn of_deployments(world: &World) -> BTreeMap<String, Bytes> {
+fn deployment_records(world: &World) -> BTreeMap<String, Bytes> {
     let records =
         world.records.iter().filter(|(path, _)| path.starts_with("/marathon/deployments/"));
     records.map(|(path, value)| (path.clone(), value.clone())).collect()
@@ -26,7 +26,7 @@ fn put(spec: RunSpec) -> AppChange {
 }
 
 #[test]
-fn ten_thousand_apps_in_one_change_are_stored_in_small_records_and_go_on_after_a_restart() {
+fn a_change_of_10_000_apps_uses_small_records_and_resumes_after_a_restart() {
     let mut world = world(1);
     let base = AppChange::Create(app("/base", 1, json!({})));
     let many = (0..10_000).map(|n| {
@@ -38,10 +38,10 @@ fn ten_thousand_apps_in_one_change_are_stored_in_small_records_and_go_on_after_a
     for (path, value) in &world.records {
         // Change records get a higher size limit, because each of their parts holds up to 256 apps. In this test, a
         // deployment part holds only one app.
-        let most = if path.contains("/changes/") { 256 * 25 } else { 1_000 };
-        assert!(value.len() < most, "{path} has {} bytes", value.len());
+        let limit = if path.contains("/changes/") { 256 * 25 } else { 1_000 };
+        assert!(value.len() < limit, "{path} has {} bytes", value.len());
     }
-    assert_eq!(of_deployments(&world).len(), 1 + 10_001);
+    assert_eq!(deployment_records(&world).len(), 1 + 10_001);
 
     world.restart();
     assert_eq!(world.core.snapshot().locks.len(), 10_001);
@@ -49,14 +49,14 @@ fn ten_thousand_apps_in_one_change_are_stored_in_small_records_and_go_on_after_a
     let actions: Vec<usize> = plan.steps.iter().map(|step| step.actions.len()).collect();
     assert_eq!(actions, [10_001, 1, 10_000]);
     world.settle();
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     assert_eq!(world.live_tasks().len(), 6);
-    assert!(world.deployments().is_empty() && of_deployments(&world).is_empty());
+    assert!(world.deployments().is_empty() && deployment_records(&world).is_empty());
     assert_eq!(world.recovered().unwrap().snapshot().apps.len(), 10_001);
 }
 
 #[test]
-fn a_step_writes_the_head_alone_and_the_end_deletes_every_part() {
+fn a_step_writes_only_the_head_record_and_finishing_deletes_all_parts() {
     let mut world = world(1);
     world.holds_tasks = true;
     let changes = vec![
@@ -64,20 +64,20 @@ fn a_step_writes_the_head_alone_and_the_end_deletes_every_part() {
         AppChange::Create(app("/b", 1, json!({"dependencies": ["/a"]}))),
     ];
     world.change(changes, false).unwrap();
-    let stored = of_deployments(&world);
+    let stored = deployment_records(&world);
     assert_eq!(stored.len(), 3, "a head and a part for each app: {stored:?}");
     world.settle();
     world.written.clear();
-    comes_up(&mut world);
+    start_all_tasks(&mut world);
     world.written.retain(|path| path.starts_with("/marathon/deployments/"));
     assert_eq!(world.written, [stored.keys().next().unwrap().as_str()]);
-    world.pass(Duration::from_secs(1));
-    comes_up(&mut world);
-    assert!(of_deployments(&world).is_empty(), "{:?}", of_deployments(&world));
+    world.advance(Duration::from_secs(1));
+    start_all_tasks(&mut world);
+    assert!(deployment_records(&world).is_empty(), "{:?}", deployment_records(&world));
 }
 
-/// Lets every task come up.
-fn comes_up(world: &mut World) {
+/// Moves every live task to TASK_RUNNING.
+fn start_all_tasks(world: &mut World) {
     for task in world.live_tasks() {
         world.set_state(&task, TaskState::Running);
     }
@@ -85,7 +85,7 @@ fn comes_up(world: &mut World) {
 }
 
 /// Stores the running deployment in the old single-record format.
-fn in_the_first_form(world: &mut World) {
+fn store_as_single_record(world: &mut World) {
     let id = world.deployments()[0].plan.id.clone();
     let path = Path::Deployment(id.clone()).to_string();
     let Ok(Head::V2(head)) = records::read_head(&path, &world.records[&path]) else { panic!() };
@@ -100,31 +100,31 @@ fn in_the_first_form(world: &mut World) {
 }
 
 #[test]
-fn a_deployment_in_the_first_form_is_taken_up_and_stored_in_parts_wherever_a_process_dies() {
+fn a_single_record_deployment_is_converted_despite_a_crash_at_any_point() {
     for last in 0..12 {
         let mut world = world(2);
         world.holds_tasks = true;
         world.create(app("/old", 1, json!({}))).unwrap();
         world.settle();
-        comes_up(&mut world);
+        start_all_tasks(&mut world);
         let changes = vec![
             AppChange::Create(app("/a", 1, json!({}))),
             AppChange::Create(app("/b", 2, json!({"dependencies": ["/a"]}))),
             put(app("/old", 1, json!({"labels": {"a": "b"}}))),
         ];
         world.change(changes, false).unwrap();
-        in_the_first_form(&mut world);
-        world.dies_after = Some(world.performed + last);
+        store_as_single_record(&mut world);
+        world.crashes_after = Some(world.performed + last);
         world.restart();
         assert_eq!(world.deployments().len(), 1, "crash after {last}");
-        assert_eq!(of_deployments(&world).len(), 4, "crash after {last}");
+        assert_eq!(deployment_records(&world).len(), 4, "crash after {last}");
         assert_eq!(world.core.snapshot().locks.len(), 3);
         world.holds_tasks = false;
-        comes_up(&mut world);
+        start_all_tasks(&mut world);
         for _ in 0..3 {
-            world.pass(Duration::from_secs(30));
+            world.advance(Duration::from_secs(30));
         }
-        assert!(of_deployments(&world).is_empty(), "crash after {last}");
+        assert!(deployment_records(&world).is_empty(), "crash after {last}");
         assert_eq!(world.conditions("/b"), [Condition::Running; 2], "crash after {last}");
         assert_eq!(world.conditions("/old"), [Condition::Running]);
         let old = world.core.snapshot().apps[&id("/old")].definition.clone();
@@ -133,7 +133,7 @@ fn a_deployment_in_the_first_form_is_taken_up_and_stored_in_parts_wherever_a_pro
 }
 
 #[test]
-fn a_missing_part_is_damage_and_one_without_a_head_is_swept_away() {
+fn a_missing_part_fails_recovery_and_an_orphaned_part_is_deleted() {
     let mut world = world(0);
     let changes = vec![
         AppChange::Create(app("/a", 1, json!({}))),
@@ -152,36 +152,36 @@ fn a_missing_part_is_damage_and_one_without_a_head_is_swept_away() {
     world.records.insert(part, value.clone());
     world.records.insert("/marathon/deployments/never-decided/0".to_owned(), value);
     world.restart();
-    assert_eq!(of_deployments(&world).len(), 3);
-    assert!(!of_deployments(&world).keys().any(|path| path.contains("never-decided")));
+    assert_eq!(deployment_records(&world).len(), 3);
+    assert!(!deployment_records(&world).keys().any(|path| path.contains("never-decided")));
 }
 
 #[test]
-fn the_end_of_many_instances_is_spread_over_commands_and_goes_on_after_a_restart() {
+fn stopping_many_instances_spans_commands_and_resumes_after_a_restart() {
     let mut world = world_of(&["cpus:40;mem:10240;disk:1000;ports:[31000-31099]"]);
     world.create(app("/a", 20, json!({}))).unwrap();
-    world.pass(Duration::from_secs(2));
+    world.advance(Duration::from_secs(2));
     assert_eq!(world.live_tasks().len(), 20);
     world.loses_kills = true;
     world.written.clear();
     world.change(vec![AppChange::Delete(id("/a"))], false).unwrap();
-    let ending = |world: &World| {
+    let instance_writes = |world: &World| {
         world.written.iter().filter(|path| path.starts_with("/marathon/instances/")).count()
     };
-    assert_eq!(ending(&world), 3, "{:?}", world.written);
+    assert_eq!(instance_writes(&world), 3, "{:?}", world.written);
     world.restart();
-    assert!(ending(&world) > 3, "{:?}", world.written);
+    assert!(instance_writes(&world) > 3, "{:?}", world.written);
     world.loses_kills = false;
-    world.pass(Duration::from_secs(31));
+    world.advance(Duration::from_secs(31));
     assert!(world.live_tasks().is_empty() && world.deployments().is_empty());
     assert!(!world.records.keys().any(|path| path.starts_with("/marathon/instances/")));
 }
 
 #[test]
-fn more_kills_than_one_request_may_order_are_refused_and_change_nothing() {
+fn a_request_with_too_many_kills_is_refused_and_changes_nothing() {
     let mut world = world(1);
     world.create(app("/a", 9, json!({}))).unwrap();
-    world.pass(Duration::from_secs(2));
+    world.advance(Duration::from_secs(2));
     for after in [AfterKill::Relaunch, AfterKill::Wipe, AfterKill::Scale] {
         world.written.clear();
         let all = TaskSelection::OfApp { app: id("/a"), host: None };

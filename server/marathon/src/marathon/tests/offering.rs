@@ -26,7 +26,7 @@ fn accepts(world: &World) -> Vec<(usize, Duration)> {
 }
 
 #[test]
-fn an_offer_takes_five_instances_and_its_rest_comes_back_at_once_while_more_wait() {
+fn an_offer_takes_five_instances_and_sets_no_filter_while_more_are_queued() {
     let mut world = world(1);
     world.create(app("/many", 8, json!({}))).unwrap();
     world.settle();
@@ -35,7 +35,7 @@ fn an_offer_takes_five_instances_and_its_rest_comes_back_at_once_while_more_wait
 }
 
 #[test]
-fn the_prefix_of_the_settings_goes_with_every_launch() {
+fn every_launch_carries_the_env_vars_prefix() {
     let mut world = world(1);
     world.core.settings.env_vars_prefix = "P_".into();
     world.create(app("/a", 2, json!({}))).unwrap();
@@ -50,7 +50,7 @@ fn the_prefix_of_the_settings_goes_with_every_launch() {
 }
 
 #[test]
-fn offers_that_nothing_fits_stay_away_for_two_minutes() {
+fn offers_that_no_app_fits_are_declined_for_two_minutes() {
     let mut world = world(2);
     world.create(app("/big", 1, json!({"cpus": 100}))).unwrap();
     world.calls.clear();
@@ -64,14 +64,14 @@ fn offers_that_nothing_fits_stay_away_for_two_minutes() {
 }
 
 #[test]
-fn offers_that_not_every_app_was_asked_about_come_back_soon() {
+fn offers_not_tried_with_every_app_are_declined_only_briefly() {
     let mut world = world(3);
     world.settle();
-    world.core.settings.max_match_questions = 5;
+    world.core.settings.max_match_attempts = 5;
     for number in 0..3 {
         world.create(app(&format!("/big{number}"), 1, json!({"cpus": 100}))).unwrap();
     }
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     let declined: Vec<(usize, Duration)> = world
         .calls
         .iter()
@@ -100,9 +100,9 @@ fn an_app_that_does_not_fit_an_offer_is_tried_on_it_only_once() {
     }
     world.create(app("/small", 3, json!({}))).unwrap();
     // The budget allows one match attempt per large app, plus one per instance of the small app.
-    world.core.settings.max_match_questions = 3 + 3;
+    world.core.settings.max_match_attempts = 3 + 3;
     world.subscribe();
-    world.pass(Duration::from_secs(2));
+    world.advance(Duration::from_secs(2));
     assert_eq!(accepts(&world), [(3, Duration::ZERO)]);
 }
 
@@ -115,7 +115,7 @@ fn an_offer_counts_once_for_each_app_that_uses_it() {
         world.create(app(name, 2, json!({}))).unwrap();
     }
     world.subscribe();
-    world.pass(Duration::from_secs(2));
+    world.advance(Duration::from_secs(2));
     assert_eq!(accepts(&world).len(), 1);
     let queue = world.core.snapshot().queue;
     assert_eq!(["/a", "/b"].map(|name| queue[&id(name)].offers.processed), [1, 1]);
@@ -129,10 +129,9 @@ fn apps_take_turns_on_an_offer() {
         world.create(app(name, 4, json!({}))).unwrap();
     }
     world.subscribe();
-    world.pass(Duration::from_secs(2));
-    let running = |name: &str| {
-        world.conditions(name).iter().filter(|one| **one == Condition::Running).count()
-    };
+    world.advance(Duration::from_secs(2));
+    let running =
+        |name: &str| world.conditions(name).iter().filter(|it| **it == Condition::Running).count();
     assert_eq!(["/a", "/b", "/c"].map(running), [2, 2, 2], "six ports for twelve instances");
 }
 
@@ -147,9 +146,9 @@ fn nothing_is_launched_while_the_app_backs_off() {
     let last = world.calls.iter().rfind(|call| matches!(call, Call::Revive | Call::Suppress));
     assert_eq!(last, Some(&Call::Suppress), "no offers are needed");
     world.calls.clear();
-    world.pass(Duration::from_secs(59));
+    world.advance(Duration::from_secs(59));
     assert!(accepts(&world).is_empty() && !world.calls.contains(&Call::Revive));
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     assert_eq!(accepts(&world).len(), 1);
 }
 
@@ -162,13 +161,13 @@ fn a_failing_app_does_not_hold_up_another_one() {
     world.set_state(&task, TaskState::Failed);
     world.settle();
     world.create(app("/good", 1, json!({}))).unwrap();
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     assert_eq!(world.conditions("/good"), [Condition::Running]);
     assert_eq!(world.conditions("/bad"), [Condition::Failed]);
 }
 
 #[test]
-fn at_most_a_hundred_kills_are_under_way() {
+fn at_most_100_kills_are_in_flight() {
     let mut world = world_of(&["cpus:400;mem:40000;ports:[31000-31999]"]);
     world.create(app("/many", 150, json!({}))).unwrap();
     world.settle();
@@ -186,11 +185,11 @@ fn at_most_a_hundred_kills_are_under_way() {
 }
 
 #[test]
-fn while_disconnected_nothing_is_called_and_afterwards_everything_is_made_up_for() {
+fn calls_to_the_master_are_deferred_while_disconnected() {
     let mut world = world(1);
     world.create(app("/old", 1, json!({}))).unwrap();
     world.settle();
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     world.send(Command::Disconnected);
     world.calls.clear();
     world.create(app("/new", 1, json!({}))).unwrap();
@@ -199,37 +198,37 @@ fn while_disconnected_nothing_is_called_and_afterwards_everything_is_made_up_for
     world.send(Command::Tick);
     assert!(world.calls.is_empty(), "{:?}", world.calls);
     world.subscribe();
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     assert_eq!(world.conditions("/new"), [Condition::Running]);
     assert!(world.instances("/old").is_empty());
 }
 
 #[test]
-fn tasks_are_asked_for_after_fifteen_seconds_and_then_every_ten_minutes() {
+fn tasks_are_reconciled_after_15_seconds_and_then_every_ten_minutes() {
     let mut world = world(0);
-    let mut asked = |seconds: u64| {
+    let mut reconciles_within = |seconds: u64| {
         world.calls.clear();
-        world.pass(Duration::from_secs(seconds));
+        world.advance(Duration::from_secs(seconds));
         world.calls.iter().filter(|call| matches!(call, Call::Reconcile(_))).count()
     };
-    assert_eq!([14, 1, 599, 1, 600].map(&mut asked), [0, 1, 0, 1, 1]);
+    assert_eq!([14, 1, 599, 1, 600].map(&mut reconciles_within), [0, 1, 0, 1, 1]);
 }
 
 #[test]
-fn a_running_task_is_not_set_back_by_a_late_answer() {
+fn a_stale_staging_update_for_a_running_task_is_ignored() {
     let mut world = world(1);
     world.create(app("/nginx", 1, json!({}))).unwrap();
     world.settle();
     let task = world.live_tasks().pop().unwrap();
-    world.told();
+    world.take_events();
     let agent = AgentId::new("S0");
     world.send(Command::StatusUpdate(update(&task, &agent, TaskState::Staging)));
     assert_eq!(world.conditions("/nginx"), [Condition::Running]);
-    assert!(world.told().is_empty());
+    assert!(world.take_events().is_empty());
 }
 
 #[test]
-fn a_task_lost_with_its_agent_is_unreachable_and_otherwise_gone() {
+fn task_lost_means_unreachable_or_gone_depending_on_its_reason() {
     for (reason, expected) in [
         ("REASON_AGENT_REMOVED", Condition::Unreachable),
         ("REASON_RECONCILIATION", Condition::Unreachable),
@@ -253,11 +252,11 @@ fn health_results_are_counted() {
     world.settle();
     let task = world.live_tasks().pop().unwrap();
     for (healthy, counts) in [(true, (1, 0)), (false, (0, 1))] {
-        let mut told = update(&task, &AgentId::new("S0"), TaskState::Running);
-        told.healthy = Some(healthy);
-        world.send(Command::StatusUpdate(told));
-        let now = world.core.snapshot().apps[&id("/nginx")].counts;
-        assert_eq!((now.healthy, now.unhealthy), counts);
+        let mut status = update(&task, &AgentId::new("S0"), TaskState::Running);
+        status.healthy = Some(healthy);
+        world.send(Command::StatusUpdate(status));
+        let actual = world.core.snapshot().apps[&id("/nginx")].counts;
+        assert_eq!((actual.healthy, actual.unhealthy), counts);
     }
 }
 

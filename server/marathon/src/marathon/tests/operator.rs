@@ -63,7 +63,7 @@ pub(super) fn blue_green(wait: Option<u32>) -> Value {
 impl World {
     pub(super) fn wait(&mut self, seconds: u64) {
         self.settle();
-        self.pass(Duration::from_secs(seconds));
+        self.advance(Duration::from_secs(seconds));
     }
 
     /// Changes how many change records and versions are kept.
@@ -97,7 +97,7 @@ impl World {
         change: GroupChange,
         force: bool,
     ) -> Option<Reply> {
-        self.ask(|request| {
+        self.send_request(|request| {
             Command::ChangeGroup(ChangeGroup {
                 request,
                 id: id(group),
@@ -109,11 +109,16 @@ impl World {
     }
 
     pub(super) fn try_cancel(&mut self, deployment: DeploymentId, force: bool) -> Option<Reply> {
-        self.ask(|request| Command::CancelDeployment { request, deployment, force, caller: None })
+        self.send_request(|request| Command::CancelDeployment {
+            request,
+            deployment,
+            force,
+            caller: None,
+        })
     }
 
     pub(super) fn control(&mut self, deployment: &DeploymentId, control: Control) -> Option<Reply> {
-        self.ask(|request| Command::ControlDeployment {
+        self.send_request(|request| Command::ControlDeployment {
             request,
             deployment: deployment.clone(),
             control,
@@ -122,13 +127,13 @@ impl World {
 
     pub(super) fn set_strategy(&mut self, app: &str, posted: Value) -> Option<Reply> {
         let strategy = Strategy::parse(serde_json::from_value(posted).unwrap()).unwrap();
-        self.ask(|request| Command::SetStrategy { request, app: id(app), strategy })
+        self.send_request(|request| Command::SetStrategy { request, app: id(app), strategy })
     }
 
     /// Sends a report from the load balancer `name`, listing the tasks that it has drained.
     pub(super) fn report(&mut self, name: &str, drained: &[TaskId]) {
         let report = BalancerReport::Alive { drained: drained.to_vec() };
-        self.ask(|request| Command::Balancer { request, name: name.to_owned(), report });
+        self.send_request(|request| Command::Balancer { request, name: name.to_owned(), report });
     }
 
     /// Starts the tasks that the test has been holding in staging.
@@ -178,12 +183,12 @@ impl World {
         self.core.state.changes.values().map(|change| change.kind).collect()
     }
 
-    pub(super) fn outcome(&self, of: &Deploying) -> Option<Outcome> {
-        self.core.state.changes[&of.version].end.clone().map(|end| end.outcome)
+    pub(super) fn outcome(&self, deploying: &Deploying) -> Option<Outcome> {
+        self.core.state.changes[&deploying.version].end.clone().map(|end| end.outcome)
     }
 
     /// Evicts all existing change records by making changes that have no net effect.
-    pub(super) fn outlive_changes(&mut self) {
+    pub(super) fn expire_changes(&mut self) {
         self.keep(1, self.settings.kept_versions);
         self.deploy_group("/passing", GroupUpdate::default());
         self.group("/passing", GroupChange::Delete).unwrap();
@@ -194,17 +199,17 @@ impl World {
     pub(super) fn assert_nothing_is_left_behind(&mut self) {
         self.group("/", GroupChange::Delete).unwrap();
         self.wait(20);
-        self.outlive_changes();
+        self.expire_changes();
         assert_eq!(self.records.len(), 4, "{:?}", self.records.keys());
         assert!(self.live_tasks().is_empty() && self.core.state.draining.is_empty());
     }
 
     /// Asserts that a new leader would recover the same tree, changes and strategies.
     pub(super) fn assert_stored(&self) {
-        let (stored, shown) = (self.recovered().unwrap().state, &self.core.state);
-        assert_eq!(stored.subtree(&id("/")), shown.subtree(&id("/")));
-        assert_eq!(stored.changes, shown.changes);
-        assert_eq!(stored.strategies, shown.strategies);
+        let (stored, current) = (self.recovered().unwrap().state, &self.core.state);
+        assert_eq!(stored.subtree(&id("/")), current.subtree(&id("/")));
+        assert_eq!(stored.changes, current.changes);
+        assert_eq!(stored.strategies, current.strategies);
     }
 }
 

@@ -36,7 +36,7 @@ enum Step {
     Settle,
     Pass(u64),
     /// The process crashes after this many more effects.
-    DieAfter(usize),
+    CrashAfter(usize),
 }
 
 fn steps() -> impl Strategy<Value = Vec<Step>> {
@@ -55,7 +55,7 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
         2 => (0..3_usize).prop_map(Step::ReturnAgent),
         4 => Just(Step::Settle),
         3 => (0..3_000_u64).prop_map(Step::Pass),
-        2 => (0..24_usize).prop_map(Step::DieAfter),
+        2 => (0..24_usize).prop_map(Step::CrashAfter),
     ];
     prop::collection::vec(step, 1..40)
 }
@@ -82,10 +82,10 @@ fn take(world: &mut World, step: Step) {
     match step {
         Step::Put { app: number, instances, label, min, over, unique } => {
             let constraints = if unique { json!([["hostname", "UNIQUE"]]) } else { json!([]) };
-            let more = json!({"labels": {"l": label.to_string()}, "constraints": constraints,
+            let overrides = json!({"labels": {"l": label.to_string()}, "constraints": constraints,
                 "upgradeStrategy": {"minimumHealthCapacity": f64::from(min) / 4.0,
                     "maximumOverCapacity": f64::from(over) / 4.0}});
-            let spec = Box::new(app(&name(number), instances, more));
+            let spec = Box::new(app(&name(number), instances, overrides));
             change(world, AppChange::Put { spec, based_on: None }, false);
         }
         Step::Scale { app, instances } => {
@@ -109,13 +109,13 @@ fn take(world: &mut World, step: Step) {
             let kill = |request| {
                 Command::KillTasks(KillTasks { request, tasks, after, force: false, caller: None })
             };
-            drop(world.ask(kill));
+            drop(world.send_request(kill));
         }
         Step::LoseAgent(number) => world.lose_agent(&format!("S{number}")),
         Step::ReturnAgent(number) => world.return_agent(&format!("S{number}")),
         Step::Settle => world.settle(),
-        Step::Pass(millis) => world.pass(Duration::from_millis(millis)),
-        Step::DieAfter(more) => world.dies_after = Some(world.performed + more),
+        Step::Pass(millis) => world.advance(Duration::from_millis(millis)),
+        Step::CrashAfter(count) => world.crashes_after = Some(world.performed + count),
     }
 }
 
@@ -138,8 +138,8 @@ pub(super) fn assert_capacity(snapshot: &Snapshot) {
             let leaving = snapshot
                 .instances_of(&action.app)
                 .filter(|i| i.goal == Goal::Decommissioned && i.version < original.version);
-            let most = cap.max(before) as usize + leaving.count();
-            assert!(alive.count() <= most, "{} runs more than {most}", action.app);
+            let limit = cap.max(before) as usize + leaving.count();
+            assert!(alive.count() <= limit, "{} runs more than {limit} instances", action.app);
         }
     }
 }
@@ -148,22 +148,22 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 256, ..ProptestConfig::default() })]
 
     #[test]
-    fn any_history_ends_with_the_wanted_instances(steps in steps()) {
+    fn every_history_converges_to_the_target_instance_counts(steps in steps()) {
         let mut world = world(3);
         for step in steps {
             take(&mut world, step);
         }
-        world.dies_after = None;
-        let deaths = world.deaths;
+        world.crashes_after = None;
+        let crashes = world.crashes;
         for agent in 0..3 {
             world.return_agent(&format!("S{agent}"));
         }
         for _ in 0..40 {
-            world.pass(Duration::from_secs(5));
+            world.advance(Duration::from_secs(5));
         }
         // Wait longer than the reconciliation interval.
-        world.pass(Duration::from_secs(700));
-        prop_assert_eq!(world.deaths, deaths);
+        world.advance(Duration::from_secs(700));
+        prop_assert_eq!(world.crashes, crashes);
         let snapshot = world.core.snapshot();
         let mut wanted = 0;
         for (id, app) in &snapshot.apps {

@@ -20,7 +20,7 @@ fn crowded(more: Value, rebalance: bool) -> World {
 }
 
 #[test]
-fn only_an_app_that_asks_for_it_is_spread_again() {
+fn only_apps_that_opt_in_are_rebalanced() {
     for (rebalance, hosts, launched) in
         [(false, ["host0"; 3], 3), (true, ["host0", "host1", "host2"], 5)]
     {

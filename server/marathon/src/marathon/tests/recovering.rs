@@ -13,7 +13,7 @@ use crate::run_spec::RunSpec;
 use crate::{Command, Snapshot};
 
 /// The scenario: create, scale up, upgrade and scale down an app; add and delete a second; change two apps at once.
-fn story(world: &mut World) {
+fn scenario(world: &mut World) {
     let unique = |label: &str| json!({"constraints": [["hostname", "UNIQUE"]], "labels": {"a": label}, "instances": 2});
     let put = |spec: RunSpec| AppChange::Put { spec: Box::new(spec), based_on: None };
     let steps = [
@@ -27,17 +27,17 @@ fn story(world: &mut World) {
     for changes in steps {
         let before = world.core.snapshot();
         if world.try_change(changes.clone(), true).is_none() {
-            assert_whole_or_not_at_all(world, &before, &changes);
+            assert_all_or_nothing(world, &before, &changes);
             // A client that got no reply does not know what happened, so it sends the request again.
             drop(world.try_change(changes, true));
         }
-        world.pass(Duration::from_secs(1));
-        world.pass(Duration::from_secs(30));
+        world.advance(Duration::from_secs(1));
+        world.advance(Duration::from_secs(30));
     }
 }
 
 /// Asserts that a change that got no reply was applied either to all of its apps or to none.
-fn assert_whole_or_not_at_all(world: &World, before: &Snapshot, changes: &[AppChange]) {
+fn assert_all_or_nothing(world: &World, before: &Snapshot, changes: &[AppChange]) {
     let after = world.core.snapshot();
     let version =
         |snapshot: &Snapshot, app: &AppId| snapshot.apps.get(app).map(|app| app.definition.version);
@@ -46,7 +46,7 @@ fn assert_whole_or_not_at_all(world: &World, before: &Snapshot, changes: &[AppCh
         .map(|change| version(before, change.app()) != version(&after, change.app()))
         .collect();
     assert!(
-        changed.iter().all(|one| *one == changed[0]),
+        changed.iter().all(|it| *it == changed[0]),
         "the change was applied to some apps only: {changed:?}"
     );
     let is_deploying = changes.iter().all(|change| after.locks.contains_key(change.app()));
@@ -60,8 +60,8 @@ fn assert_converged(world: &mut World, context: &str) {
     assert!(world.instances("/extra").is_empty(), "{context}");
     let definition = world.core.snapshot().apps[&id("/nginx")].definition.clone();
     assert_eq!(definition.spec.labels()["a"], "b", "{context}");
-    world.dies_after = None;
-    world.outlive_changes();
+    world.crashes_after = None;
+    world.expire_changes();
     assert!(!world.records.keys().any(|path| path.contains("extra")), "{context}");
     let instances = world.records.keys().filter(|path| path.contains("/instances/")).count();
     assert_eq!(instances, 1, "{context}");
@@ -70,26 +70,26 @@ fn assert_converged(world: &mut World, context: &str) {
 /// Crashes after each single effect in turn: between any two durable writes, and between any two calls.
 #[test]
 fn a_crash_after_any_effect_converges_to_one_task_per_instance() {
-    let mut whole = world(3);
-    story(&mut whole);
-    let effects = whole.performed;
-    assert_converged(&mut whole, "without a crash");
-    assert!(effects > 200, "the story has only {effects} effects");
+    let mut uninterrupted = world(3);
+    scenario(&mut uninterrupted);
+    let effects = uninterrupted.performed;
+    assert_converged(&mut uninterrupted, "without a crash");
+    assert!(effects > 200, "the scenario has only {effects} effects");
     for last in 3..=effects {
         let mut world = world(3);
-        world.dies_after = Some(last);
-        story(&mut world);
-        assert_eq!(world.deaths, usize::from(last < effects), "at {last}");
+        world.crashes_after = Some(last);
+        scenario(&mut world);
+        assert_eq!(world.crashes, usize::from(last < effects), "at {last}");
         assert_converged(&mut world, &format!("crash after effect {last}"));
     }
 }
 
 #[test]
-fn a_recovered_core_shows_what_the_old_one_showed() {
+fn a_recovered_core_has_the_same_state_as_the_old_one() {
     let mut world = world(2);
     world.create(app("/web/nginx", 2, json!({}))).unwrap();
     world.settle();
-    world.pass(Duration::from_secs(1)); // Flushes the deferred writes.
+    world.advance(Duration::from_secs(1)); // Flushes the deferred writes.
     let before = world.core.snapshot();
     world.restart();
     let after = world.core.snapshot();
@@ -99,55 +99,55 @@ fn a_recovered_core_shows_what_the_old_one_showed() {
     assert_eq!(after.instances, before.instances);
     let counts = |snapshot: &Snapshot| snapshot.apps[&id("/web/nginx")].counts;
     assert_eq!(counts(&after), counts(&before));
-    world.told();
+    world.take_events();
     world.reconcile();
-    assert!(world.told().is_empty(), "nothing has changed");
+    assert!(world.take_events().is_empty(), "nothing has changed");
 }
 
 #[test]
 fn a_task_that_was_accepted_and_never_launched_is_launched_again() {
     let mut world = world(1);
     world.create(app("/nginx", 1, json!({}))).unwrap();
-    world.dies_after = Some(world.performed + 1);
+    world.crashes_after = Some(world.performed + 1);
     world.settle();
-    world.pass(Duration::from_secs(2));
+    world.advance(Duration::from_secs(2));
     let launched: Vec<_> = world.tasks.keys().map(ToString::to_string).collect();
-    assert_eq!((world.deaths, launched.len()), (1, 1), "{launched:?}");
+    assert_eq!((world.crashes, launched.len()), (1, 1), "{launched:?}");
     let instance = world.instances("/nginx")[0].clone();
     assert_eq!((instance.condition, instance.incarnation), (Condition::Running, 2));
 }
 
 #[test]
-fn kills_that_were_under_way_are_ordered_again() {
-    for more in 1..12 {
+fn in_flight_kills_are_sent_again_after_a_crash() {
+    for count in 1..12 {
         let mut world = world(1);
         world.create(app("/nginx", 2, json!({}))).unwrap();
         world.settle();
-        world.pass(Duration::from_secs(1));
+        world.advance(Duration::from_secs(1));
         let scale = vec![AppChange::Scale { app: id("/nginx"), instances: 1 }];
-        world.dies_after = Some(world.performed + more);
+        world.crashes_after = Some(world.performed + count);
         if world.try_change(scale.clone(), false).is_none() {
             world.settle();
             drop(world.try_change(scale, false));
         }
         world.settle();
-        assert_eq!((world.live_tasks().len(), world.deployments().len()), (1, 0), "{more}");
+        assert_eq!((world.live_tasks().len(), world.deployments().len()), (1, 0), "{count}");
     }
 }
 
 #[test]
-fn a_kill_that_was_answered_survives_the_process() {
+fn a_kill_confirmed_to_the_client_survives_a_crash() {
     let mut world = world(1);
     world.create(app("/nginx", 2, json!({}))).unwrap();
     world.settle();
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     let chosen = world.live_tasks()[0].clone();
     let named = TaskSelection::Named(vec![chosen.clone()]);
     world.send(Command::Disconnected);
     let reply = world.kill(named, AfterKill::Relaunch);
     assert!(matches!(reply, Reply::Killing { .. }));
     world.restart();
-    world.pass(Duration::from_secs(2));
+    world.advance(Duration::from_secs(2));
     assert!(!world.live_tasks().contains(&chosen));
     assert_eq!(world.conditions("/nginx"), [Condition::Running; 2]);
     let killed = |call: &&Call| matches!(call, Call::Kill { .. });
@@ -155,41 +155,41 @@ fn a_kill_that_was_answered_survives_the_process() {
 }
 
 #[test]
-fn a_launch_that_ran_while_nobody_led_is_not_given_up() {
+fn a_task_that_started_while_there_was_no_leader_does_not_time_out() {
     let mut world = world(1);
     world.holds_tasks = true;
     world.create(app("/nginx", 1, json!({}))).unwrap();
     world.settle();
     let task = world.live_tasks().pop().unwrap();
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     // The task comes up, but its status update is not delivered; much later another process becomes the leader.
     world.set_state(&task, TaskState::Running);
     world.now = world.now + Duration::from_secs(3_600);
     world.restart();
-    world.pass(Duration::from_secs(60));
+    world.advance(Duration::from_secs(60));
     assert_eq!(world.live_tasks(), [task]);
     assert_eq!(world.conditions("/nginx"), [Condition::Running]);
 }
 
 #[test]
-fn an_agent_that_came_back_while_nobody_led_keeps_its_task() {
+fn an_agent_that_returned_while_there_was_no_leader_keeps_its_task() {
     let mut world = world(1);
-    let patient =
+    let strategy =
         json!({"unreachableStrategy": {"inactiveAfterSeconds": 60, "expungeAfterSeconds": 120}});
-    world.create(app("/nginx", 1, patient)).unwrap();
+    world.create(app("/nginx", 1, strategy)).unwrap();
     world.settle();
     let task = world.live_tasks();
     world.lose_agent("S0");
-    world.pass(Duration::from_secs(30));
+    world.advance(Duration::from_secs(30));
     world.now = world.now + Duration::from_secs(3_600);
     world.set_reachable("S0", true);
     world.restart();
-    world.pass(Duration::from_secs(60));
+    world.advance(Duration::from_secs(60));
     assert_eq!(world.live_tasks(), task);
     assert_eq!(world.conditions("/nginx"), [Condition::Running]);
     // If the agent is still unreachable, the instance expires when the first reconciliation reply arrives.
     world.lose_agent("S0");
-    world.pass(Duration::from_secs(30));
+    world.advance(Duration::from_secs(30));
     world.now = world.now + Duration::from_secs(3_600);
     world.restart();
     world.settle();
@@ -197,26 +197,29 @@ fn an_agent_that_came_back_while_nobody_led_keeps_its_task() {
 }
 
 #[test]
-fn tasks_whose_agents_are_not_back_are_asked_for_again_soon() {
-    let asked = |world: &mut World, millis: u64| {
+fn unanswered_reconcile_requests_are_retried_with_back_off() {
+    let reconciles_after = |world: &mut World, millis: u64| {
         world.calls.clear();
         world.now = world.now + Duration::from_millis(millis);
         world.send(Command::Tick);
-        let is_asked = |call: &Call| matches!(call, Call::Reconcile(tasks) if !tasks.is_empty());
-        world.calls.iter().filter(|call| is_asked(call)).count()
+        let is_explicit = |call: &Call| matches!(call, Call::Reconcile(tasks) if !tasks.is_empty());
+        world.calls.iter().filter(|call| is_explicit(call)).count()
     };
     let mut world = world(1);
     world.create(app("/nginx", 1, json!({}))).unwrap();
     world.settle();
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     world.restart();
-    assert_eq!([500, 500, 500, 2_000].map(|millis| asked(&mut world, millis)), [1, 0, 1, 1]);
+    assert_eq!(
+        [500, 500, 500, 2_000].map(|millis| reconciles_after(&mut world, millis)),
+        [1, 0, 1, 1]
+    );
     world.reconcile();
-    assert_eq!(asked(&mut world, 4_000), 0);
+    assert_eq!(reconciles_after(&mut world, 4_000), 0);
 }
 
 #[test]
-fn a_damaged_record_is_named() {
+fn a_recovery_error_names_the_damaged_record() {
     let mut world = world(1);
     world.create(app("/nginx", 1, json!({}))).unwrap();
     let path = world.records.keys().find(|path| path.contains("/versions/")).unwrap().clone();

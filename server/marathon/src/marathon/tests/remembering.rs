@@ -26,7 +26,7 @@ fn a_change_records_who_changed_what_and_how_long_it_took() {
         user: None,
     });
     let changes = vec![AppChange::Restart(id("/a"))];
-    let reply = world.ask(|request| {
+    let reply = world.send_request(|request| {
         Command::ChangeApps(ChangeApps { request, changes, force: false, caller: caller.clone() })
     });
     let restart = deploying(reply.unwrap()).unwrap();
@@ -46,7 +46,7 @@ fn a_change_records_who_changed_what_and_how_long_it_took() {
 }
 
 #[test]
-fn a_change_records_how_it_was_cut_short() {
+fn a_change_records_whether_it_was_stopped_rolled_back_or_superseded() {
     let mut world = cluster();
     world.holds_tasks = true;
     let changes = ["/a", "/b", "/c"].map(|app| world.deploy(marked(app, 1, 'a')));
@@ -58,11 +58,11 @@ fn a_change_records_how_it_was_cut_short() {
         [Outcome::Stopped, Outcome::RolledBack, Outcome::Superseded]
     );
     assert_eq!(world.kinds()[3..], [Kind::Rollback, Kind::Delete]);
-    assert_eq!(world.told().iter().filter(|it| *it == "deployment_step_failure").count(), 3);
+    assert_eq!(world.take_events().iter().filter(|it| *it == "deployment_step_failure").count(), 3);
 }
 
 #[test]
-fn the_newest_fifty_changes_are_kept_and_scalings_push_none_out() {
+fn the_newest_50_changes_are_kept_and_scaling_changes_count_separately() {
     let mut world = cluster();
     let [expired, oldest] = ['a', 'b'].map(|mark| world.deploy(marked("/a", 1, mark)));
     for mark in "cd".chars().cycle().take(49) {
@@ -78,7 +78,7 @@ fn the_newest_fifty_changes_are_kept_and_scalings_push_none_out() {
 }
 
 #[test]
-fn an_app_a_group_or_everything_is_rolled_back() {
+fn a_rollback_can_target_an_app_a_group_or_the_root() {
     let mut world = cluster();
     let names = ["/g/a", "/g/b", "/c"];
     let [.., last] = names.map(|app| world.deploy(marked(app, 1, 'a')));
@@ -89,20 +89,20 @@ fn an_app_a_group_or_everything_is_rolled_back() {
         let launched = world.tasks.len();
         world.group(scope, after(&last)).unwrap();
         assert_eq!(names.map(|app| world.marks(app)).concat(), expected);
-        assert_eq!(world.tasks.len(), launched + 1, "what is already back is left alone");
+        assert_eq!(world.tasks.len(), launched + 1, "restored apps are not restarted again");
     }
     assert_eq!(world.listing(), ["/g/", "/c", "/g/a", "/g/b"]);
 }
 
 #[test]
-fn a_deleted_group_comes_back_without_taking_a_service_port_from_another_app() {
+fn restoring_a_deleted_group_takes_no_service_port_from_another_app() {
     let mut world = cluster();
     world.deploy_group("/g", apps([marked("/g/a", 1, 'a'), marked("/g/b", 1, 'a')]));
     let deletion = world.group("/g", GroupChange::Delete).unwrap();
     world.deploy(marked("/other", 1, 'a'));
     world.restart();
-    let back = world.group("/g", before(&deletion)).unwrap();
-    let ports: Vec<_> = back.apps.iter().flat_map(|app| app.spec.service_ports()).collect();
+    let restored = world.group("/g", before(&deletion)).unwrap();
+    let ports: Vec<_> = restored.apps.iter().flat_map(|app| app.spec.service_ports()).collect();
     assert_eq!((ports, world.live_tasks().len()), (vec![10_002, 10_001], 3));
 }
 
@@ -113,8 +113,8 @@ fn a_cancelled_deletion_takes_no_service_port_from_another_app() {
     world.loses_kills = true;
     let deletion = world.group("/g", GroupChange::Delete).unwrap();
     let other = world.deploy(marked("/other", 1, 'a'));
-    let back = deploying(world.cancel(&deletion, false)).unwrap();
-    assert_ne!(back.apps[0].spec.service_ports(), other.apps[0].spec.service_ports());
+    let restored = deploying(world.cancel(&deletion, false)).unwrap();
+    assert_ne!(restored.apps[0].spec.service_ports(), other.apps[0].spec.service_ports());
 }
 
 #[test]
@@ -150,7 +150,7 @@ fn a_recreated_app_does_not_inherit_the_versions_of_the_deleted_one() {
     for _ in 0..2 {
         let shown: Vec<_> = world.core.state.own_versions(&id("/a")).map(|it| it.version).collect();
         assert_eq!(shown, [created]);
-        world.outlive_changes();
+        world.expire_changes();
         world.restart();
     }
 }

@@ -12,10 +12,10 @@ use crate::effect::Reply;
 use crate::instance::Condition;
 
 #[test]
-fn a_restart_replaces_every_instance_without_falling_below_the_number() {
+fn a_restart_replaces_every_instance_without_losing_capacity() {
     let mut world = world(2);
     world.create(app("/nginx", 2, json!({}))).unwrap();
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     let old = world.live_tasks();
     world.holds_tasks = true;
     let restart = world.change(vec![AppChange::Restart(id("/nginx"))], false).unwrap();
@@ -39,52 +39,52 @@ fn a_restart_replaces_every_instance_without_falling_below_the_number() {
 fn a_changed_label_is_an_upgrade() {
     let mut world = world(1);
     world.create(app("/nginx", 1, json!({}))).unwrap();
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     let old = world.live_tasks();
     world.put(app("/nginx", 1, json!({"labels": {"a": "b"}}))).unwrap();
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     assert_eq!(world.live_tasks().len(), 1);
     assert_ne!(world.live_tasks(), old);
     assert_eq!(world.core.snapshot().versions[&id("/nginx")].len(), 2);
 }
 
 #[test]
-fn an_upgrade_beside_unique_hosts_ignores_the_old_instances() {
+fn hostname_unique_ignores_the_old_instances_during_an_upgrade() {
     let mut world = world(1);
     let unique =
         |image: &str| json!({"constraints": [["hostname", "UNIQUE"]], "env": {"IMAGE": image}});
     world.create(app("/nginx", 1, unique("1"))).unwrap();
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     world.put(app("/nginx", 1, unique("2"))).unwrap();
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     assert!(world.deployments().is_empty());
     assert_eq!(world.live_tasks().len(), 1);
 }
 
 #[test]
-fn an_upgrade_that_cannot_be_placed_keeps_the_old_instance_and_can_be_rolled_back() {
+fn an_unplaceable_upgrade_keeps_the_old_instance_and_can_be_rolled_back() {
     let mut world = world_of(&["cpus:1;mem:64;ports:[31000-31000]"]);
     world.create(app("/nginx", 1, json!({}))).unwrap();
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     let old = world.live_tasks();
     let upgrade = world.put(app("/nginx", 1, json!({"env": {"A": "B"}}))).unwrap();
-    world.pass(Duration::from_secs(10));
+    world.advance(Duration::from_secs(10));
     assert_eq!(world.live_tasks(), old, "the only port is taken");
     assert!(matches!(world.cancel(&upgrade, false), Reply::Deploying(_)));
-    world.pass(Duration::from_secs(10));
+    world.advance(Duration::from_secs(10));
     assert!(world.deployments().is_empty());
     assert_eq!(world.live_tasks(), old, "it runs the wanted definition again");
 }
 
 #[test]
-fn without_health_capacity_the_old_ones_go_at_once() {
+fn zero_minimum_health_capacity_stops_the_old_instances_first() {
     let mut world = world_of(&["cpus:1;mem:64;ports:[31000-31000]"]);
     let strategy =
         json!({"upgradeStrategy": {"minimumHealthCapacity": 0, "maximumOverCapacity": 0}});
     world.create(app("/nginx", 1, strategy)).unwrap();
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     world.change(vec![AppChange::Restart(id("/nginx"))], false).unwrap();
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     assert_eq!(world.conditions("/nginx"), [Condition::Running]);
     assert!(world.deployments().is_empty());
 }
@@ -93,7 +93,7 @@ fn without_health_capacity_the_old_ones_go_at_once() {
 fn a_failing_new_version_backs_off_while_the_old_one_serves() {
     let mut world = world(1);
     world.create(app("/nginx", 1, json!({}))).unwrap();
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     let old = world.live_tasks();
     world.holds_tasks = true;
     world.put(app("/nginx", 1, json!({"env": {"BROKEN": "1"}}))).unwrap();
@@ -104,13 +104,13 @@ fn a_failing_new_version_backs_off_while_the_old_one_serves() {
         world.set_state(&new, TaskState::Failed);
         world.settle();
         assert_eq!(world.live_tasks(), old);
-        world.pass(Duration::from_secs(3));
+        world.advance(Duration::from_secs(3));
     }
     assert_eq!(world.deployments().len(), 1);
 }
 
 #[test]
-fn a_restart_of_nothing_is_done_at_once() {
+fn restarting_an_app_without_instances_finishes_immediately() {
     let mut world = world(1);
     world.create(app("/nginx", 0, json!({}))).unwrap();
     world.change(vec![AppChange::Restart(id("/nginx"))], false).unwrap();
@@ -118,19 +118,19 @@ fn a_restart_of_nothing_is_done_at_once() {
 }
 
 #[test]
-fn a_forced_change_takes_the_place_of_a_stuck_upgrade() {
+fn a_forced_change_supersedes_a_stuck_upgrade() {
     let mut world = world_of(&["cpus:1;mem:64;ports:[31000-31000]"]);
     world.create(app("/nginx", 1, json!({}))).unwrap();
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     world.put(app("/nginx", 1, json!({"env": {"A": "B"}}))).unwrap();
-    world.pass(Duration::from_secs(1));
-    world.told();
+    world.advance(Duration::from_secs(1));
+    world.take_events();
     let recreate = json!({"env": {"A": "C"},
         "upgradeStrategy": {"minimumHealthCapacity": 0, "maximumOverCapacity": 0}});
     let put = AppChange::Put { spec: Box::new(app("/nginx", 1, recreate)), based_on: None };
     world.change(vec![put], true).unwrap();
-    assert!(world.told().contains(&"deployment_failed".to_owned()));
-    world.pass(Duration::from_secs(1));
+    assert!(world.take_events().contains(&"deployment_failed".to_owned()));
+    world.advance(Duration::from_secs(1));
     assert!(world.deployments().is_empty());
     assert_eq!(world.conditions("/nginx"), [Condition::Running]);
 }

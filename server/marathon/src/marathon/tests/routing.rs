@@ -39,7 +39,7 @@ fn an_old_task_keeps_serving_its_service_ports_when_an_upgrade_moves_them() {
         world.deploy(with_ports('b', &ports));
         assert_eq!(
             host_ports(&world),
-            wanted.map(|at| at.map(|at: usize| before[at])),
+            wanted.map(|index| index.map(|index: usize| before[index])),
             "{ports:?}"
         );
     }

@@ -11,14 +11,14 @@ use crate::effect::{Refusal, Reply};
 use crate::instance::Condition;
 
 #[test]
-fn scaling_up_keeps_what_runs_and_adds_the_rest() {
+fn scaling_up_keeps_the_running_instances_and_adds_new_ones() {
     let mut world = world(2);
     world.create(app("/nginx", 1, json!({}))).unwrap();
     world.settle();
     let first = world.instances("/nginx")[0].clone();
     let scaled = world.scale("/nginx", 3).unwrap();
     assert_eq!(world.deployments()[0].plan.steps[0].actions[0].kind, ActionKind::Scale);
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     assert_eq!(world.conditions("/nginx"), [Condition::Running; 3]);
     let kept = world.core.snapshot().instances[&id("/nginx")][&first.id].clone();
     assert_eq!(kept.version, first.version, "a task keeps the version it was launched with");
@@ -29,13 +29,13 @@ fn scaling_up_keeps_what_runs_and_adds_the_rest() {
 }
 
 #[test]
-fn scaling_down_ends_the_youngest_and_waits_for_their_end() {
+fn scaling_down_kills_the_youngest_instances_and_waits_for_them_to_stop() {
     let mut world = world(2);
     world.create(app("/nginx", 1, json!({}))).unwrap();
-    world.pass(Duration::from_secs(5));
+    world.advance(Duration::from_secs(5));
     let oldest = world.live_tasks();
     world.scale("/nginx", 3).unwrap();
-    world.pass(Duration::from_secs(5));
+    world.advance(Duration::from_secs(5));
     world.scale("/nginx", 1).unwrap();
     assert_eq!(world.deployments().len(), 1, "two kills are under way");
     world.settle();
@@ -44,20 +44,20 @@ fn scaling_down_ends_the_youngest_and_waits_for_their_end() {
 }
 
 #[test]
-fn the_oldest_go_first_when_the_app_says_so() {
+fn oldest_first_kill_selection_kills_the_oldest_instance() {
     let mut world = world(2);
     world.create(app("/nginx", 1, json!({"killSelection": "OLDEST_FIRST"}))).unwrap();
-    world.pass(Duration::from_secs(5));
+    world.advance(Duration::from_secs(5));
     let oldest = world.live_tasks();
     world.scale("/nginx", 2).unwrap();
-    world.pass(Duration::from_secs(5));
+    world.advance(Duration::from_secs(5));
     world.scale("/nginx", 1).unwrap();
     world.settle();
     assert!(!world.live_tasks().contains(&oldest[0]));
 }
 
 #[test]
-fn scaling_back_an_app_that_cannot_be_placed_ends_the_waiting_instance_not_a_running_one() {
+fn scaling_down_removes_a_queued_instance_before_a_running_one() {
     let mut world = world(1);
     world.create(app("/nginx", 2, json!({"constraints": [["hostname", "UNIQUE"]]}))).unwrap();
     world.settle();
@@ -72,38 +72,38 @@ fn scaling_back_an_app_that_cannot_be_placed_ends_the_waiting_instance_not_a_run
 }
 
 #[test]
-fn a_refused_change_tells_of_its_failure_with_a_plan_of_its_own() {
+fn a_refused_change_publishes_failure_events() {
     let mut world = world(1);
     world.holds_tasks = true;
     world.create(app("/nginx", 1, json!({}))).unwrap();
-    world.told();
+    world.take_events();
     world.scale("/nginx", 2).unwrap_err();
-    assert_eq!(world.told(), ["deployment_failed", "group_change_failed"]);
+    assert_eq!(world.take_events(), ["deployment_failed", "group_change_failed"]);
 }
 
 #[test]
-fn destroying_ends_all_instances_and_leaves_no_record_of_the_app() {
+fn deleting_an_app_kills_its_instances_and_eventually_removes_its_records() {
     let mut world = world(2);
     world.create(app("/nginx", 2, json!({}))).unwrap();
-    world.pass(Duration::from_secs(1));
-    world.told();
+    world.advance(Duration::from_secs(1));
+    world.take_events();
     world.change(vec![AppChange::Delete(id("/nginx"))], true).unwrap();
     assert!(world.core.snapshot().apps.is_empty(), "the app leaves the tree immediately");
     world.settle();
     assert!(world.live_tasks().is_empty() && world.deployments().is_empty());
-    let told = world.told();
+    let events = world.take_events();
     let left: Vec<_> = world.records.keys().filter(|path| path.contains("nginx")).collect();
     assert_eq!(left, ["/marathon/apps/nginx/versions/1700000001000"], "kept for a rollback");
-    world.outlive_changes();
+    world.expire_changes();
     let left: Vec<_> = world.records.keys().filter(|path| path.contains("nginx")).collect();
     assert!(left.is_empty(), "{left:?}");
-    assert_eq!(told[..2], ["group_change_success", "deployment_info"]);
+    assert_eq!(events[..2], ["group_change_success", "deployment_info"]);
     assert_eq!(
-        told[told.len() - 3..],
+        events[events.len() - 3..],
         ["app_terminated_event", "deployment_step_success", "deployment_success"]
     );
-    assert_eq!(told.iter().filter(|t| *t == "instance Running").count(), 2, "the goal changed");
-    assert_eq!(told.iter().filter(|t| *t == "instance Killed").count(), 2);
+    assert_eq!(events.iter().filter(|t| *t == "instance Running").count(), 2, "the goal changed");
+    assert_eq!(events.iter().filter(|t| *t == "instance Killed").count(), 2);
 }
 
 #[test]
@@ -121,9 +121,9 @@ fn an_unchanged_definition_deploys_nothing_and_keeps_its_version() {
     world.create(app("/nginx", 1, json!({}))).unwrap();
     world.settle();
     let version = world.core.snapshot().apps[&id("/nginx")].definition.version;
-    world.told();
+    world.take_events();
     world.put(app("/nginx", 1, json!({}))).unwrap();
-    assert_eq!(world.told(), ["group_change_success", "deployment_success"]);
+    assert_eq!(world.take_events(), ["group_change_success", "deployment_success"]);
     assert_eq!(world.core.snapshot().apps[&id("/nginx")].definition.version, version);
 }
 
@@ -147,7 +147,7 @@ fn a_killed_task_is_launched_again_under_the_same_instance() {
     let task = before.task.clone().unwrap().id;
     let reply = world.kill(TaskSelection::One { app: id("/nginx"), task }, AfterKill::Relaunch);
     assert_eq!(reply, Reply::Killing { instances: vec![before.clone()], deployment: None });
-    world.pass(Duration::from_millis(500));
+    world.advance(Duration::from_millis(500));
     let after = world.instances("/nginx")[0].clone();
     assert_eq!((&after.id, after.incarnation), (&before.id, 2));
     assert_eq!(after.condition, Condition::Running);
@@ -155,7 +155,7 @@ fn a_killed_task_is_launched_again_under_the_same_instance() {
 }
 
 #[test]
-fn killing_with_scale_lowers_the_number_by_the_chosen_tasks() {
+fn killing_with_scale_reduces_the_instance_count() {
     let mut world = world(1);
     world.create(app("/nginx", 3, json!({}))).unwrap();
     world.settle();
@@ -176,7 +176,7 @@ fn wiped_instances_are_replaced_under_new_ids() {
     let before = world.instances("/nginx")[0].id.clone();
     let all = TaskSelection::OfApp { app: id("/nginx"), host: Some("host0".to_owned()) };
     world.kill(all, AfterKill::Wipe);
-    world.pass(Duration::from_millis(500));
+    world.advance(Duration::from_millis(500));
     let after = world.instances("/nginx");
     assert_eq!((after.len(), after[0].condition), (1, Condition::Running));
     assert_ne!(after[0].id, before);
@@ -204,10 +204,10 @@ fn cancelling_a_deployment_rolls_back_what_it_changed() {
     world.create(app("/nginx", 1, json!({}))).unwrap();
     world.settle();
     let stuck = world.scale("/nginx", 5).unwrap();
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     assert_eq!(world.live_tasks().len(), 2, "32 MiB each");
     assert!(matches!(world.cancel(&stuck, false), Reply::Deploying(_)));
-    world.pass(Duration::from_secs(1));
+    world.advance(Duration::from_secs(1));
     assert_eq!(world.core.snapshot().apps[&id("/nginx")].definition.spec.instances(), 1);
     assert_eq!((world.live_tasks().len(), world.deployments().len()), (1, 0));
     assert_eq!(world.cancel(&stuck, true), Reply::Refused(Refusal::DeploymentUnknown(stuck.id)));

@@ -19,10 +19,10 @@ fn running(instances: u32, strategy: Value) -> World {
 }
 
 #[track_caller]
-fn assert_failed(world: &World, upgrade: &Deploying, because: &str) {
+fn assert_failed(world: &World, upgrade: &Deploying, expected_reason: &str) {
     let outcome = world.outcome(upgrade);
     assert!(
-        matches!(&outcome, Some(Outcome::Failed(reason)) if reason.contains(because)),
+        matches!(&outcome, Some(Outcome::Failed(reason)) if reason.contains(expected_reason)),
         "{outcome:?}"
     );
     assert!(world.deployments().is_empty());
@@ -60,8 +60,8 @@ fn a_canary_without_a_wait_needs_a_promotion_once_it_is_ready() {
 }
 
 #[test]
-fn a_canary_that_ends_is_taken_back_and_the_old_instances_stay() {
-    for (state, because) in
+fn a_canary_that_exits_is_rolled_back_and_the_old_instances_stay() {
+    for (state, expected_reason) in
         [(TaskState::Failed, "failed on host"), (TaskState::Finished, "exited on host")]
     {
         let mut world = running(4, canary(&[(0.25, None)]));
@@ -69,7 +69,7 @@ fn a_canary_that_ends_is_taken_back_and_the_old_instances_stay() {
         let old = world.tasks_of("/a", 'a');
         world.set_state(&world.tasks_of("/a", 'b')[0], state);
         world.wait(2);
-        assert_failed(&world, &upgrade, because);
+        assert_failed(&world, &upgrade, expected_reason);
         assert_eq!(world.marks("/a"), "aaaa");
         assert!(old.iter().all(|task| world.live_tasks().contains(task)));
     }
@@ -88,19 +88,19 @@ fn a_failed_canary_does_not_roll_out_the_canary_that_it_replaced() {
 }
 
 #[test]
-fn a_canary_that_becomes_unhealthy_is_taken_back() {
+fn a_canary_that_becomes_unhealthy_is_rolled_back() {
     let mut world = running(2, canary(&[(0.5, None)]));
     let checked = json!({"healthChecks": [{"intervalSeconds": 2, "timeoutSeconds": 1}]});
     let upgrade = world.deploy(marked_with("/a", 2, 'b', checked));
     world.wait(5);
-    world.finds = Some(health::Outcome::Failed("refused".to_owned()));
+    world.probe_result = Some(health::Outcome::Failed("refused".to_owned()));
     world.wait(3);
     assert_failed(&world, &upgrade, "became unhealthy");
     assert_eq!(world.marks("/a"), "aa");
 }
 
 #[test]
-fn a_canary_that_is_not_ready_in_time_is_taken_back_and_a_pause_stops_the_clock() {
+fn a_canary_that_times_out_is_rolled_back_and_a_pause_stops_the_clock() {
     let mut world = running(2, canary(&[(0.5, None)]));
     let old = world.live_tasks();
     let upgrade = world.deploy(marked_with("/a", 2, 'b', json!({"cpus": 1_000})));
@@ -115,7 +115,7 @@ fn a_canary_that_is_not_ready_in_time_is_taken_back_and_a_pause_stops_the_clock(
 }
 
 #[test]
-fn a_canary_is_not_blamed_for_an_old_instance_that_is_slow_to_end() {
+fn an_old_instance_that_is_slow_to_stop_does_not_fail_the_canary() {
     let mut world = running(2, canary(&[(0.5, None)]));
     world.loses_kills = true;
     let upgrade = world.deploy(marked("/a", 2, 'b'));
@@ -153,18 +153,18 @@ fn a_canary_gets_its_share_of_the_traffic_however_instances_are_rounded() {
 fn a_rollback_has_no_stages_and_replaces_only_what_its_preview_says() {
     let mut world = running(4, canary(&[(0.25, None)]));
     let upgrade = world.deploy(marked("/a", 4, 'b'));
-    let back = GroupChange::Rollback(Moment::Before(upgrade.version));
-    let preview = world.core.state.preview(&id("/"), back.clone()).unwrap();
+    let rollback = GroupChange::Rollback(Moment::Before(upgrade.version));
+    let preview = world.core.state.preview(&id("/"), rollback.clone()).unwrap();
     assert_eq!((preview.apps[0].kept, preview.apps[0].restarted), (3, 1));
-    assert_eq!(world.group("/", back.clone()), Err(Refusal::Locked(preview.locked_by)));
+    assert_eq!(world.group("/", rollback.clone()), Err(Refusal::Locked(preview.locked_by)));
     world.control(&upgrade.id, Control::Promote);
     world.wait(2);
-    world.group("/", back).unwrap();
+    world.group("/", rollback).unwrap();
     assert_eq!(world.marks("/a"), "aaaa");
 }
 
 #[test]
-fn blue_green_switches_all_traffic_at_once_and_keeps_the_old_instances_for_a_while() {
+fn blue_green_switches_traffic_at_once_and_keeps_old_instances_for_a_while() {
     let mut world = running(2, blue_green(None));
     let upgrade = world.deploy(marked("/a", 2, 'b'));
     assert_eq!(world.traffic("/a"), [('a', 256); 2]);
@@ -232,7 +232,7 @@ fn an_upgraded_app_that_loses_an_instance_during_a_pause_ends_up_upgraded() {
 }
 
 #[test]
-fn a_bad_strategy_names_its_member() {
+fn strategy_errors_name_the_invalid_field() {
     for (posted, path) in [
         (canary(&[]), "/upgrade/steps"),
         (canary(&[(25.0, None)]), "/upgrade/steps(0)/share"),

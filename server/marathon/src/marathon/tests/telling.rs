@@ -44,7 +44,7 @@ fn fixed() -> Value {
 }
 
 #[test]
-fn the_events_from_post_to_running_are_the_references() {
+fn the_events_from_post_to_running_match_marathon() {
     let mut world = world(1);
     world.events.clear();
     world.create(app("/nginx", 1, fixed())).unwrap();
@@ -87,7 +87,7 @@ fn the_events_from_post_to_running_are_the_references() {
 }
 
 #[test]
-fn a_refused_change_tells_the_texts_of_the_reference() {
+fn the_events_of_a_refused_change_match_marathon() {
     let mut world = world(0);
     world.create(app("/nginx", 1, fixed())).unwrap();
     world.events.clear();
@@ -107,16 +107,16 @@ fn a_refused_change_tells_the_texts_of_the_reference() {
 }
 
 #[test]
-fn an_overridden_deployment_says_that_it_was_cancelled() {
+fn a_superseded_deployment_is_reported_as_cancelled() {
     let mut world = world(0);
     world.create(app("/nginx", 1, fixed())).unwrap();
     world.events.clear();
     world.change(vec![AppChange::Delete(id("/nginx"))], true).unwrap();
-    let told = payloads(&mut world);
-    assert_eq!(told[0]["eventType"], "deployment_step_failure");
-    assert_eq!(told[1]["eventType"], "deployment_failed");
-    assert_eq!(told[1]["reason"], "The upgrade has been cancelled");
-    let kinds: Vec<_> = told[2..].iter().map(|event| event["eventType"].clone()).collect();
+    let events = payloads(&mut world);
+    assert_eq!(events[0]["eventType"], "deployment_step_failure");
+    assert_eq!(events[1]["eventType"], "deployment_failed");
+    assert_eq!(events[1]["reason"], "The upgrade has been cancelled");
+    let kinds: Vec<_> = events[2..].iter().map(|event| event["eventType"].clone()).collect();
     assert_eq!(
         kinds,
         [
@@ -131,7 +131,7 @@ fn an_overridden_deployment_says_that_it_was_cancelled() {
 }
 
 #[test]
-fn the_group_told_is_the_parent_of_the_app() {
+fn group_change_events_name_the_parent_group_of_the_app() {
     let mut world = world(0);
     world.events.clear();
     world.create(app("/web/prod/nginx", 0, json!({}))).unwrap();
@@ -139,7 +139,7 @@ fn the_group_told_is_the_parent_of_the_app() {
 }
 
 #[test]
-fn coming_and_going_of_the_master_is_told() {
+fn connecting_to_and_disconnecting_from_the_master_publishes_events() {
     let mut world = world(0);
     assert_eq!(
         payloads(&mut world),
@@ -160,7 +160,7 @@ fn coming_and_going_of_the_master_is_told() {
 }
 
 #[test]
-fn the_message_and_the_addresses_of_an_update_are_told() {
+fn status_update_events_include_the_message_and_addresses() {
     let mut world = world(1);
     world.holds_tasks = true;
     world.create(app("/nginx", 1, fixed())).unwrap();
@@ -172,10 +172,10 @@ fn the_message_and_the_addresses_of_an_update_are_told() {
     running.message = Some("up".to_owned());
     running.addresses = vec!["172.17.0.2".parse().unwrap(), "fd00::2".parse().unwrap()];
     world.send(crate::Command::StatusUpdate(running));
-    let told = payloads(&mut world);
-    assert_eq!(told[0]["message"], "up");
+    let events = payloads(&mut world);
+    assert_eq!(events[0]["message"], "up");
     assert_eq!(
-        told[0]["ipAddresses"],
+        events[0]["ipAddresses"],
         json!([{"ipAddress": "172.17.0.2", "protocol": "IPv4"},
             {"ipAddress": "fd00::2", "protocol": "IPv6"}])
     );

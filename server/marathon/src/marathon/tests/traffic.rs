@@ -15,7 +15,7 @@ const FIRST_CHECK: Duration = Duration::from_secs(6);
 fn deploy(world: &mut World, instances: u32, more: Value) {
     world.put(app("/a", instances, more)).unwrap();
     world.settle();
-    world.pass(FIRST_CHECK);
+    world.advance(FIRST_CHECK);
 }
 
 fn targets(world: &World) -> usize {
@@ -26,24 +26,24 @@ fn targets(world: &World) -> usize {
 fn an_instance_with_two_health_checks_keeps_its_traffic_under_a_new_leader() {
     let mut world = world(1);
     deploy(&mut world, 1, json!({"healthChecks": [{"path": "/a"}, {"path": "/b"}]}));
-    let outcome = world.finds.take().unwrap();
+    let outcome = world.probe_result.take().unwrap();
     world.restart();
-    world.pass(FIRST_CHECK);
+    world.advance(FIRST_CHECK);
     let probe = world.probes.pop().unwrap().id;
     world.send(Command::Probed { probe, outcome });
     assert_eq!(targets(&world), 1);
 }
 
 #[test]
-fn a_failover_at_the_moment_of_a_replacement_leaves_the_new_instance_in_traffic() {
+fn a_failover_during_a_replacement_keeps_the_new_instance_in_rotation() {
     let release = |name: &str| json!({"env": {"NAME": name}, "healthChecks": [{"path": "/"}]});
     let mut world = world(1);
     deploy(&mut world, 1, release("one"));
     let report = BalancerReport::Alive { drained: Vec::new() };
-    world.ask(|request| Command::Balancer { request, name: "lb".to_owned(), report });
-    let healthy = world.finds.take();
+    world.send_request(|request| Command::Balancer { request, name: "lb".to_owned(), report });
+    let healthy = world.probe_result.take();
     deploy(&mut world, 1, release("two"));
-    world.finds = healthy;
+    world.probe_result = healthy;
     world.settle();
     world.restart();
     assert_eq!((world.core.snapshot().draining.len(), targets(&world)), (1, 1));
@@ -62,25 +62,25 @@ fn a_moved_instance_gets_no_traffic_before_it_is_ready() {
     deploy(&mut world, 2, with_readiness("one"));
     let strategy =
         Strategy::parse(serde_json::from_value(json!({"rebalance": true})).unwrap()).unwrap();
-    world.ask(|request| Command::SetStrategy { request, app: id("/a"), strategy });
-    let ready = world.finds.take();
+    world.send_request(|request| Command::SetStrategy { request, app: id("/a"), strategy });
+    let ready = world.probe_result.take();
     world.return_agent("S1");
-    world.pass(FIRST_CHECK);
+    world.advance(FIRST_CHECK);
     assert_eq!((world.live_tasks().len(), targets(&world)), (3, 2));
-    world.finds = ready;
-    world.pass(FIRST_CHECK);
+    world.probe_result = ready;
+    world.advance(FIRST_CHECK);
     assert_eq!((world.live_tasks().len(), targets(&world)), (2, 2));
 }
 
 #[test]
-fn an_instance_that_was_never_ready_gets_no_traffic_when_a_forced_change_makes_it_old() {
+fn an_unready_instance_gets_no_traffic_after_its_upgrade_is_superseded() {
     let mut world = world(1);
     deploy(&mut world, 1, with_readiness("one"));
     let proven = world.core.state.traffic_of(&id("/a"));
-    world.finds = None;
+    world.probe_result = None;
     deploy(&mut world, 1, with_readiness("two"));
     let spec = Box::new(app("/a", 2, with_readiness("three")));
     world.change(vec![AppChange::Put { spec, based_on: None }], true).unwrap();
-    world.pass(FIRST_CHECK);
+    world.advance(FIRST_CHECK);
     assert_eq!(world.core.state.traffic_of(&id("/a")), proven);
 }

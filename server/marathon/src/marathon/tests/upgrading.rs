@@ -30,19 +30,19 @@ fn upgrade(
     after: u32,
     (min, over): (u32, u32),
     picks: &[usize],
-    mut look: impl FnMut(&World),
+    mut inspect: impl FnMut(&World),
 ) -> World {
     let mut world = large();
     world.create(app("/a", before, definition("old", min, over))).unwrap();
     for _ in 0..5 {
-        world.pass(Duration::from_secs(1));
+        world.advance(Duration::from_secs(1));
     }
     assert_eq!(in_state(&world, TaskState::Running).len(), before as usize);
     world.holds_tasks = true;
     world.put(app("/a", after, definition("new", min, over))).unwrap();
     for pick in picks.iter().copied().cycle().take(200) {
-        world.pass(Duration::from_millis(200));
-        look(&world);
+        world.advance(Duration::from_millis(200));
+        inspect(&world);
         let starting = in_state(&world, TaskState::Staging);
         if starting.is_empty() && world.deployments().is_empty() {
             break;
@@ -50,7 +50,7 @@ fn upgrade(
         if let Some(task) = starting.get(pick % starting.len().max(1)).cloned() {
             world.set_state(&task, TaskState::Running);
             world.settle();
-            look(&world);
+            inspect(&world);
         }
     }
     world
@@ -60,21 +60,21 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 96, ..ProptestConfig::default() })]
 
     #[test]
-    fn an_upgrade_keeps_the_least_and_never_exceeds_the_most(
+    fn an_upgrade_stays_between_its_minimum_and_maximum_capacity(
         (before, after) in (1..=6_u32, 1..=6_u32),
         (min, over) in (0..=4_u32, 0..=4_u32),
         picks in prop::collection::vec(0..8_usize, 1..6),
     ) {
-        let least = (after * min).div_ceil(4).min(before) as usize;
+        let min_running = (after * min).div_ceil(4).min(before) as usize;
         let cap = (after + after * over / 4) as usize;
         // If the strategy's minimum and maximum instance counts are equal, one temporary extra instance is allowed.
         let extra = usize::from(cap == (after * min).div_ceil(4) as usize);
-        let most = (cap + extra).max(before as usize);
+        let max_alive = (cap + extra).max(before as usize);
         let world = upgrade(before, after, (min, over), &picks, |world| {
             let running = in_state(world, TaskState::Running).len();
-            assert!(running >= least, "{running} instances are running, expected at least {least}");
+            assert!(running >= min_running, "{running} instances are running, expected at least {min_running}");
             let alive = world.live_tasks().len();
-            assert!(alive <= most, "{alive} tasks are alive, expected at most {most}");
+            assert!(alive <= max_alive, "{alive} tasks are alive, expected at most {max_alive}");
         });
         prop_assert!(world.deployments().is_empty(), "the upgrade is done");
         prop_assert_eq!(world.live_tasks().len(), after as usize);
@@ -84,19 +84,19 @@ proptest! {
 }
 
 #[test]
-fn a_full_over_capacity_starts_all_new_ones_first() {
-    let mut most = 0;
-    upgrade(4, 4, (4, 4), &[0], |world| most = most.max(world.live_tasks().len()));
-    assert_eq!(most, 8);
+fn full_over_capacity_starts_all_new_instances_first() {
+    let mut max_alive = 0;
+    upgrade(4, 4, (4, 4), &[0], |world| max_alive = max_alive.max(world.live_tasks().len()));
+    assert_eq!(max_alive, 8);
 }
 
 #[test]
-fn no_over_capacity_replaces_within_the_number() {
-    let mut most = 0;
-    let mut fewest = usize::MAX;
+fn zero_over_capacity_never_exceeds_the_instance_count() {
+    let mut max_alive = 0;
+    let mut min_running = usize::MAX;
     upgrade(4, 4, (2, 0), &[0], |world| {
-        most = most.max(world.live_tasks().len());
-        fewest = fewest.min(in_state(world, TaskState::Running).len());
+        max_alive = max_alive.max(world.live_tasks().len());
+        min_running = min_running.min(in_state(world, TaskState::Running).len());
     });
-    assert_eq!((most, fewest), (4, 2));
+    assert_eq!((max_alive, min_running), (4, 2));
 }

@@ -26,11 +26,11 @@ impl World {
         }
     }
 
-    fn announce(&mut self, agent: &str, in_seconds: i64, lasts: Option<i64>) {
+    fn announce(&mut self, agent: &str, in_seconds: i64, duration: Option<i64>) {
         let now = self.core.state.wall(self.now).as_millis();
         let at = |seconds: i64| Timestamp::from_millis(now + (in_seconds + seconds) * 1_000);
         self.unavailable
-            .insert(AgentId::new(agent), Unavailability { start: at(0), end: lasts.map(at) });
+            .insert(AgentId::new(agent), Unavailability { start: at(0), end: duration.map(at) });
         self.send_inverse_offers();
     }
 
@@ -48,8 +48,8 @@ impl World {
     /// The numbers of live tasks on `S0` and elsewhere.
     fn spread(&self) -> (usize, usize) {
         let live = self.live_tasks();
-        let here = live.iter().filter(|task| self.tasks[*task].agent.as_str() == "S0").count();
-        (here, live.len() - here)
+        let on_s0 = live.iter().filter(|task| self.tasks[*task].agent.as_str() == "S0").count();
+        (on_s0, live.len() - on_s0)
     }
 
     fn has_accepted(&self) -> bool {
@@ -92,14 +92,14 @@ fn replacements_start_first_where_the_strategy_allows_it() {
 #[test]
 fn a_move_waits_for_readiness_and_the_load_balancer_across_a_failover() {
     let mut world = crowded(1, with_readiness("a"));
-    let (old, ready) = (world.live_tasks(), world.finds.take());
+    let (old, ready) = (world.live_tasks(), world.probe_result.take());
     world.report("balancer", &[]);
     world.drain("S0");
     assert_eq!((world.spread(), world.traffic("/a").len()), ((1, 1), 1));
     world.restart();
     world.wait(1);
     assert!(world.core.state.draining.is_empty());
-    world.finds = ready;
+    world.probe_result = ready;
     world.wait(1);
     assert_eq!((world.spread(), world.traffic("/a").len()), ((1, 1), 1));
     world.report("balancer", &old);
@@ -107,7 +107,7 @@ fn a_move_waits_for_readiness_and_the_load_balancer_across_a_failover() {
 }
 
 #[test]
-fn the_kill_of_a_drain_that_marks_the_agent_gone_is_not_a_failure() {
+fn a_task_killed_by_a_drain_with_mark_gone_is_not_a_failure() {
     for (reason, is_failure) in
         [("REASON_AGENT_DRAINING", false), ("REASON_AGENT_REMOVED_BY_OPERATOR", true)]
     {
@@ -206,7 +206,7 @@ proptest! {
 
     /// The health assertion is implicit: the test world checks `minimumHealthCapacity` after every command.
     #[test]
-    fn drained_agents_end_up_empty_and_the_promised_instances_stay_healthy(
+    fn drained_agents_end_up_empty_without_dropping_below_minimum_capacity(
         (instances, min, over) in (1..6_u32, 0..=2_u8, 0..=2_u8),
         steps in vec((0..8_u8, 0..12_usize), 1..20),
     ) {
@@ -218,7 +218,7 @@ proptest! {
                 0 | 1 => world.drain(agent),
                 2 => world.reactivate(agent),
                 3 => world.release(),
-                4 => world.dies_after = Some(world.performed + number),
+                4 => world.crashes_after = Some(world.performed + number),
                 5 => world.report("balancer", &[]),
                 6 => drop(world.try_change(vec![AppChange::Restart(id("/a"))], false)),
                 _ => {
@@ -228,7 +228,7 @@ proptest! {
                 }
             }
         }
-        (world.holds_tasks, world.dies_after) = (false, None);
+        (world.holds_tasks, world.crashes_after) = (false, None);
         world.drain("S0");
         world.drain("S1");
         world.release();

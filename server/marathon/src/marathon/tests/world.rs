@@ -26,7 +26,7 @@ use crate::run_spec::RunSpec;
 use crate::{Command, Marathon, Settings, Start, matching};
 
 /// The wall clock at the start of every world.
-pub(super) const BEGINNING: i64 = 1_700_000_000_000;
+pub(super) const START_MILLIS: i64 = 1_700_000_000_000;
 
 pub(super) struct World {
     pub(super) core: Marathon,
@@ -46,7 +46,7 @@ pub(super) struct World {
     is_suppressed: bool,
     wakes_at: Option<Instant>,
     requests: u64,
-    minted_offers: u64,
+    offer_count: u64,
     /// Whether tasks stay in staging until a test changes their state.
     pub(super) holds_tasks: bool,
     /// Whether launches are lost on their way to the master.
@@ -54,19 +54,19 @@ pub(super) struct World {
     /// Whether kills are lost on their way to the master.
     pub(super) loses_kills: bool,
     /// The result returned for every probe. If `None`, probes are queued in `probes` instead.
-    pub(super) finds: Option<Outcome>,
+    pub(super) probe_result: Option<Outcome>,
     /// Probes without a result.
     pub(super) probes: Vec<ProbeOrder>,
     /// The number of effects performed so far; every durable write counts as one.
     pub(super) performed: usize,
     /// The process crashes after this many effects; the remaining ones are lost.
-    pub(super) dies_after: Option<usize>,
+    pub(super) crashes_after: Option<usize>,
     /// The number of crashes so far.
-    pub(super) deaths: usize,
+    pub(super) crashes: usize,
     /// Paths of the durable writes so far.
     pub(super) written: Vec<String>,
     /// The master's replies to reconcile requests.
-    answers: VecDeque<StatusUpdate>,
+    reconcile_replies: VecDeque<StatusUpdate>,
 }
 
 struct SimAgent {
@@ -137,17 +137,17 @@ pub(super) fn world_with(agents: &[&str], settings: Settings) -> World {
         is_suppressed: false,
         wakes_at: None,
         requests: 0,
-        minted_offers: 0,
+        offer_count: 0,
         holds_tasks: false,
         loses_launches: false,
         loses_kills: false,
-        finds: Some(healthy()),
+        probe_result: Some(healthy()),
         probes: Vec::new(),
         performed: 0,
-        dies_after: None,
-        deaths: 0,
+        crashes_after: None,
+        crashes: 0,
         written: Vec::new(),
-        answers: VecDeque::new(),
+        reconcile_replies: VecDeque::new(),
     };
     for (number, resources) in agents.iter().enumerate() {
         let agent = SimAgent {
@@ -169,14 +169,14 @@ pub(super) fn healthy() -> Outcome {
 }
 
 fn start(now: Instant, seed: u128, settings: &Settings) -> Start {
-    let wall = Timestamp::from_millis(BEGINNING + i64::try_from(now.as_millis()).unwrap());
+    let wall = Timestamp::from_millis(START_MILLIS + i64::try_from(now.as_millis()).unwrap());
     Start { settings: settings.clone(), seed, now, wall }
 }
 
 impl World {
     pub(super) fn subscribe(&mut self) {
         self.offers.clear();
-        self.answers.clear();
+        self.reconcile_replies.clear();
         self.agents.values_mut().for_each(|agent| agent.filtered = None);
         self.is_suppressed = false;
         let framework = FrameworkId::new("F");
@@ -186,10 +186,10 @@ impl World {
 
     /// Simulates a crash, after which a new leader takes over from the stored records.
     pub(super) fn restart(&mut self) {
-        self.deaths += 1;
+        self.crashes += 1;
         self.replies.clear();
         self.probes.clear();
-        let seed = u128::from(self.now.as_nanos()) + self.deaths as u128 * 7;
+        let seed = u128::from(self.now.as_nanos()) + self.crashes as u128 * 7;
         let stored = self.records.iter().map(|(path, value)| (path.as_str(), value));
         self.core = Marathon::recover(start(self.now, seed, &self.settings), stored).unwrap();
         self.wakes_at = None;
@@ -208,11 +208,11 @@ impl World {
             .then(|| super::histories::serving(&self.core));
         let effects = self.core.apply(self.now, command);
         if let Some(before) = before {
-            super::histories::assert_promise(&before, &self.core);
+            super::histories::assert_minimum_capacity(&before, &self.core);
         }
         for effect in &effects {
-            if self.dies_after.is_some_and(|last| self.performed >= last) {
-                self.dies_after = None;
+            if self.crashes_after.is_some_and(|last| self.performed >= last) {
+                self.crashes_after = None;
                 self.restart();
                 break;
             }
@@ -233,19 +233,19 @@ impl World {
                 };
             }
             Effect::Reply { to, reply } => {
-                assert!(self.replies.insert(*to, reply.clone()).is_none(), "answered twice");
+                assert!(self.replies.insert(*to, reply.clone()).is_none(), "replied twice");
             }
             Effect::Publish(event) => self.events.push((**event).clone()),
             Effect::WakeAt(at) => self.wakes_at = Some(*at),
             Effect::Probe(order) => self.probes.push((**order).clone()),
             Effect::Call(call) => {
                 self.calls.push(call.clone());
-                self.take_call(call.clone());
+                self.handle_call(call.clone());
             }
         }
     }
 
-    fn take_call(&mut self, call: Call) {
+    fn handle_call(&mut self, call: Call) {
         match call {
             Call::Revive => {
                 self.is_suppressed = false;
@@ -265,7 +265,7 @@ impl World {
                 Some(_) if agent.as_ref().is_some_and(|agent| !self.is_reachable(agent)) => {}
                 Some(state) if state.is_terminal() => {}
                 Some(_) => self.set_state(&task, TaskState::Killed),
-                None => self.answer(&task, agent.as_ref()),
+                None => self.queue_reconcile_reply(&task, agent.as_ref()),
             },
             Call::Acknowledge { task, uuid, .. } => {
                 if let Some(task) = self.tasks.get_mut(&task) {
@@ -276,12 +276,14 @@ impl World {
             Call::Reconcile(tasks) if tasks.is_empty() => {
                 for (task, sim) in self.tasks.clone() {
                     if !sim.state.is_terminal() && self.is_reachable(&sim.agent) {
-                        self.answer(&task, Some(&sim.agent));
+                        self.queue_reconcile_reply(&task, Some(&sim.agent));
                     }
                 }
             }
             Call::Reconcile(tasks) => {
-                tasks.iter().for_each(|(task, agent)| self.answer(task, agent.as_ref()));
+                tasks
+                    .iter()
+                    .for_each(|(task, agent)| self.queue_reconcile_reply(task, agent.as_ref()));
             }
         }
     }
@@ -291,14 +293,14 @@ impl World {
     }
 
     /// Queues a reconciliation reply with the task's current state, which may be stale by the time it is delivered.
-    fn answer(&mut self, task: &TaskId, agent: Option<&AgentId>) {
+    fn queue_reconcile_reply(&mut self, task: &TaskId, agent: Option<&AgentId>) {
         let known = self.tasks.get(task).map(|task| (task.agent.clone(), task.state));
         let (agent, state) = match known {
             Some((agent, _)) if !self.is_reachable(&agent) => (agent, TaskState::Unreachable),
             Some(known) => known,
             None => (agent.cloned().unwrap_or_else(|| AgentId::new("nobody")), TaskState::Gone),
         };
-        self.answers.push_back(reconciled(task, &agent, state));
+        self.reconcile_replies.push_back(reconciled(task, &agent, state));
     }
 
     fn accept(&mut self, offer: &OfferId, launches: &[Launch], refuse: Duration) {
@@ -320,7 +322,11 @@ impl World {
                 updates: VecDeque::new(),
                 sent: 0,
             };
-            assert!(self.tasks.insert(task.id.clone(), sim).is_none(), "task {} twice", task.id);
+            assert!(
+                self.tasks.insert(task.id.clone(), sim).is_none(),
+                "task {} was launched twice",
+                task.id
+            );
             if !self.holds_tasks {
                 self.set_state(&task.id.clone(), TaskState::Starting);
                 self.set_state(&task.id.clone(), TaskState::Running);
@@ -348,7 +354,7 @@ impl World {
     /// Delivers all pending messages from the master and the agents.
     pub(super) fn settle(&mut self) {
         for _ in 0..10_000 {
-            if !self.deliver_answers()
+            if !self.deliver_reconcile_replies()
                 && !self.deliver_updates()
                 && !self.deliver_offers()
                 && !self.answer_probes()
@@ -359,14 +365,14 @@ impl World {
         panic!("the core and the master never stop exchanging messages");
     }
 
-    fn deliver_answers(&mut self) -> bool {
-        let Some(answer) = self.answers.pop_front() else { return false };
-        self.send(Command::StatusUpdate(answer));
+    fn deliver_reconcile_replies(&mut self) -> bool {
+        let Some(reply) = self.reconcile_replies.pop_front() else { return false };
+        self.send(Command::StatusUpdate(reply));
         true
     }
 
     fn answer_probes(&mut self) -> bool {
-        let Some(outcome) = self.finds.clone() else { return false };
+        let Some(outcome) = self.probe_result.clone() else { return false };
         let Some(order) = self.probes.pop() else { return false };
         self.send(Command::Probed { probe: order.id, outcome });
         true
@@ -394,13 +400,13 @@ impl World {
             let free = self.free(id);
             let is_filtered =
                 agent.filtered.as_ref().is_some_and(|filtered| filtered.contains(&free));
-            let is_out = self.offers.values().any(|offer| offer.agent == *id);
-            if free.is_empty() || is_filtered || is_out || !agent.is_reachable {
+            let is_offered = self.offers.values().any(|offer| offer.agent == *id);
+            if free.is_empty() || is_filtered || is_offered || !agent.is_reachable {
                 continue;
             }
-            self.minted_offers += 1;
+            self.offer_count += 1;
             offers.push(Offer {
-                id: OfferId::new(format!("O{}", self.minted_offers)),
+                id: OfferId::new(format!("O{}", self.offer_count)),
                 agent: id.clone(),
                 host: Arc::clone(&agent.host),
                 resources: free,
@@ -421,21 +427,21 @@ impl World {
 
     /// The master sends unsolicited updates: first for the tasks that the core considers active, then for all tasks.
     pub(super) fn reconcile(&mut self) {
-        let believed = self.core.snapshot().instances;
-        let believed = believed.values().flat_map(|instances| instances.values());
-        let believed: Vec<(TaskId, Option<AgentId>)> = believed
+        let active = self.core.snapshot().instances;
+        let active = active.values().flat_map(|instances| instances.values());
+        let active: Vec<(TaskId, Option<AgentId>)> = active
             .filter(|instance| instance.condition.is_active())
             .filter_map(|instance| instance.task.as_ref())
             .map(|task| (task.id.clone(), Some(task.agent.clone())))
             .collect();
-        for asked in [believed, Vec::new()] {
-            self.take_call(Call::Reconcile(asked));
-            while self.deliver_answers() {}
+        for tasks in [active, Vec::new()] {
+            self.handle_call(Call::Reconcile(tasks));
+            while self.deliver_reconcile_replies() {}
         }
     }
 
     /// Advances time; timers fire when they are due.
-    pub(super) fn pass(&mut self, time: Duration) {
+    pub(super) fn advance(&mut self, time: Duration) {
         let end = self.now + time;
         while let Some(at) = self.wakes_at.filter(|at| *at <= end) {
             self.now = self.now.max(at);
@@ -481,13 +487,16 @@ impl World {
     // Client requests.
 
     /// Sends a request; the reply is `None` if the process crashed before sending it.
-    pub(super) fn ask(&mut self, command: impl FnOnce(RequestId) -> Command) -> Option<Reply> {
+    pub(super) fn send_request(
+        &mut self,
+        command: impl FnOnce(RequestId) -> Command,
+    ) -> Option<Reply> {
         self.requests += 1;
         let request = RequestId(self.requests);
-        let deaths = self.deaths;
+        let crashes = self.crashes;
         self.send(command(request));
         let reply = self.replies.remove(&request);
-        assert!(reply.is_some() || self.deaths > deaths, "no reply");
+        assert!(reply.is_some() || self.crashes > crashes, "no reply");
         reply
     }
 
@@ -507,7 +516,7 @@ impl World {
     ) -> Option<Result<Deploying, Refusal>> {
         let change =
             |request| Command::ChangeApps(ChangeApps { request, changes, force, caller: None });
-        Some(match self.ask(change)? {
+        Some(match self.send_request(change)? {
             Reply::Deploying(deploying) => Ok(deploying),
             Reply::Refused(refusal) => Err(refusal),
             other @ (Reply::Killing { .. } | Reply::Done) => panic!("unexpected reply: {other:?}"),
@@ -530,13 +539,18 @@ impl World {
         let kill = |request| {
             Command::KillTasks(KillTasks { request, tasks, after, force: false, caller: None })
         };
-        self.ask(kill).expect("the process does not crash")
+        self.send_request(kill).expect("the process does not crash")
     }
 
     pub(super) fn cancel(&mut self, deployment: &Deploying, force: bool) -> Reply {
         let deployment = deployment.id.clone();
-        self.ask(|request| Command::CancelDeployment { request, deployment, force, caller: None })
-            .expect("the process does not crash")
+        self.send_request(|request| Command::CancelDeployment {
+            request,
+            deployment,
+            force,
+            caller: None,
+        })
+        .expect("the process does not crash")
     }
 
     // Read-only views of the state.
@@ -566,7 +580,7 @@ impl World {
     }
 
     /// Drains the events and summarizes each as its type, its task state or its instance's new condition.
-    pub(super) fn told(&mut self) -> Vec<String> {
+    pub(super) fn take_events(&mut self) -> Vec<String> {
         let events = std::mem::take(&mut self.events);
         events
             .iter()

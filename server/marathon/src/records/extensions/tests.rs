@@ -26,7 +26,7 @@ fn change() -> Change {
     }
 }
 
-/// Checks what is written, and reads it back.
+/// Asserts that `write` has the given path and bytes, and returns the decoded record.
 #[track_caller]
 fn pinned(write: RecordWrite, path: &str, bytes: &[u8]) -> Extensions {
     let (path, bytes) = (format!("/marathon-extensions/{path}"), Bytes::copy_from_slice(bytes));
@@ -37,7 +37,7 @@ fn pinned(write: RecordWrite, path: &str, bytes: &[u8]) -> Extensions {
 }
 
 #[test]
-fn groups_and_changes_keep_their_bytes() {
+fn the_encoding_of_groups_and_changes_is_stable() {
     let read = pinned(put_group(&id("/g/h"), Some(&group())), "groups/g_h", b"\0\x01\x02/d\x0a");
     assert_eq!(read.groups[&id("/g/h")], group());
 
@@ -52,7 +52,7 @@ fn groups_and_changes_keep_their_bytes() {
 }
 
 #[test]
-fn strategies_stages_and_pauses_keep_their_bytes() {
+fn the_encoding_of_strategies_stages_and_pauses_is_stable() {
     let (deployment, app) = (DeploymentId::new("d"), id("/g/a"));
     assert!(pinned(put_pause(&deployment), "pauses/d", b"\0").pauses.contains(&deployment));
     for upgrade in [
@@ -76,7 +76,7 @@ fn strategies_stages_and_pauses_keep_their_bytes() {
 }
 
 #[test]
-fn documents_keep_their_bytes() {
+fn the_encoding_of_documents_is_stable() {
     let key = DocumentKey { collection: Collection::Acme, name: "n".to_owned() };
     let document = Document { value: Bytes::from_static(b"v"), revision: 8, record: 9 };
     let read = pinned(put_document(&key, &document), "documents/9", b"\0\x02\x01n\x01v\x08\x09");
@@ -113,7 +113,7 @@ fn the_number_of_parts_of_a_change_is_fixed_by_its_size() {
 }
 
 #[test]
-fn the_user_of_a_change_follows_what_older_versions_read() {
+fn the_user_is_encoded_after_the_fields_that_older_releases_read() {
     let mut change = change();
     change.caller.as_mut().unwrap().user = Some("dana".to_owned());
     let head = b"\0\x01d\x01\x01\x03::1\x03/v2\x01\x0e\x04\x03why\x04dana";

@@ -53,7 +53,7 @@ pub(super) enum Step {
     Agent(&'static str, bool),
     Health(bool),
     Balancer,
-    DieAfter(usize),
+    CrashAfter(usize),
 }
 
 fn shape() -> impl Strategy<Value = Shape> {
@@ -103,7 +103,7 @@ pub(super) fn strategy(rebalance: bool) -> impl Strategy<Value = Step> {
 }
 
 pub(super) fn crash() -> impl Strategy<Value = Step> {
-    (0..30_usize).prop_map(Step::DieAfter)
+    (0..30_usize).prop_map(Step::CrashAfter)
 }
 
 pub(super) fn fault() -> impl Strategy<Value = Step> {
@@ -120,7 +120,7 @@ pub(super) fn fault() -> impl Strategy<Value = Step> {
 }
 
 /// Prefixes `steps` with setup steps that start three apps in two groups.
-pub(super) fn after_a_start(steps: Vec<Step>) -> impl Iterator<Item = Step> {
+pub(super) fn with_setup(steps: Vec<Step>) -> impl Iterator<Item = Step> {
     let shape = Shape { instances: 2, mark: 'a', min: 2, over: 2 };
     [Step::Group(GroupStep::Put(shape), false), Step::Wait(1)].into_iter().chain(steps)
 }
@@ -206,15 +206,15 @@ pub(super) fn take(world: &mut World, step: Step) {
         Step::Kill(number, after) => {
             let tasks =
                 TaskSelection::Named(pick(world.live_tasks(), number).into_iter().collect());
-            world.ask(|request| {
+            world.send_request(|request| {
                 Command::KillTasks(KillTasks { request, tasks, after, force: false, caller: None })
             });
         }
         Step::Agent(agent, true) => world.return_agent(agent),
         Step::Agent(agent, false) => world.lose_agent(agent),
-        Step::Health(true) => world.finds = Some(healthy()),
-        Step::Health(false) => world.finds = Some(Outcome::Failed("refused".to_owned())),
+        Step::Health(true) => world.probe_result = Some(healthy()),
+        Step::Health(false) => world.probe_result = Some(Outcome::Failed("refused".to_owned())),
         Step::Balancer => world.report("balancer", &[]),
-        Step::DieAfter(more) => world.dies_after = Some(world.performed + more),
+        Step::CrashAfter(count) => world.crashes_after = Some(world.performed + count),
     }
 }
