@@ -27,13 +27,13 @@ impl Balancer {
     pub const HTTPS_PORT: u16 = 8443;
 
     /// Starts a balancer on the cluster's network, with `host` as the last octet of its address, and waits until it is
-    /// ready. Flags in `more`, written as `--name=value`, override this function's defaults.
-    pub async fn start(cluster: &Cluster, host: u8, more: &[&str]) -> Result<Self> {
+    /// ready. Flags in `flags`, written as `--name=value`, override this function's defaults.
+    pub async fn start(cluster: &Cluster, host: u8, flags: &[&str]) -> Result<Self> {
         let (ip, folder) = (cluster.network().address(host), TempDir::with_prefix("ekiden-lb-")?);
         let log = fs::File::create(folder.path().join("log"))?;
         let child = Command::new(cluster::program()?)
             .args(["lb", "--follow_stdin"])
-            .args(more)
+            .args(flags)
             .env("EKIDEN_CONFIG_ROOT", folder.path())
             .env("EKIDEN_LB_MARATHON", cluster.marathon(""))
             .env("EKIDEN_LB_GROUP", "*")

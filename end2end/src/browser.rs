@@ -26,9 +26,9 @@ use crate::{hosts_file::HostsFile, waiting::until};
 /// every container on a bridge network.
 const NETWORK_CHANGED: &str = "ERR_NETWORK_CHANGED";
 /// How long to wait for a page to show the expected content.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// Chromium's minimum window width in pixels. Narrower screens have to be emulated.
-const NARROWEST_WINDOW: u32 = 500;
+const MIN_WINDOW_WIDTH: u32 = 500;
 
 /// Preferences of the person who uses the browser.
 #[derive(Debug, Clone, Copy)]
@@ -55,8 +55,7 @@ impl Reader {
         accepts_any_certificate: false,
     };
     /// Chinese, dark colours.
-    pub const CHINESE_IN_THE_DARK: Self =
-        Self { language: "zh-CN", is_dark: true, ..Self::ENGLISH };
+    pub const CHINESE_DARK: Self = Self { language: "zh-CN", is_dark: true, ..Self::ENGLISH };
 }
 
 /// A browser with one window.
@@ -69,18 +68,18 @@ pub struct Browser {
 
 impl Browser {
     /// Runs `work` in a new browser. If it fails, a screenshot is kept as `<name>.png`.
-    pub async fn read(
+    pub async fn run(
         name: &str,
         reader: Reader,
         work: impl AsyncFnOnce(&Self) -> Result<()>,
     ) -> Result<()> {
-        Self::read_by_name(name, reader, None, work).await
+        Self::run_with_hosts(name, reader, None, work).await
     }
 
-    /// Like [`Self::read`], but with a custom hosts file, so that pages can be opened by host name. Browsers treat
+    /// Like [`Self::run`], but with a custom hosts file, so that pages can be opened by host name. Browsers treat
     /// every loopback address as a secure context; with a host name, they apply the same restrictions as for plain HTTP
     /// to another machine.
-    pub async fn read_by_name(
+    pub async fn run_with_hosts(
         name: &str,
         reader: Reader,
         hosts: Option<&HostsFile>,
@@ -89,7 +88,7 @@ impl Browser {
         let browser = Self::open(reader, hosts).await?;
         let mut outcome = work(&browser).await;
         if outcome.is_err() {
-            let place = match browser.keep_picture(name).await {
+            let screenshot = match browser.keep_screenshot(name).await {
                 Ok(file) => format!("the screenshot is in {}", file.display()),
                 Err(error) => format!("could not take a screenshot: {error:#}"),
             };
@@ -98,7 +97,7 @@ impl Browser {
                 .current_url()
                 .await
                 .map_or_else(|error| error.to_string(), |url| url.to_string());
-            outcome = outcome.with_context(|| format!("at {address}; {place}"));
+            outcome = outcome.with_context(|| format!("at {address}; {screenshot}"));
         }
         browser.driver.quit().await?;
         outcome
@@ -143,7 +142,7 @@ impl Browser {
 
     /// Loads a page.
     pub async fn go(&self, address: &str) -> Result<()> {
-        until(&format!("{address} is open"), PATIENCE, async || {
+        until(&format!("{address} is open"), TIMEOUT, async || {
             match self.driver.goto(address).await {
                 Err(error) if error.to_string().contains(NETWORK_CHANGED) => Err(error.into()),
                 outcome => Ok(outcome),
@@ -155,13 +154,13 @@ impl Browser {
 
     /// Waits for the first visible element that `css` selects, and returns it.
     pub async fn find(&self, css: &str) -> Result<WebElement> {
-        until(&format!("`{css}` is shown"), PATIENCE, async || self.find_now(css).await).await
+        until(&format!("`{css}` is shown"), TIMEOUT, async || self.find_now(css).await).await
     }
 
     /// Like [`Self::find`] for a browser without JavaScript: reloads the page until it shows the element. If data loads
     /// too slowly, the server sends the page without it, and only a reload can then fetch it.
     pub async fn find_by_reloading(&self, css: &str) -> Result<WebElement> {
-        until(&format!("`{css}` is shown"), PATIENCE, async || match self.find_now(css).await {
+        until(&format!("`{css}` is shown"), TIMEOUT, async || match self.find_now(css).await {
             Ok(found) => Ok(found),
             Err(missing) => {
                 self.driver.refresh().await?;
@@ -173,7 +172,7 @@ impl Browser {
 
     /// Clicks the first visible element that `css` selects.
     pub async fn click(&self, css: &str) -> Result<()> {
-        until(&format!("`{css}` can be clicked"), PATIENCE, async || {
+        until(&format!("`{css}` can be clicked"), TIMEOUT, async || {
             let element = self.find_now(css).await?;
             ensure!(element.is_enabled().await?, "the element is disabled");
             Ok(element.click().await?)
@@ -183,7 +182,7 @@ impl Browser {
 
     /// Waits until the element's text satisfies `wanted`; returns the text.
     pub async fn text(&self, css: &str, wanted: impl Fn(&str) -> bool) -> Result<String> {
-        until(&format!("the text of `{css}` is as expected"), PATIENCE, async || {
+        until(&format!("the text of `{css}` is as expected"), TIMEOUT, async || {
             let text = self.find_now(css).await?.text().await?;
             ensure!(wanted(&text), "the text is `{text}`");
             Ok(text)
@@ -202,9 +201,9 @@ impl Browser {
         css: &str,
         name: &str,
         value: &str,
-        limit: Duration,
+        timeout: Duration,
     ) -> Result<()> {
-        until(&format!("`{css}` has {name}=\"{value}\""), limit, async || {
+        until(&format!("`{css}` has {name}=\"{value}\""), timeout, async || {
             let found = self.find_now(css).await?.attr(name.to_owned()).await?;
             ensure!(found.as_deref() == Some(value), "the attribute is {found:?}");
             Ok(())
@@ -213,8 +212,8 @@ impl Browser {
     }
 
     /// Waits until `css` selects no visible element.
-    pub async fn gone(&self, css: &str, limit: Duration) -> Result<()> {
-        until(&format!("`{css}` is gone"), limit, async || {
+    pub async fn gone(&self, css: &str, timeout: Duration) -> Result<()> {
+        until(&format!("`{css}` is gone"), timeout, async || {
             ensure!(self.find_now(css).await.is_err(), "the element is still shown");
             Ok(())
         })
@@ -223,7 +222,7 @@ impl Browser {
 
     /// Replaces the whole text of an input or editor, like pasting over a selection.
     pub async fn paste(&self, css: &str, text: &str) -> Result<()> {
-        until(&format!("`{css}` accepts text"), PATIENCE, async || {
+        until(&format!("`{css}` accepts text"), TIMEOUT, async || {
             let element = self.find_now(css).await?;
             element.click().await?;
             element.send_keys(Key::Control + "a").await?;
@@ -263,7 +262,7 @@ impl Browser {
     /// Chooses the option with this value in a select element.
     pub async fn choose(&self, css: &str, value: &str) -> Result<()> {
         self.click(&format!("{css} option[value=\"{value}\"]")).await?;
-        until(&format!("`{css}` is set"), PATIENCE, async || {
+        until(&format!("`{css}` is set"), TIMEOUT, async || {
             let chosen = self.value(css).await?;
             ensure!(chosen == value, "the selected value is `{chosen}`");
             Ok(())
@@ -306,7 +305,7 @@ impl Browser {
 
     /// Waits for a finished download whose content satisfies `wanted`; returns the content.
     pub async fn download(&self, wanted: impl Fn(&str) -> bool) -> Result<String> {
-        until("a file is downloaded", PATIENCE, async || {
+        until("a file is downloaded", TIMEOUT, async || {
             for entry in fs::read_dir(self.downloads.path())? {
                 let path = entry?.path();
                 // Skip the browser's temporary files: dotfiles and unfinished `.crdownload` files.
@@ -336,7 +335,7 @@ impl Browser {
     }
 
     /// Saves a screenshot in the target folder, outside the checkout, and returns its path.
-    pub async fn keep_picture(&self, name: &str) -> Result<PathBuf> {
+    pub async fn keep_screenshot(&self, name: &str) -> Result<PathBuf> {
         let folder = Workspace::locate()?.target().join("end2end");
         fs::create_dir_all(&folder)?;
         let file = folder.join(format!("{name}.png"));
@@ -384,7 +383,7 @@ fn capabilities(reader: Reader, downloads: &Path) -> Result<thirtyfour::ChromeCa
         chrome.add_arg(argument)?;
     }
     chrome.add_arg(&format!("--window-size={width},{height}"))?;
-    if width < NARROWEST_WINDOW {
+    if width < MIN_WINDOW_WIDTH {
         // Disable mobile mode: its viewport grows to fit wide content, which would hide overflow bugs from the tests.
         let metrics = json!({"width": width, "height": height, "pixelRatio": 1, "mobile": false, "touch": false});
         chrome.add_experimental_option("mobileEmulation", json!({"deviceMetrics": metrics}))?;

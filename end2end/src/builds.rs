@@ -19,7 +19,7 @@ pub const EARLIER_EXECUTOR: &str = "ekiden-executor-0000000000000000";
 
 /// `sed` script that patches the executor's file name and usage text in the binary. Each replacement has the same
 /// length as the original, so all offsets in the binary stay valid.
-const CHANGES: &str = r"s/ekiden-executor-[0-9a-f]{16}/ekiden-executor-0000000000000000/g
+const PATCH_SCRIPT: &str = r"s/ekiden-executor-[0-9a-f]{16}/ekiden-executor-0000000000000000/g
 s/usage: ekiden-executor run/usage; ekiden-executor run/g";
 
 /// An installed copy of the binary, which a test can upgrade in place.
@@ -38,7 +38,7 @@ impl Installed {
         // `fs::copy` keeps the file's mode.
         fs::copy(&installed.later, &path).context("could not copy the program")?;
         let mut sed = Command::new("sed");
-        sed.env("LC_ALL", "C").args(["--regexp-extended", "--in-place", CHANGES]).arg(&path);
+        sed.env("LC_ALL", "C").args(["--regexp-extended", "--in-place", PATCH_SCRIPT]).arg(&path);
         ensure!(sed.status().context("could not start `sed`")?.success(), "`sed` failed");
         let length = |path: &Path| fs::metadata(path).map(|found| found.len());
         ensure!(

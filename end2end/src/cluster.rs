@@ -26,14 +26,14 @@ use crate::{
 };
 
 /// How long to wait for Mesos and Marathon to respond and for all agents to register.
-const START: Duration = Duration::from_secs(60);
+const START_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A running cluster; dropping it stops its processes and removes its containers.
 #[derive(Debug)]
 pub struct Cluster {
     program: PathBuf,
     options: Options,
-    more: Vec<String>,
+    extra_args: Vec<String>,
     variables: Vec<(String, String)>,
     network: Network,
     data: TempDir,
@@ -48,23 +48,23 @@ impl Cluster {
     }
 
     /// Like [`Self::start`], with more arguments for `ekiden local`.
-    pub async fn start_with(agents: u8, more: &[&str]) -> Result<Self> {
-        let mut cluster = Self::prepare(agents, more)?;
+    pub async fn start_with(agents: u8, extra_args: &[&str]) -> Result<Self> {
+        let mut cluster = Self::prepare(agents, extra_args)?;
         cluster.run().await?;
         Ok(cluster)
     }
 
     /// Like [`Self::start_with`], but does not start the cluster yet.
-    pub fn prepare(agents: u8, more: &[&str]) -> Result<Self> {
+    pub fn prepare(agents: u8, extra_args: &[&str]) -> Result<Self> {
         let (network, data) = (Network::take()?, TempDir::with_prefix("ekiden-")?);
-        let mut cluster = Self::over(data, network, agents)?;
-        cluster.more = more.iter().map(|word| (*word).to_owned()).collect();
+        let mut cluster = Self::with_data(data, network, agents)?;
+        cluster.extra_args = extra_args.iter().map(|arg| (*arg).to_owned()).collect();
         Ok(cluster)
     }
 
     /// Prepares a cluster from an existing data folder without starting it. `network` must be the network on which the
     /// data was created.
-    pub fn over(data: TempDir, network: Network, agents: u8) -> Result<Self> {
+    pub fn with_data(data: TempDir, network: Network, agents: u8) -> Result<Self> {
         let options = Options {
             agents,
             fresh: false,
@@ -75,7 +75,7 @@ impl Cluster {
         Ok(Self {
             program: program()?,
             options,
-            more: Vec::new(),
+            extra_args: Vec::new(),
             variables: Vec::new(),
             network,
             data,
@@ -115,7 +115,7 @@ impl Cluster {
         let command = up::command(&Workspace::locate()?, &self.program, &self.options);
         let command = if let Some(hosts) = &self.hosts { hosts.wrap(&command) } else { command };
         let mut command = Command::from(command);
-        command.args(&self.more).envs(self.variables.iter().cloned());
+        command.args(&self.extra_args).envs(self.variables.iter().cloned());
         Ok(command)
     }
 
@@ -134,17 +134,20 @@ impl Cluster {
                 .with_context(|| format!("could not start {}", self.program.display()))?,
         );
         let agents = usize::from(self.options.agents);
-        let answer = until("the cluster answers", START, async || {
+        let ready = until("the cluster answers", START_TIMEOUT, async || {
             if let Some(process) = self.process.as_mut() {
-                let end = process.try_wait()?;
+                let exit = process.try_wait()?;
                 // An exit does not end the wait early: `until` keeps retrying until its timeout. The final error
                 // includes the logs.
-                ensure!(end.is_none(), "`ekiden local` exited: {end:?}");
+                ensure!(exit.is_none(), "`ekiden local` exited: {exit:?}");
             }
-            if self.more.iter().any(|word| word == "--tls") {
+            if self.extra_args.iter().any(|arg| arg == "--tls") {
                 // With TLS, querying the nodes needs certificates, so wait for `ekiden local` to report readiness
                 // instead.
-                ensure!(self.printed().matches("Ctrl-C").count() > starts, "it is not ready");
+                ensure!(
+                    self.printed().matches("Ctrl-C").count() > starts,
+                    "the cluster is not ready"
+                );
                 return Ok(());
             }
             let is_single =
@@ -162,7 +165,7 @@ impl Cluster {
             ensure!(ping.status == 200, "/ping returned {}", ping.status);
             Ok(())
         });
-        answer.await.with_context(|| self.logs())
+        ready.await.with_context(|| self.logs())
     }
 
     /// Starts the cluster with `--fresh`.
@@ -179,33 +182,33 @@ impl Cluster {
         let pid = process.id().context("the cluster has already exited")?;
         let signalled = Command::new("kill").args(["-INT", &pid.to_string()]).status().await?;
         ensure!(signalled.success(), "could not signal the cluster");
-        let ended = tokio::time::timeout(Duration::from_secs(30), process.wait()).await;
+        let exit = tokio::time::timeout(Duration::from_secs(30), process.wait()).await;
         ensure!(
-            ended.context("the cluster did not stop within 30 s")??.success(),
+            exit.context("the cluster did not stop within 30 s")??.success(),
             "the cluster exited with a failure"
         );
         Ok(())
     }
 
-    /// Runs `ekiden local ORDER NODE`, where `order` is `kill`, `stop` or `start`.
-    pub async fn order(&self, order: &str, node: &str) -> Result<String> {
-        self.words(&["local", order, node, "--data"]).await
+    /// Runs `ekiden local ACTION NODE`, where `action` is `kill`, `stop` or `start`.
+    pub async fn control(&self, action: &str, node: &str) -> Result<String> {
+        self.ekiden(&["local", action, node, "--data"]).await
     }
 
-    /// Runs `ekiden` with the arguments `words` on this cluster's data folder, and returns its output.
-    async fn words(&self, words: &[&str]) -> Result<String> {
+    /// Runs `ekiden` with the arguments `args` on this cluster's data folder, and returns its output.
+    async fn ekiden(&self, args: &[&str]) -> Result<String> {
         let mut command = Command::new(&self.program);
-        command.args(words).arg(self.data.path()).stdin(Stdio::null());
+        command.args(args).arg(self.data.path()).stdin(Stdio::null());
         let output = command.output().await?;
-        let said = String::from_utf8_lossy(&output.stdout).into_owned()
+        let text = String::from_utf8_lossy(&output.stdout).into_owned()
             + String::from_utf8_lossy(&output.stderr).as_ref();
-        ensure!(output.status.success(), "`ekiden {}`: {said}", words.join(" "));
-        Ok(said)
+        ensure!(output.status.success(), "`ekiden {}`: {text}", args.join(" "));
+        Ok(text)
     }
 
     /// Runs `ekiden local kill NODE --process_only`, which sends SIGKILL to the node's process alone.
     pub async fn kill_process(&self, node: &str) -> Result<String> {
-        self.words(&["local", "kill", node, "--process_only", "--data"]).await
+        self.ekiden(&["local", "kill", node, "--process_only", "--data"]).await
     }
 
     /// The cluster's network.
@@ -325,7 +328,7 @@ impl Cluster {
         let mut files = vec![self.log()];
         let folder = fs::read_dir(self.data.path().join("logs")).into_iter().flatten();
         files.extend(folder.flatten().map(|entry| entry.path()));
-        let ends = files.iter().map(|file| {
+        let tails = files.iter().map(|file| {
             let text = fs::read_to_string(file).unwrap_or_default();
             let lines: Vec<&str> = text.lines().collect();
             format!(
@@ -334,7 +337,7 @@ impl Cluster {
                 lines[lines.len().saturating_sub(30)..].join("\n")
             )
         });
-        ends.collect::<Vec<_>>().join("\n")
+        tails.collect::<Vec<_>>().join("\n")
     }
 }
 

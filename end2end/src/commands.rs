@@ -29,14 +29,14 @@ fn agents(data: &Path) -> Vec<PathBuf> {
     entries(data).into_iter().filter(is_agent).collect()
 }
 
-/// Ids of all processes whose `/proc/PID/FILE` has an entry that starts with `beginning`. `file` is `cmdline` or
+/// Ids of all processes whose `/proc/PID/FILE` has an entry that starts with `prefix`. `file` is `cmdline` or
 /// `environ`.
-fn processes(file: &str, beginning: &str) -> Vec<u32> {
+fn processes(file: &str, prefix: &str) -> Vec<u32> {
     let pids = entries(Path::new("/proc")).into_iter();
     let pids = pids.filter_map(|path| path.file_name()?.to_str()?.parse::<u32>().ok());
     let has = |pid: &u32| {
         let bytes = fs::read(format!("/proc/{pid}/{file}")).unwrap_or_default();
-        bytes.split(|byte| *byte == 0).any(|part| part.starts_with(beginning.as_bytes()))
+        bytes.split(|byte| *byte == 0).any(|part| part.starts_with(prefix.as_bytes()))
     };
     let mut found: Vec<u32> = pids.filter(has).collect();
     found.sort_unstable();
@@ -51,12 +51,12 @@ pub fn running(data: &Path) -> Vec<u32> {
 /// Process ids of all command executors in the cluster whose data folder is `data`.
 pub fn executors(data: &Path) -> Vec<u32> {
     let folder = data.display().to_string();
-    let of_cluster = processes("cmdline", &folder);
+    let cluster_pids = processes("cmdline", &folder);
     let is_executor = |pid: &u32| {
-        let words = fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default();
-        String::from_utf8_lossy(&words).contains("/ekiden-executor-")
+        let cmdline = fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default();
+        String::from_utf8_lossy(&cmdline).contains("/ekiden-executor-")
     };
-    of_cluster.into_iter().filter(is_executor).collect()
+    cluster_pids.into_iter().filter(is_executor).collect()
 }
 
 /// The cgroups in which the agents run commands.
@@ -120,9 +120,9 @@ pub fn end_all(data: &Path) {
         if pids.is_empty() {
             break;
         }
-        let words = pids.iter().map(u32::to_string);
+        let args = pids.iter().map(u32::to_string);
         let mut kill = Command::new("kill");
-        let killed = kill.arg("-KILL").args(words).stderr(Stdio::null()).status();
+        let killed = kill.arg("-KILL").args(args).stderr(Stdio::null()).status();
         if killed.is_err() {
             break;
         }

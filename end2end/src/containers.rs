@@ -79,20 +79,20 @@ pub async fn labelled(label: &str, value: &str) -> Result<Vec<Container>> {
     if ids.trim().is_empty() {
         return Ok(Vec::new());
     }
-    let words: Vec<&str> = ["inspect"].into_iter().chain(ids.split_whitespace()).collect();
-    Container::all_of(&docker(&words).await?)
+    let args: Vec<&str> = ["inspect"].into_iter().chain(ids.split_whitespace()).collect();
+    Container::all_of(&docker(&args).await?)
 }
 
 /// Runs `docker` and returns its output.
-pub async fn docker(words: &[&str]) -> Result<String> {
+pub async fn docker(args: &[&str]) -> Result<String> {
     let output = Command::new("docker")
-        .args(words)
+        .args(args)
         .stdin(Stdio::null())
         .output()
         .await
         .context("could not start `docker`")?;
     let errors = String::from_utf8_lossy(&output.stderr);
-    ensure!(output.status.success(), "`docker {}` failed: {}", words.join(" "), errors.trim());
+    ensure!(output.status.success(), "`docker {}` failed: {}", args.join(" "), errors.trim());
     Ok(String::from_utf8(output.stdout)?)
 }
 

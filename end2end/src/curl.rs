@@ -36,12 +36,12 @@ impl Reply {
     }
 }
 
-/// Runs `curl` with `words` and parses the response that it prints.
-pub async fn curl(words: &[&str]) -> Result<Reply> {
+/// Runs `curl` with `args` and parses the response that it prints.
+pub async fn curl(args: &[&str]) -> Result<Reply> {
     let mut command = Command::new("curl");
     command
         .args(["--silent", "--show-error", "--include", "--max-time", "30", "--noproxy", "*"])
-        .args(words);
+        .args(args);
     let output = command
         .stdin(Stdio::null())
         .kill_on_drop(true)
@@ -49,7 +49,7 @@ pub async fn curl(words: &[&str]) -> Result<Reply> {
         .await
         .context("could not start `curl`")?;
     let errors = String::from_utf8_lossy(&output.stderr);
-    ensure!(output.status.success(), "`curl {}`: {}", words.join(" "), errors.trim());
+    ensure!(output.status.success(), "`curl {}`: {}", args.join(" "), errors.trim());
     parse(&String::from_utf8_lossy(&output.stdout))
 }
 

@@ -37,7 +37,7 @@ const NETWORK: u8 = 252;
 const MAX_BYTES: u64 = 300 * 1024;
 
 /// Files excluded from the archive: runtime files, unneeded files, and the executor binary, which the agent recreates.
-const LEFT_OUT: [&str; 7] = [
+const EXCLUDED: [&str; 7] = [
     "./cluster_secret",
     "./control.sock",
     "./local.log",
@@ -50,17 +50,17 @@ const LEFT_OUT: [&str; 7] = [
 /// How long to wait for the replicated log to grow large enough to trigger a snapshot.
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(300);
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Ids of the stored apps: one in a container, one without, one that is in the snapshot but not in the log, and one
 /// that was destroyed.
-pub const BOXED: &str = "shop/web";
-pub const PLAIN: &str = "shop/plain";
-const ASLEEP: &str = "shop/asleep";
-const ENDED: &str = "ended";
+pub const DOCKER_APP: &str = "shop/web";
+pub const COMMAND_APP: &str = "shop/plain";
+const SUSPENDED_APP: &str = "shop/asleep";
+const DESTROYED_APP: &str = "ended";
 
 /// What the task of the destroyed app wrote to its sandbox.
-pub const LAST_WORDS: &str = "last words\n";
+pub const FINAL_OUTPUT: &str = "last words\n";
 
 /// Names of all packed folders.
 pub fn names() -> Result<Vec<String>> {
@@ -92,7 +92,7 @@ pub async fn unpack(name: &str) -> Result<Cluster> {
     tar.arg("--extract").arg("--gzip").arg("--file").arg(archive(name));
     let unpacked = tar.arg("--directory").arg(data.path()).status().await?;
     ensure!(unpacked.success(), "`{name}` could not be unpacked");
-    let mut cluster = Cluster::over(data, network, 1)?;
+    let mut cluster = Cluster::with_data(data, network, 1)?;
     settings::use_fixed_key(&cluster)?;
     cluster.set("MESOS_HISTORY_MAX_DAYS", "36500");
     cluster.set("MESOS_GC_DELAY", "5000weeks");
@@ -106,16 +106,16 @@ pub async fn collect_state(cluster: &Cluster) -> Result<Value> {
     let info = get(&cluster.marathon("/v2/info")).await?.expect(200)?;
     let slaves = crate::curl::get_from_leader(&cluster.master("/slaves")).await?.expect(200)?;
     let mut apps = Vec::new();
-    for id in [BOXED, PLAIN, ASLEEP] {
+    for id in [DOCKER_APP, COMMAND_APP, SUSPENDED_APP] {
         let definition = definition(cluster.app(id).await?);
         let url = cluster.marathon(&format!("/v2/apps/{id}/versions"));
         let versions = get(&url).await?.expect(200)?["versions"].take();
-        let mut of_versions = Vec::new();
+        let mut definitions = Vec::new();
         for version in versions.as_array().context("the response has no list `versions`")? {
             let version = version.as_str().context("a version is not a string")?;
-            of_versions.push(get(&format!("{url}/{version}")).await?.expect(200)?);
+            definitions.push(get(&format!("{url}/{version}")).await?.expect(200)?);
         }
-        apps.push(json!({"definition": definition, "versions": of_versions}));
+        apps.push(json!({"definition": definition, "versions": definitions}));
     }
     let tasks = get(&cluster.master("/ekiden/v1/history/tasks")).await?.expect(200)?;
     Ok(json!({
@@ -148,9 +148,9 @@ pub async fn tasks(cluster: &Cluster, id: &str) -> Result<Vec<String>> {
 
 /// Runs a cluster of this build, gives it some history, and packs its data folder as `name`.
 pub async fn make(name: &str) -> Result<()> {
-    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || matches!(letter, '.' | '-');
+    let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || matches!(letter, '.' | '-');
     ensure!(
-        !name.is_empty() && name.chars().all(is_plain),
+        !name.is_empty() && name.chars().all(is_allowed),
         "`{name}` may contain only ASCII letters, digits, `.` and `-`"
     );
     ensure!(
@@ -158,27 +158,26 @@ pub async fn make(name: &str) -> Result<()> {
         "`{name}` already exists and cannot be recreated, because the build that wrote it is gone"
     );
     let network = Network::wait_for(NETWORK).await?;
-    let mut cluster = Cluster::over(TempDir::with_prefix("ekiden-")?, network, 1)?;
+    let mut cluster = Cluster::with_data(TempDir::with_prefix("ekiden-")?, network, 1)?;
     settings::use_fixed_key(&cluster)?;
     cluster.run().await?;
-    let asleep =
-        json!({"id": format!("/{ASLEEP}"), "cmd": "true", "instances": 0, "labels": {"of": "old"}});
+    let asleep = json!({"id": format!("/{SUSPENDED_APP}"), "cmd": "true", "instances": 0, "labels": {"of": "old"}});
     send("POST", &cluster.marathon("/v2/apps"), &asleep).await?.expect(201)?;
     let session = znodes::create(&cluster, "in-snapshot").await?;
     groups::create(&cluster, "in-snapshot").await?;
     settings::create(&cluster, "in-snapshot").await?;
-    grow(&cluster, &session).await?;
+    grow_until_snapshot(&cluster, &session).await?;
     drop(session);
     cluster.stop().await?;
     cluster.set_masters(3);
     cluster.run().await?;
-    live(&cluster).await?;
+    populate(&cluster).await?;
     groups::create(&cluster, "in-log").await?;
     settings::create(&cluster, "in-log").await?;
     let _session = znodes::create(&cluster, "in-log").await?;
     let mut state = collect_state(&cluster).await?;
     state["running"] = json!({
-        BOXED: tasks(&cluster, BOXED).await?, PLAIN: tasks(&cluster, PLAIN).await?,
+        DOCKER_APP: tasks(&cluster, DOCKER_APP).await?, COMMAND_APP: tasks(&cluster, COMMAND_APP).await?,
     });
     cluster.stop().await?;
     commands::end_all(cluster.data());
@@ -194,7 +193,7 @@ pub async fn make(name: &str) -> Result<()> {
 ///
 /// The filler data goes into a znode, which is deleted afterwards. With a large app instead, Marathon's change records
 /// would keep every version of the filler in the data folder.
-async fn grow(cluster: &Cluster, client: &Client) -> Result<()> {
+async fn grow_until_snapshot(cluster: &Cluster, client: &Client) -> Result<()> {
     client.create("/large", b"", &CreateMode::Persistent.with_acls(Acls::anyone_all())).await?;
     let large = vec![b'x'; 900_000];
     let master = cluster.data().join("master-1");
@@ -213,9 +212,9 @@ async fn grow(cluster: &Cluster, client: &Client) -> Result<()> {
 }
 
 /// Creates the state that later builds must recover: running apps (one of them updated once) and ended tasks.
-async fn live(cluster: &Cluster) -> Result<()> {
-    let boxed = json!({
-        "id": format!("/{BOXED}"), "cpus": 0.05, "mem": 32, "instances": 1,
+async fn populate(cluster: &Cluster) -> Result<()> {
+    let docker_app = json!({
+        "id": format!("/{DOCKER_APP}"), "cpus": 0.05, "mem": 32, "instances": 1,
         "cmd": "trap 'exit 0' TERM; while true; do echo open; sleep 1; done",
         "env": {"COLOUR": "red"}, "labels": {"tier": "front"},
         "constraints": [["hostname", "LIKE", ".*"]],
@@ -224,28 +223,28 @@ async fn live(cluster: &Cluster) -> Result<()> {
         "container": {"type": "DOCKER", "docker": {"image": "docker.io/busybox", "network": "BRIDGE",
             "portMappings": [{"containerPort": 80, "hostPort": 0}]}},
     });
-    let plain = json!({
-        "id": format!("/{PLAIN}"), "cpus": 0.05, "mem": 16, "instances": 1, "cmd": "exec sleep 100000",
+    let command_app = json!({
+        "id": format!("/{COMMAND_APP}"), "cpus": 0.05, "mem": 16, "instances": 1, "cmd": "exec sleep 100000",
         "backoffSeconds": 1, "maxLaunchDelaySeconds": 2,
     });
-    for app in [&boxed, &plain] {
+    for app in [&docker_app, &command_app] {
         send("POST", &cluster.marathon("/v2/apps"), app).await?.expect(201)?;
     }
-    for id in [BOXED, PLAIN] {
+    for id in [DOCKER_APP, COMMAND_APP] {
         cluster.settled(id, 1).await?;
     }
     // The update kills the task of the first version.
-    let url = cluster.marathon(&format!("/v2/apps/{BOXED}"));
+    let url = cluster.marathon(&format!("/v2/apps/{DOCKER_APP}"));
     send("PUT", &url, &json!({"env": {"COLOUR": "blue"}})).await?.expect(200)?;
-    cluster.settled(BOXED, 1).await?;
+    cluster.settled(DOCKER_APP, 1).await?;
 
-    let ends = json!({
-        "id": format!("/{ENDED}"), "cpus": 0.05, "mem": 16, "instances": 1,
-        "cmd": format!("printf '{}'; exit 3", LAST_WORDS.escape_default()),
+    let failing_app = json!({
+        "id": format!("/{DESTROYED_APP}"), "cpus": 0.05, "mem": 16, "instances": 1,
+        "cmd": format!("printf '{}'; exit 3", FINAL_OUTPUT.escape_default()),
         "backoffSeconds": 3600, "maxLaunchDelaySeconds": 3600,
     });
-    send("POST", &cluster.marathon("/v2/apps"), &ends).await?.expect(201)?;
-    until("both ended tasks are in the history", PATIENCE, async || {
+    send("POST", &cluster.marathon("/v2/apps"), &failing_app).await?.expect(201)?;
+    until("both ended tasks are in the history", TIMEOUT, async || {
         let tasks = get(&cluster.master("/ekiden/v1/history/tasks")).await?.expect(200)?;
         let rows = tasks["rows"].as_array().context("the history has no list `rows`")?;
         let has = |state: &str| rows.iter().any(|row| row["state"] == state);
@@ -253,7 +252,9 @@ async fn live(cluster: &Cluster) -> Result<()> {
         Ok(())
     })
     .await?;
-    delete(&cluster.marathon(&format!("/v2/apps/{ENDED}?force=true"))).await?.expect(200)?;
+    delete(&cluster.marathon(&format!("/v2/apps/{DESTROYED_APP}?force=true")))
+        .await?
+        .expect(200)?;
     cluster.idle().await
 }
 
@@ -262,7 +263,7 @@ async fn pack(data: &Path, archive: &Path) -> Result<()> {
     let mut tar = Command::new("tar");
     tar.args(["--create", "--sparse", "--hole-detection=raw", "--sort=name"]);
     tar.args(["--owner=root:0", "--group=root:0", "--use-compress-program=gzip --best"]);
-    tar.args(LEFT_OUT.map(|path| format!("--exclude={path}")));
+    tar.args(EXCLUDED.map(|path| format!("--exclude={path}")));
     tar.arg("--file").arg(archive).arg("--directory").arg(data).arg(".");
     ensure!(tar.status().await?.success(), "the folder could not be packed");
     let bytes = fs::metadata(archive)?.len();

@@ -22,7 +22,7 @@ use crate::{
 /// Path of the Docker Engine's socket inside the Debian container.
 pub const DOCKER_SOCKET: &str = "/srv/docker.sock";
 
-const BOOT: Duration = Duration::from_secs(60);
+const BOOT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A Debian container that acts as a machine. On drop, it is removed along with the containers that its agents started.
 #[derive(Debug)]
@@ -43,15 +43,15 @@ impl DebianMachine {
         let socket = env::var("MESOS_DOCKER_SOCKET");
         let socket = socket.unwrap_or_else(|_| "/var/run/docker.sock".to_owned());
         let socket = format!("{socket}:{DOCKER_SOCKET}");
-        let mut words = vec!["run", "--detach", "--name", &machine.name, "--network", "host"];
-        words.extend(["--volume", &shared, "--volume", &socket]);
+        let mut args = vec!["run", "--detach", "--name", &machine.name, "--network", "host"];
+        args.extend(["--volume", &shared, "--volume", &socket]);
         // systemd needs these options to mount file systems and create cgroups.
-        words.extend(["--cap-add", "SYS_ADMIN", "--cgroupns", "private"]);
-        words.extend(["--security-opt", "seccomp=unconfined"]);
-        words.extend(["--security-opt", "apparmor=unconfined"]);
-        words.extend(["--tmpfs", "/run", "--tmpfs", "/run/lock", image]);
-        docker(&words).await?;
-        until("the machine has booted", BOOT, async || {
+        args.extend(["--cap-add", "SYS_ADMIN", "--cgroupns", "private"]);
+        args.extend(["--security-opt", "seccomp=unconfined"]);
+        args.extend(["--security-opt", "apparmor=unconfined"]);
+        args.extend(["--tmpfs", "/run", "--tmpfs", "/run/lock", image]);
+        docker(&args).await?;
+        until("the machine has booted", BOOT_TIMEOUT, async || {
             let state = machine.run("systemctl is-system-running || true").await?;
             ensure!(state.trim() == "running", "its state is `{}`", state.trim());
             Ok(())

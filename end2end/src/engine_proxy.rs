@@ -26,7 +26,7 @@ use tokio::{
 const ENGINE: &str = "/var/run/docker.sock";
 
 /// How long to wait for the agent to make the API call that a test wants to intercept.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// How the proxy treats traffic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -40,9 +40,9 @@ enum Mode {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Where {
     /// The engine has not received the call yet.
-    BeforeTheEngine,
+    BeforeEngine,
     /// The engine has carried out the call, but the agent has not received the response.
-    AfterTheEngine,
+    AfterEngine,
 }
 
 #[derive(Debug)]
@@ -81,7 +81,7 @@ pub struct Held {
 impl Held {
     /// Waits until the call has arrived and returns its request line.
     pub async fn reached(&mut self) -> Result<String> {
-        let line = tokio::time::timeout(PATIENCE, &mut self.reached).await;
+        let line = tokio::time::timeout(TIMEOUT, &mut self.reached).await;
         line.with_context(|| format!("no {} arrived", self.what))?.context("the proxy has stopped")
     }
 
@@ -107,9 +107,9 @@ impl EngineProxy {
         let folder = TempDir::with_prefix("ekiden-engine-")?;
         let socket = folder.path().join("docker.sock");
         let listener = UnixListener::bind(&socket)?;
-        let (mode, watched) = watch::channel(Mode::Open);
+        let (mode, mode_rx) = watch::channel(Mode::Open);
         let rules = Rules::default();
-        let accepting = tokio::spawn(accept(listener, watched, Arc::clone(&rules)));
+        let accepting = tokio::spawn(accept(listener, mode_rx, Arc::clone(&rules)));
         Ok(Self { socket, mode, rules, accepting, _folder: folder })
     }
 
@@ -135,14 +135,14 @@ impl EngineProxy {
 
     /// Holds back the next call whose request line starts with `method` and whose path contains `path`.
     pub fn hold(&self, method: &str, path: &str, place: Where) -> Held {
-        let (reached, has_come) = oneshot::channel();
-        let (go_on, release) = oneshot::channel();
-        let (break_off, hang_up) = oneshot::channel();
+        let (reached, reached_rx) = oneshot::channel();
+        let (release_tx, release) = oneshot::channel();
+        let (hang_up_tx, hang_up) = oneshot::channel();
         let (method, path) = (method.to_owned(), path.to_owned());
         let what = format!("`{method} …{path}…`");
         let rule = Rule { method, path, place, reached, hang_up, release };
         self.rules.lock().unwrap_or_else(PoisonError::into_inner).push(rule);
-        Held { what, reached: has_come, hang_up: Some(break_off), release: go_on }
+        Held { what, reached: reached_rx, hang_up: Some(hang_up_tx), release: release_tx }
     }
 }
 
@@ -175,22 +175,22 @@ async fn connection(
         _ = mode.wait_for(|mode| *mode == Mode::Cut) => return Ok(()),
     };
     let line = String::from_utf8_lossy(&request).lines().next().unwrap_or_default().to_owned();
-    let rule = matching(&rules, &line);
-    if let Some(Rule { place: Where::BeforeTheEngine, reached, hang_up, release, .. }) = rule {
+    let rule = take_matching_rule(&rules, &line);
+    if let Some(Rule { place: Where::BeforeEngine, reached, hang_up, release, .. }) = rule {
         let _ = reached.send(line);
-        let broken_off = async {
+        let hung_up = async {
             match hang_up.await {
                 Ok(()) => to_agent.shutdown().await,
                 Err(_never) => Ok(()),
             }
         };
         let held = hold(&mut from_agent, &mut request, release);
-        let (broken_off, held) = tokio::join!(broken_off, held);
-        broken_off.map_err(anyhow::Error::from).and(held)?;
+        let (hung_up, held) = tokio::join!(hung_up, held);
+        hung_up.map_err(anyhow::Error::from).and(held)?;
         return exchange(request, from_agent, to_agent, mode, None).await;
     }
-    let answer_rule = rule.map(|rule| (line, rule));
-    exchange(request, from_agent, to_agent, mode, answer_rule).await
+    let response_rule = rule.map(|rule| (line, rule));
+    exchange(request, from_agent, to_agent, mode, response_rule).await
 }
 
 /// Keeps reading from the agent until the call is released. The agent may die in the meantime.
@@ -219,18 +219,18 @@ async fn exchange(
     rule: Option<(String, Rule)>,
 ) -> Result<()> {
     let (mut from_engine, mut to_engine) = UnixStream::connect(ENGINE).await?.into_split();
-    open(&mode).await?;
+    wait_until_open(&mode).await?;
     to_engine.write_all(&request).await?;
-    let upwards = async {
-        let passed = pass(from_agent, &mut to_engine, mode.clone()).await;
+    let upstream = async {
+        let copied = forward(from_agent, &mut to_engine, mode.clone()).await;
         // If the agent disconnects, keep the connection to the engine open, because closing it would make the engine
         // cancel the call.
-        match passed {
+        match copied {
             Ok(()) => std::future::pending().await,
             Err(error) => Err::<(), _>(error),
         }
     };
-    let downwards = async {
+    let downstream = async {
         if let Some((line, rule)) = rule {
             let mut first = vec![0; 64 << 10];
             let read = from_engine.read(&mut first).await?;
@@ -238,16 +238,16 @@ async fn exchange(
             rule.release.await?;
             to_agent.write_all(&first[..read]).await?;
         }
-        pass(from_engine, &mut to_agent, mode.clone()).await
+        forward(from_engine, &mut to_agent, mode.clone()).await
     };
     tokio::select! {
-        ended = upwards => ended,
-        ended = downwards => ended,
+        result = upstream => result,
+        result = downstream => result,
     }
 }
 
 /// Copies bytes until the stream ends. Pauses while the proxy is stalled, and fails if connections are cut.
-async fn pass(
+async fn forward(
     mut from: OwnedReadHalf,
     to: &mut OwnedWriteHalf,
     mut mode: watch::Receiver<Mode>,
@@ -258,7 +258,7 @@ async fn pass(
             read = from.read(&mut bytes) => read?,
             _ = mode.wait_for(|mode| *mode == Mode::Cut) => anyhow::bail!("the test has cut the connection"),
         };
-        open(&mode).await?;
+        wait_until_open(&mode).await?;
         if read == 0 {
             return Ok(());
         }
@@ -267,7 +267,7 @@ async fn pass(
 }
 
 /// Waits until the proxy is no longer stalled. Fails if connections are cut.
-async fn open(mode: &watch::Receiver<Mode>) -> Result<()> {
+async fn wait_until_open(mode: &watch::Receiver<Mode>) -> Result<()> {
     let mut mode = mode.clone();
     let mode = *mode.wait_for(|mode| *mode != Mode::Stalled).await?;
     ensure!(mode == Mode::Open, "the test has cut the connection");
@@ -283,7 +283,7 @@ pub(crate) async fn head(from: &mut (impl AsyncRead + Unpin)) -> Result<Vec<u8>>
     Ok(request)
 }
 
-fn matching(rules: &Rules, line: &str) -> Option<Rule> {
+fn take_matching_rule(rules: &Rules, line: &str) -> Option<Rule> {
     let mut rules = rules.lock().unwrap_or_else(PoisonError::into_inner);
     let found = rules
         .iter()

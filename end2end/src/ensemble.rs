@@ -25,7 +25,7 @@ use crate::{commands, plain_http};
 /// The numbers of the masters.
 pub const MASTERS: [usize; 3] = [1, 2, 3];
 /// How long the cluster may take to recover.
-pub const PATIENCE: Duration = Duration::from_secs(60);
+pub const TIMEOUT: Duration = Duration::from_secs(60);
 const ZK: &str = "zk://192.0.2.1:2181,192.0.2.2:2181,192.0.2.3:2181/mesos";
 
 /// A three-master cluster on simulated machines. Dropping it stops all its processes.
@@ -35,7 +35,7 @@ pub struct Ensemble {
     processes: [Option<Child>; 4],
     machines: Vec<OwnMachine>,
     /// The calling thread's original network namespace.
-    home: File,
+    original_namespace: File,
 }
 
 /// Which masters currently lead Raft, Mesos and Marathon.
@@ -56,8 +56,8 @@ pub const fn next(master: usize) -> usize {
     master % 3 + 1
 }
 
-/// Sends a request to a master, and returns the JSON of a successful answer.
-pub async fn ask(
+/// Sends a request to a master, and returns the JSON of a successful response.
+pub async fn call(
     master: usize,
     port: u16,
     method: &str,
@@ -66,15 +66,15 @@ pub async fn ask(
 ) -> Result<Value> {
     let (address, body) =
         (address(master, port), if body.is_null() { String::new() } else { body.to_string() });
-    let answer =
+    let response =
         timeout(Duration::from_secs(10), plain_http::request(&address, method, path, &body))
             .await??;
-    serde_json::from_str(&answer).with_context(|| format!("{method} {path} returned {answer}"))
+    serde_json::from_str(&response).with_context(|| format!("{method} {path} returned {response}"))
 }
 
-/// Sends a GET request using [`ask`].
+/// Sends a GET request using [`call`].
 pub async fn get(master: usize, port: u16, path: &str) -> Result<Value> {
-    ask(master, port, "GET", path, &Value::Null).await
+    call(master, port, "GET", path, &Value::Null).await
 }
 
 impl Ensemble {
@@ -112,7 +112,7 @@ impl Ensemble {
         let ensemble = Self {
             processes: Default::default(),
             machines,
-            home: File::open("/proc/thread-self/ns/net")?,
+            original_namespace: File::open("/proc/thread-self/ns/net")?,
         };
         for n in 0..=3 {
             let (role, last) = if n == 0 { ("slave", 11) } else { ("master", n) };
@@ -182,10 +182,10 @@ impl Ensemble {
         )
     }
 
-    fn launch(&mut self, number: usize, words: &[&str]) -> Result<()> {
+    fn launch(&mut self, number: usize, args: &[&str]) -> Result<()> {
         if self.processes[number].is_none() {
             let machine = &self.machines[number];
-            self.processes[number] = Some(machine.node(name(number), machine.program(), words)?);
+            self.processes[number] = Some(machine.node(name(number), machine.program(), args)?);
         }
         Ok(())
     }
@@ -204,13 +204,13 @@ impl Ensemble {
         if let Some(mut process) = self.processes[master].take() {
             // Take stdin first: `wait` would otherwise close it, and a node shuts down when its stdin closes.
             let _input = process.stdin.take();
-            timeout(PATIENCE, process.wait()).await.with_context(|| self.logs())??;
+            timeout(TIMEOUT, process.wait()).await.with_context(|| self.logs())??;
         }
         Ok(self.machines[master].log("node"))
     }
 
     /// Injects a fault into a master until [`Self::heal`] is called.
-    pub async fn inflict(&mut self, fault: Fault, master: usize) -> Result<()> {
+    pub async fn inject(&mut self, fault: Fault, master: usize) -> Result<()> {
         // Packets sent to an unused MAC address are dropped silently.
         let mute =
             |to| format!("ip neighbour replace 192.0.2.{to} lladdr 02:00:00:00:00:99 dev eth0;");
@@ -248,10 +248,10 @@ impl Ensemble {
 
     /// Waits until all three masters are in service and agree on the leaders, and the agent is registered.
     pub async fn leaders(&self) -> Result<Leaders> {
-        let agreed = until("all masters are in service", PATIENCE, async || {
-            let leaders = seen_by(1).await?;
+        let agreed = until("all masters are in service", TIMEOUT, async || {
+            let leaders = leaders_seen_by(1).await?;
             ensure!(
-                leaders == seen_by(2).await? && leaders == seen_by(3).await?,
+                leaders == leaders_seen_by(2).await? && leaders == leaders_seen_by(3).await?,
                 "the masters disagree"
             );
             let agents = get(leaders.mesos, 5050, "/slaves").await?;
@@ -262,10 +262,10 @@ impl Ensemble {
     }
 
     /// Runs `ekiden` against the cluster and returns its output. On failure, the error contains the output.
-    pub async fn ekiden(&self, words: &[&str]) -> Result<String> {
+    pub async fn ekiden(&self, args: &[&str]) -> Result<String> {
         let output = self.machines[0]
             .command(self.machines[0].program())
-            .args(words)
+            .args(args)
             .env("MESOS_MASTER", ZK)
             .output()
             .await?;
@@ -316,7 +316,7 @@ const fn name(machine: usize) -> &'static str {
     if machine == 0 { "agent-1" } else { "node" }
 }
 
-async fn seen_by(master: usize) -> Result<Leaders> {
+async fn leaders_seen_by(master: usize) -> Result<Leaders> {
     let Members { members } =
         serde_json::from_value(get(master, 5050, wire::members::PATH).await?)?;
     ensure!(members.iter().filter(|it| it.is_in_service()).count() == 3, "{members:?}");
@@ -334,6 +334,9 @@ impl Drop for Ensemble {
     fn drop(&mut self) {
         self.processes = Default::default();
         commands::end_all(&self.machines[0].path(""));
-        let _ = move_into_link_name_space(self.home.as_fd(), Some(LinkNameSpaceType::Network));
+        let _ = move_into_link_name_space(
+            self.original_namespace.as_fd(),
+            Some(LinkNameSpaceType::Network),
+        );
     }
 }

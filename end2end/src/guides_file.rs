@@ -12,21 +12,21 @@ use anyhow::{Context, Result};
 #[derive(Debug)]
 pub struct GuidesFile {
     path: PathBuf,
-    before: Option<Vec<u8>>,
+    original: Option<Vec<u8>>,
     _lock: File,
 }
 
 impl GuidesFile {
     /// Waits until no other test uses the file, saves its content and removes it.
     pub async fn take() -> Result<Self> {
-        let place = std::env::temp_dir().join("ekiden-guides-file.lock");
-        let lock = File::options().create(true).append(true).open(&place);
-        let lock = lock.with_context(|| format!("could not open {}", place.display()))?;
+        let lock_path = std::env::temp_dir().join("ekiden-guides-file.lock");
+        let lock = File::options().create(true).append(true).open(&lock_path);
+        let lock = lock.with_context(|| format!("could not open {}", lock_path.display()))?;
         let lock = tokio::task::spawn_blocking(move || lock.lock().map(|()| lock)).await??;
         let path = PathBuf::from("/mnt/test");
-        let before = fs::read(&path).ok();
+        let original = fs::read(&path).ok();
         let _ = fs::remove_file(&path);
-        Ok(Self { path, before, _lock: lock })
+        Ok(Self { path, original, _lock: lock })
     }
 
     /// Path of the file.
@@ -37,7 +37,7 @@ impl GuidesFile {
 
 impl Drop for GuidesFile {
     fn drop(&mut self) {
-        let _ = match &self.before {
+        let _ = match &self.original {
             Some(bytes) => fs::write(&self.path, bytes),
             None => fs::remove_file(&self.path),
         };

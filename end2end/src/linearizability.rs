@@ -54,18 +54,18 @@ mod tests {
     use super::*;
 
     /// Brute-force check: tries every ordering of the operations that is consistent with their start and end times.
-    fn has_an_order(left: &[Operation], value: Option<u64>) -> bool {
-        left.is_empty()
-            || left.iter().enumerate().any(|(index, next)| {
-                let rest = [&left[..index], &left[index + 1..]].concat();
+    fn has_valid_order(remaining: &[Operation], value: Option<u64>) -> bool {
+        remaining.is_empty()
+            || remaining.iter().enumerate().any(|(index, next)| {
+                let rest = [&remaining[..index], &remaining[index + 1..]].concat();
                 rest.iter().all(|other| other.end >= next.start)
                     && (next.is_write || value == Some(next.value))
-                    && has_an_order(&rest, Some(next.value))
+                    && has_valid_order(&rest, Some(next.value))
             })
     }
 
     #[test]
-    fn the_checker_agrees_with_trying_every_order() {
+    fn the_checker_agrees_with_brute_force() {
         let mut random = runtime::Seeded::new(1);
         let mut accepted = 0;
         for _ in 0..5_000 {
@@ -86,7 +86,7 @@ mod tests {
                     }
                 })
                 .collect();
-            assert_eq!(check(&history).is_ok(), has_an_order(&history, None), "{history:?}");
+            assert_eq!(check(&history).is_ok(), has_valid_order(&history, None), "{history:?}");
             accepted += u32::from(check(&history).is_ok());
         }
         assert!((500..4_500).contains(&accepted), "{accepted}");

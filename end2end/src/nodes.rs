@@ -34,9 +34,9 @@ impl Nodes {
         Ok(Self { program: cluster::program()?, network: Network::take()?, folder, label })
     }
 
-    /// Starts the master with the extra arguments in `more`. The master stops when the returned handle is dropped.
-    pub fn master(&self, more: &[&str]) -> Result<Child> {
-        self.start("master", 1, more)
+    /// Starts the master with additional arguments. The master stops when the returned handle is dropped.
+    pub fn master(&self, extra_args: &[&str]) -> Result<Child> {
+        self.start("master", 1, extra_args)
     }
 
     /// Starts the only agent. It stops when the returned handle is dropped, but its containers keep running.
@@ -51,14 +51,14 @@ impl Nodes {
     }
 
     /// Starts the subcommand `role`, listening on the address whose last octet is `host`.
-    pub fn start(&self, role: &str, host: u8, more: &[&str]) -> Result<Child> {
-        let log = fs::OpenOptions::new().create(true).append(true).open(self.log_of(role))?;
+    pub fn start(&self, role: &str, host: u8, extra_args: &[&str]) -> Result<Child> {
+        let log = fs::OpenOptions::new().create(true).append(true).open(self.log_path(role))?;
         Command::new(&self.program)
             .arg(role)
             .arg(format!("--ip={}", self.network.address(host)))
             .args((role != "dns").then(|| format!("--work_dir={}", self.work_dir(role).display())))
             .arg("--follow_stdin")
-            .args(more)
+            .args(extra_args)
             // The configuration in the machine's own `/etc` does not apply to this cluster.
             .env("EKIDEN_CONFIG_ROOT", self.folder.path())
             .stdin(Stdio::piped())
@@ -86,10 +86,10 @@ impl Nodes {
 
     /// Log of `master` or `agent`, including earlier runs.
     pub fn log(&self, role: &str) -> String {
-        fs::read_to_string(self.log_of(role)).unwrap_or_default()
+        fs::read_to_string(self.log_path(role)).unwrap_or_default()
     }
 
-    fn log_of(&self, role: &str) -> PathBuf {
+    fn log_path(&self, role: &str) -> PathBuf {
         self.folder.path().join(format!("{role}.log"))
     }
 

@@ -21,7 +21,7 @@ use crate::{
 };
 
 /// How long an engine may take to answer, or to stop its containers and exit.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A Docker Engine. Dropping it removes its containers, its mounts and its data.
 #[derive(Debug)]
@@ -50,11 +50,11 @@ impl OwnEngine {
             flags: flags.iter().map(|flag| (*flag).to_owned()).collect(),
             daemon: None,
         };
-        engine.namespace_is_made().await?;
+        engine.wait_for_namespace().await?;
         // Keeps the engine from reading the machine's own `/etc/docker/daemon.json`.
         fs::write(engine.file("daemon.json"), "{}\n")?;
         engine.run().await?;
-        engine.take_image(image).await?;
+        engine.copy_image(image).await?;
         Ok(engine)
     }
 
@@ -63,7 +63,7 @@ impl OwnEngine {
         ensure!(self.daemon.is_none(), "the engine is already running");
         // A killed engine leaves its PID file behind. If another process has reused that PID, the next engine would
         // refuse to start.
-        let _not_there = fs::remove_file(self.file("docker.pid"));
+        let _may_be_missing = fs::remove_file(self.file("docker.pid"));
         let log = fs::OpenOptions::new().create(true).append(true).open(self.file("log"))?;
         let pid = self.namespace.id().context("the network namespace is gone")?;
         let mut command = Command::new("nsenter");
@@ -81,7 +81,7 @@ impl OwnEngine {
         command.env("DOCKER_SERVICE_PREFER_OFFLINE_IMAGE", "1");
         let daemon = command.stdout(log.try_clone()?).stderr(log).kill_on_drop(true).spawn();
         self.daemon = Some(daemon.context("could not start `dockerd`")?);
-        until("the engine answers", PATIENCE, async || self.docker(&["version"]).await.map(drop))
+        until("the engine answers", TIMEOUT, async || self.docker(&["version"]).await.map(drop))
             .await
             .with_context(|| fs::read_to_string(self.file("log")).unwrap_or_default())
     }
@@ -97,11 +97,11 @@ impl OwnEngine {
         self.signal("-KILL").await?;
         // Remove containerd's PID file. containerd dies with the engine, but its PID exists until the process is
         // reaped, and the next engine would read the file and wait for that PID to disappear.
-        let helper = self.file("exec/containerd/containerd.pid");
-        let pid = fs::read_to_string(&helper)
+        let pid_file = self.file("exec/containerd/containerd.pid");
+        let pid = fs::read_to_string(&pid_file)
             .context("could not read the process id of the engine's containerd")?;
-        let _has_died = Command::new("kill").args(["-KILL", pid.trim()]).status().await?;
-        Ok(fs::remove_file(helper)?)
+        let _may_be_gone = Command::new("kill").args(["-KILL", pid.trim()]).status().await?;
+        Ok(fs::remove_file(pid_file)?)
     }
 
     async fn signal(&mut self, signal: &str) -> Result<()> {
@@ -109,8 +109,8 @@ impl OwnEngine {
         let pid = daemon.id().context("the engine has already exited")?.to_string();
         let sent = Command::new("kill").args([signal, &pid]).status().await?;
         ensure!(sent.success(), "could not signal the engine");
-        let ended = tokio::time::timeout(PATIENCE, daemon.wait()).await;
-        ended.context("the engine did not exit in time")??;
+        let exit = tokio::time::timeout(TIMEOUT, daemon.wait()).await;
+        exit.context("the engine did not exit in time")??;
         Ok(())
     }
 
@@ -120,10 +120,10 @@ impl OwnEngine {
     }
 
     /// Runs `docker` with this engine.
-    pub async fn docker(&self, words: &[&str]) -> Result<String> {
+    pub async fn docker(&self, args: &[&str]) -> Result<String> {
         let host = self.host();
-        let words: Vec<&str> = ["--host", &host].into_iter().chain(words.iter().copied()).collect();
-        containers::docker(&words).await
+        let args: Vec<&str> = ["--host", &host].into_iter().chain(args.iter().copied()).collect();
+        containers::docker(&args).await
     }
 
     /// All containers of this engine, including exited ones.
@@ -132,23 +132,23 @@ impl OwnEngine {
         if ids.trim().is_empty() {
             return Ok(Vec::new());
         }
-        let words: Vec<&str> = ["inspect"].into_iter().chain(ids.split_whitespace()).collect();
-        Container::all_of(&self.docker(&words).await?)
+        let args: Vec<&str> = ["inspect"].into_iter().chain(ids.split_whitespace()).collect();
+        Container::all_of(&self.docker(&args).await?)
     }
 
-    async fn take_image(&self, image: &str) -> Result<()> {
+    async fn copy_image(&self, image: &str) -> Result<()> {
         let archive = self.file("image.tar").display().to_string();
         containers::docker(&["save", "--output", &archive, image]).await?;
         self.docker(&["load", "--input", &archive]).await?;
         Ok(fs::remove_file(archive)?)
     }
 
-    async fn namespace_is_made(&mut self) -> Result<()> {
+    async fn wait_for_namespace(&mut self) -> Result<()> {
         use tokio::io::AsyncReadExt as _;
-        let mut said = [0; 3];
+        let mut line = [0; 3];
         let output =
             self.namespace.stdout.as_mut().context("the output of `unshare` is not piped")?;
-        output.read_exact(&mut said).await.context("could not create a network namespace")?;
+        output.read_exact(&mut line).await.context("could not create a network namespace")?;
         Ok(())
     }
 

@@ -19,7 +19,7 @@ use tokio::{
 use crate::{cluster, waiting::until};
 
 /// How long to wait for a node to reach an expected state.
-pub const PATIENCE: Duration = Duration::from_secs(30);
+pub const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A simulated machine. A helper process keeps its network namespace alive until that process's stdin is closed.
 #[derive(Debug)]
@@ -34,12 +34,12 @@ impl OwnMachine {
     /// Creates a namespace with these addresses. Use addresses reserved for documentation (RFC 5737), which no real
     /// machine has.
     pub async fn start(addresses: &[&str]) -> Result<Self> {
-        let mut set_up = "ip link set lo up".to_owned();
+        let mut setup = "ip link set lo up".to_owned();
         for address in addresses {
-            set_up += &format!(" && ip address add {address}/32 dev lo");
+            setup += &format!(" && ip address add {address}/32 dev lo");
         }
         let mut holder = Command::new("unshare")
-            .args(["--net", "sh", "-c", &format!("{set_up} && echo ready && exec cat")])
+            .args(["--net", "sh", "-c", &format!("{setup} && echo ready && exec cat")])
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .kill_on_drop(true)
@@ -88,10 +88,10 @@ impl OwnMachine {
     }
 
     /// Starts a node with its own work folder. The node logs to `NAME.log` and stops when the test ends.
-    pub fn node(&self, name: &str, program: &Path, words: &[&str]) -> Result<Child> {
+    pub fn node(&self, name: &str, program: &Path, args: &[&str]) -> Result<Child> {
         let log = fs::File::create(self.path(&format!("{name}.log")))?;
         let mut command = self.command(program);
-        command.args(words).arg(format!("--work_dir={}", self.path(name).display()));
+        command.args(args).arg(format!("--work_dir={}", self.path(name).display()));
         command.env("EKIDEN_CONFIG_ROOT", self.folder.path());
         command.arg("--follow_stdin").stdin(Stdio::piped()).stdout(log.try_clone()?).stderr(log);
         command.spawn().with_context(|| format!("could not start {name}"))
@@ -102,21 +102,21 @@ impl OwnMachine {
         fs::read_to_string(self.path(&format!("{name}.log"))).unwrap_or_default()
     }
 
-    /// Waits until the log of a node contains `words`.
-    pub async fn says(&self, name: &str, words: &str) -> Result<()> {
-        until(&format!("{name} logs `{words}`"), PATIENCE, async || {
+    /// Waits until the log of a node contains `text`.
+    pub async fn wait_for_log(&self, name: &str, text: &str) -> Result<()> {
+        until(&format!("{name} logs `{text}`"), TIMEOUT, async || {
             let log = self.log(name);
-            ensure!(log.contains(words), "{log}");
+            ensure!(log.contains(text), "{log}");
             Ok(())
         })
         .await
     }
 
     /// Sends a request with `curl` from this namespace and returns the status code and the body.
-    pub async fn ask(&self, url: &str, words: &[&str]) -> Result<(String, String)> {
+    pub async fn curl(&self, url: &str, args: &[&str]) -> Result<(String, String)> {
         let mut command = self.command("curl");
         command.args(["--silent", "--max-time", "10", "--write-out", "\n%{http_code}"]);
-        let output = command.args(words).arg(url).stdin(Stdio::null()).output().await?;
+        let output = command.args(args).arg(url).stdin(Stdio::null()).output().await?;
         let text = String::from_utf8_lossy(&output.stdout).into_owned();
         let (body, status) = text.rsplit_once('\n').context("curl printed no status code")?;
         Ok((status.to_owned(), body.to_owned()))

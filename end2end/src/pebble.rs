@@ -18,7 +18,7 @@ use crate::{
     waiting::until,
 };
 
-const LIMIT: Duration = Duration::from_secs(60);
+const START_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A running CA, stopped on drop.
 #[derive(Debug)]
@@ -32,18 +32,18 @@ impl Pebble {
     /// Starts the CA on `ip`. It sends all challenge requests to `entry` and issues certificates valid for `lifetime`.
     pub async fn start(ip: Ipv4Addr, entry: SocketAddrV4, lifetime: Duration) -> Result<Self> {
         let folder = tempfile::tempdir()?;
-        let own = folder.path().join("own.pem");
-        self_signed(&own, &format!("IP:{ip}")).await?;
+        let server_pem = folder.path().join("own.pem");
+        self_signed(&server_pem, &format!("IP:{ip}")).await?;
         let config = json!({"pebble": {
             "listenAddress": format!("{ip}:14000"), "managementListenAddress": format!("{ip}:15000"),
-            "certificate": own, "privateKey": own, "httpPort": entry.port(), "tlsPort": entry.port(),
+            "certificate": server_pem, "privateKey": server_pem, "httpPort": entry.port(), "tlsPort": entry.port(),
             "certificateValidityPeriod": lifetime.as_secs(),
         }});
         fs::write(folder.path().join("config.json"), config.to_string())?;
         let log = File::create(folder.path().join("log"))?;
-        let spawn = |program: &str, words: &str| {
+        let spawn = |program: &str, args: &str| {
             Command::new(program)
-                .args(words.split(' '))
+                .args(args.split(' '))
                 .envs([("PEBBLE_VA_NOSLEEP", "1"), ("PEBBLE_WFE_NONCEREJECT", "0")])
                 .current_dir(folder.path())
                 .stdin(Stdio::null())
@@ -62,8 +62,9 @@ impl Pebble {
             spawn("pebble", &format!("-config=config.json -dnsserver={ip}:8053"))?,
         ];
         let pebble = Self { ip, _processes: processes, folder };
-        let (trusted, url) = (own.display().to_string(), format!("https://{ip}:15000/roots/0"));
-        let root = until("pebble answers", LIMIT, async || {
+        let (trusted, url) =
+            (server_pem.display().to_string(), format!("https://{ip}:15000/roots/0"));
+        let root = until("pebble answers", START_TIMEOUT, async || {
             tokio::net::TcpStream::connect((ip, 14_000)).await?;
             tokio::net::TcpStream::connect((ip, 8_055)).await?;
             curl(&["--http1.1", "--cacert", &trusted, &url]).await
@@ -107,12 +108,12 @@ impl Pebble {
 
 /// Writes a new key and a certificate for `name`, such as `DNS:shop.test`, into one file.
 pub async fn self_signed(path: &Path, name: &str) -> Result<()> {
-    let words = format!(
+    let args = format!(
         "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout - -days 2 -subj /O=Test \
          -addext basicConstraints=CA:FALSE -addext subjectAltName={name}"
     );
-    let made = Command::new("openssl").args(words.split(' ')).output().await;
-    let made = made.context("could not start `openssl`")?;
-    ensure!(made.status.success(), "openssl: {}", String::from_utf8_lossy(&made.stderr));
-    Ok(fs::write(path, made.stdout)?)
+    let output = Command::new("openssl").args(args.split(' ')).output().await;
+    let output = output.context("could not start `openssl`")?;
+    ensure!(output.status.success(), "openssl: {}", String::from_utf8_lossy(&output.stderr));
+    Ok(fs::write(path, output.stdout)?)
 }

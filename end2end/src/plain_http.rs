@@ -12,8 +12,8 @@ pub async fn exchange(
     path: &str,
     body: &str,
 ) -> Result<(u16, String)> {
-    let (status, answer) = send(stream, host, &format!("{method} {path} HTTP/1.1"), body).await?;
-    Ok((status, String::from_utf8_lossy(&answer).into_owned()))
+    let (status, response) = send(stream, host, &format!("{method} {path} HTTP/1.1"), body).await?;
+    Ok((status, String::from_utf8_lossy(&response).into_owned()))
 }
 
 /// Like [`exchange`], but takes the whole request line and returns the body as it was received.
@@ -28,11 +28,11 @@ pub async fn send(
         body.len()
     );
     stream.write_all(request.as_bytes()).await?;
-    let mut answer = Vec::new();
-    stream.read_to_end(&mut answer).await?;
-    let end = answer.windows(4).position(|bytes| bytes == b"\r\n\r\n");
-    let body = answer.split_off(end.context("the response has no header section")? + 4);
-    let head = String::from_utf8_lossy(&answer);
+    let mut response = Vec::new();
+    stream.read_to_end(&mut response).await?;
+    let end = response.windows(4).position(|bytes| bytes == b"\r\n\r\n");
+    let body = response.split_off(end.context("the response has no header section")? + 4);
+    let head = String::from_utf8_lossy(&response);
     let status =
         head.split_whitespace().nth(1).context("the response has no status code")?.parse()?;
     Ok((status, body))
@@ -41,7 +41,7 @@ pub async fn send(
 /// Sends one request to `authority` (`host:port`) and fails unless the status is 2xx.
 pub async fn request(authority: &str, method: &str, path: &str, body: &str) -> Result<String> {
     let stream = TcpStream::connect(authority).await?;
-    let (status, answer) = exchange(stream, authority, method, path, body).await?;
-    ensure!((200..300).contains(&status), "{method} {path} returned {status}: {answer}");
-    Ok(answer)
+    let (status, response) = exchange(stream, authority, method, path, body).await?;
+    ensure!((200..300).contains(&status), "{method} {path} returned {status}: {response}");
+    Ok(response)
 }

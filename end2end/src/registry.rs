@@ -19,10 +19,10 @@ use self::gate::{Gate, Pace};
 use crate::{containers::docker, curl, waiting::until};
 
 /// How long the registry may take to answer.
-const START: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Size of each image's layer. The content is random, so that images share no layer.
-const LAYER: usize = 4 << 20;
+const LAYER_BYTES: usize = 4 << 20;
 
 /// User name for a private registry.
 pub const USER: &str = "puller";
@@ -55,9 +55,9 @@ impl Registry {
         Self::start_with(auth, 401).await
     }
 
-    /// Starts a registry with `auth` in its configuration. `answer` is the expected status of a request without
-    /// credentials.
-    async fn start_with(auth: &str, answer: u16) -> Result<Self> {
+    /// Starts a registry with `auth` in its configuration. `anonymous_status` is the expected status of a request
+    /// without credentials.
+    async fn start_with(auth: &str, anonymous_status: u16) -> Result<Self> {
         let folder = TempDir::with_prefix("ekiden-registry-")?;
         let port = free_port()?;
         let file = |name: &str| folder.path().join(name);
@@ -73,9 +73,9 @@ impl Registry {
                 file("data").display()
             ),
         )?;
-        let pushes = file("pushes");
-        fs::create_dir(&pushes)?;
-        fs::write(pushes.join("config.json"), config(port, PASSWORD))?;
+        let push_config = file("pushes");
+        fs::create_dir(&push_config)?;
+        fs::write(push_config.join("config.json"), config(port, PASSWORD))?;
         let log = fs::File::create(file("log"))?;
         let process = Command::new("docker-registry")
             .arg("serve")
@@ -88,9 +88,13 @@ impl Registry {
             .context(
                 "could not start `docker-registry` (Debian: apt-get install docker-registry)",
             )?;
-        until("the registry answers", START, async || {
+        until("the registry answers", TIMEOUT, async || {
             let reply = curl::get(&format!("http://127.0.0.1:{port}/v2/")).await?;
-            ensure!(reply.status == answer, "the registry returned status {}", reply.status);
+            ensure!(
+                reply.status == anonymous_status,
+                "the registry returned status {}",
+                reply.status
+            );
             Ok(())
         })
         .await
@@ -117,7 +121,7 @@ impl Registry {
     /// Builds an image from busybox and a layer with random content, pushes it, and removes it from the Docker Engine.
     /// Returns the name by which the image can be pulled.
     pub async fn push(&mut self, name: &str) -> Result<String> {
-        let mut random = vec![0; LAYER];
+        let mut random = vec![0; LAYER_BYTES];
         tokio::fs::File::open("/dev/urandom").await?.read_exact(&mut random).await?;
         let layer = self.folder.path().join("random");
         fs::write(&layer, random)?;
@@ -126,12 +130,12 @@ impl Registry {
         let container = container.trim();
         let copied =
             docker(&["cp", &layer.display().to_string(), &format!("{container}:/random")]).await;
-        let made = match copied {
+        let committed = match copied {
             Ok(_) => docker(&["commit", container, &direct]).await,
             failed => failed,
         };
         docker(&["rm", container]).await?;
-        made?;
+        committed?;
         let settings = self.folder.path().join("pushes").display().to_string();
         docker(&["--config", &settings, "push", &direct]).await?;
         docker(&["rmi", &direct]).await?;
@@ -160,8 +164,8 @@ impl Registry {
     }
 
     /// Waits until the proxy has stalled at least `layers` downloads in total.
-    pub async fn has_stopped(&self, layers: usize) -> Result<()> {
-        self.gate.has_stopped(layers, START).await
+    pub async fn wait_for_stalls(&self, layers: usize) -> Result<()> {
+        self.gate.wait_for_stalls(layers, TIMEOUT).await
     }
 }
 

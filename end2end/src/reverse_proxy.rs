@@ -23,7 +23,7 @@ const BAD_GATEWAY: &[u8] =
 /// Path of a console's event stream.
 const EVENTS: &str = "/ui/api/v1/events";
 /// How long a browser may take to open its event stream again.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The proxy. It stops when this value is dropped.
 #[derive(Debug)]
@@ -39,9 +39,10 @@ impl ReverseProxy {
     pub async fn start(address: Ipv4Addr, server: &str) -> Result<Self> {
         let listener = TcpListener::bind((address, 0)).await?;
         let address = listener.local_addr()?;
-        let (is_down, watched) = watch::channel(false);
-        let (refuses, refused_streams) = watch::channel(0);
-        let accepting = tokio::spawn(accept(listener, server.into(), watched, Arc::new(refuses)));
+        let (is_down, is_down_rx) = watch::channel(false);
+        let (refused_count, refused_streams) = watch::channel(0);
+        let accepting =
+            tokio::spawn(accept(listener, server.into(), is_down_rx, Arc::new(refused_count)));
         Ok(Self { address, is_down, refused_streams, accepting })
     }
 
@@ -63,7 +64,7 @@ impl ReverseProxy {
     /// Waits until an event stream has been answered with 502.
     pub async fn has_refused_a_stream(&self) -> Result<()> {
         let mut refused = self.refused_streams.clone();
-        tokio::time::timeout(PATIENCE, refused.wait_for(|count| *count > 0))
+        tokio::time::timeout(TIMEOUT, refused.wait_for(|count| *count > 0))
             .await
             .context("no event stream was requested")??;
         Ok(())
@@ -80,14 +81,14 @@ async fn accept(
     listener: TcpListener,
     server: Arc<str>,
     is_down: watch::Receiver<bool>,
-    refuses: Arc<watch::Sender<usize>>,
+    refused_count: Arc<watch::Sender<usize>>,
 ) {
     while let Ok((browser, _)) = listener.accept().await {
-        let (server, is_down, refuses) =
-            (Arc::clone(&server), is_down.clone(), Arc::clone(&refuses));
+        let (server, is_down, refused_count) =
+            (Arc::clone(&server), is_down.clone(), Arc::clone(&refused_count));
         tokio::spawn(async move {
             // Broken connections are expected here.
-            let _ = connection(browser, &server, is_down, &refuses).await;
+            let _ = connection(browser, &server, is_down, &refused_count).await;
         });
     }
 }
@@ -96,7 +97,7 @@ async fn connection(
     mut browser: TcpStream,
     server: &str,
     mut is_down: watch::Receiver<bool>,
-    refuses: &watch::Sender<usize>,
+    refused_count: &watch::Sender<usize>,
 ) -> Result<()> {
     let request = head(&mut browser).await?;
     let is_refused = *is_down.borrow();
@@ -104,14 +105,14 @@ async fn connection(
         browser.write_all(BAD_GATEWAY).await?;
         browser.shutdown().await?;
         if String::from_utf8_lossy(&request).starts_with(&format!("GET {EVENTS}")) {
-            refuses.send_modify(|count| *count += 1);
+            refused_count.send_modify(|count| *count += 1);
         }
         return Ok(());
     }
     let mut server = TcpStream::connect(server).await?;
     server.write_all(&request).await?;
     tokio::select! {
-        ended = copy_bidirectional(&mut browser, &mut server) => { ended?; }
+        result = copy_bidirectional(&mut browser, &mut server) => { result?; }
         _ = is_down.wait_for(|is_down| *is_down) => {}
     }
     Ok(())

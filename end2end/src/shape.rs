@@ -17,44 +17,45 @@ pub fn compare(golden: &str, found: &Value) -> Result<()> {
     bail!("{}\nthe whole body: {found}", differences.join("\n"))
 }
 
-fn walk(at: &str, golden: &Value, found: &Value, differences: &mut Vec<String>) {
+fn walk(path: &str, golden: &Value, found: &Value, differences: &mut Vec<String>) {
     match (golden, found) {
         (Value::String(pattern), _) if pattern.starts_with('<') && pattern.ends_with('>') => {
-            if !fits(pattern, found) {
-                differences.push(format!("{at}: {found} does not match {pattern}"));
+            if !matches_placeholder(pattern, found) {
+                differences.push(format!("{path}: {found} does not match {pattern}"));
             }
         }
-        (Value::Object(wanted), Value::Object(have)) => {
-            for (name, value) in wanted {
-                match have.get(name) {
-                    Some(found) => walk(&format!("{at}.{name}"), value, found, differences),
-                    None => differences.push(format!("{at}.{name} is missing")),
+        (Value::Object(expected), Value::Object(actual)) => {
+            for (name, value) in expected {
+                match actual.get(name) {
+                    Some(found) => walk(&format!("{path}.{name}"), value, found, differences),
+                    None => differences.push(format!("{path}.{name} is missing")),
                 }
             }
-            for name in have.keys().filter(|name| !wanted.contains_key(*name)) {
-                differences.push(format!("{at}.{name} should not be there"));
+            for name in actual.keys().filter(|name| !expected.contains_key(*name)) {
+                differences.push(format!("{path}.{name} should not be there"));
             }
         }
-        (Value::Array(wanted), Value::Array(have)) => {
-            if wanted.len() != have.len() {
+        (Value::Array(expected), Value::Array(actual)) => {
+            if expected.len() != actual.len() {
                 differences.push(format!(
-                    "{at} has {} elements instead of {}",
-                    have.len(),
-                    wanted.len()
+                    "{path} has {} elements instead of {}",
+                    actual.len(),
+                    expected.len()
                 ));
             }
-            for (index, (value, found)) in wanted.iter().zip(have).enumerate() {
-                walk(&format!("{at}[{index}]"), value, found, differences);
+            for (index, (value, found)) in expected.iter().zip(actual).enumerate() {
+                walk(&format!("{path}[{index}]"), value, found, differences);
             }
         }
         // Clients do not distinguish between 1 and 1.0.
-        (Value::Number(wanted), Value::Number(have)) if wanted.as_f64() == have.as_f64() => {}
+        (Value::Number(expected), Value::Number(actual))
+            if expected.as_f64() == actual.as_f64() => {}
         _ if golden == found => {}
-        _ => differences.push(format!("{at}: {found} instead of {golden}")),
+        _ => differences.push(format!("{path}: {found} instead of {golden}")),
     }
 }
 
-fn fits(pattern: &str, found: &Value) -> bool {
+fn matches_placeholder(pattern: &str, found: &Value) -> bool {
     let text = found.as_str();
     match pattern {
         "<any>" => true,
@@ -84,19 +85,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn open_places_take_only_values_of_their_form() {
+    fn placeholders_match_only_values_of_the_right_format() {
         let golden = r#"{"version":"<time>","id":"<uuid>","mem":32.0}"#;
         let good = json!({"version": "2023-11-27T08:15:02.417Z", "id": "2f0d1a1e-6c0b-4a2b-9d0f-0f6a4b8b1c11", "mem": 32});
         compare(golden, &good).unwrap();
         let bad = json!({"version": "2023-11-27T08:15:02Z", "id": "2f0d", "mem": 31, "more": null});
-        let words = compare(golden, &bad).unwrap_err().to_string();
+        let message = compare(golden, &bad).unwrap_err().to_string();
         for place in ["$.version", "$.id", "$.mem", "$.more should not be there"] {
-            assert!(words.contains(place), "{words}");
+            assert!(message.contains(place), "{message}");
         }
     }
 
     #[test]
-    fn a_missing_member_is_not_a_null_one() {
+    fn a_missing_member_does_not_match_null() {
         assert!(
             compare(r#"{"a":null}"#, &json!({}))
                 .unwrap_err()

@@ -16,7 +16,7 @@ use tokio::net::TcpStream;
 use tokio::time::{MissedTickBehavior, interval, timeout};
 use wire::members::BACKUP_PATH;
 
-use crate::ensemble::{Ensemble, Fault, MASTERS, PATIENCE, address, ask, get, next};
+use crate::ensemble::{Ensemble, Fault, MASTERS, TIMEOUT, address, call, get, next};
 use crate::plain_http;
 use crate::waiting::until;
 use crate::zookeeper::four_letters;
@@ -63,11 +63,11 @@ pub async fn from(earlier: &Path, writes: usize) -> Result<usize> {
 }
 
 async fn restart(cluster: &mut Ensemble, number: usize, fault: Fault, load: &Load) -> Result<()> {
-    load.advanced().await?;
-    cluster.inflict(fault, number).await?;
-    load.advanced().await?;
+    load.wait_for_writes().await?;
+    cluster.inject(fault, number).await?;
+    load.wait_for_writes().await?;
     cluster.start_all(CONTAINERIZER).await?;
-    load.advanced().await
+    load.wait_for_writes().await
 }
 
 /// Continuous writes through all masters in turn. Each write creates a separate app, so every lost write is noticed.
@@ -89,7 +89,7 @@ impl Load {
             pace.tick().await;
             let number = self.sent.replace(self.sent.get() + 1);
             let (master, id) = (MASTERS[number % MASTERS.len()], format!("/write-{number}"));
-            match ask(master, 8080, "PUT", &format!("/v2/apps{id}"), &app).await {
+            match call(master, 8080, "PUT", &format!("/v2/apps{id}"), &app).await {
                 Ok(_) => {
                     self.acknowledged.borrow_mut().insert(id);
                 }
@@ -99,9 +99,9 @@ impl Load {
     }
 
     /// Waits until the minimum number of writes for one upgrade phase has been acknowledged.
-    async fn advanced(&self) -> Result<()> {
+    async fn wait_for_writes(&self) -> Result<()> {
         let goal = self.acknowledged.borrow().len() + self.per_phase;
-        until(&format!("{goal} writes are acknowledged"), PATIENCE, async || {
+        until(&format!("{goal} writes are acknowledged"), TIMEOUT, async || {
             let count = self.acknowledged.borrow().len();
             ensure!(count >= goal, "only {count} are; last error: {}", self.last_error.borrow());
             Ok(())
@@ -127,7 +127,7 @@ impl Backup {
             (TcpStream::connect(&host).await?, format!("GET {BACKUP_PATH} HTTP/1.1"));
         let (status, bytes) = plain_http::send(stream, &host, &line, "").await?;
         ensure!(status == 200, "master {master} returned {status}: {}", bytes.escape_ascii());
-        Self::split(&bytes).with_context(|| format!("the backup of master {master} is cut off"))
+        Self::split(&bytes).with_context(|| format!("the backup of master {master} is truncated"))
     }
 
     fn split(bytes: &[u8]) -> Option<Self> {
@@ -139,8 +139,8 @@ impl Backup {
 }
 
 async fn compare_states() -> Result<()> {
-    let backups = until("all masters are at the same log position", PATIENCE, async || {
-        let backups = timeout(PATIENCE, try_join_all(MASTERS.map(Backup::of))).await??;
+    let backups = until("all masters are at the same log position", TIMEOUT, async || {
+        let backups = timeout(TIMEOUT, try_join_all(MASTERS.map(Backup::of))).await??;
         let positions: BTreeSet<_> = backups.iter().map(|it| it.position.clone()).collect();
         ensure!(positions.len() == 1, "the encoded positions are {positions:?}");
         Ok(backups)
@@ -164,13 +164,13 @@ async fn check_outcome(acknowledged: &BTreeSet<String>, tasks: &BTreeSet<String>
     let now = running("before").await?;
     ensure!(now == *tasks, "the tasks were {tasks:?} and are now {now:?}");
     let apps =
-        until("the apps are listed", PATIENCE, async || get(1, 8080, "/v2/apps").await).await?;
+        until("the apps are listed", TIMEOUT, async || get(1, 8080, "/v2/apps").await).await?;
     let lost = acknowledged - &ids(&apps["apps"]);
     ensure!(lost.is_empty(), "acknowledged apps are missing: {lost:?}");
     for master in MASTERS {
-        until(&format!("master {master} serves ZooKeeper clients"), PATIENCE, async || {
-            let answer = four_letters(address(master, 2181).parse()?, "srvr").await?;
-            ensure!(answer.contains("Mode:"), "`srvr` returned {answer}");
+        until(&format!("master {master} serves ZooKeeper clients"), TIMEOUT, async || {
+            let response = four_letters(address(master, 2181).parse()?, "srvr").await?;
+            ensure!(response.contains("Mode:"), "`srvr` returned {response}");
             Ok(())
         })
         .await?;
@@ -182,12 +182,12 @@ async fn check_outcome(acknowledged: &BTreeSet<String>, tasks: &BTreeSet<String>
 async fn launch(id: &str) -> Result<BTreeSet<String>> {
     let app = json!({"cmd": "sleep 10000", "cpus": 0.01, "mem": 16, "instances": INSTANCES});
     let path = format!("/v2/apps/{id}?force=true");
-    until("the app is accepted", PATIENCE, async || ask(1, 8080, "PUT", &path, &app).await).await?;
+    until("the app is accepted", TIMEOUT, async || call(1, 8080, "PUT", &path, &app).await).await?;
     running(id).await
 }
 
 async fn running(id: &str) -> Result<BTreeSet<String>> {
-    until(&format!("all instances of `{id}` run"), PATIENCE, async || {
+    until(&format!("all instances of `{id}` run"), TIMEOUT, async || {
         let app = get(1, 8080, &format!("/v2/apps/{id}")).await?["app"].take();
         ensure!(app["tasksRunning"] == INSTANCES && app["deployments"] == json!([]), "{app}");
         Ok(ids(&app["tasks"]))

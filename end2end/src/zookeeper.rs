@@ -21,7 +21,7 @@ use crate::network::Network;
 use crate::waiting::until;
 
 /// How long a server may take to start or to answer.
-pub const PATIENCE: Duration = Duration::from_secs(60);
+pub const TIMEOUT: Duration = Duration::from_secs(60);
 /// JVM options that trade peak speed for a quick start.
 pub const QUICK_JVM: [&str; 3] = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx512m"];
 
@@ -150,10 +150,10 @@ impl Servers {
     /// The mode that a server reports, such as `leader`. Fails if the server is not serving requests.
     pub async fn mode(&self, index: usize) -> Result<String> {
         // Apache may never answer on a connection that it accepted while starting.
-        let answer =
+        let response =
             timeout(Duration::from_secs(5), four_letters(self.address(index), "srvr")).await??;
-        let mode = answer.lines().find_map(|line| line.strip_prefix("Mode: "));
-        Ok(mode.with_context(|| format!("server {index} answers `{answer}`"))?.to_owned())
+        let mode = response.lines().find_map(|line| line.strip_prefix("Mode: "));
+        Ok(mode.with_context(|| format!("server {index} answers `{response}`"))?.to_owned())
     }
 
     /// Sends SIGKILL to a server, if it is running, and waits for it to exit.
@@ -176,7 +176,7 @@ impl Servers {
     }
 
     async fn serving(&self) -> Result<()> {
-        let serving = until("all running servers serve", PATIENCE, async || {
+        let serving = until("all running servers serve", TIMEOUT, async || {
             for (index, process) in self.processes.iter().enumerate() {
                 if process.is_some() {
                     self.mode(index).await?;
@@ -269,11 +269,11 @@ pub async fn four_letters(address: SocketAddr, word: &str) -> Result<String> {
     let exchange = async {
         let mut stream = TcpStream::connect(address).await?;
         stream.write_all(word.as_bytes()).await?;
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).await?;
-        ensure!(!answer.is_empty(), "the connection was closed");
-        Ok(answer)
+        let mut response = String::new();
+        stream.read_to_string(&mut response).await?;
+        ensure!(!response.is_empty(), "the connection was closed");
+        Ok(response)
     };
-    let answer = timeout(PATIENCE, exchange).await.unwrap_or_else(|late| Err(late.into()));
-    answer.with_context(|| format!("{address} did not answer `{word}`"))
+    let response = timeout(TIMEOUT, exchange).await.unwrap_or_else(|elapsed| Err(elapsed.into()));
+    response.with_context(|| format!("{address} did not answer `{word}`"))
 }

@@ -28,7 +28,7 @@ async fn main() -> Result<()> {
         .expect(200)?;
     cluster.settled("tomcat", 2).await?;
 
-    let (light, dark) = (Reader::ENGLISH, Reader::CHINESE_IN_THE_DARK);
+    let (light, dark) = (Reader::ENGLISH, Reader::CHINESE_DARK);
     take("cluster-console", light, &cluster.master("/"), &hook("table-active-tasks")).await?;
     take("application-console", light, &cluster.marathon("/ui/apps"), &hook("table-apps")).await?;
     take(
@@ -40,13 +40,13 @@ async fn main() -> Result<()> {
     .await
 }
 
-async fn take(name: &str, reader: Reader, address: &str, wanted: &str) -> Result<()> {
+async fn take(name: &str, reader: Reader, url: &str, table: &str) -> Result<()> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("evidence");
     fs::create_dir_all(&folder)?;
     let file = folder.join(format!("{name}.png"));
-    Browser::read(name, reader, async |browser| {
-        browser.go(address).await?;
-        browser.find(&format!("{wanted} {}", hook("row"))).await?;
+    Browser::run(name, reader, async |browser| {
+        browser.go(url).await?;
+        browser.find(&format!("{table} {}", hook("row"))).await?;
         browser.picture(&file).await
     })
     .await?;

@@ -3,7 +3,7 @@
 use anyhow::{Context, Result};
 use serde_json::{Value, json};
 
-use super::ASLEEP;
+use super::SUSPENDED_APP;
 use crate::{
     cluster::Cluster,
     curl::{get, send},
@@ -34,5 +34,5 @@ pub(super) async fn describe(cluster: &Cluster) -> Result<Value> {
 }
 
 fn strategy_url(cluster: &Cluster) -> String {
-    cluster.marathon(&format!("/ekiden/v1/strategies/{ASLEEP}"))
+    cluster.marathon(&format!("/ekiden/v1/strategies/{SUSPENDED_APP}"))
 }

@@ -49,11 +49,12 @@ impl Gate {
     pub(super) async fn open(registry: u16) -> Result<Self> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
         let port = listener.local_addr()?.port();
-        let (pace, watched) = watch::channel(Pace::Free);
-        let (holds, held) = watch::channel(0);
+        let (pace, pace_rx) = watch::channel(Pace::Free);
+        let (held_tx, held) = watch::channel(0);
         let manifests = Arc::default();
         let counted = Arc::clone(&manifests);
-        let accepting = tokio::spawn(accept(listener, registry, watched, Arc::new(holds), counted));
+        let accepting =
+            tokio::spawn(accept(listener, registry, pace_rx, Arc::new(held_tx), counted));
         Ok(Self { port, pace, held, manifests, accepting })
     }
 
@@ -73,10 +74,10 @@ impl Gate {
     }
 
     /// Waits until the proxy has stalled at least `layers` transfers in total.
-    pub(super) async fn has_stopped(&self, layers: usize, patience: Duration) -> Result<()> {
+    pub(super) async fn wait_for_stalls(&self, layers: usize, timeout: Duration) -> Result<()> {
         let mut held = self.held.clone();
         let stopped = held.wait_for(|held| *held >= layers);
-        tokio::time::timeout(patience, stopped)
+        tokio::time::timeout(timeout, stopped)
             .await
             .with_context(|| format!("fewer than {layers} layers were requested"))??;
         Ok(())
@@ -117,8 +118,8 @@ async fn connection(
     let (from_engine, to_engine) = engine.into_split();
     let (from_registry, to_registry) = registry.into_split();
     tokio::select! {
-        up = upwards(from_engine, to_registry, Arc::clone(&request)) => up,
-        down = downwards(from_registry, to_engine, request, pace, held) => down,
+        up = forward_requests(from_engine, to_registry, Arc::clone(&request)) => up,
+        down = forward_responses(from_registry, to_engine, request, pace, held) => down,
     }
 }
 
@@ -127,11 +128,11 @@ async fn connection(
 #[derive(Debug, Default)]
 struct Request {
     is_blob: AtomicBool,
-    answered: AtomicUsize,
+    response_bytes: AtomicUsize,
     manifests: Arc<AtomicUsize>,
 }
 
-async fn upwards(
+async fn forward_requests(
     mut from: OwnedReadHalf,
     mut to: OwnedWriteHalf,
     request: Arc<Request>,
@@ -150,13 +151,13 @@ async fn upwards(
             }
             let is_blob = line.contains("/blobs/");
             request.is_blob.store(is_blob, Ordering::SeqCst);
-            request.answered.store(0, Ordering::SeqCst);
+            request.response_bytes.store(0, Ordering::SeqCst);
         }
         to.write_all(&bytes[..read]).await?;
     }
 }
 
-async fn downwards(
+async fn forward_responses(
     mut from: OwnedReadHalf,
     mut to: OwnedWriteHalf,
     request: Arc<Request>,
@@ -169,23 +170,24 @@ async fn downwards(
         if read == 0 {
             return Ok(());
         }
-        let answered = request.answered.fetch_add(read, Ordering::SeqCst) + read;
-        let is_layer = request.is_blob.load(Ordering::SeqCst) && answered > BYTES_BEFORE_STALL;
+        let response_bytes = request.response_bytes.fetch_add(read, Ordering::SeqCst) + read;
+        let is_layer =
+            request.is_blob.load(Ordering::SeqCst) && response_bytes > BYTES_BEFORE_STALL;
         if is_layer {
-            pass(read, &mut pace, &held).await?;
+            throttle(read, &mut pace, &held).await?;
         }
         to.write_all(&bytes[..read]).await?;
     }
 }
 
 /// Waits until `bytes` bytes of a layer may be forwarded.
-async fn pass(
+async fn throttle(
     bytes: usize,
     pace: &mut watch::Receiver<Pace>,
     held: &watch::Sender<usize>,
 ) -> Result<()> {
-    let now = *pace.borrow_and_update();
-    match now {
+    let current = *pace.borrow_and_update();
+    match current {
         Pace::Free => {}
         Pace::Closed => {
             held.send_modify(|held| *held += 1);

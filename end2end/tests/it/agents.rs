@@ -27,22 +27,22 @@ use end2end::{
 use serde_json::{Value, json};
 
 /// Appends a line to the marker file, then prints numbered lines until SIGTERM.
-const COUNTS: &str = "echo started >> $MESOS_SANDBOX/marker; trap 'echo bye; exit 0' TERM; \
+const COUNTER_SCRIPT: &str = "echo started >> $MESOS_SANDBOX/marker; trap 'echo bye; exit 0' TERM; \
                       i=0; while true; do i=$((i+1)); echo line $i; sleep 0.1; done";
 
-/// Posts an app with one container that runs [`COUNTS`].
+/// Posts an app with one container that runs [`COUNTER_SCRIPT`].
 async fn post(cluster: &Cluster, id: &str) -> Result<()> {
     post_with(cluster, id, &json!({})).await
 }
 
 /// Like [`post`], with more members in the app definition.
-async fn post_with(cluster: &Cluster, id: &str, more: &Value) -> Result<()> {
+async fn post_with(cluster: &Cluster, id: &str, overrides: &Value) -> Result<()> {
     let mut app = json!({
-        "id": format!("/{id}"), "cpus": 0.01, "mem": 32, "instances": 1, "cmd": COUNTS,
+        "id": format!("/{id}"), "cpus": 0.01, "mem": 32, "instances": 1, "cmd": COUNTER_SCRIPT,
         "backoffSeconds": 1, "maxLaunchDelaySeconds": 2,
         "container": {"type": "DOCKER", "docker": {"image": "docker.io/busybox", "network": "HOST"}}
     });
-    for (name, value) in more.as_object().into_iter().flatten() {
+    for (name, value) in overrides.as_object().into_iter().flatten() {
         app[name] = value.clone();
     }
     send("POST", &cluster.marathon("/v2/apps"), &app).await?.expect(201)?;
@@ -69,8 +69,9 @@ fn sandboxes(cluster: &Cluster, agent: &str, id: &str) -> Vec<PathBuf> {
             }
         }
     }
-    let of_app = |path: &PathBuf| path.to_string_lossy().contains(&format!("/executors/{id}."));
-    found.into_iter().filter(of_app).collect()
+    let belongs_to_app =
+        |path: &PathBuf| path.to_string_lossy().contains(&format!("/executors/{id}."));
+    found.into_iter().filter(belongs_to_app).collect()
 }
 
 /// How many times the app's containers were started on `agent`, according to their marker files.
@@ -93,10 +94,10 @@ async fn started(cluster: &Cluster, agent: &str, id: &str, times: usize) -> Resu
 /// The app's containers, including exited ones, as reported by the Docker Engine.
 async fn containers(cluster: &Cluster, id: &str) -> Result<Vec<Container>> {
     let all = cluster.containers().await?;
-    let is_of = |container: &Container| {
+    let belongs_to_app = |container: &Container| {
         container.label("ekiden.task").split_once('.').is_some_and(|(app, _)| app == id)
     };
-    Ok(all.into_iter().filter(is_of).collect())
+    Ok(all.into_iter().filter(belongs_to_app).collect())
 }
 
 async fn states(cluster: &Cluster, id: &str) -> Result<Vec<String>> {

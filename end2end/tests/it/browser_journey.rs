@@ -14,18 +14,18 @@ use end2end::{
 use serde_json::Value;
 
 /// How long an app may take to start, including the creation of its container.
-const RUNS: Duration = Duration::from_secs(60);
+const START_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[tokio::test]
-async fn the_guides_nginx_runs_is_read_scaled_and_destroyed_in_the_browser() -> Result<()> {
+async fn the_guides_apps_are_created_inspected_scaled_and_destroyed_in_a_browser() -> Result<()> {
     let cluster = Cluster::start(2).await?;
-    Browser::read("browser-journey", Reader::ENGLISH, async |browser| {
+    Browser::run("browser-journey", Reader::ENGLISH, async |browser| {
         create(&cluster, browser, "nginx").await?;
         let task = cluster.settled("nginx", 1).await?["tasks"][0].clone();
-        the_page_is_fetched(&task).await?;
-        the_cluster_console_shows_it(&cluster, browser, &task).await?;
-        its_log_is_read_in_the_cluster_console(browser).await?;
-        its_log_is_read_in_the_application_console(&cluster, browser).await?;
+        fetch_page(&task).await?;
+        find_task_in_cluster_console(&cluster, browser, &task).await?;
+        read_log_in_cluster_console(browser).await?;
+        read_log_in_application_console(&cluster, browser).await?;
         create(&cluster, browser, "tomcat").await?;
         scale_to_two(&cluster, browser).await?;
         destroy(&cluster, browser).await?;
@@ -48,11 +48,11 @@ async fn create(cluster: &Cluster, browser: &Browser, name: &str) -> Result<()> 
         .await?;
     browser.click(&hook("btn-submit-app")).await?;
     let status = format!("{} {}", row(&format!("/{name}")), hook("app-status"));
-    browser.attribute(&status, "data-status", "running", RUNS).await?;
+    browser.attribute(&status, "data-status", "running", START_TIMEOUT).await?;
     browser.still_marked().await
 }
 
-async fn the_page_is_fetched(task: &Value) -> Result<()> {
+async fn fetch_page(task: &Value) -> Result<()> {
     let url = format!("http://{}:{}/", task["host"].as_str().context("no host")?, task["ports"][0]);
     until("nginx serves its page", Duration::from_secs(30), async || {
         let page = get(&url).await?;
@@ -62,7 +62,7 @@ async fn the_page_is_fetched(task: &Value) -> Result<()> {
     .await
 }
 
-async fn the_cluster_console_shows_it(
+async fn find_task_in_cluster_console(
     cluster: &Cluster,
     browser: &Browser,
     task: &Value,
@@ -73,7 +73,7 @@ async fn the_cluster_console_shows_it(
     Ok(())
 }
 
-async fn its_log_is_read_in_the_cluster_console(browser: &Browser) -> Result<()> {
+async fn read_log_in_cluster_console(browser: &Browser) -> Result<()> {
     browser.click(&format!("{} {}", hook("table-active-tasks"), hook("sandbox-link"))).await?;
     let stdout = format!("{} [data-testid=\"row\"][data-key$=\"stdout\"]", hook("table-files"));
     browser.click(&format!("{stdout} a[href*=\"download\"]")).await?;
@@ -83,10 +83,7 @@ async fn its_log_is_read_in_the_cluster_console(browser: &Browser) -> Result<()>
     Ok(())
 }
 
-async fn its_log_is_read_in_the_application_console(
-    cluster: &Cluster,
-    browser: &Browser,
-) -> Result<()> {
+async fn read_log_in_application_console(cluster: &Cluster, browser: &Browser) -> Result<()> {
     browser.go(&cluster.marathon("/ui/apps/nginx")).await?;
     let cell = format!("{} {}", hook("table-instances"), hook("cell-stdout"));
     browser.click(&format!("{cell} a[href*=\"download\"]")).await?;
@@ -103,7 +100,7 @@ async fn scale_to_two(cluster: &Cluster, browser: &Browser) -> Result<()> {
     browser.click(&hook("btn-scale")).await?;
     browser.paste(&hook("dialog-input"), "2").await?;
     browser.click(&hook("dialog-confirm")).await?;
-    until("two rows are shown", RUNS, async || {
+    until("two rows are shown", START_TIMEOUT, async || {
         let rows = browser.script("return document.querySelectorAll('[data-testid=\"table-instances\"] [data-testid=\"row\"]').length;").await?;
         ensure!(rows == 2, "{rows} rows");
         Ok(())
@@ -123,10 +120,10 @@ async fn destroy(cluster: &Cluster, browser: &Browser) -> Result<()> {
     browser.paste(&hook("dialog-input"), "nginx").await?;
     browser.click(&hook("dialog-confirm")).await?;
     browser.find(&row("/tomcat")).await?;
-    browser.gone(&row("/nginx"), RUNS).await?;
+    browser.gone(&row("/nginx"), START_TIMEOUT).await?;
     browser.still_marked().await?;
     // The app disappears from the list at once, but its container gets time to shut down.
-    until("the container has exited", RUNS, async || {
+    until("the container has exited", START_TIMEOUT, async || {
         let containers = cluster.containers().await?;
         let nginx = containers.iter().find(|container| container.image() == "docker.io/nginx");
         let state = nginx.context("the container was removed")?.state();

@@ -13,7 +13,7 @@ use end2end::{
 use serde_json::json;
 use wire::certificates::PATH;
 
-const LIMIT: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Starts a cluster with an app for these virtual hosts. The app has no instances, because the balancer needs no
 /// backend to complete a TLS handshake.
@@ -25,10 +25,10 @@ async fn cluster_with(vhosts: &str) -> Result<Cluster> {
     Ok(cluster)
 }
 
-async fn balancer(cluster: &Cluster, host: u8, more: &[String]) -> Result<Balancer> {
+async fn balancer(cluster: &Cluster, host: u8, extra_flags: &[String]) -> Result<Balancer> {
     let secret =
         format!("--cluster_secret_file={}", cluster.data().join("cluster_secret").display());
-    let flags: Vec<_> = more.iter().chain([&secret]).map(String::as_str).collect();
+    let flags: Vec<_> = extra_flags.iter().chain([&secret]).map(String::as_str).collect();
     Balancer::start(cluster, host, &flags).await
 }
 
@@ -38,7 +38,7 @@ async fn serves(balancer: &Balancer, host: &str, trusted: &Path) -> Result<()> {
     let (url, address) =
         (format!("https://{authority}/"), format!("{authority}:{}", balancer.ip()));
     let trusted = trusted.display().to_string();
-    until(&format!("{address} has the certificate"), LIMIT, async || {
+    until(&format!("{address} has the certificate"), TIMEOUT, async || {
         curl(&["--http1.1", "--cacert", &trusted, "--resolve", &address, &url]).await.map(drop)
     })
     .await
@@ -65,7 +65,7 @@ async fn one_acme_certificate_is_served_by_all_balancers_and_outlives_them() -> 
     for balancer in &both {
         serves(balancer, "shop.test", &root).await.with_context(|| pebble.log())?;
     }
-    until("the list shows the certificate and the failure", LIMIT, async || {
+    until("the list shows the certificate and the failure", TIMEOUT, async || {
         let list = get(&cluster.marathon(PATH)).await?.expect(200)?;
         let (shop, wrong) = (&list["certificates"][0], &list["certificates"][1]);
         ensure!(shop["source"] == "acme" && shop["expires_at"].is_string(), "{list}");
@@ -84,7 +84,7 @@ async fn one_acme_certificate_is_served_by_all_balancers_and_outlives_them() -> 
 }
 
 #[tokio::test]
-async fn another_balancers_file_and_an_upload_are_served_even_without_marathon() -> Result<()> {
+async fn shared_and_uploaded_certificates_are_served_even_without_marathon() -> Result<()> {
     let mut cluster = cluster_with("shop.test,blog.test").await?;
     let folder = tempfile::tempdir()?;
     let (shop, blog) = (folder.path().join("shop.pem"), folder.path().join("blog.pem"));
@@ -104,7 +104,7 @@ async fn another_balancers_file_and_an_upload_are_served_even_without_marathon()
     serves(&second, "blog.test", &blog).await?;
 
     cluster.stop().await?;
-    until("the balancer misses Marathon", LIMIT, async || {
+    until("the balancer notices that Marathon is down", TIMEOUT, async || {
         let log = second.log();
         ensure!(log.contains("cannot update the certificates"), "{log}");
         Ok(())

@@ -14,21 +14,21 @@ use end2end::{
 use serde_json::json;
 use thirtyfour::Key;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// Host name of the master in the test's own hosts file.
 const MASTER: &str = "cluster.test";
 
 #[tokio::test]
-async fn the_frame_serves_hands_eyes_and_keys() -> Result<()> {
+async fn copying_links_search_menus_and_time_formats_work() -> Result<()> {
     let cluster = cluster_with("/shop/web").await?;
     let reader = Reader::ENGLISH;
-    Browser::read_by_name("console-frame", reader, cluster.hosts(), async |browser| {
-        an_id_is_copied_by_plain_http(browser).await.context("copying")?;
-        the_guides_click_on_marathon(&cluster, browser).await.context("marathon")?;
-        everything_is_found_by_its_name(browser).await.context("the search")?;
-        arrow_keys_go_through_a_menu(browser).await.context("the menu")?;
-        times_are_turned(&cluster, browser).await.context("times")?;
-        a_wrong_address_has_a_way_back(&cluster, browser).await.context("a wrong address")
+    Browser::run_with_hosts("console-frame", reader, cluster.hosts(), async |browser| {
+        an_id_is_copied_over_plain_http(browser).await.context("copying")?;
+        the_framework_links_to_marathon(&cluster, browser).await.context("marathon")?;
+        search_finds_an_app_by_name(browser).await.context("the search")?;
+        arrow_keys_navigate_a_menu(browser).await.context("the menu")?;
+        clicking_a_time_toggles_its_format(&cluster, browser).await.context("times")?;
+        the_not_found_page_links_back(&cluster, browser).await.context("a wrong address")
     })
     .await
 }
@@ -50,7 +50,7 @@ async fn is_live(browser: &Browser) -> Result<()> {
 }
 
 /// Browsers offer no clipboard API over plain HTTP from another machine. The copy button must work anyway.
-async fn an_id_is_copied_by_plain_http(browser: &Browser) -> Result<()> {
+async fn an_id_is_copied_over_plain_http(browser: &Browser) -> Result<()> {
     browser.go(&format!("http://{MASTER}:5050/ui/agents")).await?;
     let secure = browser.script("return window.isSecureContext;").await?;
     ensure!(secure == false, "the browser treats this page as secure");
@@ -59,9 +59,9 @@ async fn an_id_is_copied_by_plain_http(browser: &Browser) -> Result<()> {
     // The button is only visible when its row is hovered or when it has the focus.
     browser.script("document.querySelector('.kid .copy').focus(); return null;").await?;
     browser.press(Key::Enter).await?;
-    until("the id is copied", PATIENCE, async || {
-        let said = browser.script("return document.querySelector('.kid .copy').title;").await?;
-        ensure!(said == "Copied!", "the button's title is {said}");
+    until("the id is copied", TIMEOUT, async || {
+        let title = browser.script("return document.querySelector('.kid .copy').title;").await?;
+        ensure!(title == "Copied!", "the button's title is {title}");
         Ok(())
     })
     .await?;
@@ -73,15 +73,15 @@ async fn an_id_is_copied_by_plain_http(browser: &Browser) -> Result<()> {
     Ok(())
 }
 
-async fn the_guides_click_on_marathon(cluster: &Cluster, browser: &Browser) -> Result<()> {
+async fn the_framework_links_to_marathon(cluster: &Cluster, browser: &Browser) -> Result<()> {
     browser.go(&cluster.master("/ui/frameworks")).await?;
     browser.click(&format!("{} {} a", hook("table-active-frameworks"), hook("cell-name"))).await?;
     browser.find(&hook("btn-create-app")).await?;
     // The link leads to the console's start page, whose tab is marked as current.
-    browser.attribute(&hook("nav-apps"), "aria-current", "page", PATIENCE).await
+    browser.attribute(&hook("nav-apps"), "aria-current", "page", TIMEOUT).await
 }
 
-async fn everything_is_found_by_its_name(browser: &Browser) -> Result<()> {
+async fn search_finds_an_app_by_name(browser: &Browser) -> Result<()> {
     is_live(browser).await?;
     browser.press(Key::Control + "k").await?;
     browser.find(&hook("palette-input")).await?;
@@ -90,10 +90,10 @@ async fn everything_is_found_by_its_name(browser: &Browser) -> Result<()> {
     browser.press(Key::Down).await?;
     browser.press(Key::Enter).await?;
     browser.find(&hook("btn-scale")).await?;
-    browser.gone(&hook("palette"), PATIENCE).await
+    browser.gone(&hook("palette"), TIMEOUT).await
 }
 
-async fn arrow_keys_go_through_a_menu(browser: &Browser) -> Result<()> {
+async fn arrow_keys_navigate_a_menu(browser: &Browser) -> Result<()> {
     browser.click(&hook("btn-gear")).await?;
     browser.press(Key::Down).await?;
     focus_is_at(browser, "btn-suspend").await?;
@@ -103,7 +103,7 @@ async fn arrow_keys_go_through_a_menu(browser: &Browser) -> Result<()> {
 
 /// Waits until the element with this test hook has the focus.
 pub(crate) async fn focus_is_at(browser: &Browser, wanted: &str) -> Result<()> {
-    until(&format!("`{wanted}` has the focus"), PATIENCE, async || {
+    until(&format!("`{wanted}` has the focus"), TIMEOUT, async || {
         let focused = browser.focused().await?;
         ensure!(focused == wanted, "the focus is on `{focused}`");
         Ok(())
@@ -111,7 +111,7 @@ pub(crate) async fn focus_is_at(browser: &Browser, wanted: &str) -> Result<()> {
     .await
 }
 
-async fn times_are_turned(cluster: &Cluster, browser: &Browser) -> Result<()> {
+async fn clicking_a_time_toggles_its_format(cluster: &Cluster, browser: &Browser) -> Result<()> {
     browser.go(&cluster.master("/")).await?;
     let time = format!("{} time", hook("sidebar-cluster"));
     browser.text(&time, |text| text.contains("ago") || text == "just now").await?;
@@ -124,7 +124,7 @@ async fn times_are_turned(cluster: &Cluster, browser: &Browser) -> Result<()> {
     Ok(())
 }
 
-async fn a_wrong_address_has_a_way_back(cluster: &Cluster, browser: &Browser) -> Result<()> {
+async fn the_not_found_page_links_back(cluster: &Cluster, browser: &Browser) -> Result<()> {
     browser.go(&cluster.marathon("/ui/nowhere")).await?;
     browser.click(&hook("way-back")).await?;
     browser.find(&hook("btn-create-app")).await.map(drop)
@@ -132,12 +132,12 @@ async fn a_wrong_address_has_a_way_back(cluster: &Cluster, browser: &Browser) ->
 
 /// Browsers do not reopen an event stream that was answered with anything but 200. The page must do so itself.
 #[tokio::test]
-async fn the_event_stream_comes_back_after_a_proxy_has_answered_502() -> Result<()> {
+async fn the_event_stream_reconnects_after_a_502_from_a_proxy() -> Result<()> {
     let cluster = Cluster::start_with(1, &["--containerizers=mesos"]).await?;
     let marathon = cluster.marathon("");
     let server = marathon.trim_start_matches("http://");
     let proxy = ReverseProxy::start(cluster.network().address(100), server).await?;
-    Browser::read("behind-a-proxy", Reader::ENGLISH, async |browser| {
+    Browser::run("behind-a-proxy", Reader::ENGLISH, async |browser| {
         browser.go(&proxy.url("/ui/apps")).await?;
         is_live(browser).await?;
         browser.mark().await?;
@@ -158,7 +158,7 @@ async fn the_event_stream_comes_back_after_a_proxy_has_answered_502() -> Result<
 async fn without_scripts_an_application_is_created_scaled_and_destroyed() -> Result<()> {
     let cluster = Cluster::start_with(1, &["--containerizers=mesos"]).await?;
     let reader = Reader { has_scripts: false, ..Reader::ENGLISH };
-    Browser::read("forms-without-scripts", reader, async |browser| {
+    Browser::run("forms-without-scripts", reader, async |browser| {
         browser.go(&cluster.marathon("/ui/apps?modal=new-app")).await?;
         let definition = r#"{"id": "tomcat", "cmd": "exec sleep 3600", "cpus": 0.1, "mem": 16}"#;
         browser.type_into("textarea[name=definition]", definition).await?;
@@ -167,7 +167,7 @@ async fn without_scripts_an_application_is_created_scaled_and_destroyed() -> Res
         cluster.settled("tomcat", 1).await?;
         browser.click(&hook("btn-scale")).await?;
         browser.click(&hook("dialog-leave")).await?;
-        browser.gone(&hook("dialog"), PATIENCE).await?;
+        browser.gone(&hook("dialog"), TIMEOUT).await?;
         browser.click(&hook("btn-scale")).await?;
         browser.type_into(&hook("dialog-input"), "2").await?;
         browser.click(&hook("dialog-confirm")).await?;
@@ -183,13 +183,13 @@ async fn without_scripts_an_application_is_created_scaled_and_destroyed() -> Res
         browser.type_into(&hook("dialog-input"), "tomcat").await?;
         browser.click(&hook("dialog-confirm")).await?;
         browser.find(&hook("btn-create-app")).await?;
-        until("the app is destroyed", PATIENCE, async || {
+        until("the app is destroyed", TIMEOUT, async || {
             let gone = get(&cluster.marathon("/v2/apps/tomcat")).await?;
             ensure!(gone.status == 404, "the app returns {}", gone.status);
             Ok(())
         })
         .await?;
-        browser.gone(&row("/tomcat"), PATIENCE).await
+        browser.gone(&row("/tomcat"), TIMEOUT).await
     })
     .await
 }

@@ -12,11 +12,11 @@ use end2end::{
 };
 
 #[tokio::test]
-async fn a_reader_of_chinese_in_the_dark_gets_both() -> Result<()> {
+async fn both_consoles_follow_the_browsers_language_and_dark_mode() -> Result<()> {
     let cluster = Cluster::start(1).await?;
     cluster.post(&fixture("guide/nginx.json")).await?.expect(201)?;
     cluster.settled("nginx", 1).await?;
-    Browser::read("chinese-in-the-dark", Reader::CHINESE_IN_THE_DARK, async |browser| {
+    Browser::run("chinese-in-the-dark", Reader::CHINESE_DARK, async |browser| {
         for address in [cluster.master("/"), cluster.marathon("/ui/apps")] {
             browser.go(&address).await?;
             browser.find(&hook("navbar")).await?;
@@ -52,7 +52,7 @@ fn is_chinese(letter: char) -> bool {
 #[tokio::test]
 async fn a_task_comes_and_goes_in_the_cluster_console_without_reloading() -> Result<()> {
     let cluster = Cluster::start(1).await?;
-    Browser::read("live-cluster-console", Reader::ENGLISH, async |browser| {
+    Browser::run("live-cluster-console", Reader::ENGLISH, async |browser| {
         browser.go(&cluster.master("/")).await?;
         browser.find(&hook("live-dot")).await?;
         browser.mark().await?;
@@ -71,9 +71,9 @@ async fn a_task_comes_and_goes_in_the_cluster_console_without_reloading() -> Res
 }
 
 #[tokio::test]
-async fn the_servers_refusal_stands_in_the_form() -> Result<()> {
+async fn the_form_shows_the_servers_validation_errors() -> Result<()> {
     let cluster = Cluster::start(1).await?;
-    Browser::read("refused-in-the-form", Reader::ENGLISH, async |browser| {
+    Browser::run("refused-in-the-form", Reader::ENGLISH, async |browser| {
         browser.go(&cluster.marathon("/ui/apps")).await?;
         browser.click(&hook("btn-create-app")).await?;
         browser.click(&hook("json-toggle")).await?;
@@ -100,7 +100,7 @@ async fn without_scripts_every_page_can_be_read() -> Result<()> {
     cluster.post(&fixture("guide/nginx.json")).await?.expect(201)?;
     let task = cluster.settled("nginx", 1).await?["tasks"][0]["id"].clone();
     let reader = Reader { has_scripts: false, ..Reader::ENGLISH };
-    Browser::read("without-scripts", reader, async |browser| {
+    Browser::run("without-scripts", reader, async |browser| {
         let task = row(task.as_str().unwrap_or_default());
         browser.go(&cluster.master("/")).await?;
         browser.find_by_reloading(&format!("{} {task}", hook("table-active-tasks"))).await?;

@@ -8,13 +8,13 @@ use end2end::curl::{curl, get};
 use end2end::nodes::Nodes;
 use end2end::waiting::until;
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Waits until the JSON at `url` has `wanted` at `pointer`.
 async fn shows(url: &str, pointer: &str, wanted: &str) -> Result<()> {
-    until(pointer, PATIENCE, async || {
-        let answer = curl(&["--user", "reader:r", url]).await?.expect(200)?;
-        ensure!(answer.pointer(pointer).is_some_and(|found| found == wanted), "{answer}");
+    until(pointer, TIMEOUT, async || {
+        let body = curl(&["--user", "reader:r", url]).await?.expect(200)?;
+        ensure!(body.pointer(pointer).is_some_and(|found| found == wanted), "{body}");
         Ok(())
     })
     .await
@@ -53,7 +53,7 @@ async fn agent_marathon_balancer_and_name_server_send_their_credentials() -> Res
         )
     };
     let mut refused = agent("agent wrong")?;
-    until("the agent is refused", PATIENCE, async || {
+    until("the agent is refused", TIMEOUT, async || {
         let log = nodes.log("agent");
         ensure!(log.contains("the credentials are wrong"), "{log}");
         Ok(())
@@ -72,7 +72,7 @@ async fn agent_marathon_balancer_and_name_server_send_their_credentials() -> Res
         .await
         .with_context(|| nodes.log("agent") + nodes.log("dns").as_str())?;
     let health = format!("http://{}:9090/_haproxy_health_check", nodes.address(21));
-    until("the balancer has its routes", PATIENCE, async || {
+    until("the balancer has its routes", TIMEOUT, async || {
         ensure!(get(&health).await?.status == 200, "{}", nodes.log("lb"));
         Ok(())
     })

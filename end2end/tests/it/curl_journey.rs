@@ -12,7 +12,7 @@ use end2end::{
 use serde_json::{Value, json};
 
 #[tokio::test]
-async fn the_guides_nginx_runs_serves_scales_and_ends_by_curl() -> Result<()> {
+async fn the_guides_apps_are_created_inspected_scaled_and_destroyed_with_curl() -> Result<()> {
     let cluster = Cluster::start(2).await?;
 
     let created = cluster.post(&fixture("guide/nginx.json")).await?;
@@ -31,11 +31,11 @@ async fn the_guides_nginx_runs_serves_scales_and_ends_by_curl() -> Result<()> {
 
     let app = cluster.settled("nginx", 1).await?;
     let task = app["tasks"][0].clone();
-    the_container_is_the_guides(&cluster, &task).await?;
-    let page = the_page_is_served(&task).await?;
+    the_container_matches_the_guide(&cluster, &task).await?;
+    let page = fetch_page(&task).await?;
     ensure!(page.contains("Welcome to nginx!"), "{page}");
     the_master_shows_the_task(&cluster, &task).await?;
-    the_log_is_read_at_the_agent(&task).await?;
+    the_agent_serves_the_log(&task).await?;
 
     cluster.post(&fixture("guide/tomcat.json")).await?.expect(201)?;
     cluster.settled("tomcat", 1).await?;
@@ -54,7 +54,7 @@ async fn the_guides_nginx_runs_serves_scales_and_ends_by_curl() -> Result<()> {
         "the engine does not report two running containers"
     );
     for task in tasks {
-        let page = the_page_is_served(task).await?;
+        let page = fetch_page(task).await?;
         ensure!(page.contains("Tomcat"), "{page}");
     }
 
@@ -62,8 +62,8 @@ async fn the_guides_nginx_runs_serves_scales_and_ends_by_curl() -> Result<()> {
     cluster.idle().await?;
     let gone = get(&cluster.marathon("/v2/apps/nginx")).await?.expect(404)?;
     ensure!(gone["message"] == "App '/nginx' does not exist", "{gone}");
-    let left = cluster.containers().await?;
-    let nginx = left
+    let remaining = cluster.containers().await?;
+    let nginx = remaining
         .iter()
         .find(|container| container.image() == "docker.io/nginx")
         .context("the container was removed")?;
@@ -75,7 +75,7 @@ async fn the_guides_nginx_runs_serves_scales_and_ends_by_curl() -> Result<()> {
     Ok(())
 }
 
-async fn the_container_is_the_guides(cluster: &Cluster, task: &Value) -> Result<()> {
+async fn the_container_matches_the_guide(cluster: &Cluster, task: &Value) -> Result<()> {
     let running = cluster.running("docker.io/nginx").await?;
     ensure!(running.len() == 1, "{} containers are running", running.len());
     ensure!(running[0].name().starts_with("mesos-"), "{}", running[0].name());
@@ -91,7 +91,7 @@ async fn the_container_is_the_guides(cluster: &Cluster, task: &Value) -> Result<
 }
 
 /// Fetches the page through the task's host port, as a user would.
-async fn the_page_is_served(task: &Value) -> Result<String> {
+async fn fetch_page(task: &Value) -> Result<String> {
     let host = task["host"].as_str().context("the task has no host")?;
     let url = format!("http://{host}:{}/", task["ports"][0]);
     until(&format!("{url} returns its page"), Duration::from_secs(30), async || {
@@ -115,7 +115,7 @@ async fn the_master_shows_the_task(cluster: &Cluster, task: &Value) -> Result<()
     Ok(())
 }
 
-async fn the_log_is_read_at_the_agent(task: &Value) -> Result<()> {
+async fn the_agent_serves_the_log(task: &Value) -> Result<()> {
     let host = task["host"].as_str().context("the task has no host")?;
     let state = get(&format!("http://{host}:5051/state")).await?.expect(200)?;
     let executors = state["frameworks"][0]["executors"].as_array().context("no executors")?;

@@ -6,12 +6,12 @@ use anyhow::{Context, Result, ensure};
 use end2end::{
     cluster::Cluster,
     curl::{get, send},
-    data_folders::{self, BOXED, LAST_WORDS, PLAIN},
+    data_folders::{self, COMMAND_APP, DOCKER_APP, FINAL_OUTPUT},
     waiting::until,
 };
 use serde_json::{Value, json};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The ended tasks in the history.
 async fn ended(cluster: &Cluster) -> Result<Vec<Value>> {
@@ -20,33 +20,34 @@ async fn ended(cluster: &Cluster) -> Result<Vec<Value>> {
 }
 
 /// Checks that ids, definitions and versions are unchanged, and that the history still has all tasks that had ended.
-async fn is_unchanged(cluster: &Cluster, then: &Value) -> Result<()> {
+async fn is_unchanged(cluster: &Cluster, recorded: &Value) -> Result<()> {
     let now = data_folders::collect_state(cluster).await?;
     for part in ["framework", "agent", "apps", "znodes"] {
-        ensure!(now[part] == then[part], "{part}: {}\nthen: {}", now[part], then[part]);
+        ensure!(now[part] == recorded[part], "{part}: {}\nrecorded: {}", now[part], recorded[part]);
     }
     // Older fixtures have no recorded groups or settings to compare. For those, Marathon derives the groups from the
     // app ids.
-    for part in ["groups", "settings"].into_iter().filter(|part| then.get(*part).is_some()) {
-        ensure!(now[part] == then[part], "{part}: {}\nthen: {}", now[part], then[part]);
+    for part in ["groups", "settings"].into_iter().filter(|part| recorded.get(*part).is_some()) {
+        ensure!(now[part] == recorded[part], "{part}: {}\nrecorded: {}", now[part], recorded[part]);
     }
     let shop = get(&cluster.marathon("/v2/groups/shop")).await?.expect(200)?;
     ensure!(shop["apps"].as_array().map(Vec::len) == Some(3), "{shop}");
-    ensure!(shop["version"] == then["apps"][0]["definition"]["version"], "{shop}");
+    ensure!(shop["version"] == recorded["apps"][0]["definition"]["version"], "{shop}");
     let rows = ended(cluster).await?;
-    for row in then["ended"].as_array().context("no task had ended")? {
+    for row in recorded["ended"].as_array().context("no task had ended")? {
         ensure!(rows.contains(row), "{row} is missing from the history");
     }
     Ok(())
 }
 
 /// Checks that a task stored in the old folder, whose container is missing here, is reported as failed and replaced.
-async fn is_replaced(cluster: &Cluster, then: &Value, id: &str) -> Result<()> {
+async fn is_replaced(cluster: &Cluster, recorded: &Value, id: &str) -> Result<()> {
     cluster.settled(id, 1).await?;
     let now = data_folders::tasks(cluster, id).await?;
-    let before = then["running"][id][0].as_str().context("no task was running then")?;
+    let before =
+        recorded["running"][id][0].as_str().context("the recorded state has no running task")?;
     ensure!(now.len() == 1 && now[0] != before, "{before} was not replaced: {now:?}");
-    until("the earlier task is in the history", PATIENCE, async || {
+    until("the earlier task is in the history", TIMEOUT, async || {
         let rows = ended(cluster).await?;
         let row = rows.iter().find(|row| row["task_id"] == before);
         let row = row.with_context(|| format!("{before} is missing from the history"))?;
@@ -57,8 +58,8 @@ async fn is_replaced(cluster: &Cluster, then: &Value, id: &str) -> Result<()> {
 }
 
 /// Checks that the sandbox of an ended task can still be read.
-async fn sandbox_is_readable(cluster: &Cluster, then: &Value) -> Result<()> {
-    let rows = then["ended"].as_array().context("no task had ended")?;
+async fn sandbox_is_readable(cluster: &Cluster, recorded: &Value) -> Result<()> {
+    let rows = recorded["ended"].as_array().context("no task had ended")?;
     let failed =
         rows.iter().find(|row| row["state"] == "TASK_FAILED").context("no task had failed")?;
     let text = |name: &str| failed[name].as_str().unwrap_or_default();
@@ -71,49 +72,52 @@ async fn sandbox_is_readable(cluster: &Cluster, then: &Value) -> Result<()> {
     let path = format!("{}{path}", cluster.data().join("agent-1").canonicalize()?.display());
     let url = format!("http://{}:5051/files/read?path={path}&offset=0", cluster.agent_host(1));
     let read = get(&url).await?.expect(200)?;
-    ensure!(read["data"] == LAST_WORDS, "{read}");
+    ensure!(read["data"] == FINAL_OUTPUT, "{read}");
     Ok(())
 }
 
-async fn starts_and_goes_on(name: &str) -> Result<()> {
-    let then = data_folders::recorded_state(name)?;
+async fn starts_and_keeps_working(name: &str) -> Result<()> {
+    let recorded = data_folders::recorded_state(name)?;
     let mut cluster = data_folders::unpack(name).await?;
     cluster.run().await?;
-    is_unchanged(&cluster, &then).await?;
-    for id in [BOXED, PLAIN] {
-        is_replaced(&cluster, &then, id).await?;
+    is_unchanged(&cluster, &recorded).await?;
+    for id in [DOCKER_APP, COMMAND_APP] {
+        is_replaced(&cluster, &recorded, id).await?;
     }
     let containers = cluster.running("docker.io/busybox").await?;
     ensure!(containers.len() == 1, "{} containers are running", containers.len());
     ensure!(containers[0].environment().get("COLOUR") == Some(&"blue"), "{containers:?}");
-    sandbox_is_readable(&cluster, &then).await?;
+    sandbox_is_readable(&cluster, &recorded).await?;
 
-    let url = cluster.marathon(&format!("/v2/apps/{BOXED}"));
+    let url = cluster.marathon(&format!("/v2/apps/{DOCKER_APP}"));
     send("PUT", &url, &json!({"instances": 2})).await?.expect(200)?;
-    cluster.settled(BOXED, 2).await?;
-    let version = cluster.app(BOXED).await?["version"].take();
-    let before = &then["apps"][0]["definition"]["version"];
-    let is_later = version.as_str().zip(before.as_str()).is_some_and(|(now, then)| now > then);
+    cluster.settled(DOCKER_APP, 2).await?;
+    let version = cluster.app(DOCKER_APP).await?["version"].take();
+    let before = &recorded["apps"][0]["definition"]["version"];
+    let is_later =
+        version.as_str().zip(before.as_str()).is_some_and(|(now, recorded)| now > recorded);
     ensure!(is_later, "the new version {version} is not later than {before}");
 
     // After a restart, the cluster must be able to read the data that this run has written.
-    let tasks = data_folders::tasks(&cluster, BOXED).await?;
+    let tasks = data_folders::tasks(&cluster, DOCKER_APP).await?;
     cluster.stop().await?;
     cluster.run().await?;
-    let app = cluster.settled(BOXED, 2).await?;
+    let app = cluster.settled(DOCKER_APP, 2).await?;
     ensure!(app["version"] == version, "{app}");
-    ensure!(data_folders::tasks(&cluster, BOXED).await? == tasks, "the tasks were replaced");
-    cluster.settled(PLAIN, 1).await?;
+    ensure!(data_folders::tasks(&cluster, DOCKER_APP).await? == tasks, "the tasks were replaced");
+    cluster.settled(COMMAND_APP, 1).await?;
     let changes = get(&cluster.marathon("/ekiden/v1/changes")).await?.expect(200)?;
-    let scaled = json!([{"id": format!("/{BOXED}"), "before": before, "after": version}]);
+    let scaled = json!([{"id": format!("/{DOCKER_APP}"), "before": before, "after": version}]);
     ensure!(changes["changes"][0]["apps"] == scaled, "{changes}");
     Ok(())
 }
 
 #[tokio::test]
-async fn data_folders_of_earlier_builds_start_and_go_on() -> Result<()> {
+async fn clusters_start_from_the_data_folders_of_earlier_builds() -> Result<()> {
     for name in data_folders::names()? {
-        starts_and_goes_on(&name).await.with_context(|| format!("the data folder `{name}`"))?;
+        starts_and_keeps_working(&name)
+            .await
+            .with_context(|| format!("the data folder `{name}`"))?;
     }
     Ok(())
 }

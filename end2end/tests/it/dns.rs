@@ -11,20 +11,20 @@ use end2end::{
 use serde_json::json;
 use tokio::process::Command;
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 /// Last octets of the load balancer's and the name server's IP addresses.
 const BALANCER: u8 = 221;
 const NAME_SERVER: u8 = 231;
 const WEB: &str = "web-shop.marathon.mesos";
 const SERVICE: &str = "_web-shop._tcp.marathon.mesos";
 
-async fn dig(cluster: &Cluster, words: &str) -> Result<String> {
+async fn dig(cluster: &Cluster, args: &str) -> Result<String> {
     let server = format!("@{}", cluster.network().address(NAME_SERVER));
     let mut dig = Command::new("dig");
-    dig.args(["-r", &server, "-p", "8053", "+tries=1"]).args(words.split(' '));
+    dig.args(["-r", &server, "-p", "8053", "+tries=1"]).args(args.split(' '));
     let output = dig.output().await.context("could not start `dig`")?;
     let printed = String::from_utf8(output.stdout)?;
-    ensure!(output.status.success(), "`dig {words}`: {printed}");
+    ensure!(output.status.success(), "`dig {args}`: {printed}");
     Ok(printed.trim().to_owned())
 }
 
@@ -32,11 +32,11 @@ fn log(cluster: &Cluster, node: &str) -> String {
     std::fs::read_to_string(cluster.data().join(format!("logs/{node}.log"))).unwrap_or_default()
 }
 
-/// Waits until the output of `dig` satisfies `fits`.
-async fn finds(cluster: &Cluster, words: &str, fits: impl Fn(&str) -> bool) -> Result<String> {
-    let found = until(words, PATIENCE, async || {
-        let printed = dig(cluster, words).await?;
-        ensure!(fits(&printed), "dig prints `{printed}`");
+/// Waits until the output of `dig` satisfies `predicate`.
+async fn finds(cluster: &Cluster, args: &str, predicate: impl Fn(&str) -> bool) -> Result<String> {
+    let found = until(args, TIMEOUT, async || {
+        let printed = dig(cluster, args).await?;
+        ensure!(predicate(&printed), "dig prints `{printed}`");
         Ok(printed)
     });
     found.await.with_context(|| log(cluster, "dns-1"))
@@ -63,8 +63,8 @@ async fn the_app_is_found(cluster: &Cluster) -> Result<()> {
     for name in [WEB, "+tcp WEB.Shop.marathon.mesos", "+noedns slave.mesos"] {
         finds(cluster, &format!("+short {name}"), |it| it == agent).await?;
     }
-    let is_whole = |it: &str| it.contains(&format!(" {port} web-shop-")) && it.contains(&agent);
-    finds(cluster, &format!("_http.{SERVICE} SRV"), is_whole).await?;
+    let is_complete = |it: &str| it.contains(&format!(" {port} web-shop-")) && it.contains(&agent);
+    finds(cluster, &format!("_http.{SERVICE} SRV"), is_complete).await?;
     finds(cluster, "+short master.mesos", |it| it.lines().count() == 3).await?;
     finds(cluster, "elsewhere.test", |it| it.contains("status: REFUSED")).await?;
 
@@ -87,7 +87,7 @@ async fn the_app_is_found(cluster: &Cluster) -> Result<()> {
 async fn the_app_is_served(cluster: &Cluster) -> Result<()> {
     let url = format!("http://{}:8000/", cluster.network().address(BALANCER));
     ensure!(cluster.printed().contains(&url), "{}", cluster.printed());
-    let served = until("the balancer serves the app", PATIENCE, async || {
+    let served = until("the balancer serves the app", TIMEOUT, async || {
         let page = curl(&["-H", "Host: shop.test", &url]).await?;
         ensure!(page.body.trim() == "hello", "{page:?}");
         Ok(())
@@ -100,23 +100,23 @@ async fn dig_finds_an_app_through_failovers_and_the_balancer_serves_it() -> Resu
     let cluster = start().await?;
     the_app_is_found(&cluster).await?;
     the_app_is_served(&cluster).await?;
-    cluster.order("stop", "lb-1").await?;
+    cluster.control("stop", "lb-1").await?;
 
     let (web, agent) = (format!("+short {WEB}"), cluster.agent_host(1));
-    cluster.order("kill", "dns-1").await?;
-    cluster.order("start", "dns-1").await?;
+    cluster.control("kill", "dns-1").await?;
+    cluster.control("start", "dns-1").await?;
     finds(&cluster, &web, |it| it == agent).await?;
 
     let node = |ip: &str| format!("master-{}", ip.rsplit('.').next().unwrap_or_default());
     let first = dig(&cluster, "+short leader.mesos").await?;
-    cluster.order("kill", &node(&first)).await?;
+    cluster.control("kill", &node(&first)).await?;
     let second = finds(&cluster, "+short leader.mesos", |it| it != first).await?;
     ensure!(dig(&cluster, &web).await? == agent, "the failover has removed the name");
-    cluster.order("kill", &node(&second)).await?;
-    ensure!(dig(&cluster, &web).await? == agent, "the name is gone while nobody leads");
+    cluster.control("kill", &node(&second)).await?;
+    ensure!(dig(&cluster, &web).await? == agent, "the name is gone while there is no leader");
 
-    cluster.order("start", &node(&first)).await?;
-    until("the app is destroyed", PATIENCE, async || {
+    cluster.control("start", &node(&first)).await?;
+    until("the app is destroyed", TIMEOUT, async || {
         let reply = delete(&format!("http://{first}:8080/v2/apps/shop/web")).await?;
         ensure!([200, 404].contains(&reply.status), "{reply:?}");
         Ok(())

@@ -20,16 +20,16 @@ const MIN_ASSIGNED_PORT: u64 = 1_025;
 /// The ports of an app definition, and what is expected of each.
 struct PortCase {
     id: &'static str,
-    asks: Value,
-    shows: Vec<Shown>,
+    request: Value,
+    expected_ports: Vec<ExpectedPort>,
 }
 
 impl PortCase {
     /// The round in which the app is started. Apps with fixed host ports go first, so that no other app gets one of
     /// their ports.
     fn round(&self) -> usize {
-        let has_fixed = self.shows.iter().any(|shown| matches!(shown.host, Fixed(_)));
-        let has_any = self.shows.iter().any(|shown| shown.host == Any);
+        let has_fixed = self.expected_ports.iter().any(|spec| matches!(spec.host, Fixed(_)));
+        let has_any = self.expected_ports.iter().any(|spec| spec.host == Any);
         match (has_fixed, has_any) {
             (true, false) => 0,
             (true, true) => 1,
@@ -39,7 +39,7 @@ impl PortCase {
 }
 
 /// What is expected of one declared port.
-struct Shown {
+struct ExpectedPort {
     host: Host,
     transports: &'static [&'static str],
     name: Option<&'static str>,
@@ -58,23 +58,23 @@ enum Host {
 }
 use Host::{Absent, Any, Fixed};
 
-fn shown(host: Host, transports: &'static [&'static str]) -> Shown {
-    Shown { host, transports, name: None, label: None }
+fn expected_port(host: Host, transports: &'static [&'static str]) -> ExpectedPort {
+    ExpectedPort { host, transports, name: None, label: None }
 }
 
-fn tcp(host: Host) -> Shown {
-    shown(host, &["tcp"])
+fn tcp(host: Host) -> ExpectedPort {
+    expected_port(host, &["tcp"])
 }
 
-fn udp(host: Host) -> Shown {
-    shown(host, &["udp"])
+fn udp(host: Host) -> ExpectedPort {
+    expected_port(host, &["udp"])
 }
 
-fn both(host: Host) -> Shown {
-    shown(host, &["udp", "tcp"])
+fn both(host: Host) -> ExpectedPort {
+    expected_port(host, &["udp", "tcp"])
 }
 
-impl Shown {
+impl ExpectedPort {
     fn named(self, name: &'static str) -> Self {
         Self { name: Some(name), ..self }
     }
@@ -105,7 +105,7 @@ fn mapped(network: Value, mappings: Option<&[Value]>) -> Value {
 fn bridge_cases() -> Vec<PortCase> {
     let bridge = |mappings: Option<&[Value]>| mapped(json!({"mode": "container/bridge"}), mappings);
     let one = |row: Value| bridge(Some(&[row]));
-    let case = |id, asks, shows| PortCase { id, asks, shows };
+    let case = |id, request, expected_ports| PortCase { id, request, expected_ports };
     let full = json!({"containerPort": 54, "hostPort": 31054, "protocol": "udp,tcp", "name": "dns",
         "labels": {"a": "b"}, "servicePort": 10054});
     let old = json!({"container": {"docker": {"image": IMAGE, "network": "BRIDGE",
@@ -133,7 +133,7 @@ fn named_cases(network: &str) -> Vec<PortCase> {
         mapped(json!({"mode": "container", "name": network}), mappings)
     };
     let one = |row: Value| named(Some(&[row]));
-    let case = |id, asks, shows| PortCase { id, asks, shows };
+    let case = |id, request, expected_ports| PortCase { id, request, expected_ports };
     let labelled = json!({"containerPort": 80, "name": "http-api", "labels": {"z": "1"}});
     let old = json!({"ipAddress": {"networkName": network}, "container": {"docker": {"image": IMAGE,
         "network": "USER", "portMappings": [mapping(80, Some(31_058), "tcp")]}}});
@@ -165,7 +165,7 @@ fn named_cases(network: &str) -> Vec<PortCase> {
 fn host_cases() -> Vec<PortCase> {
     let host =
         |ports: Value, required: bool| json!({"portDefinitions": ports, "requirePorts": required});
-    let case = |id, asks, shows| PortCase { id, asks, shows };
+    let case = |id, request, expected_ports| PortCase { id, request, expected_ports };
     let full = json!([{"port": 31_059, "name": "x", "protocol": "udp,tcp", "labels": {"a": "b"}}]);
     let several = json!([{"port": 0}, {"port": 31_064, "protocol": "udp"}]);
     vec![
@@ -198,21 +198,21 @@ struct Expected<'a> {
 impl Expected<'_> {
     /// The host port of each declared port, if any. The task's `ports` list skips declared ports without a host port.
     fn host_ports(&self) -> Result<Vec<Option<u64>>> {
-        let told = self.task["ports"].as_array().context("the task has no ports")?;
-        let mut told = told.iter();
+        let reported = self.task["ports"].as_array().context("the task has no ports")?;
+        let mut reported = reported.iter();
         let mut all = Vec::new();
-        for shown in &self.case.shows {
-            let number = match shown.host {
+        for spec in &self.case.expected_ports {
+            let number = match spec.host {
                 Absent => None,
                 Any | Fixed(_) => {
-                    Some(told.next().and_then(Value::as_u64).context("too few ports")?)
+                    Some(reported.next().and_then(Value::as_u64).context("too few ports")?)
                 }
             };
-            ensure!(!matches!(shown.host, Fixed(port) if number != Some(port)), "{:?}", self.task);
+            ensure!(!matches!(spec.host, Fixed(port) if number != Some(port)), "{:?}", self.task);
             ensure!(number.is_none_or(|port| (31_000..=32_000).contains(&port)), "{number:?}");
             all.push(number);
         }
-        ensure!(told.next().is_none(), "the task has too many ports: {}", self.task);
+        ensure!(reported.next().is_none(), "the task has too many ports: {}", self.task);
         Ok(all)
     }
 
@@ -238,14 +238,14 @@ impl Expected<'_> {
             let port = match (host_port, self.declared(index)) {
                 (Some(port), _) => *port,
                 (None, 0) => {
-                    let own = environment.get(format!("PORT{index}").as_str());
-                    let own: u64 =
-                        own.context("the task has no assigned container port")?.parse()?;
+                    let assigned = environment.get(format!("PORT{index}").as_str());
+                    let assigned: u64 =
+                        assigned.context("the task has no assigned container port")?.parse()?;
                     ensure!(
-                        (MIN_ASSIGNED_PORT..65_536).contains(&own),
-                        "the assigned container port {own} is out of range"
+                        (MIN_ASSIGNED_PORT..65_536).contains(&assigned),
+                        "the assigned container port {assigned} is out of range"
                     );
-                    own
+                    assigned
                 }
                 (None, declared) => declared,
             };
@@ -261,11 +261,13 @@ impl Expected<'_> {
     /// Expected `PortBindings` in the Docker Engine: every port with a host port, keyed by container port and protocol.
     fn bindings(&self, host_ports: &[Option<u64>]) -> Map<String, Value> {
         let mut all = Map::new();
-        for (index, (shown, host_port)) in self.case.shows.iter().zip(host_ports).enumerate() {
+        for (index, (spec, host_port)) in
+            self.case.expected_ports.iter().zip(host_ports).enumerate()
+        {
             let Some(host_port) = host_port.filter(|_| self.is_in_own_network()) else { continue };
             let declared = self.declared(index);
             let inside = if declared == 0 { host_port } else { declared };
-            for transport in shown.transports {
+            for transport in spec.transports {
                 let bound =
                     json!([{"HostIp": self.task["host"], "HostPort": host_port.to_string()}]);
                 all.insert(format!("{inside}/{transport}"), bound);
@@ -277,12 +279,12 @@ impl Expected<'_> {
     /// Expected `PORT…` variables in the task's environment.
     fn variables(&self, effective: &[u64]) -> BTreeMap<String, String> {
         let mut all = BTreeMap::new();
-        for (index, (shown, port)) in self.case.shows.iter().zip(effective).enumerate() {
+        for (index, (spec, port)) in self.case.expected_ports.iter().zip(effective).enumerate() {
             let declared = self.declared(index);
             let number = if declared == 0 { *port } else { declared };
             all.insert(format!("PORT{index}"), port.to_string());
             all.insert(format!("PORT_{number}"), port.to_string());
-            if let Some(name) = shown.name {
+            if let Some(name) = spec.name {
                 all.insert(format!("PORT_{}", name.to_uppercase()), port.to_string());
             }
         }
@@ -298,8 +300,10 @@ impl Expected<'_> {
     fn discovered(&self, host_ports: &[Option<u64>], effective: &[u64]) -> Vec<Value> {
         let network = self.definition["networks"][0]["name"].as_str().unwrap_or_default();
         let mut all = Vec::new();
-        for ((shown, host_port), number) in self.case.shows.iter().zip(host_ports).zip(effective) {
-            let mut labels: BTreeMap<&str, &str> = shown.label.into_iter().collect();
+        for ((spec, host_port), number) in
+            self.case.expected_ports.iter().zip(host_ports).zip(effective)
+        {
+            let mut labels: BTreeMap<&str, &str> = spec.label.into_iter().collect();
             match host_port {
                 Some(_) => labels.insert("network-scope", "host"),
                 None => {
@@ -311,10 +315,10 @@ impl Expected<'_> {
                 .into_iter()
                 .map(|(key, value)| json!({"key": key, "value": value}))
                 .collect();
-            for transport in shown.transports {
+            for transport in spec.transports {
                 let mut port =
                     json!({"number": number, "protocol": transport, "labels": {"labels": labels}});
-                if let Some(name) = shown.name {
+                if let Some(name) = spec.name {
                     port["name"] = json!(name);
                 }
                 all.push(port);
@@ -324,7 +328,7 @@ impl Expected<'_> {
     }
 }
 
-async fn shows_its_ports(cluster: &Cluster, case: &PortCase) -> Result<()> {
+async fn check_ports(cluster: &Cluster, case: &PortCase) -> Result<()> {
     let (task, container) = running(cluster, case.id).await?;
     let definition = cluster.app(case.id).await?;
     let expected = Expected { case, task, definition, container };
@@ -336,16 +340,16 @@ async fn shows_its_ports(cluster: &Cluster, case: &PortCase) -> Result<()> {
 
     let effective = expected.effective(&host_ports)?;
     let environment = expected.container.environment().into_iter();
-    let of_ports = environment.filter(|(name, _)| name.starts_with("PORT"));
+    let port_variables = environment.filter(|(name, _)| name.starts_with("PORT"));
     let found: BTreeMap<String, String> =
-        of_ports.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
+        port_variables.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
     let wanted = expected.variables(&effective);
     ensure!(found == wanted, "environment: {found:?} instead of {wanted:?}");
 
     let tasks = get(&cluster.master("/tasks")).await?.expect(200)?;
     let tasks = tasks["tasks"].as_array().context("no tasks")?;
-    let of_master = tasks.iter().find(|task| task["id"] == expected.task["id"]);
-    let discovery = &of_master.context("the master does not know the task")?["discovery"];
+    let master_task = tasks.iter().find(|task| task["id"] == expected.task["id"]);
+    let discovery = &master_task.context("the master does not know the task")?["discovery"];
     let found = discovery["ports"]["ports"].as_array().cloned().unwrap_or_default();
     let wanted = expected.discovered(&host_ports, &effective);
     ensure!(found == wanted, "discovery: {found:?} instead of {wanted:?}");
@@ -366,7 +370,7 @@ async fn shows_its_ports(cluster: &Cluster, case: &PortCase) -> Result<()> {
 /// Posts several apps at once, which is almost as fast as deploying a single app.
 async fn post_all(cluster: &Cluster, cases: &[&PortCase]) -> Result<()> {
     for case in cases {
-        let mut app = sleeper(&format!("/{}", case.id), &case.asks);
+        let mut app = sleeper(&format!("/{}", case.id), &case.request);
         (app["cpus"], app["mem"]) = (json!(0.01), json!(16));
         let posted = send("POST", &cluster.marathon("/v2/apps"), &app).await?;
         posted.expect(201).context(case.id)?;
@@ -392,7 +396,7 @@ async fn every_combination_of_ports_is_published_named_and_discovered() -> Resul
             }
         }
         for case in &cases {
-            shows_its_ports(&cluster, case).await.context(case.id)?;
+            check_ports(&cluster, case).await.context(case.id)?;
         }
         Ok::<(), anyhow::Error>(())
     };

@@ -32,20 +32,20 @@ pub(super) async fn running(cluster: &Cluster, id: &str) -> Result<(Value, Conta
     Ok((task, container.with_context(|| format!("no container for task `{name}`"))?))
 }
 
-/// An app that sleeps, with the members of `more` added.
-pub(super) fn sleeper(id: &str, more: &Value) -> Value {
+/// An app that sleeps, with the members of `overrides` added.
+pub(super) fn sleeper(id: &str, overrides: &Value) -> Value {
     let mut app = json!({
         "id": id, "cmd": "sleep 600", "cpus": 0.1, "mem": 32, "instances": 1,
         "container": {"type": "DOCKER", "docker": {"image": IMAGE}},
     });
-    if let (Some(app), Some(more)) = (app.as_object_mut(), more.as_object()) {
-        app.extend(more.clone());
+    if let (Some(app), Some(overrides)) = (app.as_object_mut(), overrides.as_object()) {
+        app.extend(overrides.clone());
     }
     app
 }
 
 #[tokio::test]
-async fn the_guides_volume_app_serves_a_file_of_its_agents_folder() -> Result<()> {
+async fn the_guides_volume_app_serves_a_file_from_the_host() -> Result<()> {
     let cluster = Cluster::start(1).await?;
     cluster.post(&fixture("guide/nginx-volume.json")).await?.expect(201)?;
     let app = cluster.settled("nginx", 1).await?;
@@ -68,7 +68,7 @@ async fn the_guides_volume_app_serves_a_file_of_its_agents_folder() -> Result<()
 }
 
 #[tokio::test]
-async fn a_containers_environment_is_the_list_and_nothing_else() -> Result<()> {
+async fn a_container_gets_exactly_the_expected_environment_variables() -> Result<()> {
     let cluster = Cluster::start(1).await?;
     let app = json!({
         "id": "/web/shop", "cmd": "sleep 600", "cpus": 0.1, "mem": 32.5, "disk": 1, "instances": 1,
@@ -87,7 +87,7 @@ async fn a_containers_environment_is_the_list_and_nothing_else() -> Result<()> {
     let port = |index: usize| task["ports"][index].to_string();
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let (first, second) = (port(0), port(1));
-    let by_second = format!("PORT_{second}");
+    let second_port_variable = format!("PORT_{second}");
     let expected: BTreeMap<&str, String> = [
         ("MESOS_TASK_ID", text(&task["id"])),
         ("MARATHON_APP_ID", "overridden".to_owned()),
@@ -107,7 +107,7 @@ async fn a_containers_environment_is_the_list_and_nothing_else() -> Result<()> {
         ("PORTS", format!("{first},{second}")),
         ("PORT_80", first.clone()),
         ("PORT_HTTP-API", first.clone()),
-        (by_second.as_str(), second.clone()),
+        (second_port_variable.as_str(), second.clone()),
         ("OWN", "value".to_owned()),
         ("GIVEN", "by parameter".to_owned()),
         ("MESOS_SANDBOX", "/mnt/mesos/sandbox".to_owned()),
@@ -116,11 +116,14 @@ async fn a_containers_environment_is_the_list_and_nothing_else() -> Result<()> {
     ]
     .into();
     let image: Value = serde_json::from_str(&docker(&["inspect", IMAGE]).await?)?;
-    let of_image = image[0]["Config"]["Env"].as_array().map(Vec::as_slice).unwrap_or_default();
-    let of_image: Vec<&str> =
-        of_image.iter().filter_map(|variable| variable.as_str()?.split('=').next()).collect();
+    let image_variables =
+        image[0]["Config"]["Env"].as_array().map(Vec::as_slice).unwrap_or_default();
+    let image_variables: Vec<&str> = image_variables
+        .iter()
+        .filter_map(|variable| variable.as_str()?.split('=').next())
+        .collect();
     let mut found = container.environment();
-    found.retain(|name, _| !of_image.contains(name));
+    found.retain(|name, _| !image_variables.contains(name));
     let found: BTreeMap<&str, String> =
         found.into_iter().map(|(name, value)| (name, value.to_owned())).collect();
     ensure!(found == expected, "\nfound    {found:?}\nexpected {expected:?}");
@@ -140,7 +143,7 @@ async fn failure(cluster: &Cluster, app: &Value) -> Result<Value> {
 }
 
 #[tokio::test]
-async fn failures_say_what_was_wrong() -> Result<()> {
+async fn task_failures_state_their_cause() -> Result<()> {
     let cluster = Cluster::start(1).await?;
     let with = |docker: Value| json!({"container": {"docker": docker}});
     let parameter =
@@ -187,7 +190,7 @@ async fn failures_say_what_was_wrong() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_task_has_its_grace_period_and_its_container_goes_after_the_delay() -> Result<()> {
+async fn a_task_gets_its_grace_period_and_its_container_is_removed_after_a_delay() -> Result<()> {
     let mut cluster = Cluster::prepare(1, &[])?;
     cluster.set("MESOS_DOCKER_REMOVE_DELAY", "20secs");
     cluster.run().await?;
@@ -227,7 +230,7 @@ async fn sandbox(cluster: &Cluster, task: &Value) -> Result<String> {
 
 /// Uses `docker run` options that work on the command line but are hard to translate into Docker Engine API calls.
 #[tokio::test]
-async fn options_of_docker_run_work_and_the_output_is_in_the_sandbox() -> Result<()> {
+async fn docker_run_options_work_and_the_output_reaches_the_sandbox() -> Result<()> {
     let cluster = Cluster::start(1).await?;
     let parameter =
         |(key, value): &(&str, &str)| json!({"key": key.to_string(), "value": value.to_string()});
@@ -242,14 +245,15 @@ async fn options_of_docker_run_work_and_the_output_is_in_the_sandbox() -> Result
     ];
     let parameters: Vec<Value> = options.iter().map(parameter).collect();
     // "日志" in GBK.
-    let more = json!({"cmd": "grep -c ' /scratch tmpfs ' /proc/mounts; printf '\\310\\325\\326\\276\\n'; exec sleep 600",
+    let overrides = json!({
+        "cmd": "grep -c ' /scratch tmpfs ' /proc/mounts; printf '\\310\\325\\326\\276\\n'; exec sleep 600",
         "container": {"docker": {"image": IMAGE, "network": "BRIDGE", "parameters": parameters}}});
-    let (task, container) = run(&cluster, &sleeper("/options", &more)).await?;
+    let (task, container) = run(&cluster, &sleeper("/options", &overrides)).await?;
     ensure!(*container.at("/HostConfig/LogConfig/Type") == "none");
     let stdout = format!("{}/stdout", sandbox(&cluster, &task).await?);
     until("the output is in the sandbox", Duration::from_secs(30), async || {
-        let said = std::fs::read(&stdout)?;
-        ensure!(said == b"1\r\n\xc8\xd5\xd6\xbe\r\n", "{said:?}");
+        let output = std::fs::read(&stdout)?;
+        ensure!(output == b"1\r\n\xc8\xd5\xd6\xbe\r\n", "{output:?}");
         Ok(())
     })
     .await?;
@@ -263,14 +267,15 @@ async fn options_of_docker_run_work_and_the_output_is_in_the_sandbox() -> Result
 }
 
 #[tokio::test]
-async fn the_agents_flags_divide_the_output_of_its_containers() -> Result<()> {
+async fn container_output_is_rotated_according_to_the_agents_flags() -> Result<()> {
     let mut cluster = Cluster::prepare(1, &[])?;
     cluster.set("MESOS_CONTAINER_LOGGER_MAX_STDOUT_SIZE", "4KB");
     cluster.set("MESOS_CONTAINER_LOGGER_ROTATE", "2");
     cluster.run().await?;
     // Writes 140 lines of 100 bytes to each stream.
-    let line = "i=100; while [ $i -lt 240 ]; do i=$((i+1)); printf '%099d\\n' $i; printf '%099d\\n' $i >&2; done; exec sleep 600";
-    let (task, _) = run(&cluster, &sleeper("/divided", &json!({"cmd": line}))).await?;
+    let cmd = "i=100; while [ $i -lt 240 ]; do i=$((i+1)); printf '%099d\\n' $i; \
+               printf '%099d\\n' $i >&2; done; exec sleep 600";
+    let (task, _) = run(&cluster, &sleeper("/divided", &json!({"cmd": cmd}))).await?;
     let agent = format!("http://{}:5051", cluster.agent_host(1));
     let sandbox = sandbox(&cluster, &task).await?;
     let read = |name: &str| std::fs::read_to_string(format!("{sandbox}/{name}"));

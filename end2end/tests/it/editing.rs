@@ -15,7 +15,7 @@ use thirtyfour::Key;
 use crate::console_frame::focus_is_at;
 
 /// How long an app may take to start, including the creation of its container.
-const RUNS: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The app definition exactly as printed in the guide, including a comment that makes it invalid JSON.
 const NGINX: &str = r#"{
@@ -37,16 +37,16 @@ const NGINX: &str = r#"{
 }"#;
 
 #[tokio::test]
-async fn applications_are_made_and_changed_by_hand() -> Result<()> {
+async fn apps_are_created_and_edited_in_the_browser() -> Result<()> {
     let cluster = Cluster::start(1).await?;
-    Browser::read("editing", Reader::ENGLISH, async |browser| {
-        every_field_takes_every_key(&cluster, browser).await?;
-        a_secret_stays_a_secret(&cluster, browser).await?;
-        back_asks_before_it_loses_anything(&cluster, browser).await?;
-        tomcat_is_made_in_the_form(&cluster, browser).await?;
-        nginx_is_made_from_the_guides_text(&cluster, browser).await?;
-        nginx_gets_more_memory_and_a_variable(&cluster, browser).await?;
-        its_first_version_is_applied_again(&cluster, browser).await?;
+    Browser::run("editing", Reader::ENGLISH, async |browser| {
+        every_field_accepts_typing(&cluster, browser).await?;
+        a_secret_variable_is_read_only(&cluster, browser).await?;
+        going_back_asks_before_discarding_input(&cluster, browser).await?;
+        create_tomcat_in_the_form(&cluster, browser).await?;
+        create_nginx_from_the_guides_json(&cluster, browser).await?;
+        give_nginx_more_memory_and_a_variable(&cluster, browser).await?;
+        roll_nginx_back_to_its_first_version(&cluster, browser).await?;
         let errors = browser.console_errors().await?;
         ensure!(errors.is_empty(), "the browser's console has errors: {errors:?}");
         Ok(())
@@ -65,7 +65,7 @@ async fn open_the_form(cluster: &Cluster, browser: &Browser) -> Result<()> {
 
 /// Types into every text field of the form, after adding one row to each list. Covers both network modes that have
 /// ports.
-async fn every_field_takes_every_key(cluster: &Cluster, browser: &Browser) -> Result<()> {
+async fn every_field_accepts_typing(cluster: &Cluster, browser: &Browser) -> Result<()> {
     open_the_form(cluster, browser).await?;
     for network in ["bridge", "host"] {
         browser.choose(&hook("field-dockerNetwork"), network).await?;
@@ -104,13 +104,13 @@ async fn every_field_takes_every_key(cluster: &Cluster, browser: &Browser) -> Re
 }
 
 /// A variable that refers to a secret is shown, but cannot be overwritten with plain text.
-async fn a_secret_stays_a_secret(cluster: &Cluster, browser: &Browser) -> Result<()> {
+async fn a_secret_variable_is_read_only(cluster: &Cluster, browser: &Browser) -> Result<()> {
     open_the_form(cluster, browser).await?;
     browser.click(&hook("json-toggle")).await?;
     let definition = r#"{"id": "shop", "env": {"PASSWORD": {"secret": "db"}}}"#;
     browser.paste(&hook("json-editor"), definition).await?;
     browser.click(&hook("json-toggle")).await?;
-    browser.attribute(&hook("field-env.0.value"), "readonly", "true", RUNS).await?;
+    browser.attribute(&hook("field-env.0.value"), "readonly", "true", TIMEOUT).await?;
     browser.click(&hook("add-env")).await?;
     browser.type_into(&hook("field-env.1.key"), "STAGE").await?;
     browser.type_into(&hook("field-env.1.value"), "test").await?;
@@ -128,12 +128,15 @@ async fn hooks(browser: &Browser, css: &str) -> Result<Vec<String>> {
     Ok(serde_json::from_value(browser.script(&script).await?)?)
 }
 
-async fn back_asks_before_it_loses_anything(cluster: &Cluster, browser: &Browser) -> Result<()> {
+async fn going_back_asks_before_discarding_input(
+    cluster: &Cluster,
+    browser: &Browser,
+) -> Result<()> {
     open_the_form(cluster, browser).await?;
     browser.type_into(&hook("field-appId"), "half").await?;
     browser.back().await?;
     browser.click(&hook("dialog-keep")).await?;
-    browser.gone(&hook("dialog-keep"), RUNS).await?;
+    browser.gone(&hook("dialog-keep"), TIMEOUT).await?;
     let kept = browser.value(&hook("field-appId")).await?;
     ensure!(kept == "half", "the form contains `{kept}`");
     // Esc also asks for confirmation. A second Esc returns to the form.
@@ -141,11 +144,11 @@ async fn back_asks_before_it_loses_anything(cluster: &Cluster, browser: &Browser
     browser.press(Key::Escape).await?;
     focus_is_at(browser, "dialog-keep").await?;
     browser.press(Key::Escape).await?;
-    browser.gone(&hook("dialog-keep"), RUNS).await?;
+    browser.gone(&hook("dialog-keep"), TIMEOUT).await?;
     browser.back().await?;
     browser.click(&hook("dialog-discard")).await?;
-    browser.gone(&hook("dialog"), RUNS).await?;
-    until("the URL has no dialog parameter", RUNS, async || {
+    browser.gone(&hook("dialog"), TIMEOUT).await?;
+    until("the URL has no dialog parameter", TIMEOUT, async || {
         let address = browser.script("return location.search;").await?;
         ensure!(address == "", "it is still `{address}`");
         Ok(())
@@ -153,12 +156,12 @@ async fn back_asks_before_it_loses_anything(cluster: &Cluster, browser: &Browser
     .await
 }
 
-async fn runs(browser: &Browser, app: &str) -> Result<()> {
+async fn wait_until_running(browser: &Browser, app: &str) -> Result<()> {
     let status = format!("{} {}", row(app), hook("app-status"));
-    browser.attribute(&status, "data-status", "running", RUNS).await
+    browser.attribute(&status, "data-status", "running", TIMEOUT).await
 }
 
-async fn tomcat_is_made_in_the_form(cluster: &Cluster, browser: &Browser) -> Result<()> {
+async fn create_tomcat_in_the_form(cluster: &Cluster, browser: &Browser) -> Result<()> {
     open_the_form(cluster, browser).await?;
     browser.type_into(&hook("field-appId"), "Tomcat").await?;
     browser.type_into(&hook("field-cpus"), "0").await?;
@@ -167,13 +170,13 @@ async fn tomcat_is_made_in_the_form(cluster: &Cluster, browser: &Browser) -> Res
     browser.text(&hook("form-errors"), |text| text.contains("0.001 or more")).await?;
     browser.type_into(&hook("field-appId"), "tomcat").await?;
     browser.type_into(&hook("field-cpus"), "0.5").await?;
-    browser.gone(&hook("form-errors"), RUNS).await?;
+    browser.gone(&hook("form-errors"), TIMEOUT).await?;
     browser.type_into(&hook("field-dockerImage"), "docker.io/tomcat").await?;
     browser.choose(&hook("field-dockerNetwork"), "bridge").await?;
     browser.click(&hook("add-dockerPortMappings")).await?;
     browser.type_into(&hook("field-dockerPortMappings.0.containerPort"), "8080").await?;
     browser.press(Key::Control + Key::Enter).await?;
-    runs(browser, "/tomcat").await?;
+    wait_until_running(browser, "/tomcat").await?;
     let app = cluster.settled("tomcat", 1).await?;
     let mapping = &app["container"]["portMappings"][0];
     ensure!(mapping["containerPort"] == 8080, "the port is {mapping}");
@@ -181,22 +184,22 @@ async fn tomcat_is_made_in_the_form(cluster: &Cluster, browser: &Browser) -> Res
     Ok(())
 }
 
-async fn nginx_is_made_from_the_guides_text(cluster: &Cluster, browser: &Browser) -> Result<()> {
+async fn create_nginx_from_the_guides_json(cluster: &Cluster, browser: &Browser) -> Result<()> {
     open_the_form(cluster, browser).await?;
     browser.click(&hook("json-toggle")).await?;
     browser.paste(&hook("json-editor"), NGINX).await?;
     browser.text(&hook("form-errors"), |text| text.contains("comments")).await?;
     browser.click(&hook("btn-cure")).await?;
-    browser.gone(&hook("form-errors"), RUNS).await?;
+    browser.gone(&hook("form-errors"), TIMEOUT).await?;
     browser.press(Key::Control + Key::Enter).await?;
-    runs(browser, "/nginx").await
+    wait_until_running(browser, "/nginx").await
 }
 
 async fn task(cluster: &Cluster, app: &str) -> Result<Value> {
     Ok(cluster.settled(app, 1).await?["tasks"][0]["id"].clone())
 }
 
-async fn nginx_gets_more_memory_and_a_variable(cluster: &Cluster, browser: &Browser) -> Result<()> {
+async fn give_nginx_more_memory_and_a_variable(cluster: &Cluster, browser: &Browser) -> Result<()> {
     let before = task(cluster, "nginx").await?;
     browser.go(&cluster.marathon("/ui/apps/nginx")).await?;
     browser.click(&hook("tab-configuration")).await?;
@@ -214,17 +217,17 @@ async fn nginx_gets_more_memory_and_a_variable(cluster: &Cluster, browser: &Brow
     browser.text(&hook("effect"), |text| text.contains("1 instance restarts.")).await?;
     browser.text(&hook("ended"), |text| text.contains("nginx.")).await?;
     browser.click(&hook("btn-submit-app")).await?;
-    browser.gone(&hook("dialog"), RUNS).await?;
+    browser.gone(&hook("dialog"), TIMEOUT).await?;
     browser.still_marked().await?;
-    let app = changed(cluster, 48.0).await?;
+    let app = wait_for_memory(cluster, 48.0).await?;
     ensure!(app["env"]["STAGE"] == "test", "{}", app["env"]);
     ensure!(app["constraints"][0][1] == "UNIQUE", "an unrelated setting has changed: {app}");
     ensure!(task(cluster, "nginx").await? != before, "the instance was not replaced");
     Ok(())
 }
 
-async fn changed(cluster: &Cluster, mem: f64) -> Result<Value> {
-    until("the app is updated", RUNS, async || {
+async fn wait_for_memory(cluster: &Cluster, mem: f64) -> Result<Value> {
+    until("the app is updated", TIMEOUT, async || {
         let app = cluster.settled("nginx", 1).await?;
         ensure!(app["mem"] == mem, "its memory is {} MiB", app["mem"]);
         Ok(app)
@@ -232,7 +235,7 @@ async fn changed(cluster: &Cluster, mem: f64) -> Result<Value> {
     .await
 }
 
-async fn its_first_version_is_applied_again(cluster: &Cluster, browser: &Browser) -> Result<()> {
+async fn roll_nginx_back_to_its_first_version(cluster: &Cluster, browser: &Browser) -> Result<()> {
     browser.go(&cluster.marathon("/ui/apps/nginx/-/configuration")).await?;
     browser.click(&format!("{} summary", hook("version-row"))).await?;
     browser.text(&hook("diff"), |text| text.contains("\"mem\": 32")).await?;
@@ -240,8 +243,8 @@ async fn its_first_version_is_applied_again(cluster: &Cluster, browser: &Browser
     browser.text(&format!("dialog {}", hook("effect")), |text| text.contains("restarts")).await?;
     browser.text(&format!("dialog {}", hook("ended")), |text| text.contains("nginx.")).await?;
     browser.click(&hook("btn-submit-app")).await?;
-    browser.gone(&hook("dialog"), RUNS).await?;
-    let app = changed(cluster, 32.0).await?;
+    browser.gone(&hook("dialog"), TIMEOUT).await?;
+    let app = wait_for_memory(cluster, 32.0).await?;
     let env = app.get("env").and_then(Value::as_object);
     ensure!(env.is_none_or(serde_json::Map::is_empty), "the variable is still there: {env:?}");
     Ok(())
@@ -253,16 +256,16 @@ async fn a_change_is_reviewed_in_chinese_on_a_narrow_screen() -> Result<()> {
     let cluster = Cluster::start(1).await?;
     cluster.post(&fixture("guide/basic-0.json")).await?.expect(201)?;
     let before = task(&cluster, "basic-0").await?;
-    let reader = Reader { window: (390, 844), ..Reader::CHINESE_IN_THE_DARK };
-    Browser::read("editing-narrow", reader, async |browser| {
+    let reader = Reader { window: (390, 844), ..Reader::CHINESE_DARK };
+    Browser::run("editing-narrow", reader, async |browser| {
         browser.go(&cluster.marathon("/ui/apps/basic-0/-/configuration?modal=edit")).await?;
         browser.type_into(&hook("field-instances"), "2").await?;
-        the_dialog_fits_a_telephone(browser).await?;
+        the_dialog_fits_a_phone(browser).await?;
         browser.click(&hook("btn-review")).await?;
         browser.text(&hook("effect"), |text| text.contains("1 个实例将启动")).await?;
-        the_dialog_fits_a_telephone(browser).await?;
+        the_dialog_fits_a_phone(browser).await?;
         browser.click(&hook("btn-submit-app")).await?;
-        browser.gone(&hook("dialog"), RUNS).await
+        browser.gone(&hook("dialog"), TIMEOUT).await
     })
     .await?;
     let app = cluster.settled("basic-0", 2).await?;
@@ -271,7 +274,7 @@ async fn a_change_is_reviewed_in_chinese_on_a_narrow_screen() -> Result<()> {
     Ok(())
 }
 
-async fn the_dialog_fits_a_telephone(browser: &Browser) -> Result<()> {
+async fn the_dialog_fits_a_phone(browser: &Browser) -> Result<()> {
     let script = "
         const dialog = document.querySelector('dialog');
         const buttons = [...dialog.querySelectorAll('footer .btn')].filter(it => it.offsetWidth);

@@ -12,14 +12,14 @@ use end2end::{
 use serde_json::{Value, json};
 use thirtyfour::Key;
 
-const LIMIT: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 #[tokio::test]
-async fn sixty_apps_are_managed_in_folders_and_found_again_after_a_restart() -> Result<()> {
+async fn sixty_apps_are_managed_in_folders_that_survive_a_restart() -> Result<()> {
     let cluster = Cluster::start_with(1, &["--containerizers=mesos"]).await?;
     send("PUT", &cluster.marathon("/v2/apps"), &sixty_apps()).await?.expect(200)?;
     cluster.idle().await?;
-    Browser::read("folders-failed", Reader::ENGLISH, async |browser| {
+    Browser::run("folders-failed", Reader::ENGLISH, async |browser| {
         open(browser, &cluster.marathon("/ui/apps")).await?;
         browser.mark().await?;
         Box::pin(manage_groups(browser, &cluster)).await?;
@@ -32,9 +32,9 @@ async fn sixty_apps_are_managed_in_folders_and_found_again_after_a_restart() -> 
     })
     .await?;
 
-    cluster.order("kill", "master-1").await?;
-    cluster.order("start", "master-1").await?;
-    until("Marathon answers again", LIMIT, async || {
+    cluster.control("kill", "master-1").await?;
+    cluster.control("start", "master-1").await?;
+    until("Marathon answers again", TIMEOUT, async || {
         get(&cluster.marathon("/v2/apps")).await?.expect(200)
     })
     .await?;
@@ -58,23 +58,23 @@ fn sixty_apps() -> Value {
 
 async fn manage_groups(browser: &Browser, cluster: &Cluster) -> Result<()> {
     shows(browser, &row("/shop"), "18 applications").await?;
-    browser.keep_picture("folders-desktop").await?;
+    browser.keep_screenshot("folders-desktop").await?;
     browser.click(&in_row("/old", "row-menu")).await?;
     browser.click(&in_row("/old", "destroy-group")).await?;
     shows(browser, &hook("subjects"), "12 applications, 1 subgroup").await?;
-    browser.keep_picture("folders-destroy").await?;
-    answer(browser, "old").await?;
-    browser.gone(&row("/old"), LIMIT).await?;
+    browser.keep_screenshot("folders-destroy").await?;
+    submit_dialog(browser, "old").await?;
+    browser.gone(&row("/old"), TIMEOUT).await?;
 
     browser.click(&format!("{} .name", row("/shop"))).await?;
     browser.click(&hook("folder-menu")).await?;
     browser.click(&hook("scale-group")).await?;
-    answer(browser, "2").await?;
+    submit_dialog(browser, "2").await?;
     cluster.settled("shop/eu/web", 2).await?;
     shows(browser, &row("/shop/eu"), "2 of 2").await?;
 
     browser.click(&hook("btn-create-group")).await?;
-    answer(browser, "asia").await?;
+    submit_dialog(browser, "asia").await?;
     browser.click(&format!("{} .name", row("/shop/asia"))).await?;
     shows(browser, &hook("empty"), "This group is empty").await?;
     browser.press("c").await?;
@@ -96,15 +96,15 @@ async fn act_on_a_selection(browser: &Browser, cluster: &Cluster) -> Result<()> 
     send("PUT", &cluster.marathon("/v2/apps/shop/us/web"), &too_large).await?.expect(200)?;
     shows(browser, &row("/shop/us/web"), "0 of 1").await?;
     shows(browser, &hook("selected"), "3 selected").await?;
-    browser.keep_picture("folders-selection").await?;
+    browser.keep_screenshot("folders-selection").await?;
 
     browser.click(&hook("btn-suspend-apps")).await?;
     browser.click(&hook("dialog-confirm")).await?;
     shows(browser, &hook("form-errors"), "Accepted for 2 of 3").await?;
     shows(browser, &hook("form-errors"), "/shop/us/web: A running deployment").await?;
-    browser.keep_picture("folders-partial-failure").await?;
+    browser.keep_screenshot("folders-partial-failure").await?;
     browser.click(&hook("dialog-confirm")).await?;
-    browser.gone(&hook("dialog"), LIMIT).await?;
+    browser.gone(&hook("dialog"), TIMEOUT).await?;
     shows(browser, &hook("totals"), "0 of 0 instances").await?;
     let query = browser.script("return location.search;").await?;
     ensure!(query == "?group=/shop&label=tier:front", "the address ends in {query}");
@@ -112,25 +112,25 @@ async fn act_on_a_selection(browser: &Browser, cluster: &Cluster) -> Result<()> 
 }
 
 async fn on_a_phone_in_chinese(cluster: &Cluster) -> Result<()> {
-    let reader = Reader { window: (390, 844), ..Reader::CHINESE_IN_THE_DARK };
-    Browser::read("folders-phone-failed", reader, async |browser| {
+    let reader = Reader { window: (390, 844), ..Reader::CHINESE_DARK };
+    Browser::run("folders-phone-failed", reader, async |browser| {
         open(browser, &cluster.marathon("/ui/group/shop")).await?;
         shows(browser, &row("/shop/asia"), "0 / 0").await?;
         browser.click(&hook("select-all")).await?;
         shows(browser, &hook("selected"), "已选择 6 个").await?;
-        browser.keep_picture("folders-phone-zh").await?;
+        browser.keep_screenshot("folders-phone-zh").await?;
         let width = browser.script("return document.documentElement.scrollWidth;").await?;
         ensure!(width == 390, "the page is {width} pixels wide");
         browser.click(&hook("btn-destroy-apps")).await?;
         shows(browser, &hook("subjects"), "6 个应用").await?;
-        browser.keep_picture("folders-phone-dialog-zh").await.map(drop)
+        browser.keep_screenshot("folders-phone-dialog-zh").await.map(drop)
     })
     .await
 }
 
 async fn without_javascript(cluster: &Cluster) -> Result<()> {
     let reader = Reader { has_scripts: false, ..Reader::ENGLISH };
-    Browser::read("folders-unscripted-failed", reader, async |browser| {
+    Browser::run("folders-unscripted-failed", reader, async |browser| {
         browser.go(&cluster.marathon("/ui/apps?group=/blog")).await?;
         browser.find_by_reloading(&in_row("/blog/api", "select")).await?.click().await?;
         browser.click(&in_row("/blog/db", "select")).await?;
@@ -145,7 +145,7 @@ async fn without_javascript(cluster: &Cluster) -> Result<()> {
 /// Loads a page and waits until its scripts are running.
 async fn open(browser: &Browser, address: &str) -> Result<()> {
     browser.go(address).await?;
-    until("the page is live", LIMIT, async || {
+    until("the page is live", TIMEOUT, async || {
         let live = browser
             .script("return !!document.querySelector('[data-testid=live-dot][class=live]');")
             .await?;
@@ -156,10 +156,10 @@ async fn open(browser: &Browser, address: &str) -> Result<()> {
 }
 
 /// Fills in and confirms the open dialog by keyboard.
-async fn answer(browser: &Browser, text: &str) -> Result<()> {
+async fn submit_dialog(browser: &Browser, text: &str) -> Result<()> {
     browser.find(&format!("{}:focus", hook("dialog-input"))).await?.send_keys(text).await?;
     browser.press(Key::Enter).await?;
-    browser.gone(&hook("dialog"), LIMIT).await
+    browser.gone(&hook("dialog"), TIMEOUT).await
 }
 
 async fn shows(browser: &Browser, css: &str, wanted: &str) -> Result<()> {

@@ -14,8 +14,8 @@ async fn an_unmodified_pymesos_framework_runs_and_kills_a_container() -> Result<
     let client = Client::install("pymesos", "pymesos_framework.py").await?;
     let cluster = Cluster::start(1).await?;
     let master = cluster.master("").trim_start_matches("http://").to_owned();
-    let told = client.run(&[&master, "docker.io/nginx"]).await?;
-    let event = |name: &str| find(&told, "event", name);
+    let lines = client.run(&[&master, "docker.io/nginx"]).await?;
+    let event = |name: &str| find(&lines, "event", name);
     event("registered")?;
     let states = event("finished")?["states"].as_array().context("no states")?;
     ensure!(states.iter().any(|state| state == "TASK_RUNNING"), "{states:?}");
@@ -34,14 +34,14 @@ async fn an_unmodified_pymesos_framework_runs_and_kills_a_container() -> Result<
 /// A webhook subscription survives a leader change, events carry full deployment plans, and metrics count a real
 /// launch.
 #[tokio::test]
-async fn the_python_library_of_marathon_gets_full_plans_by_webhook() -> Result<()> {
+async fn marathons_python_library_gets_full_plans_by_webhook() -> Result<()> {
     let client = Client::install("marathon", "marathon_webhooks.py").await?;
     let mut cluster = Cluster::prepare(1, &[])?;
     cluster.set("MARATHON_EVENT_SUBSCRIBER", "http_callback");
     cluster.run().await?;
-    let told = client.run(&[&cluster.marathon("")]).await?;
-    ensure!(find(&told, "step", "plan")?["instances"] == json!([[1], [0]]), "{told:?}");
-    let counters = find(&told, "step", "counters")?;
+    let lines = client.run(&[&cluster.marathon("")]).await?;
+    ensure!(find(&lines, "step", "plan")?["instances"] == json!([[1], [0]]), "{lines:?}");
+    let counters = find(&lines, "step", "counters")?;
     for name in [
         "deployments",
         "tasks.launched",
@@ -66,31 +66,31 @@ async fn an_unmodified_pymesos_framework_finds_the_leader_through_zookeeper() ->
     cluster.run().await?;
     let first_leads = get(&cluster.master("/slaves")).await?.status == 200;
     let standby = cluster.network().address(if first_leads { 2 } else { 1 });
-    let told = client.run(&[&format!("zk://{standby}:2181/mesos"), "docker.io/nginx"]).await?;
-    find(&told, "event", "registered")?;
-    find(&told, "event", "finished")?;
+    let lines = client.run(&[&format!("zk://{standby}:2181/mesos"), "docker.io/nginx"]).await?;
+    find(&lines, "event", "registered")?;
+    find(&lines, "event", "finished")?;
     Ok(())
 }
 
 /// A script based on the Python library `marathon`, whose classes reject unknown members.
 #[tokio::test]
-async fn the_unmodified_python_library_of_marathon_reads_every_answer() -> Result<()> {
+async fn marathons_unmodified_python_library_parses_every_response() -> Result<()> {
     let client = Client::install("marathon", "marathon_client.py").await?;
     let cluster = Cluster::start(1).await?;
-    let told = client.run(&[&cluster.marathon("")]).await?;
-    let step = |name: &str| find(&told, "step", name);
+    let lines = client.run(&[&cluster.marathon("")]).await?;
+    let step = |name: &str| find(&lines, "step", name);
     ensure!(step("running")?["task"].as_str().is_some_and(|id| id.starts_with("shop_web.")));
-    ensure!(step("queue")?["apps"] == json!(["/shop/big"]), "{told:?}");
-    ensure!(step("deployments")?["apps"] == json!(["/shop/big"]), "{told:?}");
-    ensure!(step("group")?["apps"] == json!(["/shop/big", "/shop/web"]), "{told:?}");
-    ensure!(step("groups")?["ids"] == json!(["/shop"]), "{told:?}");
+    ensure!(step("queue")?["apps"] == json!(["/shop/big"]), "{lines:?}");
+    ensure!(step("deployments")?["apps"] == json!(["/shop/big"]), "{lines:?}");
+    ensure!(step("group")?["apps"] == json!(["/shop/big", "/shop/web"]), "{lines:?}");
+    ensure!(step("groups")?["ids"] == json!(["/shop"]), "{lines:?}");
     for wanted in [
         json!({"step": "group created", "order": ["/site/store/db", "/site/front/web"], "untouched": true}),
         json!({"step": "group rolled back", "tasks": [4, 2], "kept": true,
             "waiting": ["/site/front/web"], "locked": 409}),
         json!({"step": "group deleted", "tasks": 0, "groups": ["/shop"]}),
     ] {
-        ensure!(told.contains(&wanted), "{wanted} is missing from {told:?}");
+        ensure!(lines.contains(&wanted), "{wanted} is missing from {lines:?}");
     }
     let events = step("events")?;
     for name in ["group_change_success", "group_change_failed", "deployment_step_failure"] {
@@ -102,7 +102,7 @@ async fn the_unmodified_python_library_of_marathon_reads_every_answer() -> Resul
 
 /// pymesos' operator drivers, and the requests of mesos_exporter, the classic web UI and the `mesos` command line.
 #[tokio::test]
-async fn the_tools_of_mesos_operators_get_what_they_expect() -> Result<()> {
+async fn mesos_operator_tools_get_the_responses_they_expect() -> Result<()> {
     let client = Client::install("pymesos", "operator_tools.py").await?;
     let cluster = Cluster::start_with(1, &["--containerizers=mesos"]).await?;
     client.run(&[&cluster.network().address(1).to_string()]).await.map(drop)
@@ -120,14 +120,14 @@ impl Client {
         let workspace = Workspace::locate()?;
         let clients = workspace.root().join("end2end/clients");
         let home = workspace.target().join("clients").join(library);
-        let made = Command::new("python3")
+        let output = Command::new("python3")
             .arg(clients.join(format!("{library}_install.py")))
             .arg(&home)
             .stdin(Stdio::null())
             .output()
             .await?;
-        let errors = String::from_utf8_lossy(&made.stderr);
-        ensure!(made.status.success(), "could not install {library}: {errors}");
+        let errors = String::from_utf8_lossy(&output.stderr);
+        ensure!(output.status.success(), "could not install {library}: {errors}");
         Ok(Self { python: home.join("bin/python"), script: clients.join(script) })
     }
 
@@ -135,18 +135,18 @@ impl Client {
     async fn run(&self, arguments: &[&str]) -> Result<Vec<Value>> {
         let mut client = Command::new(&self.python);
         client.arg(&self.script).args(arguments).stdin(Stdio::null()).kill_on_drop(true);
-        let ended = tokio::time::timeout(Duration::from_secs(90), client.output())
+        let output = tokio::time::timeout(Duration::from_secs(90), client.output())
             .await
             .context("the client did not exit in time")??;
-        let (told, errors) =
-            (String::from_utf8_lossy(&ended.stdout), String::from_utf8_lossy(&ended.stderr));
-        let status = ended.status;
-        ensure!(status.success(), "the client failed ({status}):\n{told}\n{errors}");
-        Ok(told.lines().map(serde_json::from_str).collect::<Result<_, _>>()?)
+        let (stdout, errors) =
+            (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+        let status = output.status;
+        ensure!(status.success(), "the client failed ({status}):\n{stdout}\n{errors}");
+        Ok(stdout.lines().map(serde_json::from_str).collect::<Result<_, _>>()?)
     }
 }
 
 /// Returns the line whose `key` is `name`.
-fn find<'a>(told: &'a [Value], key: &str, name: &str) -> Result<&'a Value> {
-    told.iter().find(|line| line[key] == name).with_context(|| format!("no `{name}` in {told:?}"))
+fn find<'a>(lines: &'a [Value], key: &str, name: &str) -> Result<&'a Value> {
+    lines.iter().find(|line| line[key] == name).with_context(|| format!("no `{name}` in {lines:?}"))
 }

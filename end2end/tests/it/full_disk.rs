@@ -15,7 +15,7 @@ use serde_json::json;
 use tempfile::TempDir;
 use tokio::process::Child;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// Enough space for two log segments of 64 MiB each. The next segment is created when the current one is half full.
 const DISK_MIB: u32 = 160;
 /// Minimum number of bytes that one app adds to the log.
@@ -32,7 +32,7 @@ const BANNER: &str = r#"data-testid="disk-strip""#;
 /// A master on a small disk, and the apps that it has acknowledged.
 ///
 /// The fields are dropped in this order: first the process, then the disk, then the folder where it is mounted.
-struct Story {
+struct Scenario {
     master: Child,
     disk: SmallDisk,
     nodes: Nodes,
@@ -41,21 +41,21 @@ struct Story {
     refused: BTreeSet<usize>,
 }
 
-impl Story {
-    async fn begin() -> Result<Self> {
+impl Scenario {
+    async fn start() -> Result<Self> {
         let nodes = Nodes::prepare()?;
         let disk = SmallDisk::mount(&nodes.work_dir("master"), DISK_MIB)?;
         let master = nodes.master(&[])?;
         let (acknowledged, refused) = (BTreeSet::new(), BTreeSet::new());
         let bodies = TempDir::new()?;
-        let story = Self { master, disk, nodes, bodies, acknowledged, refused };
-        story.leads().await?;
-        Ok(story)
+        let scenario = Self { master, disk, nodes, bodies, acknowledged, refused };
+        scenario.wait_until_ready().await?;
+        Ok(scenario)
     }
 
     /// Waits until both Mesos and Marathon have loaded their state and answer requests.
-    async fn leads(&self) -> Result<()> {
-        until("Mesos and Marathon answer from their state", PATIENCE, async || {
+    async fn wait_until_ready(&self) -> Result<()> {
+        until("Mesos and Marathon have loaded their state", TIMEOUT, async || {
             get(&self.nodes.mesos("/state")).await?.expect(200)?;
             get(&self.nodes.marathon("/v2/deployments")).await?.expect(200)?;
             Ok(())
@@ -67,7 +67,7 @@ impl Story {
     async fn restart(&mut self) -> Result<()> {
         self.master.kill().await?;
         self.master = self.nodes.master(&[])?;
-        self.leads().await
+        self.wait_until_ready().await
     }
 
     /// Posts a large app without instances and returns whether it was acknowledged.
@@ -75,8 +75,8 @@ impl Story {
         let body = self.body(number)?;
         let data = format!("@{}", body.display());
         let apps = self.nodes.marathon("/v2/apps");
-        let kind = "Content-Type: application/json";
-        let reply = curl::curl(&["-X", "POST", &apps, "-H", kind, "-d", &data]).await?;
+        let content_type = "Content-Type: application/json";
+        let reply = curl::curl(&["-X", "POST", &apps, "-H", content_type, "-d", &data]).await?;
         fs::remove_file(body)?;
         match reply.status {
             201 => self.acknowledged.insert(number),
@@ -166,7 +166,7 @@ impl Story {
         self.check_apps().await
     }
 
-    async fn tell(&mut self) -> Result<()> {
+    async fn run(&mut self) -> Result<()> {
         for number in 0..3 {
             ensure!(self.post(number).await?, "app {number} was rejected on an empty disk");
         }
@@ -177,16 +177,16 @@ impl Story {
         // The master cannot store the admission of a new agent. It must keep running and tell the agent each time to
         // retry later.
         let _agent = self.nodes.agent()?;
-        until("a new agent was told twice to retry later", PATIENCE, async || {
-            let asked = self.nodes.log("master").matches(AGENT_REFUSED).count();
-            ensure!(asked >= 2, "it was told {asked} times");
+        until("a new agent was told twice to retry later", TIMEOUT, async || {
+            let retries = self.nodes.log("master").matches(AGENT_REFUSED).count();
+            ensure!(retries >= 2, "it was told {retries} times");
             Ok(())
         })
         .await?;
         self.check_full().await.context("with a new agent")?;
 
         self.restart().await.context("restarting on the full disk")?;
-        until("the restarted master has noticed that the disk is full", PATIENCE, async || {
+        until("the restarted master has noticed that the disk is full", TIMEOUT, async || {
             let shown = self.banners().await?;
             ensure!(shown == [true; 2], "banners: {shown:?}");
             Ok(())
@@ -196,13 +196,13 @@ impl Story {
 
         self.disk.free()?;
         let process = self.master.id();
-        until("the consoles no longer warn about the disk", PATIENCE, async || {
+        until("the consoles no longer warn about the disk", TIMEOUT, async || {
             let shown = self.banners().await?;
             ensure!(shown == [false; 2], "banners: {shown:?}");
             Ok(())
         })
         .await?;
-        until("the agent is admitted", PATIENCE, async || {
+        until("the agent is admitted", TIMEOUT, async || {
             let slaves = get(&self.nodes.mesos("/slaves")).await?.expect(200)?;
             ensure!(slaves["slaves"][0]["active"] == true, "{slaves}");
             Ok(())
@@ -223,9 +223,8 @@ impl Story {
 }
 
 #[tokio::test]
-async fn on_a_full_disk_changes_are_refused_reads_go_on_and_nothing_acknowledged_is_lost()
--> Result<()> {
-    let mut story = Story::begin().await?;
-    let told = story.tell().await;
-    told.with_context(|| story.nodes.log("master"))
+async fn a_full_disk_rejects_writes_serves_reads_and_loses_no_acknowledged_app() -> Result<()> {
+    let mut scenario = Scenario::start().await?;
+    let result = scenario.run().await;
+    result.with_context(|| scenario.nodes.log("master"))
 }

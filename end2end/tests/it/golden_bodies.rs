@@ -12,7 +12,7 @@ fn golden(name: &str) -> Result<String> {
 }
 
 #[tokio::test]
-async fn an_accepted_and_a_running_app_have_the_originals_bodies() -> Result<()> {
+async fn the_bodies_of_created_and_running_apps_match_marathon() -> Result<()> {
     let cluster = Cluster::start(1).await?;
     for name in ["nginx-fixed-port", "tomcat"] {
         let created = cluster.post(&fixture(&format!("guide/{name}.json"))).await?.expect(201)?;
@@ -29,7 +29,7 @@ async fn an_accepted_and_a_running_app_have_the_originals_bodies() -> Result<()>
 }
 
 #[tokio::test]
-async fn refusals_have_the_originals_status_and_body() -> Result<()> {
+async fn error_statuses_and_bodies_match_marathon() -> Result<()> {
     let cluster = Cluster::start(1).await?;
     let apps = cluster.marathon("/v2/apps");
     let cases = [
@@ -74,18 +74,25 @@ async fn refusals_have_the_originals_status_and_body() -> Result<()> {
     .await?;
     shape::compare(r#"{"message":"Invalid JSON","details":"<text>"}"#, &broken.expect(400)?)?;
     // In the deployment guide, this definition has a comment after the image name, which makes it invalid JSON.
-    let printed = fs::read_to_string(fixture("guide/nginx.json"))?
+    let with_comment = fs::read_to_string(fixture("guide/nginx.json"))?
         .replace("\"docker.io/nginx\",", "\"docker.io/nginx\",    #见docker images");
-    let refused =
-        curl::curl(&["-X", "POST", &apps, "-H", "Content-Type: application/json", "-d", &printed])
-            .await?
-            .expect(400)?;
+    let refused = curl::curl(&[
+        "-X",
+        "POST",
+        &apps,
+        "-H",
+        "Content-Type: application/json",
+        "-d",
+        &with_comment,
+    ])
+    .await?
+    .expect(400)?;
     let cause = refused["details"].as_str().context("no details")?;
     ensure!(cause.starts_with("JSON has no comments: remove `#见docker images`"), "{cause}");
     let unknown = curl::get(&cluster.marathon("/v2/apps/nope")).await?.expect(404)?;
     shape::compare(r#"{"message":"App '/nope' does not exist","details":[]}"#, &unknown)?;
-    let unbuilt = curl::get(&cluster.marathon("/v2/nothing-of-this-name")).await?;
-    ensure!(matches!(unbuilt.status, 404 | 501), "{}", unbuilt.status);
-    unbuilt.json()?;
+    let unknown_route = curl::get(&cluster.marathon("/v2/nothing-of-this-name")).await?;
+    ensure!(matches!(unknown_route.status, 404 | 501), "{}", unknown_route.status);
+    unknown_route.json()?;
     Ok(())
 }

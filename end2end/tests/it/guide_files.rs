@@ -7,7 +7,7 @@ use anyhow::{Context, Result, ensure};
 use end2end::{
     curl,
     ensemble::{Ensemble, MASTERS},
-    own_machine::{OwnMachine, PATIENCE},
+    own_machine::{OwnMachine, TIMEOUT},
     waiting::until,
 };
 use serde_json::Value;
@@ -21,9 +21,13 @@ const MACHINES: [(&str, &str); 4] = [
 ];
 
 /// Copies the configuration files of one of the guide's machines to `root`, passing each line through `change`.
-fn files(machine: &str, root: &Path, change: &dyn Fn(&str) -> Option<String>) -> Result<()> {
-    let printed = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/guide").join(machine);
-    copy(&printed, root, change)
+fn copy_guide_files(
+    machine: &str,
+    root: &Path,
+    change: &dyn Fn(&str) -> Option<String>,
+) -> Result<()> {
+    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/guide").join(machine);
+    copy(&source, root, change)
 }
 
 fn copy(from: &Path, to: &Path, change: &dyn Fn(&str) -> Option<String>) -> Result<()> {
@@ -60,8 +64,8 @@ async fn the_guides_files_start_a_master_and_an_agent() -> Result<()> {
     let addresses = MACHINES.map(|(_, ours)| ours);
     let machine = OwnMachine::start(&addresses).await?;
     let (on_master, on_slave) = (machine.path("master-1"), machine.path("slave-1"));
-    files("master-1", &on_master, &with_one_master)?;
-    files("slave-1", &on_slave, &with_one_master)?;
+    copy_guide_files("master-1", &on_master, &with_one_master)?;
+    copy_guide_files("slave-1", &on_slave, &with_one_master)?;
     let logs = machine.path("logs");
     fs::write(on_master.join("etc/mesos-master/log_dir"), logs.display().to_string())?;
 
@@ -72,11 +76,11 @@ async fn the_guides_files_start_a_master_and_an_agent() -> Result<()> {
     let root = |path: &Path| format!("--config_root={}", path.display());
     let _master = machine.node("master", &mesos_master, &[&root(&on_master)])?;
     let json = async |url: &str| -> Result<Value> {
-        let (status, body) = machine.ask(url, &[]).await?;
+        let (status, body) = machine.curl(url, &[]).await?;
         ensure!(status == "200", "{url}: {status} {body}");
         Ok(serde_json::from_str(&body)?)
     };
-    until("the master leads", PATIENCE, async || {
+    until("the master leads", TIMEOUT, async || {
         let state = json("http://192.0.2.1:5050/state").await?;
         ensure!(state["hostname"] == "192.0.2.1", "{}", state["hostname"]);
         ensure!(state["flags"]["zk"] == "zk://192.0.2.1:2181/mesos", "{}", state["flags"]);
@@ -99,7 +103,7 @@ async fn the_guides_files_start_a_master_and_an_agent() -> Result<()> {
     let socket = machine.path("docker.sock").display().to_string();
     fs::write(on_slave.join("etc/mesos-slave/docker_socket"), socket)?;
     let _agent = machine.node("agent", &mesos_slave, &[&root(&on_slave)])?;
-    until("the agent is active", PATIENCE, async || {
+    until("the agent is active", TIMEOUT, async || {
         let slaves = json("http://192.0.2.1:5050/slaves").await?;
         let slave = &slaves["slaves"][0];
         ensure!(slave["active"] == true && slave["hostname"] == "192.0.2.11", "{slaves}");
@@ -116,7 +120,7 @@ async fn the_guides_files_start_three_masters() -> Result<()> {
     for master in MASTERS {
         let root = cluster.machine(master).path("");
         // The machines differ only in `myid` and in their host names.
-        files("master-1", &root, &|line| {
+        copy_guide_files("master-1", &root, &|line| {
             Some(match line {
                 "1" => master.to_string(),
                 "182.48.115.233" => format!("192.0.2.{master}"),
@@ -125,9 +129,11 @@ async fn the_guides_files_start_three_masters() -> Result<()> {
         })?;
         fs::remove_file(root.join("etc/mesos-master/cluster_secret_file"))?;
     }
-    files("slave-1", &cluster.machine(0).path(""), &|line| Some(with_our_addresses(line)))?;
+    copy_guide_files("slave-1", &cluster.machine(0).path(""), &|line| {
+        Some(with_our_addresses(line))
+    })?;
     cluster.start_master(1)?;
-    cluster.machine(1).says("node", "waiting for more masters").await?;
+    cluster.machine(1).wait_for_log("node", "waiting for more masters").await?;
     let waiting = curl::get("http://192.0.2.1:8080/v2/apps").await?;
     ensure!(
         waiting.status == 503 && waiting.body.contains("2 of these must run"),

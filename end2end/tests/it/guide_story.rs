@@ -25,38 +25,40 @@ use serde_json::{Value, json};
 use self::log::Log;
 
 /// Timeout for waits. It is long because containers may have to be created while the machine is busy compiling.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// The folder that the guide mounts into nginx.
 const PAGES: &str = "/opt/web/www";
 /// The guide's value of `/etc/mesos-slave/containerizers`.
-const AGENTS: &[&str] = &["--containerizers=docker,mesos"];
+const AGENT_FLAGS: &[&str] = &["--containerizers=docker,mesos"];
 /// Host name of the master in the guide, defined in the test's own hosts file.
 const MASTER: &str = "master-1.com";
 
 #[tokio::test]
-async fn the_guides_whole_story_by_hand_in_english() -> Result<()> {
-    by_hand("guide-story", Reader::ENGLISH).await
+async fn the_whole_guide_works_in_a_browser_in_english() -> Result<()> {
+    follow_guide_in_browser("guide-story", Reader::ENGLISH).await
 }
 
 #[tokio::test]
-async fn the_guides_whole_story_by_hand_in_chinese() -> Result<()> {
-    by_hand("guide-story-in-chinese", Reader::CHINESE_IN_THE_DARK).await
+async fn the_whole_guide_works_in_a_browser_in_chinese() -> Result<()> {
+    follow_guide_in_browser("guide-story-in-chinese", Reader::CHINESE_DARK).await
 }
 
-async fn by_hand(name: &str, reader: Reader) -> Result<()> {
-    let mut cluster = Cluster::prepare(3, AGENTS)?;
+async fn follow_guide_in_browser(name: &str, reader: Reader) -> Result<()> {
+    let mut cluster = Cluster::prepare(3, AGENT_FLAGS)?;
     cluster.name_master(MASTER)?;
     cluster.run().await?;
-    Browser::read_by_name(name, reader, cluster.hosts(), async |browser| {
-        let story = Story { cluster: &cluster, browser: Some(browser) };
-        story.tell().await?;
+    Browser::run_with_hosts(name, reader, cluster.hosts(), async |browser| {
+        let walkthrough = Walkthrough { cluster: &cluster, browser: Some(browser) };
+        walkthrough.follow().await?;
         let errors = browser.console_errors().await?;
         // Ignore favicon errors from the containers' own pages, the expected 409 from scaling an app during a
         // deployment, and Chromium's advice to serve downloads over HTTPS.
-        let asked = |error: &str| error.contains("/v2/apps/tomcat") && error.contains("409");
+        let is_expected_conflict =
+            |error: &str| error.contains("/v2/apps/tomcat") && error.contains("409");
         let is_advice = |error: &str| error.contains("should be served over HTTPS");
-        let is_ours =
-            |error: &&String| error.contains(MASTER) && !asked(error) && !is_advice(error);
+        let is_ours = |error: &&String| {
+            error.contains(MASTER) && !is_expected_conflict(error) && !is_advice(error)
+        };
         let errors: Vec<_> = errors.iter().filter(is_ours).collect();
         ensure!(errors.is_empty(), "the browser's console has errors: {errors:?}");
         Ok(())
@@ -65,23 +67,23 @@ async fn by_hand(name: &str, reader: Reader) -> Result<()> {
 }
 
 #[tokio::test]
-async fn the_guides_whole_story_with_curl() -> Result<()> {
-    let cluster = Cluster::start_with(3, AGENTS).await?;
-    Story { cluster: &cluster, browser: None }.tell().await
+async fn the_whole_guide_works_with_curl() -> Result<()> {
+    let cluster = Cluster::start_with(3, AGENT_FLAGS).await?;
+    Walkthrough { cluster: &cluster, browser: None }.follow().await
 }
 
 /// The test's cluster, plus a browser if the test uses the consoles.
-struct Story<'a> {
+struct Walkthrough<'a> {
     cluster: &'a Cluster,
     browser: Option<&'a Browser>,
 }
 
-impl Story<'_> {
-    async fn tell(&self) -> Result<()> {
+impl Walkthrough<'_> {
+    async fn follow(&self) -> Result<()> {
         self.marathon_is_found_among_the_frameworks().await?;
         self.nginx_shows_its_page().await.context("nginx")?;
         self.destroy("nginx").await?;
-        self.tomcat_is_scaled_as_far_as_the_agents_go().await.context("tomcat")?;
+        self.tomcat_scales_to_one_instance_per_agent().await.context("tomcat")?;
         self.the_volume_shows_the_hosts_folder().await.context("nginx-volume")?;
         self.destroy("nginx").await?;
         // Destroy tomcat first: one of its random ports could collide with the next app's fixed port.
@@ -107,33 +109,36 @@ impl Story<'_> {
     }
 
     async fn nginx_shows_its_page(&self) -> Result<()> {
-        self.create_from_the_printed_text().await?;
+        self.create_from_the_guides_json().await?;
         let app = self.cluster.settled("nginx", 1).await?;
         let task = &app["tasks"][0];
-        let engine = self.cluster.running("docker.io/nginx").await?;
-        ensure!(engine.len() == 1 && engine[0].name().starts_with("mesos-"), "{engine:?}");
-        let published = engine[0].published("80/tcp").context("80/tcp is not published")?;
+        let containers = self.cluster.running("docker.io/nginx").await?;
+        ensure!(
+            containers.len() == 1 && containers[0].name().starts_with("mesos-"),
+            "{containers:?}"
+        );
+        let published = containers[0].published("80/tcp").context("80/tcp is not published")?;
         ensure!(task["ports"] == json!([published.1]), "{published:?}: {task}");
         ensure!((31_000..=32_000).contains(&published.1), "{published:?}");
         self.page(&address(task)?, "Welcome to nginx!").await?;
         self.is_among_the_active_tasks(task).await?;
-        self.logs_are_seen_and_downloaded("nginx", "stdout", "GET / HTTP/1.1").await
+        self.view_and_download_logs("nginx", "stdout", "GET / HTTP/1.1").await
     }
 
-    async fn tomcat_is_scaled_as_far_as_the_agents_go(&self) -> Result<()> {
+    async fn tomcat_scales_to_one_instance_per_agent(&self) -> Result<()> {
         self.create("tomcat", "tomcat").await?;
         let app = self.cluster.settled("tomcat", 1).await?;
         self.page(&address(&app["tasks"][0])?, "Tomcat").await?;
         self.scale("tomcat", 2).await?;
         self.on_different_agents("tomcat", 2).await?;
         self.scale("tomcat", 4).await?;
-        self.is_told_why_the_fourth_waits().await?;
+        self.the_waiting_instance_is_explained().await?;
         self.edit("tomcat", &[("instances", "2")]).await?;
         self.cluster.settled("tomcat", 2).await?;
         self.on_different_agents("tomcat", 2).await?;
         let queue = get(&self.cluster.marathon("/v2/queue")).await?.expect(200)?;
         ensure!(queue == json!({"queue": []}), "{queue}");
-        self.logs_are_seen_and_downloaded("tomcat", "stderr", "Server startup").await
+        self.view_and_download_logs("tomcat", "stderr", "Server startup").await
     }
 
     /// Checks that nginx serves the mounted host folder: a page is missing until the test writes it on the host.
@@ -145,7 +150,7 @@ impl Story<'_> {
         ensure!(app["mem"] == 64.0, "{app}");
         let page = format!("ekiden-{}.html", std::process::id());
         let url = format!("{}{page}", address(&app["tasks"][0])?);
-        until("nginx returns 404 for the missing page", PATIENCE, async || {
+        until("nginx returns 404 for the missing page", TIMEOUT, async || {
             let status = get(&url).await?.status;
             ensure!(status == 404, "status {status}");
             Ok(())
@@ -154,14 +159,14 @@ impl Story<'_> {
         let file = Page::write(&page, "<p>written on the host, 写在主机上</p>")?;
         self.page(&url, "written on the host").await?;
         drop(file);
-        let engine = self.cluster.running("docker.io/nginx").await?;
-        let binds = engine[0].at("/HostConfig/Binds").to_string();
+        let containers = self.cluster.running("docker.io/nginx").await?;
+        let binds = containers[0].at("/HostConfig/Binds").to_string();
         ensure!(binds.contains(&format!("{PAGES}:/usr/share/nginx/html:rw")), "{binds}");
         if let Some(browser) = self.browser {
             browser.go(&apps_console("/nginx/-/configuration")).await?;
             browser.text(&hook("definition"), |text| text.contains(PAGES)).await?;
         }
-        self.logs_are_seen_and_downloaded("nginx", "stdout", &format!("GET /{page}")).await
+        self.view_and_download_logs("nginx", "stdout", &format!("GET /{page}")).await
     }
 
     async fn the_fixed_port_is_on_every_agent(&self) -> Result<()> {
@@ -174,7 +179,7 @@ impl Story<'_> {
             let host = self.cluster.agent_host(agent);
             self.page(&format!("http://{host}:31030/"), "Welcome to nginx!").await?;
         }
-        self.logs_are_seen_and_downloaded("nginx", "stdout", "GET / HTTP/1.1").await
+        self.view_and_download_logs("nginx", "stdout", "GET / HTTP/1.1").await
     }
 
     async fn the_shell_task_writes_its_file(&self) -> Result<()> {
@@ -186,14 +191,14 @@ impl Story<'_> {
             ensure!(app[name] == guide[name], "{name}: {} is not {}", app[name], guide[name]);
         }
         ensure!(app["container"].is_null(), "{app}");
-        until("the file grows every five seconds", PATIENCE, async || {
+        until("the file grows every five seconds", TIMEOUT, async || {
             let text = fs::read_to_string(file.path()).unwrap_or_default();
             ensure!(text.starts_with("Hello hello\nHello hello\n"), "it contains `{text}`");
             Ok(())
         })
         .await?;
         self.is_among_the_active_tasks(&app["tasks"][0]).await?;
-        self.logs_are_seen_and_downloaded("basic-0", "stderr", "").await?;
+        self.view_and_download_logs("basic-0", "stderr", "").await?;
         self.destroy("basic-0").await?;
         commands::nothing_is_left(self.cluster.data()).await
     }
@@ -210,14 +215,14 @@ impl Story<'_> {
     }
 
     /// Pastes the guide's first app definition verbatim, with its comment, and checks that the form shows its values.
-    async fn create_from_the_printed_text(&self) -> Result<()> {
+    async fn create_from_the_guides_json(&self) -> Result<()> {
         let Some(browser) = self.browser else { return self.create("nginx", "nginx").await };
         self.open_new_application(browser).await?;
         browser.click(&hook("json-toggle")).await?;
         let printed = fs::read_to_string(fixture("guide/as-printed/nginx.json"))?;
         browser.paste(&hook("json-editor"), &printed).await?;
         browser.click(&hook("btn-cure")).await?;
-        browser.gone(&hook("form-errors"), PATIENCE).await?;
+        browser.gone(&hook("form-errors"), TIMEOUT).await?;
         browser.click(&hook("json-toggle")).await?;
         form::shows(browser, &definition("nginx")?).await?;
         self.submit(browser, "nginx").await
@@ -233,7 +238,7 @@ impl Story<'_> {
     async fn submit(&self, browser: &Browser, app: &str) -> Result<()> {
         browser.click(&hook("btn-submit-app")).await?;
         let status = format!("{} {}", row(&format!("/{app}")), hook("app-status"));
-        browser.attribute(&status, "data-status", "running", PATIENCE).await?;
+        browser.attribute(&status, "data-status", "running", TIMEOUT).await?;
         browser.still_marked().await
     }
 
@@ -285,7 +290,7 @@ impl Story<'_> {
             browser.find(&hook("form-errors")).await?;
             browser.click(button).await?;
         }
-        browser.gone(button, PATIENCE).await
+        browser.gone(button, TIMEOUT).await
     }
 
     async fn on_different_agents(&self, app: &str, count: usize) -> Result<()> {
@@ -301,8 +306,8 @@ impl Story<'_> {
 
     /// Checks that the launch queue and the console explain why the fourth instance is waiting: a constraint allows
     /// only three instances on the three agents.
-    async fn is_told_why_the_fourth_waits(&self) -> Result<()> {
-        until("the queue has the reason", PATIENCE, async || {
+    async fn the_waiting_instance_is_explained(&self) -> Result<()> {
+        until("the queue has the reason", TIMEOUT, async || {
             let running = self.cluster.app("tomcat").await?["tasksRunning"].clone();
             ensure!(running == 3, "{running} are running");
             let queue = get(&self.cluster.marathon("/v2/queue")).await?.expect(200)?;
@@ -318,7 +323,7 @@ impl Story<'_> {
         .await?;
         let Some(browser) = self.browser else { return Ok(()) };
         browser.go(&apps_console("/tomcat")).await?;
-        browser.attribute(&hook("app-status"), "data-status", "waiting", PATIENCE).await?;
+        browser.attribute(&hook("app-status"), "data-status", "waiting", TIMEOUT).await?;
         browser.click(&hook("tab-debug")).await?;
         browser.text(&hook("why"), |text| text.contains("hostname:UNIQUE")).await?;
         Ok(())
@@ -341,7 +346,7 @@ impl Story<'_> {
 
     /// Waits until `url` returns a page that contains `wanted`, and opens it in the browser.
     async fn page(&self, url: &str, wanted: &str) -> Result<()> {
-        until(&format!("{url} is served"), PATIENCE, async || {
+        until(&format!("{url} is served"), TIMEOUT, async || {
             let page = get(url).await?;
             ensure!(page.status == 200 && page.body.contains(wanted), "{}", page.body);
             Ok(())
@@ -354,12 +359,7 @@ impl Story<'_> {
     }
 
     /// Reads both logs of every instance, from the agent and in both consoles. The log `stream` must contain `wanted`.
-    async fn logs_are_seen_and_downloaded(
-        &self,
-        app: &str,
-        stream: &str,
-        wanted: &str,
-    ) -> Result<()> {
+    async fn view_and_download_logs(&self, app: &str, stream: &str, wanted: &str) -> Result<()> {
         let tasks = self.cluster.app(app).await?["tasks"].clone();
         for task in tasks.as_array().context("no tasks")? {
             for name in ["stdout", "stderr"] {
@@ -384,7 +384,7 @@ impl Story<'_> {
                 browser.click(&hook("btn-destroy")).await?;
                 browser.type_into(&hook("dialog-input"), app).await?;
                 browser.click(&hook("dialog-confirm")).await?;
-                browser.gone(&row(&format!("/{app}")), PATIENCE).await?;
+                browser.gone(&row(&format!("/{app}")), TIMEOUT).await?;
             }
             None => {
                 let url = self.cluster.marathon(&format!("/v2/apps/{app}"));
@@ -395,13 +395,13 @@ impl Story<'_> {
         let url = self.cluster.marathon(&format!("/v2/apps/{app}"));
         get(&url).await?.expect(404)?;
         let image = format!("docker.io/{app}");
-        until("its containers have exited", PATIENCE, async || {
+        until("its containers have exited", TIMEOUT, async || {
             let running = self.cluster.running(&image).await?.len();
             ensure!(running == 0, "{running} are running");
             let tasks = get(&self.cluster.master("/tasks")).await?.expect(200)?;
             let mut tasks = tasks["tasks"].as_array().into_iter().flatten();
-            let left = tasks.find(|task| task["name"] == app && task["state"] == "TASK_RUNNING");
-            ensure!(left.is_none(), "{left:?} is still active");
+            let active = tasks.find(|task| task["name"] == app && task["state"] == "TASK_RUNNING");
+            ensure!(active.is_none(), "{active:?} is still active");
             Ok(())
         })
         .await

@@ -13,7 +13,7 @@ use end2end::{
 };
 use serde_json::{Value, json};
 
-const LIMIT: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// An app that runs nginx on the bridge network with one health check.
 fn nginx(id: &str, check: Value) -> Value {
@@ -23,18 +23,18 @@ fn nginx(id: &str, check: Value) -> Value {
 }
 
 /// A health check that runs every second.
-fn check(protocol: &str, more: Value) -> Value {
+fn check(protocol: &str, overrides: Value) -> Value {
     let mut check = json!({"protocol": protocol, "intervalSeconds": 1, "timeoutSeconds": 5, "delaySeconds": 0,
         "gracePeriodSeconds": 30, "maxConsecutiveFailures": 2});
-    if let (Value::Object(check), Value::Object(more)) = (&mut check, more) {
-        check.extend(more);
+    if let (Value::Object(check), Value::Object(overrides)) = (&mut check, overrides) {
+        check.extend(overrides);
     }
     check
 }
 
 /// Waits until `count` tasks of the app are healthy, none is unhealthy, and no deployment is in progress.
 async fn healthy(cluster: &Cluster, id: &str, count: u64) -> Result<Value> {
-    until(&format!("{count} of `{id}` are healthy"), LIMIT, async || {
+    until(&format!("{count} of `{id}` are healthy"), TIMEOUT, async || {
         let app = cluster.app(id).await?;
         ensure!(app["tasksHealthy"] == count && app["tasksUnhealthy"] == 0, "{app}");
         ensure!(app["deployments"] == json!([]), "{app}");
@@ -44,24 +44,24 @@ async fn healthy(cluster: &Cluster, id: &str, count: u64) -> Result<Value> {
 }
 
 /// Runs a shell command in the container of a task.
-async fn within(cluster: &Cluster, task: &Value, line: &str) -> Result<()> {
+async fn exec_in_task(cluster: &Cluster, task: &Value, script: &str) -> Result<()> {
     let task = task["id"].as_str().context("the task has no id")?;
     let all = cluster.running("docker.io/nginx").await?;
     let container = all
         .iter()
         .find(|container| container.label("ekiden.task") == task)
         .with_context(|| format!("`{task}` has no container"))?;
-    docker(&["exec", container.name(), "/bin/sh", "-c", line]).await?;
+    docker(&["exec", container.name(), "/bin/sh", "-c", script]).await?;
     Ok(())
 }
 
-const BREAK: &str = "mv /usr/share/nginx/html /usr/share/nginx/away";
+const BREAK_NGINX: &str = "mv /usr/share/nginx/html /usr/share/nginx/away";
 
 /// Makes the app's task unhealthy and waits until it has been replaced.
 async fn is_replaced(cluster: &Cluster, id: &str) -> Result<Value> {
     let task = cluster.app(id).await?["tasks"][0].clone();
-    within(cluster, &task, BREAK).await?;
-    until(&format!("the unhealthy task of `{id}` is replaced"), LIMIT, async || {
+    exec_in_task(cluster, &task, BREAK_NGINX).await?;
+    until(&format!("the unhealthy task of `{id}` is replaced"), TIMEOUT, async || {
         let app = cluster.app(id).await?;
         ensure!(app["tasks"][0]["id"] != task["id"], "{app}");
         ensure!(app["tasksHealthy"] == 1, "{app}");
@@ -71,7 +71,7 @@ async fn is_replaced(cluster: &Cluster, id: &str) -> Result<Value> {
 }
 
 #[tokio::test]
-async fn an_instance_that_turns_bad_is_replaced_and_an_upgrade_waits_for_health() -> Result<()> {
+async fn an_unhealthy_instance_is_replaced_and_an_upgrade_waits_for_health() -> Result<()> {
     let cluster = Cluster::start(1).await?;
     let app = nginx("/web", check("HTTP", json!({"path": "/"})));
     send("POST", &cluster.marathon("/v2/apps"), &app).await?.expect(201)?;
@@ -94,7 +94,7 @@ async fn an_instance_that_turns_bad_is_replaced_and_an_upgrade_waits_for_health(
     let next = check("HTTP", json!({"path": "/next.html", "gracePeriodSeconds": 600}));
     let update = json!({"healthChecks": [next]});
     send("PUT", &cluster.marathon("/v2/apps/web"), &update).await?.expect(200)?;
-    let app = until("both versions run and the new one is unhealthy", LIMIT, async || {
+    let app = until("both versions run and the new one is unhealthy", TIMEOUT, async || {
         let app = cluster.app("web").await?;
         ensure!(app["tasksRunning"] == 2 && app["tasksUnhealthy"] == 1, "{app}");
         Ok(app)
@@ -104,14 +104,14 @@ async fn an_instance_that_turns_bad_is_replaced_and_an_upgrade_waits_for_health(
     let tasks = app["tasks"].as_array().context("no tasks")?;
     ensure!(tasks.iter().any(|task| task["id"] == old), "the old task is gone: {app}");
     let new = tasks.iter().find(|task| task["id"] != old).context("no new task")?;
-    within(&cluster, new, "echo next > /usr/share/nginx/html/next.html").await?;
+    exec_in_task(&cluster, new, "echo next > /usr/share/nginx/html/next.html").await?;
     let app = healthy(&cluster, "web", 1).await?;
     ensure!(app["tasks"][0]["id"] == new["id"], "{app}");
     Ok(())
 }
 
 #[tokio::test]
-async fn the_agent_checks_beside_its_tasks_and_ends_those_that_turn_bad() -> Result<()> {
+async fn tasks_that_fail_the_agents_health_checks_are_replaced() -> Result<()> {
     let cluster = Cluster::start(1).await?;
     let file = json!({"value": "test -d /usr/share/nginx/html"});
     for (id, check) in [
@@ -138,14 +138,14 @@ async fn the_agent_checks_beside_its_tasks_and_ends_those_that_turn_bad() -> Res
 }
 
 #[tokio::test]
-async fn an_upgrade_waits_until_the_new_instance_says_that_it_is_ready() -> Result<()> {
+async fn a_deployment_waits_for_the_readiness_check() -> Result<()> {
     let cluster = Cluster::start(1).await?;
     let mut app = nginx("/web", check("TCP", json!({})));
     app["readinessChecks"] = json!([{"path": "/ready.html", "intervalSeconds": 2, "timeoutSeconds": 1,
         "preserveLastResponse": true}]);
     send("POST", &cluster.marathon("/v2/apps"), &app).await?.expect(201)?;
     let deployment =
-        until("the deployment shows the result of the readiness check", LIMIT, async || {
+        until("the deployment shows the result of the readiness check", TIMEOUT, async || {
             let running = get(&cluster.marathon("/v2/deployments")).await?.expect(200)?;
             let results = &running[0]["currentActions"][0]["readinessCheckResults"];
             ensure!(results[0]["ready"] == false, "{running}");
@@ -155,14 +155,15 @@ async fn an_upgrade_waits_until_the_new_instance_says_that_it_is_ready() -> Resu
         .await?;
     let app = cluster.app("web").await?;
     ensure!(app["deployments"][0]["id"] == deployment[0]["id"], "{app}");
-    within(&cluster, &app["tasks"][0], "echo ready > /usr/share/nginx/html/ready.html").await?;
+    exec_in_task(&cluster, &app["tasks"][0], "echo ready > /usr/share/nginx/html/ready.html")
+        .await?;
     healthy(&cluster, "web", 1).await?;
     Ok(())
 }
 
 /// An app that serves its sandbox over HTTP. Both its health check and its informational `check` test the same file.
 /// The task is never killed for failing the health check.
-fn kept() -> Value {
+fn never_killed_app() -> Value {
     let health = json!({"path": "/good", "maxConsecutiveFailures": 0, "gracePeriodSeconds": 0});
     json!({"id": "/kept", "cpus": 0.1, "mem": 32, "portDefinitions": [{"port": 0}],
         "cmd": "echo fine > good; exec busybox httpd -f -p $HOST:$PORT0 -h .",
@@ -172,20 +173,20 @@ fn kept() -> Value {
 }
 
 #[tokio::test]
-async fn the_console_shows_health_going_and_coming_back() -> Result<()> {
+async fn the_console_shows_health_changes_live() -> Result<()> {
     let cluster = Cluster::start_with(1, &["--containerizers=mesos"]).await?;
-    send("POST", &cluster.marathon("/v2/apps"), &kept()).await?.expect(201)?;
+    send("POST", &cluster.marathon("/v2/apps"), &never_killed_app()).await?.expect(201)?;
     let task = healthy(&cluster, "kept", 1).await?["tasks"][0].clone();
     let host = task["host"].as_str().context("no host")?;
     let state = get(&format!("http://{host}:5051/state")).await?.expect(200)?;
     let folder = &state["frameworks"][0]["executors"][0]["directory"];
     let good = PathBuf::from(folder.as_str().context("no directory")?).join("good");
-    Browser::read("health", Reader::ENGLISH, async |browser| {
+    Browser::run("health", Reader::ENGLISH, async |browser| {
         browser.go(&cluster.marathon("/ui/apps")).await?;
         let bar = format!("{} {}", row("/kept"), hook("health-bar"));
         // Checks both the health bar's screen reader label and its coloured segment.
-        let shows = async |word: &str, part: &str| {
-            browser.attribute(&bar, "aria-label", &format!("1 {word}"), LIMIT).await?;
+        let shows = async |label: &str, part: &str| {
+            browser.attribute(&bar, "aria-label", &format!("1 {label}"), TIMEOUT).await?;
             browser.find(&format!("{bar} i.{part}:only-child")).await
         };
         shows("Healthy", "ok").await?;
@@ -198,17 +199,17 @@ async fn the_console_shows_health_going_and_coming_back() -> Result<()> {
 
         browser.go(&cluster.marathon("/ui/apps/kept")).await?;
         let cell = format!("{} {}", hook("table-instances"), hook("cell-health"));
-        let says = async |word: &str, code: u8| {
+        let cell_shows = async |label: &str, code: u8| {
             let found = format!("Check: exit code {code}");
-            let is_so = |text: &str| text.starts_with(word) && text.contains(&found);
-            browser.text(&cell, is_so).await
+            let matches = |text: &str| text.starts_with(label) && text.contains(&found);
+            browser.text(&cell, matches).await
         };
-        says("Healthy", 0).await?;
+        cell_shows("Healthy", 0).await?;
         browser.mark().await?;
         fs::remove_file(&good)?;
-        says("Unhealthy", 3).await?;
+        cell_shows("Unhealthy", 3).await?;
         fs::write(&good, "fine")?;
-        says("Healthy", 0).await?;
+        cell_shows("Healthy", 0).await?;
         browser.still_marked().await?;
         let app = cluster.app("kept").await?;
         ensure!(app["tasks"][0]["id"] == task["id"], "the task was replaced: {app}");

@@ -8,7 +8,7 @@ use tokio::process::Command;
 use xtask::Workspace;
 
 #[tokio::test]
-async fn all_servers_answer_to_private_names_and_to_those_that_the_operator_allows() -> Result<()> {
+async fn all_servers_accept_only_private_and_allowed_host_names() -> Result<()> {
     let mut cluster = Cluster::prepare(1, &["--containerizers=mesos"])?;
     cluster.set("MESOS_ALLOWED_HOSTS", "ekiden.example.com");
     cluster.run().await?;
@@ -27,21 +27,21 @@ async fn all_servers_answer_to_private_names_and_to_those_that_the_operator_allo
         ] {
             let reply = curl(&["-H", &format!("Host: {name}"), &url]).await?;
             ensure!(reply.status == status, "{url} as {name}: {} {}", reply.status, reply.body);
-            let cure = "--allowed_hosts=another.example.com";
-            ensure!(status == 200 || reply.body.contains(cure), "{}", reply.body);
+            let hint = "--allowed_hosts=another.example.com";
+            ensure!(status == 200 || reply.body.contains(hint), "{}", reply.body);
         }
     }
     Ok(())
 }
 
 #[tokio::test]
-async fn scripts_on_pythons_standard_library_get_their_answers() -> Result<()> {
+async fn http_clients_from_pythons_standard_library_work() -> Result<()> {
     let cluster = Cluster::start_with(0, &["--containerizers=mesos"]).await?;
     let script = Workspace::locate()?.root().join("end2end/clients/standard_library.py");
     let server = cluster.marathon("").trim_start_matches("http://").to_owned();
     let mut client = Command::new("python3");
     client.arg(script).arg(server).stdin(Stdio::null()).kill_on_drop(true);
-    let ended = client.output().await?;
-    ensure!(ended.status.success(), "{}", String::from_utf8_lossy(&ended.stderr));
+    let output = client.output().await?;
+    ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     Ok(())
 }

@@ -13,7 +13,7 @@ use end2end::{
 };
 use serde_json::json;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Posts an app with one sleeping container on this agent and waits until it runs.
 async fn run(cluster: &Cluster, id: &str, image: &str, agent: u8) -> Result<()> {
@@ -26,18 +26,18 @@ async fn run(cluster: &Cluster, id: &str, image: &str, agent: u8) -> Result<()> 
     cluster.settled(id, 1).await.map(drop)
 }
 
-async fn end(cluster: &Cluster, id: &str) -> Result<()> {
+async fn destroy(cluster: &Cluster, id: &str) -> Result<()> {
     delete(&cluster.marathon(&format!("/v2/apps/{id}"))).await?.expect(200)?;
     cluster.idle().await
 }
 
-async fn is_there(image: &str) -> bool {
+async fn exists(image: &str) -> bool {
     docker(&["image", "inspect", image]).await.is_ok()
 }
 
-async fn goes(image: &str) -> Result<()> {
-    until("the image is removed", PATIENCE, async || {
-        ensure!(!is_there(image).await, "{image} still exists");
+async fn wait_until_removed(image: &str) -> Result<()> {
+    until("the image is removed", TIMEOUT, async || {
+        ensure!(!exists(image).await, "{image} still exists");
         Ok(())
     })
     .await
@@ -45,7 +45,7 @@ async fn goes(image: &str) -> Result<()> {
 
 /// Waits until no container of this image exists, running or exited.
 async fn no_container_of(image: &str) -> Result<()> {
-    until("the exited container is removed", PATIENCE, async || {
+    until("the exited container is removed", TIMEOUT, async || {
         let found =
             docker(&["ps", "--all", "--quiet", "--filter", &format!("ancestor={image}")]).await?;
         ensure!(found.trim().is_empty(), "{found}");
@@ -55,7 +55,7 @@ async fn no_container_of(image: &str) -> Result<()> {
 }
 
 #[tokio::test]
-async fn under_pressure_only_images_go_that_the_agent_pulled_and_nobody_needs() -> Result<()> {
+async fn disk_pressure_removes_only_unused_images_that_the_agent_pulled() -> Result<()> {
     let mut registry = Registry::start().await?;
     let mut cluster = Cluster::prepare(2, &[])?;
     let excluded = registry.push("excluded").await?;
@@ -83,44 +83,44 @@ async fn under_pressure_only_images_go_that_the_agent_pulled_and_nobody_needs() 
         run(&cluster, id, image, 1).await?;
     }
     // Give `named` a second tag by hand, and run `shared` on the agent that did not pull it.
-    let own_name = format!("ekiden-test/named-{}", std::process::id());
-    docker(&["tag", &named, &own_name]).await?;
+    let second_tag = format!("ekiden-test/named-{}", std::process::id());
+    docker(&["tag", &named, &second_tag]).await?;
     run(&cluster, "also", &shared, 2).await?;
     for id in ["excluded", "by-hand", "named", "shared"] {
-        end(&cluster, id).await?;
+        destroy(&cluster, id).await?;
     }
     for image in [&excluded, &by_hand, &named] {
         no_container_of(image).await?;
     }
-    end(&cluster, "unneeded").await?;
+    destroy(&cluster, "unneeded").await?;
     // The agent removes the least recently used images first, and `unneeded` was used last. Once it is gone, the agent
     // has therefore considered all the other images.
-    goes(&unneeded).await?;
+    wait_until_removed(&unneeded).await?;
     for image in [&excluded, &by_hand, &named, &shared] {
-        ensure!(is_there(image).await, "{image} was removed");
+        ensure!(exists(image).await, "{image} was removed");
     }
     ensure!(cluster.running(&shared).await?.len() == 1, "the other agent's container is gone");
-    docker(&["rmi", &own_name]).await?;
+    docker(&["rmi", &second_tag]).await?;
 
-    end(&cluster, "also").await?;
-    goes(&shared).await?;
+    destroy(&cluster, "also").await?;
+    wait_until_removed(&shared).await?;
     // A restarted agent still knows which images it may remove, and a removed image is pulled again when needed.
     run(&cluster, "again", &unneeded, 1).await?;
     cluster.kill_process("agent-1").await?;
-    cluster.order("start", "agent-1").await?;
+    cluster.control("start", "agent-1").await?;
     cluster.settled("again", 1).await?;
-    end(&cluster, "again").await?;
-    goes(&unneeded).await
+    destroy(&cluster, "again").await?;
+    wait_until_removed(&unneeded).await
 }
 
 #[tokio::test]
-async fn an_image_that_is_removed_before_its_container_is_made_is_pulled_again() -> Result<()> {
+async fn an_image_removed_before_its_container_is_created_is_pulled_again() -> Result<()> {
     let mut registry = Registry::start().await?;
     let image = registry.push("removed").await?;
     let proxy = EngineProxy::start()?;
     let socket = format!("--docker_socket={}", proxy.socket().display());
     let cluster = Cluster::start_with(1, &[&socket]).await?;
-    let mut creation = proxy.hold("POST", "/containers/create", Where::BeforeTheEngine);
+    let mut creation = proxy.hold("POST", "/containers/create", Where::BeforeEngine);
     let app = json!({
         "id": "/removed", "cpus": 0.01, "mem": 32, "instances": 1, "cmd": "exec sleep 600",
         "container": {"type": "DOCKER", "docker": {"image": image, "network": "HOST"}}

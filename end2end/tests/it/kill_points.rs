@@ -17,7 +17,7 @@ use tokio::process::Child;
 
 use crate::starts::{self, app};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// Exit code of a master that exits on purpose after its N-th durable write.
 const PLANNED_EXIT_CODE: i32 = 86;
 /// Total number of tasks expected: three instances for each of the app's two versions.
@@ -26,63 +26,63 @@ const TASKS: usize = 6;
 const MAX_WRITES: u32 = 200;
 
 /// A cluster whose master may exit at any moment and is then started again.
-struct Story {
+struct Scenario {
     agent: Child,
     master: Child,
-    has_ended: bool,
+    master_has_exited: bool,
     /// Must be dropped last, because dropping it releases the cluster's IP addresses for the next run.
     nodes: Nodes,
 }
 
-impl Story {
-    fn begin(durable_writes: u32) -> Result<Self> {
+impl Scenario {
+    fn start(durable_writes: u32) -> Result<Self> {
         let nodes = Nodes::prepare()?;
         let agent = nodes.agent()?;
         let master = nodes.master(&["--exit_after_durable_write", &durable_writes.to_string()])?;
-        Ok(Self { agent, master, has_ended: false, nodes })
+        Ok(Self { agent, master, master_has_exited: false, nodes })
     }
 
-    async fn end(mut self) -> Result<()> {
+    async fn stop(mut self) -> Result<()> {
         self.master.kill().await?;
         Ok(self.agent.kill().await?)
     }
 
     /// Starts the master again if it has exited as planned. Any other exit is an error.
-    fn revive(&mut self) -> Result<()> {
+    fn restart_if_exited(&mut self) -> Result<()> {
         let Some(status) = self.master.try_wait()? else { return Ok(()) };
-        ensure!(!self.has_ended, "the master exited again: {status}");
+        ensure!(!self.master_has_exited, "the master exited again: {status}");
         ensure!(
             status.code() == Some(PLANNED_EXIT_CODE),
             "the master exited unexpectedly: {status}"
         );
-        self.has_ended = true;
+        self.master_has_exited = true;
         self.master = self.nodes.master(&[])?;
         Ok(())
     }
 
     /// Sends a request until it is acknowledged with `status`.
     ///
-    /// `already` is the status for a repeated request whose first attempt was applied but not acknowledged.
+    /// `duplicate_status` is the status for a repeated request whose first attempt was applied but not acknowledged.
     async fn acknowledged(
         &mut self,
         send: impl AsyncFn(&Nodes) -> Result<Reply>,
         status: u16,
-        already: u16,
+        duplicate_status: u16,
     ) -> Result<()> {
         let mut sent = 0;
-        let deadline = tokio::time::Instant::now() + PATIENCE;
+        let deadline = tokio::time::Instant::now() + TIMEOUT;
         loop {
             let reply = send(&self.nodes).await;
             match reply {
                 Ok(reply) if reply.status == status => return Ok(()),
-                Ok(reply) if sent > 0 && reply.status == already => return Ok(()),
+                Ok(reply) if sent > 0 && reply.status == duplicate_status => return Ok(()),
                 Ok(reply) if ![502, 503].contains(&reply.status) => {
                     bail!("the request returned {}: {}", reply.status, reply.body)
                 }
                 Ok(_) | Err(_) => {}
             }
             sent += 1;
-            self.revive()?;
+            self.restart_if_exited()?;
             ensure!(tokio::time::Instant::now() < deadline, "no master answered in time");
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
@@ -92,8 +92,8 @@ impl Story {
     /// missing.
     async fn settled(&mut self, instances: u64, version: &str) -> Result<()> {
         let what = format!("{instances} instances of version {version} run");
-        until(&what, PATIENCE, async || {
-            self.revive()?;
+        until(&what, TIMEOUT, async || {
+            self.restart_if_exited()?;
             let reply = curl::get(&self.nodes.marathon("/v2/apps//story")).await?;
             let app = &reply.expect(200)?["app"];
             ensure!(app["labels"]["version"] == version, "the version is {}", app["labels"]);
@@ -106,8 +106,8 @@ impl Story {
 
     /// Waits until the app and its containers are gone.
     async fn gone(&mut self) -> Result<()> {
-        until("the app and its containers are gone", PATIENCE, async || {
-            self.revive()?;
+        until("the app and its containers are gone", TIMEOUT, async || {
+            self.restart_if_exited()?;
             let deployments = curl::get(&self.nodes.marathon("/v2/deployments")).await?;
             ensure!(deployments.expect(200)? == json!([]), "{}", deployments.body);
             let app = curl::get(&self.nodes.marathon("/v2/apps//story")).await?;
@@ -120,7 +120,7 @@ impl Story {
         .await
     }
 
-    async fn tell(&mut self) -> Result<()> {
+    async fn run(&mut self) -> Result<()> {
         let create = async |nodes: &Nodes| {
             curl::send("POST", &nodes.marathon("/v2/apps"), &app(2, "one")).await
         };
@@ -147,20 +147,23 @@ impl Story {
 }
 
 #[tokio::test]
-async fn a_master_that_ends_after_any_durable_write_loses_and_doubles_nothing() -> Result<()> {
+async fn a_master_crash_after_any_durable_write_loses_and_duplicates_nothing() -> Result<()> {
     for writes in 1..MAX_WRITES {
-        let mut story = Story::begin(writes)?;
-        let told = async { story.tell().await }.await;
-        let outcome = match told {
-            Ok(()) => starts::check(&story.nodes, TASKS).await,
+        let mut scenario = Scenario::start(writes)?;
+        let result = async { scenario.run().await }.await;
+        let outcome = match result {
+            Ok(()) => starts::check(&scenario.nodes, TASKS).await,
             failed => failed,
         };
         outcome.with_context(|| {
-            format!("the master exited after durable write {writes}\n{}", story.nodes.log("master"))
+            format!(
+                "the master exited after durable write {writes}\n{}",
+                scenario.nodes.log("master")
+            )
         })?;
-        let has_ended = story.has_ended;
-        story.end().await?;
-        if !has_ended {
+        let master_has_exited = scenario.master_has_exited;
+        scenario.stop().await?;
+        if !master_has_exited {
             ensure!(writes > 10, "the whole sequence took only {writes} durable writes");
             return Ok(());
         }

@@ -17,7 +17,7 @@ use tokio::{
     process::{Child, Command},
 };
 
-const SOON: Duration = Duration::from_secs(40);
+const TIMEOUT: Duration = Duration::from_secs(40);
 /// The service port of `/web`.
 const WEB: u16 = 10_080;
 
@@ -114,7 +114,7 @@ async fn lost_agent(cluster: &Cluster, balancer: &Balancer) -> Result<()> {
     let agent = (1..=3).find(|agent| app["tasks"][0]["host"] == cluster.agent_host(*agent));
     let agent = agent.with_context(|| format!("no agent has the first task: {app}"))?;
     let host = cluster.agent_host(agent);
-    until("all instances get requests", SOON, async || {
+    until("all instances get requests", TIMEOUT, async || {
         let found = servers(&host).await?;
         ensure!(matches!(found, (3, 1..)), "{found:?}");
         Ok(())
@@ -122,9 +122,9 @@ async fn lost_agent(cluster: &Cluster, balancer: &Balancer) -> Result<()> {
     .await?;
     // Requests in flight to the killed agent's tasks fail. New requests must reach a surviving task, even before
     // Marathon notices the loss.
-    cluster.order("kill", &format!("agent-{agent}")).await?;
+    cluster.control("kill", &format!("agent-{agent}")).await?;
     let load = Load::start(balancer).await?;
-    until("the other agents have taken over", SOON, async || {
+    until("the other agents have taken over", TIMEOUT, async || {
         let found = servers(&host).await?;
         ensure!(found == (3, 0), "{found:?}");
         Ok(())
@@ -150,7 +150,7 @@ async fn blue_green(cluster: &Cluster, balancer: &Balancer) -> Result<()> {
     let (throughout, before) = tokio::try_join!(Load::start(balancer), Load::start(balancer))?;
     let upgrade =
         send("PUT", &cluster.marathon("/v2/apps/web"), &release("green")).await?.expect(200)?;
-    until("both colours are healthy", SOON, async || {
+    until("both colours are healthy", TIMEOUT, async || {
         let app = cluster.app("web").await?;
         ensure!(app["tasksHealthy"] == 4, "{app}");
         Ok(())
@@ -160,15 +160,15 @@ async fn blue_green(cluster: &Cluster, balancer: &Balancer) -> Result<()> {
 
     let id = upgrade["deploymentId"].as_str().context("no deployment")?;
     let promote = cluster.marathon(&format!("/ekiden/v1/deployments/{id}/promote"));
-    until("the promotion is accepted", SOON, async || {
+    until("the promotion is accepted", TIMEOUT, async || {
         let reply = send("POST", &promote, &json!({})).await?;
         ensure!(reply.status < 300, "{reply:?}");
         Ok(())
     })
     .await?;
-    until("green answers", SOON, async || {
-        let answer = get(&balancer.url(WEB, "/")).await?.expect(200)?;
-        ensure!(answer["release"] == "green", "{answer}");
+    until("green answers", TIMEOUT, async || {
+        let body = get(&balancer.url(WEB, "/")).await?.expect(200)?;
+        ensure!(body["release"] == "green", "{body}");
         Ok(())
     })
     .await?;
@@ -216,18 +216,18 @@ async fn same_backends_as_marathon_lb(cluster: &Cluster, balancer: &Balancer) ->
     Ok(())
 }
 
-async fn shop(balancer: &Balancer, path: &str, more: &[&str]) -> Result<Reply> {
+async fn shop(balancer: &Balancer, path: &str, extra_args: &[&str]) -> Result<Reply> {
     let url = balancer.url(Balancer::HTTP_PORT, path);
-    curl(&[&["-H", "Host: Shop.example:8880", url.as_str()], more].concat()).await
+    curl(&[&["-H", "Host: Shop.example:8880", url.as_str()], extra_args].concat()).await
 }
 
 async fn routing(cluster: &Cluster, balancer: &Balancer) -> Result<()> {
-    let answer = shop(balancer, "/api/items?a=1", &[]).await?.expect(200)?;
-    ensure!(answer["release"] == "/shop/api" && answer["path"] == "/items?a=1", "{answer}");
-    let answer = curl(&["-H", "X-Marathon-App-Id: /shop/api", &balancer.url(9091, "/")])
+    let body = shop(balancer, "/api/items?a=1", &[]).await?.expect(200)?;
+    ensure!(body["release"] == "/shop/api" && body["path"] == "/items?a=1", "{body}");
+    let body = curl(&["-H", "X-Marathon-App-Id: /shop/api", &balancer.url(9091, "/")])
         .await?
         .expect(200)?;
-    ensure!(answer["release"] == "/shop/api", "{answer}");
+    ensure!(body["release"] == "/shop/api", "{body}");
     let reply =
         curl(&["-H", "Host: tls.example", &balancer.url(Balancer::HTTP_PORT, "/a?b")]).await?;
     ensure!(
@@ -239,8 +239,8 @@ async fn routing(cluster: &Cluster, balancer: &Balancer) -> Result<()> {
     let reply =
         shop(balancer, "/", &["--interface", &client, "-H", "X-Forwarded-For: 192.0.2.1"]).await?;
     ensure!(reply.expect(200)?["client"] == json!([client]), "{reply:?}");
-    let answer = get(&format!("http://[::1]:{WEB}/")).await?.expect(200)?;
-    ensure!(answer["client"] == json!(["::1"]), "{answer}");
+    let body = get(&format!("http://[::1]:{WEB}/")).await?.expect(200)?;
+    ensure!(body["client"] == json!(["::1"]), "{body}");
 
     let cookie = reply.headers.get("set-cookie").and_then(|cookie| cookie.split(';').next());
     for (cookie, count) in [(cookie.context("no cookie")?, 1), ("other=1", 2)] {
@@ -261,36 +261,39 @@ async fn routing(cluster: &Cluster, balancer: &Balancer) -> Result<()> {
 
 /// Checks the access control labels, on an HTTP port and on a TCP port.
 async fn guarded_apps(cluster: &Cluster, balancer: &Balancer) -> Result<()> {
-    let [friend, stranger] = [77, 78].map(|host| cluster.network().address(host).to_string());
+    let [allowed, denied] = [77, 78].map(|host| cluster.network().address(host).to_string());
     let hash = Command::new("openssl").args(["passwd", "-6", "sesame"]).output().await?.stdout;
     let http = json!({
         "HAPROXY_0_AUTH": format!("shop:ann:{}", String::from_utf8(hash)?.trim()),
-        "HAPROXY_0_BACKEND_NETWORK_ALLOWED_ACL": friend,
+        "HAPROXY_0_BACKEND_NETWORK_ALLOWED_ACL": allowed,
         "HAPROXY_0_HTTP_BACKEND_REDIR": "/start",
         "HAPROXY_0_USE_HSTS": "true",
     });
-    let tcp = json!({"HAPROXY_0_MODE": "tcp", "HAPROXY_0_BACKEND_NETWORK_ALLOWED_ACL": friend});
+    let tcp = json!({"HAPROXY_0_MODE": "tcp", "HAPROXY_0_BACKEND_NETWORK_ALLOWED_ACL": allowed});
     post(cluster, &app("/guarded-http", 10_086, 1, &http)).await?;
     post(cluster, &app("/guarded-tcp", 10_087, 1, &tcp)).await?;
-    let ask = async |client: &str, login: &str, port: u16, path: &str| {
+    let request = async |client: &str, login: &str, port: u16, path: &str| {
         curl(&["--interface", client, "--user", login, &balancer.url(port, path)]).await
     };
-    until("both apps answer", SOON, async || {
-        let reply = ask(&friend, "ann:sesame", 10_086, "/start").await?;
+    until("both apps answer", TIMEOUT, async || {
+        let reply = request(&allowed, "ann:sesame", 10_086, "/start").await?;
         ensure!(reply.headers.contains_key("strict-transport-security"), "{reply:?}");
         reply.expect(200)?;
-        let answer = ask(&friend, ":", 10_087, "/").await?.expect(200)?;
-        ensure!(answer["client"].is_null(), "a TCP port has added a header: {answer}");
+        let body = request(&allowed, ":", 10_087, "/").await?.expect(200)?;
+        ensure!(body["client"].is_null(), "a TCP port has added a header: {body}");
         Ok(())
     })
     .await?;
     for (client, login, status) in
-        [(&friend, "ann:sesame", 301), (&friend, "ann:wrong", 401), (&stranger, "ann:sesame", 403)]
+        [(&allowed, "ann:sesame", 301), (&allowed, "ann:wrong", 401), (&denied, "ann:sesame", 403)]
     {
-        let reply = ask(client, login, 10_086, "/").await?;
+        let reply = request(client, login, 10_086, "/").await?;
         ensure!(reply.status == status, "{login} from {client}: {reply:?}");
     }
-    ensure!(ask(&stranger, ":", 10_087, "/").await.is_err(), "a stranger reached the TCP port");
+    ensure!(
+        request(&denied, ":", 10_087, "/").await.is_err(),
+        "a client outside the ACL reached the TCP port"
+    );
     Ok(())
 }
 
@@ -300,39 +303,39 @@ async fn bad_apps(cluster: &Cluster, balancer: &Balancer) -> Result<()> {
     post(cluster, &app("/taken", 10_083, 0, &json!({}))).await?;
     post(cluster, &app("/typo", 10_084, 0, &json!({"HAPROXY_0_MODE": "htp"}))).await?;
     post(cluster, &app("/keyless", 10_085, 0, &json!({"HAPROXY_0_SSL_CERT": missing}))).await?;
-    until("each app has its warning", SOON, async || {
+    until("each app has its warning", TIMEOUT, async || {
         let (status, log) = (balancer.admin("/ekiden/v1/status").await?, balancer.log());
-        for words in ["service port 10083 is not open", "HAPROXY_0_MODE must be", "missing.pem"] {
-            ensure!(status.contains(words) && log.contains(words), "{words}: {status}");
+        for warning in ["service port 10083 is not open", "HAPROXY_0_MODE must be", "missing.pem"] {
+            ensure!(status.contains(warning) && log.contains(warning), "{warning}: {status}");
         }
         Ok(())
     })
     .await?;
     shop(balancer, "/", &[]).await?.expect(200)?;
     drop(holder);
-    until("the freed port opens", SOON, async || get(&balancer.url(10_083, "/")).await.map(drop))
+    until("the freed port opens", TIMEOUT, async || get(&balancer.url(10_083, "/")).await.map(drop))
         .await
 }
 
 async fn failures(cluster: &Cluster, balancer: &mut Balancer) -> Result<()> {
     cluster.kill_process("master-1").await?;
     shop(balancer, "/", &[]).await?.expect(200)?;
-    let workers = until("HAProxy lists its workers", SOON, async || {
+    let workers = until("HAProxy lists its workers", TIMEOUT, async || {
         balancer.admin("/_haproxy_getpids").await
     })
     .await?;
     let current = workers.split_whitespace().last().context("no worker")?;
     kill_process(Pid::from_raw(current.parse()?).context("no process id")?, Signal::KILL)?;
-    until("HAProxy is back", SOON, async || shop(balancer, "/", &[]).await?.expect(200)).await?;
+    until("HAProxy is back", TIMEOUT, async || shop(balancer, "/", &[]).await?.expect(200)).await?;
 
     balancer.kill().await?;
-    until("HAProxy has ended with the balancer", SOON, async || {
+    until("HAProxy has ended with the balancer", TIMEOUT, async || {
         ensure!(TcpStream::connect((balancer.ip(), WEB)).await.is_err(), "its port is open");
         Ok(())
     })
     .await?;
-    let again =
+    let restarted =
         Balancer::start(cluster, 101, &[&format!("--work_dir={}", balancer.work_dir().display())])
             .await?;
-    shop(&again, "/", &[]).await?.expect(200).map(drop)
+    shop(&restarted, "/", &[]).await?.expect(200).map(drop)
 }

@@ -21,7 +21,7 @@ use serde_json::json;
 mod folders;
 mod huge;
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 /// Number of bytes that the log viewer initially loads from the end of a file.
 const WINDOW: usize = 32_768;
 
@@ -33,7 +33,7 @@ struct Sandbox {
 }
 
 impl Sandbox {
-    async fn make() -> Result<Self> {
+    async fn create() -> Result<Self> {
         let cluster = Cluster::start_with(1, &["--containerizers=mesos"]).await?;
         let app = json!({"id": "quiet", "cmd": "exec sleep 3600", "cpus": 0.1, "mem": 16});
         send("POST", &cluster.marathon("/v2/apps"), &app).await?.expect(201)?;
@@ -86,8 +86,8 @@ impl Sandbox {
 }
 
 #[tokio::test]
-async fn a_sandbox_lies_on_the_disk_where_the_originals_tools_look_for_it() -> Result<()> {
-    let sandbox = Sandbox::make().await?;
+async fn the_sandbox_layout_on_disk_matches_mesos() -> Result<()> {
+    let sandbox = Sandbox::create().await?;
     let app = sandbox.cluster.app("quiet").await?;
     let task = app["tasks"][0]["id"].as_str().context("no task id")?;
     let frameworks = get(&sandbox.cluster.master("/frameworks")).await?.expect(200)?;
@@ -116,7 +116,7 @@ async fn shows(browser: &Browser, wanted: &str) -> Result<String> {
 }
 
 async fn follows(browser: &Browser, wanted: bool) -> Result<()> {
-    until("follow mode is as expected", PATIENCE, async || follows_now(browser, wanted).await).await
+    until("follow mode is as expected", TIMEOUT, async || follows_now(browser, wanted).await).await
 }
 
 async fn follows_now(browser: &Browser, wanted: bool) -> Result<()> {
@@ -149,24 +149,22 @@ fn chinese_lines() -> String {
 
 #[tokio::test]
 async fn a_chinese_log_is_followed_searched_and_coloured_in_both_consoles() -> Result<()> {
-    let sandbox = Sandbox::make().await?;
+    let sandbox = Sandbox::create().await?;
     for (name, console) in
         [("master.log", sandbox.cluster.master("")), ("marathon.log", sandbox.cluster.marathon(""))]
     {
         sandbox.append(name, chinese_lines().as_bytes())?;
         let page = sandbox.page(&console, name);
-        Browser::read("log-viewer", Reader::CHINESE_IN_THE_DARK, async |browser| {
+        Browser::run("log-viewer", Reader::CHINESE_DARK, async |browser| {
             browser.go(&page).await?;
             let first = shows(browser, "第1499行").await?;
             ensure!(!first.contains('\u{fffd}'), "a character was split: {first}");
             ensure!(first.contains("第1499行:日志一切正常,没有错误"), "{first}");
-            it_is_followed(&sandbox, browser, name).await.context("following")?;
-            it_is_coloured(&sandbox, browser, name).await.context("colours")?;
-            it_is_searched(&sandbox, browser, name).await.context("searching")?;
-            it_is_read_backwards(browser).await.context("older lines")?;
-            it_is_followed_when_it_begins_anew(&sandbox, browser, name)
-                .await
-                .context("log rotation")?;
+            check_following(&sandbox, browser, name).await.context("following")?;
+            check_colours(&sandbox, browser, name).await.context("colours")?;
+            check_search(&sandbox, browser, name).await.context("searching")?;
+            check_scrolling_back(browser).await.context("older lines")?;
+            check_rotation(&sandbox, browser, name).await.context("log rotation")?;
             let errors = browser.console_errors().await?;
             ensure!(errors.is_empty(), "the browser's console has errors: {errors:?}");
             Ok(())
@@ -178,7 +176,7 @@ async fn a_chinese_log_is_followed_searched_and_coloured_in_both_consoles() -> R
 }
 
 /// Checks that lines appear as soon as they are written, even if a write ends in the middle of a character.
-async fn it_is_followed(sandbox: &Sandbox, browser: &Browser, name: &str) -> Result<()> {
+async fn check_following(sandbox: &Sandbox, browser: &Browser, name: &str) -> Result<()> {
     follows(browser, true).await?;
     let line = "新行结束\n".as_bytes();
     for cut in [1, 2] {
@@ -195,7 +193,7 @@ async fn it_is_followed(sandbox: &Sandbox, browser: &Browser, name: &str) -> Res
     Ok(())
 }
 
-async fn it_is_coloured(sandbox: &Sandbox, browser: &Browser, name: &str) -> Result<()> {
+async fn check_colours(sandbox: &Sandbox, browser: &Browser, name: &str) -> Result<()> {
     sandbox.append(name, "plain \u{1b}[1;31m红色的字\u{1b}[0m rest\n".as_bytes())?;
     browser.text(&format!("{LINES} .c1"), |text| text == "红色的字").await?;
     let colour =
@@ -217,16 +215,16 @@ async fn it_is_coloured(sandbox: &Sandbox, browser: &Browser, name: &str) -> Res
             "const style = getComputedStyle(document.querySelector('{LINES} {css}')); return [style.color, style.backgroundColor];"
         )
     };
-    let ground = browser.script(&style(".g1")).await?;
+    let highlighted = browser.script(&style(".g1")).await?;
     let inverse = browser.script(&style(".av.c2")).await?;
     let row = browser.script(&style("p:last-child")).await?;
     ensure!(
-        ground[0] == row[0] && ground[1] != row[1],
-        "the highlighted text has {ground}, the row {row}"
+        highlighted[0] == row[0] && highlighted[1] != row[1],
+        "the highlighted text has {highlighted}, the row {row}"
     );
     // The expected values are the dark theme's CSS variables: `--danger-tint` for the highlighted background, and
     // `--well` on `--ok` for the inverse text.
-    ensure!(ground[1] == "rgb(61, 26, 32)", "the highlighted text has {ground}");
+    ensure!(highlighted[1] == "rgb(61, 26, 32)", "the highlighted text has {highlighted}");
     ensure!(
         inverse == json!(["rgb(22, 26, 34)", "rgb(61, 214, 140)"]),
         "the inverse text has {inverse}"
@@ -234,31 +232,31 @@ async fn it_is_coloured(sandbox: &Sandbox, browser: &Browser, name: &str) -> Res
     Ok(())
 }
 
-async fn it_is_searched(sandbox: &Sandbox, browser: &Browser, name: &str) -> Result<()> {
+async fn check_search(sandbox: &Sandbox, browser: &Browser, name: &str) -> Result<()> {
     sandbox.append(name, "needle 针 one\nNEEDLE 针 two\n".as_bytes())?;
     shows(browser, "针 two").await?;
     browser.paste(&hook("log-search"), "needle 针").await?;
     // The `+` means that there may be more matches in the part of the file that is not loaded yet.
     browser.text(".log .hits", |text| text == "2 / 2+").await.context("the last match")?;
     follows(browser, false).await?;
-    is_at(browser, "NEEDLE 针").await?;
-    it_outlives_a_refresh(sandbox, browser, name).await.context("a refresh")?;
-    browser.click(MATCH_BEFORE).await?;
+    is_at_match(browser, "NEEDLE 针").await?;
+    check_search_survives_a_refresh(sandbox, browser, name).await.context("a refresh")?;
+    browser.click(PREVIOUS_MATCH).await?;
     browser.text(".log .hits", |text| text == "1 / 2+").await.context("the previous match")?;
     // Searching past the start of the file continues from its end.
-    browser.click(MATCH_BEFORE).await?;
-    hunt_says(browser, "已从文件末尾继续搜索。").await?;
-    is_at(browser, "NEEDLE 针").await?;
+    browser.click(PREVIOUS_MATCH).await?;
+    search_status_is(browser, "已从文件末尾继续搜索。").await?;
+    is_at_match(browser, "NEEDLE 针").await?;
     // The match is in a line that is not loaded yet.
     browser.paste(&hook("log-search"), "第7行").await?;
-    is_at(browser, "第7行").await?;
+    is_at_match(browser, "第7行").await?;
     shows(browser, "第8行:日志一切正常").await?;
     browser.paste(&hook("log-search"), "没有这样的字").await?;
-    hunt_says(browser, "整个文件中没有匹配。").await?;
+    search_status_is(browser, "整个文件中没有匹配。").await?;
     browser.paste(&hook("log-search"), "").await?;
-    browser.gone(&hook("log-hunt"), PATIENCE).await?;
+    browser.gone(&hook("log-hunt"), TIMEOUT).await?;
     // Scrolling down from the match loads the rest of the file. At the end, the viewer follows new output again.
-    until("the end is reached and followed", PATIENCE, async || {
+    until("the end is reached and followed", TIMEOUT, async || {
         scroll(browser, "lines.scrollHeight").await?;
         follows_now(browser, true).await
     })
@@ -266,13 +264,13 @@ async fn it_is_searched(sandbox: &Sandbox, browser: &Browser, name: &str) -> Res
     shows(browser, "针 two").await.map(drop)
 }
 
-const MATCH_BEFORE: &str = ".log .bar .btn-group button:first-child";
-const MATCH_AFTER: &str = ".log .bar .btn-group button:last-child";
+const PREVIOUS_MATCH: &str = ".log .bar .btn-group button:first-child";
+const NEXT_MATCH: &str = ".log .bar .btn-group button:last-child";
 
 /// Waits until the search has selected this match and its line is visible.
-async fn is_at(browser: &Browser, wanted: &str) -> Result<()> {
+async fn is_at_match(browser: &Browser, wanted: &str) -> Result<()> {
     browser.text(&format!("{LINES} p.at mark"), |text| text == wanted).await?;
-    until("the match is visible", PATIENCE, async || {
+    until("the match is visible", TIMEOUT, async || {
         let script = format!(
             "const at = document.querySelector('{LINES} p.at').getBoundingClientRect();
              const frame = document.querySelector('{LINES}').getBoundingClientRect();
@@ -284,12 +282,16 @@ async fn is_at(browser: &Browser, wanted: &str) -> Result<()> {
     .await
 }
 
-async fn hunt_says(browser: &Browser, wanted: &str) -> Result<()> {
+async fn search_status_is(browser: &Browser, wanted: &str) -> Result<()> {
     browser.text(&hook("log-hunt"), |text| text == wanted).await.map(drop)
 }
 
 /// Refreshing the list of files next to the log must not change the state of the search.
-async fn it_outlives_a_refresh(sandbox: &Sandbox, browser: &Browser, name: &str) -> Result<()> {
+async fn check_search_survives_a_refresh(
+    sandbox: &Sandbox,
+    browser: &Browser,
+    name: &str,
+) -> Result<()> {
     let new = format!("{name}.new");
     sandbox.append(&new, b"")?;
     let row = format!("[data-testid=\"row\"][data-key$=\"/{new}\"]");
@@ -301,8 +303,8 @@ async fn it_outlives_a_refresh(sandbox: &Sandbox, browser: &Browser, name: &str)
 }
 
 /// Scrolling to the top loads older lines, back to the first one, without moving the visible lines.
-async fn it_is_read_backwards(browser: &Browser) -> Result<()> {
-    until("the first line is shown", PATIENCE, async || {
+async fn check_scrolling_back(browser: &Browser) -> Result<()> {
+    until("the first line is shown", TIMEOUT, async || {
         scroll(browser, "0").await?;
         let first = browser.find(&format!("{LINES} p a")).await?.text().await?;
         ensure!(first == "1", "the first line is {first}");
@@ -314,18 +316,14 @@ async fn it_is_read_backwards(browser: &Browser) -> Result<()> {
         number(browser, "return document.querySelectorAll('.log .lines p').length;").await?;
     ensure!(lines > 1_500.0, "{lines} lines");
     // After scrolling back to the end of the file, the viewer follows new output again.
-    until("the end is reached and followed", PATIENCE, async || {
+    until("the end is reached and followed", TIMEOUT, async || {
         scroll(browser, "lines.scrollHeight").await?;
         follows(browser, true).await
     })
     .await
 }
 
-async fn it_is_followed_when_it_begins_anew(
-    sandbox: &Sandbox,
-    browser: &Browser,
-    name: &str,
-) -> Result<()> {
+async fn check_rotation(sandbox: &Sandbox, browser: &Browser, name: &str) -> Result<()> {
     // Replaces the file atomically, so that no reader finds it missing or empty.
     let next = format!("{name}.next");
     sandbox.append(&next, "轮换之后的第一行\n".as_bytes())?;
@@ -340,15 +338,15 @@ async fn it_is_followed_when_it_begins_anew(
 
 /// A binary file is downloaded unchanged, and the viewer copes with it.
 #[tokio::test]
-async fn a_binary_file_is_downloaded_as_it_is_and_looked_at_without_harm() -> Result<()> {
-    let sandbox = Sandbox::make().await?;
+async fn a_binary_file_is_downloaded_unchanged_and_can_be_viewed() -> Result<()> {
+    let sandbox = Sandbox::create().await?;
     let bytes: Vec<u8> = (0..=255).cycle().take(100_000).collect();
     sandbox.append("core.bin", &bytes)?;
     let path = sandbox.path("core.bin");
     let saved = sandbox.cluster.data().join("downloaded");
     for base in sandbox.bases() {
         let url = format!("{base}/download?path={}", path.display());
-        huge::fetched(&saved, &[&url], &sandbox).await?;
+        huge::download(&saved, &[&url], &sandbox).await?;
         ensure!(fs::read(&saved)? == bytes, "{base} returns different bytes");
     }
     // Even for binary content, each chunk's text must be as long as the bytes that it covers, because clients add its
@@ -364,7 +362,7 @@ async fn a_binary_file_is_downloaded_as_it_is_and_looked_at_without_harm() -> Re
         }
         ensure!(at == bytes.len() as u64, "{base} ends at offset {at}");
     }
-    Browser::read("log-binary", Reader::ENGLISH, async |browser| {
+    Browser::run("log-binary", Reader::ENGLISH, async |browser| {
         browser.go(&sandbox.page(&sandbox.cluster.master(""), "core.bin")).await?;
         browser.text(&hook("log-kind"), |text| text == "Binary").await?;
         sandbox.append("core.bin", b"\nand then text\n")?;
@@ -375,8 +373,8 @@ async fn a_binary_file_is_downloaded_as_it_is_and_looked_at_without_harm() -> Re
 }
 
 #[tokio::test]
-async fn nothing_outside_of_a_sandbox_is_had_through_links_or_dots() -> Result<()> {
-    let sandbox = Sandbox::make().await?;
+async fn symlinks_and_dot_dot_cannot_escape_the_sandbox() -> Result<()> {
+    let sandbox = Sandbox::create().await?;
     let secret = sandbox.cluster.data().join("secret");
     fs::write(&secret, "nobody's business")?;
     sandbox.append("mine", b"fine")?;
@@ -392,17 +390,20 @@ async fn nothing_outside_of_a_sandbox_is_had_through_links_or_dots() -> Result<(
     for base in sandbox.bases() {
         let inside = get(&format!("{base}/download?path={folder}/inside")).await?;
         ensure!(inside.status == 200 && inside.body == "fine", "{base}: {inside:?}");
-        for below in ["link", "folder/etc/passwd", "zero", "pipe", "up"] {
-            let path = format!("{folder}/{below}");
-            for what in ["read?offset=0&", "search?text=business&", "download?"] {
-                let reply = get(&format!("{base}/{what}path={path}")).await?;
-                ensure!(reply.status == 400, "{base}/{what} returns {below}: {reply:?}");
+        for name_in_sandbox in ["link", "folder/etc/passwd", "zero", "pipe", "up"] {
+            let path = format!("{folder}/{name_in_sandbox}");
+            for endpoint in ["read?offset=0&", "search?text=business&", "download?"] {
+                let reply = get(&format!("{base}/{endpoint}path={path}")).await?;
+                ensure!(
+                    reply.status == 400,
+                    "{base}/{endpoint} returns {name_in_sandbox}: {reply:?}"
+                );
                 ensure!(!reply.body.contains("business"), "{reply:?}");
             }
         }
         for path in [format!("{folder}/../../../../../../../../secret"), "/etc/passwd".to_owned()] {
-            for what in ["search?text=business&", "download?"] {
-                let reply = get(&format!("{base}/{what}path={path}")).await?;
+            for endpoint in ["search?text=business&", "download?"] {
+                let reply = get(&format!("{base}/{endpoint}path={path}")).await?;
                 ensure!(matches!(reply.status, 400 | 404), "{base} returns {path}: {reply:?}");
             }
         }

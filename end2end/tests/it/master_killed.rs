@@ -14,8 +14,8 @@ use end2end::{
 use serde_json::json;
 
 async fn kill_and_start_the_master(cluster: &Cluster) -> Result<()> {
-    cluster.order("kill", "master-1").await?;
-    cluster.order("start", "master-1").await?;
+    cluster.control("kill", "master-1").await?;
+    cluster.control("start", "master-1").await?;
     until("Marathon answers again", Duration::from_secs(30), async || {
         let ping = get(&cluster.marathon("/ping")).await?;
         ensure!(ping.status == 200, "status {}", ping.status);
@@ -36,7 +36,7 @@ async fn count(cluster: &Cluster, image: &str) -> Result<(usize, usize)> {
 }
 
 #[tokio::test]
-async fn a_create_survives_the_death_of_the_master() -> Result<()> {
+async fn creating_an_app_survives_a_master_crash() -> Result<()> {
     let cluster = Cluster::start(1).await?;
     cluster.post(&fixture("guide/nginx.json")).await?.expect(201)?;
     kill_and_start_the_master(&cluster).await?;
@@ -51,7 +51,7 @@ async fn a_create_survives_the_death_of_the_master() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_running_app_is_found_again_and_its_scaling_completes() -> Result<()> {
+async fn scaling_an_app_survives_a_master_crash() -> Result<()> {
     let cluster = Cluster::start(2).await?;
     cluster.post(&fixture("guide/nginx.json")).await?.expect(201)?;
     let before = cluster.settled("nginx", 1).await?["tasks"][0]["id"].clone();
@@ -73,7 +73,7 @@ async fn a_running_app_is_found_again_and_its_scaling_completes() -> Result<()> 
 }
 
 #[tokio::test]
-async fn a_destroy_survives_the_death_of_the_master() -> Result<()> {
+async fn destroying_an_app_survives_a_master_crash() -> Result<()> {
     let cluster = Cluster::start(1).await?;
     cluster.post(&fixture("guide/nginx.json")).await?.expect(201)?;
     cluster.settled("nginx", 1).await?;

@@ -9,7 +9,7 @@ use std::fs;
 
 use anyhow::{Context, Result, ensure};
 use end2end::curl;
-use end2end::ensemble::{Ensemble, Fault, MASTERS, PATIENCE, address, ask, get, next};
+use end2end::ensemble::{Ensemble, Fault, MASTERS, TIMEOUT, address, call, get, next};
 use end2end::small_disk::SmallDisk;
 use end2end::waiting::until;
 use serde_json::{Value, json};
@@ -17,8 +17,8 @@ use serde_json::{Value, json};
 /// Creates or changes an app through a master, and tries again while there is no leader.
 async fn put(master: usize, id: &str, app: &Value) -> Result<()> {
     let path = format!("/v2/apps/{id}?force=true");
-    until("the change is accepted", PATIENCE, async || {
-        ask(master, 8080, "PUT", &path, app).await.map(drop)
+    until("the change is accepted", TIMEOUT, async || {
+        call(master, 8080, "PUT", &path, app).await.map(drop)
     })
     .await
 }
@@ -29,7 +29,7 @@ fn sleeper(instances: usize) -> Value {
 
 /// Waits until the app has no deployment and runs this many tasks; returns their ids.
 async fn running(master: usize, id: &str, instances: usize) -> Result<Vec<String>> {
-    until(&format!("{instances} instances of {id} run"), PATIENCE, async || {
+    until(&format!("{instances} instances of {id} run"), TIMEOUT, async || {
         let app = get(master, 8080, &format!("/v2/apps/{id}")).await?["app"].take();
         ensure!(app["tasksRunning"] == instances && app["deployments"] == json!([]), "{app}");
         let tasks = app["tasks"].as_array().into_iter().flatten();
@@ -42,7 +42,7 @@ async fn running(master: usize, id: &str, instances: usize) -> Result<Vec<String
 }
 
 #[tokio::test]
-async fn deployments_go_on_through_every_fault_and_nothing_is_launched_twice() -> Result<()> {
+async fn deployments_complete_under_every_fault_and_nothing_is_launched_twice() -> Result<()> {
     let mut cluster = Ensemble::start("mesos").await?;
     let starts = cluster.machine(0).path("starts");
     let mut app = sleeper(0);
@@ -55,7 +55,7 @@ async fn deployments_go_on_through_every_fault_and_nothing_is_launched_twice() -
             let victim = [leaders.mesos, leaders.marathon][role];
             instances += 2;
             put(next(victim), "web", &json!({"instances": instances})).await?;
-            cluster.inflict(fault, victim).await?;
+            cluster.inject(fault, victim).await?;
             running(next(victim), "web", instances)
                 .await
                 .with_context(|| format!("{fault:?} of {victim}: {}", cluster.logs()))?;
@@ -64,11 +64,11 @@ async fn deployments_go_on_through_every_fault_and_nothing_is_launched_twice() -
     cluster.heal().await?;
     put(1, "web", &json!({"instances": instances + 2})).await?;
     for master in MASTERS {
-        cluster.inflict(Fault::Kill, master).await?;
+        cluster.inject(Fault::Kill, master).await?;
     }
     cluster.heal().await?;
     let tasks = running(2, "web", instances + 2).await.with_context(|| cluster.logs())?;
-    until("exactly the running tasks were started, each once", PATIENCE, async || {
+    until("exactly the running tasks were started, each once", TIMEOUT, async || {
         let mut started: Vec<_> = fs::read_to_string(&starts)?.lines().map(str::to_owned).collect();
         started.sort();
         ensure!(started == tasks, "{started:#?} {tasks:#?}");
@@ -78,7 +78,7 @@ async fn deployments_go_on_through_every_fault_and_nothing_is_launched_twice() -
 }
 
 #[tokio::test]
-async fn any_master_answers_and_the_history_outlives_the_leader() -> Result<()> {
+async fn followers_forward_requests_and_the_history_survives_a_leader_change() -> Result<()> {
     let mut cluster = Ensemble::prepare().await?;
     for master in MASTERS {
         cluster.configure(
@@ -98,7 +98,7 @@ async fn any_master_answers_and_the_history_outlives_the_leader() -> Result<()> 
     // The follower must accept and forward a request with its own name in the `Host` header, although the leader does
     // not allow that name.
     let follower = next(leaders.marathon);
-    let called = async |name: usize| {
+    let get_with_host_of = async |name: usize| {
         curl::curl(&[
             "-H",
             &format!("Host: m{name}.example.com"),
@@ -106,18 +106,18 @@ async fn any_master_answers_and_the_history_outlives_the_leader() -> Result<()> 
         ])
         .await
     };
-    let forwarded = called(follower).await?;
+    let forwarded = get_with_host_of(follower).await?;
     ensure!(
         forwarded.status == 200
             && forwarded.headers["x-marathon-via"] == format!("1.1 {}", address(follower, 8080))
     );
-    called(leaders.marathon).await?.expect(403)?;
+    get_with_host_of(leaders.marathon).await?.expect(403)?;
 
     put(follower, "web", &sleeper(1)).await?;
     let task = running(follower, "web", 1).await?.remove(0);
     put(follower, "web", &json!({"instances": 0})).await?;
     for master in MASTERS {
-        until("every master has the ended task", PATIENCE, async || {
+        until("every master has the ended task", TIMEOUT, async || {
             let history = get(master, 5050, "/ekiden/v1/history/tasks").await?;
             ensure!(history["rows"][0]["task_id"] == task, "{history}");
             Ok(())
@@ -125,8 +125,8 @@ async fn any_master_answers_and_the_history_outlives_the_leader() -> Result<()> 
         .await?;
     }
     // Mesos and Marathon elect their leaders independently.
-    ask(follower, 8080, "DELETE", "/v2/leader", &Value::Null).await?;
-    until("another Marathon leads and knows who has deployed", PATIENCE, async || {
+    call(follower, 8080, "DELETE", "/v2/leader", &Value::Null).await?;
+    until("another Marathon leads and knows who has deployed", TIMEOUT, async || {
         let now = cluster.leaders().await?;
         ensure!(now.marathon != leaders.marathon && now.mesos == leaders.mesos, "{now:?}");
         let history =
@@ -140,7 +140,7 @@ async fn any_master_answers_and_the_history_outlives_the_leader() -> Result<()> 
 }
 
 #[tokio::test]
-async fn a_leader_with_a_full_disk_stands_back_and_catches_up_later() -> Result<()> {
+async fn a_leader_with_a_full_disk_steps_down_and_catches_up_later() -> Result<()> {
     let mut cluster = Ensemble::prepare().await?;
     let disks = MASTERS
         .map(|master| SmallDisk::mount(&cluster.work_dir(master), 500))
@@ -166,13 +166,13 @@ async fn a_leader_with_a_full_disk_stands_back_and_catches_up_later() -> Result<
     );
     disks[full - 1].free()?;
     cluster.leaders().await?;
-    cluster.inflict(Fault::Kill, next(full)).await?;
+    cluster.inject(Fault::Kill, next(full)).await?;
     put(full, "web", &sleeper(1)).await?;
     running(full, "web", 1).await.map(drop)
 }
 
 #[tokio::test]
-async fn a_rolling_restart_under_load_keeps_writes_and_tasks_and_the_states_equal() -> Result<()> {
+async fn a_rolling_restart_under_load_loses_nothing_and_keeps_replicas_identical() -> Result<()> {
     let program = end2end::cluster::program()?;
     Box::pin(end2end::upgrade::from(&program, 5)).await.map(drop)
 }

@@ -12,7 +12,7 @@ use end2end::{
 };
 use serde_json::{Value, json};
 
-const LIMIT: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Posts an app that runs a shell command.
 async fn post(cluster: &Cluster, id: &str, cmd: &str, instances: u32) -> Result<()> {
@@ -28,7 +28,7 @@ fn ids(app: &Value) -> Vec<String> {
 
 /// Waits until the page's scripts are running and connected.
 async fn is_live(browser: &Browser) -> Result<()> {
-    browser.attribute(&hook("live-dot"), "class", "live", LIMIT).await
+    browser.attribute(&hook("live-dot"), "class", "live", TIMEOUT).await
 }
 
 /// Selects the instance of `task`, clicks `button` and confirms the dialog.
@@ -38,15 +38,15 @@ async fn kill(browser: &Browser, task: &str, button: &str) -> Result<()> {
     let named = format!("{} li[title=\"{task}\"]", hook("killed"));
     browser.find(&named).await?;
     browser.click(&hook("dialog-confirm")).await?;
-    browser.gone(&hook("dialog"), LIMIT).await
+    browser.gone(&hook("dialog"), TIMEOUT).await
 }
 
 #[tokio::test]
-async fn instances_are_killed_and_the_deployment_is_found_again() -> Result<()> {
+async fn instances_are_killed_and_the_deployment_appears_in_the_history() -> Result<()> {
     let cluster = Cluster::start_with(1, &["--containerizers=mesos"]).await?;
     post(&cluster, "/shop/web", "echo ready; sleep 1000", 3).await?;
     let before = ids(&cluster.settled("shop/web", 3).await?);
-    Browser::read("operations", Reader::ENGLISH, async |browser| {
+    Browser::run("operations", Reader::ENGLISH, async |browser| {
         // Navigate from the app list to the app as the guide does: open the app's group, then click the app's status.
         browser.go(&cluster.marathon("/ui/apps")).await?;
         is_live(browser).await?;
@@ -55,7 +55,7 @@ async fn instances_are_killed_and_the_deployment_is_found_again() -> Result<()> 
         browser.click(&format!("{} {} a", row("/shop/web"), hook("app-status"))).await?;
 
         kill(browser, &before[0], "btn-kill").await?;
-        browser.gone(&row(&before[0]), LIMIT).await?;
+        browser.gone(&row(&before[0]), TIMEOUT).await?;
         let now = ids(&cluster.settled("shop/web", 3).await?);
         ensure!(!now.contains(&before[0]) && now.contains(&before[1]), "{before:?} {now:?}");
         kill(browser, &before[1], "btn-kill-scale").await?;
@@ -64,8 +64,8 @@ async fn instances_are_killed_and_the_deployment_is_found_again() -> Result<()> 
         browser.click(&format!("{} a", hook("toast"))).await?;
         let changed = |text: &str| text.contains("Succeeded") && text.contains("instances 3 → 2");
         browser.text(&hook("ended-deployment"), changed).await?;
-        let left = cluster.settled("shop/web", 2).await?;
-        ensure!(left["instances"] == 2, "{left}");
+        let scaled = cluster.settled("shop/web", 2).await?;
+        ensure!(scaled["instances"] == 2, "{scaled}");
         browser.click(&format!("{} a[href=\"/ui/deployments\"]", hook("breadcrumb"))).await?;
         let listed = format!("{} {}", hook("table-ended"), hook("cell-changes"));
         browser.text(&listed, |text| text.contains("instances 3 → 2")).await?;
@@ -76,11 +76,12 @@ async fn instances_are_killed_and_the_deployment_is_found_again() -> Result<()> 
         browser.go(&page).await?;
         browser.text(&hook("task-state"), |text| text.contains("KILLED")).await?;
         browser.click(&format!("{} a[href=\"/ui/apps/shop/web\"]", hook("breadcrumb"))).await?;
-        let task = ids(&left).pop().context("no task is left")?;
+        let task = ids(&scaled).pop().context("no task is left")?;
         browser.click(&format!("{} {} .name", row(&task), hook("cell-id"))).await?;
-        let host = left["tasks"][0]["host"].as_str().context("no host")?;
-        let says = |text: &str| text.contains("TASK_RUNNING") && text.contains(host);
-        browser.text(&hook("task-facts"), says).await?;
+        let host = scaled["tasks"][0]["host"].as_str().context("no host")?;
+        let shows_state_and_host =
+            |text: &str| text.contains("TASK_RUNNING") && text.contains(host);
+        browser.text(&hook("task-facts"), shows_state_and_host).await?;
         browser.click(&hook("sandbox-link")).await?;
         browser.find(&format!("{} [data-key$=\"stdout\"]", hook("table-files"))).await?;
         let errors = browser.console_errors().await?;
@@ -91,25 +92,27 @@ async fn instances_are_killed_and_the_deployment_is_found_again() -> Result<()> 
 }
 
 #[tokio::test]
-async fn an_application_that_fails_says_why_where_one_looks_first() -> Result<()> {
+async fn the_console_shows_why_an_app_fails() -> Result<()> {
     let cluster = Cluster::start_with(1, &["--containerizers=mesos"]).await?;
     post(&cluster, "/broken", "echo no such table: users >&2; exit 3", 1).await?;
     let mut sick = json!({"id": "/sick", "cmd": "sleep 1000", "cpus": 0.01, "mem": 16});
     sick["healthChecks"] = json!([{"protocol": "COMMAND", "command": {"value": "exit 7"}, "intervalSeconds": 1,
         "gracePeriodSeconds": 0, "delaySeconds": 0, "maxConsecutiveFailures": 2}]);
     send("POST", &cluster.marathon("/v2/apps"), &sick).await?.expect(201)?;
-    Browser::read("why-it-fails", Reader::ENGLISH, async |browser| {
+    Browser::run("why-it-fails", Reader::ENGLISH, async |browser| {
         browser.go(&cluster.marathon("/ui/apps")).await?;
         let cause = |app: &str| format!("{} {}", row(app), hook("cause"));
-        let of_broken = |text: &str| {
+        let shows_cause = |text: &str| {
             text.contains("exited with status 3") && text.contains("no such table: users")
         };
         // The tooltip has the full text, because the column may be too narrow for it.
-        let whole = "Command exited with status 3\nno such table: users";
-        browser.attribute(&cause("/broken"), "title", whole, LIMIT).await?;
+        let tooltip = "Command exited with status 3\nno such table: users";
+        browser.attribute(&cause("/broken"), "title", tooltip, TIMEOUT).await?;
         browser.text(&cause("/sick"), |text| text.contains("health check")).await?;
         browser.go(&cluster.marathon("/ui/apps/broken")).await?;
-        browser.text(&hook("trouble"), |text| of_broken(text) && text.contains("Attempt ")).await?;
+        browser
+            .text(&hook("trouble"), |text| shows_cause(text) && text.contains("Attempt "))
+            .await?;
         // The app's tasks keep getting killed. The debug page must report that even while the next task is starting.
         browser.go(&cluster.marathon("/ui/apps/sick/-/debug")).await?;
         browser.text(&hook("last-failure"), |text| text.contains("health check failed")).await?;
@@ -123,13 +126,13 @@ async fn an_application_that_fails_says_why_where_one_looks_first() -> Result<()
 /// loaded over plain HTTP from a host other than localhost, so each tab needs its own connection. All tabs must still
 /// load, although a browser allows only six connections per server.
 #[tokio::test]
-async fn many_tabs_by_plain_http_all_load() -> Result<()> {
+async fn many_tabs_load_over_plain_http() -> Result<()> {
     let mut cluster = Cluster::prepare(1, &["--containerizers=mesos"])?;
     cluster.name_master("master-1.com")?;
     cluster.run().await?;
     post(&cluster, "/web", "sleep 1000", 1).await?;
     cluster.settled("web", 1).await?;
-    Browser::read_by_name("many-tabs", Reader::ENGLISH, cluster.hosts(), async |browser| {
+    Browser::run_with_hosts("many-tabs", Reader::ENGLISH, cluster.hosts(), async |browser| {
         for number in 1..=8 {
             if number > 1 {
                 browser.open_tab().await?;
@@ -154,13 +157,13 @@ async fn many_tabs_by_plain_http_all_load() -> Result<()> {
 
 /// A long command must not push the instance count under the buttons at the end of the row, where it would be hidden.
 #[tokio::test]
-async fn the_list_shows_on_a_tablet_how_many_instances_run() -> Result<()> {
+async fn the_instance_count_is_visible_on_a_tablet() -> Result<()> {
     let cluster = Cluster::start_with(1, &["--containerizers=mesos"]).await?;
     let long = "echo this command is a good deal longer than its column; sleep 1000";
     post(&cluster, "/web", long, 3).await?;
     cluster.settled("web", 3).await?;
     let reader = Reader { window: (800, 860), ..Reader::ENGLISH };
-    Browser::read("list-on-a-tablet", reader, async |browser| {
+    Browser::run("list-on-a-tablet", reader, async |browser| {
         browser.go(&cluster.marathon("/ui/apps")).await?;
         let cell = format!("{} {}", row("/web"), hook("app-instances"));
         browser.text(&cell, |text| text == "3 of 3").await?;
@@ -182,31 +185,32 @@ async fn the_list_shows_on_a_tablet_how_many_instances_run() -> Result<()> {
 
 /// Long lists of instances are split into pages of 50 rows, and unchanged data is not sent again.
 #[tokio::test]
-async fn a_page_of_many_instances_is_a_page() -> Result<()> {
+async fn long_instance_lists_are_paginated_and_unchanged_data_is_not_resent() -> Result<()> {
     let cluster = Cluster::start_with(2, &["--containerizers=mesos"]).await?;
     post(&cluster, "/many", "sleep 1000", 60).await?;
     cluster.settled("many", 60).await?;
-    Browser::read("many-instances", Reader::ENGLISH, async |browser| {
+    Browser::run("many-instances", Reader::ENGLISH, async |browser| {
         browser.go(&cluster.marathon("/ui/apps/many")).await?;
         let rows = "return document.querySelectorAll('[data-testid=\"table-instances\"] [data-testid=\"row\"]').length;";
-        let are = async |wanted: u32| {
-            until(&format!("{wanted} rows are shown"), LIMIT, async || {
+        let wait_for_rows = async |wanted: u32| {
+            until(&format!("{wanted} rows are shown"), TIMEOUT, async || {
                 let count = browser.script(rows).await?;
                 ensure!(count == wanted, "{count} rows");
                 Ok(())
             })
             .await
         };
-        are(50).await?;
+        wait_for_rows(50).await?;
         is_live(browser).await?;
         browser.mark().await?;
         browser.click(&format!("{} a:last-child", hook("pager"))).await?;
-        are(10).await?;
+        wait_for_rows(10).await?;
         // Creating an unrelated app makes the page request its data again, and the server must answer 304.
         post(&cluster, "/elsewhere", "sleep 1000", 1).await?;
-        let unsent = "return performance.getEntriesByType('resource').filter(one => one.responseStatus === 304).length;";
-        until("a response has status 304", LIMIT, async || {
-            ensure!(browser.script(unsent).await? != 0, "every response was sent in full");
+        let count_304s =
+            "return performance.getEntriesByType('resource').filter(one => one.responseStatus === 304).length;";
+        until("a response has status 304", TIMEOUT, async || {
+            ensure!(browser.script(count_304s).await? != 0, "every response was sent in full");
             Ok(())
         })
         .await?;

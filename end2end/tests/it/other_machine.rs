@@ -4,7 +4,7 @@ use std::{fs, path::Path};
 
 use anyhow::{Context, Result, ensure};
 use end2end::{
-    own_machine::{OwnMachine, PATIENCE},
+    own_machine::{OwnMachine, TIMEOUT},
     waiting::until,
 };
 use tokio::process::Child;
@@ -12,35 +12,35 @@ use tokio::process::Child;
 /// An address reserved for documentation (RFC 5737), which no real machine has.
 const ADDRESS: &str = "192.0.2.1";
 
-fn node(machine: &OwnMachine, name: &str, words: &[&str]) -> Result<Child> {
+fn node(machine: &OwnMachine, name: &str, args: &[&str]) -> Result<Child> {
     let ip = format!("--ip={ADDRESS}");
-    machine.node(name, machine.program(), &[words, &[&ip]].concat())
+    machine.node(name, machine.program(), &[args, &[&ip]].concat())
 }
 
 fn agent(machine: &OwnMachine, name: &str, secret: Option<&Path>) -> Result<Child> {
     let master = format!("--master={ADDRESS}:5050");
     let secret = secret.map(|path| format!("--cluster_secret_file={}", path.display()));
-    let mut words = vec!["agent", &master, "--containerizers=noop"];
-    words.extend(secret.as_deref());
-    node(machine, name, &words)
+    let mut args = vec!["agent", &master, "--containerizers=noop"];
+    args.extend(secret.as_deref());
+    node(machine, name, &args)
 }
 
 /// Sends a request to the master and returns the status code and the body.
-async fn ask(machine: &OwnMachine, path: &str, words: &[&str]) -> Result<(String, String)> {
-    machine.ask(&format!("http://{ADDRESS}:5050{path}"), words).await
+async fn request(machine: &OwnMachine, path: &str, args: &[&str]) -> Result<(String, String)> {
+    machine.curl(&format!("http://{ADDRESS}:5050{path}"), args).await
 }
 
 async fn active_agents(machine: &OwnMachine) -> Result<usize> {
-    let (status, body) = ask(machine, "/slaves", &[]).await?;
+    let (status, body) = request(machine, "/slaves", &[]).await?;
     ensure!(status == "200", "{status}: {body}");
     Ok(body.matches("\"active\":true").count())
 }
 
 #[tokio::test]
-async fn an_agent_of_another_machine_proves_that_it_knows_the_clusters_secret() -> Result<()> {
+async fn a_remote_agent_must_prove_that_it_knows_the_cluster_secret() -> Result<()> {
     let machine = OwnMachine::start(&[ADDRESS]).await?;
     let _master = node(&machine, "master", &["master"])?;
-    until("the master leads", PATIENCE, async || {
+    until("the master leads", TIMEOUT, async || {
         let agents = active_agents(&machine).await?;
         ensure!(agents == 0, "{agents} agents");
         Ok(())
@@ -49,12 +49,12 @@ async fn an_agent_of_another_machine_proves_that_it_knows_the_clusters_secret() 
     .with_context(|| machine.log("master"))?;
 
     let mut stranger = agent(&machine, "stranger", None)?;
-    let ended = tokio::time::timeout(PATIENCE, stranger.wait()).await??;
-    let words = machine.log("stranger");
-    ensure!(!ended.success() && words.contains("--cluster_secret_file"), "{ended}: {words}");
+    let exit = tokio::time::timeout(TIMEOUT, stranger.wait()).await??;
+    let log = machine.log("stranger");
+    ensure!(!exit.success() && log.contains("--cluster_secret_file"), "{exit}: {log}");
 
     let upgrade = ["-H", "Connection: upgrade", "-H", "Upgrade: ekiden-agent-link/1"];
-    let (status, body) = ask(&machine, "/ekiden/v1/agent-link", &upgrade).await?;
+    let (status, body) = request(&machine, "/ekiden/v1/agent-link", &upgrade).await?;
     ensure!(status == "403" && body.contains("--cluster_secret_file"), "{status}: {body}");
 
     let secret = machine.path("master").join("cluster_secret");
@@ -65,12 +65,12 @@ async fn an_agent_of_another_machine_proves_that_it_knows_the_clusters_secret() 
     fs::write(&guess, [7; 32])?;
 
     let guesser = agent(&machine, "guesser", Some(&guess))?;
-    machine.says("guesser", "did not prove that it knows the cluster's secret").await?;
+    machine.wait_for_log("guesser", "did not prove that it knows the cluster's secret").await?;
     ensure!(active_agents(&machine).await? == 0, "an agent without the secret was admitted");
     drop(guesser);
 
     let _member = agent(&machine, "member", Some(&copy))?;
-    until("the agent with the secret is active", PATIENCE, async || {
+    until("the agent with the secret is active", TIMEOUT, async || {
         let agents = active_agents(&machine).await?;
         ensure!(agents == 1, "{agents} agents");
         Ok(())
@@ -83,19 +83,19 @@ async fn an_agent_of_another_machine_proves_that_it_knows_the_clusters_secret() 
 async fn both_consoles_of_an_open_master_show_the_command_that_locks_it() -> Result<()> {
     let machine = OwnMachine::start(&[ADDRESS]).await?;
     let _master = node(&machine, "master", &["master"])?;
-    let words = format!("user add admin --role operator --master={ADDRESS}:5050");
+    let args = format!("user add admin --role operator --master={ADDRESS}:5050");
     let pages = ["5050/", "8080/ui/apps"].map(|page| format!("http://{ADDRESS}:{page}"));
     for url in &pages {
-        until("the page has the warning", PATIENCE, async || {
-            let (_, page) = machine.ask(url, &[]).await?;
-            ensure!(page.contains(&format!("<code>ekiden {words}<")), "{url}: {page}");
+        until("the page has the warning", TIMEOUT, async || {
+            let (_, page) = machine.curl(url, &[]).await?;
+            ensure!(page.contains(&format!("<code>ekiden {args}<")), "{url}: {page}");
             Ok(())
         })
         .await?;
     }
-    machine.run(&format!("echo long enough | {} {words}", machine.program().display())).await?;
+    machine.run(&format!("echo long enough | {} {args}", machine.program().display())).await?;
     for url in &pages {
-        ensure!(machine.ask(url, &[]).await?.0 == "401", "{url} is still open");
+        ensure!(machine.curl(url, &[]).await?.0 == "401", "{url} is still open");
     }
     Ok(())
 }

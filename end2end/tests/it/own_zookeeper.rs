@@ -15,7 +15,7 @@ use tempfile::TempDir;
 use tokio::process::{Child, Command};
 use zookeeper_client::{Acls, Client, CreateMode, Error};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// A non-standard port, so that the master can be found only through ZooKeeper.
 const MASTER_PORT: u16 = 5151;
 const AGENT: u8 = 11;
@@ -32,7 +32,7 @@ struct Daemons {
 impl Daemons {
     async fn prepare() -> Result<Self> {
         let apache = Servers::start(Kind::Apache, 1, &[]).await?;
-        let connector = Client::connector().with_session_timeout(PATIENCE);
+        let connector = Client::connector().with_session_timeout(TIMEOUT);
         let client = Box::pin(connector.connect(&apache.address(0).to_string())).await?;
         Ok(Self {
             apache,
@@ -46,7 +46,7 @@ impl Daemons {
         format!("--{flag}=zk://ops:sesame@{}{path}", self.apache.address(0))
     }
 
-    fn start(&self, role: &str, host: u8, more: &[&str]) -> Result<Child> {
+    fn start(&self, role: &str, host: u8, extra_args: &[&str]) -> Result<Child> {
         let folder = self.folder.path();
         let log = fs::File::create(folder.join(format!("{host}.log")))?;
         let listen = if role == "marathon" { "http_address" } else { "ip" };
@@ -54,7 +54,7 @@ impl Daemons {
             .args([role, "--follow_stdin"])
             .arg(format!("--{listen}={}", self.network.address(host)))
             .arg(format!("--work_dir={}/{role}-{host}", folder.display()))
-            .args(more)
+            .args(extra_args)
             .env("EKIDEN_CONFIG_ROOT", folder)
             .stdin(Stdio::piped())
             .stderr(log)
@@ -83,9 +83,9 @@ impl Daemons {
         fs::read_to_string(self.folder.path().join(format!("{host}.log"))).unwrap_or_default()
     }
 
-    async fn says(&self, host: u8, words: &str) -> Result<()> {
-        until(&format!("the log says `{words}`"), PATIENCE, async || {
-            ensure!(self.log(host).contains(words), "{}", self.log(host));
+    async fn wait_for_log(&self, host: u8, text: &str) -> Result<()> {
+        until(&format!("the log says `{text}`"), TIMEOUT, async || {
+            ensure!(self.log(host).contains(text), "{}", self.log(host));
             Ok(())
         })
         .await
@@ -93,7 +93,7 @@ impl Daemons {
 
     /// Waits until exactly one child of `folder` has `label` in its name, and returns its path and data.
     async fn node(&self, folder: &str, label: &str) -> Result<(String, String)> {
-        until(&format!("{folder} has one `{label}` node"), PATIENCE, async || {
+        until(&format!("{folder} has one `{label}` node"), TIMEOUT, async || {
             let mut names = self.client.list_children(folder).await?;
             names.retain(|name| name.contains(label));
             ensure!(names.len() == 1, "{names:?}\n{}", self.log(1));
@@ -106,7 +106,7 @@ impl Daemons {
 
     /// Waits until a master is the leader and has an active agent, and returns that master.
     async fn leader(&self) -> Result<u8> {
-        until("the agent is active", PATIENCE, async || {
+        until("the agent is active", TIMEOUT, async || {
             for host in 1..=3 {
                 let reply = get(&self.url(host, MASTER_PORT, "/slaves")).await;
                 if reply.is_ok_and(|reply| reply.body.contains("\"active\":true")) {
@@ -121,7 +121,7 @@ impl Daemons {
     /// Waits until the Marathon on `host` runs one instance of a command.
     async fn runs_an_app(&self, host: u8) -> Result<()> {
         let app = json!({"id": "/nap", "cmd": "sleep 300", "cpus": 0.01, "mem": 16});
-        until("the app exists", PATIENCE, async || {
+        until("the app exists", TIMEOUT, async || {
             let reply = send("POST", &self.url(host, 8080, "/v2/apps"), &app).await?;
             ensure!(matches!(reply.status, 201 | 409), "{}", reply.body);
             Ok(())
@@ -132,7 +132,7 @@ impl Daemons {
     }
 
     async fn still_runs_the_app(&self, host: u8) -> Result<()> {
-        until("the app runs", PATIENCE, async || {
+        until("the app runs", TIMEOUT, async || {
             let reply = get(&self.url(host, 8080, "/v2/apps/nap")).await?;
             ensure!(reply.expect(200)?["app"]["tasksRunning"] == 1, "{}", reply.body);
             Ok(())
@@ -172,7 +172,7 @@ async fn three_daemons_find_each_other_and_run_an_app() -> Result<()> {
     client.create(&original, b"original:8080", &open).await?;
     let latch = daemons.zk("zk", "/marathon");
     let mut first = daemons.start("marathon", 21, &[&daemons.zk("master", path), &latch])?;
-    daemons.says(21, "original:8080 holds the latch").await?;
+    daemons.wait_for_log(21, "original:8080 holds the latch").await?;
     assert_eq!(get(&daemons.url(21, 8080, "/v2/apps")).await?.status, 503);
     client.delete(&original, None).await?;
     daemons.runs_an_app(21).await?;
@@ -188,36 +188,36 @@ async fn three_daemons_find_each_other_and_run_an_app() -> Result<()> {
 
     // Marathon steps down when it loses the latch, and leads again after reacquiring it.
     client.delete(&node, None).await?;
-    daemons.says(21, "Marathon is no longer the leader").await?;
+    daemons.wait_for_log(21, "Marathon is no longer the leader").await?;
     daemons.still_runs_the_app(21).await?;
 
     // A Marathon with a different work directory takes over only when the operator allows it.
     let by_address = format!("--master={}:{MASTER_PORT}", daemons.network.address(1));
     let _second = daemons.start("marathon", 22, &[&by_address, &latch])?;
     drop(first.stdin.take());
-    daemons.says(22, "delete /marathon/ekiden-owner").await?;
+    daemons.wait_for_log(22, "delete /marathon/ekiden-owner").await?;
     client.delete("/marathon/ekiden-owner", None).await?;
     daemons.runs_an_app(22).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn three_masters_found_one_cluster_and_the_agent_follows_a_failover() -> Result<()> {
+async fn three_masters_form_one_cluster_and_the_agent_follows_a_failover() -> Result<()> {
     let mut daemons = Daemons::prepare().await?;
     let master = |daemons: &Daemons, host| daemons.master(host, "/mesos", "--quorum=2");
     let mut masters = vec![master(&daemons, 1)?];
-    daemons.says(1, "waiting for 3 masters to register").await?;
+    daemons.wait_for_log(1, "waiting for 3 masters to register").await?;
     masters.extend([master(&daemons, 2)?, master(&daemons, 3)?]);
     let _agent = daemons.agent("/mesos")?;
-    three_vote(&daemons, 1).await?;
+    wait_for_three_voters(&daemons, 1).await?;
     daemons.node(LATCH, "-latch-").await?;
 
     let _fourth = master(&daemons, 4)?;
-    daemons.says(4, "`ekiden member add 4 ").await?;
+    daemons.wait_for_log(4, "`ekiden member add 4 ").await?;
     // This master is given its own address in `--zk`. It must then treat the URL as the list of masters, not as an
     // external ZooKeeper.
     let itself = format!("--zk=zk://{}/mesos", daemons.network.address(5));
     let _mistaken = daemons.start("master", 5, &[&itself, "--quorum=2"])?;
-    daemons.says(5, "`--quorum=2` does not match").await?;
+    daemons.wait_for_log(5, "`--quorum=2` does not match").await?;
 
     let old = daemons.leader().await?;
     masters[usize::from(old) - 1].kill().await?;
@@ -225,12 +225,12 @@ async fn three_masters_found_one_cluster_and_the_agent_follows_a_failover() -> R
 
     // Restarting must work while ZooKeeper is down.
     daemons.apache.kill(0).await?;
-    let _again = master(&daemons, old)?;
-    three_vote(&daemons, old).await
+    let _restarted = master(&daemons, old)?;
+    wait_for_three_voters(&daemons, old).await
 }
 
-async fn three_vote(daemons: &Daemons, host: u8) -> Result<()> {
-    until("three masters vote", PATIENCE, async || {
+async fn wait_for_three_voters(daemons: &Daemons, host: u8) -> Result<()> {
+    until("three masters vote", TIMEOUT, async || {
         let list = get(&daemons.url(host, MASTER_PORT, "/ekiden/v1/members")).await?.expect(200)?;
         let members = list["members"].as_array().context("no list of members")?;
         let votes = |member: &&Value| member["role"] == "leader" || member["role"] == "follower";

@@ -19,10 +19,10 @@ use xtask::{
     package::{self, Compression},
 };
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The service names used in the guide, and the systemd units they refer to.
-const OTHER_NAMES: [(&str, &str); 4] = [
+const ALIASES: [(&str, &str); 4] = [
     ("zookeeper", "ekiden-master"),
     ("mesos-master", "ekiden-master"),
     ("marathon", "ekiden-master"),
@@ -62,7 +62,7 @@ fn url(machine: &DebianMachine, port: u16, path: &str) -> String {
 }
 
 /// The PID of a systemd unit's main process; 0 if the unit is not running.
-async fn process_of(machine: &DebianMachine, unit: &str) -> Result<u32> {
+async fn main_pid(machine: &DebianMachine, unit: &str) -> Result<u32> {
     let shown = machine.run(&format!("systemctl show --property=MainPID --value {unit}")).await?;
     Ok(shown.trim().parse()?)
 }
@@ -86,7 +86,7 @@ async fn running(machine: &DebianMachine) -> Result<Running> {
 
 /// Waits until the agent is active and Marathon reports one running task of each app; returns the address of nginx.
 async fn serves(machine: &DebianMachine) -> Result<String> {
-    let serves = until("nginx is served and the command runs", PATIENCE, async || {
+    let serves = until("nginx is served and the command runs", TIMEOUT, async || {
         let slaves = get(&url(machine, 5050, "/slaves")).await?.expect(200)?;
         ensure!(slaves["slaves"][0]["active"] == true, "{slaves}");
         let tasks = get(&url(machine, 8080, "/v2/tasks")).await?.expect(200)?;
@@ -127,7 +127,7 @@ async fn start(machine: &DebianMachine) -> Result<()> {
         "id": "/command", "cpus": 0.1, "mem": 16, "instances": 1, "cmd": "exec sleep 100000",
     });
     for app in [nginx, command] {
-        until("Marathon accepts an app", PATIENCE, async || {
+        until("Marathon accepts an app", TIMEOUT, async || {
             send("POST", &url(machine, 8080, "/v2/apps"), &app).await?.expect(201).map(drop)
         })
         .await?;
@@ -151,11 +151,11 @@ async fn start_balancer_and_name_server(machine: &DebianMachine) -> Result<()> {
     );
     machine.run(&script).await?;
     for unit in ["ekiden-lb", "ekiden-dns"] {
-        let process = process_of(machine, unit).await?;
+        let process = main_pid(machine, unit).await?;
         let user = machine.run(&format!("stat --format=%U /proc/{process}")).await?;
         ensure!(user.trim() == unit, "{unit} runs as {user}");
     }
-    until("both units answer", PATIENCE, async || {
+    until("both units answer", TIMEOUT, async || {
         let found = get(&format!("http://{ip}:8123/v1/hosts/nginx.marathon.mesos")).await?;
         ensure!(
             found.expect(200)?[0]["ip"] == machine.network().address(11).to_string(),
@@ -167,28 +167,31 @@ async fn start_balancer_and_name_server(machine: &DebianMachine) -> Result<()> {
 }
 
 #[tokio::test]
-async fn tasks_run_through_an_upgrade_and_a_removal_of_the_package() -> Result<()> {
+async fn tasks_keep_running_when_the_package_is_upgraded_and_removed() -> Result<()> {
     let machine = DebianMachine::start().await?;
     let earlier = Installed::earlier()?;
     let earlier = pack(earlier.path(), "0.1.0+9.gaaaaaaa", machine.folder()).await?;
     let later = pack(cluster::program()?, "0.1.0+10.gbbbbbbb", machine.folder()).await?;
 
-    let said = machine.run(&format!("dpkg --install {earlier}")).await?;
-    ensure!(said.contains("systemctl enable --now ekiden-master"), "{said}");
+    let output = machine.run(&format!("dpkg --install {earlier}")).await?;
+    ensure!(output.contains("systemctl enable --now ekiden-master"), "{output}");
     for unit in ["ekiden-master", "ekiden-agent", "ekiden-lb", "ekiden-dns"] {
         machine.run(&format!("systemd-analyze verify --man=no {unit}.service")).await?;
-        ensure!(process_of(&machine, unit).await? == 0, "the installation has started {unit}");
+        ensure!(main_pid(&machine, unit).await? == 0, "the installation has started {unit}");
     }
     start(&machine).await?;
     serves(&machine).await?;
     let before = running(&machine).await?;
     ensure!(before.containers.len() == 1 && !before.commands.is_empty(), "{before:?}");
 
-    let master = process_of(&machine, "ekiden-master").await?;
+    let master = main_pid(&machine, "ekiden-master").await?;
     machine.run(&format!("dpkg --install {later}")).await?;
-    ensure!(process_of(&machine, "ekiden-master").await? != master, "the master was not restarted");
+    ensure!(main_pid(&machine, "ekiden-master").await? != master, "the master was not restarted");
     let nginx = serves(&machine).await?;
-    ensure!(running(&machine).await? == before, "the upgrade has ended {before:?}");
+    ensure!(
+        running(&machine).await? == before,
+        "the upgrade stopped or replaced some of {before:?}"
+    );
     start_balancer_and_name_server(&machine).await?;
 
     machine.run("dpkg --remove ekiden").await?;
@@ -197,8 +200,13 @@ async fn tasks_run_through_an_upgrade_and_a_removal_of_the_package() -> Result<(
     machine.run("test -d /var/lib/ekiden/master && test -f /etc/mesos-master/ip").await?;
 
     machine.run("dpkg --purge ekiden").await?;
-    let left = "find / -xdev -path '*ekiden*' ! -path '/proc/*' ! -path '/tmp/*'; ls -d /etc/mesos* /etc/marathon* || true";
-    ensure!(machine.run(left).await?.trim().is_empty(), "{}", machine.run(left).await?);
+    let find_leftovers = "find / -xdev -path '*ekiden*' ! -path '/proc/*' ! -path '/tmp/*'; \
+                          ls -d /etc/mesos* /etc/marathon* || true";
+    ensure!(
+        machine.run(find_leftovers).await?.trim().is_empty(),
+        "{}",
+        machine.run(find_leftovers).await?
+    );
     ensure!(machine.agent_folder().is_dir(), "a folder that was set by a flag is gone");
     Ok(())
 }
@@ -212,17 +220,17 @@ const SLOW_STOPS: &str = "
     systemctl daemon-reload";
 
 #[tokio::test]
-async fn the_names_of_the_original_services_start_restart_and_stop_the_new_ones() -> Result<()> {
+async fn the_original_service_names_control_the_new_units() -> Result<()> {
     let machine = DebianMachine::start().await?;
     let package = pack(cluster::program()?, "0.1.0", machine.folder()).await?;
     machine.run(&format!("dpkg --install {package}")).await?;
     machine.run(&settings(&machine)).await?;
     machine.run(SLOW_STOPS).await?;
-    for (name, unit) in OTHER_NAMES {
+    for (name, unit) in ALIASES {
         machine.run(&format!("systemctl start {name}")).await?;
-        let first = process_of(&machine, unit).await?;
+        let first = main_pid(&machine, unit).await?;
         machine.run(&format!("systemctl restart {name}")).await?;
-        let second = process_of(&machine, unit).await?;
+        let second = main_pid(&machine, unit).await?;
         ensure!(first != 0 && second != 0 && first != second, "{name}: {first}, {second}");
         machine.run(&format!("systemctl restart {unit}")).await?;
         let stop = format!("systemctl stop {name}; systemctl is-active {unit} || true");
@@ -246,8 +254,8 @@ async fn an_agent_that_is_marked_gone_is_not_restarted() -> Result<()> {
     machine.run(&settings(&machine)).await?;
     machine.run("systemctl start ekiden-master ekiden-agent").await?;
     let gone = format!("ekiden agents gone {} --force", machine.network().address(11));
-    until("the agent is marked gone", PATIENCE, async || machine.run(&gone).await).await?;
-    until("its unit has stopped for good", PATIENCE, async || {
+    until("the agent is marked gone", TIMEOUT, async || machine.run(&gone).await).await?;
+    until("its unit has stopped for good", TIMEOUT, async || {
         let state = machine.run("systemctl is-active ekiden-agent || true").await?;
         ensure!(state.trim() == "inactive", "the unit is {state}");
         Ok(())
@@ -266,7 +274,7 @@ const ZOOKEEPERD: &str = "
     dpkg-deb --build . /root/zookeeperd.deb";
 
 #[tokio::test]
-async fn a_zookeeper_of_another_package_keeps_its_name() -> Result<()> {
+async fn another_packages_zookeeper_service_is_not_shadowed() -> Result<()> {
     let machine = DebianMachine::start().await?;
     let package = pack(cluster::program()?, "0.1.0", machine.folder()).await?;
     let has_our_unit = async || -> Result<bool> {

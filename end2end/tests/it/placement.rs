@@ -11,7 +11,7 @@ use end2end::{
 use serde_json::json;
 
 #[tokio::test]
-async fn an_app_that_no_agent_can_hold_waits_and_the_queue_says_why() -> Result<()> {
+async fn an_app_that_fits_on_no_agent_waits_and_the_queue_says_why() -> Result<()> {
     let cluster = Cluster::start(1).await?;
     let huge = json!({"id": "/huge", "cpus": 100_000, "mem": 32, "container": {"type": "DOCKER", "docker": {"image": "docker.io/nginx", "network": "BRIDGE"}}});
     send("POST", &cluster.marathon("/v2/apps"), &huge).await?.expect(201)?;
@@ -42,7 +42,7 @@ async fn an_app_that_no_agent_can_hold_waits_and_the_queue_says_why() -> Result<
 }
 
 #[tokio::test]
-async fn an_image_that_no_one_has_fails_with_the_engines_words() -> Result<()> {
+async fn an_unavailable_image_fails_with_the_engines_error_message() -> Result<()> {
     let cluster = Cluster::start(1).await?;
     let unknown = json!({"id": "/unknown", "cpus": 0.1, "mem": 32, "container": {"type": "DOCKER",
         "docker": {"image": "127.0.0.1:9/ekiden/there-is-no-such-image", "network": "BRIDGE"}}});
@@ -52,9 +52,10 @@ async fn an_image_that_no_one_has_fails_with_the_engines_words() -> Result<()> {
         let failure = &app["lastTaskFailure"];
         ensure!(failure["state"] == "TASK_FAILED", "{app}");
         ensure!(
-            failure["message"].as_str().is_some_and(|words| words
-                .contains("there-is-no-such-image")
-                || words.contains("refused")),
+            failure["message"]
+                .as_str()
+                .is_some_and(|message| message.contains("there-is-no-such-image")
+                    || message.contains("refused")),
             "{failure}"
         );
         Ok(())

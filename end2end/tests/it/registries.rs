@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::process::Command;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Posts an app with one sleeping container whose image is always pulled; `uris` are fetched into the sandbox first.
 async fn post(cluster: &Cluster, id: &str, image: &str, uris: &[String]) -> Result<()> {
@@ -30,7 +30,7 @@ async fn post(cluster: &Cluster, id: &str, image: &str, uris: &[String]) -> Resu
 
 /// The message of the app's last task failure.
 async fn failure(cluster: &Cluster, id: &str) -> Result<String> {
-    until("a failure is reported", PATIENCE, async || {
+    until("a failure is reported", TIMEOUT, async || {
         let app = cluster.app(id).await?;
         let failure = &app["lastTaskFailure"];
         ensure!(failure["state"] == "TASK_FAILED", "{failure}");
@@ -40,7 +40,7 @@ async fn failure(cluster: &Cluster, id: &str) -> Result<String> {
 }
 
 /// Waits until the app runs, then destroys it.
-async fn runs(cluster: &Cluster, id: &str, image: &str) -> Result<()> {
+async fn run_and_destroy(cluster: &Cluster, id: &str, image: &str) -> Result<()> {
     cluster.settled(id, 1).await.with_context(|| format!("`{id}`"))?;
     ensure!(cluster.running(image).await?.len() == 1, "`{id}` has no container of `{image}`");
     delete(&cluster.marathon(&format!("/v2/apps/{id}"))).await?.expect(200)?;
@@ -54,8 +54,8 @@ async fn archive(folder: &Path, config: &str) -> Result<String> {
     let file = folder.join("docker.tar.gz");
     let mut tar = Command::new("tar");
     tar.arg("--create").arg("--gzip").arg("--file").arg(&file);
-    let made = tar.arg("--directory").arg(folder).arg(".docker").status().await?;
-    ensure!(made.success(), "`tar` failed");
+    let status = tar.arg("--directory").arg(folder).arg(".docker").status().await?;
+    ensure!(status.success(), "`tar` failed");
     Ok(format!("file://{}", file.display()))
 }
 
@@ -66,41 +66,44 @@ fn private_file(path: &Path, text: &str) -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_private_image_is_pulled_with_what_the_task_has_fetched_and_not_without() -> Result<()> {
+async fn a_private_image_is_pulled_only_with_valid_fetched_credentials() -> Result<()> {
     let mut registry = Registry::start_private().await?;
     let image = registry.push("private").await?;
     let folder = TempDir::new()?;
     let cluster = Cluster::start(1).await?;
 
     post(&cluster, "stranger", &image, &[]).await?;
-    let why = failure(&cluster, "stranger").await?;
+    let message = failure(&cluster, "stranger").await?;
     ensure!(
-        why.contains("failed to pull image") && why.contains("no basic auth credentials"),
-        "{why}"
+        message.contains("failed to pull image") && message.contains("no basic auth credentials"),
+        "{message}"
     );
     delete(&cluster.marathon("/v2/apps/stranger")).await?.expect(200)?;
 
     let wrong = folder.path().join(".dockercfg");
     private_file(&wrong, &registry.credentials("wrong"))?;
     post(&cluster, "wrong", &image, &[format!("file://{}", wrong.display())]).await?;
-    let why = failure(&cluster, "wrong").await?;
-    ensure!(why.contains("unauthorized"), "{why}");
+    let message = failure(&cluster, "wrong").await?;
+    ensure!(message.contains("unauthorized"), "{message}");
     delete(&cluster.marathon("/v2/apps/wrong")).await?.expect(200)?;
 
     // A task may not make the agent run a credential helper, and the error message says so.
     private_file(&wrong, &json!({"credsStore": "desktop"}).to_string())?;
     post(&cluster, "keeper", &image, &[format!("file://{}", wrong.display())]).await?;
-    let why = failure(&cluster, "keeper").await?;
-    let told = "`docker-credential-desktop` was not run, because a task may not choose a credential helper";
-    ensure!(why.contains("no basic auth credentials") && why.contains(told), "{why}");
+    let message = failure(&cluster, "keeper").await?;
+    let expected = "`docker-credential-desktop` was not run, because a task may not choose a credential helper";
+    ensure!(
+        message.contains("no basic auth credentials") && message.contains(expected),
+        "{message}"
+    );
     delete(&cluster.marathon("/v2/apps/keeper")).await?.expect(200)?;
 
     let archive = archive(folder.path(), &registry.credentials(PASSWORD)).await?;
     post(&cluster, "in-archive", &image, &[archive]).await?;
-    runs(&cluster, "in-archive", &image).await?;
+    run_and_destroy(&cluster, "in-archive", &image).await?;
     private_file(&wrong, &registry.credentials(PASSWORD))?;
     post(&cluster, "in-file", &image, &[format!("file://{}", wrong.display())]).await?;
-    runs(&cluster, "in-file", &image).await?;
+    run_and_destroy(&cluster, "in-file", &image).await?;
 
     // The password must not appear in any log.
     for file in fs::read_dir(cluster.data().join("logs"))? {
@@ -119,23 +122,24 @@ async fn a_private_image_is_pulled_with_the_agents_own_credentials() -> Result<(
     // Test three sources of credentials: the agent's flag, the Docker configuration of the agent's user, and a
     // credential helper named in that configuration.
     let folder = TempDir::new()?;
-    let given = folder.path().join("given.json");
-    private_file(&given, &registry.credentials(PASSWORD))?;
+    let flag_config = folder.path().join("given.json");
+    private_file(&flag_config, &registry.credentials(PASSWORD))?;
     let home = folder.path().join("home");
     fs::create_dir_all(home.join(".docker"))?;
     private_file(&home.join(".docker/config.json"), &registry.credentials(PASSWORD))?;
-    let asking = folder.path().join("asking");
-    fs::create_dir_all(asking.join(".docker"))?;
+    let helper_home = folder.path().join("asking");
+    fs::create_dir_all(helper_home.join(".docker"))?;
     let helpers = json!({"credHelpers": {registry.address(): "ekiden-test"}});
-    private_file(&asking.join(".docker/config.json"), &helpers.to_string())?;
+    private_file(&helper_home.join(".docker/config.json"), &helpers.to_string())?;
     let program = folder.path().join("docker-credential-ekiden-test");
-    let answer = json!({"ServerURL": registry.address(), "Username": USER, "Secret": PASSWORD});
-    let storing = folder.path().join("storing");
-    fs::create_dir_all(storing.join(".docker"))?;
+    let helper_output =
+        json!({"ServerURL": registry.address(), "Username": USER, "Secret": PASSWORD});
+    let store_home = folder.path().join("storing");
+    fs::create_dir_all(store_home.join(".docker"))?;
     let store = json!({"credsStore": "ekiden-test"});
-    private_file(&storing.join(".docker/config.json"), &store.to_string())?;
+    private_file(&store_home.join(".docker/config.json"), &store.to_string())?;
     let script = format!(
-        "#!/bin/sh\nread server\n[ \"$1 $server\" = 'get {}' ] && echo '{answer}'\n",
+        "#!/bin/sh\nread server\n[ \"$1 $server\" = 'get {}' ] && echo '{helper_output}'\n",
         registry.address()
     );
     fs::write(&program, script)?;
@@ -143,12 +147,13 @@ async fn a_private_image_is_pulled_with_the_agents_own_credentials() -> Result<(
     let path = std::env::var("PATH")?;
     let path = format!("{}:{path}", folder.path().display());
 
-    let (given, nowhere) = (format!("file://{}", given.display()), folder.path().display());
+    let (flag_config, nowhere) =
+        (format!("file://{}", flag_config.display()), folder.path().display());
     for (id, variables) in [
-        ("by-flag", [("MESOS_DOCKER_CONFIG", given), ("HOME", nowhere.to_string())]),
+        ("by-flag", [("MESOS_DOCKER_CONFIG", flag_config), ("HOME", nowhere.to_string())]),
         ("by-home", [("HOME", home.display().to_string()), ("LC_ALL", "C".to_owned())]),
-        ("by-program", [("HOME", asking.display().to_string()), ("PATH", path.clone())]),
-        ("by-store", [("HOME", storing.display().to_string()), ("PATH", path)]),
+        ("by-program", [("HOME", helper_home.display().to_string()), ("PATH", path.clone())]),
+        ("by-store", [("HOME", store_home.display().to_string()), ("PATH", path)]),
     ] {
         let mut cluster = Cluster::prepare(1, &[])?;
         for (name, value) in variables {
@@ -156,17 +161,20 @@ async fn a_private_image_is_pulled_with_the_agents_own_credentials() -> Result<(
         }
         cluster.run().await?;
         post(&cluster, id, &image, &[]).await?;
-        runs(&cluster, id, &image).await?;
+        run_and_destroy(&cluster, id, &image).await?;
         docker(&["rmi", "--force", &image]).await?;
     }
     // If the credential helper is not installed, the error names the helper and the file that refers to it.
     let mut cluster = Cluster::prepare(1, &[])?;
-    cluster.set("HOME", &storing.display().to_string());
+    cluster.set("HOME", &store_home.display().to_string());
     cluster.run().await?;
     post(&cluster, "by-nobody", &image, &[]).await?;
-    let why = failure(&cluster, "by-nobody").await?;
-    let told = "`docker-credential-ekiden-test` could not be run: ";
-    ensure!(why.contains(told) && why.contains(&storing.display().to_string()), "{why}");
+    let message = failure(&cluster, "by-nobody").await?;
+    let expected = "`docker-credential-ekiden-test` could not be run: ";
+    ensure!(
+        message.contains(expected) && message.contains(&store_home.display().to_string()),
+        "{message}"
+    );
     Ok(())
 }
 
@@ -185,8 +193,7 @@ async fn post_forcing(cluster: &Cluster, id: &str, image: &str, force: Option<bo
 }
 
 #[tokio::test]
-async fn the_registry_is_asked_for_each_task_that_forces_it_and_for_no_other_whose_image_is_there()
--> Result<()> {
+async fn a_present_image_is_pulled_again_only_with_force_pull_image() -> Result<()> {
     let mut registry = Registry::start().await?;
     let image = registry.push("forced").await?;
     let cluster = Cluster::start(1).await?;
@@ -200,15 +207,15 @@ async fn the_registry_is_asked_for_each_task_that_forces_it_and_for_no_other_who
     }
 
     post_forcing(&cluster, "forced", &image, Some(true)).await?;
-    let mut asked = registry.manifests();
-    ensure!(asked > first, "the first task with `forcePullImage` did not contact the registry");
+    let mut requests = registry.manifests();
+    ensure!(requests > first, "the first task with `forcePullImage` did not contact the registry");
     for instances in 2..=3 {
         let url = cluster.marathon("/v2/apps/forced");
         send("PUT", &url, &json!({"instances": instances})).await?.expect(200)?;
         cluster.settled("forced", instances).await?;
         let now = registry.manifests();
-        ensure!(now > asked, "task {instances} did not contact the registry");
-        asked = now;
+        ensure!(now > requests, "task {instances} did not contact the registry");
+        requests = now;
     }
     Ok(())
 }
@@ -228,7 +235,7 @@ fn downloaded(message: &str) -> Option<f64> {
 }
 
 #[tokio::test]
-async fn a_slow_pull_tells_how_far_it_has_come_everywhere_and_then_runs() -> Result<()> {
+async fn a_slow_pull_shows_its_progress_in_both_consoles() -> Result<()> {
     let mut registry = Registry::start().await?;
     let image = registry.push("slow").await?;
     let cluster = Cluster::start(1).await?;
@@ -236,7 +243,7 @@ async fn a_slow_pull_tells_how_far_it_has_come_everywhere_and_then_runs() -> Res
     post(&cluster, "slow", &image, &[]).await?;
 
     let mut seen = Vec::new();
-    until("the pull makes progress", PATIENCE, async || {
+    until("the pull makes progress", TIMEOUT, async || {
         let (state, message) = task_progress(&cluster).await?;
         ensure!(state == "TASK_STAGING" && message.contains(&image), "{state}: {message}");
         let amount = downloaded(&message).with_context(|| message.clone())?;
@@ -249,11 +256,11 @@ async fn a_slow_pull_tells_how_far_it_has_come_everywhere_and_then_runs() -> Res
     .await?;
     // Marathon receives the progress too and shows it in the application console.
     let detail = get(&cluster.marathon("/ui/api/v1/app?id=/slow")).await?.expect(200)?;
-    let news = detail["instances"][0]["news"].as_str().unwrap_or_default();
-    ensure!(news.starts_with("Pulling image"), "{detail}");
+    let progress = detail["instances"][0]["news"].as_str().unwrap_or_default();
+    ensure!(progress.starts_with("Pulling image"), "{detail}");
     let page = get(&cluster.marathon("/ui/apps/slow")).await?;
     ensure!(page.body.contains("Pulling image"), "the page does not show the progress of the pull");
 
     registry.open();
-    runs(&cluster, "slow", &image).await
+    run_and_destroy(&cluster, "slow", &image).await
 }

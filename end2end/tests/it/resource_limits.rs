@@ -37,8 +37,8 @@ async fn limits_reach_the_engine_and_mesos_and_survive_an_update() -> Result<()>
         ensure!(*found == wanted, "{pointer} is {found} instead of {wanted}");
     }
     let tasks = get(&cluster.master("/tasks")).await?.expect(200)?;
-    let told = &tasks["tasks"][0]["limits"];
-    ensure!(*told == json!({"cpus": 1.5, "mem": "Infinity"}), "{told}");
+    let reported = &tasks["tasks"][0]["limits"];
+    ensure!(*reported == json!({"cpus": 1.5, "mem": "Infinity"}), "{reported}");
 
     let change = json!({"labels": {"a": "b"}});
     send("PUT", &cluster.marathon("/v2/apps/limited"), &change).await?.expect(200)?;
@@ -49,7 +49,7 @@ async fn limits_reach_the_engine_and_mesos_and_survive_an_update() -> Result<()>
 }
 
 #[tokio::test]
-async fn a_command_may_have_the_memory_that_it_does_not_reserve() -> Result<()> {
+async fn a_commands_memory_limit_may_exceed_its_reservation() -> Result<()> {
     let cluster = Cluster::start_with(1, &["--containerizers=mesos"]).await?;
     // Prints the memory limit that the kernel enforces, with cgroups v1 or v2.
     let command = "cat /sys/fs/cgroup/memory$(sed -n 's/^[0-9]*:memory://p' /proc/self/cgroup)/memory.limit_in_bytes \
@@ -75,9 +75,9 @@ async fn a_command_may_have_the_memory_that_it_does_not_reserve() -> Result<()> 
                 .output()?;
             let found = String::from_utf8(found.stdout)?;
             let file = found.lines().next().context("no stdout yet")?;
-            let said = std::fs::read_to_string(file)?;
+            let output = std::fs::read_to_string(file)?;
             // The limit includes the executor's 32 MiB.
-            ensure!(said.trim() == (192_u64 << 20).to_string(), "{said}");
+            ensure!(output.trim() == (192_u64 << 20).to_string(), "{output}");
             Ok(())
         },
     )

@@ -12,7 +12,7 @@ use end2end::{
 use serde_json::json;
 use tokio::process::Command;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// The common prefix of all secret values, as text and in Base64.
 const TRACES: [&str; 2] = ["open-sesame-", "b3Blbi1zZXNhbWUt"];
 /// Prints the secret variable and the secret file in upper case, so that the search for leaked secrets does not match
@@ -24,7 +24,7 @@ async fn tasks_get_a_secret_and_nobody_else_does() -> Result<()> {
     let nodes = Nodes::prepare()?;
     let _running = (nodes.master(&[])?, nodes.agent()?);
     let apps = nodes.marathon("/v2/apps");
-    until("Marathon answers", PATIENCE, async || get(&apps).await?.expect(200)).await?;
+    until("Marathon answers", TIMEOUT, async || get(&apps).await?.expect(200)).await?;
     secret(&nodes, &["set", "/team/db"], "open-sesame-1").await?;
     let docker =
         json!({"type": "DOCKER", "docker": {"image": "docker.io/busybox", "network": "HOST"}});
@@ -36,28 +36,31 @@ async fn tasks_get_a_secret_and_nobody_else_does() -> Result<()> {
             "env": {"DB": {"secret": "db"}}, "secrets": {"db": {"source": "/team/db"}}});
         send("POST", &apps, &app).await?.expect(201)?;
     }
-    until("the first value arrives", PATIENCE, async || both_print(&nodes, "OPEN-SESAME-1").await)
+    until("the first value arrives", TIMEOUT, async || both_print(&nodes, "OPEN-SESAME-1").await)
         .await?;
     secret(&nodes, &["set", "/team/db", "--restart"], "open-sesame-2").await?;
-    let agent = until("the second value arrives", PATIENCE, async || {
+    let agent = until("the second value arrives", TIMEOUT, async || {
         both_print(&nodes, "OPEN-SESAME-2").await
     })
     .await?;
 
     ensure!(secret(&nodes, &["list"], "").await?.contains("/team/command, /team/docker"));
-    ensure!(secret(&nodes, &["remove", "/team/db"], "").await.is_err(), "it is in use");
-    search_answers(&nodes, &agent).await?;
+    ensure!(
+        secret(&nodes, &["remove", "/team/db"], "").await.is_err(),
+        "a secret that is in use was removed"
+    );
+    search_responses(&nodes, &agent).await?;
     let work_dir = nodes.work_dir("agent");
     search_files(&work_dir.join("slaves")).await?;
     ensure!(fs::metadata(work_dir.join("secrets"))?.permissions().mode() & 0o777 == 0o700);
 
     delete(&nodes.marathon("/v2/groups/team")).await?.expect(200)?;
-    until("no container, log or data file has the value", PATIENCE, async || {
+    until("no container, log or data file has the value", TIMEOUT, async || {
         ensure!(nodes.containers().await?.is_empty(), "a container is left");
         search_files(work_dir.parent().context("no parent folder")?).await
     })
     .await?;
-    until("the secret is removed", PATIENCE, async || {
+    until("the secret is removed", TIMEOUT, async || {
         secret(&nodes, &["remove", "/team/db"], "").await
     })
     .await?;
@@ -65,13 +68,13 @@ async fn tasks_get_a_secret_and_nobody_else_does() -> Result<()> {
 }
 
 /// Runs `ekiden secret` with one line of input, and returns its output.
-async fn secret(nodes: &Nodes, words: &[&str], line: &str) -> Result<String> {
+async fn secret(nodes: &Nodes, args: &[&str], line: &str) -> Result<String> {
     let input = tempfile::NamedTempFile::new()?;
     fs::write(&input, format!("{line}\n"))?;
     let master = nodes.mesos("").replace("http://", "--master=");
     let mut command = Command::new(cluster::program()?);
     let output =
-        command.arg("secret").args(words).arg(master).stdin(input.reopen()?).output().await?;
+        command.arg("secret").args(args).arg(master).stdin(input.reopen()?).output().await?;
     ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     Ok(String::from_utf8(output.stdout)?)
 }
@@ -96,9 +99,9 @@ async fn both_print(nodes: &Nodes, value: &str) -> Result<String> {
     Ok(agent)
 }
 
-async fn search_answers(nodes: &Nodes, agent: &str) -> Result<()> {
-    let described = get(&nodes.marathon("/ekiden/v1/openapi.json")).await?.expect(200)?;
-    let paths = described["paths"].as_object().context("no paths")?.keys();
+async fn search_responses(nodes: &Nodes, agent: &str) -> Result<()> {
+    let openapi = get(&nodes.marathon("/ekiden/v1/openapi.json")).await?.expect(200)?;
+    let paths = openapi["paths"].as_object().context("no paths")?.keys();
     let paths =
         paths.map(|path| path.replace("{app}", "team/docker").replace("{secret}", "team/db"));
     let paths = paths.filter(|path| !path.contains('{') && path != "/v2/events");
@@ -107,15 +110,15 @@ async fn search_answers(nodes: &Nodes, agent: &str) -> Result<()> {
         ["/state", "/tasks", "/frameworks", "/ekiden/v1/history/tasks"].map(|it| nodes.mesos(it)),
     );
     urls.extend(["/state", "/containers"].map(|path| format!("{agent}{path}")));
-    let mut answers = Vec::new();
+    let mut responses = Vec::new();
     for url in urls {
-        answers.push((get(&url).await?.body, url));
+        responses.push((get(&url).await?.body, url));
     }
     for url in [nodes.mesos("/api/v1"), format!("{agent}/api/v1")] {
         let state = send("POST", &url, &json!({"type": "GET_STATE"})).await?.expect(200)?;
-        answers.push((state.to_string(), url));
+        responses.push((state.to_string(), url));
     }
-    for (body, url) in answers {
+    for (body, url) in responses {
         ensure!(!TRACES.iter().any(|trace| body.contains(trace)), "{url} shows the value: {body}");
     }
     Ok(())

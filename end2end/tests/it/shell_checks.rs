@@ -13,7 +13,7 @@ use end2end::{
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-const LIMIT: Duration = Duration::from_secs(90);
+const TIMEOUT: Duration = Duration::from_secs(90);
 
 /// A small web server that serves the files of its sandbox on the task's port.
 const SERVER: &str = "echo fine > good; exec busybox httpd -f -p $HOST:$PORT0 -h .";
@@ -30,28 +30,28 @@ fn local_port(cluster: &Cluster, number: u16) -> Value {
 }
 
 /// A health check that runs every second.
-fn check(protocol: &str, more: Value) -> Value {
+fn check(protocol: &str, overrides: Value) -> Value {
     let check = json!({"protocol": protocol, "intervalSeconds": 1, "timeoutSeconds": 5, "delaySeconds": 0,
         "gracePeriodSeconds": 60, "maxConsecutiveFailures": 2});
-    with(check, more)
+    with(check, overrides)
 }
 
-fn app(id: &str, line: &str, check: Value) -> Value {
-    json!({"id": id, "cmd": line, "cpus": 0.05, "mem": 32, "healthChecks": [check],
+fn app(id: &str, cmd: &str, check: Value) -> Value {
+    json!({"id": id, "cmd": cmd, "cpus": 0.05, "mem": 32, "healthChecks": [check],
         "env": {"KEEP": "this"}, "portDefinitions": [{"port": 0}], "backoffSeconds": 1})
 }
 
-/// Merges the fields of `more` into the app definition, overwriting existing fields.
-fn with(mut app: Value, more: Value) -> Value {
-    if let (Value::Object(app), Value::Object(more)) = (&mut app, more) {
-        app.extend(more);
+/// Merges the fields of `overrides` into the app definition, overwriting existing fields.
+fn with(mut app: Value, overrides: Value) -> Value {
+    if let (Value::Object(app), Value::Object(overrides)) = (&mut app, overrides) {
+        app.extend(overrides);
     }
     app
 }
 
 /// Waits until a task other than `before` is running and healthy.
 async fn healthy(cluster: &Cluster, id: &str, before: &Value) -> Result<Value> {
-    until(&format!("another `{id}` is healthy"), LIMIT, async || {
+    until(&format!("another `{id}` is healthy"), TIMEOUT, async || {
         let app = cluster.app(id).await?;
         ensure!(app["tasksHealthy"] == 1 && app["tasksUnhealthy"] == 0, "{app}");
         ensure!(app["tasks"][0]["id"] != *before, "{app}");
@@ -71,7 +71,7 @@ fn sandbox(cluster: &Cluster, task: &str) -> Result<std::path::PathBuf> {
 }
 
 #[tokio::test]
-async fn a_command_that_turns_bad_is_replaced_whoever_asks_it() -> Result<()> {
+async fn an_unhealthy_command_is_replaced_whether_the_agent_or_marathon_checks_it() -> Result<()> {
     let cluster = Cluster::start_with(1, &["--containerizers=mesos"]).await?;
     let inside = "test -e good && test \"$KEEP\" = this && test \"$PWD\" = \"$MESOS_SANDBOX\"";
     let apps = [
@@ -108,17 +108,17 @@ async fn a_check_that_hangs_counts_as_failed_and_leaves_nothing_behind() -> Resu
     let cluster = Cluster::start_with(1, &["--containerizers=mesos"]).await?;
     let folder = TempDir::new()?;
     let hung = folder.path().join("hung");
-    let line = format!("setsid sleep 98765 & echo $! >> {}; sleep 98765", hung.display());
-    let patient = json!({"command": {"value": line}, "timeoutSeconds": 1, "gracePeriodSeconds": 0});
-    let app = app("/hangs", "exec sleep 1000", check("COMMAND", patient));
+    let cmd = format!("setsid sleep 98765 & echo $! >> {}; sleep 98765", hung.display());
+    let hanging = json!({"command": {"value": cmd}, "timeoutSeconds": 1, "gracePeriodSeconds": 0});
+    let app = app("/hangs", "exec sleep 1000", check("COMMAND", hanging));
     send("POST", &cluster.marathon("/v2/apps"), &app).await?.expect(201)?;
-    let first = until("a task runs", LIMIT, async || {
+    let first = until("a task runs", TIMEOUT, async || {
         let app = cluster.app("hangs").await?;
         ensure!(app["tasksRunning"] == 1, "{app}");
         Ok(app["tasks"][0]["id"].clone())
     })
     .await?;
-    until("the task is replaced", LIMIT, async || {
+    until("the task is replaced", TIMEOUT, async || {
         let app = cluster.app("hangs").await?;
         ensure!(app["tasks"][0]["id"].is_string() && app["tasks"][0]["id"] != first, "{app}");
         Ok(())
@@ -131,9 +131,9 @@ async fn a_check_that_hangs_counts_as_failed_and_leaves_nothing_behind() -> Resu
     commands::nothing_is_left(cluster.data()).await?;
     for pid in std::fs::read_to_string(&hung)?.lines() {
         // Check the command line, because another process may have reused the PID.
-        let words = std::fs::read_to_string(Path::new("/proc").join(pid).join("cmdline"));
-        let is_it = words.is_ok_and(|words| words.contains("98765"));
-        ensure!(!is_it, "process {pid} of a check is still running");
+        let cmdline = std::fs::read_to_string(Path::new("/proc").join(pid).join("cmdline"));
+        let is_running = cmdline.is_ok_and(|cmdline| cmdline.contains("98765"));
+        ensure!(!is_running, "process {pid} of a check is still running");
     }
     Ok(())
 }
@@ -153,9 +153,9 @@ async fn a_commands_tcp_check_reaches_the_hosts_network() -> Result<()> {
 
 /// The `check` of an app only reports its result. A task whose check fails is not replaced.
 #[tokio::test]
-async fn what_a_plain_check_finds_is_shown_with_its_task() -> Result<()> {
+async fn the_result_of_a_plain_check_is_shown_with_its_task() -> Result<()> {
     let cluster = Cluster::start_with(1, &["--containerizers=mesos"]).await?;
-    let times = json!({"intervalSeconds": 1, "timeoutSeconds": 5, "delaySeconds": 0});
+    let timing = json!({"intervalSeconds": 1, "timeoutSeconds": 5, "delaySeconds": 0});
     let cases = [
         (
             "plain-http",
@@ -176,13 +176,13 @@ async fn what_a_plain_check_finds_is_shown_with_its_task() -> Result<()> {
             json!({"command": {"exitCode": 1}}),
         ),
     ];
-    for (id, asks, good, bad) in &cases {
-        let check = with(times.clone(), asks.clone());
+    for (id, probe, good, bad) in &cases {
+        let check = with(timing.clone(), probe.clone());
         let app = json!({"id": id, "cmd": local_server(), "cpus": 0.05, "mem": 32, "check": check});
         let app = with(app, local_port(&cluster, 0));
         send("POST", &cluster.marathon("/v2/apps"), &app).await?.expect(201)?;
         let finds = async |wanted: &Value| {
-            until(&format!("the check of `{id}` reports {wanted}"), LIMIT, async || {
+            until(&format!("the check of `{id}` reports {wanted}"), TIMEOUT, async || {
                 let app = cluster.app(id).await?;
                 ensure!(app["tasks"][0]["checkResult"] == *wanted, "{app}");
                 ensure!(app["tasksHealthy"] == 0 && app["tasksUnhealthy"] == 0, "{app}");

@@ -36,7 +36,7 @@ fn guide_app(file: &Path) -> Result<Value> {
     Ok(app)
 }
 
-async fn writes_on(file: &Path) -> Result<()> {
+async fn keeps_writing(file: &Path) -> Result<()> {
     let before = lines(file);
     until("the command writes", Duration::from_secs(30), async || {
         let now = lines(file);
@@ -47,7 +47,7 @@ async fn writes_on(file: &Path) -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_shell_task_is_found_after_its_agent_was_killed_and_nothing_is_left_at_zero() -> Result<()>
+async fn a_shell_task_survives_an_agent_crash_and_is_cleaned_up_when_scaled_to_zero() -> Result<()>
 {
     let cluster = Cluster::start_with(1, &["--containerizers=mesos"]).await?;
     let folder = TempDir::new()?;
@@ -55,21 +55,24 @@ async fn a_shell_task_is_found_after_its_agent_was_killed_and_nothing_is_left_at
     send("POST", &cluster.marathon("/v2/apps"), &guide_app(&file)?).await?.expect(201)?;
     let app = cluster.settled("basic-0", 1).await?;
     let task = app["tasks"][0]["id"].clone();
-    writes_on(&file).await?;
-    ensure!(fs::read_to_string(&file)?.starts_with("Hello hello\n"), "the file has another text");
+    keeps_writing(&file).await?;
+    ensure!(
+        fs::read_to_string(&file)?.starts_with("Hello hello\n"),
+        "the file has unexpected content"
+    );
 
     let before = commands::executors(cluster.data());
     ensure!(before.len() == 1, "{before:?}");
     cluster.kill_process("agent-1").await?;
-    writes_on(&file).await?;
-    cluster.order("start", "agent-1").await?;
+    keeps_writing(&file).await?;
+    cluster.control("start", "agent-1").await?;
     until("the agent is back", Duration::from_secs(30), async || {
         let slaves = get(&cluster.master("/slaves")).await?.expect(200)?;
         ensure!(slaves["slaves"][0]["active"] == true, "{slaves}");
         Ok(())
     })
     .await?;
-    writes_on(&file).await?;
+    keeps_writing(&file).await?;
     let app = cluster.settled("basic-0", 1).await?;
     ensure!(app["tasks"][0]["id"] == task, "the task was replaced: {}", app["tasks"]);
     ensure!(commands::executors(cluster.data()) == before, "the executor was replaced");
@@ -81,21 +84,21 @@ async fn a_shell_task_is_found_after_its_agent_was_killed_and_nothing_is_left_at
 }
 
 #[tokio::test]
-async fn the_guides_shell_task_works_as_it_is_written() -> Result<()> {
+async fn the_guides_shell_task_works_unmodified() -> Result<()> {
     let file = GuidesFile::take().await?;
     let cluster = Cluster::start_with(1, &["--containerizers=docker,mesos"]).await?;
     cluster.post(&fixture("guide/basic-0.json")).await?.expect(201)?;
     let app = cluster.settled("basic-0", 1).await?;
     ensure!(app["container"].is_null(), "{app}");
-    writes_on(file.path()).await?;
-    writes_on(file.path()).await?;
+    keeps_writing(file.path()).await?;
+    keeps_writing(file.path()).await?;
     delete(&cluster.marathon("/v2/apps/basic-0")).await?.expect(200)?;
     cluster.idle().await?;
     commands::nothing_is_left(cluster.data()).await
 }
 
 #[tokio::test]
-async fn arguments_user_and_ports_reach_a_command() -> Result<()> {
+async fn arguments_host_and_port_reach_a_command() -> Result<()> {
     let cluster = Cluster::start_with(1, &["--containerizers=mesos"]).await?;
     let app = json!({"id": "/args", "args": ["/bin/sh", "-c", "echo \"$0 $1 $PORT0 $HOST\"; sleep 1000", "zero", "one $HOME"],
         "cpus": 0.01, "mem": 16});
@@ -125,7 +128,7 @@ fn sandbox(cluster: &Cluster, task: &str) -> Result<PathBuf> {
 }
 
 #[tokio::test]
-async fn many_commands_are_found_after_their_agent_was_killed_and_leave_nothing() -> Result<()> {
+async fn many_commands_survive_an_agent_crash_and_leave_nothing_behind() -> Result<()> {
     let cluster = Cluster::start_with(1, &["--containerizers=mesos"]).await?;
     let app = json!({"id": "/many", "cmd": "echo started >> started; exec sleep 1000", "cpus": 0.001,
         "mem": 10, "instances": MANY, "portDefinitions": []});
@@ -135,7 +138,7 @@ async fn many_commands_are_found_after_their_agent_was_killed_and_leave_nothing(
     ensure!(before.len() as u64 == MANY, "{} executors", before.len());
 
     cluster.kill_process("agent-1").await?;
-    cluster.order("start", "agent-1").await?;
+    cluster.control("start", "agent-1").await?;
     until("the agent is back", Duration::from_secs(30), async || {
         let slaves = get(&cluster.master("/slaves")).await?.expect(200)?;
         ensure!(slaves["slaves"][0]["active"] == true, "{slaves}");
@@ -156,18 +159,18 @@ async fn many_commands_are_found_after_their_agent_was_killed_and_leave_nothing(
 }
 
 #[tokio::test]
-async fn an_agents_machine_that_dies_takes_its_commands_with_it() -> Result<()> {
+async fn killing_a_machine_kills_its_commands() -> Result<()> {
     let cluster = Cluster::start_with(1, &["--containerizers=mesos"]).await?;
     let app = json!({"id": "/dies", "cmd": "exec sleep 1000", "cpus": 0.01, "mem": 10});
     send("POST", &cluster.marathon("/v2/apps"), &app).await?.expect(201)?;
     cluster.settled("dies", 1).await?;
-    let said = cluster.order("kill", "agent-1").await?;
-    ensure!(said.contains("1 command"), "{said}");
+    let output = cluster.control("kill", "agent-1").await?;
+    ensure!(output.contains("1 command"), "{output}");
     ensure!(
         commands::running(cluster.data()).is_empty(),
         "a command survived the end of its machine"
     );
-    cluster.order("start", "agent-1").await?;
+    cluster.control("start", "agent-1").await?;
     cluster.settled("dies", 1).await?;
     delete(&cluster.marathon("/v2/apps/dies")).await?.expect(200)?;
     cluster.idle().await?;
@@ -175,35 +178,34 @@ async fn an_agents_machine_that_dies_takes_its_commands_with_it() -> Result<()> 
 }
 
 #[tokio::test]
-async fn a_command_with_volumes_reads_and_writes_the_hosts_folders_and_leaves_no_mount()
--> Result<()> {
+async fn a_command_uses_host_volumes_and_leaves_no_mount_behind() -> Result<()> {
     let cluster = Cluster::start_with(1, &["--containerizers=mesos"]).await?;
     let folder = TempDir::with_prefix("ekiden-volumes-")?;
-    let (given, taken) = (folder.path().join("given"), folder.path().join("taken"));
-    for folder in [&given, &taken] {
+    let (read_only, writable) = (folder.path().join("given"), folder.path().join("taken"));
+    for folder in [&read_only, &writable] {
         fs::create_dir(folder)?;
     }
-    fs::write(given.join("text"), "from the host")?;
-    let line = "cat in/text > out/text; (echo no > in/new) 2> out/refused; touch out/done; exec sleep 1000";
-    let app = json!({"id": "/volumes", "cmd": line, "cpus": 0.01, "mem": 16,
+    fs::write(read_only.join("text"), "from the host")?;
+    let cmd = "cat in/text > out/text; (echo no > in/new) 2> out/refused; touch out/done; exec sleep 1000";
+    let app = json!({"id": "/volumes", "cmd": cmd, "cpus": 0.01, "mem": 16,
         "container": {"type": "MESOS", "volumes": [
-            {"containerPath": "in", "hostPath": given, "mode": "RO"},
-            {"containerPath": "out", "hostPath": taken, "mode": "RW"}]}});
+            {"containerPath": "in", "hostPath": read_only, "mode": "RO"},
+            {"containerPath": "out", "hostPath": writable, "mode": "RW"}]}});
     send("POST", &cluster.marathon("/v2/apps"), &app).await?.expect(201)?;
     let settled = cluster.settled("volumes", 1).await?;
     ensure!(settled["container"] == app["container"], "{settled}");
     until("the command has written its files", Duration::from_secs(30), async || {
-        ensure!(taken.join("done").exists(), "`done` does not exist");
+        ensure!(writable.join("done").exists(), "`done` does not exist");
         Ok(())
     })
     .await?;
     ensure!(
-        fs::read_to_string(taken.join("text"))? == "from the host",
-        "the file has another text"
+        fs::read_to_string(writable.join("text"))? == "from the host",
+        "the file has unexpected content"
     );
-    let refused = fs::read_to_string(taken.join("refused"))?;
+    let refused = fs::read_to_string(writable.join("refused"))?;
     ensure!(refused.contains("Read-only file system"), "{refused:?}");
-    ensure!(!given.join("new").exists(), "the command wrote to a read-only folder");
+    ensure!(!read_only.join("new").exists(), "the command wrote to a read-only folder");
     let name = folder.path().file_name().context("the folder has no name")?.to_string_lossy();
     ensure!(
         commands::mounts_of(&name).len() >= 2,
@@ -220,9 +222,9 @@ async fn a_command_with_volumes_reads_and_writes_the_hosts_folders_and_leaves_no
     })
     .await?;
     ensure!(
-        fs::read_to_string(given.join("text"))? == "from the host",
+        fs::read_to_string(read_only.join("text"))? == "from the host",
         "the file on the host was changed"
     );
-    ensure!(taken.join("done").exists(), "the files written by the command are gone");
+    ensure!(writable.join("done").exists(), "the files written by the command are gone");
     Ok(())
 }

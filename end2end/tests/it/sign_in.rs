@@ -10,7 +10,7 @@ use end2end::waiting::until;
 use serde_json::{Value, json};
 use thirtyfour::Key;
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 const PASSWORD: &str = "long enough";
 /// Prints the secret environment variable `DB` on one line, with newlines replaced by `+`.
 const COMMAND: &str = r#"echo "$DB" | tr '\n' +; echo; exec sleep 600"#;
@@ -29,8 +29,8 @@ async fn each_role_signs_in_and_a_secret_reaches_a_task() -> Result<()> {
     send(&cluster, "POST", "8080/v2/apps", &json!({"id": "/blog", "cmd": "true", "instances": 0}))
         .await?;
     let desktop = Reader { accepts_any_certificate: true, ..Reader::ENGLISH };
-    Browser::read("sign-in", desktop, async |browser| {
-        a_viewer_only_looks(&cluster, browser).await?;
+    Browser::run("sign-in", desktop, async |browser| {
+        a_viewer_has_read_only_access(&cluster, browser).await?;
         a_deployer_uses_a_secret(&cluster, browser).await?;
         an_ended_session_keeps_the_form(&cluster, browser).await?;
         let mut errors = browser.console_errors().await?;
@@ -40,17 +40,17 @@ async fn each_role_signs_in_and_a_secret_reaches_a_task() -> Result<()> {
     })
     .await?;
     let phone = Reader { has_scripts: false, window: (390, 844), language: "zh-CN", ..desktop };
-    Browser::read("sign-in-unscripted", phone, async |browser| {
+    Browser::run("sign-in-unscripted", phone, async |browser| {
         an_operator_needs_no_scripts(&cluster, browser).await
     })
     .await
 }
 
-async fn a_viewer_only_looks(cluster: &Cluster, browser: &Browser) -> Result<()> {
+async fn a_viewer_has_read_only_access(cluster: &Cluster, browser: &Browser) -> Result<()> {
     browser.go(&url(cluster, "8080/ui/apps/blog")).await?;
     sign_in(browser, "vera", "mistaken").await?;
     browser.text(&hook("form-errors"), |text| text.contains("wrong")).await?;
-    browser.keep_picture("sign-in-wrong").await?;
+    browser.keep_screenshot("sign-in-wrong").await?;
     sign_in(browser, "vera", PASSWORD).await?;
     browser.find(&hook("tab-configuration")).await?;
     for button in ["btn-scale", "btn-gear", "btn-kill"] {
@@ -74,7 +74,7 @@ async fn a_deployer_uses_a_secret(cluster: &Cluster, browser: &Browser) -> Resul
     browser.click(&hook("dialog-confirm")).await?;
     browser.text(&hook("form-errors"), |text| text.contains("outside your groups (/shop)")).await?;
     browser.type_into("#secret-path", "/shop/db").await?;
-    browser.keep_picture("secret-dialog").await?;
+    browser.keep_screenshot("secret-dialog").await?;
     browser.press(Key::Enter).await?;
     browser.find(&row("/shop/db")).await?;
 
@@ -87,12 +87,12 @@ async fn a_deployer_uses_a_secret(cluster: &Cluster, browser: &Browser) -> Resul
     browser.click(&hook("add-secrets")).await?;
     browser.type_into(&hook("field-secrets.0.source"), "/shop/db").await?;
     browser.type_into(&hook("field-secrets.0.target"), "DB").await?;
-    browser.keep_picture("secret-in-form").await?;
+    browser.keep_screenshot("secret-in-form").await?;
     browser.click(&hook("btn-submit-app")).await?;
     browser.text(&hook("dialog"), |text| text.contains("a command outside Docker")).await?;
     browser.paste(&hook("field-dockerImage"), "docker.io/busybox").await?;
     browser.click(&hook("btn-submit-app")).await?;
-    browser.gone(&hook("dialog"), PATIENCE).await?;
+    browser.gone(&hook("dialog"), TIMEOUT).await?;
     task_prints(cluster, "up+down+").await
 }
 
@@ -106,7 +106,7 @@ async fn an_ended_session_keeps_the_form(cluster: &Cluster, browser: &Browser) -
     browser.click(&hook("dialog-confirm")).await?;
     browser.find(&format!("dialog {}", hook("session-ended"))).await?;
     ensure!(browser.value("#secret-value").await? == "new", "the input was lost");
-    browser.keep_picture("session-ended").await?;
+    browser.keep_screenshot("session-ended").await?;
     browser.click(&hook("dialog-cancel")).await?;
     sign_in(browser, "dan", password).await?;
     browser.text(&hook("cell-users"), |text| text.contains("/shop/web")).await?;
@@ -115,7 +115,7 @@ async fn an_ended_session_keeps_the_form(cluster: &Cluster, browser: &Browser) -
 
 async fn an_operator_needs_no_scripts(cluster: &Cluster, browser: &Browser) -> Result<()> {
     browser.go(&url(cluster, "5050/")).await?;
-    browser.keep_picture("sign-in-phone-chinese").await?;
+    browser.keep_screenshot("sign-in-phone-chinese").await?;
     sign_in(browser, "olga", PASSWORD).await?;
     browser.find(&hook("account")).await?;
     browser.go(&url(cluster, "5050/ui/agents")).await?;
@@ -141,17 +141,18 @@ async fn sign_in(browser: &Browser, name: &str, password: &str) -> Result<()> {
 async fn sign_out(browser: &Browser, role: &str, picture: &str) -> Result<()> {
     browser.click(&hook("account")).await?;
     browser.text(&hook("account-role"), |text| text == role).await?;
-    browser.keep_picture(picture).await?;
+    browser.keep_screenshot(picture).await?;
     browser.click(&hook("sign-out")).await?;
     browser.find(&hook("sign-in")).await.map(drop)
 }
 
 async fn task_prints(cluster: &Cluster, wanted: &str) -> Result<()> {
-    until("the task prints the secret", PATIENCE, async || {
-        let app: Value = serde_json::from_str(&ask(cluster, "8080/v2/apps/shop/web", &[]).await?)?;
+    until("the task prints the secret", TIMEOUT, async || {
+        let app: Value =
+            serde_json::from_str(&request(cluster, "8080/v2/apps/shop/web", &[]).await?)?;
         let task = app["app"]["tasks"][0]["id"].as_str().context("there is no task")?;
         let output =
-            ask(cluster, &format!("8080/ui/tasks/{task}/download/stdout"), &["-L"]).await?;
+            request(cluster, &format!("8080/ui/tasks/{task}/download/stdout"), &["-L"]).await?;
         ensure!(output.contains(wanted), "{output}");
         Ok(())
     })
@@ -163,7 +164,7 @@ fn url(cluster: &Cluster, port_and_path: &str) -> String {
 }
 
 async fn send(cluster: &Cluster, method: &str, target: &str, body: &Value) -> Result<String> {
-    ask(
+    request(
         cluster,
         target,
         &["-X", method, "-H", "Content-Type: application/json", "-d", &body.to_string()],
@@ -171,13 +172,13 @@ async fn send(cluster: &Cluster, method: &str, target: &str, body: &Value) -> Re
     .await
 }
 
-/// Sends a request as the operator, and returns the body of the answer.
-async fn ask(cluster: &Cluster, target: &str, more: &[&str]) -> Result<String> {
+/// Sends a request as the operator, and returns the response body.
+async fn request(cluster: &Cluster, target: &str, extra_args: &[&str]) -> Result<String> {
     let authority = cluster.data().join("tls/ca.pem").display().to_string();
     let (login, url) = (format!("olga:{PASSWORD}"), url(cluster, target));
-    let mut words = vec!["--cacert", authority.as_str(), "--user", login.as_str(), url.as_str()];
-    words.extend(more);
-    let reply = curl(&words).await?;
+    let mut args = vec!["--cacert", authority.as_str(), "--user", login.as_str(), url.as_str()];
+    args.extend(extra_args);
+    let reply = curl(&args).await?;
     ensure!(reply.status < 400, "{url}: {reply:?}");
     Ok(reply.body)
 }

@@ -19,9 +19,9 @@ use tokio::time::Instant;
 
 use crate::starts::{self, app, settled};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// After 15 s of silence, agents look for another master, and the master declares agents lost.
-const LONGER_THAN_ANYBODY_WAITS: Duration = Duration::from_secs(17);
+const LONGER_THAN_AGENT_TIMEOUT: Duration = Duration::from_secs(17);
 
 /// Sends read requests, which must succeed even while the master's disk is stalled.
 async fn reads(nodes: &Nodes) -> Result<()> {
@@ -38,14 +38,14 @@ async fn reads(nodes: &Nodes) -> Result<()> {
 }
 
 #[tokio::test]
-async fn on_a_disk_that_stands_still_changes_wait_and_nothing_breaks() -> Result<()> {
+async fn a_stalled_disk_delays_writes_and_breaks_nothing() -> Result<()> {
     let nodes = Nodes::prepare()?;
     let stall = nodes.work_dir("the-disk-stands-still");
     let stall_flag = format!("--stall_durable_writes_for={}", stall.display());
     let mut master = nodes.master(&[&stall_flag])?;
     let _agent = nodes.agent()?;
-    let told = async {
-        until("Marathon leads", PATIENCE, async || {
+    let result = async {
+        until("Marathon leads", TIMEOUT, async || {
             get(&nodes.marathon("/v2/deployments")).await?.expect(200).map(drop)
         })
         .await?;
@@ -67,7 +67,7 @@ async fn on_a_disk_that_stands_still_changes_wait_and_nothing_breaks() -> Result
             let running = nodes.containers().await?;
             docker(&["rm", "--force", running[0].name()]).await?;
             let stalled = Instant::now();
-            while stalled.elapsed() < LONGER_THAN_ANYBODY_WAITS {
+            while stalled.elapsed() < LONGER_THAN_AGENT_TIMEOUT {
                 reads(&nodes).await.context("while the disk is stalled")?;
                 ensure!(
                     !is_answered.load(Ordering::SeqCst),
@@ -78,8 +78,8 @@ async fn on_a_disk_that_stands_still_changes_wait_and_nothing_breaks() -> Result
             fs::remove_file(&stall)?;
             anyhow::Ok(())
         };
-        let (changed, looked) = tokio::join!(change, meanwhile);
-        looked?;
+        let (changed, checked) = tokio::join!(change, meanwhile);
+        checked?;
         changed.context("the change")?;
         settled(&nodes, 3).await?;
 
@@ -89,6 +89,6 @@ async fn on_a_disk_that_stands_still_changes_wait_and_nothing_breaks() -> Result
         // Expect four starts: the three running tasks, plus the task whose container the test removed.
         starts::check(&nodes, 4).await
     };
-    let told: Result<()> = told.await;
-    told.with_context(|| nodes.log("master"))
+    let result: Result<()> = result.await;
+    result.with_context(|| nodes.log("master"))
 }

@@ -12,14 +12,14 @@ use anyhow::{Result, ensure};
 use end2end::{curl::get, nodes::Nodes, waiting::until};
 use serde_json::{Value, json};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// An app `/story` whose tasks record their start.
 pub(crate) fn app(instances: u32, version: &str) -> Value {
     // The script records its start before it installs the SIGTERM handler.
-    let story = "echo $MESOS_TASK_ID >> $MESOS_SANDBOX/started; trap 'exit 0' TERM; while :; do sleep 0.05; done";
+    let script = "echo $MESOS_TASK_ID >> $MESOS_SANDBOX/started; trap 'exit 0' TERM; while :; do sleep 0.05; done";
     json!({
-        "id": "/story", "cmd": story, "cpus": 0.01, "mem": 16, "instances": instances,
+        "id": "/story", "cmd": script, "cpus": 0.01, "mem": 16, "instances": instances,
         "labels": {"version": version},
         "backoffSeconds": 0,
         "container": {"type": "DOCKER", "docker": {"image": "busybox", "network": "BRIDGE"}},
@@ -28,7 +28,7 @@ pub(crate) fn app(instances: u32, version: &str) -> Value {
 
 /// Waits until `instances` instances of the app are running and there is no deployment.
 pub(crate) async fn settled(nodes: &Nodes, instances: u32) -> Result<()> {
-    until(&format!("{instances} instances are running"), PATIENCE, async || {
+    until(&format!("{instances} instances are running"), TIMEOUT, async || {
         let app = get(&nodes.marathon("/v2/apps//story")).await?.expect(200)?["app"].take();
         let is_idle = app["deployments"] == json!([]);
         ensure!(app["tasksRunning"] == instances && is_idle, "{app}");
@@ -39,7 +39,7 @@ pub(crate) async fn settled(nodes: &Nodes, instances: u32) -> Result<()> {
 
 /// Waits until `wanted` tasks have recorded their start, which happens shortly after they are reported as running.
 pub(crate) async fn marked(nodes: &Nodes, wanted: usize) -> Result<()> {
-    until(&format!("{wanted} tasks have recorded their start"), PATIENCE, async || {
+    until(&format!("{wanted} tasks have recorded their start"), TIMEOUT, async || {
         let starts = starts(nodes)?;
         ensure!(starts.len() >= wanted, "recorded starts: {starts:?}");
         Ok(())

@@ -23,12 +23,12 @@ use tokio::process::{Child, Command};
 
 use crate::starts::{self, app, settled};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// A pause long enough for the master's lease to expire (after a third of a second) and to stay expired for at least
 /// a second, the minimum that the master logs.
 const LONGER_THAN_THE_LEASE: Duration = Duration::from_millis(1_500);
 /// After 15 s of silence, agents look for another master, and the master declares agents lost.
-const LONGER_THAN_AGENTS_WAIT: Duration = Duration::from_secs(17);
+const LONGER_THAN_AGENT_TIMEOUT: Duration = Duration::from_secs(17);
 /// Part of the message that the master logs when it regains a lease that had lapsed for at least a second.
 const SUSPENDED: &str = "this node has regained its lease";
 
@@ -47,17 +47,17 @@ async fn pause(process: &Child, length: Duration) -> Result<()> {
 }
 
 /// Sends SIGTERM and waits until the process has exited successfully.
-async fn end(mut process: Child) -> Result<()> {
+async fn terminate(mut process: Child) -> Result<()> {
     signal(&process, "TERM").await?;
-    let ended = tokio::time::timeout(Duration::from_secs(30), process.wait()).await;
-    let status = ended.context("it did not exit within 30 s")??;
+    let exit = tokio::time::timeout(Duration::from_secs(30), process.wait()).await;
+    let status = exit.context("it did not exit within 30 s")??;
     ensure!(status.success(), "it exited with {status}");
     Ok(())
 }
 
 /// Waits until both Mesos and Marathon serve requests as leaders.
-async fn leads(nodes: &Nodes) -> Result<()> {
-    until("Mesos and Marathon answer from their state", PATIENCE, async || {
+async fn wait_until_ready(nodes: &Nodes) -> Result<()> {
+    until("Mesos and Marathon have loaded their state", TIMEOUT, async || {
         get(&nodes.mesos("/state")).await?.expect(200)?;
         get(&nodes.marathon("/v2/deployments")).await?.expect(200)?;
         Ok(())
@@ -67,7 +67,7 @@ async fn leads(nodes: &Nodes) -> Result<()> {
 
 async fn scale(nodes: &Nodes, instances: u32) -> Result<()> {
     let url = nodes.marathon("/v2/apps//story?force=true");
-    until("the change is acknowledged", PATIENCE, async || {
+    until("the change is acknowledged", TIMEOUT, async || {
         send("PUT", &url, &json!({"instances": instances})).await?.expect(200)?;
         Ok(())
     })
@@ -80,10 +80,10 @@ async fn leadership(nodes: &Nodes) -> Result<String> {
     Ok(state["id"].as_str().context("the master has no id")?.to_owned())
 }
 
-async fn a_master_is_paused(nodes: &Nodes) -> Result<()> {
+async fn pause_the_master(nodes: &Nodes) -> Result<()> {
     let _agent = nodes.agent()?;
     let mut master = nodes.master(&[])?;
-    leads(nodes).await?;
+    wait_until_ready(nodes).await?;
     let (before, process) = (leadership(nodes).await?, master.id());
     send("POST", &nodes.marathon("/v2/apps"), &app(1, "one")).await?.expect(201)?;
     pause(&master, LONGER_THAN_THE_LEASE).await?;
@@ -95,8 +95,8 @@ async fn a_master_is_paused(nodes: &Nodes) -> Result<()> {
     settled(nodes, 2).await.context("paused before a change")?;
 
     scale(nodes, 3).await?;
-    pause(&master, LONGER_THAN_AGENTS_WAIT).await?;
-    settled(nodes, 3).await.context("paused for longer than agents wait")?;
+    pause(&master, LONGER_THAN_AGENT_TIMEOUT).await?;
+    settled(nodes, 3).await.context("paused for longer than the agent timeout")?;
 
     ensure!(master.try_wait()?.is_none() && master.id() == process, "the master has exited");
     ensure!(leadership(nodes).await? == before, "the master was elected again");
@@ -110,16 +110,16 @@ async fn a_master_is_paused(nodes: &Nodes) -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_master_that_was_stopped_for_longer_than_its_lease_goes_on_where_it_was() -> Result<()> {
+async fn a_master_suspended_for_longer_than_its_lease_resumes_as_leader() -> Result<()> {
     let nodes = Nodes::prepare()?;
-    let told = a_master_is_paused(&nodes).await;
-    told.with_context(|| nodes.log("master"))
+    let result = pause_the_master(&nodes).await;
+    result.with_context(|| nodes.log("master"))
 }
 
 /// Creates numbered apps with zero instances until the master stops accepting them. Returns the numbers of the apps
 /// whose creation was acknowledged.
 async fn post(nodes: &Nodes, next: &AtomicUsize, acknowledged: &AtomicUsize) -> Result<Vec<usize>> {
-    let mut own = Vec::new();
+    let mut created = Vec::new();
     loop {
         let number = next.fetch_add(1, Ordering::Relaxed);
         let app = json!({
@@ -128,40 +128,40 @@ async fn post(nodes: &Nodes, next: &AtomicUsize, acknowledged: &AtomicUsize) -> 
         });
         match send("POST", &nodes.marathon("/v2/apps"), &app).await {
             Ok(reply) if reply.status == 201 => {
-                own.push(number);
+                created.push(number);
                 acknowledged.fetch_add(1, Ordering::Relaxed);
             }
             Ok(reply) if reply.status != 503 => bail!("{}: {}", reply.status, reply.body),
             // The master is shutting down or has exited.
-            Ok(_) | Err(_) => return Ok(own),
+            Ok(_) | Err(_) => return Ok(created),
         }
     }
 }
 
-async fn a_master_ends_while_it_is_written_to(nodes: &Arc<Nodes>) -> Result<()> {
+async fn terminate_the_master_during_writes(nodes: &Arc<Nodes>) -> Result<()> {
     let (next, mut all) = (Arc::new(AtomicUsize::new(0)), BTreeSet::new());
     for _ in 0..3 {
         let master = nodes.master(&[])?;
-        leads(nodes).await?;
+        wait_until_ready(nodes).await?;
         let acknowledged = Arc::new(AtomicUsize::new(0));
         let writers = [(); 4].map(|()| {
             let (nodes, next) = (Arc::clone(nodes), Arc::clone(&next));
             let acknowledged = Arc::clone(&acknowledged);
             tokio::spawn(async move { post(&nodes, &next, &acknowledged).await })
         });
-        until("twenty apps are acknowledged", PATIENCE, async || {
+        until("twenty apps are acknowledged", TIMEOUT, async || {
             let count = acknowledged.load(Ordering::Relaxed);
             ensure!(count >= 20, "{count} are acknowledged");
             Ok(())
         })
         .await?;
-        end(master).await?;
+        terminate(master).await?;
         for writer in writers {
             all.extend(writer.await??);
         }
     }
     let _master = nodes.master(&[])?;
-    leads(nodes).await?;
+    wait_until_ready(nodes).await?;
     for number in all {
         get(&nodes.marathon(&format!("/v2/apps//app-{number}"))).await?.expect(200)?;
     }
@@ -169,29 +169,28 @@ async fn a_master_ends_while_it_is_written_to(nodes: &Arc<Nodes>) -> Result<()> 
 }
 
 #[tokio::test]
-async fn a_master_that_is_told_to_end_while_it_is_written_to_loses_nothing_acknowledged()
--> Result<()> {
+async fn a_master_terminated_during_writes_loses_no_acknowledged_write() -> Result<()> {
     let nodes = Arc::new(Nodes::prepare()?);
-    let told = a_master_ends_while_it_is_written_to(&nodes).await;
-    told.with_context(|| nodes.log("master"))
+    let result = terminate_the_master_during_writes(&nodes).await;
+    result.with_context(|| nodes.log("master"))
 }
 
-async fn an_agent_ends_while_it_launches(nodes: &Nodes) -> Result<()> {
+async fn terminate_the_agent_during_launches(nodes: &Nodes) -> Result<()> {
     let mut agent = nodes.agent()?;
     let _master = nodes.master(&[])?;
-    leads(nodes).await?;
+    wait_until_ready(nodes).await?;
     send("POST", &nodes.marathon("/v2/apps"), &app(2, "one")).await?.expect(201)?;
     settled(nodes, 2).await?;
     for instances in 3..=4 {
         scale(nodes, instances).await?;
-        end(agent).await.with_context(|| nodes.log("agent"))?;
+        terminate(agent).await.with_context(|| nodes.log("agent"))?;
         agent = nodes.agent()?;
         settled(nodes, instances).await.with_context(|| nodes.log("agent"))?;
     }
     starts::check(nodes, 4).await?;
     let curl::Reply { status, .. } = curl::delete(&nodes.marathon("/v2/apps//story")).await?;
     ensure!(status == 200, "the DELETE returned {status}");
-    until("all containers have exited", PATIENCE, async || {
+    until("all containers have exited", TIMEOUT, async || {
         let containers = nodes.containers().await?;
         let running = containers.iter().filter(|one| one.state() == "running").count();
         ensure!(
@@ -205,9 +204,8 @@ async fn an_agent_ends_while_it_launches(nodes: &Nodes) -> Result<()> {
 }
 
 #[tokio::test]
-async fn an_agent_that_is_told_to_end_while_it_launches_goes_on_with_the_same_tasks() -> Result<()>
-{
+async fn an_agent_terminated_during_a_launch_resumes_the_same_tasks() -> Result<()> {
     let nodes = Nodes::prepare()?;
-    let told = an_agent_ends_while_it_launches(&nodes).await;
-    told.with_context(|| nodes.log("master"))
+    let result = terminate_the_agent_during_launches(&nodes).await;
+    result.with_context(|| nodes.log("master"))
 }

@@ -15,14 +15,14 @@ const PAGE: &str = "/ui/apps/web";
 const STRATEGY: &str = "/ekiden/v1/strategies/web";
 
 #[tokio::test]
-async fn addresses_are_shown_and_a_strategy_is_typed() -> Result<()> {
+async fn the_console_shows_addresses_and_edits_the_strategy() -> Result<()> {
     let cluster = Cluster::start_with(1, &["--containerizers=mesos"]).await?;
     let app = json!({"id": "/web", "cmd": "exec sleep 3600", "cpus": 0.1, "mem": 16,
         "portDefinitions": [{"port": 10080}],
         "labels": {"HAPROXY_GROUP": "external", "HAPROXY_0_VHOST": "shop.test"}});
     send("POST", &cluster.marathon("/v2/apps"), &app).await?.expect(201)?;
     cluster.settled("web", 1).await?;
-    Browser::read("strategy", Reader::ENGLISH, async |browser| {
+    Browser::run("strategy", Reader::ENGLISH, async |browser| {
         addresses_are_shown(&cluster, browser, "addresses-desktop").await?;
         a_canary_is_typed(&cluster, browser).await?;
         let errors = browser.console_errors().await?;
@@ -30,8 +30,8 @@ async fn addresses_are_shown_and_a_strategy_is_typed() -> Result<()> {
         Ok(())
     })
     .await?;
-    let phone = Reader { has_scripts: false, window: (390, 1400), ..Reader::CHINESE_IN_THE_DARK };
-    Browser::read("strategy-unscripted", phone, async |browser| {
+    let phone = Reader { has_scripts: false, window: (390, 1400), ..Reader::CHINESE_DARK };
+    Browser::run("strategy-unscripted", phone, async |browser| {
         addresses_are_shown(&cluster, browser, "addresses-phone-chinese").await?;
         blue_green_is_submitted(&cluster, browser).await
     })
@@ -51,7 +51,7 @@ async fn addresses_are_shown(cluster: &Cluster, browser: &Browser, picture: &str
     ] {
         browser.text(&hook(&format!("address-{kind}")), |text| text.contains(wanted)).await?;
     }
-    browser.keep_picture(picture).await.map(drop)
+    browser.keep_screenshot(picture).await.map(drop)
 }
 
 async fn a_canary_is_typed(cluster: &Cluster, browser: &Browser) -> Result<()> {
@@ -75,7 +75,7 @@ async fn a_canary_is_typed(cluster: &Cluster, browser: &Browser) -> Result<()> {
     browser.press(Key::Enter).await?;
     focus_is_at(browser, "strategy-share-1").await?;
     browser.text("#strategy-share-1-note", |text| text.contains("above 12.5")).await?;
-    browser.keep_picture("strategy-desktop").await?;
+    browser.keep_screenshot("strategy-desktop").await?;
     fill(browser, &[("share-1", "50")]).await?;
     browser.press(Key::Enter).await?;
     browser.text(&field("state"), |text| text.contains("in effect")).await?;
@@ -86,7 +86,7 @@ async fn a_canary_is_typed(cluster: &Cluster, browser: &Browser) -> Result<()> {
 async fn blue_green_is_submitted(cluster: &Cluster, browser: &Browser) -> Result<()> {
     browser.go(&cluster.marathon(&format!("{PAGE}/-/strategy"))).await?;
     browser.find_by_reloading(&field("share-2")).await?;
-    browser.keep_picture("strategy-phone-chinese").await?;
+    browser.keep_screenshot("strategy-phone-chinese").await?;
     browser.click(&field("blue_green")).await?;
     fill(browser, &[("wait", "15"), ("keep", "long")]).await?;
     browser.press(Key::Enter).await?;

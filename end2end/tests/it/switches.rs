@@ -11,28 +11,28 @@ use end2end::{
 use serde_json::json;
 use tokio::{process::Command, time::timeout};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Runs a command and checks that its output contains `expected`, after collapsing whitespace.
-async fn ekiden(cluster: &Cluster, words: &str, expected: &str) -> Result<()> {
+async fn ekiden(cluster: &Cluster, args: &str, expected: &str) -> Result<()> {
     let mut command = Command::new(cluster::program()?);
-    command.args(words.split(' ')).arg(cluster.master("").replace("http://", "--master="));
-    let output = timeout(PATIENCE, command.kill_on_drop(true).output()).await;
-    let output = output.with_context(|| format!("`ekiden {words}` did not end"))??;
+    command.args(args.split(' ')).arg(cluster.master("").replace("http://", "--master="));
+    let output = timeout(TIMEOUT, command.kill_on_drop(true).output()).await;
+    let output = output.with_context(|| format!("`ekiden {args}` did not exit"))??;
     let text = String::from_utf8([output.stdout, output.stderr].concat())?;
     let is_found = text.split_whitespace().collect::<Vec<_>>().join(" ").contains(expected);
     ensure!(
         is_found && output.status.success() != expected.starts_with("error:"),
-        "`ekiden {words}`: {text}"
+        "`ekiden {args}`: {text}"
     );
     Ok(())
 }
 
 #[tokio::test]
-async fn switches_from_the_command_line_survive_a_restart_of_the_master() -> Result<()> {
+async fn drains_maintenance_and_weights_set_by_the_cli_survive_a_master_restart() -> Result<()> {
     let cluster = Cluster::start(3).await?;
     let [old, new, spare] = [1, 2, 3].map(|number| cluster.agent_host(number));
-    let run = async |words: &str, expected: &str| ekiden(&cluster, words, expected).await;
+    let run = async |args: &str, expected: &str| ekiden(&cluster, args, expected).await;
     run("roles weight web 2.5", "2.5").await?;
     run(&format!("agents deactivate {new}"), "is deactivated").await?;
     run(&format!("maintenance add {spare} --start=+2hrs --duration=1hrs"), "is scheduled").await?;
@@ -49,9 +49,9 @@ async fn switches_from_the_command_line_survive_a_restart_of_the_master() -> Res
     run(&format!("agents gone {old}"), &format!("error: {old} runs tasks")).await?;
     run(&drain, "is draining").await?;
 
-    cluster.order("kill", "master-1").await?;
-    cluster.order("start", "master-1").await?;
-    until("the agents are back", PATIENCE, async || {
+    cluster.control("kill", "master-1").await?;
+    cluster.control("start", "master-1").await?;
+    until("the agents are back", TIMEOUT, async || {
         run("agents list", &format!("{old} draining yes 1")).await?;
         run("agents list", &format!("{new} deactivated yes 0")).await
     })

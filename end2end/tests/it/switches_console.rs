@@ -14,7 +14,7 @@ use end2end::{
 use serde_json::json;
 use thirtyfour::Key;
 
-const SOON: Duration = Duration::from_secs(40);
+const TIMEOUT: Duration = Duration::from_secs(40);
 const SERVICE_PORT: u16 = 10_080;
 
 #[tokio::test]
@@ -31,8 +31,8 @@ async fn an_agent_is_drained_in_the_console_without_a_failed_request() -> Result
     let agent = app["tasks"][0]["slaveId"].as_str().context("the task has no agent")?;
     let mut balancer = Balancer::start(&cluster, 100, &[]).await?;
     let address = format!("{}:{SERVICE_PORT}", balancer.ip());
-    until("nginx answers", SOON, async || request(&address, "GET", "/", "").await).await?;
-    Box::pin(Browser::read("switches", Reader::ENGLISH, async |browser| {
+    until("nginx answers", TIMEOUT, async || request(&address, "GET", "/", "").await).await?;
+    Box::pin(Browser::run("switches", Reader::ENGLISH, async |browser| {
         under_load(&address, Box::pin(drain(browser, &cluster, agent))).await?;
         Box::pin(reactivate_and_schedule(browser)).await?;
         Box::pin(change_a_weight(browser, &cluster)).await?;
@@ -41,11 +41,11 @@ async fn an_agent_is_drained_in_the_console_without_a_failed_request() -> Result
         browser.still_marked().await
     }))
     .await?;
-    let phone = Reader { has_scripts: false, window: (390, 1400), ..Reader::CHINESE_IN_THE_DARK };
-    Box::pin(Browser::read("switches-without-scripts", phone, async |browser| {
+    let phone = Reader { has_scripts: false, window: (390, 1400), ..Reader::CHINESE_DARK };
+    Box::pin(Browser::run("switches-without-scripts", phone, async |browser| {
         browser.go(&cluster.master("/ui/maintenance")).await?;
         browser.find_by_reloading(&hook("cell-window")).await?;
-        browser.keep_picture("maintenance-narrow-chinese").await?;
+        browser.keep_screenshot("maintenance-narrow-chinese").await?;
         browser.click(&hook("open-cancel-window")).await?;
         browser.click(&hook("dialog-confirm")).await?;
         shows(browser, "empty", "没有维护计划").await
@@ -64,7 +64,7 @@ async fn under_load(address: &str, work: impl Future<Output = Result<()>>) -> Re
             pace.tick().await;
             request(address, "GET", "/", "")
                 .await
-                .with_context(|| format!("a request failed after {answered} answers"))?;
+                .with_context(|| format!("a request failed after {answered} responses"))?;
             answered += 1;
         }
         ensure!(answered >= 20, "only {answered} requests were made");
@@ -78,16 +78,16 @@ async fn drain(browser: &Browser, cluster: &Cluster, agent: &str) -> Result<()> 
     shows(browser, "live-dot", "Live").await?;
     browser.mark().await?;
     browser.click(&format!("{} {}", row(agent), hook("row-menu"))).await?;
-    browser.keep_picture("agents-menu").await?;
+    browser.keep_screenshot("agents-menu").await?;
     browser.click(&format!("{} {}", row(agent), hook("open-drain"))).await?;
     shows(browser, "drain-preview", "Moved to other agents").await?;
     browser.type_into("#field-grace", "5").await?;
-    browser.keep_picture("drain-dialog").await?;
+    browser.keep_screenshot("drain-dialog").await?;
     confirm(browser).await?;
-    browser.keep_picture("agent-draining").await?;
-    until("the agent is drained", SOON, async || shows(browser, "agent-head", "Drained").await)
+    browser.keep_screenshot("agent-draining").await?;
+    until("the agent is drained", TIMEOUT, async || shows(browser, "agent-head", "Drained").await)
         .await?;
-    until("both instances run on the other agent", SOON, async || {
+    until("both instances run on the other agent", TIMEOUT, async || {
         let app = cluster.app("web").await?;
         let has_left = (0..2_usize).all(|at| app["tasks"][at]["slaveId"] != agent);
         ensure!(has_left && app["tasksHealthy"] == 2, "{app}");
@@ -99,15 +99,15 @@ async fn drain(browser: &Browser, cluster: &Cluster, agent: &str) -> Result<()> 
 async fn reactivate_and_schedule(browser: &Browser) -> Result<()> {
     browser.click(&hook("open-reactivate")).await?;
     browser.click(&hook("dialog-confirm")).await?;
-    browser.gone(&hook("dialog"), SOON).await?;
+    browser.gone(&hook("dialog"), TIMEOUT).await?;
     shows(browser, "agent-head", "Active").await?;
     browser.click(&hook("open-add-window")).await?;
     // 768 hours are 32 days, so the maintenance window always extends into the next month.
     browser.type_into("#field-hours", "768").await?;
-    browser.keep_picture("window-dialog").await?;
+    browser.keep_screenshot("window-dialog").await?;
     confirm(browser).await?;
     shows(browser, "cell-state", "Scheduled").await?;
-    browser.keep_picture("maintenance").await?;
+    browser.keep_screenshot("maintenance").await?;
     let month = browser.text("#month", |text| !text.is_empty()).await?;
     browser.click(&hook("next-month")).await?;
     browser.text("#month", |text| text != month).await?;
@@ -122,12 +122,12 @@ async fn change_a_weight(browser: &Browser, cluster: &Cluster) -> Result<()> {
     shows(browser, "cell-weight", "2.5").await?;
     let roles = get(&cluster.master("/roles")).await?.expect(200)?;
     ensure!(roles["roles"][0]["weight"] == json!(2.5), "{roles}");
-    browser.keep_picture("roles").await.map(drop)
+    browser.keep_screenshot("roles").await.map(drop)
 }
 
 async fn confirm(browser: &Browser) -> Result<()> {
     browser.press(Key::Enter).await?;
-    browser.gone(&hook("dialog"), SOON).await
+    browser.gone(&hook("dialog"), TIMEOUT).await
 }
 
 async fn shows(browser: &Browser, name: &str, wanted: &str) -> Result<()> {

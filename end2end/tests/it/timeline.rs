@@ -12,44 +12,44 @@ use end2end::{
 use serde_json::{Value, json};
 use thirtyfour::Key;
 
-const LIMIT: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const TIMELINE: &str = "/ui/apps/shop/web/-/timeline";
 const BROKEN: &str = "echo no such table >&2; exit 3";
 
 #[tokio::test]
-async fn failed_paused_and_canary_upgrades_are_found_again_after_a_restart() -> Result<()> {
+async fn failed_paused_and_canary_upgrades_stay_in_the_timeline_after_a_restart() -> Result<()> {
     let cluster = Cluster::start_with(1, &["--containerizers=mesos"]).await?;
     // Without the health check, a command that fails at once could count as deployed.
     let check = json!({"protocol": "COMMAND", "command": {"value": "test -e ready"}, "intervalSeconds": 1, "delaySeconds": 0});
     let app = json!({"id": "/shop/web", "cmd": "touch ready; sleep 1000", "cpus": 0.01, "mem": 16, "instances": 2,
         "healthChecks": [check]});
     send("POST", &cluster.marathon("/v2/apps"), &app).await?.expect(201)?;
-    Browser::read("timeline-failed", Reader::ENGLISH, async |browser| {
+    Browser::run("timeline-failed", Reader::ENGLISH, async |browser| {
         open(browser, &cluster, "/ui/deployments").await?;
         browser.mark().await?;
-        Box::pin(take_back_a_failing_upgrade(browser, &cluster)).await?;
+        Box::pin(roll_back_a_failing_upgrade(browser, &cluster)).await?;
         Box::pin(pause_a_canary(browser, &cluster)).await?;
         browser.still_marked().await?;
         has_no_errors(browser).await?;
 
         browser.go("about:blank").await?;
-        cluster.order("kill", "master-1").await?;
-        cluster.order("start", "master-1").await?;
-        until("Marathon leads again", LIMIT, async || cluster.app("shop/web").await).await?;
+        cluster.control("kill", "master-1").await?;
+        cluster.control("start", "master-1").await?;
+        until("Marathon leads again", TIMEOUT, async || cluster.app("shop/web").await).await?;
         Box::pin(finish_the_canary(browser, &cluster)).await?;
         Box::pin(read_the_timeline(browser, &cluster)).await
     })
     .await?;
-    let phone = Reader { has_scripts: false, window: (390, 844), ..Reader::CHINESE_IN_THE_DARK };
-    Browser::read("timeline-phone-failed", phone, async |browser| {
+    let phone = Reader { has_scripts: false, window: (390, 844), ..Reader::CHINESE_DARK };
+    Browser::run("timeline-phone-failed", phone, async |browser| {
         Box::pin(roll_back_the_group(browser, &cluster)).await
     })
     .await
 }
 
-async fn take_back_a_failing_upgrade(browser: &Browser, cluster: &Cluster) -> Result<()> {
+async fn roll_back_a_failing_upgrade(browser: &Browser, cluster: &Cluster) -> Result<()> {
     upgrade(cluster, BROKEN).await?;
-    until("an instance has failed", LIMIT, async || {
+    until("an instance has failed", TIMEOUT, async || {
         let app = cluster.app("shop/web").await?;
         ensure!(app["lastTaskFailure"].is_object(), "{app}");
         Ok(())
@@ -61,10 +61,10 @@ async fn take_back_a_failing_upgrade(browser: &Browser, cluster: &Cluster) -> Re
     let focused = browser.focused().await?;
     ensure!(focused == "btn-resume", "the focus has moved to {focused}");
     browser.press(Key::Enter).await?;
-    browser.gone(&hook("waits"), LIMIT).await?;
+    browser.gone(&hook("waits"), TIMEOUT).await?;
     browser.click(&hook("btn-rollback")).await?;
     shows(browser, "preview", &["2 instances keep running.", "→ touch ready; sleep 1000"]).await?;
-    browser.keep_picture("timeline-preview").await?;
+    browser.keep_screenshot("timeline-preview").await?;
     browser.click(&hook("dialog-confirm")).await?;
     shows(browser, "table-ended", &["Rolled back"]).await
 }
@@ -80,7 +80,7 @@ async fn pause_a_canary(browser: &Browser, cluster: &Cluster) -> Result<()> {
     shows(browser, "table-ended", &["Failed"]).await?;
     upgrade(cluster, "touch ready; sleep 3000").await?;
     shows(browser, "waits", &["Canary at 50%", "Waiting for promotion."]).await?;
-    browser.keep_picture("timeline-canary").await?;
+    browser.keep_screenshot("timeline-canary").await?;
     browser.click(&hook("btn-pause")).await?;
     shows(browser, "waits", &["Paused."]).await
 }
@@ -102,17 +102,17 @@ async fn read_the_timeline(browser: &Browser, cluster: &Cluster) -> Result<()> {
     )
     .await?;
     shows(browser, "reason", &["a new instance of /shop/web failed"]).await?;
-    browser.keep_picture("timeline").await?;
+    browser.keep_screenshot("timeline").await?;
     browser.click(&hook("open-change")).await?;
     shows(browser, "change-head", &["Update", "Succeeded", "by 127."]).await?;
     shows(browser, "diff", &["sleep 2000", "sleep 3000"]).await?;
-    browser.keep_picture("timeline-change").await?;
+    browser.keep_screenshot("timeline-change").await?;
     browser.click(&hook("restore-after")).await?;
     shows(browser, "preview", &["Nothing would change"]).await?;
     has_no_errors(browser).await?;
     open(browser, cluster, TIMELINE).await?;
     browser.click(&hook("stderr")).await?;
-    browser.gone(&hook("timeline"), LIMIT).await?;
+    browser.gone(&hook("timeline"), TIMEOUT).await?;
     browser.text("main", |text| text.contains("no such table")).await.map(drop)
 }
 
@@ -127,7 +127,7 @@ async fn roll_back_the_group(browser: &Browser, cluster: &Cluster) -> Result<()>
     shows(browser, "preview", &["2 个实例将重启"]).await?;
     browser.click(&hook("dialog-confirm")).await?;
     shows(browser, "change", &["回滚", "sleep 3000 → touch ready; sleep 2000"]).await?;
-    browser.keep_picture("timeline-phone-changes").await?;
+    browser.keep_screenshot("timeline-phone-changes").await?;
     let app = cluster.app("shop/web").await?;
     ensure!(app["cmd"] == "touch ready; sleep 2000", "{app}");
     Ok(())
@@ -150,7 +150,7 @@ async fn set_canary(cluster: &Cluster, wait_seconds: Value) -> Result<()> {
 /// Loads a page and waits until its live-update connection is established.
 async fn open(browser: &Browser, cluster: &Cluster, path: &str) -> Result<()> {
     browser.go(&cluster.marathon(path)).await?;
-    browser.attribute(&hook("live-dot"), "class", "live", LIMIT).await
+    browser.attribute(&hook("live-dot"), "class", "live", TIMEOUT).await
 }
 
 async fn shows(browser: &Browser, name: &str, parts: &[&str]) -> Result<()> {
@@ -161,7 +161,7 @@ async fn shows(browser: &Browser, name: &str, parts: &[&str]) -> Result<()> {
 
 async fn fits_a_phone(browser: &Browser, name: &str) -> Result<()> {
     browser.find_by_reloading(&hook(name)).await?;
-    browser.keep_picture(&format!("timeline-phone-{name}")).await?;
+    browser.keep_screenshot(&format!("timeline-phone-{name}")).await?;
     let width = browser.script("return document.documentElement.scrollWidth").await?;
     ensure!(width == 390, "the page with `{name}` is {width} pixels wide");
     Ok(())

@@ -7,7 +7,7 @@ use anyhow::{Context, Result, ensure};
 use end2end::{cluster::Cluster, curl::get, fixture, waiting::until};
 
 #[tokio::test]
-async fn a_second_start_finds_the_app_and_its_container_again() -> Result<()> {
+async fn an_app_and_its_container_survive_a_cluster_restart() -> Result<()> {
     let mut cluster = Cluster::start(1).await?;
     until("both addresses are printed", Duration::from_secs(60), async || {
         let printed = cluster.printed();
@@ -33,7 +33,7 @@ async fn a_second_start_finds_the_app_and_its_container_again() -> Result<()> {
 }
 
 #[tokio::test]
-async fn without_its_history_the_cluster_runs_on() -> Result<()> {
+async fn the_cluster_restarts_without_its_history_database() -> Result<()> {
     let mut cluster = Cluster::start(1).await?;
     cluster.post(&fixture("guide/nginx.json")).await?.expect(201)?;
     let before = cluster.settled("nginx", 1).await?["tasks"][0]["id"].clone();
@@ -57,9 +57,9 @@ async fn without_its_history_the_cluster_runs_on() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_fresh_start_is_empty_and_removes_its_own_containers_alone() -> Result<()> {
-    let (mut ours, theirs) = tokio::try_join!(Cluster::start(1), Cluster::start(1))?;
-    for cluster in [&ours, &theirs] {
+async fn a_fresh_start_is_empty_and_removes_only_its_own_containers() -> Result<()> {
+    let (mut ours, other) = tokio::try_join!(Cluster::start(1), Cluster::start(1))?;
+    for cluster in [&ours, &other] {
         cluster.post(&fixture("guide/nginx.json")).await?.expect(201)?;
         cluster.settled("nginx", 1).await?;
     }
@@ -72,29 +72,29 @@ async fn a_fresh_start_is_empty_and_removes_its_own_containers_alone() -> Result
         "apps of the previous cluster still exist: {apps}"
     );
     ensure!(
-        theirs.running("docker.io/nginx").await?.len() == 1,
+        other.running("docker.io/nginx").await?.len() == 1,
         "another cluster lost its container"
     );
     Ok(())
 }
 
 #[tokio::test]
-async fn a_taken_port_is_one_sentence_that_names_it() -> Result<()> {
+async fn a_port_in_use_is_reported_in_one_line_with_its_address() -> Result<()> {
     let cluster = Cluster::prepare(1, &[])?;
     let agent = cluster.network().address(11);
     let _holder = TcpListener::bind((agent, 5051))?;
     let start = cluster.command()?.stdin(Stdio::null()).output();
-    let ended =
+    let output =
         tokio::time::timeout(Duration::from_secs(60), start).await.context("it did not exit")??;
-    let words = String::from_utf8_lossy(&ended.stdout).into_owned()
-        + String::from_utf8_lossy(&ended.stderr).as_ref();
-    ensure!(!ended.status.success() && words.contains(&format!("{agent}:5051")), "{words}");
-    ensure!(words.trim().lines().count() == 1, "more than one sentence: {words}");
+    let message = String::from_utf8_lossy(&output.stdout).into_owned()
+        + String::from_utf8_lossy(&output.stderr).as_ref();
+    ensure!(!output.status.success() && message.contains(&format!("{agent}:5051")), "{message}");
+    ensure!(message.trim().lines().count() == 1, "more than one sentence: {message}");
     Ok(())
 }
 
 #[tokio::test]
-async fn without_an_engine_the_cluster_runs_and_says_what_cannot() -> Result<()> {
+async fn without_docker_the_cluster_starts_with_a_warning() -> Result<()> {
     let cluster = Cluster::start_with(1, &["--docker_socket=/nowhere/docker.sock"]).await?;
     let printed = cluster.printed();
     ensure!(printed.contains("/nowhere/docker.sock") && printed.contains("docker.io"), "{printed}");

@@ -16,7 +16,7 @@ use tokio::{
 };
 use zookeeper_client::{Acl, Acls, AuthId, Client, CreateMode, Permission};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Runs `ekiden zk` with the wrapped string as its `--server` argument.
 struct Zk(String);
@@ -26,36 +26,36 @@ impl Zk {
         Self(servers.address(0).to_string())
     }
 
-    fn spawn(&self, words: &str) -> Result<Child> {
+    fn spawn(&self, args: &str) -> Result<Child> {
         let mut command = Command::new(cluster::program()?);
-        command.args(["zk", "--timeout=60secs", "--server", &self.0]).args(words.split(' '));
+        command.args(["zk", "--timeout=60secs", "--server", &self.0]).args(args.split(' '));
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         Ok(command.env_remove("EKIDEN_ZK_DIGEST").kill_on_drop(true).spawn()?)
     }
 
     /// Returns standard output followed by standard error.
-    async fn exits(&self, words: &str, status: i32) -> Result<String> {
-        let output = timeout(PATIENCE, self.spawn(words)?.wait_with_output()).await??;
+    async fn exits(&self, args: &str, status: i32) -> Result<String> {
+        let output = timeout(TIMEOUT, self.spawn(args)?.wait_with_output()).await??;
         let text = String::from_utf8([output.stdout, output.stderr].concat())?;
-        ensure!(output.status.code() == Some(status), "`{words}`: {}: {text}", output.status);
-        ensure!(!text.contains("secret"), "`{words}` shows the password: {text}");
+        ensure!(output.status.code() == Some(status), "`{args}`: {}: {text}", output.status);
+        ensure!(!text.contains("secret"), "`{args}` shows the password: {text}");
         Ok(text)
     }
 
-    async fn run(&self, words: &str) -> Result<String> {
-        self.exits(words, 0).await
+    async fn run(&self, args: &str) -> Result<String> {
+        self.exits(args, 0).await
     }
 
-    async fn says(&self, words: &str, wanted: &str) -> Result<()> {
-        contains(&self.run(words).await?, wanted)
+    async fn prints(&self, args: &str, wanted: &str) -> Result<()> {
+        contains(&self.run(args).await?, wanted)
     }
 
-    async fn fails(&self, words: &str, wanted: &str) -> Result<()> {
-        contains(&self.exits(words, 1).await?, wanted)
+    async fn fails(&self, args: &str, wanted: &str) -> Result<()> {
+        contains(&self.exits(args, 1).await?, wanted)
     }
 
     async fn client(&self) -> Result<Client> {
-        let connector = Client::connector().with_session_timeout(PATIENCE);
+        let connector = Client::connector().with_session_timeout(TIMEOUT);
         Ok(connector.with_auth("digest", b"me:secret").connect(&self.0).await?)
     }
 }
@@ -66,7 +66,7 @@ fn contains(text: &str, wanted: &str) -> Result<()> {
 }
 
 async fn next(lines: &mut Lines<impl AsyncBufRead + Unpin>) -> Result<String> {
-    timeout(PATIENCE, lines.next_line()).await??.context("the output has ended")
+    timeout(TIMEOUT, lines.next_line()).await??.context("the output has ended")
 }
 
 #[tokio::test]
@@ -88,7 +88,7 @@ async fn nodes_are_created_read_changed_and_deleted() -> Result<()> {
     zk.fails("set /a/b/c two --if_version 0", "expected version").await?;
     zk.fails("delete /a/b/c --if_version 0", "expected version").await?;
     ensure!(zk.spawn("get /a/b/c")?.wait_with_output().await?.stdout == bytes);
-    zk.says("stat /a/b/c", "dataVersion = 1\n").await?;
+    zk.prints("stat /a/b/c", "dataVersion = 1\n").await?;
 
     let mut unread = zk.spawn("get /a/b/c")?;
     drop(unread.stdout.take());
@@ -126,12 +126,12 @@ async fn a_watch_continues_after_a_restart_of_the_server() -> Result<()> {
 
     drop(lines);
     zk.run("delete /w/x").await?;
-    ensure!(timeout(PATIENCE, watch.wait()).await??.success());
+    ensure!(timeout(TIMEOUT, watch.wait()).await??.success());
     Ok(())
 }
 
 #[tokio::test]
-async fn each_server_that_does_not_answer_is_named_with_the_reason() -> Result<()> {
+async fn the_error_lists_each_unreachable_server_with_its_reason() -> Result<()> {
     let listener = TcpListener::bind("127.0.0.1:0").await?;
     let socket = TcpSocket::new_v4()?;
     socket.bind("127.0.0.1:0".parse()?)?;
@@ -166,7 +166,7 @@ async fn only_the_nodes_of_applications_are_copied(old: &Zk, new: &Zk) -> Result
     contains(&report, "skipped /app/lock: it is ephemeral")?;
     assert_eq!(new.run("ls /app").await?, "a\n");
     assert_eq!(new.run("get /marathon/state").await?, "one");
-    new.says(&import, "0 created, 0 overwritten, 3 unchanged").await?;
+    new.prints(&import, "0 created, 0 overwritten, 3 unchanged").await?;
     new.fails(&format!("{import}typo"), "does not exist").await
 }
 
@@ -178,9 +178,9 @@ async fn differences_are_overwritten_only_on_request(old: &Zk, new: &Zk) -> Resu
     assert_eq!(new.run("ls /app").await?, "a\n");
     assert_eq!(new.run("get /app/a").await?, "two");
     old.client().await?.set_acl("/app", &Acls::anyone_read(), None).await?;
-    new.says(&format!("{import} --overwrite"), "1 created, 2 overwritten").await?;
+    new.prints(&format!("{import} --overwrite"), "1 created, 2 overwritten").await?;
     assert_eq!(new.run("get /app/a").await?, "one");
-    new.says("stat /app", "acl = world:anyone:r\n").await
+    new.prints("stat /app", "acl = world:anyone:r\n").await
 }
 
 async fn protected_nodes_keep_their_acls(old: &Zk, new: &Zk) -> Result<()> {
@@ -197,13 +197,13 @@ async fn protected_nodes_keep_their_acls(old: &Zk, new: &Zk) -> Result<()> {
     // Simulate an interrupted import by creating a znode with the marker ACL that it would leave behind.
     new.run("create /safe --acl world:anyone:cdrwa,digest:ekiden-import:unfinished:r").await?;
     let import = format!("import zk://me:secret@{}/safe", old.0);
-    new.says(&import, "3 created").await?;
+    new.prints(&import, "3 created").await?;
     for path in ["/safe", "/safe/in", "/safe/in/own"] {
         let (mut original, _) = from.get_acl(path).await?;
         original.dedup();
         assert_eq!(to.get_acl(path).await?.0, original, "{path}");
     }
-    new.says(&import, "3 unchanged").await
+    new.prints(&import, "3 unchanged").await
 }
 
 async fn sequence_numbers_continue(old: &Zk, new: &Zk) -> Result<()> {
@@ -213,7 +213,7 @@ async fn sequence_numbers_continue(old: &Zk, new: &Zk) -> Result<()> {
     try_join_all((1..=1500).map(|_| client.create("/jobs/queue/n-", b"", &options))).await?;
     let done: Vec<_> = (1..=1300).map(|number| format!("/jobs/queue/n-{number:010}")).collect();
     try_join_all(done.iter().map(|path| client.delete(path, None))).await?;
-    new.says(&format!("import zk://{}/jobs/queue", old.0), "202 created").await?;
+    new.prints(&format!("import zk://{}/jobs/queue", old.0), "202 created").await?;
     assert_eq!(new.run("ls /jobs/queue").await?, old.run("ls /jobs/queue").await?);
     assert_eq!(new.run("create -s /jobs/queue/n-").await?, "/jobs/queue/n-0000001501\n");
     Ok(())

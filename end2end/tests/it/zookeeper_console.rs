@@ -11,7 +11,7 @@ use end2end::{
 use thirtyfour::Key;
 use zookeeper_client::{Acls, Client, CreateMode};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const ODD_NAME: &str = "a b+%2F 100%?#&配置<img src=x>";
 
 #[tokio::test]
@@ -19,21 +19,21 @@ async fn a_tree_with_100_000_children_can_be_browsed() -> Result<()> {
     let servers = Servers::start(Kind::Ekiden, 1, &[]).await?;
     let address = servers.address(0);
     let client =
-        Client::connector().with_session_timeout(PATIENCE).connect(&address.to_string()).await?;
+        Client::connector().with_session_timeout(TIMEOUT).connect(&address.to_string()).await?;
     fill(&client).await?;
     let page = format!("http://{}:5050/ui/zookeeper", address.ip());
-    Browser::read("zookeeper", Reader::ENGLISH, async |browser| {
+    Browser::run("zookeeper", Reader::ENGLISH, async |browser| {
         page_and_filter(browser, &page).await.context("many children")?;
         follow_an_ephemeral(browser, &page, &client).await.context("an ephemeral node")?;
         let errors = browser.console_errors().await?;
         ensure!(errors.is_empty(), "the browser reported {errors:?}");
-        keep_pictures(browser, &page, "desktop").await
+        keep_screenshots(browser, &page, "desktop").await
     })
     .await?;
     let phone = Reader { has_scripts: false, window: (390, 1400), ..Reader::ENGLISH };
-    Browser::read("zookeeper-without-scripts", phone, async |browser| {
+    Browser::run("zookeeper-without-scripts", phone, async |browser| {
         use_the_forms(browser, &page).await?;
-        keep_pictures(browser, &page, "narrow").await
+        keep_screenshots(browser, &page, "narrow").await
     })
     .await
 }
@@ -67,7 +67,7 @@ async fn open_live(browser: &Browser, url: &str) -> Result<()> {
 
 async fn page_and_filter(browser: &Browser, page: &str) -> Result<()> {
     open_live(browser, page).await?;
-    browser.attribute(&hook("nav-zookeeper"), "aria-current", "page", PATIENCE).await?;
+    browser.attribute(&hook("nav-zookeeper"), "aria-current", "page", TIMEOUT).await?;
     browser.click(&format!("{} a", row("/jobs"))).await?;
     shows(browser, "pager", "1-50 of 100000").await?;
     browser.click(&format!("{} a:last-of-type", hook("pager"))).await?;
@@ -96,7 +96,7 @@ async fn follow_an_ephemeral(browser: &Browser, page: &str, client: &Client) -> 
     shows(browser, "znode-data", "fe fe fe").await?;
     let focused = browser.focused().await?;
     ensure!(focused == "format-hex", "an update moved the focus to `{focused}`");
-    browser.keep_picture("zookeeper-ephemeral").await?;
+    browser.keep_screenshot("zookeeper-ephemeral").await?;
     client.delete(&path, None).await?;
     shows(browser, "znode-missing", "does not exist").await?;
     browser.still_marked().await
@@ -119,7 +119,7 @@ async fn submit(browser: &Browser, field: &str, text: &str) -> Result<()> {
     browser.find_by_reloading(&hook(field)).await?;
     browser.type_into(&hook(field), text).await?;
     browser.press(Key::Enter).await?;
-    until("the form is submitted", PATIENCE, async || {
+    until("the form is submitted", TIMEOUT, async || {
         let query = browser.script("return location.search;").await?;
         ensure!(query.to_string().contains(text), "the query is {query}");
         Ok(())
@@ -128,7 +128,7 @@ async fn submit(browser: &Browser, field: &str, text: &str) -> Result<()> {
 }
 
 /// Takes a screenshot in each language, and checks for horizontal overflow.
-async fn keep_pictures(browser: &Browser, page: &str, size: &str) -> Result<()> {
+async fn keep_screenshots(browser: &Browser, page: &str, size: &str) -> Result<()> {
     let overflowing = "
         return [...document.querySelectorAll('.shell, .panel, .scroll, .bottom')]
             .filter(it => it.scrollWidth > it.clientWidth + 1).map(it => it.className).join();";
@@ -137,11 +137,11 @@ async fn keep_pictures(browser: &Browser, page: &str, size: &str) -> Result<()> 
         if language != "en" {
             browser.click(&hook("lang-toggle")).await?;
         }
-        browser.attribute("html", "lang", language, PATIENCE).await?;
+        browser.attribute("html", "lang", language, TIMEOUT).await?;
         browser.find_by_reloading(&hook("table-children")).await?;
         shows(browser, "table-children", heading).await?;
         let too_wide = browser.script(overflowing).await?;
-        browser.keep_picture(&format!("zookeeper-{size}-{language}")).await?;
+        browser.keep_screenshot(&format!("zookeeper-{size}-{language}")).await?;
         ensure!(too_wide == "", "the content of {too_wide} is too wide in {language}");
     }
     Ok(())

@@ -32,45 +32,45 @@ pub(crate) async fn launches() -> Result<Vec<Row>> {
     let start = Instant::now();
     client::request(&authority, "POST", "/v2/apps", &app.to_string()).await?;
     events.running(COMMANDS).await?;
-    let started = per_second(COMMANDS, start);
+    let start_rate = per_second(COMMANDS, start);
     events.deployed().await?;
-    let weight = private_kib(&commands::executors(cluster.data()))?;
+    let memory_kib = private_kib(&commands::executors(cluster.data()))?;
 
     let start = Instant::now();
     client::request(&authority, "DELETE", "/v2/apps/bench", "").await?;
     events.deployed().await?;
-    let ended = per_second(COMMANDS, start);
+    let stop_rate = per_second(COMMANDS, start);
     commands::nothing_is_left(cluster.data()).await?;
     Ok(vec![
         Row {
             what: format!("{COMMANDS} commands started, POST to all TASK_RUNNING"),
-            ours: format!("{started:.0}/s"),
+            ours: format!("{start_rate:.0}/s"),
             floor: format!(
                 "goal 150/s; `runc run`, {PARALLEL} parallel: {:.0}/s, {:.2} x",
                 floor.started,
-                started / floor.started
+                start_rate / floor.started
             ),
         },
         Row {
             what: format!("{COMMANDS} commands ended, DELETE to the end of the deployment"),
-            ours: format!("{ended:.0}/s"),
+            ours: format!("{stop_rate:.0}/s"),
             floor: format!("goal 300/s; `runc delete --force`: {:.0}/s", floor.ended),
         },
         Row {
             what: "private memory of the executor of each command".to_owned(),
-            ours: format!("{weight:.0} KiB"),
+            ours: format!("{memory_kib:.0} KiB"),
             floor: "goal 600 KiB".to_owned(),
         },
     ])
 }
 
-#[expect(clippy::cast_precision_loss, reason = "thousands")]
+#[expect(clippy::cast_precision_loss, reason = "counts are only in the thousands")]
 fn per_second(count: usize, since: Instant) -> f64 {
     count as f64 / since.elapsed().as_secs_f64()
 }
 
 /// The average private memory of a process, in KiB.
-#[expect(clippy::cast_precision_loss, reason = "thousands")]
+#[expect(clippy::cast_precision_loss, reason = "the values are far below 2^52")]
 fn private_kib(pids: &[u32]) -> Result<f64> {
     ensure!(!pids.is_empty(), "no executor is running");
     let mut sum = 0;
@@ -129,11 +129,11 @@ async fn runc(count: usize) -> Result<Floor> {
 }
 
 /// Runs `runc` once, with its state in `folder`.
-async fn run(folder: &Path, words: &[&str]) -> Result<()> {
+async fn run(folder: &Path, args: &[&str]) -> Result<()> {
     let status = Command::new("runc")
         .arg("--root")
         .arg(folder.join("state"))
-        .args(words)
+        .args(args)
         .stdin(Stdio::null())
         // Discard the output instead of capturing it: the container inherits stdout and stderr, so pipes would stay
         // open after `runc` exits.
@@ -142,6 +142,6 @@ async fn run(folder: &Path, words: &[&str]) -> Result<()> {
         .status()
         .await
         .context("could not start `runc` (Debian: apt-get install runc)")?;
-    ensure!(status.success(), "`runc {}`: {status}", words.join(" "));
+    ensure!(status.success(), "`runc {}`: {status}", args.join(" "));
     Ok(())
 }

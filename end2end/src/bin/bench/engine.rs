@@ -29,8 +29,8 @@ impl Engine {
 
     /// Sends a request and returns the JSON of the response; fails unless the status is 2xx.
     pub(crate) async fn call(&self, method: &str, path: &str, body: &Value) -> Result<Value> {
-        let answer = self.text(method, path, body).await?;
-        Ok(serde_json::from_str(answer.trim()).unwrap_or(Value::Null))
+        let response = self.text(method, path, body).await?;
+        Ok(serde_json::from_str(response.trim()).unwrap_or(Value::Null))
     }
 
     /// Like [`Self::call`], but returns the response body as text.
@@ -41,14 +41,14 @@ impl Engine {
         let body = if body.is_null() { String::new() } else { body.to_string() };
         // Use HTTP/1.0, so that the engine does not use chunked encoding.
         let line = format!("{method} {VERSION}{path} HTTP/1.0");
-        let (status, answer) = plain_http::send(stream, "docker", &line, &body).await?;
-        let answer = String::from_utf8_lossy(&answer).into_owned();
-        ensure!((200..300).contains(&status), "{method} {path} returned {status}: {answer}");
-        Ok(answer)
+        let (status, response) = plain_http::send(stream, "docker", &line, &body).await?;
+        let response = String::from_utf8_lossy(&response).into_owned();
+        ensure!((200..300).contains(&status), "{method} {path} returned {status}: {response}");
+        Ok(response)
     }
 
     /// Subscribes to container exit events. Earlier exits are not reported.
-    pub(crate) async fn ends(&self) -> Result<Ends> {
+    pub(crate) async fn exit_events(&self) -> Result<ExitEvents> {
         let mut stream = UnixStream::connect(&self.socket).await?;
         let filters = "%7B%22type%22%3A%5B%22container%22%5D%2C%22event%22%3A%5B%22die%22%5D%7D";
         let request =
@@ -61,25 +61,25 @@ impl Engine {
             line.clear();
             ensure!(lines.read_line(&mut line).await? > 0, "the engine closed the event stream");
         }
-        Ok(Ends(lines))
+        Ok(ExitEvents(lines))
     }
 }
 
 /// The event stream of exiting containers.
-pub(crate) struct Ends(BufReader<UnixStream>);
+pub(crate) struct ExitEvents(BufReader<UnixStream>);
 
-impl Ends {
+impl ExitEvents {
     /// Reads events until `count` containers have exited.
-    pub(crate) async fn of(&mut self, count: usize) -> Result<()> {
-        let mut left = count;
+    pub(crate) async fn wait_for(&mut self, count: usize) -> Result<()> {
+        let mut remaining = count;
         let mut line = String::new();
-        while left > 0 {
+        while remaining > 0 {
             line.clear();
             if self.0.read_line(&mut line).await? == 0 {
                 bail!("the engine closed the event stream");
             }
             if line.contains("\"Action\":\"die\"") {
-                left -= 1;
+                remaining -= 1;
             }
         }
         Ok(())

@@ -24,9 +24,9 @@ use wire::recordio::{self, Decoder};
 
 use crate::client;
 
-pub(crate) const PATIENCE: Duration = Duration::from_secs(30);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(30);
 /// Number of agents that connect at once. Chosen to stay below the kernel's usual listen backlog limit of 4,096.
-const WAVE: usize = 2_000;
+const BATCH_SIZE: usize = 2_000;
 /// Number of file descriptors that a process needs in addition to its agent connections.
 const OTHER_FILES: u64 = 150;
 
@@ -50,7 +50,7 @@ impl Master {
         let address = |url: String| url.trim_start_matches("http://").parse::<SocketAddrV4>();
         let (mesos, marathon) = (address(nodes.mesos(""))?, address(nodes.marathon(""))?);
         let process = nodes.master(&["--max_agent_ping_timeouts=100"])?;
-        until("the master leads", PATIENCE, async || {
+        until("the master leads", TIMEOUT, async || {
             client::request(&mesos.to_string(), "GET", "/frameworks", "").await?;
             client::request(&marathon.to_string(), "GET", "/v2/apps", "").await
         })
@@ -58,11 +58,11 @@ impl Master {
         Ok(Self { process, mesos, marathon })
     }
 
-    /// Fails unless a metric has reached `least`.
-    pub(crate) async fn ensure_metric(&self, metric: &str, least: usize) -> Result<()> {
+    /// Fails unless a metric has reached `min`.
+    pub(crate) async fn ensure_metric(&self, metric: &str, min: usize) -> Result<()> {
         let text = client::request(&self.mesos.to_string(), "GET", "/metrics/snapshot", "").await?;
         let found = serde_json::from_str::<Value>(&text)?[metric].as_f64().unwrap_or_default();
-        ensure!(found >= least as f64, "`{metric}` is {found}, but should be at least {least}");
+        ensure!(found >= min as f64, "`{metric}` is {found}, but should be at least {min}");
         Ok(())
     }
 
@@ -75,8 +75,8 @@ impl Master {
         tokio::task::spawn_blocking(move || -> Result<_> {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build()?;
             let sockets = runtime.block_on(register(master, &registrations))?;
-            let answered = Instant::now();
-            Ok((sockets.into_iter().map(Link::admitted).collect::<Result<Vec<_>>>()?, answered))
+            let answered_at = Instant::now();
+            Ok((sockets.into_iter().map(Link::admitted).collect::<Result<Vec<_>>>()?, answered_at))
         })
         .await?
     }
@@ -90,21 +90,21 @@ async fn register(master: SocketAddrV4, registrations: &[Vec<u8>]) -> Result<Vec
     );
     let [a, b, c, _] = master.ip().octets();
     let (mut sockets, mut buffer) = (Vec::new(), [0; 1_024]);
-    for (wave, host) in registrations.chunks(WAVE).zip((100..200_u8).cycle()) {
+    for (batch, host) in registrations.chunks(BATCH_SIZE).zip((100..200_u8).cycle()) {
         // Use a new source address for each batch: finding a free port gets slow once half of an address's ephemeral
         // ports are taken.
         let source = SocketAddrV4::new(Ipv4Addr::new(a, b, c, host), 0);
         let first = sockets.len();
-        for _ in wave {
+        for _ in batch {
             let socket = TcpSocket::new_v4()?;
             socket.bind(source.into())?;
             let mut socket = socket.connect(master.into()).await?.into_std()?;
             socket.set_nonblocking(false)?;
-            socket.set_read_timeout(Some(PATIENCE))?;
+            socket.set_read_timeout(Some(TIMEOUT))?;
             socket.write_all(upgrade.as_bytes())?;
             sockets.push(socket);
         }
-        for (socket, registration) in sockets[first..].iter_mut().zip(wave) {
+        for (socket, registration) in sockets[first..].iter_mut().zip(batch) {
             let length = socket.read(&mut buffer).context("the master did not open a link")?;
             let head = &buffer[..length];
             let is_upgraded = head.starts_with(b"HTTP/1.1 101") && head.ends_with(b"\r\n\r\n");

@@ -16,7 +16,7 @@ const MANY_GROUPS: u32 = 500;
 const FEW_GROUPS: u32 = 5;
 const ROUNDS: u32 = 21;
 const POLL: Duration = Duration::from_millis(20);
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(crate) async fn rows() -> Result<Vec<Row>> {
     let size = |groups: u32| format!("{} apps in {groups} groups", groups * APPS_PER_GROUP);
@@ -40,7 +40,7 @@ async fn measure(groups: u32) -> Result<String> {
     let authority = url.trim_start_matches("http://");
     let start = Instant::now();
     while let Err(error) = client::request(authority, "GET", "/v2/groups", "").await {
-        ensure!(start.elapsed() < PATIENCE, "{error:#}:\n{}", nodes.log("master"));
+        ensure!(start.elapsed() < TIMEOUT, "{error:#}:\n{}", nodes.log("master"));
         tokio::time::sleep(POLL).await;
     }
     for group in 0..groups {

@@ -12,7 +12,7 @@ use crate::{Row, floor, machine, median};
 
 /// Pairs of an instance count and the number of launches to measure at that count.
 const NO_OP: [(usize, usize); 4] = [(1, 15), (10, 9), (100, 7), (1_000, 5)];
-const HELD_CONTAINERS: usize = 100;
+const RUNNING_CONTAINERS: usize = 100;
 const RESTARTS: usize = 5;
 const POLL: Duration = Duration::from_millis(10);
 pub(crate) const IMAGE: &str = "busybox";
@@ -74,25 +74,27 @@ pub(crate) async fn no_op_launches() -> Result<Vec<Row>> {
 /// re-registered.
 pub(crate) async fn agent_restart() -> Result<Vec<Row>> {
     let cluster = Cluster::start(1).await?;
-    launch_and_leave(&cluster, HELD_CONTAINERS).await?;
+    launch_and_leave(&cluster, RUNNING_CONTAINERS).await?;
     let mut samples = Vec::new();
     for _ in 0..RESTARTS {
         cluster.kill_process("agent-1").await?;
-        active(&cluster, false).await?;
+        wait_until_active_is(&cluster, false).await?;
         let start = Instant::now();
-        cluster.order("start", "agent-1").await?;
-        active(&cluster, true).await?;
+        cluster.control("start", "agent-1").await?;
+        wait_until_active_is(&cluster, true).await?;
         samples.push(start.elapsed().as_secs_f64() * 1e3);
     }
     Ok(vec![Row {
-        what: format!("agent with {HELD_CONTAINERS} containers restarted, until it is registered"),
+        what: format!(
+            "agent with {RUNNING_CONTAINERS} containers restarted, until it is registered"
+        ),
         ours: median(samples),
         floor: "goal 2 s".to_owned(),
     }])
 }
 
 /// Waits until the master reports its only agent as active, or as inactive.
-async fn active(cluster: &Cluster, wanted: bool) -> Result<()> {
+async fn wait_until_active_is(cluster: &Cluster, wanted: bool) -> Result<()> {
     let master = cluster.master("");
     let authority =
         master.strip_prefix("http://").context("the URL does not start with `http://`")?;

@@ -49,14 +49,14 @@ pub(crate) async fn latency() -> Result<Vec<Row>> {
         samples.extend(reader??);
     }
     samples.sort_by(f64::total_cmp);
-    let at = |hundredths: usize| samples[(samples.len() - 1) * hundredths / 100];
+    let percentile = |percent: usize| samples[(samples.len() - 1) * percent / 100];
     Ok(vec![Row {
         what: format!("from a task's line until {READERS} readers of its log have it, p99"),
         ours: format!(
             "{:.1} ms (median {:.1}, maximum {:.1}; {} lines)",
-            at(99),
-            at(50),
-            at(100),
+            percentile(99),
+            percentile(50),
+            percentile(100),
             samples.len()
         ),
         floor: "goal 200 ms".to_owned(),

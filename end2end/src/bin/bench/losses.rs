@@ -15,7 +15,7 @@ const ROUNDS: usize = 3;
 const INSTANCES: usize = 10;
 const REMOVALS: usize = 9;
 const POLL: Duration = Duration::from_millis(20);
-const PATIENCE: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Kills a machine with its containers, and removes single containers without telling the agent.
 pub(crate) async fn replacements() -> Result<Vec<Row>> {
@@ -50,8 +50,8 @@ async fn lost_machine() -> Result<f64> {
     let lost = tasks.iter().filter(|task| task["host"] == host).count();
     ensure!(lost > 0, "no task was running on agent-1: {tasks:?}");
     let start = Instant::now();
-    cluster.order("kill", "agent-1").await?;
-    tokio::time::timeout(PATIENCE, events.running(lost))
+    cluster.control("kill", "agent-1").await?;
+    tokio::time::timeout(TIMEOUT, events.running(lost))
         .await
         .context("the lost tasks were not replaced in time")??;
     Ok(start.elapsed().as_secs_f64() * 1e3)
@@ -68,13 +68,13 @@ async fn removed_containers() -> Result<Vec<f64>> {
         let start = Instant::now();
         let removal = ["rm", "--force", container.name()];
         let removing = docker(&removal);
-        let told = tokio::time::timeout(PATIENCE, events.failed());
-        let (removed, told) = tokio::join!(removing, async {
-            told.await.context("the removal was not reported in time")??;
+        let reported = tokio::time::timeout(TIMEOUT, events.failed());
+        let (removed, reported) = tokio::join!(removing, async {
+            reported.await.context("the removal was not reported in time")??;
             anyhow::Ok(start.elapsed().as_secs_f64() * 1e3)
         });
         removed?;
-        samples.push(told?);
+        samples.push(reported?);
     }
     client::request(&authority(&cluster)?, "DELETE", "/v2/apps/bench?force=true", "").await?;
     while !cluster.running(IMAGE).await?.is_empty() {

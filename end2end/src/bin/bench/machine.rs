@@ -34,8 +34,8 @@ pub(crate) fn description() -> Result<String> {
 pub(crate) fn memory(cluster: &Cluster) -> Result<Vec<Row>> {
     let mut rows = Vec::new();
     for pid in cluster.nodes()? {
-        let words = fs::read_to_string(format!("/proc/{pid}/cmdline"))?;
-        let role = words.split('\0').nth(1).unwrap_or_default().to_owned();
+        let cmdline = fs::read_to_string(format!("/proc/{pid}/cmdline"))?;
+        let role = cmdline.split('\0').nth(1).unwrap_or_default().to_owned();
         let goal = if role == "master" { 48 } else { 20 };
         rows.push(Row {
             what: format!("memory of an idle {role} (PSS)"),
@@ -60,20 +60,21 @@ pub(crate) fn pss_mib(pid: impl Display) -> Result<f64> {
 pub(crate) fn bundle_bytes() -> Result<Vec<Row>> {
     let folder = env::var("EKIDEN_BUNDLE_DIR")
         .context("EKIDEN_BUNDLE_DIR is not set; it names the folder of the bundle")?;
-    let bytes = |ending: &str| -> Result<u64> {
+    let bytes = |suffix: &str| -> Result<u64> {
         let mut sum = 0;
         for entry in fs::read_dir(Path::new(&folder))? {
             let entry = entry?;
-            if entry.file_name().to_string_lossy().ends_with(ending) {
+            if entry.file_name().to_string_lossy().ends_with(suffix) {
                 sum += entry.metadata()?.len();
             }
         }
         Ok(sum)
     };
-    let (packed, plain) = (bytes(".wasm.br")? + bytes(".js.br")?, bytes(".wasm")? + bytes(".js")?);
+    let (compressed, plain) =
+        (bytes(".wasm.br")? + bytes(".js.br")?, bytes(".wasm")? + bytes(".js")?);
     Ok(vec![Row {
         what: "wasm + JS that a browser loads".to_owned(),
-        ours: format!("{} KiB with brotli", packed >> 10),
+        ours: format!("{} KiB with brotli", compressed >> 10),
         floor: format!("{} KiB plain", plain >> 10),
     }])
 }

@@ -102,7 +102,7 @@ impl Journey {
             Self::Agent => journeys::agent_restart().await,
             Self::LogTail => log_tail::latency().await,
             Self::Losses => losses::replacements().await,
-            Self::Swarm(most) => swarm::comparison(most).await,
+            Self::Swarm(max_containers) => swarm::comparison(max_containers).await,
             Self::Commands => commands::launches().await,
             Self::Master => restarts::master().await,
             Self::State => state::rows().await,
@@ -120,8 +120,8 @@ impl Journey {
 fn chosen(names: impl Iterator<Item = String>) -> Result<Vec<Journey>> {
     let chosen: Vec<Journey> = names
         .map(|name| {
-            if let Some(most) = name.strip_prefix("swarm=") {
-                return Ok(Journey::Swarm(Some(most.parse()?)));
+            if let Some(max_containers) = name.strip_prefix("swarm=") {
+                return Ok(Journey::Swarm(Some(max_containers.parse()?)));
             }
             if name == Journey::Upgrade.name() {
                 return Ok(Journey::Upgrade);
@@ -178,8 +178,8 @@ fn median(mut samples: Vec<f64>) -> String {
     samples.sort_by(f64::total_cmp);
     let middle = samples[samples.len() / 2];
     match (samples.first(), samples.last()) {
-        (Some(least), Some(most)) if samples.len() > 1 => {
-            format!("{middle:.1} ms ({least:.1}-{most:.1}, {} rounds)", samples.len())
+        (Some(min), Some(max)) if samples.len() > 1 => {
+            format!("{middle:.1} ms ({min:.1}-{max:.1}, {} rounds)", samples.len())
         }
         _ => format!("{middle:.1} ms"),
     }

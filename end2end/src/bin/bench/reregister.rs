@@ -11,7 +11,7 @@ use tokio::time::{Instant, timeout};
 use wire::link::{RunTask, master_frame};
 
 use crate::client::{self, Events};
-use crate::fleet::{self, Link, Master, PATIENCE, messages};
+use crate::fleet::{self, Link, Master, TIMEOUT, messages};
 use crate::{Row, machine, median};
 
 const AGENTS: usize = 20_000;
@@ -93,7 +93,7 @@ impl Launcher {
         let app = json!({"id": format!("app-{}", self.launched), "cmd": "sleep 1000"}).to_string();
         let start = Instant::now();
         client::request(&self.marathon, "POST", "/v2/apps", &app).await?;
-        timeout(PATIENCE, self.events.running(1))
+        timeout(TIMEOUT, self.events.running(1))
             .await
             .context("an app did not start in time")??;
         Ok((start, start.elapsed().as_secs_f64() * 1e3))

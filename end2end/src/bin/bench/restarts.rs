@@ -14,7 +14,7 @@ use crate::{Row, client, median, stored};
 const APPS: u32 = 10_000;
 const ROUNDS: usize = 5;
 const POLL: Duration = Duration::from_millis(5);
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Measures a master's restart time, both with many stored apps and instances and with an empty store.
 pub(crate) async fn master() -> Result<Vec<Row>> {
@@ -22,7 +22,7 @@ pub(crate) async fn master() -> Result<Vec<Row>> {
     let nodes = Nodes::prepare()?;
     let folder = nodes.work_dir("master");
     stored::write(&folder, APPS).await.context("could not store the apps")?;
-    let disk = bytes_of(&folder)? >> 20;
+    let disk = folder_size(&folder)? >> 20;
     let full = rounds(&nodes, APPS).await?;
     let instances = APPS * stored::INSTANCES;
     Ok(vec![Row {
@@ -49,10 +49,10 @@ async fn rounds(nodes: &Nodes, apps: u32) -> Result<Vec<f64>> {
 async fn start(nodes: &Nodes, apps: u32) -> Result<f64> {
     let start = Instant::now();
     let mut master = nodes.master(&[])?;
-    while let Err(error) = answers(nodes, apps).await {
-        let end = master.try_wait()?;
-        ensure!(end.is_none(), "the master exited with {end:?}:\n{}", nodes.log("master"));
-        ensure!(start.elapsed() < PATIENCE, "{error:#}:\n{}", nodes.log("master"));
+    while let Err(error) = check_ready(nodes, apps).await {
+        let exit = master.try_wait()?;
+        ensure!(exit.is_none(), "the master exited with {exit:?}:\n{}", nodes.log("master"));
+        ensure!(start.elapsed() < TIMEOUT, "{error:#}:\n{}", nodes.log("master"));
         tokio::time::sleep(POLL).await;
     }
     let took = start.elapsed().as_secs_f64() * 1e3;
@@ -61,13 +61,13 @@ async fn start(nodes: &Nodes, apps: u32) -> Result<f64> {
 }
 
 /// Fails unless both Mesos and Marathon respond and Marathon reports all instances of the last app as running.
-async fn answers(nodes: &Nodes, apps: u32) -> Result<()> {
+async fn check_ready(nodes: &Nodes, apps: u32) -> Result<()> {
     get(&nodes.mesos("/slaves")).await?;
     get(&nodes.marathon("/v2/deployments")).await?;
     if let Some(last) = apps.checked_sub(1) {
         let path = format!("/v2/apps/{}?embed=app.counts", stored::name(last));
-        let answer: Value = serde_json::from_str(&get(&nodes.marathon(&path)).await?)?;
-        let running = &answer["app"]["tasksRunning"];
+        let response: Value = serde_json::from_str(&get(&nodes.marathon(&path)).await?)?;
+        let running = &response["app"]["tasksRunning"];
         ensure!(*running == stored::INSTANCES, "{running} instances are running");
     }
     Ok(())
@@ -83,12 +83,12 @@ async fn get(url: &str) -> Result<String> {
     Ok(body)
 }
 
-fn bytes_of(folder: &Path) -> Result<u64> {
+fn folder_size(folder: &Path) -> Result<u64> {
     let mut sum = 0;
     for entry in std::fs::read_dir(folder)? {
         let entry = entry?;
         let metadata = entry.metadata()?;
-        sum += if metadata.is_dir() { bytes_of(&entry.path())? } else { metadata.len() };
+        sum += if metadata.is_dir() { folder_size(&entry.path())? } else { metadata.len() };
     }
     Ok(sum)
 }

@@ -21,13 +21,13 @@ use crate::{Row, median, middle};
 /// Pairs of a container count and the number of rounds to measure at that count.
 const COUNTS: [(usize, usize); 3] = [(1, 9), (10, 7), (30, 5)];
 /// Number of concurrent calls to the engine. Our agents use the same number.
-const AT_ONCE: usize = 16;
+const CONCURRENCY: usize = 16;
 const COMMAND: &str = "exec sleep 1000";
 const MEMORY_MIB: usize = 32;
 /// Label on all containers in this benchmark. It has no `ekiden.` prefix, because apps may not set labels with that
 /// prefix.
 const LABEL: &str = "bench=starts";
-const PATIENCE: Duration = Duration::from_secs(300);
+const TIMEOUT: Duration = Duration::from_secs(300);
 
 /// A container network, named as in Marathon and in the Docker Engine API.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -109,7 +109,7 @@ async fn start_ours(
     events.deployed().await?;
     client::request(&authority, "DELETE", "/v2/apps/bench", "").await?;
     events.deployed().await?;
-    none_is_left(engine).await?;
+    wait_until_removed(engine).await?;
     Ok(took)
 }
 
@@ -132,36 +132,37 @@ async fn start_plain(engine: &Engine, network: Network, count: usize) -> Result<
     let start = Instant::now();
     let ids: Vec<String> = stream::iter(0..count)
         .map(|_| async move {
-            let made = engine.call("POST", "/containers/create", body).await?;
-            let id = made["Id"].as_str().context("the engine returned no container id")?.to_owned();
+            let created = engine.call("POST", "/containers/create", body).await?;
+            let id =
+                created["Id"].as_str().context("the engine returned no container id")?.to_owned();
             engine.call("POST", &format!("/containers/{id}/start"), &Value::Null).await?;
             Ok::<_, anyhow::Error>(id)
         })
-        .buffer_unordered(AT_ONCE)
+        .buffer_unordered(CONCURRENCY)
         .try_collect()
         .await?;
     let took = start.elapsed().as_secs_f64() * 1e3;
     for id in ids {
         engine.call("DELETE", &format!("/containers/{id}?force=1&v=1"), &Value::Null).await?;
     }
-    none_is_left(engine).await?;
+    wait_until_removed(engine).await?;
     Ok(took)
 }
 
 /// Waits until all benchmark containers are gone, whether Ekiden or direct API calls started them.
-async fn none_is_left(engine: &Engine) -> Result<()> {
+async fn wait_until_removed(engine: &Engine) -> Result<()> {
     let path = format!(
         "/containers/json?all=1&filters=%7B%22label%22%3A%5B%22{}%22%5D%7D",
         LABEL.replace('=', "%3D")
     );
     let start = Instant::now();
     loop {
-        let left = engine.call("GET", &path, &Value::Null).await?;
-        let count = left.as_array().map_or(0, Vec::len);
+        let remaining = engine.call("GET", &path, &Value::Null).await?;
+        let count = remaining.as_array().map_or(0, Vec::len);
         if count == 0 {
             return Ok(());
         }
-        ensure!(start.elapsed() < PATIENCE, "{count} containers have not been removed");
+        ensure!(start.elapsed() < TIMEOUT, "{count} containers have not been removed");
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
 }

@@ -20,13 +20,13 @@ use crate::{Row, client, middle};
 
 const AGENTS: usize = 1_000;
 const TASKS_EACH: usize = 20;
-const CHANGE_EVERY: Duration = Duration::from_millis(10);
+const CHANGE_INTERVAL: Duration = Duration::from_millis(10);
 const READERS: usize = 20;
 /// Number of rounds. Each round measures every configuration in turn, so that changes in machine load and app count
 /// affect all configurations equally.
 const ROUNDS: usize = 3;
-const READING: Duration = Duration::from_millis(1_200);
-const POSTING: Duration = Duration::from_secs(3);
+const READ_DURATION: Duration = Duration::from_millis(1_200);
+const POST_DURATION: Duration = Duration::from_secs(3);
 const BETWEEN_POSTS: Duration = Duration::from_millis(8);
 
 pub(crate) async fn rows() -> Result<Vec<Row>> {
@@ -57,7 +57,7 @@ pub(crate) async fn rows() -> Result<Vec<Row>> {
             compare_posts(marathon, mesos, sendfile)?,
         ])
     });
-    let (mut tick, mut changes) = (tokio::time::interval(CHANGE_EVERY), 0_usize);
+    let (mut tick, mut changes) = (tokio::time::interval(CHANGE_INTERVAL), 0_usize);
     while !measuring.is_finished() {
         changes += 1;
         // A prime stride scatters the changes over all tasks.
@@ -75,7 +75,7 @@ fn compare_reads(servers: [SocketAddrV4; 3], clients: usize, goal: f64) -> Resul
     let mut samples: [Vec<f64>; 3] = Default::default();
     for _ in 0..ROUNDS {
         for (server, samples) in servers.into_iter().zip(&mut samples) {
-            let end = Instant::now() + READING;
+            let end = Instant::now() + READ_DURATION;
             let readers = (0..clients).map(|_| thread::spawn(move || read(server, end)));
             samples.extend(join(readers.collect())?);
         }
@@ -98,7 +98,7 @@ fn compare_posts(marathon: SocketAddrV4, mesos: SocketAddrV4, nginx: SocketAddrV
     let loads = [(mesos, 0), (mesos, READERS), (nginx, READERS)];
     for _ in 0..ROUNDS {
         for ((server, clients), samples) in loads.into_iter().zip(&mut samples) {
-            let end = Instant::now() + POSTING;
+            let end = Instant::now() + POST_DURATION;
             let readers =
                 (0..clients).map(|_| remote_reader(server, end)).collect::<Result<_>>()?;
             while Instant::now() < end {
@@ -131,12 +131,12 @@ type Reader = thread::JoinHandle<Result<Vec<f64>>>;
 /// Starts a thread that keeps reading `/state`. It runs at idle priority, because a real remote client would not
 /// compete with the server for CPU time.
 fn remote_reader(server: SocketAddrV4, end: Instant) -> Result<Reader> {
-    let (tell, told) = std::sync::mpsc::channel();
+    let (sender, receiver) = std::sync::mpsc::channel();
     let reader = thread::spawn(move || {
-        tell.send(rustix::thread::gettid().as_raw_nonzero().to_string())?;
+        sender.send(rustix::thread::gettid().as_raw_nonzero().to_string())?;
         read(server, end)
     });
-    let status = Command::new("chrt").args(["--idle", "--pid", "0"]).arg(told.recv()?).status();
+    let status = Command::new("chrt").args(["--idle", "--pid", "0"]).arg(receiver.recv()?).status();
     let status = status.context("cannot run `chrt`; install util-linux")?;
     ensure!(status.success(), "`chrt` could not lower the priority of a reader");
     Ok(reader)

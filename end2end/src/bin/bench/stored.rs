@@ -90,10 +90,10 @@ struct Cluster {
     total: Resources,
     updates: Vec<StatusUpdate>,
     wants_offers: bool,
-    minted: u64,
+    last_id: u64,
     session: Session,
     leadership: Leadership,
-    written: VecDeque<PendingWrite>,
+    pending_writes: VecDeque<PendingWrite>,
     /// Number of writes proposed so far.
     stored: u64,
 }
@@ -111,10 +111,10 @@ impl Cluster {
             total: Resources::parse("cpus:100000;mem:100000000;disk:1000000;ports:[1000-65000]")?,
             updates: Vec::new(),
             wants_offers: true,
-            minted: 0,
+            last_id: 0,
             session,
             leadership,
-            written: VecDeque::new(),
+            pending_writes: VecDeque::new(),
             stored: 0,
         })
     }
@@ -131,12 +131,11 @@ impl Cluster {
                 "portMappings": [{"containerPort": 80, "hostPort": 0}]},
             "networks": [{"mode": "container/bridge"}], "labels": {"number": number.to_string()},
         });
-        let posted =
-            read(posted.to_string().as_bytes()).map_err(|refusal| anyhow!("{refusal:?}"))?;
-        let definition = RunSpec::parse(posted).map_err(|refusal| anyhow!("{refusal:?}"))?;
-        self.minted += 1;
+        let posted = read(posted.to_string().as_bytes()).map_err(|error| anyhow!("{error:?}"))?;
+        let definition = RunSpec::parse(posted).map_err(|error| anyhow!("{error:?}"))?;
+        self.last_id += 1;
         let change = ChangeApps {
-            request: RequestId(self.minted),
+            request: RequestId(self.last_id),
             changes: vec![AppChange::Create(definition)],
             force: false,
             caller: None,
@@ -165,9 +164,9 @@ impl Cluster {
     }
 
     fn offer(&mut self, agent: usize) -> Offer {
-        self.minted += 1;
+        self.last_id += 1;
         Offer {
-            id: OfferId::new(format!("O{}", self.minted)),
+            id: OfferId::new(format!("O{}", self.last_id)),
             agent: agent_id(agent),
             host: format!("host{agent}").into(),
             resources: self.total.clone(),
@@ -183,7 +182,7 @@ impl Cluster {
         for effect in self.core.apply(self.now, command) {
             match effect {
                 Effect::Persist(write) => writes.push(write),
-                Effect::Call(call) => self.take(call),
+                Effect::Call(call) => self.execute(call),
                 Effect::WakeAt(_)
                 | Effect::Reply { .. }
                 | Effect::Publish(_)
@@ -195,21 +194,21 @@ impl Cluster {
 
     async fn store(&mut self, writes: Vec<RecordWrite>) -> Result<()> {
         self.stored += 1;
-        self.written.push_back(self.session.propose(&self.leadership.fence, writes).await);
-        if self.written.len() > IN_FLIGHT {
-            self.written.pop_front().context("no write is in flight")?.await?;
+        self.pending_writes.push_back(self.session.propose(&self.leadership.fence, writes).await);
+        if self.pending_writes.len() > IN_FLIGHT {
+            self.pending_writes.pop_front().context("no write is in flight")?.await?;
         }
         Ok(())
     }
 
-    fn take(&mut self, call: Call) {
+    fn execute(&mut self, call: Call) {
         match call {
             Call::Revive => self.wants_offers = true,
             Call::Suppress => self.wants_offers = false,
             Call::Accept { launches, .. } => {
                 for task in launches.iter().filter_map(|launch| launch.instance.task.as_ref()) {
-                    let tell = |state| update(&task.id, &task.agent, state);
-                    self.updates.extend([tell(TaskState::Starting), tell(TaskState::Running)]);
+                    let report = |state| update(&task.id, &task.agent, state);
+                    self.updates.extend([report(TaskState::Starting), report(TaskState::Running)]);
                 }
             }
             Call::Kill { .. }
@@ -230,7 +229,7 @@ impl Cluster {
                 break;
             }
         }
-        for write in self.written.drain(..) {
+        for write in self.pending_writes.drain(..) {
             write.await?;
         }
         Ok(())

@@ -21,7 +21,7 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use crate::client::{self, Events};
-use crate::engine::{Ends, Engine};
+use crate::engine::{Engine, ExitEvents};
 use crate::journeys::authority;
 use crate::{Row, median, middle};
 
@@ -36,9 +36,9 @@ const MEMORY_MIB: usize = 32;
 /// Variable that an update adds to the environment of a service.
 const CHANGED: &str = "VERSION=2";
 /// Number of concurrent start calls when using the Docker Engine API directly. Our agents use the same number.
-const STARTS_AT_ONCE: usize = 16;
+const CONCURRENT_STARTS: usize = 16;
 const POLL: Duration = Duration::from_millis(10);
-const PATIENCE: Duration = Duration::from_secs(600);
+const TIMEOUT: Duration = Duration::from_secs(600);
 
 /// Duration of each step in milliseconds, one value per round.
 #[derive(Default)]
@@ -47,8 +47,8 @@ struct Samples {
     scale: Vec<f64>,
     destroy: Vec<f64>,
     /// Step durations up to the last container's exit event, excluding the wait for the orchestrator's confirmation.
-    scale_seen: Vec<f64>,
-    destroy_seen: Vec<f64>,
+    scale_to_exit: Vec<f64>,
+    destroy_to_exit: Vec<f64>,
 }
 
 /// The system being measured: Ekiden, Swarm or direct Docker Engine API calls.
@@ -60,27 +60,27 @@ enum Side<'a> {
 
 /// Runs the whole comparison.
 ///
-/// `most` limits the number of containers and runs a single round, to check that the benchmark works.
-pub(crate) async fn comparison(most: Option<usize>) -> Result<Vec<Row>> {
-    let own = OwnEngine::start(&[], "docker.io/busybox").await?;
-    own.docker(&["swarm", "init", "--advertise-addr", "127.0.0.1"]).await?;
-    let outcome = compare(&own, most).await;
-    own.docker(&["swarm", "leave", "--force"]).await?;
+/// `max_containers` limits the number of containers and runs a single round, to check that the benchmark works.
+pub(crate) async fn comparison(max_containers: Option<usize>) -> Result<Vec<Row>> {
+    let own_engine = OwnEngine::start(&[], "docker.io/busybox").await?;
+    own_engine.docker(&["swarm", "init", "--advertise-addr", "127.0.0.1"]).await?;
+    let outcome = compare(&own_engine, max_containers).await;
+    own_engine.docker(&["swarm", "leave", "--force"]).await?;
     outcome
 }
 
-async fn compare(own: &OwnEngine, most: Option<usize>) -> Result<Vec<Row>> {
-    let engine = Engine::new(&own.socket());
+async fn compare(own_engine: &OwnEngine, max_containers: Option<usize>) -> Result<Vec<Row>> {
+    let engine = Engine::new(&own_engine.socket());
     let mut cluster = Cluster::prepare(1, &["--containerizers=docker"])?;
-    cluster.set("MESOS_DOCKER_SOCKET", &own.socket().display().to_string());
+    cluster.set("MESOS_DOCKER_SOCKET", &own_engine.socket().display().to_string());
     cluster.run().await?;
     let sides = [Side::Ours(&cluster), Side::Swarm(&engine), Side::Plain(&engine)];
     let mut rows = Vec::new();
     for (count, rounds) in COUNTS {
-        if most.is_some_and(|most| count > most) {
+        if max_containers.is_some_and(|max_containers| count > max_containers) {
             continue;
         }
-        let rounds = most.map_or(rounds, |_| 1);
+        let rounds = max_containers.map_or(rounds, |_| 1);
         let mut all = [Samples::default(), Samples::default(), Samples::default()];
         for _ in 0..rounds {
             for (side, samples) in sides.iter().zip(&mut all) {
@@ -90,21 +90,21 @@ async fn compare(own: &OwnEngine, most: Option<usize>) -> Result<Vec<Row>> {
         let [ours, swarm, plain] = all;
         let goal = |times| format!("goal {times} x");
         let what = format!("{count} containers started");
-        let more = format!("{}{}", goal("1.0"), floor(&ours.start, plain.start));
-        rows.push(row(what, ours.start, swarm.start, &more)?);
+        let notes = format!("{}{}", goal("1.0"), floor(&ours.start, plain.start));
+        rows.push(row(what, ours.start, swarm.start, &notes)?);
         if count > 1 {
             let what = format!("{count} containers scaled down to {}", half(count));
-            let seen = seen(ours.scale_seen, swarm.scale_seen);
-            let more = format!("{}{}{seen}", goal("0.4"), floor(&ours.scale, plain.scale));
-            rows.push(row(what, ours.scale, swarm.scale, &more)?);
+            let exits = compare_exits(ours.scale_to_exit, swarm.scale_to_exit);
+            let notes = format!("{}{}{exits}", goal("0.4"), floor(&ours.scale, plain.scale));
+            rows.push(row(what, ours.scale, swarm.scale, &notes)?);
         }
         let what = format!("{} containers destroyed", half(count));
-        let seen = seen(ours.destroy_seen, swarm.destroy_seen);
-        let more = format!("{}{}{seen}", goal("0.4"), floor(&ours.destroy, plain.destroy));
-        rows.push(row(what, ours.destroy, swarm.destroy, &more)?);
+        let exits = compare_exits(ours.destroy_to_exit, swarm.destroy_to_exit);
+        let notes = format!("{}{}{exits}", goal("0.4"), floor(&ours.destroy, plain.destroy));
+        rows.push(row(what, ours.destroy, swarm.destroy, &notes)?);
     }
     let [ours, swarm, _] = &sides;
-    rows.extend(updates(ours, swarm, &engine, most.map_or(UPDATES, |_| 1)).await?);
+    rows.extend(updates(ours, swarm, &engine, max_containers.map_or(UPDATES, |_| 1)).await?);
     Ok(rows)
 }
 
@@ -130,16 +130,16 @@ async fn updates(
 }
 
 /// Builds a row and prints it to stderr immediately, because the full comparison is slow.
-fn row(what: String, ours: Vec<f64>, swarm: Vec<f64>, more: &str) -> Result<Row> {
+fn row(what: String, ours: Vec<f64>, swarm: Vec<f64>, notes: &str) -> Result<Row> {
     let ratio = middle(&ours) / middle(&swarm);
     let ours = format!("{}, {ratio:.2} x", median(ours));
-    let floor = format!("Docker Swarm: {}; {more}", median(swarm));
+    let floor = format!("Docker Swarm: {}; {notes}", median(swarm));
     writeln!(std::io::stderr(), "{what}: {ours}; {floor}")?;
     Ok(Row { what, ours, floor })
 }
 
 /// Compares the times until the engine reports the last container's exit, without the orchestrator's confirmation.
-fn seen(ours: Vec<f64>, swarm: Vec<f64>) -> String {
+fn compare_exits(ours: Vec<f64>, swarm: Vec<f64>) -> String {
     let ratio = middle(&ours) / middle(&swarm);
     format!(
         "; until the last container exited: {} against {}, {ratio:.2} x",
@@ -159,17 +159,17 @@ fn half(count: usize) -> usize {
     count.div_ceil(2)
 }
 
-fn since(start: Instant) -> f64 {
+fn millis_since(start: Instant) -> f64 {
     start.elapsed().as_secs_f64() * 1e3
 }
 
 /// Removes exited containers. Ekiden keeps them for hours by default, whereas Swarm removes them immediately.
-async fn clear(engine: &Engine) -> Result<()> {
+async fn prune(engine: &Engine) -> Result<()> {
     engine.call("POST", "/containers/prune", &Value::Null).await.map(drop)
 }
 
 /// Waits until the engine has `count` containers, including exited ones.
-async fn holds(engine: &Engine, count: usize) -> Result<()> {
+async fn wait_for_containers(engine: &Engine, count: usize) -> Result<()> {
     let start = Instant::now();
     loop {
         let all = engine.call("GET", "/containers/json?all=1", &Value::Null).await?;
@@ -177,20 +177,20 @@ async fn holds(engine: &Engine, count: usize) -> Result<()> {
         if found == count {
             return Ok(());
         }
-        ensure!(start.elapsed() < PATIENCE, "the engine has {found} containers instead of {count}");
+        ensure!(start.elapsed() < TIMEOUT, "the engine has {found} containers instead of {count}");
         tokio::time::sleep(POLL * 10).await;
     }
 }
 
 /// Waits until every running container has printed `up`. Before that, its shell may not have installed the SIGTERM
 /// handler yet and would ignore the signal.
-async fn are_up(engine: &Engine) -> Result<()> {
+async fn wait_until_up(engine: &Engine) -> Result<()> {
     let all = engine.call("GET", "/containers/json", &Value::Null).await?;
     for container in all.as_array().into_iter().flatten() {
         let id = container["Id"].as_str().context("a container has no id")?;
         let (path, start) = (format!("/containers/{id}/logs?stdout=1"), Instant::now());
         while !engine.text("GET", &path, &Value::Null).await?.contains("up") {
-            ensure!(start.elapsed() < PATIENCE, "a container did not print `up` in time");
+            ensure!(start.elapsed() < TIMEOUT, "a container did not print `up` in time");
             tokio::time::sleep(POLL).await;
         }
     }
@@ -198,9 +198,9 @@ async fn are_up(engine: &Engine) -> Result<()> {
 }
 
 /// Waits until `count` containers have exited.
-async fn ended(ends: &mut Ends, count: usize) -> Result<()> {
-    let ended = tokio::time::timeout(PATIENCE, ends.of(count)).await;
-    ended.with_context(|| format!("{count} containers have not exited in time"))?
+async fn wait_for_exits(exits: &mut ExitEvents, count: usize) -> Result<()> {
+    let result = tokio::time::timeout(TIMEOUT, exits.wait_for(count)).await;
+    result.with_context(|| format!("{count} containers have not exited in time"))?
 }
 
 impl Side<'_> {
@@ -214,48 +214,48 @@ impl Side<'_> {
 
     /// Starts `count` containers, stops half of them, then the rest.
     async fn round(&self, engine: &Engine, count: usize, samples: &mut Samples) -> Result<()> {
-        holds(engine, 0).await?;
+        wait_for_containers(engine, 0).await?;
         let mut running = Running::start(self, count, &Value::Null).await?;
         samples.start.push(running.took);
-        are_up(engine).await?;
-        let mut ends = engine.ends().await?;
+        wait_until_up(engine).await?;
+        let mut exits = engine.exit_events().await?;
         if count > 1 {
             let start = Instant::now();
             running.scale(half(count)).await?;
-            ended(&mut ends, count - half(count)).await?;
-            samples.scale_seen.push(since(start));
-            running.is_done().await?;
-            samples.scale.push(since(start));
-            clear(engine).await?;
-            holds(engine, half(count)).await?;
+            wait_for_exits(&mut exits, count - half(count)).await?;
+            samples.scale_to_exit.push(millis_since(start));
+            running.wait_until_done().await?;
+            samples.scale.push(millis_since(start));
+            prune(engine).await?;
+            wait_for_containers(engine, half(count)).await?;
         }
         let start = Instant::now();
         running.destroy().await?;
-        ended(&mut ends, half(count)).await?;
-        samples.destroy_seen.push(since(start));
-        running.is_done().await?;
-        samples.destroy.push(since(start));
-        clear(engine).await?;
-        holds(engine, 0).await
+        wait_for_exits(&mut exits, half(count)).await?;
+        samples.destroy_to_exit.push(millis_since(start));
+        running.wait_until_done().await?;
+        samples.destroy.push(millis_since(start));
+        prune(engine).await?;
+        wait_for_containers(engine, 0).await
     }
 
     /// Milliseconds until all 20 containers have been replaced by a new version.
-    async fn update(&self, engine: &Engine, how: &Value) -> Result<f64> {
-        holds(engine, 0).await?;
-        let mut running = Running::start(self, UPDATED, how).await?;
-        are_up(engine).await?;
-        let mut ends = engine.ends().await?;
+    async fn update(&self, engine: &Engine, update_config: &Value) -> Result<f64> {
+        wait_for_containers(engine, 0).await?;
+        let mut running = Running::start(self, UPDATED, update_config).await?;
+        wait_until_up(engine).await?;
+        let mut exits = engine.exit_events().await?;
         let start = Instant::now();
         running.change().await?;
-        ended(&mut ends, UPDATED).await?;
-        running.is_done().await?;
-        let took = since(start);
-        are_up(engine).await?;
+        wait_for_exits(&mut exits, UPDATED).await?;
+        running.wait_until_done().await?;
+        let took = millis_since(start);
+        wait_until_up(engine).await?;
         running.destroy().await?;
-        ended(&mut ends, UPDATED).await?;
-        running.is_done().await?;
-        clear(engine).await?;
-        holds(engine, 0).await?;
+        wait_for_exits(&mut exits, UPDATED).await?;
+        running.wait_until_done().await?;
+        prune(engine).await?;
+        wait_for_containers(engine, 0).await?;
         Ok(took)
     }
 }
@@ -289,10 +289,10 @@ struct Running<'a> {
 }
 
 impl<'a> Running<'a> {
-    async fn start(side: &Side<'a>, count: usize, how: &Value) -> Result<Self> {
+    async fn start(side: &Side<'a>, count: usize, update_config: &Value) -> Result<Self> {
         let (deployed, took) = match side {
             Side::Ours(cluster) => start_ours(cluster, count).await?,
-            Side::Swarm(engine) => start_swarm(engine, count, how).await?,
+            Side::Swarm(engine) => start_swarm(engine, count, update_config).await?,
             Side::Plain(engine) => start_plain(engine, count).await?,
         };
         Ok(Self { deployed, wanted: count, is_changed: false, took })
@@ -345,16 +345,16 @@ impl<'a> Running<'a> {
     }
 
     /// Waits until Ekiden's deployment has ended, or until Swarm runs the wanted number of tasks.
-    async fn is_done(&mut self) -> Result<()> {
+    async fn wait_until_done(&mut self) -> Result<()> {
         match &mut self.deployed {
             Deployed::Ours { events, .. } => events.deployed().await,
             Deployed::Swarm { engine, .. } if self.is_changed && self.wanted > 0 => {
-                listed(engine, self.wanted, |task| {
+                wait_for_tasks(engine, self.wanted, |task| {
                     task["Spec"]["ContainerSpec"]["Env"][0] == CHANGED
                 })
                 .await
             }
-            Deployed::Swarm { engine, .. } => listed(engine, self.wanted, |_| true).await,
+            Deployed::Swarm { engine, .. } => wait_for_tasks(engine, self.wanted, |_| true).await,
             Deployed::Plain { stops, .. } => {
                 while let Some(stopped) = stops.join_next().await {
                     stopped??;
@@ -380,7 +380,7 @@ async fn start_ours<'a>(cluster: &Cluster, count: usize) -> Result<(Deployed<'a>
     let start = Instant::now();
     client::request(&authority, "POST", "/v2/apps", &app.to_string()).await?;
     events.running(count).await?;
-    let took = since(start);
+    let took = millis_since(start);
     events.deployed().await?;
     Ok((Deployed::Ours { authority, events }, took))
 }
@@ -388,7 +388,7 @@ async fn start_ours<'a>(cluster: &Cluster, count: usize) -> Result<(Deployed<'a>
 async fn start_swarm<'a>(
     engine: &'a Engine,
     count: usize,
-    how: &Value,
+    update_config: &Value,
 ) -> Result<(Deployed<'a>, f64)> {
     let mut spec = json!({
         "Name": "bench",
@@ -400,13 +400,13 @@ async fn start_swarm<'a>(
         "Mode": {"Replicated": {"Replicas": count}},
         "EndpointSpec": {"Ports": [{"Protocol": "tcp", "TargetPort": 80, "PublishMode": "host"}]},
     });
-    if !how.is_null() {
-        spec["UpdateConfig"] = how.clone();
+    if !update_config.is_null() {
+        spec["UpdateConfig"] = update_config.clone();
     }
     let start = Instant::now();
     engine.call("POST", "/services/create", &spec).await?;
-    runs(engine, count).await?;
-    Ok((Deployed::Swarm { engine, spec }, since(start)))
+    wait_for_running(engine, count).await?;
+    Ok((Deployed::Swarm { engine, spec }, millis_since(start)))
 }
 
 async fn start_plain<'a>(engine: &'a Engine, count: usize) -> Result<(Deployed<'a>, f64)> {
@@ -421,15 +421,16 @@ async fn start_plain<'a>(engine: &'a Engine, count: usize) -> Result<(Deployed<'
                     "PortBindings": {"80/tcp": [{"HostIp": "127.0.0.1"}]},
                 },
             });
-            let made = engine.call("POST", "/containers/create", &body).await?;
-            let id = made["Id"].as_str().context("the engine returned no container id")?.to_owned();
+            let created = engine.call("POST", "/containers/create", &body).await?;
+            let id =
+                created["Id"].as_str().context("the engine returned no container id")?.to_owned();
             engine.call("POST", &format!("/containers/{id}/start"), &Value::Null).await?;
             Ok::<_, anyhow::Error>(id)
         })
-        .buffer_unordered(STARTS_AT_ONCE)
+        .buffer_unordered(CONCURRENT_STARTS)
         .try_collect()
         .await?;
-    Ok((Deployed::Plain { engine, ids, stops: JoinSet::new() }, since(start)))
+    Ok((Deployed::Plain { engine, ids, stops: JoinSet::new() }, millis_since(start)))
 }
 
 /// Stops all given containers concurrently.
@@ -451,7 +452,7 @@ async fn update_service(engine: &Engine, spec: &Value) -> Result<()> {
 }
 
 /// Waits until Swarm reports `count` running tasks.
-async fn runs(engine: &Engine, count: usize) -> Result<()> {
+async fn wait_for_running(engine: &Engine, count: usize) -> Result<()> {
     let start = Instant::now();
     loop {
         let services = engine.call("GET", "/services?status=true", &Value::Null).await?;
@@ -459,22 +460,26 @@ async fn runs(engine: &Engine, count: usize) -> Result<()> {
         if usize::try_from(running)? == count {
             return Ok(());
         }
-        ensure!(start.elapsed() < PATIENCE, "{running} tasks are running instead of {count}");
+        ensure!(start.elapsed() < TIMEOUT, "{running} tasks are running instead of {count}");
         tokio::time::sleep(POLL).await;
     }
 }
 
-/// Waits until the swarm lists `wanted` running tasks for which `counts` is true.
-async fn listed(engine: &Engine, wanted: usize, counts: impl Fn(&Value) -> bool) -> Result<()> {
+/// Waits until the swarm lists `wanted` running tasks for which `is_counted` is true.
+async fn wait_for_tasks(
+    engine: &Engine,
+    wanted: usize,
+    is_counted: impl Fn(&Value) -> bool,
+) -> Result<()> {
     let start = Instant::now();
     loop {
         let tasks = engine.call("GET", "/tasks", &Value::Null).await?;
-        let running = |task: &&Value| task["Status"]["State"] == "running" && counts(task);
+        let running = |task: &&Value| task["Status"]["State"] == "running" && is_counted(task);
         let found = tasks.as_array().map_or(0, |tasks| tasks.iter().filter(running).count());
         if found == wanted {
             return Ok(());
         }
-        ensure!(start.elapsed() < PATIENCE, "{found} tasks are running instead of {wanted}");
+        ensure!(start.elapsed() < TIMEOUT, "{found} tasks are running instead of {wanted}");
         tokio::time::sleep(POLL).await;
     }
 }

@@ -18,8 +18,7 @@ async fn cluster_behind(proxy: &EngineProxy) -> Result<Cluster> {
 }
 
 #[tokio::test]
-async fn an_engine_that_is_gone_for_a_while_is_told_in_plain_words_and_costs_no_task() -> Result<()>
-{
+async fn an_engine_outage_is_reported_clearly_and_loses_no_task() -> Result<()> {
     let proxy = EngineProxy::start()?;
     let cluster = cluster_behind(&proxy).await?;
     post(&cluster, "before").await?;
@@ -31,8 +30,8 @@ async fn an_engine_that_is_gone_for_a_while_is_told_in_plain_words_and_costs_no_
         let app = cluster.app("meanwhile").await?;
         let failure = &app["lastTaskFailure"];
         ensure!(failure["state"] == "TASK_FAILED", "{failure}");
-        let words = failure["message"].as_str().context("no message")?;
-        ensure!(words.contains("no Docker engine answers at unix://"), "{words}");
+        let message = failure["message"].as_str().context("no message")?;
+        ensure!(message.contains("no Docker engine answers at unix://"), "{message}");
         Ok(())
     })
     .await?;
@@ -57,7 +56,7 @@ async fn an_engine_that_is_gone_for_a_while_is_told_in_plain_words_and_costs_no_
 }
 
 #[tokio::test]
-async fn an_engine_that_hangs_holds_up_its_own_work_and_nothing_else() -> Result<()> {
+async fn a_hung_engine_blocks_only_container_operations() -> Result<()> {
     let proxy = EngineProxy::start()?;
     let cluster = cluster_behind(&proxy).await?;
     for id in ["ends", "stays"] {
@@ -77,7 +76,7 @@ async fn an_engine_that_hangs_holds_up_its_own_work_and_nothing_else() -> Result
     .await?;
     // An agent that is restarted now must not wait forever for the engine.
     cluster.kill_process("agent-1").await?;
-    cluster.order("start", "agent-1").await?;
+    cluster.control("start", "agent-1").await?;
     until_active(&cluster, 1).await?;
     let agent = format!("http://{}:5051/state", cluster.agent_host(1));
     ensure!(get(&agent).await?.status == 200, "the agent does not answer");
@@ -96,13 +95,13 @@ async fn an_engine_that_hangs_holds_up_its_own_work_and_nothing_else() -> Result
 }
 
 #[tokio::test]
-async fn a_container_ended_by_hand_is_told_at_once_and_replaced() -> Result<()> {
+async fn a_manually_stopped_container_is_reported_and_replaced() -> Result<()> {
     let cluster = Cluster::start(1).await?;
     post(&cluster, "victim").await?;
-    let all = [["rm", "--force"], ["stop", "--time=0"], ["kill", "--signal=KILL"]];
-    for (before, words) in all.iter().enumerate() {
+    let commands = [["rm", "--force"], ["stop", "--time=0"], ["kill", "--signal=KILL"]];
+    for (round, args) in commands.iter().enumerate() {
         let task = running_task(&cluster, "victim").await?;
-        started(&cluster, "agent-1", "victim", before + 1).await?;
+        started(&cluster, "agent-1", "victim", round + 1).await?;
         let name = containers(&cluster, "victim")
             .await?
             .iter()
@@ -110,17 +109,18 @@ async fn a_container_ended_by_hand_is_told_at_once_and_replaced() -> Result<()> 
             .context("no container is running")?
             .name()
             .to_owned();
-        docker(&[words[0], words[1], &name]).await?;
+        docker(&[args[0], args[1], &name]).await?;
         let ended = tokio::time::Instant::now();
         until("the end of the task is reported", Duration::from_secs(30), async || {
             let state = master_state_of(&cluster, &task).await?;
             // `docker stop` sends SIGTERM first, so the command may exit cleanly and be reported as finished.
-            let is_end = state == "TASK_FAILED" || (words[0] == "stop" && state == "TASK_FINISHED");
-            ensure!(is_end, "{state}");
+            let is_terminal =
+                state == "TASK_FAILED" || (args[0] == "stop" && state == "TASK_FINISHED");
+            ensure!(is_terminal, "{state}");
             Ok(())
         })
         .await?;
-        println!("`docker {}` was reported after {} ms", words[0], ended.elapsed().as_millis());
+        println!("`docker {}` was reported after {} ms", args[0], ended.elapsed().as_millis());
         until("the task is replaced", Duration::from_secs(30), async || {
             let now = running_task(&cluster, "victim").await?;
             ensure!(now != task, "{now}");
@@ -128,14 +128,14 @@ async fn a_container_ended_by_hand_is_told_at_once_and_replaced() -> Result<()> 
         })
         .await?;
     }
-    started(&cluster, "agent-1", "victim", all.len() + 1).await
+    started(&cluster, "agent-1", "victim", commands.len() + 1).await
 }
 
 #[tokio::test]
-async fn a_start_that_the_engine_carries_out_after_it_was_given_up_leaves_nothing() -> Result<()> {
+async fn an_abandoned_start_call_leaves_no_container_behind() -> Result<()> {
     let proxy = EngineProxy::start()?;
     let cluster = cluster_behind(&proxy).await?;
-    let told = async |id: &str| {
+    let failed_task = async |id: &str| {
         until("the failed launch is reported", Duration::from_secs(30), async || {
             let failure = cluster.app(id).await?["lastTaskFailure"].take();
             ensure!(failure["state"] == "TASK_FAILED", "{failure}");
@@ -150,14 +150,14 @@ async fn a_start_that_the_engine_carries_out_after_it_was_given_up_leaves_nothin
     };
 
     // The engine starts the container after the agent has given up, but before the agent removes it.
-    let mut start = proxy.hold("POST", "/start", Where::BeforeTheEngine);
-    let mut removal = proxy.hold("DELETE", "/containers/mesos-", Where::BeforeTheEngine);
+    let mut start = proxy.hold("POST", "/start", Where::BeforeEngine);
+    let mut removal = proxy.hold("DELETE", "/containers/mesos-", Where::BeforeEngine);
     post(&cluster, "early").await?;
     start.reached().await?;
     start.hang_up();
     removal.reached().await.context("the agent does not remove the container")?;
     start.release();
-    let lost = told("early").await?;
+    let lost = failed_task("early").await?;
     until("the engine has started the container", Duration::from_secs(30), async || {
         ensure!(
             state_of(&lost).await?.as_deref() == Some("running"),
@@ -177,11 +177,11 @@ async fn a_start_that_the_engine_carries_out_after_it_was_given_up_leaves_nothin
     running_task(&cluster, "early").await?;
 
     // The engine receives the start call only after the container has been removed.
-    let mut start = proxy.hold("POST", "/start", Where::BeforeTheEngine);
+    let mut start = proxy.hold("POST", "/start", Where::BeforeEngine);
     post(&cluster, "late").await?;
     start.reached().await?;
     start.hang_up();
-    let lost = told("late").await?;
+    let lost = failed_task("late").await?;
     until("the container is removed", Duration::from_secs(60), async || {
         ensure!(state_of(&lost).await?.is_none(), "the container still exists");
         Ok(())
@@ -190,12 +190,12 @@ async fn a_start_that_the_engine_carries_out_after_it_was_given_up_leaves_nothin
     start.release();
     // `early` may count two starts: besides the replacement, its first container ran until it was removed and usually
     // had time to write its marker file.
-    for (id, most) in [("early", 2), ("late", 1)] {
+    for (id, max_starts) in [("early", 2), ("late", 1)] {
         running_task(&cluster, id).await?;
         until("the new container has been started", Duration::from_secs(60), async || {
             let (states, starts) = (states(&cluster, id).await?, starts(&cluster, "agent-1", id));
             ensure!(states == ["running"], "containers of `{id}`: {states:?}");
-            ensure!((1..=most).contains(&starts), "`{id}` was started {starts} times");
+            ensure!((1..=max_starts).contains(&starts), "`{id}` was started {starts} times");
             Ok(())
         })
         .await?;

@@ -16,11 +16,11 @@ async fn cluster_on(engine: &OwnEngine) -> Result<Cluster> {
 
 /// The running containers of an app on this engine.
 async fn running(engine: &OwnEngine, id: &str) -> Result<Vec<Container>> {
-    let of_app = |container: &Container| {
+    let belongs_to_app = |container: &Container| {
         let task = container.label("ekiden.task");
         container.state() == "running" && task.split_once('.').is_some_and(|(app, _)| app == id)
     };
-    Ok(engine.containers().await?.into_iter().filter(of_app).collect())
+    Ok(engine.containers().await?.into_iter().filter(belongs_to_app).collect())
 }
 
 /// Waits until the app has one task and one running container that belongs to it; returns the task id.
@@ -39,7 +39,7 @@ async fn runs_once(cluster: &Cluster, engine: &OwnEngine, id: &str) -> Result<St
 }
 
 #[tokio::test]
-async fn containers_that_outlive_their_engine_stay_the_same_tasks() -> Result<()> {
+async fn tasks_survive_an_engine_restart_with_live_restore() -> Result<()> {
     let mut engine = OwnEngine::start(&["--live-restore"], IMAGE).await?;
     let cluster = cluster_on(&engine).await?;
     post(&cluster, "lives").await?;
@@ -72,7 +72,7 @@ async fn containers_that_outlive_their_engine_stay_the_same_tasks() -> Result<()
 }
 
 #[tokio::test]
-async fn containers_that_end_with_their_engine_are_told_and_replaced_once() -> Result<()> {
+async fn containers_that_die_with_the_engine_are_reported_and_replaced_once() -> Result<()> {
     let mut engine = OwnEngine::start(&[], IMAGE).await?;
     let cluster = cluster_on(&engine).await?;
     post(&cluster, "dies").await?;

@@ -37,7 +37,7 @@ async fn kill_and_start(cluster: &Cluster, mut held: Held, fate: Fate) -> Result
         Fate::Done => held.take().context("the call was released already")?.release(),
         Fate::Late => {}
     }
-    cluster.order("start", "agent-1").await?;
+    cluster.control("start", "agent-1").await?;
     until_active(cluster, 1).await?;
     if let Some(late) = held {
         late.release();
@@ -46,20 +46,20 @@ async fn kill_and_start(cluster: &Cluster, mut held: Held, fate: Fate) -> Result
 }
 
 #[tokio::test]
-async fn at_each_step_of_a_launch_the_task_runs_once_and_is_the_same() -> Result<()> {
+async fn a_task_starts_exactly_once_if_the_agent_dies_at_any_launch_step() -> Result<()> {
     let proxy = EngineProxy::start()?;
     let cluster = cluster_behind(&proxy, 1).await?;
     let steps = [
-        ("looking", "GET", "/images/", Where::BeforeTheEngine, Fate::Lost),
-        ("creating-lost", "POST", "/containers/create", Where::BeforeTheEngine, Fate::Lost),
-        ("creating-done", "POST", "/containers/create", Where::BeforeTheEngine, Fate::Done),
-        ("creating-late", "POST", "/containers/create", Where::BeforeTheEngine, Fate::Late),
-        ("created", "POST", "/containers/create", Where::AfterTheEngine, Fate::Done),
-        ("starting-lost", "POST", "/start", Where::BeforeTheEngine, Fate::Lost),
-        ("starting-done", "POST", "/start", Where::BeforeTheEngine, Fate::Done),
-        ("starting-late", "POST", "/start", Where::BeforeTheEngine, Fate::Late),
-        ("started", "POST", "/start", Where::AfterTheEngine, Fate::Done),
-        ("describing", "GET", "/containers/mesos-", Where::BeforeTheEngine, Fate::Lost),
+        ("looking", "GET", "/images/", Where::BeforeEngine, Fate::Lost),
+        ("creating-lost", "POST", "/containers/create", Where::BeforeEngine, Fate::Lost),
+        ("creating-done", "POST", "/containers/create", Where::BeforeEngine, Fate::Done),
+        ("creating-late", "POST", "/containers/create", Where::BeforeEngine, Fate::Late),
+        ("created", "POST", "/containers/create", Where::AfterEngine, Fate::Done),
+        ("starting-lost", "POST", "/start", Where::BeforeEngine, Fate::Lost),
+        ("starting-done", "POST", "/start", Where::BeforeEngine, Fate::Done),
+        ("starting-late", "POST", "/start", Where::BeforeEngine, Fate::Late),
+        ("started", "POST", "/start", Where::AfterEngine, Fate::Done),
+        ("describing", "GET", "/containers/mesos-", Where::BeforeEngine, Fate::Lost),
     ];
     for (id, method, path, place, fate) in steps {
         let held = proxy.hold(method, path, place);
@@ -83,13 +83,13 @@ async fn at_each_step_of_a_launch_the_task_runs_once_and_is_the_same() -> Result
 }
 
 #[tokio::test]
-async fn at_each_step_of_a_stop_the_container_ends_and_stays_ended() -> Result<()> {
+async fn a_container_stays_stopped_if_the_agent_dies_at_any_stop_step() -> Result<()> {
     let proxy = EngineProxy::start()?;
     let cluster = cluster_behind(&proxy, 1).await?;
     let steps = [
-        ("stopping-lost", Where::BeforeTheEngine, Fate::Lost),
-        ("stopping-done", Where::BeforeTheEngine, Fate::Done),
-        ("stopped", Where::AfterTheEngine, Fate::Done),
+        ("stopping-lost", Where::BeforeEngine, Fate::Lost),
+        ("stopping-done", Where::BeforeEngine, Fate::Done),
+        ("stopped", Where::AfterEngine, Fate::Done),
     ];
     for (id, place, fate) in steps {
         post(&cluster, id).await?;
@@ -112,15 +112,15 @@ async fn at_each_step_of_a_stop_the_container_ends_and_stays_ended() -> Result<(
 }
 
 #[tokio::test]
-async fn a_launch_killed_while_the_agent_is_dead_starts_nothing() -> Result<()> {
+async fn a_launch_cancelled_while_the_agent_is_down_leaves_nothing_running() -> Result<()> {
     let proxy = EngineProxy::start()?;
     let cluster = cluster_behind(&proxy, 1).await?;
-    let mut held = proxy.hold("POST", "/containers/create", Where::BeforeTheEngine);
+    let mut held = proxy.hold("POST", "/containers/create", Where::BeforeEngine);
     post(&cluster, "unwanted").await?;
     held.reached().await?;
     cluster.kill_process("agent-1").await?;
     delete(&cluster.marathon("/v2/apps/unwanted?force=true")).await?.expect(200)?;
-    cluster.order("start", "agent-1").await?;
+    cluster.control("start", "agent-1").await?;
     held.release();
     cluster.idle().await?;
     until("no container of the app is left running", Duration::from_secs(30), async || {
@@ -132,7 +132,7 @@ async fn a_launch_killed_while_the_agent_is_dead_starts_nothing() -> Result<()> 
 }
 
 #[tokio::test]
-async fn what_a_container_says_while_its_agent_is_dead_is_in_the_sandbox_later() -> Result<()> {
+async fn output_written_while_the_agent_is_down_reaches_the_sandbox() -> Result<()> {
     let cluster = Cluster::start(1).await?;
     post(&cluster, "counts").await?;
     let task = running_task(&cluster, "counts").await?;
@@ -149,7 +149,7 @@ async fn what_a_container_says_while_its_agent_is_dead_is_in_the_sandbox_later()
         })
         .await?;
         ensure!(counted_lines(&sandbox)? == at_death, "`stdout` grows although the agent is down");
-        cluster.order("start", "agent-1").await?;
+        cluster.control("start", "agent-1").await?;
         until("the sandbox has caught up", Duration::from_secs(30), async || {
             let lines = counted_lines(&sandbox)?;
             ensure!(lines > at_death + 10, "{lines} lines, {at_death} when the agent was killed");
@@ -173,12 +173,11 @@ async fn what_a_container_says_while_its_agent_is_dead_is_in_the_sandbox_later()
 }
 
 #[tokio::test]
-async fn an_agent_stopped_again_and_again_while_tasks_start_loses_and_doubles_nothing() -> Result<()>
-{
+async fn repeated_agent_restarts_during_launches_lose_and_duplicate_no_task() -> Result<()> {
     const INSTANCES: u64 = 12;
     let cluster = Cluster::start(1).await?;
     let app = json!({
-        "id": "/many", "cpus": 0.01, "mem": 16, "instances": INSTANCES, "cmd": COUNTS,
+        "id": "/many", "cpus": 0.01, "mem": 16, "instances": INSTANCES, "cmd": COUNTER_SCRIPT,
         "backoffSeconds": 1, "maxLaunchDelaySeconds": 2,
         "container": {"type": "DOCKER", "docker": {"image": "docker.io/busybox", "network": "HOST"}}
     });
@@ -192,12 +191,12 @@ async fn an_agent_stopped_again_and_again_while_tasks_start_loses_and_doubles_no
             Ok(())
         })
         .await?;
-        cluster.order("stop", "agent-1").await?;
-        cluster.order("start", "agent-1").await?;
+        cluster.control("stop", "agent-1").await?;
+        cluster.control("start", "agent-1").await?;
     }
     let app = cluster.settled("many", INSTANCES).await?;
     ensure!(app["lastTaskFailure"].is_null(), "{}", app["lastTaskFailure"]);
-    let made = sandboxes(&cluster, "agent-1", "many").len();
-    ensure!(made == 12, "{made} tasks were launched for {INSTANCES} instances");
+    let launched = sandboxes(&cluster, "agent-1", "many").len();
+    ensure!(launched == 12, "{launched} tasks were launched for {INSTANCES} instances");
     ran(&cluster, "agent-1", "many", 12).await
 }

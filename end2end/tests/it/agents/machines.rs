@@ -9,7 +9,7 @@ use serde_json::json;
 use super::*;
 
 /// The app's tasks, each with the host that it runs on.
-async fn placed(cluster: &Cluster, id: &str) -> Result<Vec<(String, String)>> {
+async fn placements(cluster: &Cluster, id: &str) -> Result<Vec<(String, String)>> {
     let app = cluster.app(id).await?;
     let tasks = app["tasks"].as_array().context("no tasks")?;
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
@@ -17,7 +17,7 @@ async fn placed(cluster: &Cluster, id: &str) -> Result<Vec<(String, String)>> {
 }
 
 #[tokio::test]
-async fn a_lost_machine_takes_nothing_with_it_that_is_not_its_own() -> Result<()> {
+async fn killing_a_machine_spares_the_containers_of_other_agents_and_clusters() -> Result<()> {
     let (cluster, other) = (Cluster::start(2).await?, Cluster::start(1).await?);
     post(&cluster, "both").await?;
     running_task(&cluster, "both").await?;
@@ -26,7 +26,7 @@ async fn a_lost_machine_takes_nothing_with_it_that_is_not_its_own() -> Result<()
     cluster.settled("both", 2).await?;
     post(&other, "both").await?;
     let foreign = running_task(&other, "both").await?;
-    let before = placed(&cluster, "both").await?;
+    let before = placements(&cluster, "both").await?;
     let on = |number: u8| {
         let host = cluster.agent_host(number);
         before.iter().find(|(_, at)| *at == host).map(|(task, _)| task.clone())
@@ -34,8 +34,8 @@ async fn a_lost_machine_takes_nothing_with_it_that_is_not_its_own() -> Result<()
     let (lost, kept) =
         (on(1).context("agent-1 has no task")?, on(2).context("agent-2 has no task")?);
 
-    let said = cluster.order("kill", "agent-1").await?;
-    ensure!(said.contains("killed agent-1, 1 container"), "{said}");
+    let output = cluster.control("kill", "agent-1").await?;
+    ensure!(output.contains("killed agent-1, 1 container"), "{output}");
     let state_of = |all: &[Container], task: &str| {
         let found = all.iter().find(|container| container.label("ekiden.task") == task);
         found.map(|container| container.state().to_owned())
@@ -53,7 +53,7 @@ async fn a_lost_machine_takes_nothing_with_it_that_is_not_its_own() -> Result<()
 
     // The machine comes back before the master has declared it lost. Its dead tasks are reported as failed and
     // replaced.
-    cluster.order("start", "agent-1").await?;
+    cluster.control("start", "agent-1").await?;
     until("the lost task is reported as failed", Duration::from_secs(30), async || {
         let state = master_state_of(&cluster, &lost).await?;
         ensure!(state == "TASK_FAILED", "{state}");
@@ -61,7 +61,7 @@ async fn a_lost_machine_takes_nothing_with_it_that_is_not_its_own() -> Result<()
     })
     .await?;
     cluster.settled("both", 2).await?;
-    let after = placed(&cluster, "both").await?;
+    let after = placements(&cluster, "both").await?;
     ensure!(
         after.iter().any(|(task, _)| *task == kept),
         "the surviving task was replaced: {after:?}"
@@ -79,7 +79,7 @@ async fn a_lost_machine_takes_nothing_with_it_that_is_not_its_own() -> Result<()
 
     // The other cluster's agent is restarted on the same engine. It must only pick up its own containers.
     other.kill_process("agent-1").await?;
-    other.order("start", "agent-1").await?;
+    other.control("start", "agent-1").await?;
     until_active(&other, 1).await?;
     ensure!(
         running_task(&other, "both").await? == foreign,
@@ -91,21 +91,21 @@ async fn a_lost_machine_takes_nothing_with_it_that_is_not_its_own() -> Result<()
 }
 
 #[tokio::test]
-async fn a_machine_that_was_given_up_comes_back_without_its_dead() -> Result<()> {
+async fn a_lost_machine_reports_its_dead_tasks_as_failed_when_it_returns() -> Result<()> {
     let cluster = Cluster::start(2).await?;
     post(&cluster, "moves").await?;
     let task = running_task(&cluster, "moves").await?;
-    let host = placed(&cluster, "moves").await?.remove(0).1;
+    let host = placements(&cluster, "moves").await?.remove(0).1;
     let agent = if host == cluster.agent_host(1) { "agent-1" } else { "agent-2" };
-    cluster.order("kill", agent).await?;
+    cluster.control("kill", agent).await?;
     until("the task is replaced", Duration::from_secs(60), async || {
-        let now = placed(&cluster, "moves").await?;
+        let now = placements(&cluster, "moves").await?;
         let is_elsewhere = now.iter().any(|(id, at)| *id != task && *at != host);
         ensure!(is_elsewhere, "{now:?}");
         Ok(())
     })
     .await?;
-    cluster.order("start", agent).await?;
+    cluster.control("start", agent).await?;
     until_active(&cluster, 2).await?;
     until("the dead task is reported as failed", Duration::from_secs(30), async || {
         let state = master_state_of(&cluster, &task).await?;
@@ -122,20 +122,20 @@ async fn a_machine_that_was_given_up_comes_back_without_its_dead() -> Result<()>
 
 /// Name of the agent that runs the app's only task.
 async fn agent_of(cluster: &Cluster, id: &str) -> Result<&'static str> {
-    let host = placed(cluster, id).await?.remove(0).1;
+    let host = placements(cluster, id).await?.remove(0).1;
     Ok(if host == cluster.agent_host(1) { "agent-1" } else { "agent-2" })
 }
 
 /// The agent's process is down while its container keeps running; then the agent comes back.
 #[tokio::test]
-async fn a_task_that_was_replaced_is_ended_when_its_agent_comes_back_with_it() -> Result<()> {
+async fn a_replaced_task_is_killed_when_its_agent_returns() -> Result<()> {
     let cluster = Cluster::start(2).await?;
     post(&cluster, "moves").await?;
     let task = running_task(&cluster, "moves").await?;
     let agent = agent_of(&cluster, "moves").await?;
     cluster.kill_process(agent).await?;
     let replaced = async || {
-        let now = placed(&cluster, "moves").await?;
+        let now = placements(&cluster, "moves").await?;
         ensure!(now.iter().all(|(id, _)| *id != task) && now.len() == 1, "{now:?}");
         Ok(())
     };
@@ -146,7 +146,7 @@ async fn a_task_that_was_replaced_is_ended_when_its_agent_comes_back_with_it() -
         "the old container has exited"
     );
 
-    cluster.order("start", agent).await?;
+    cluster.control("start", agent).await?;
     until_active(&cluster, 2).await?;
     until("the old container is stopped", Duration::from_secs(60), async || {
         let running = cluster.running("docker.io/busybox").await?;
@@ -165,7 +165,7 @@ async fn a_task_that_was_replaced_is_ended_when_its_agent_comes_back_with_it() -
 }
 
 #[tokio::test]
-async fn a_task_that_is_waited_for_is_the_same_when_its_agent_comes_back() -> Result<()> {
+async fn an_unreachable_task_is_kept_if_the_unreachable_strategy_is_disabled() -> Result<()> {
     let cluster = Cluster::start(2).await?;
     post_with(&cluster, "stays", &json!({"unreachableStrategy": "disabled"})).await?;
     let task = running_task(&cluster, "stays").await?;
@@ -180,7 +180,7 @@ async fn a_task_that_is_waited_for_is_the_same_when_its_agent_comes_back() -> Re
     let app = cluster.app("stays").await?;
     ensure!(app["tasks"].as_array().is_some_and(|tasks| tasks.len() == 1), "{}", app["tasks"]);
 
-    cluster.order("start", agent).await?;
+    cluster.control("start", agent).await?;
     until_active(&cluster, 2).await?;
     ensure!(running_task(&cluster, "stays").await? == task, "the task was replaced");
     ran_once(&cluster, agent, "stays").await

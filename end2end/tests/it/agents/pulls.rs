@@ -13,10 +13,10 @@ use serde_json::json;
 
 use super::*;
 
-/// Posts an app that runs [`COUNTS`] with an image from the registry.
+/// Posts an app that runs [`COUNTER_SCRIPT`] with an image from the registry.
 async fn post_image(cluster: &Cluster, id: &str, image: &str, instances: u64) -> Result<()> {
     let app = json!({
-        "id": format!("/{id}"), "cpus": 0.01, "mem": 32, "instances": instances, "cmd": COUNTS,
+        "id": format!("/{id}"), "cpus": 0.01, "mem": 32, "instances": instances, "cmd": COUNTER_SCRIPT,
         "backoffSeconds": 1, "maxLaunchDelaySeconds": 2,
         "container": {"type": "DOCKER", "docker": {"image": image, "network": "HOST"}}
     });
@@ -25,13 +25,13 @@ async fn post_image(cluster: &Cluster, id: &str, image: &str, instances: u64) ->
 }
 
 #[tokio::test]
-async fn an_agent_killed_while_it_pulls_runs_the_task_once_when_it_is_back() -> Result<()> {
+async fn an_agent_killed_during_a_pull_runs_the_task_once_after_restarting() -> Result<()> {
     let mut registry = Registry::start().await?;
     let image = registry.push("killed").await?;
     let cluster = Cluster::start(1).await?;
     registry.close();
     post_image(&cluster, "pulled", &image, 1).await?;
-    registry.has_stopped(1).await?;
+    registry.wait_for_stalls(1).await?;
     let app = cluster.app("pulled").await?;
     let task = app["tasks"][0]["id"].as_str().context("no task")?.to_owned();
 
@@ -40,9 +40,9 @@ async fn an_agent_killed_while_it_pulls_runs_the_task_once_when_it_is_back() -> 
         containers(&cluster, "pulled").await?.is_empty(),
         "a container exists before its image was pulled"
     );
-    cluster.order("start", "agent-1").await?;
+    cluster.control("start", "agent-1").await?;
     until_active(&cluster, 1).await?;
-    registry.has_stopped(2).await.context("the restarted agent does not pull the image")?;
+    registry.wait_for_stalls(2).await.context("the restarted agent does not pull the image")?;
     registry.open();
     ensure!(running_task(&cluster, "pulled").await? == task, "the task was replaced");
     ran_once(&cluster, "agent-1", "pulled").await
@@ -55,7 +55,7 @@ async fn a_task_killed_while_its_image_is_pulled_ends_at_once_and_never_starts()
     let cluster = Cluster::start(1).await?;
     registry.close();
     post_image(&cluster, "unwanted", &image, 1).await?;
-    registry.has_stopped(1).await?;
+    registry.wait_for_stalls(1).await?;
     let app = cluster.app("unwanted").await?;
     let task = app["tasks"][0]["id"].as_str().context("no task")?.to_owned();
 
@@ -75,7 +75,7 @@ async fn a_task_killed_while_its_image_is_pulled_ends_at_once_and_never_starts()
 }
 
 #[tokio::test]
-async fn a_pull_that_hangs_or_fails_holds_up_no_other_app() -> Result<()> {
+async fn a_hung_or_failed_pull_does_not_block_other_apps() -> Result<()> {
     let mut registry = Registry::start().await?;
     let cluster = Cluster::start(1).await?;
     registry.close();
@@ -83,7 +83,7 @@ async fn a_pull_that_hangs_or_fails_holds_up_no_other_app() -> Result<()> {
     // stalls: the engine, which all tests share, downloads at most three layers at a time.
     let image = registry.push("slow").await?;
     post_image(&cluster, "slow", &image, 20).await?;
-    registry.has_stopped(1).await?;
+    registry.wait_for_stalls(1).await?;
     post(&cluster, "quick").await?;
     running_task(&cluster, "quick").await?;
 
@@ -92,9 +92,9 @@ async fn a_pull_that_hangs_or_fails_holds_up_no_other_app() -> Result<()> {
         let app = cluster.app("unknown").await?;
         let failure = &app["lastTaskFailure"];
         ensure!(failure["state"] == "TASK_FAILED", "{failure}");
-        let words = failure["message"].as_str().context("no message")?;
-        ensure!(words.contains("failed to pull image"), "{words}");
-        ensure!(words.contains("no-such-image"), "{words}");
+        let message = failure["message"].as_str().context("no message")?;
+        ensure!(message.contains("failed to pull image"), "{message}");
+        ensure!(message.contains("no-such-image"), "{message}");
         Ok(())
     })
     .await?;

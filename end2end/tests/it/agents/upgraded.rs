@@ -19,7 +19,7 @@ use tokio::{
 
 use super::*;
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 /// Kill grace period of the command that ignores SIGTERM.
 const GRACE: Duration = Duration::from_secs(2);
 
@@ -27,17 +27,17 @@ const GRACE: Duration = Duration::from_secs(2);
 const SLOW_TO_EXIT: &str = "echo started >> marker; trap 'sleep 1; echo bye; exit 0' TERM; \
                                  i=0; while true; do i=$((i+1)); echo line $i; sleep 0.1; done";
 /// Exits when the test creates the file `go`. The replacement task keeps running, because its sandbox has no such file.
-const ENDS: &str =
+const EXITS_ON_REQUEST: &str =
     "echo started >> marker; until mv go gone 2> /dev/null; do sleep 0.1; done; exit 7";
 const STUBBORN: &str = "echo started >> marker; trap '' TERM; while true; do sleep 0.1; done";
 
 /// Posts an app without a container, waits until it runs, and returns its task id.
-async fn post_command(cluster: &Cluster, id: &str, line: &str, more: &Value) -> Result<String> {
+async fn post_command(cluster: &Cluster, id: &str, cmd: &str, overrides: &Value) -> Result<String> {
     let mut app = json!({
-        "id": format!("/{id}"), "cpus": 0.01, "mem": 16, "cmd": line,
+        "id": format!("/{id}"), "cpus": 0.01, "mem": 16, "cmd": cmd,
         "backoffSeconds": 1, "maxLaunchDelaySeconds": 2,
     });
-    for (name, value) in more.as_object().into_iter().flatten() {
+    for (name, value) in overrides.as_object().into_iter().flatten() {
         app[name] = value.clone();
     }
     send("POST", &cluster.marathon("/v2/apps"), &app).await?.expect(201)?;
@@ -45,27 +45,28 @@ async fn post_command(cluster: &Cluster, id: &str, line: &str, more: &Value) -> 
 }
 
 /// The arguments of a process.
-fn words_of(pid: u32) -> Vec<String> {
+fn args_of(pid: u32) -> Vec<String> {
     let line = fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default();
-    line.split(|byte| *byte == 0).map(|word| String::from_utf8_lossy(word).into_owned()).collect()
+    line.split(|byte| *byte == 0).map(|arg| String::from_utf8_lossy(arg).into_owned()).collect()
 }
 
 /// Path of the binary that the agent process is running.
-fn agents_file(cluster: &Cluster) -> Result<String> {
+fn agent_binary(cluster: &Cluster) -> Result<String> {
     let nodes = cluster.nodes()?;
-    let agent = nodes.into_iter().find(|pid| words_of(*pid).get(1).is_some_and(|it| it == "agent"));
-    file_of(agent.context("no agent is running")?)
+    let agent = nodes.into_iter().find(|pid| args_of(*pid).get(1).is_some_and(|it| it == "agent"));
+    binary_of(agent.context("no agent is running")?)
 }
 
 /// Path of a process's binary, as reported by the kernel.
-fn file_of(pid: u32) -> Result<String> {
+fn binary_of(pid: u32) -> Result<String> {
     Ok(fs::read_link(format!("/proc/{pid}/exe"))?.display().to_string())
 }
 
 /// Process ids of the executors that supervise command tasks, excluding those that only run a health check.
 fn executors(cluster: &Cluster) -> BTreeSet<u32> {
-    let looks_after = |pid: &u32| words_of(*pid).get(1).is_some_and(|order| order == "run");
-    commands::executors(cluster.data()).into_iter().filter(looks_after).collect()
+    let is_supervisor =
+        |pid: &u32| args_of(*pid).get(1).is_some_and(|subcommand| subcommand == "run");
+    commands::executors(cluster.data()).into_iter().filter(is_supervisor).collect()
 }
 
 /// The executor programs in the agent's work folder.
@@ -92,7 +93,7 @@ impl Events {
             .kill_on_drop(true)
             .spawn()?;
         let events = Self { folder, _curl: curl };
-        until("the event stream is attached", PATIENCE, async || {
+        until("the event stream is attached", TIMEOUT, async || {
             ensure!(events.text()?.contains("event_stream_attached"), "there is no event yet");
             Ok(())
         })
@@ -109,9 +110,9 @@ impl Events {
         let text = self.text()?;
         let events = text.lines().filter_map(|line| line.strip_prefix("data: "));
         let events = events.filter_map(|event| serde_json::from_str::<Value>(event).ok());
-        let of_task = events
+        let updates = events
             .filter(|event| event["eventType"] == "status_update_event" && event["taskId"] == task);
-        Ok(of_task.map(|it| it["taskStatus"].as_str().unwrap_or_default().to_owned()).collect())
+        Ok(updates.map(|it| it["taskStatus"].as_str().unwrap_or_default().to_owned()).collect())
     }
 }
 
@@ -119,7 +120,7 @@ impl Events {
 async fn keeps_counting(cluster: &Cluster, id: &str) -> Result<()> {
     let sandbox = sandboxes(cluster, "agent-1", id).remove(0);
     let before = counted_lines(&sandbox)?;
-    until(&format!("`{id}` prints more lines"), PATIENCE, async || {
+    until(&format!("`{id}` prints more lines"), TIMEOUT, async || {
         let now = counted_lines(&sandbox)?;
         ensure!(now >= before + 5, "{now} lines, {before} before");
         Ok(())
@@ -129,7 +130,7 @@ async fn keeps_counting(cluster: &Cluster, id: &str) -> Result<()> {
 
 /// Waits until the task is reported in this terminal state, exactly once.
 async fn is_reported(cluster: &Cluster, events: &Events, task: &str, state: &str) -> Result<()> {
-    until("the end of the task is reported", PATIENCE, async || {
+    until("the end of the task is reported", TIMEOUT, async || {
         let found = master_state_of(cluster, task).await?;
         ensure!(found == state, "{found}");
         let ends: Vec<_> = events.states(task)?.into_iter().filter(|it| !is_alive(it)).collect();
@@ -152,7 +153,7 @@ enum End {
     Killed,
 }
 
-async fn an_agent_is_upgraded(end: End) -> Result<()> {
+async fn upgrade_agent(end: End) -> Result<()> {
     let installed = Installed::earlier()?;
     let volume = TempDir::with_prefix("ekiden-upgrade-")?;
     let volume_name =
@@ -162,51 +163,51 @@ async fn an_agent_is_upgraded(end: End) -> Result<()> {
     cluster.run().await?;
     let events = Events::of(&cluster).await?;
     ensure!(
-        agents_file(&cluster)? == installed.path().display().to_string(),
-        "the agent runs another file"
+        agent_binary(&cluster)? == installed.path().display().to_string(),
+        "the agent runs a different binary"
     );
     ensure!(programs(&cluster)? == [EARLIER_EXECUTOR], "{:?}", programs(&cluster)?);
 
-    let more = json!({
+    let overrides = json!({
         "taskKillGracePeriodSeconds": 30,
         "healthChecks": [{"protocol": "COMMAND", "command": {"value": "echo asked >> asked"},
             "intervalSeconds": 1, "gracePeriodSeconds": 60}],
         "container": {"type": "MESOS", "volumes":
             [{"containerPath": "out", "hostPath": volume.path(), "mode": "RW"}]},
     });
-    let counts = post_command(&cluster, "counts", SLOW_TO_EXIT, &more).await?;
-    let more = json!({"taskKillGracePeriodSeconds": GRACE.as_secs()});
-    let stubborn = post_command(&cluster, "stubborn", STUBBORN, &more).await?;
+    let counts = post_command(&cluster, "counts", SLOW_TO_EXIT, &overrides).await?;
+    let overrides = json!({"taskKillGracePeriodSeconds": GRACE.as_secs()});
+    let stubborn = post_command(&cluster, "stubborn", STUBBORN, &overrides).await?;
     post(&cluster, "boxed").await?;
-    let boxed = running_task(&cluster, "boxed").await?;
+    let docker_task = running_task(&cluster, "boxed").await?;
     let kept = executors(&cluster);
-    let ends = post_command(&cluster, "ends", ENDS, &json!({})).await?;
-    let of_ends: BTreeSet<u32> = executors(&cluster).difference(&kept).copied().collect();
-    ensure!(kept.len() == 2 && of_ends.len() == 1, "{kept:?}, {of_ends:?}");
+    let ends = post_command(&cluster, "ends", EXITS_ON_REQUEST, &json!({})).await?;
+    let exiting_executors: BTreeSet<u32> = executors(&cluster).difference(&kept).copied().collect();
+    ensure!(kept.len() == 2 && exiting_executors.len() == 1, "{kept:?}, {exiting_executors:?}");
 
     // The agent keeps running the earlier build, although that binary has now been deleted.
     installed.upgrade()?;
-    ensure!(agents_file(&cluster)?.ends_with(" (deleted)"), "{}", agents_file(&cluster)?);
+    ensure!(agent_binary(&cluster)?.ends_with(" (deleted)"), "{}", agent_binary(&cluster)?);
     let late = post_command(&cluster, "late", SLOW_TO_EXIT, &json!({})).await?;
     post(&cluster, "late-boxed").await?;
-    let late_boxed = running_task(&cluster, "late-boxed").await?;
-    let kept: BTreeSet<u32> = executors(&cluster).difference(&of_ends).copied().collect();
+    let late_docker_task = running_task(&cluster, "late-boxed").await?;
+    let kept: BTreeSet<u32> = executors(&cluster).difference(&exiting_executors).copied().collect();
     ensure!(kept.len() == 3, "{kept:?}");
     for pid in &kept {
-        ensure!(file_of(*pid)?.ends_with(EARLIER_EXECUTOR), "{}", file_of(*pid)?);
+        ensure!(binary_of(*pid)?.ends_with(EARLIER_EXECUTOR), "{}", binary_of(*pid)?);
     }
-    let boxes = ["boxed", "late-boxed"];
+    let docker_apps = ["boxed", "late-boxed"];
     let mut before = Vec::new();
-    for id in boxes {
+    for id in docker_apps {
         before.push(containers(&cluster, id).await?.remove(0));
     }
 
     match end {
-        End::Terminated => cluster.order("stop", "agent-1").await?,
+        End::Terminated => cluster.control("stop", "agent-1").await?,
         End::Killed => cluster.kill_process("agent-1").await?,
     };
     fs::write(sandboxes(&cluster, "agent-1", "ends").remove(0).join("go"), "")?;
-    until("the command has exited while the agent is down", PATIENCE, async || {
+    until("the command has exited while the agent is down", TIMEOUT, async || {
         let now = executors(&cluster);
         ensure!(now == kept, "{now:?} instead of {kept:?}");
         Ok(())
@@ -216,22 +217,22 @@ async fn an_agent_is_upgraded(end: End) -> Result<()> {
         keeps_counting(&cluster, id).await.context("without an agent")?;
     }
 
-    cluster.order("start", "agent-1").await?;
+    cluster.control("start", "agent-1").await?;
     until_active(&cluster, 1).await?;
     ensure!(
-        agents_file(&cluster)? == installed.path().display().to_string(),
-        "the agent runs another file"
+        agent_binary(&cluster)? == installed.path().display().to_string(),
+        "the agent runs a different binary"
     );
     is_reported(&cluster, &events, &ends, "TASK_FAILED").await?;
     let failure = cluster.app("ends").await?["lastTaskFailure"].take();
-    let words = failure["message"].as_str().unwrap_or_default();
-    ensure!(failure["taskId"] == ends.as_str() && words.contains("status 7"), "{failure}");
+    let message = failure["message"].as_str().unwrap_or_default();
+    ensure!(failure["taskId"] == ends.as_str() && message.contains("status 7"), "{failure}");
     for (id, task) in [
         ("counts", &counts),
         ("stubborn", &stubborn),
         ("late", &late),
-        ("boxed", &boxed),
-        ("late-boxed", &late_boxed),
+        ("boxed", &docker_task),
+        ("late-boxed", &late_docker_task),
     ] {
         ensure!(running_task(&cluster, id).await? == *task, "`{id}` was replaced");
         let starts = starts(&cluster, "agent-1", id);
@@ -240,7 +241,7 @@ async fn an_agent_is_upgraded(end: End) -> Result<()> {
     for id in ["counts", "late", "boxed", "late-boxed"] {
         keeps_counting(&cluster, id).await.context("under the later build")?;
     }
-    for (id, container) in boxes.iter().zip(&before) {
+    for (id, container) in docker_apps.iter().zip(&before) {
         let now = containers(&cluster, id).await?.remove(0);
         let same = ["/Id", "/State/StartedAt"].iter().all(|it| now.at(it) == container.at(it));
         ensure!(same && now.state() == "running", "the container of `{id}` was replaced");
@@ -253,29 +254,34 @@ async fn an_agent_is_upgraded(end: End) -> Result<()> {
     ensure!(new.len() == 1 && all.is_superset(&kept), "{all:?}, before {kept:?}");
     let [program] = programs(&cluster)?.try_into().map_err(|all| anyhow::anyhow!("{all:?}"))?;
     ensure!(program != EARLIER_EXECUTOR, "the later build uses the executor of the earlier build");
-    ensure!(file_of(new[0])?.ends_with(&program), "{}", file_of(new[0])?);
+    ensure!(binary_of(new[0])?.ends_with(&program), "{}", binary_of(new[0])?);
     for pid in &kept {
-        let file = file_of(*pid)?;
+        let file = binary_of(*pid)?;
         ensure!(file.ends_with(&format!("{EARLIER_EXECUTOR} (deleted)")), "{file}");
     }
     // A task that still runs under the old executor has its health checks run by the new binary.
-    let asked = sandboxes(&cluster, "agent-1", "counts").remove(0).join("asked");
-    let questions = || fs::read_to_string(&asked).unwrap_or_default().lines().count();
-    let so_far = questions();
-    until("more health checks are run", PATIENCE, async || {
-        ensure!(questions() > so_far + 1, "{} health checks", questions());
+    let check_log = sandboxes(&cluster, "agent-1", "counts").remove(0).join("asked");
+    let check_count = || fs::read_to_string(&check_log).unwrap_or_default().lines().count();
+    let checks_before = check_count();
+    until("more health checks are run", TIMEOUT, async || {
+        ensure!(check_count() > checks_before + 1, "{} health checks", check_count());
         Ok(())
     })
     .await?;
     let app = cluster.app("counts").await?;
     ensure!(app["tasksHealthy"] == 1, "{app}");
 
-    everything_ends(&cluster, &events, [&counts, &stubborn, &late, &boxed, &late_boxed]).await?;
+    destroy_all_apps(
+        &cluster,
+        &events,
+        [&counts, &stubborn, &late, &docker_task, &late_docker_task],
+    )
+    .await?;
     ensure!(
         events.states(&ends)?.iter().filter(|state| !is_alive(state)).count() == 1,
         "the end of `ends` was reported more than once"
     );
-    until("the volume is no longer mounted", PATIENCE, async || {
+    until("the volume is no longer mounted", TIMEOUT, async || {
         let mounts = commands::mounts_of(&volume_name);
         ensure!(mounts.is_empty(), "{mounts:?}");
         Ok(())
@@ -284,21 +290,24 @@ async fn an_agent_is_upgraded(end: End) -> Result<()> {
 }
 
 /// Destroys all apps, then checks that each task got its kill grace period and that nothing is left behind.
-async fn everything_ends(cluster: &Cluster, events: &Events, tasks: [&String; 5]) -> Result<()> {
-    let [counts, stubborn, late, boxed, late_boxed] = tasks;
-    let asked_at = Instant::now();
+async fn destroy_all_apps(cluster: &Cluster, events: &Events, tasks: [&String; 5]) -> Result<()> {
+    let [counts, stubborn, late, docker_task, late_docker_task] = tasks;
+    let deleted_at = Instant::now();
     delete(&cluster.marathon("/v2/apps/stubborn")).await?.expect(200)?;
     cluster.idle().await?;
-    let took = asked_at.elapsed();
+    let took = deleted_at.elapsed();
     ensure!(
         took >= GRACE,
         "the task was killed after {} ms, before the end of its grace period",
         took.as_millis()
     );
     is_reported(cluster, events, stubborn, "TASK_KILLED").await?;
-    for (id, task) in
-        [("counts", counts), ("late", late), ("boxed", boxed), ("late-boxed", late_boxed)]
-    {
+    for (id, task) in [
+        ("counts", counts),
+        ("late", late),
+        ("boxed", docker_task),
+        ("late-boxed", late_docker_task),
+    ] {
         delete(&cluster.marathon(&format!("/v2/apps/{id}"))).await?.expect(200)?;
         cluster.idle().await?;
         is_reported(cluster, events, task, "TASK_KILLED").await?;
@@ -323,18 +332,17 @@ async fn everything_ends(cluster: &Cluster, events: &Events, tasks: [&String; 5]
     commands::nothing_is_left(cluster.data()).await?;
     let folder = cluster.data().display().to_string();
     let sockets = fs::read_to_string("/proc/net/unix")?;
-    let strange = sockets.lines().find(|it| it.contains(&folder) && !it.ends_with("control.sock"));
-    ensure!(strange.is_none(), "{strange:?}");
+    let leftover = sockets.lines().find(|it| it.contains(&folder) && !it.ends_with("control.sock"));
+    ensure!(leftover.is_none(), "{leftover:?}");
     Ok(())
 }
 
 #[tokio::test]
-async fn an_agent_told_to_end_after_its_file_was_replaced_goes_on_as_the_next_build() -> Result<()>
-{
-    an_agent_is_upgraded(End::Terminated).await
+async fn tasks_survive_an_agent_upgrade_with_sigterm() -> Result<()> {
+    upgrade_agent(End::Terminated).await
 }
 
 #[tokio::test]
-async fn an_agent_killed_after_its_file_was_replaced_goes_on_as_the_next_build() -> Result<()> {
-    an_agent_is_upgraded(End::Killed).await
+async fn tasks_survive_an_agent_upgrade_with_sigkill() -> Result<()> {
+    upgrade_agent(End::Killed).await
 }

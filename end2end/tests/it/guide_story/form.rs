@@ -30,12 +30,12 @@ pub(super) async fn fill_in(browser: &Browser, definition: &Value) -> Result<()>
     if is_bridged(definition) {
         browser.choose(&hook("field-dockerNetwork"), "bridge").await?;
     }
-    for (list, place, _) in LISTS {
-        for _ in definition.pointer(place).and_then(Value::as_array).into_iter().flatten() {
+    for (list, pointer, _) in LISTS {
+        for _ in definition.pointer(pointer).and_then(Value::as_array).into_iter().flatten() {
             browser.click(&hook(&format!("add-{list}"))).await?;
         }
     }
-    for (field, value) in typed(definition)? {
+    for (field, value) in field_values(definition)? {
         browser.type_into(&hook(&field), &value).await?;
     }
     Ok(())
@@ -43,7 +43,7 @@ pub(super) async fn fill_in(browser: &Browser, definition: &Value) -> Result<()>
 
 /// Fails if the form shows anything different from the definition.
 pub(super) async fn shows(browser: &Browser, definition: &Value) -> Result<()> {
-    for (field, wanted) in typed(definition)? {
+    for (field, wanted) in field_values(definition)? {
         let shown = browser.value(&hook(&field)).await?;
         ensure!(shown == wanted, "{field} shows `{shown}` instead of `{wanted}`");
     }
@@ -57,7 +57,7 @@ fn is_bridged(definition: &Value) -> bool {
 }
 
 /// Converts an app definition to pairs of a form field and the text to type into it.
-fn typed(definition: &Value) -> Result<Vec<(String, String)>> {
+fn field_values(definition: &Value) -> Result<Vec<(String, String)>> {
     let mut all = Vec::new();
     let mut add = |field: String, value: Option<&Value>| {
         if let Some(value) = value.filter(|value| !value.is_null()) {
@@ -66,22 +66,22 @@ fn typed(definition: &Value) -> Result<Vec<(String, String)>> {
             all.push((field, text.strip_suffix(".0").unwrap_or(&text).to_owned()));
         }
     };
-    for (field, place) in FIELDS {
-        add(format!("field-{field}"), definition.pointer(place));
+    for (field, pointer) in FIELDS {
+        add(format!("field-{field}"), definition.pointer(pointer));
     }
-    for (list, place, columns) in LISTS {
-        let rows = definition.pointer(place).and_then(Value::as_array);
-        for (at, row) in rows.into_iter().flatten().enumerate() {
+    for (list, pointer, columns) in LISTS {
+        let rows = definition.pointer(pointer).and_then(Value::as_array);
+        for (index, row) in rows.into_iter().flatten().enumerate() {
             for column in columns {
-                add(format!("field-{list}.{at}.{column}"), row.get(column));
+                add(format!("field-{list}.{index}.{column}"), row.get(column));
             }
         }
     }
     if let Some(constraints) = definition["constraints"].as_array() {
-        let words = constraints.first().and_then(Value::as_array).context("no constraint")?;
-        let words: Vec<&str> =
-            words.iter().filter_map(Value::as_str).filter(|word| !word.is_empty()).collect();
-        all.push(("field-constraints".to_owned(), words.join(":")));
+        let parts = constraints.first().and_then(Value::as_array).context("no constraint")?;
+        let parts: Vec<&str> =
+            parts.iter().filter_map(Value::as_str).filter(|part| !part.is_empty()).collect();
+        all.push(("field-constraints".to_owned(), parts.join(":")));
     }
     Ok(all)
 }

@@ -8,7 +8,7 @@ use end2end::{
 };
 use serde_json::Value;
 
-use super::{PATIENCE, apps_console, cluster_console};
+use super::{TIMEOUT, apps_console, cluster_console};
 
 /// One log file of a task.
 pub(super) struct Log<'a> {
@@ -35,7 +35,7 @@ impl Log<'_> {
         let files = get(&format!("{agent}/files/browse?path={folder}")).await?.expect(200)?;
         let mut files = files.as_array().into_iter().flatten();
         files.find(|file| file["path"] == path.as_str()).context("the log is not listed")?;
-        until("the log contains the text", PATIENCE, async || {
+        until("the log contains the text", TIMEOUT, async || {
             let read = format!("{agent}/files/read?path={path}&offset=0");
             let read = get(&read).await?.expect(200)?;
             let data = read["data"].as_str().unwrap_or_default();
@@ -70,8 +70,8 @@ impl Log<'_> {
         browser.go(&cluster_console("/")).await?;
         let sandbox = format!("{} {}", row(self.id()?), hook("sandbox-link"));
         browser.click(&format!("{} {sandbox}", hook("table-active-tasks"))).await?;
-        let ends = format!("[data-testid=\"row\"][data-key$=\"/{}\"]", self.name);
-        let file = format!("{} {ends}", hook("table-files"));
+        let file_row = format!("[data-testid=\"row\"][data-key$=\"/{}\"]", self.name);
+        let file = format!("{} {file_row}", hook("table-files"));
         browser.click(&format!("{file} a[href*=\"download\"]")).await?;
         browser.download(|content| content.contains(self.wanted)).await?;
         browser.click(&format!("{file} {} a", hook("cell-name"))).await?;

@@ -8,17 +8,17 @@ const FILES: usize = 20_000;
 
 #[tokio::test]
 async fn a_folder_of_twenty_thousand_files_is_read_in_pages() -> Result<()> {
-    let sandbox = Sandbox::make().await?;
+    let sandbox = Sandbox::create().await?;
     for number in 0..FILES {
         File::create(sandbox.path(&format!("part-{number:05}")))?;
     }
     // `日.txt` encoded in GBK, as it might be when extracted from an old Windows archive.
-    let odd = sandbox.folder.join(OsStr::from_bytes(b"\xc8\xd5.txt"));
-    fs::write(&odd, "found by its bytes\n")?;
+    let gbk_file = sandbox.folder.join(OsStr::from_bytes(b"\xc8\xd5.txt"));
+    fs::write(&gbk_file, "found by its bytes\n")?;
     let folder = format!("{}/folder?path={}", sandbox.bases()[2], sandbox.folder.display());
     let listed = get(&folder).await?.expect(200)?;
     ensure!(listed["page"]["rows"].as_array().is_some_and(|rows| rows.len() == 50), "{listed}");
-    Browser::read("many-files", Reader::ENGLISH, async |browser| {
+    Browser::run("many-files", Reader::ENGLISH, async |browser| {
         for console in [sandbox.cluster.master(""), sandbox.cluster.marathon("")] {
             let folder = sandbox.folder.display();
             let page = format!("{console}/ui/agents/{}/browse?path={folder}", sandbox.agent);

@@ -9,8 +9,7 @@ use thirtyfour::Key;
 use super::*;
 
 #[tokio::test]
-async fn a_person_on_a_follower_sees_a_deployment_finish_and_keeps_a_half_typed_form() -> Result<()>
-{
+async fn a_followers_console_stays_live_and_keeps_form_input_during_a_failover() -> Result<()> {
     let mut cluster = Ensemble::prepare().await?;
     // Each master allows only its own host name in requests.
     let name = |master: usize| format!("m{master}.ekiden.test");
@@ -26,27 +25,27 @@ async fn a_person_on_a_follower_sees_a_deployment_finish_and_keeps_a_half_typed_
     let status = |app| format!("{} {}", row(app), hook("app-status"));
     let ip = address(follower, 8080).parse::<SocketAddr>()?.ip();
     let hosts = HostsFile::new(&[(name(follower).as_str(), ip)])?;
-    Browser::read_by_name("failover", Reader::ENGLISH, Some(&hosts), async |browser| {
+    Browser::run_with_hosts("failover", Reader::ENGLISH, Some(&hosts), async |browser| {
         browser.go(&format!("http://{}:8080/ui/apps", name(follower))).await?;
-        browser.attribute(&hook("live-dot"), "class", "live", PATIENCE).await?;
-        browser.attribute(&status("/web"), "data-status", "deploying", PATIENCE).await?;
+        browser.attribute(&hook("live-dot"), "class", "live", TIMEOUT).await?;
+        browser.attribute(&status("/web"), "data-status", "deploying", TIMEOUT).await?;
         browser.text(&hook("masters"), |text| text.contains("3 / 3")).await?;
         browser.mark().await?;
         browser.click(&hook("btn-create-app")).await?;
         browser.type_into(&hook("field-appId"), "typed").await?;
 
-        cluster.inflict(Fault::Pause, leader).await?;
+        cluster.inject(Fault::Pause, leader).await?;
         browser.text(&hook("toast"), |text| text.contains("Another master has taken over")).await?;
         fs::write(&gate, "")?;
         browser.type_into(&hook("field-cmd"), "sleep 1000").await?;
         browser.press(Key::Control + Key::Enter).await?;
         for app in ["/web", "/typed"] {
-            browser.attribute(&status(app), "data-status", "running", PATIENCE).await?;
+            browser.attribute(&status(app), "data-status", "running", TIMEOUT).await?;
         }
         browser
             .text(&hook("masters"), |text| text.contains("2 / 3") && text.contains("Unreachable"))
             .await?;
-        browser.keep_picture("failover").await?;
+        browser.keep_screenshot("failover").await?;
         browser.still_marked().await
     })
     .await?;
@@ -55,20 +54,20 @@ async fn a_person_on_a_follower_sees_a_deployment_finish_and_keeps_a_half_typed_
 
 async fn a_phone_shows_the_loss_of_the_mesos_leader(cluster: &mut Ensemble) -> Result<()> {
     let leader = cluster.heal().await?.mesos;
-    Browser::read(
+    Browser::run(
         "failover-on-a-phone",
-        Reader { window: (390, 844), ..Reader::CHINESE_IN_THE_DARK },
+        Reader { window: (390, 844), ..Reader::CHINESE_DARK },
         async |browser| {
             browser.go(&format!("http://{}/", address(next(leader), 5050))).await?;
-            browser.attribute(&hook("live-dot"), "class", "live", PATIENCE).await?;
+            browser.attribute(&hook("live-dot"), "class", "live", TIMEOUT).await?;
             browser.mark().await?;
-            cluster.inflict(Fault::Kill, leader).await?;
+            cluster.inject(Fault::Kill, leader).await?;
             browser
                 .text(&hook("masters"), |text| text.contains("2 / 3") && text.contains("失联"))
                 .await?;
             let width = browser.script("return document.documentElement.scrollWidth").await?;
             ensure!(width == 390, "the page is {width} pixels wide");
-            browser.keep_picture("failover-on-a-phone").await?;
+            browser.keep_screenshot("failover-on-a-phone").await?;
             browser.still_marked().await
         },
     )

@@ -14,7 +14,7 @@ use super::*;
 const WRITES: usize = 20;
 
 struct Recorder {
-    began: Instant,
+    started_at: Instant,
     last_value: Cell<u64>,
     acknowledged: Cell<usize>,
     history: RefCell<Vec<Operation>>,
@@ -31,23 +31,24 @@ impl Recorder {
 
     async fn write(&self, master: usize) {
         let (value, start) =
-            (self.last_value.replace(self.last_value.get() + 1), self.began.elapsed());
+            (self.last_value.replace(self.last_value.get() + 1), self.started_at.elapsed());
         let change = json!({"labels": {"value": value.to_string()}});
         let is_stored =
-            ask(master, 8080, "PUT", "/v2/apps/register?force=true", &change).await.is_ok();
+            call(master, 8080, "PUT", "/v2/apps/register?force=true", &change).await.is_ok();
         self.acknowledged.update(|count| count + usize::from(is_stored));
         self.record(Operation {
             is_write: true,
             value,
             start,
-            end: if is_stored { self.began.elapsed() } else { Duration::MAX },
+            end: if is_stored { self.started_at.elapsed() } else { Duration::MAX },
         });
     }
 
     async fn read(&self, master: usize, cache: &mut Option<u64>) {
-        let start = self.began.elapsed();
+        let start = self.started_at.elapsed();
         let app = timeout(Duration::from_secs(1), get(master, 8080, "/v2/apps/register")).await;
-        let read = |value| Operation { is_write: false, value, start, end: self.began.elapsed() };
+        let read =
+            |value| Operation { is_write: false, value, start, end: self.started_at.elapsed() };
         match app.ok().and_then(|app| app.ok()?["app"]["labels"]["value"].as_str()?.parse().ok()) {
             Some(value) => self.record(read(*cache.insert(value))),
             None => self.with_cache.borrow_mut().extend(cache.map(read)),
@@ -65,18 +66,18 @@ impl Recorder {
     }
 
     /// Injects every fault at least once, and keeps injecting faults until `time` has passed.
-    async fn inflict_faults(&self, cluster: &mut Ensemble, time: Duration) -> Result<()> {
+    async fn inject_faults(&self, cluster: &mut Ensemble, time: Duration) -> Result<()> {
         for (round, fault) in Fault::ALL.into_iter().cycle().enumerate() {
             let (leaders, cycle) = (cluster.heal().await?, round / Fault::ALL.len());
-            if cycle > 0 && self.began.elapsed() >= time {
+            if cycle > 0 && self.started_at.elapsed() >= time {
                 break;
             }
             cluster
-                .inflict(fault, [leaders.marathon, leaders.raft, leaders.mesos][cycle % 3])
+                .inject(fault, [leaders.marathon, leaders.raft, leaders.mesos][cycle % 3])
                 .await?;
             let goal = self.acknowledged.get() + WRITES;
-            let written = until("writes go on", PATIENCE, async || {
-                (self.acknowledged.get() >= goal).then_some(()).context("too few")
+            let written = until("writes continue", TIMEOUT, async || {
+                (self.acknowledged.get() >= goal).then_some(()).context("too few writes")
             });
             written.await.with_context(|| format!("{fault:?}: {}", cluster.logs()))?;
         }
@@ -86,20 +87,20 @@ impl Recorder {
 
 /// Set `EKIDEN_HISTORY_SECONDS` to run this test for longer.
 #[tokio::test]
-async fn histories_are_linearizable_and_a_stale_cache_is_found() -> Result<()> {
+async fn histories_are_linearizable_and_stale_reads_would_be_detected() -> Result<()> {
     let seconds = std::env::var("EKIDEN_HISTORY_SECONDS").map_or(Ok(0), |text| text.parse())?;
     let mut cluster = Ensemble::start("noop").await?;
     put(1, "register", &sleeper(0)).await?;
     let (last_value, acknowledged, history, with_cache) = Default::default();
     let (recorder, is_over) = (
-        Recorder { began: Instant::now(), last_value, acknowledged, history, with_cache },
+        Recorder { started_at: Instant::now(), last_value, acknowledged, history, with_cache },
         Cell::new(false),
     );
     let clients = MASTERS.into_iter().flat_map(|master| {
         [true, false].map(|is_writer| recorder.client(master, is_writer, &is_over))
     });
     let faults = async {
-        let outcome = recorder.inflict_faults(&mut cluster, Duration::from_secs(seconds)).await;
+        let outcome = recorder.inject_faults(&mut cluster, Duration::from_secs(seconds)).await;
         is_over.set(true);
         outcome
     };

@@ -17,12 +17,12 @@ async fn a_master_is_replaced_removed_and_added_again() -> Result<()> {
     cluster.ekiden(&["member", "remove", "4"]).await?;
     ensure!(!cluster.ekiden(&["member", "list"]).await?.contains("192.0.2.4"));
 
-    cluster.inflict(Fault::Kill, 1).await?;
+    cluster.inject(Fault::Kill, 1).await?;
     fs::remove_dir_all(cluster.work_dir(1))?;
     cluster.start_master(1)?;
     let log = cluster.exited(1).await?;
     ensure!(log.contains("run `ekiden member replace 1`"), "{log}");
-    until("the master is replaced", PATIENCE, async || {
+    until("the master is replaced", TIMEOUT, async || {
         cluster.ekiden(&["member", "replace", "1"]).await
     })
     .await?;
@@ -34,10 +34,10 @@ async fn a_master_is_replaced_removed_and_added_again() -> Result<()> {
     fs::remove_dir_all(cluster.work_dir(leader))?;
     cluster.start_master(leader)?;
     let command = format!("member add {leader} 192.0.2.{leader}:2888");
-    cluster.machine(leader).says("node", &command).await?;
+    cluster.machine(leader).wait_for_log("node", &command).await?;
     cluster.ekiden(&command.split(' ').collect::<Vec<_>>()).await?;
     cluster.leaders().await?;
-    cluster.inflict(Fault::Kill, next(leader)).await?;
+    cluster.inject(Fault::Kill, next(leader)).await?;
     ensure!(running(leader, "web", 1).await? == tasks);
     Ok(())
 }
@@ -54,7 +54,7 @@ async fn a_backup_starts_a_new_cluster_that_takes_over_the_running_tasks() -> Re
     let abdicate = async |name: &str| {
         let path =
             format!("/v2/leader?backup=file://{}/{name}", cluster.work_dir(leader).display());
-        ask(next(leader), 8080, "DELETE", &path, &Value::Null).await
+        call(next(leader), 8080, "DELETE", &path, &Value::Null).await
     };
     ensure!(
         abdicate("backups/../identity").await.is_err_and(|error| error.to_string().contains("422"))
@@ -62,22 +62,22 @@ async fn a_backup_starts_a_new_cluster_that_takes_over_the_running_tasks() -> Re
     abdicate("backups/one").await?;
     let written = fs::read(cluster.work_dir(leader).join("backups/one"))?;
     // Force a failover, so that the agent has seen a higher epoch than any in the backup.
-    cluster.inflict(Fault::Stop, cluster.leaders().await?.mesos).await?;
+    cluster.inject(Fault::Stop, cluster.leaders().await?.mesos).await?;
     cluster.heal().await?;
     for master in MASTERS {
-        cluster.inflict(Fault::Kill, master).await?;
+        cluster.inject(Fault::Kill, master).await?;
     }
 
     let work_dir = format!("--work_dir={}", cluster.work_dir(2).display());
     let restore =
         async |file: &str| cluster.ekiden(&["restore", file, &work_dir, "--myid=2"]).await;
     let other = format!("{file}.other");
-    for (content, words) in
+    for (content, message) in
         [(&written[..], "already holds"), (&written[..written.len() - 1], "ends too early")]
     {
         fs::write(&other, content)?;
         let refused = restore(&other).await.unwrap_err().to_string();
-        ensure!(refused.contains(words), "{refused}");
+        ensure!(refused.contains(message), "{refused}");
     }
     for master in MASTERS {
         fs::remove_dir_all(cluster.work_dir(master))?;
@@ -85,7 +85,7 @@ async fn a_backup_starts_a_new_cluster_that_takes_over_the_running_tasks() -> Re
     }
     restore(&file).await?;
     cluster.heal().await?;
-    cluster.inflict(Fault::Kill, 2).await?;
+    cluster.inject(Fault::Kill, 2).await?;
     put(1, "web", &json!({"instances": 3})).await?;
     let now = running(3, "web", 3).await.with_context(|| cluster.logs())?;
     ensure!(tasks.iter().all(|task| now.contains(task)), "{tasks:?} {now:?}");
@@ -93,26 +93,26 @@ async fn a_backup_starts_a_new_cluster_that_takes_over_the_running_tasks() -> Re
 }
 
 #[tokio::test]
-async fn the_folder_of_an_earlier_single_master_grows_to_three() -> Result<()> {
-    let then = data_folders::recorded_state("0.1.0")?;
+async fn an_old_single_master_data_folder_grows_to_three_masters() -> Result<()> {
+    let recorded = data_folders::recorded_state("0.1.0")?;
     let mut cluster = data_folders::unpack("0.1.0").await?;
     cluster.set_masters(3);
     cluster.run().await?;
-    cluster.order("kill", "master-1").await?;
+    cluster.control("kill", "master-1").await?;
     let url = format!(
         "http://{}:8080/v2/apps/{}?force=true",
         cluster.network().address(3),
-        data_folders::PLAIN
+        data_folders::COMMAND_APP
     );
-    until("another master scales the app", PATIENCE, async || {
+    until("another master scales the app", TIMEOUT, async || {
         curl::send("PUT", &url, &json!({"instances": 2})).await?.expect(200)
     })
     .await?;
-    cluster.order("start", "master-1").await?;
-    cluster.settled(data_folders::PLAIN, 2).await?;
+    cluster.control("start", "master-1").await?;
+    cluster.settled(data_folders::COMMAND_APP, 2).await?;
     ensure!(
         curl::get(&cluster.marathon("/v2/info")).await?.expect(200)?["frameworkId"]
-            == then["framework"]
+            == recorded["framework"]
     );
     Ok(())
 }

@@ -20,7 +20,7 @@ const REGISTER: &str = "/register";
 const MEMBERS: &str = "/members";
 
 struct Recorder {
-    began: Instant,
+    started_at: Instant,
     history: RefCell<Vec<Operation>>,
     rounds: [Cell<usize>; CLIENTS],
     /// Number of client rounds that were interrupted by a lost connection.
@@ -36,7 +36,7 @@ struct View {
 }
 
 impl View {
-    fn see(&mut self, stat: &Stat) -> Result<()> {
+    fn observe(&mut self, stat: &Stat) -> Result<()> {
         let (old, new) = (std::mem::replace(&mut self.mzxid, stat.mzxid), stat.mzxid);
         ensure!(new >= old, "session order: the mzxid went back from {old:#x} to {new:#x}");
         if let Some(watch) = self.watch.take_if(|_| new > old) {
@@ -63,13 +63,13 @@ impl View {
         let before = client.get_data(path);
         let write = client.set_data(path, data.as_bytes(), None);
         let after = client.get_and_watch_data(path);
-        self.see(&before.await?.1)?;
+        self.observe(&before.await?.1)?;
         let written = write.await?;
         on_stored();
         ensure!(written.mzxid > self.mzxid, "session order: a read saw a later write to {path}");
-        self.see(&written)?;
+        self.observe(&written)?;
         let (_, stat, watcher) = after.await?;
-        self.see(&stat)?;
+        self.observe(&stat)?;
         self.watch = Some(watcher.changed().boxed_local());
         Ok(())
     }
@@ -79,23 +79,23 @@ impl Recorder {
     /// Runs one round of reads and writes. The round ends by setting a watch on the client's ephemeral node, which only
     /// the next round's write triggers. This tests that watches survive any reconnect in between.
     async fn round(&self, client: &Client, [register, own]: &mut [View; 2]) -> Result<()> {
-        let start = self.began.elapsed();
+        let start = self.started_at.elapsed();
         let (sync, read) = (client.sync(REGISTER), client.get_data(REGISTER));
         sync.await?;
         let (data, stat) = read.await?;
-        let (value, end) = (String::from_utf8(data)?.parse()?, self.began.elapsed());
+        let (value, end) = (String::from_utf8(data)?.parse()?, self.started_at.elapsed());
         self.history.borrow_mut().push(Operation { is_write: false, value, start, end });
-        register.see(&stat)?;
+        register.observe(&stat)?;
 
-        let place = self.history.borrow().len();
-        let value = place as u64;
+        let index = self.history.borrow().len();
+        let value = index as u64;
         self.history.borrow_mut().push(Operation {
             is_write: true,
             value,
             start: end,
             end: Duration::MAX,
         });
-        let on_stored = || self.history.borrow_mut()[place].end = self.began.elapsed();
+        let on_stored = || self.history.borrow_mut()[index].end = self.started_at.elapsed();
         register.write(client, REGISTER, value, on_stored).await?;
         own.write(client, &member(client), value, || ()).await
     }
@@ -123,18 +123,18 @@ impl Recorder {
 
     /// Injects every fault at least once, and continues for at least `time`. The faults rotate through the masters, so
     /// every client has to reconnect.
-    async fn inflict_faults(&self, cluster: &mut Ensemble, time: Duration) -> Result<()> {
+    async fn inject_faults(&self, cluster: &mut Ensemble, time: Duration) -> Result<()> {
         for (turn, fault) in Fault::ALL.into_iter().cycle().enumerate() {
             cluster.heal().await?;
             let cycle = turn / Fault::ALL.len();
-            if cycle > 0 && self.began.elapsed() >= time {
+            if cycle > 0 && self.started_at.elapsed() >= time {
                 break;
             }
             // Drop a client without closing its session, so that the session and its ephemeral node have to expire.
             drop(join(Duration::from_secs(4)).await?);
-            cluster.inflict(fault, MASTERS[(turn + cycle) % 3]).await?;
+            cluster.inject(fault, MASTERS[(turn + cycle) % 3]).await?;
             self.rounds.iter().for_each(|rounds| rounds.set(0));
-            let served = until("all clients are served", PATIENCE, async || {
+            let served = until("all clients are served", TIMEOUT, async || {
                 ensure!(self.rounds.iter().all(|it| it.get() >= ROUNDS), "{:?}", self.rounds);
                 Ok(())
             });
@@ -152,7 +152,7 @@ fn member(client: &Client) -> String {
 /// Opens a session and creates its nodes. Dropping the client does not close the session.
 async fn join(session_timeout: Duration) -> Result<Client> {
     let servers = MASTERS.map(|master| address(master, 2181)).join(",");
-    until("a client joins", PATIENCE, async || {
+    until("a client joins", TIMEOUT, async || {
         let connector = Client::connector()
             .with_session_timeout(session_timeout)
             .with_connection_timeout(Duration::from_millis(1_500))
@@ -176,7 +176,7 @@ async fn join(session_timeout: Duration) -> Result<Client> {
 async fn only_these_are_members(clients: &[Client]) -> Result<()> {
     let mut live: Vec<_> = clients.iter().map(|client| client.session_id().to_string()).collect();
     live.sort();
-    until("only live sessions have ephemeral nodes", PATIENCE, async || {
+    until("only live sessions have ephemeral nodes", TIMEOUT, async || {
         for client in clients {
             let mut listed = client.list_children(MEMBERS).await?;
             listed.sort();
@@ -189,22 +189,21 @@ async fn only_these_are_members(clients: &[Client]) -> Result<()> {
 
 /// Set `EKIDEN_HISTORY_SECONDS` to run this test for longer.
 #[tokio::test]
-async fn histories_are_linearizable_and_sessions_keep_their_order_watches_and_ephemerals()
--> Result<()> {
+async fn histories_are_linearizable_and_sessions_keep_their_guarantees() -> Result<()> {
     let seconds = std::env::var("EKIDEN_HISTORY_SECONDS").map_or(Ok(0), |text| text.parse())?;
     let mut cluster = Ensemble::start("noop").await?;
     let clients = try_join_all((0..CLIENTS).map(|_| join(Duration::from_secs(40)))).await?;
     let creation =
         Operation { is_write: true, value: 0, start: Duration::ZERO, end: Duration::ZERO };
     let recorder = Recorder {
-        began: Instant::now(),
+        started_at: Instant::now(),
         history: RefCell::new(vec![creation]),
         rounds: Default::default(),
         interruptions: Cell::new(0),
     };
     let work = clients.iter().zip(&recorder.rounds).map(|(it, rounds)| recorder.work(it, rounds));
     let faults = async {
-        recorder.inflict_faults(&mut cluster, Duration::from_secs(seconds)).await?;
+        recorder.inject_faults(&mut cluster, Duration::from_secs(seconds)).await?;
         only_these_are_members(&clients).await
     };
     let outcome = tokio::select! {
@@ -214,6 +213,6 @@ async fn histories_are_linearizable_and_sessions_keep_their_order_watches_and_ep
     outcome.with_context(|| cluster.logs())?;
     let (history, interruptions) = (recorder.history.take(), recorder.interruptions.get());
     println!("{} operations, {interruptions} lost connections", history.len());
-    ensure!(interruptions > 0, "no client had to move");
+    ensure!(interruptions > 0, "no client had to reconnect");
     check(&history).map_err(anyhow::Error::msg)
 }

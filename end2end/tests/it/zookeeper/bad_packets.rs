@@ -1,7 +1,7 @@
 //! A client that violates the protocol or exceeds a limit is disconnected, without affecting other clients.
 
 use anyhow::{Context, Result, ensure};
-use end2end::zookeeper::{Kind, PATIENCE, Servers};
+use end2end::zookeeper::{Kind, Servers, TIMEOUT};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpSocket;
 use tokio::time::timeout;
@@ -10,7 +10,7 @@ use super::notation::{encode, framed};
 use super::raw_client::{CLOSED, RawClient, Session};
 
 #[tokio::test]
-async fn a_bad_packet_costs_one_connection() -> Result<()> {
+async fn a_bad_packet_affects_only_its_own_connection() -> Result<()> {
     let servers = Servers::start(Kind::Ekiden, 1, &["maxClientCnxns=0"]).await?;
     let address = servers.address(0);
     let mut bystander = RawClient::connect(address).await?;
@@ -40,9 +40,9 @@ async fn a_bad_packet_costs_one_connection() -> Result<()> {
     for (opcode, body) in malformed_requests()? {
         let mut client = RawClient::connect(address).await?;
         client.send_body(opcode, &body).await?;
-        let answer = client.receive().await.with_context(|| format!("{opcode} {body:?}"))?;
+        let reply = client.receive().await.with_context(|| format!("{opcode} {body:?}"))?;
         let refusals = [CLOSED, "MarshallingError", "Unimplemented", "BadArguments"];
-        ensure!(refusals.contains(&answer.as_str()), "{opcode} {body:?} got {answer}");
+        ensure!(refusals.contains(&reply.as_str()), "{opcode} {body:?} got {reply}");
     }
     bystander.expect("create /a", "(Created '/a') Ok").await?;
     ensure!(!servers.log(0).contains("panicked"), "{}", servers.log(0));
@@ -72,17 +72,17 @@ fn malformed_requests() -> Result<Vec<(i32, Vec<u8>)>> {
 }
 
 #[tokio::test]
-async fn slow_clients_delay_nobody() -> Result<()> {
+async fn slow_clients_do_not_block_other_clients() -> Result<()> {
     let servers = Servers::start(Kind::Ekiden, 1, &[]).await?;
     let address = servers.address(0);
     let mut bystander = RawClient::connect(address).await?;
     bystander.expect(&format!("create /big {}", "x".repeat(1_000_000)), "Ok").await?;
     bystander.expect("create /a", "Ok").await?;
 
-    let mut deaf = RawClient::connect(address).await?;
-    deaf.expect("addWatch /a 0", "Ok").await?;
+    let mut never_reads = RawClient::connect(address).await?;
+    never_reads.expect("addWatch /a 0", "Ok").await?;
     for _ in 0..200 {
-        deaf.send("getData /big").await?;
+        never_reads.send("getData /big").await?;
     }
     let mut slow = RawClient::open(address).await?;
     for byte in Session::NEW.packet()? {
@@ -95,7 +95,7 @@ async fn slow_clients_delay_nobody() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_handshake_that_is_never_finished_is_cut_off() -> Result<()> {
+async fn an_unfinished_handshake_times_out() -> Result<()> {
     let servers = Servers::start(Kind::Ekiden, 1, &["tickTime=100"]).await?;
     let mut client = RawClient::open(servers.address(0)).await?;
     client.write(&Session::NEW.packet()?[..20]).await;
@@ -118,7 +118,7 @@ async fn max_client_cnxns_limits_each_address() -> Result<()> {
     socket.bind((address.ip(), 0).into())?;
     let mut from_elsewhere = socket.connect(address).await?;
     from_elsewhere.write_all(&Session::NEW.packet()?).await?;
-    assert_eq!(timeout(PATIENCE, from_elsewhere.read_i32()).await??, 37);
+    assert_eq!(timeout(TIMEOUT, from_elsewhere.read_i32()).await??, 37);
 
     drop(second);
     RawClient::connect(address).await?;

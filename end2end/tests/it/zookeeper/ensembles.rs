@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use end2end::curl;
 use end2end::waiting::until;
-use end2end::zookeeper::{Kind, Options, PATIENCE, Servers, four_letters};
+use end2end::zookeeper::{Kind, Options, Servers, TIMEOUT, four_letters};
 use tokio::time::Instant;
 
 use super::raw_client::{CLOSED, RawClient, Session};
@@ -42,15 +42,15 @@ async fn a_session_moves_with_its_ephemeral_and_watch_when_its_server_dies() -> 
 
     // After a session moves to a new connection, the old connection can no longer write.
     let mut moved_again = RawClient::connect_as(third, moved.session).await?;
-    let answer = moved.ask("delete /e").await?;
-    ensure!(answer == CLOSED || answer == "SessionMoved", "{answer}");
+    let reply = moved.call("delete /e").await?;
+    ensure!(reply == CLOSED || reply == "SessionMoved", "{reply}");
     moved_again.expect("sync /", "Ok").await?;
     moved_again.expect("getEphemerals /", "Ok ['/e']").await?;
     Ok(())
 }
 
 #[tokio::test]
-async fn only_the_silent_session_expires_and_its_ephemeral_goes_everywhere() -> Result<()> {
+async fn only_the_silent_session_expires_and_all_servers_delete_its_ephemeral() -> Result<()> {
     let servers = Servers::start_with(Kind::Ekiden, 3, STEADY).await?;
     let follower = servers.address(find(&servers, "follower").await?);
     let mut watchers = Vec::new();
@@ -68,7 +68,7 @@ async fn only_the_silent_session_expires_and_its_ephemeral_goes_everywhere() -> 
     let mut silent =
         RawClient::connect_as(follower, Session { timeout_ms: 9500, ..Session::NEW }).await?;
     silent.expect("create /group/silent x - 1", "Ok").await?;
-    let group = until("the silent session has expired", PATIENCE, async || {
+    let group = until("the silent session has expired", TIMEOUT, async || {
         busy.expect("getChildren2 /group", "Ok ['busy']").await
     })
     .await?;
@@ -79,8 +79,8 @@ async fn only_the_silent_session_expires_and_its_ephemeral_goes_everywhere() -> 
         watcher.expect("getChildren2 /group", &group).await?;
     }
     for address in servers.addresses() {
-        let answer = RawClient::open(address).await?.handshake(silent.session).await?;
-        ensure!(answer.contains("sessionId=0 "), "{address} answered {answer}");
+        let reply = RawClient::open(address).await?.handshake(silent.session).await?;
+        ensure!(reply.contains("sessionId=0 "), "{address} answered {reply}");
     }
     Ok(())
 }
@@ -91,7 +91,7 @@ async fn an_observer_is_listed_and_serves_but_does_not_vote() -> Result<()> {
         Servers::start_with(Kind::Ekiden, 4, Options { observers: 1, ..STEADY }).await?;
     assert_eq!(servers.mode(3).await?, "observer");
     let mut client = RawClient::connect(servers.address(3)).await?;
-    until("/zookeeper/config lists all servers", PATIENCE, async || {
+    until("/zookeeper/config lists all servers", TIMEOUT, async || {
         let config = client.expect("getData /zookeeper/config", "Ok").await?;
         for (number, address) in (1..).zip(servers.addresses()) {
             let role = if number == 4 { "observer" } else { "participant" };
@@ -119,9 +119,9 @@ async fn an_observer_is_listed_and_serves_but_does_not_vote() -> Result<()> {
     // One voter and the observer do not form a quorum.
     servers.kill((leader + 2) % 3).await?;
     client.expect("setData /a four", CLOSED).await?;
-    until("the observer stops serving", PATIENCE, async || {
-        let answer = four_letters(servers.address(3), "srvr").await?;
-        ensure!(answer.contains("not currently serving requests"), "{answer}");
+    until("the observer stops serving", TIMEOUT, async || {
+        let reply = four_letters(servers.address(3), "srvr").await?;
+        ensure!(reply.contains("not currently serving requests"), "{reply}");
         Ok(())
     })
     .await
@@ -153,11 +153,11 @@ async fn data_acls_and_sessions_survive_a_restart() -> Result<()> {
     let mut client = RawClient::connect_as(address, client.session).await?;
     client.expect("getData /a", "NoAuth").await?;
     client.expect("auth 0 digest ann:secret", "Ok").await?;
-    for (read, answer) in before {
-        client.expect(read, &answer).await?;
+    for (read, reply) in before {
+        client.expect(read, &reply).await?;
     }
     client.expect("create /a/s- x - 2", "Ok '/a/s-0000000001'").await?;
-    until("the abandoned session has expired", PATIENCE, async || {
+    until("the abandoned session has expired", TIMEOUT, async || {
         client.expect("exists /abandoned", "NoNode").await.map(drop)
     })
     .await
@@ -167,7 +167,7 @@ async fn data_acls_and_sessions_survive_a_restart() -> Result<()> {
 /// initially joins as a non-voting learner.
 async fn find(servers: &Servers, mode: &str) -> Result<usize> {
     let url = format!("http://{}:5050/ekiden/v1/members", servers.address(0).ip());
-    until("three servers vote", PATIENCE, async || {
+    until("three servers vote", TIMEOUT, async || {
         let members = curl::get(&url).await?.body;
         ensure!(members.matches("\"follower\"").count() == 2, "{members}");
         let modes = [servers.mode(0).await?, servers.mode(1).await?, servers.mode(2).await?];

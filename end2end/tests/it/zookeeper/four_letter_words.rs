@@ -1,7 +1,7 @@
 //! Responses to ZooKeeper's four-letter commands must have the format that monitoring tools parse.
 
 use anyhow::{Result, ensure};
-use end2end::zookeeper::{Kind, PATIENCE, Servers, four_letters};
+use end2end::zookeeper::{Kind, Servers, TIMEOUT, four_letters};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::timeout;
 
@@ -16,7 +16,7 @@ const METRICS: &str = "server_state avg_latency min_latency max_latency packets_
     max_client_response_size connection_drop_probability";
 
 /// Four-letter words with machine-dependent output, and the line prefixes that the output must contain.
-const BEGINNINGS: [(&str, &str); 4] = [
+const PREFIXES: [(&str, &str); 4] = [
     ("mntr", "zk_version\t3.8.0-|zk_watch_count\t1\n"),
     (
         "envi",
@@ -37,7 +37,7 @@ const BEGINNINGS: [(&str, &str); 4] = [
 ];
 
 #[tokio::test]
-async fn four_letter_words_have_the_same_shape() -> Result<()> {
+async fn four_letter_word_responses_have_the_same_format_as_apaches() -> Result<()> {
     compare("four_letter_words", async |address, transcript| {
         let mut client = RawClient::connect(address).await?;
         client.expect("create /e x - 1", "Ok").await?;
@@ -53,17 +53,17 @@ async fn four_letter_words_have_the_same_shape() -> Result<()> {
             let line = metrics.iter().find(|line| line.starts_with(&format!("zk_{key}\t")));
             transcript.note(&format!("mntr {key} => {line:?}"));
         }
-        for (word, beginnings) in BEGINNINGS {
-            let answer = four_letters(address, word).await?;
-            for beginning in beginnings.split('|') {
-                let found = answer.split_inclusive('\n').any(|line| line.starts_with(beginning));
-                transcript.note(&format!("{word} has {beginning:?} => {found}"));
+        for (word, prefixes) in PREFIXES {
+            let response = four_letters(address, word).await?;
+            for prefix in prefixes.split('|') {
+                let found = response.split_inclusive('\n').any(|line| line.starts_with(prefix));
+                transcript.note(&format!("{word} has {prefix:?} => {found}"));
             }
         }
         let id = format!("{:#x}", client.session.id);
         for word in ["ruok", "isro", "gtmk", "wchs", "wchc", "wchp", "srst", "crst"] {
-            let answer = four_letters(address, word).await?.replace(&id, "<session>");
-            transcript.note(&format!("{word} => {answer:?}"));
+            let response = four_letters(address, word).await?.replace(&id, "<session>");
+            transcript.note(&format!("{word} => {response:?}"));
         }
         Ok(())
     })
@@ -81,15 +81,15 @@ async fn the_whitelist_is_honoured_and_netcat_gets_its_answer() -> Result<()> {
     let mut stream = RawClient::open(servers.address(0)).await?.stream;
     stream.write_all(b"ruok\n").await?;
     stream.shutdown().await?;
-    let mut answer = String::new();
-    timeout(PATIENCE, stream.read_to_string(&mut answer)).await??;
-    assert_eq!(answer, "imok");
+    let mut response = String::new();
+    timeout(TIMEOUT, stream.read_to_string(&mut response)).await??;
+    assert_eq!(response, "imok");
     Ok(())
 }
 
-/// The answer's lines with numbers masked. Connection lines are sorted and deduplicated.
-fn shape(answer: &str) -> Vec<String> {
-    let mut lines: Vec<_> = answer.split('\n').map(without_numbers).collect();
+/// The response's lines with numbers masked. Connection lines are sorted and deduplicated.
+fn shape(response: &str) -> Vec<String> {
+    let mut lines: Vec<_> = response.split('\n').map(without_numbers).collect();
     lines.chunk_by_mut(|a, b| a.starts_with(" /") && b.starts_with(" /")).for_each(<[_]>::sort);
     lines.dedup_by(|a, b| a == b && a.starts_with(" /"));
     lines

@@ -202,9 +202,9 @@ impl Reader<'_> {
 
     fn stat(&mut self) -> Result<Vec<String>> {
         let names = "czxid mzxid ctime mtime version cversion aversion ephemeralOwner dataLength numChildren pzxid";
-        let fields = names.split(' ').enumerate().map(|(place, name)| {
+        let fields = names.split(' ').enumerate().map(|(index, name)| {
             let value =
-                if matches!(place, 0..=3 | 7 | 10) { self.long()? } else { self.int()?.into() };
+                if matches!(index, 0..=3 | 7 | 10) { self.long()? } else { self.int()?.into() };
             Ok(format!("{name}={value}"))
         });
         fields.collect()

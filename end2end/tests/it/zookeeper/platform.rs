@@ -4,7 +4,7 @@
 use anyhow::{Context, Result, ensure};
 use end2end::curl;
 use end2end::waiting::until;
-use end2end::zookeeper::{Kind, Options, PATIENCE, Servers};
+use end2end::zookeeper::{Kind, Options, Servers, TIMEOUT};
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use serde_json::{Value, json};
@@ -18,8 +18,8 @@ async fn deleting_everything_and_reconfig_leave_the_leaders_in_place() -> Result
     let address = platform.servers.address(0);
     let delete = "deleteall /\ndeleteall /mesos\ndeleteall /marathon\n";
     let commands = format!("{delete}addauth digest super:admin\n{delete}sync /\n");
-    let (printed, errors) = zk_cli(address, &commands).await?;
-    ensure!(printed.contains("Sync is OK"), "the script ended early:\n{printed}\n{errors}");
+    let (stdout, errors) = zk_cli(address, &commands).await?;
+    ensure!(stdout.contains("Sync is OK"), "the script ended early:\n{stdout}\n{errors}");
 
     // Use the raw client, which continues after an error. `deleteall` would stop at the first one.
     let mut client = RawClient::connect(address).await?;
@@ -51,12 +51,12 @@ async fn a_full_tree_refuses_only_growth_by_clients() -> Result<()> {
     // Fill the remaining space with progressively smaller nodes.
     for size in [100_000, 5000, 1] {
         loop {
-            let answer = client.ask(&format!("create /n{nodes} {}", "x".repeat(size))).await?;
-            if answer == CLOSED {
+            let reply = client.call(&format!("create /n{nodes} {}", "x".repeat(size))).await?;
+            if reply == CLOSED {
                 break;
             }
             (nodes, bytes) = (nodes + 1, bytes + size);
-            ensure!(answer.starts_with("Ok") && bytes <= 1 << 20, "at {bytes} bytes: {answer}");
+            ensure!(reply.starts_with("Ok") && bytes <= 1 << 20, "at {bytes} bytes: {reply}");
         }
         client = RawClient::connect_as(address, client.session).await?;
     }
@@ -96,7 +96,7 @@ async fn ten_thousand_connections_leave_the_leaders_in_place() -> Result<()> {
 #[tokio::test]
 async fn kazoo_finds_both_leaders_among_three_masters() -> Result<()> {
     let servers = Servers::start(Kind::Ekiden, 3, &[]).await?;
-    until("the election nodes name the leaders", PATIENCE, async || {
+    until("the election nodes name the leaders", TIMEOUT, async || {
         let found: Value =
             serde_json::from_str(&kazoo("kazoo_leaders.py", servers.address(2)).await?)?;
         let state = curl::get_from_leader(&url(&servers, 5050, "/state")).await?.expect(200)?;
@@ -126,7 +126,7 @@ impl Platform {
         let servers =
             Servers::start_with(Kind::Ekiden, 1, Options { observers: 0, settings, arguments })
                 .await?;
-        until("Mesos and Marathon answer", PATIENCE, async || {
+        until("Mesos and Marathon answer", TIMEOUT, async || {
             curl::get(&url(&servers, 5050, "/state")).await?.expect(200)?;
             curl::get(&url(&servers, 8080, "/v2/apps")).await?.expect(200)
         })

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
-use end2end::zookeeper::{PATIENCE, QUICK_JVM};
+use end2end::zookeeper::{QUICK_JVM, TIMEOUT};
 use tokio::process::Command;
 use tokio::time::timeout;
 
@@ -29,12 +29,12 @@ async fn zk_cli_sees_no_difference() -> Result<()> {
     compare("zk_cli", async |address, transcript| {
         // `zkCli.sh` prints no prompt, so run `version` between commands and split the output on its response.
         let input = format!("version\n{}", script.replace('\n', "\nversion\n"));
-        let (printed, errors) = zk_cli(address, &input).await?;
-        let (printed, events) = separate_events(&printed);
-        ensure!(printed.contains("Sync is OK"), "the script ended early:\n{printed}\n{errors}");
-        for (command, answer) in script.lines().zip(printed.split("ZooKeeper CLI version").skip(1))
+        let (stdout, errors) = zk_cli(address, &input).await?;
+        let (stdout, events) = separate_events(&stdout);
+        ensure!(stdout.contains("Sync is OK"), "the script ended early:\n{stdout}\n{errors}");
+        for (command, response) in script.lines().zip(stdout.split("ZooKeeper CLI version").skip(1))
         {
-            let lines: Vec<_> = answer.lines().skip(1).map(without_date).collect();
+            let lines: Vec<_> = response.lines().skip(1).map(without_date).collect();
             transcript.note(&format!("{command} => {}", lines.join(" | ")));
         }
         events.iter().for_each(|event| transcript.note(event));
@@ -53,10 +53,10 @@ pub(super) async fn kazoo(script: &str, address: SocketAddr) -> Result<String> {
     // Use the system Python, because another one on `PATH` would not find Debian's kazoo package.
     let mut python = Command::new("/usr/bin/python3");
     python.arg(script).arg(address.to_string()).kill_on_drop(true);
-    let output = timeout(PATIENCE, python.output()).await.context("kazoo did not finish")??;
-    let printed = String::from_utf8(output.stdout)?;
-    ensure!(output.status.success(), "{printed}\n{}", String::from_utf8_lossy(&output.stderr));
-    Ok(printed)
+    let output = timeout(TIMEOUT, python.output()).await.context("kazoo did not finish")??;
+    let stdout = String::from_utf8(output.stdout)?;
+    ensure!(output.status.success(), "{stdout}\n{}", String::from_utf8_lossy(&output.stderr));
+    Ok(stdout)
 }
 
 /// Feeds commands to `zkCli.sh` and returns its standard output and standard error.
@@ -68,23 +68,23 @@ pub(super) async fn zk_cli(address: SocketAddr, commands: &str) -> Result<(Strin
     cli.args(["-server", &address.to_string()]).stdin(input).kill_on_drop(true);
     // Disable SASL, whose initialization would do a DNS lookup of the server's name.
     cli.env("CLIENT_JVMFLAGS", QUICK_JVM.join(" ") + " -Dzookeeper.sasl.client=false");
-    let output = timeout(PATIENCE, cli.output()).await.context("zkCli.sh did not finish")?;
+    let output = timeout(TIMEOUT, cli.output()).await.context("zkCli.sh did not finish")?;
     let output = output.context("could not start zkCli.sh; install Debian's `zookeeper`")?;
     Ok((String::from_utf8(output.stdout)?, String::from_utf8(output.stderr)?))
 }
 
 /// Separates watch events from other output. A background thread prints them, so they can appear anywhere.
-fn separate_events(printed: &str) -> (String, Vec<String>) {
-    let printed = printed.replace("\nWATCHER::\n", "");
-    let mut parts = printed.split("\nWatchedEvent ");
-    let (mut answers, mut events) = (parts.next().unwrap_or_default().to_owned(), Vec::new());
+fn separate_events(stdout: &str) -> (String, Vec<String>) {
+    let stdout = stdout.replace("\nWATCHER::\n", "");
+    let mut parts = stdout.split("\nWatchedEvent ");
+    let (mut responses, mut events) = (parts.next().unwrap_or_default().to_owned(), Vec::new());
     for (event, rest) in parts.filter_map(|part| part.split_once('\n')) {
-        answers += rest;
+        responses += rest;
         if !event.contains("type:None") {
             events.push(event.to_owned());
         }
     }
-    (answers, events)
+    (responses, events)
 }
 
 fn without_date(line: &str) -> &str {

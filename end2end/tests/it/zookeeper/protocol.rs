@@ -26,7 +26,7 @@ const SCRIPTS: [&str; 5] = [
 ];
 
 #[tokio::test]
-async fn raw_packets_get_the_same_answers() -> Result<()> {
+async fn raw_packets_get_the_same_replies_as_from_apache() -> Result<()> {
     compare("raw", async |address, transcript| {
         for script in SCRIPTS {
             play(script, address, transcript).await?;
@@ -55,13 +55,13 @@ async fn the_flaws_of_zookeeper_3_8_are_not_copied() -> Result<()> {
     RawClient::connect(servers.address(0)).await?.expect("checkWatches /a 3", "NoWatcher").await?;
 
     let mut stranger = RawClient::open(servers.address(0)).await?;
-    let answer = stranger.handshake(Session { password: 1, ..client.session }).await?;
-    ensure!(stranger.session.id == 0, "a wrong password was answered with {answer}");
+    let reply = stranger.handshake(Session { password: 1, ..client.session }).await?;
+    ensure!(stranger.session.id == 0, "a wrong password was answered with {reply}");
     client.expect("create /b", "Ok").await?;
 
     // Without SASL, a server may ignore the request or refuse it.
-    let answer = client.ask("sasl token").await?;
-    ensure!(answer == "Ok null" || answer == "AuthFailed", "{answer}");
+    let reply = client.call("sasl token").await?;
+    ensure!(reply == "Ok null" || reply == "AuthFailed", "{reply}");
     Ok(())
 }
 
@@ -69,7 +69,7 @@ async fn play(script: &str, address: SocketAddr, transcript: &mut Transcript) ->
     let mut clients = HashMap::new();
     for line in script.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
         let (name, step) = line.split_once(' ').context("a line has no request")?;
-        let answer = if let Some(options) = step.strip_prefix("connect") {
+        let reply = if let Some(options) = step.strip_prefix("connect") {
             let session = handshake(options, &clients)?;
             clients.remove(name);
             let client = clients.entry(name).or_insert(RawClient::open(address).await?);
@@ -81,10 +81,10 @@ async fn play(script: &str, address: SocketAddr, transcript: &mut Transcript) ->
             match step.strip_prefix("send ") {
                 Some(request) => client.send(request).await.map(|()| "sent".to_owned()),
                 None if step == "receive" => client.receive().await,
-                None => client.ask(&step).await,
+                None => client.call(&step).await,
             }
         };
-        transcript.note(&format!("{line} => {}", answer.with_context(|| line.to_owned())?));
+        transcript.note(&format!("{line} => {}", reply.with_context(|| line.to_owned())?));
     }
     Ok(())
 }

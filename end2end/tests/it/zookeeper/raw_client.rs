@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 
 use anyhow::{Context, Result, ensure};
 use end2end::waiting::until;
-use end2end::zookeeper::PATIENCE;
+use end2end::zookeeper::TIMEOUT;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -53,7 +53,7 @@ pub(super) struct RawClient {
 impl RawClient {
     /// Connects without sending anything.
     pub(super) async fn open(address: SocketAddr) -> Result<Self> {
-        let stream = timeout(PATIENCE, TcpStream::connect(address)).await??;
+        let stream = timeout(TIMEOUT, TcpStream::connect(address)).await??;
         stream.set_nodelay(true)?;
         Ok(Self { stream, session: Session::NEW, last_xid: 0, pending: VecDeque::new() })
     }
@@ -65,7 +65,7 @@ impl RawClient {
 
     /// Repeats a handshake until it is answered. Fails if the session has expired.
     pub(super) async fn connect_as(address: SocketAddr, session: Session) -> Result<Self> {
-        let client = until("the handshake is answered", PATIENCE, async || {
+        let client = until("the handshake is answered", TIMEOUT, async || {
             let mut client = Self::open(address).await?;
             ensure!(client.handshake(session).await? != CLOSED, "{address} closed the connection");
             Ok(client)
@@ -96,7 +96,7 @@ impl RawClient {
 
     /// Sends raw bytes. Write errors are ignored, because the next read detects a closed connection.
     pub(super) async fn write(&mut self, bytes: &[u8]) {
-        let _ = timeout(PATIENCE, self.stream.write_all(bytes)).await;
+        let _ = timeout(TIMEOUT, self.stream.write_all(bytes)).await;
     }
 
     /// The next packet, or `None` if the connection is closed.
@@ -106,7 +106,7 @@ impl RawClient {
             self.stream.read_exact(&mut packet).await.ok()?;
             Some(packet)
         };
-        timeout(PATIENCE / 2, read).await.context("the server neither answers nor hangs up")
+        timeout(TIMEOUT / 2, read).await.context("the server neither answers nor hangs up")
     }
 
     /// Sends a request without waiting for the reply.
@@ -157,7 +157,7 @@ impl RawClient {
     }
 
     /// Sends a request, and returns everything that arrives up to and including its reply.
-    pub(super) async fn ask(&mut self, request: &str) -> Result<String> {
+    pub(super) async fn call(&mut self, request: &str) -> Result<String> {
         self.send(request).await?;
         let mut received = Vec::new();
         while !self.pending.is_empty() {
@@ -166,20 +166,20 @@ impl RawClient {
         Ok(received.join(" "))
     }
 
-    /// Like [`Self::ask`], but fails unless the answer starts with `wanted`.
+    /// Like [`Self::call`], but fails unless the reply starts with `wanted`.
     pub(super) async fn expect(&mut self, request: &str, wanted: &str) -> Result<String> {
-        let answer = self.ask(request).await?;
+        let reply = self.call(request).await?;
         ensure!(
-            answer.starts_with(wanted),
-            "`{request:.80}`: wanted `{wanted:.400}`, got `{answer:.400}`"
+            reply.starts_with(wanted),
+            "`{request:.80}`: wanted `{wanted:.400}`, got `{reply:.400}`"
         );
-        Ok(answer)
+        Ok(reply)
     }
 
     /// The paths of a node's children, sorted.
     pub(super) async fn children(&mut self, path: &str) -> Result<Vec<String>> {
-        let answer = self.expect(&format!("getChildren {path}"), "Ok").await?;
+        let reply = self.expect(&format!("getChildren {path}"), "Ok").await?;
         let parent = path.trim_end_matches('/');
-        Ok(answer.split('\'').skip(1).step_by(2).map(|name| format!("{parent}/{name}")).collect())
+        Ok(reply.split('\'').skip(1).step_by(2).map(|name| format!("{parent}/{name}")).collect())
     }
 }

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use anyhow::{Result, anyhow};
-use end2end::zookeeper::PATIENCE;
+use end2end::zookeeper::TIMEOUT;
 use futures_util::StreamExt as _;
 use zookeeper_client::{
     Acl, Acls, AddWatchMode, AuthId, Client, CreateMode, CreateOptions, EnsembleUpdate, LockPrefix,
@@ -27,7 +27,7 @@ macro_rules! note {
 #[tokio::test]
 async fn zookeeper_client_sees_no_difference() -> Result<()> {
     compare("zookeeper_client", async |address, seen| {
-        let connector = || Client::connector().with_session_timeout(PATIENCE);
+        let connector = || Client::connector().with_session_timeout(TIMEOUT);
         let client = connector().with_detached().connect(&address.to_string()).await?;
         note!(seen, client.session_timeout());
         nodes(&client, seen).await;
@@ -160,7 +160,7 @@ async fn tokio_zookeeper_conversation(address: SocketAddr, seen: &mut Transcript
     use tokio_zookeeper::{Acl, ZooKeeperBuilder};
 
     let mut builder = ZooKeeperBuilder::default();
-    builder.set_timeout(PATIENCE);
+    builder.set_timeout(TIMEOUT);
     let (client, mut events) = builder.connect(&address).await.map_err(|it| anyhow!("{it}"))?;
     let (data, open) = (&b"x"[..], Acl::open_unsafe());
     note!(seen, client.watch().exists("/n").await);

@@ -9,7 +9,7 @@ use std::path::Path;
 use std::{env, fs};
 
 use anyhow::{Context, Result, ensure};
-use end2end::zookeeper::{Kind, PATIENCE, Servers};
+use end2end::zookeeper::{Kind, Servers, TIMEOUT};
 use tokio::time::timeout;
 
 const SETTINGS: [&str; 4] = [
@@ -61,33 +61,33 @@ impl Transcript {
 /// Runs a session against Apache ZooKeeper and Ekiden. If the transcripts differ, the error lists the differing lines.
 pub(super) async fn compare(
     name: &str,
-    talk: impl AsyncFn(SocketAddr, &mut Transcript) -> Result<()>,
+    run_session: impl AsyncFn(SocketAddr, &mut Transcript) -> Result<()>,
 ) -> Result<()> {
     let record = async |kind| {
         let servers = Servers::start(kind, 1, &SETTINGS).await?;
         let mut transcript = Transcript::default();
         let outcome =
-            timeout(2 * PATIENCE, Box::pin(talk(servers.address(0), &mut transcript))).await;
+            timeout(2 * TIMEOUT, Box::pin(run_session(servers.address(0), &mut transcript))).await;
         let lines = transcript.lines;
         if let Some(folder) = env::var_os("EKIDEN_TRANSCRIPTS") {
             fs::write(Path::new(&folder).join(format!("{name}.{kind:?}.txt")), lines.join("\n"))?;
         }
-        let outcome = outcome.unwrap_or_else(|late| Err(late.into()));
+        let outcome = outcome.unwrap_or_else(|elapsed| Err(elapsed.into()));
         let outcome = outcome.with_context(|| {
-            format!("the conversation broke off after {:?}{}", lines.last(), servers.logs())
+            format!("the session failed after {:?}{}", lines.last(), servers.logs())
         });
         anyhow::Ok((lines, outcome))
     };
-    let ((apache, theirs), (ekiden, ours)) =
+    let ((apache, apache_outcome), (ekiden, ekiden_outcome)) =
         tokio::try_join!(record(Kind::Apache), record(Kind::Ekiden))?;
-    theirs?;
-    let length = if ours.is_ok() { apache.len().max(ekiden.len()) } else { ekiden.len() };
+    apache_outcome?;
+    let length = if ekiden_outcome.is_ok() { apache.len().max(ekiden.len()) } else { ekiden.len() };
     let differing = (0..length).filter(|at| apache.get(*at) != ekiden.get(*at)).map(|at| {
         let [apache, ekiden] = [&apache, &ekiden].map(|it| it.get(at).map_or("", String::as_str));
         format!("line {}\n  Apache: {apache}\n  Ekiden: {ekiden}", at + 1)
     });
     let mut problems: Vec<_> = differing.collect();
-    problems.extend(ours.err().map(|error| format!("{error:#}")));
+    problems.extend(ekiden_outcome.err().map(|error| format!("{error:#}")));
     ensure!(problems.is_empty(), "the transcripts differ:\n{}", problems.join("\n"));
     ensure!(length > 0, "the transcripts are empty");
     Ok(())

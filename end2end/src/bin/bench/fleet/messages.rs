@@ -14,7 +14,7 @@ use wire::recordio;
 
 const UUID: &str = "4b0c8e5e-6c0f-4d55-9c3a-2f0d1f5a7c10";
 /// Placeholder for an agent's five-digit number in the registration template.
-const BLANK: &str = "NNNNN";
+const PLACEHOLDER: &str = "NNNNN";
 
 /// Encodes a registration frame for each agent. Each agent has capacity for `slots` tasks and reports `tasks` running.
 pub(crate) fn registrations(
@@ -22,7 +22,7 @@ pub(crate) fn registrations(
     slots: usize,
     tasks: usize,
 ) -> Result<Arc<[Vec<u8>]>> {
-    let hostname = format!("node{BLANK}.invalid");
+    let hostname = format!("node{PLACEHOLDER}.invalid");
     let info = pb::AgentInfo {
         hostname: hostname.clone(),
         port: Some(5051),
@@ -39,24 +39,25 @@ pub(crate) fn registrations(
         ..Default::default()
     };
     let body = Body::Reregister(Reregister {
-        agent_id: agent_id(BLANK),
+        agent_id: agent_id(PLACEHOLDER),
         agent: AgentDescription {
             info,
             address,
             version: "1.11.0".to_owned(),
             ..Default::default()
         },
-        tasks: (0..tasks).map(held).collect::<Result<_>>()?,
+        tasks: (0..tasks).map(held_task).collect::<Result<_>>()?,
         frameworks: vec![framework],
     });
     let template =
         recordio::encode(&AgentFrame { epoch: 0, link: 0, body: Some(body) }.encode_to_vec());
-    let blanks: Vec<_> =
-        (0..template.len()).filter(|&at| template[at..].starts_with(BLANK.as_bytes())).collect();
+    let offsets: Vec<_> = (0..template.len())
+        .filter(|&at| template[at..].starts_with(PLACEHOLDER.as_bytes()))
+        .collect();
     let copy = |agent: usize| {
         let (mut frame, number) = (template.to_vec(), format!("{agent:05}"));
-        for &at in &blanks {
-            frame[at..at + BLANK.len()].copy_from_slice(number.as_bytes());
+        for &at in &offsets {
+            frame[at..at + PLACEHOLDER.len()].copy_from_slice(number.as_bytes());
         }
         frame
     };
@@ -106,7 +107,7 @@ fn status(
     }
 }
 
-fn held(slot: usize) -> Result<HeldTask> {
+fn held_task(slot: usize) -> Result<HeldTask> {
     let port = 31_000 + slot;
     let history = [TaskState::Starting, TaskState::Running];
     let container = json!({"type": "DOCKER", "docker": {"image": "nginx", "network": "BRIDGE",
@@ -115,13 +116,13 @@ fn held(slot: usize) -> Result<HeldTask> {
         "ports": {"ports": [{"number": port, "protocol": "tcp"}]}});
     let task = pb::Task {
         name: format!("web-{slot}"),
-        task_id: task_id(BLANK, slot),
+        task_id: task_id(PLACEHOLDER, slot),
         framework_id: framework_id(),
-        agent_id: agent_id(BLANK),
+        agent_id: agent_id(PLACEHOLDER),
         state: TaskState::Running.number(),
         resources: resources(slot..slot + 1)?,
         statuses: history
-            .map(|state| status(agent_id(BLANK), task_id(BLANK, slot), state, 0))
+            .map(|state| status(agent_id(PLACEHOLDER), task_id(PLACEHOLDER, slot), state, 0))
             .into(),
         container: from_value(container)?,
         discovery: from_value(discovery)?,

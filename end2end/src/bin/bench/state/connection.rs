@@ -6,7 +6,7 @@ use std::net::{SocketAddrV4, TcpStream};
 use anyhow::{Context as _, Result, ensure};
 use tokio::time::Instant;
 
-use crate::fleet::PATIENCE;
+use crate::fleet::TIMEOUT;
 
 /// Encodes a request; `target` is its method and path.
 pub(super) fn request(server: SocketAddrV4, target: &str, body: &str) -> String {
@@ -22,7 +22,7 @@ impl Connection {
     pub(super) fn open(server: SocketAddrV4) -> Result<Self> {
         let socket = TcpStream::connect(server)?;
         socket.set_nodelay(true)?;
-        socket.set_read_timeout(Some(PATIENCE))?;
+        socket.set_read_timeout(Some(TIMEOUT))?;
         Ok(Self(BufReader::with_capacity(256 << 10, socket)))
     }
 

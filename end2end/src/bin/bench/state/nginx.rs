@@ -11,7 +11,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
 use crate::client;
-use crate::fleet::PATIENCE;
+use crate::fleet::TIMEOUT;
 
 /// The server. It stops when this is dropped.
 pub(super) struct Nginx {
@@ -50,7 +50,7 @@ impl Nginx {
             .context("cannot start nginx; install Debian's package `nginx`")?;
         let nginx = Self { copying, sendfile, process, _folder: folder };
         let serves = async || client::request(&sendfile.to_string(), "HEAD", "/state", "").await;
-        until("nginx serves the file", PATIENCE, serves).await?;
+        until("nginx serves the file", TIMEOUT, serves).await?;
         Ok(nginx)
     }
 }

@@ -9,7 +9,7 @@ use anyhow::{Context, Result, ensure};
 use super::packets;
 
 /// How long a server may be silent before the run fails.
-pub(super) const PATIENCE: Duration = Duration::from_secs(30);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(30);
 /// The longest session time-out that a server grants by default.
 pub(super) const LONGEST_TIMEOUT_MS: i32 = 40_000;
 
@@ -31,8 +31,8 @@ impl Connection {
         let stream = TcpStream::connect(address)
             .with_context(|| format!("could not connect to {address}"))?;
         stream.set_nodelay(true)?;
-        stream.set_read_timeout(Some(PATIENCE))?;
-        stream.set_write_timeout(Some(PATIENCE))?;
+        stream.set_read_timeout(Some(TIMEOUT))?;
+        stream.set_write_timeout(Some(TIMEOUT))?;
         let connection = Self(stream);
         let granted = int(&connection.exchange(&packets::handshake(timeout_ms))?, GRANTED_TIMEOUT);
         ensure!(
@@ -43,7 +43,7 @@ impl Connection {
     }
 
     /// Sends one request and returns the whole reply, which must report success.
-    pub(super) fn ask(&self, request: &[u8]) -> Result<Vec<u8>> {
+    pub(super) fn call(&self, request: &[u8]) -> Result<Vec<u8>> {
         let reply = self.exchange(request)?;
         let error = int(&reply, ERROR);
         ensure!(error == 0, "the server replied with error {error}");

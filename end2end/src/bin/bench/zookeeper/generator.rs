@@ -13,7 +13,7 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::io::retry_on_intr;
 use tokio::time::Instant;
 
-use super::connection::{BODY, Connection, ERROR, LONGEST_TIMEOUT_MS, PATIENCE, PREFIX, XID, int};
+use super::connection::{BODY, Connection, ERROR, LONGEST_TIMEOUT_MS, PREFIX, TIMEOUT, XID, int};
 use super::packets::{self, Mode};
 use super::usage;
 
@@ -93,7 +93,7 @@ impl Generator {
         for session in 0..SESSIONS {
             let connection =
                 Connection::open(servers[session % servers.len()], LONGEST_TIMEOUT_MS)?;
-            connection.ask(&packets::create(&root(session), Mode::Persistent))?;
+            connection.call(&packets::create(&root(session), Mode::Persistent))?;
             generator.0.push(connection);
         }
         generator.run(Load::exactly(SESSIONS * NODES_PER_SESSION, Operation::Prepare))?;
@@ -106,7 +106,7 @@ impl Generator {
         // With only one operation in flight, run the sessions one after another for equal times. Every server is then
         // measured equally, so the result does not depend on which one is the leader.
         let turns = if load.in_flight == 1 { SESSIONS } else { 1 };
-        let (began, cpu_before) = (Instant::now(), usage::thread_cpu()?);
+        let (start, cpu_before) = (Instant::now(), usage::thread_cpu()?);
         for active in pipelines.chunks_mut(SESSIONS / turns) {
             drive(active, load.max_time / u32::try_from(turns)?).with_context(|| {
                 format!("{:?} failed with {} in flight", load.operation, load.in_flight)
@@ -114,26 +114,26 @@ impl Generator {
         }
         Ok(Outcome {
             operations: pipelines.iter().map(|pipeline| pipeline.completed).sum(),
-            elapsed: began.elapsed(),
+            elapsed: start.elapsed(),
             own_cpu: usage::thread_cpu()? - cpu_before,
         })
     }
 }
 
 fn drive(pipelines: &mut [Pipeline<'_>], max_time: Duration) -> Result<()> {
-    let (began, patience) = (Instant::now(), Timespec::try_from(PATIENCE)?);
+    let (start, timeout) = (Instant::now(), Timespec::try_from(TIMEOUT)?);
     let mut sockets: Vec<_> =
         pipelines.iter().map(|pipeline| PollFd::new(pipeline.stream, PollFlags::IN)).collect();
-    let is_alone = pipelines.len() == 1;
+    let is_single_socket = pipelines.len() == 1;
     pipelines.iter_mut().try_for_each(Pipeline::send)?;
     while pipelines.iter().any(|pipeline| pipeline.completed < pipeline.sent) {
         // With only one socket, skip `poll` and block in `read`, which saves a system call.
-        if !is_alone && retry_on_intr(|| poll(&mut sockets, Some(&patience)))? == 0 {
-            bail!("no server replied for {PATIENCE:?}");
+        if !is_single_socket && retry_on_intr(|| poll(&mut sockets, Some(&timeout)))? == 0 {
+            bail!("no server replied for {TIMEOUT:?}");
         }
-        let has_time = began.elapsed() < max_time;
+        let has_time = start.elapsed() < max_time;
         for (pipeline, socket) in pipelines.iter_mut().zip(&sockets) {
-            if is_alone || !socket.revents().is_empty() {
+            if is_single_socket || !socket.revents().is_empty() {
                 pipeline.receive()?;
                 if has_time {
                     pipeline.send()?;

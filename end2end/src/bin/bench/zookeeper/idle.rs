@@ -28,10 +28,10 @@ pub(super) async fn table() -> Result<String> {
     );
     for count in [1, 3] {
         let ours = with_servers(Kind::Ekiden, count, percent_of_a_core).await?;
-        let theirs = with_servers(Kind::Apache, count, percent_of_a_core).await?;
+        let apache = with_servers(Kind::Apache, count, percent_of_a_core).await?;
         table += &format!(
-            "| CPU of the busiest server | {count} | {ours:.1} % | {theirs:.1} % | {:.2} | < 1 % of a core {} |\n",
-            ours / theirs,
+            "| CPU of the busiest server | {count} | {ours:.1} % | {apache:.1} % | {:.2} | < 1 % of a core {} |\n",
+            ours / apache,
             verdict(ours < 1.0)
         );
     }
@@ -45,13 +45,13 @@ async fn percent_of_a_core(servers: &Servers) -> Result<f64> {
     }
     // Spread the pings out: real clients are not synchronised, so each ping wakes the server separately.
     let mut pace = interval(PING_PERIOD / u32::try_from(SESSIONS)?);
-    let (began, before) = (Instant::now(), usage::cpu(&pids)?);
+    let (start, before) = (Instant::now(), usage::cpu(&pids)?);
     for session in sessions.iter().cycle().take(MEASURED_ROUNDS * SESSIONS) {
         pace.tick().await;
-        session.ask(&ping)?;
+        session.call(&ping)?;
     }
     let busiest = usage::cpu_since(&pids, &before)?.into_iter().max().unwrap_or_default();
-    Ok(busiest.div_duration_f64(began.elapsed()) * 100.0)
+    Ok(busiest.div_duration_f64(start.elapsed()) * 100.0)
 }
 
 fn open_sessions(servers: &Servers) -> Result<Vec<Connection>> {
@@ -69,5 +69,5 @@ fn open_sessions(servers: &Servers) -> Result<Vec<Connection>> {
 
 fn ping_all(sessions: &[Connection]) -> Result<()> {
     let ping = packets::ping();
-    sessions.iter().try_for_each(|session| session.ask(&ping).map(drop))
+    sessions.iter().try_for_each(|session| session.call(&ping).map(drop))
 }

@@ -11,7 +11,7 @@ use serde_json::json;
 use tokio::task::{JoinHandle, spawn_blocking};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::connection::{BODY, Connection, EPOCH, LONGEST_TIMEOUT_MS, PATIENCE, int};
+use super::connection::{BODY, Connection, EPOCH, LONGEST_TIMEOUT_MS, TIMEOUT, int};
 use super::generator::{Generator, INITIAL_NODES, Load, Operation};
 use super::{Goal, packets, verdict, with_servers};
 use crate::machine;
@@ -30,13 +30,13 @@ pub(super) async fn tables() -> Result<String> {
     );
     for count in [1, 3] {
         let (ours, cells) = with_servers(Kind::Ekiden, count, measure_ekiden).await?;
-        let theirs = with_servers(Kind::Apache, count, measure_apache).await?;
+        let apache = with_servers(Kind::Apache, count, measure_apache).await?;
         platform += &format!("| growing to {LARGE} nodes | {count} | {cells} |\n");
         for (index, (nodes, goal)) in [(SMALL, 0.2), (LARGE, 1.0)].into_iter().enumerate() {
             let ours = ours[index];
-            let comparison = match theirs.get(index) {
-                Some(theirs) => {
-                    format!("{theirs:.0} MiB | {}", Goal::AtMost(goal).cells(ours / theirs))
+            let comparison = match apache.get(index) {
+                Some(apache) => {
+                    format!("{apache:.0} MiB | {}", Goal::AtMost(goal).cells(ours / apache))
                 }
                 None => "not measured | |".to_owned(),
             };
@@ -63,10 +63,10 @@ async fn measure_ekiden(servers: &Servers) -> Result<([f64; 2], String)> {
     let generator = create_small_tree(servers.addresses()).await??;
     let small = mean_mib(servers)?;
     for address in servers.addresses() {
-        until("Marathon accepts writes", PATIENCE, async || write_app(address, 0).await).await?;
+        until("Marathon accepts writes", TIMEOUT, async || write_app(address, 0).await).await?;
     }
     let leaders_before = leaders(servers.address(0))?;
-    let (began, growing) = (Instant::now(), grow_tree(generator));
+    let (start, growing) = (Instant::now(), grow_tree(generator));
     let (mut writes, mut failed, mut slowest) = (0, 0, Duration::ZERO);
     for address in servers.addresses().into_iter().cycle().take_while(|_| !growing.is_finished()) {
         let sent = Instant::now();
@@ -78,7 +78,7 @@ async fn measure_ekiden(servers: &Servers) -> Result<([f64; 2], String)> {
     growing.await??;
     let cells = format!(
         "{:.1} s | {} ms | {failed} of {writes} | {}",
-        began.elapsed().as_secs_f64(),
+        start.elapsed().as_secs_f64(),
         slowest.as_millis(),
         verdict(leaders(servers.address(0))? == leaders_before)
     );
@@ -111,9 +111,7 @@ fn mean_mib(servers: &Servers) -> Result<f64> {
 async fn write_app(server: SocketAddr, version: usize) -> Result<()> {
     let marathon = SocketAddr::new(server.ip(), 8080).to_string();
     let app = json!({"cmd": format!("echo {version}"), "instances": 0}).to_string();
-    timeout(PATIENCE, request(&marathon, "PUT", "/v2/apps/writes?force=true", &app))
-        .await?
-        .map(drop)
+    timeout(TIMEOUT, request(&marathon, "PUT", "/v2/apps/writes?force=true", &app)).await?.map(drop)
 }
 
 /// Returns the raft epoch and the names of the Mesos and Marathon election znodes. Comparing two results reveals any
@@ -121,7 +119,7 @@ async fn write_app(server: SocketAddr, version: usize) -> Result<()> {
 fn leaders(server: SocketAddr) -> Result<[(i32, Vec<u8>); 2]> {
     let connection = Connection::open(server, LONGEST_TIMEOUT_MS)?;
     let list = |path: &str| {
-        let reply = connection.ask(&packets::children(path));
+        let reply = connection.call(&packets::children(path));
         reply
             .map(|reply| (int(&reply, EPOCH), reply[BODY..].to_vec()))
             .with_context(|| format!("could not list {path}"))

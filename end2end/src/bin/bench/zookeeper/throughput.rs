@@ -33,13 +33,13 @@ struct Figures {
 
 pub(super) async fn table(count: usize) -> Result<String> {
     let ours = measure(Kind::Ekiden, count).await?;
-    let theirs = measure(Kind::Apache, count).await?;
+    let apache = measure(Kind::Apache, count).await?;
     let title = if count == 1 { "1 server".to_owned() } else { format!("{count} servers") };
     let mut rates = format!(
         "| {title} | in flight | Ekiden | ZooKeeper | ratio | goal | generator, % of a core | JIT, % of a core |\n|---|--:|--:|--:|--:|---|--:|--:|\n"
     );
     let mut costs = String::new();
-    for ((name, load), (ours, theirs)) in rows().zip(ours.iter().zip(&theirs)) {
+    for ((name, load), (ours, apache)) in rows().zip(ours.iter().zip(&apache)) {
         let Load { operation, in_flight, .. } = load;
         let goal = Goal::AtLeast(match (operation, in_flight) {
             (Operation::Get, _) => 1.2,
@@ -49,17 +49,17 @@ pub(super) async fn table(count: usize) -> Result<String> {
         rates += &format!(
             "| {name} | {in_flight} | {:.0}/s | {:.0}/s | {} | {:.0} / {:.0} | {:.0} |\n",
             ours.per_second,
-            theirs.per_second,
-            goal.cells(ours.per_second / theirs.per_second),
+            apache.per_second,
+            goal.cells(ours.per_second / apache.per_second),
             ours.generator_percent,
-            theirs.generator_percent,
-            theirs.compiler_percent
+            apache.generator_percent,
+            apache.compiler_percent
         );
         if operation == Operation::Get {
-            let (ours, theirs) = (ours.server_micros, theirs.server_micros);
-            let cells = Goal::AtMost(0.5).cells(ours / theirs);
+            let (ours, apache) = (ours.server_micros, apache.server_micros);
+            let cells = Goal::AtMost(0.5).cells(ours / apache);
             costs += &format!(
-                "| server CPU per get | {in_flight} | {ours:.1} µs | {theirs:.1} µs | {cells} | | |\n"
+                "| server CPU per get | {in_flight} | {ours:.1} µs | {apache:.1} µs | {cells} | | |\n"
             );
         }
     }
@@ -100,8 +100,8 @@ async fn measure(kind: Kind, count: usize) -> Result<Vec<Figures>> {
 
 /// Alternates between all workloads, because the JVM discards compiled code when it sees a new kind of request.
 fn warm_up(generator: &Generator, time: Duration) -> Result<()> {
-    let began = Instant::now();
-    while began.elapsed() < time {
+    let start = Instant::now();
+    while start.elapsed() < time {
         for (_, mut load) in rows() {
             load.max_time = Duration::from_millis(150);
             if load.operation == Operation::Create {
