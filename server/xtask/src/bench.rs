@@ -13,17 +13,17 @@ const WITHOUT_DOCKER: [&str; 3] = [ZOOKEEPER, STATE, "reregister"];
 /// Prints the tables for `end2end/README.md`, or only those of the benchmarks named in `journeys`.
 pub(crate) fn run(workspace: &Workspace, journeys: &[String]) -> Result<()> {
     let with_a_cluster: Vec<_> = journeys.iter().filter(|journey| *journey != COMMITS).collect();
-    let is_asked_for = |is_named: bool| journeys.is_empty() || is_named;
-    if is_asked_for(!with_a_cluster.is_empty()) {
-        if is_asked_for(
+    let is_selected = |is_named: bool| journeys.is_empty() || is_named;
+    if is_selected(!with_a_cluster.is_empty()) {
+        if is_selected(
             with_a_cluster.iter().any(|journey| !WITHOUT_DOCKER.contains(&journey.as_str())),
         ) {
             images::run()?;
         }
-        if is_asked_for(journeys.iter().any(|journey| journey == ZOOKEEPER)) {
+        if is_selected(journeys.iter().any(|journey| journey == ZOOKEEPER)) {
             packages::ensure(&["zookeeper"], "the comparison with ZooKeeper")?;
         }
-        if is_asked_for(journeys.iter().any(|journey| journey == STATE)) {
+        if is_selected(journeys.iter().any(|journey| journey == STATE)) {
             packages::ensure(&["nginx"], "the comparison with nginx")?;
         }
         let program = up::build(workspace, up::Profile::Release)?;
@@ -34,7 +34,7 @@ pub(crate) fn run(workspace: &Workspace, journeys: &[String]) -> Result<()> {
         cargo.env("EKIDEN_BUNDLE_DIR", web::folder(workspace, up::Profile::Release));
         command::run(&mut cargo)?;
     }
-    if is_asked_for(journeys.iter().any(|journey| journey == COMMITS)) {
+    if is_selected(journeys.iter().any(|journey| journey == COMMITS)) {
         let mut cargo = workspace.cargo();
         cargo.args(["run", "--quiet", "--package", "coordination", "--example", "commit_bench"]);
         cargo.args(["--profile", up::Profile::Release.name(), "--"]).arg(workspace.target());

@@ -24,8 +24,8 @@ pub(crate) fn capture(command: &mut Command) -> Result<String> {
     if output.status.success() {
         return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
     }
-    let words = String::from_utf8_lossy(&output.stderr);
-    Err(Failure::new(format!("`{}` failed ({}): {}", line(command), output.status, words.trim())))
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    Err(Failure::new(format!("`{}` failed ({}): {}", line(command), output.status, stderr.trim())))
 }
 
 /// Whether `command` can be started and succeeds; its output is discarded.
@@ -47,8 +47,8 @@ pub(crate) fn exists(program: &str) -> bool {
 
 /// The command as a user would type it.
 pub(crate) fn line(command: &Command) -> String {
-    let words = std::iter::once(command.get_program()).chain(command.get_args());
-    words.map(OsStr::to_string_lossy).collect::<Vec<_>>().join(" ")
+    let parts = std::iter::once(command.get_program()).chain(command.get_args());
+    parts.map(OsStr::to_string_lossy).collect::<Vec<_>>().join(" ")
 }
 
 fn output(command: &mut Command) -> Result<Output> {

@@ -11,22 +11,22 @@ use crate::{Failure, Result, command::succeeds, machine, packages, waiting::wait
 
 /// A Docker engine for the tests. If xtask started the engine, it is stopped on drop.
 pub(crate) struct Engine {
-    own: Option<Own>,
+    own: Option<OwnEngine>,
 }
 
-struct Own {
+struct OwnEngine {
     daemon: Child,
     socket: String,
 }
 
 /// Folders and launch command for a Docker engine that xtask starts.
-struct Place<'a> {
+struct Config<'a> {
     /// Folder for its data and its log.
     state: &'a Path,
     /// Folder for its socket.
     run: &'a Path,
-    /// Command that starts `dockerd`, for example in another network namespace.
-    through: &'a [&'a str],
+    /// Command prefix for `dockerd`, for example to run it in another network namespace.
+    wrapper: &'a [&'a str],
 }
 
 impl Engine {
@@ -46,12 +46,12 @@ impl Engine {
         if machine::docker_answers() {
             return Ok(Self { own: None });
         }
-        let place = Place {
+        let config = Config {
             state: Path::new("/var/lib/ekiden-test-engine"),
             run: Path::new("/run/ekiden-test-engine"),
-            through: &[],
+            wrapper: &[],
         };
-        Own::start(&place).map(|own| Self { own: Some(own) })
+        OwnEngine::start(&config).map(|own| Self { own: Some(own) })
     }
 
     /// Socket of the engine, if it is not the default one.
@@ -60,9 +60,9 @@ impl Engine {
     }
 }
 
-impl Own {
-    fn start(place: &Place<'_>) -> Result<Self> {
-        let Place { state, run, through } = *place;
+impl OwnEngine {
+    fn start(config: &Config<'_>) -> Result<Self> {
+        let Config { state, run, wrapper } = *config;
         for folder in [state, run] {
             fs::create_dir_all(folder).map_err(|error| Failure::file("create", folder, &error))?;
         }
@@ -77,10 +77,10 @@ impl Own {
         let socket = run.join("docker.sock").display().to_string();
         let host = format!("unix://{socket}");
         println!("no Docker Engine is running: starting one on {host}");
-        let mut words = through.iter().map(PathBuf::from).chain([dockerd()]);
-        let mut command = Command::new(words.next().unwrap_or_else(dockerd));
+        let mut argv = wrapper.iter().map(PathBuf::from).chain([dockerd()]);
+        let mut command = Command::new(argv.next().unwrap_or_else(dockerd));
         let daemon = command
-            .args(words)
+            .args(argv)
             .args(["--host", &host])
             .arg("--config-file")
             .arg(&settings)
@@ -96,23 +96,23 @@ impl Own {
             .spawn()
             .map_err(|error| Failure::new(format!("could not start `dockerd`: {error}")))?;
         let mut own = Self { daemon, socket };
-        let mut is_over = false;
+        let mut has_exited = false;
         let answers = wait_until(Duration::from_secs(60), || {
-            is_over = matches!(own.daemon.try_wait(), Ok(Some(_)));
-            is_over || succeeds(Command::new("docker").args(["--host", &host, "version"]))
+            has_exited = matches!(own.daemon.try_wait(), Ok(Some(_)));
+            has_exited || succeeds(Command::new("docker").args(["--host", &host, "version"]))
         });
-        if answers && !is_over {
+        if answers && !has_exited {
             return Ok(own);
         }
-        let words = last_lines(&log_path, 5);
+        let tail = last_lines(&log_path, 5);
         Err(Failure::new(format!(
-            "the Docker Engine that was started for the tests does not respond; the end of {} is:\n{words}",
+            "the Docker Engine that was started for the tests does not respond; the end of {} is:\n{tail}",
             log_path.display()
         )))
     }
 }
 
-impl Drop for Own {
+impl Drop for OwnEngine {
     fn drop(&mut self) {
         // On SIGTERM, the daemon stops its containers too.
         let _ = succeeds(Command::new("kill").args(["-TERM", &self.daemon.id().to_string()]));
@@ -137,15 +137,15 @@ mod tests {
 
     /// Uses a network namespace, because two Docker engines in the same namespace remove each other's bridge.
     #[test]
-    fn an_engine_of_our_own_answers_until_it_is_dropped() {
+    fn a_started_engine_responds_until_it_is_dropped() {
         if !machine::is_root() {
             return; // Other users get an error message instead.
         }
         packages::ensure(&["docker.io"], "running containers in the tests").unwrap();
         let folder = std::env::temp_dir().join(format!("ekiden-engine-{}", std::process::id()));
         let (state, run) = (folder.join("state"), folder.join("run"));
-        let through = &["unshare", "--net"];
-        let own = Own::start(&Place { state: &state, run: &run, through }).unwrap();
+        let wrapper = &["unshare", "--net"];
+        let own = OwnEngine::start(&Config { state: &state, run: &run, wrapper }).unwrap();
         let host = format!("unix://{}", own.socket);
         let answers = || succeeds(Command::new("docker").args(["--host", &host, "version"]));
         assert!(answers());

@@ -11,8 +11,8 @@ pub struct Failure(String);
 
 impl Failure {
     /// Creates a failure with this message.
-    pub fn new(sentence: impl Into<String>) -> Self {
-        Self(sentence.into())
+    pub fn new(message: impl Into<String>) -> Self {
+        Self(message.into())
     }
 
     /// A file operation that failed: `could not <action> <path>: <reason>`.

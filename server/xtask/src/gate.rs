@@ -18,7 +18,7 @@ use crate::{
 mod slowest;
 
 /// Time limit of the whole run.
-const LIMIT: Duration = Duration::from_secs(60 * 60);
+const TIME_LIMIT: Duration = Duration::from_secs(60 * 60);
 
 /// Debian packages that the tests use.
 const PACKAGES: [&str; 14] = [
@@ -47,7 +47,7 @@ pub(crate) fn run(workspace: &Workspace) -> Result<()> {
     let mut environment = vec![("CARGO_INCREMENTAL", "0".to_owned())];
     let wrapper = workspace.root().join("server/xtask/unoptimised-tests.sh");
     environment.push(("RUSTC_WORKSPACE_WRAPPER", wrapper.display().to_string()));
-    let mut gate = Gate { workspace, whole: Stopwatch::start(), times: Vec::new(), environment };
+    let mut gate = Gate { workspace, total: Stopwatch::start(), times: Vec::new(), environment };
     let outcome = gate.steps();
     gate.report();
     outcome
@@ -55,7 +55,7 @@ pub(crate) fn run(workspace: &Workspace) -> Result<()> {
 
 struct Gate<'a> {
     workspace: &'a Workspace,
-    whole: Stopwatch,
+    total: Stopwatch,
     times: Vec<(&'static str, Duration)>,
     /// Environment variables for all subsequent commands.
     environment: Vec<(&'static str, String)>,
@@ -182,10 +182,10 @@ impl Gate<'_> {
 
     /// Like [`Self::execute`], with a `wrapper` such as `nice` in front of the command.
     fn execute_under(&self, wrapper: &[&str], command: &Command) -> Result<()> {
-        let left = LIMIT.saturating_sub(self.whole.elapsed()).as_secs().max(1);
+        let remaining = TIME_LIMIT.saturating_sub(self.total.elapsed()).as_secs().max(1);
         let mut limited = Command::new("timeout");
         // In the foreground, so that Ctrl-C still reaches the command.
-        limited.args(["--foreground", "--kill-after=30s", &format!("{left}s")]);
+        limited.args(["--foreground", "--kill-after=30s", &format!("{remaining}s")]);
         limited.args(wrapper).arg(command.get_program()).args(command.get_args());
         for (name, value) in command.get_envs() {
             match value {
@@ -200,10 +200,10 @@ impl Gate<'_> {
             .map_err(|error| Failure::new(format!("could not start `timeout`: {error}")))?;
         match status.code() {
             Some(0) => Ok(()),
-            Some(124 | 137) if self.whole.elapsed() >= LIMIT => Err(Failure::new(format!(
+            Some(124 | 137) if self.total.elapsed() >= TIME_LIMIT => Err(Failure::new(format!(
                 "`{}` was stopped: the run has reached its limit of {} minutes",
                 line(command),
-                LIMIT.as_secs() / 60
+                TIME_LIMIT.as_secs() / 60
             ))),
             _ => Err(Failure::new(format!("`{}` failed ({status})", line(command)))),
         }
@@ -227,10 +227,10 @@ impl Gate<'_> {
         for (name, time) in &self.times {
             println!("{:>7.1}  {name}", time.as_secs_f64() / 60.0);
         }
-        println!("{:>7.1}  total", self.whole.elapsed().as_secs_f64() / 60.0);
+        println!("{:>7.1}  total", self.total.elapsed().as_secs_f64() / 60.0);
         let slowest = slowest::read(
             &self.workspace.root().join("target/nextest/ci/junit.xml"),
-            self.whole.elapsed(),
+            self.total.elapsed(),
         );
         if !slowest.is_empty() {
             println!("\n== the slowest tests, in seconds");

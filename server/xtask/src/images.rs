@@ -98,9 +98,9 @@ fn archive(recipe: &Recipe) -> Result<PathBuf> {
         )));
     }
     let work = cache.join(format!("{}.{}", recipe.name, std::process::id()));
-    let made = make(recipe, &cache, &work, &archive);
+    let result = make(recipe, &cache, &work, &archive);
     let _ = fs::remove_dir_all(&work);
-    made.map(|()| archive)
+    result.map(|()| archive)
 }
 
 fn make(recipe: &Recipe, cache: &Path, work: &Path, archive: &Path) -> Result<()> {
@@ -114,16 +114,16 @@ fn make(recipe: &Recipe, cache: &Path, work: &Path, archive: &Path) -> Result<()
         Contents::System => system::install(recipe.packages, &folder)?,
     }
     // Write to a temporary name first, so that an incomplete archive never looks finished.
-    let half = work.join("root.tar");
+    let partial = work.join("root.tar");
     execute(
         Command::new("tar")
             .args(["--create", "--owner=0", "--group=0", "--numeric-owner", "--file"])
-            .arg(&half)
+            .arg(&partial)
             .arg("--directory")
             .arg(&folder)
             .arg("."),
     )?;
-    fs::rename(&half, archive).map_err(|error| Failure::file("write", archive, &error))
+    fs::rename(&partial, archive).map_err(|error| Failure::file("write", archive, &error))
 }
 
 /// `$XDG_CACHE_HOME/ekiden/images`, or the same below `~/.cache` if that variable is not set.

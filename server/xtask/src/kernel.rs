@@ -30,9 +30,9 @@ pub(crate) fn ensure(workspace: &Workspace) -> Result<PathBuf> {
     fs::create_dir_all(&folder).map_err(failed)?;
     let package = newest()?;
     run(Command::new("apt-get").current_dir(&folder).args(["download", "--quiet", &package]))?;
-    let archive = file_of(&folder, &format!("{package}_"))?;
+    let archive = find_file(&folder, &format!("{package}_"))?;
     run(Command::new("dpkg-deb").arg("--extract").arg(&archive).arg(folder.join("unpacked")))?;
-    let unpacked = file_of(&folder.join("unpacked/boot"), "vmlinuz-")?;
+    let unpacked = find_file(&folder.join("unpacked/boot"), "vmlinuz-")?;
     // Rename rather than copy: an interrupted copy would leave a partial file that later runs would trust.
     fs::rename(unpacked, &file).map_err(failed)?;
     // The modules take a lot of space, and none of them is used.
@@ -43,26 +43,26 @@ pub(crate) fn ensure(workspace: &Workspace) -> Result<PathBuf> {
 
 fn newest() -> Result<String> {
     let depends = || capture(Command::new("apt-cache").args(["depends", NEWEST]));
-    let mut said = depends().unwrap_or_default();
-    if !said.contains("Depends:") {
+    let mut output = depends().unwrap_or_default();
+    if !output.contains("Depends:") {
         // On a new machine the package lists are empty.
         run(Command::new("apt-get").args(["update", "--quiet", "--quiet"]))?;
-        said = depends()?;
+        output = depends()?;
     }
-    let mut names = said.lines().filter_map(|line| line.trim().strip_prefix("Depends: "));
+    let mut names = output.lines().filter_map(|line| line.trim().strip_prefix("Depends: "));
     names
         .find(|name| name.starts_with("linux-image-"))
         .map(str::to_owned)
         .ok_or_else(|| Failure::new(format!("Debian's packages have no `{NEWEST}`")))
 }
 
-/// The file in the folder whose name starts with `beginning`.
-fn file_of(folder: &Path, beginning: &str) -> Result<PathBuf> {
+/// The file in the folder whose name starts with `prefix`.
+fn find_file(folder: &Path, prefix: &str) -> Result<PathBuf> {
     let entries = fs::read_dir(folder).into_iter().flatten().flatten();
     entries
         .map(|entry| entry.path())
         .find(|path| {
-            path.file_name().is_some_and(|name| name.to_string_lossy().starts_with(beginning))
+            path.file_name().is_some_and(|name| name.to_string_lossy().starts_with(prefix))
         })
-        .ok_or_else(|| Failure::new(format!("{} contains no `{beginning}…`", folder.display())))
+        .ok_or_else(|| Failure::new(format!("{} contains no `{prefix}…`", folder.display())))
 }

@@ -106,8 +106,8 @@ fn dispatch(arguments: &[String]) -> Result<()> {
 }
 
 /// Runs one of the binaries in the `end2end` crate.
-fn end_to_end(workspace: &Workspace, program: &str, words: &[String]) -> Result<()> {
+fn end_to_end(workspace: &Workspace, program: &str, args: &[String]) -> Result<()> {
     let mut cargo = workspace.cargo();
     cargo.args(["run", "--package", "end2end", "--bin", program, "--profile", "ci", "--"]);
-    command::run(cargo.args(words))
+    command::run(cargo.args(args))
 }

@@ -23,13 +23,13 @@ pub(crate) fn has_debian_packages() -> bool {
 /// Checks the compiler and the linker.
 pub(crate) fn check_compilers() -> Result<()> {
     let (major, minor) = OLDEST_RUST;
-    let about = capture(Command::new("rustc").arg("--version"))?;
-    match version(&about) {
+    let output = capture(Command::new("rustc").arg("--version"))?;
+    match version(&output) {
         Some(found) if found >= OLDEST_RUST => {}
         _ => {
             return Err(Failure::new(format!(
                 "Ekiden needs Rust {major}.{minor} or newer, but found `{}`; run `rustup update stable`",
-                about.trim()
+                output.trim()
             )));
         }
     }
@@ -48,8 +48,8 @@ pub(crate) fn docker_answers() -> bool {
 }
 
 /// Parses the output of `rustc --version`: `rustc 1.95.0 (59807616e 2026-04-14)` is 1.95.
-fn version(about: &str) -> Option<(u32, u32)> {
-    let mut numbers = about.split_whitespace().nth(1)?.split('.');
+fn version(output: &str) -> Option<(u32, u32)> {
+    let mut numbers = output.split_whitespace().nth(1)?.split('.');
     Some((numbers.next()?.parse().ok()?, numbers.next()?.parse().ok()?))
 }
 
@@ -58,7 +58,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_compilers_version_is_read_from_its_own_words() {
+    fn the_rustc_version_is_parsed() {
         assert_eq!(version("rustc 1.95.0 (59807616e 2026-04-14)"), Some((1, 95)));
         assert_eq!(version("rustc 1.100.1-nightly"), Some((1, 100)));
         assert_eq!(version("rustc"), None);
@@ -66,7 +66,7 @@ mod tests {
     }
 
     #[test]
-    fn the_oldest_compiler_is_the_one_of_the_manifest() {
+    fn the_minimum_rust_version_matches_the_manifest() {
         let manifest = include_str!("../../../Cargo.toml");
         let (major, minor) = OLDEST_RUST;
         assert!(

@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn both_paths_can_be_given_and_nothing_else() {
+    fn only_out_and_program_are_accepted() {
         let wanted = Options { out: Some("there".into()), program: Some("here".into()) };
         assert_eq!(parse("--out there --program=here").unwrap(), wanted);
         assert_eq!(parse("").unwrap(), Options::default());

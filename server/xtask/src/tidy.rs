@@ -49,33 +49,33 @@ pub(crate) enum Finding {
     /// Should be fixed soon.
     Warning(String),
     /// Violates a rule.
-    Breach(String),
+    Violation(String),
 }
 
 /// Applies all rules to the files that git tracks or would add.
 pub(crate) fn run(workspace: &Workspace) -> Result<()> {
     let files = read(workspace)?;
-    let mut breaches = 0_usize;
+    let mut violations = 0_usize;
     for finding in check(&files) {
         match finding {
-            Finding::Warning(words) => println!("warning: {words}"),
-            Finding::Breach(words) => {
-                breaches += 1;
-                println!("{words}");
+            Finding::Warning(message) => println!("warning: {message}"),
+            Finding::Violation(message) => {
+                violations += 1;
+                println!("{message}");
             }
         }
     }
-    if breaches == 0 {
+    if violations == 0 {
         println!("{} files are tidy", files.len());
         return Ok(());
     }
-    Err(Failure::new(format!("{breaches} rule violation(s)")))
+    Err(Failure::new(format!("{violations} rule violation(s)")))
 }
 
 fn check(files: &[File]) -> Vec<Finding> {
     let mut findings = Vec::new();
     for file in files {
-        findings.extend(text::trailing_blanks(file));
+        findings.extend(text::trailing_whitespace(file));
         findings.extend(text::forbidden_words(file));
         findings.extend(layout::large_file(file));
         findings.extend(layout::banned_name(file));
@@ -118,11 +118,11 @@ fn file(path: &str, text: &str) -> File {
 }
 
 #[cfg(test)]
-fn breaches(findings: impl IntoIterator<Item = Finding>) -> Vec<String> {
+fn violations(findings: impl IntoIterator<Item = Finding>) -> Vec<String> {
     findings
         .into_iter()
         .filter_map(|finding| match finding {
-            Finding::Breach(words) => Some(words),
+            Finding::Violation(message) => Some(message),
             Finding::Warning(_) => None,
         })
         .collect()

@@ -30,9 +30,14 @@ pub(crate) fn run(workspace: &Workspace, arguments: &[String]) -> Result<()> {
 
 /// The hash of the commit that `revision` names.
 fn resolve(workspace: &Workspace, revision: &str) -> Result<String> {
-    let mut ask = git(workspace);
-    ask.args(["rev-parse", "--verify", "--end-of-options", &format!("{revision}^{{commit}}")]);
-    command::capture(&mut ask).map(|hash| hash.trim().to_owned()).map_err(|failure| {
+    let mut rev_parse = git(workspace);
+    rev_parse.args([
+        "rev-parse",
+        "--verify",
+        "--end-of-options",
+        &format!("{revision}^{{commit}}"),
+    ]);
+    command::capture(&mut rev_parse).map(|hash| hash.trim().to_owned()).map_err(|failure| {
         Failure::new(format!("`{revision}` is neither a file nor a commit: {failure}"))
     })
 }
@@ -40,9 +45,9 @@ fn resolve(workspace: &Workspace, revision: &str) -> Result<String> {
 /// Builds the program of a commit, without the consoles' scripts, and keeps it for later runs.
 fn build(workspace: &Workspace, commit: &str) -> Result<PathBuf> {
     let folder = workspace.target().join("earlier");
-    let kept = folder.join(format!("ekiden-{commit}"));
-    if kept.is_file() {
-        return Ok(kept);
+    let cached = folder.join(format!("ekiden-{commit}"));
+    if cached.is_file() {
+        return Ok(cached);
     }
     let earlier = workspace.elsewhere(folder.join("source"), folder.join("target"));
     export(workspace, commit, earlier.root())?;
@@ -50,8 +55,8 @@ fn build(workspace: &Workspace, commit: &str) -> Result<PathBuf> {
     cargo.args(["build", "--package", "ekiden", "--profile", Profile::Ci.name()]);
     command::run(cargo.env("CARGO_TARGET_DIR", earlier.target()).env_remove("EKIDEN_BUNDLE_DIR"))?;
     let built = earlier.program(Profile::Ci, "ekiden");
-    fs::rename(&built, &kept).map_err(|error| Failure::file("move", &built, &error))?;
-    Ok(kept)
+    fs::rename(&built, &cached).map_err(|error| Failure::file("move", &built, &error))?;
+    Ok(cached)
 }
 
 /// Replaces the content of `folder` with the files of a commit.

@@ -19,10 +19,10 @@ pub(crate) struct Test {
 /// The slowest tests in the JUnit report at `path`. Empty if the report predates the current run, which started `age`
 /// ago.
 pub(crate) fn read(path: &Path, age: Duration) -> Vec<Test> {
-    let is_ours = fs::metadata(path)
-        .and_then(|about| about.modified())
+    let is_current = fs::metadata(path)
+        .and_then(|metadata| metadata.modified())
         .is_ok_and(|written| SystemTime::elapsed(&written).is_ok_and(|since| since <= age));
-    if !is_ours {
+    if !is_current {
         return Vec::new();
     }
     parse(&fs::read_to_string(path).unwrap_or_default())
@@ -53,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_slowest_tests_come_first_and_only_ten_of_them() {
+    fn the_ten_slowest_tests_are_listed_in_order() {
         let cases: String = (0..12)
             .map(|n| format!("<testcase name=\"a::test_{n}\" classname=\"model\" timestamp=\"x\" time=\"{n}.250\">\n</testcase>"))
             .collect();
@@ -66,7 +66,7 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_report_names_no_test() {
+    fn a_missing_report_yields_no_tests() {
         assert_eq!(read(Path::new("/nowhere/junit.xml"), Duration::MAX), []);
     }
 }

@@ -21,18 +21,20 @@ pub(crate) struct Packages(PathBuf);
 impl Packages {
     /// Downloads `names` with all their dependencies into `downloads` and unpacks them into `folder`.
     pub(crate) fn unpack(names: &[&str], downloads: &Path, folder: &Path) -> Result<Self> {
-        for made in [&downloads.join("partial"), folder] {
-            fs::create_dir_all(made).map_err(|error| Failure::file("create", made, &error))?;
+        for directory in [&downloads.join("partial"), folder] {
+            fs::create_dir_all(directory)
+                .map_err(|error| Failure::file("create", directory, &error))?;
         }
         // With an empty status file, apt resolves dependencies as if nothing were installed.
-        let nothing = folder.with_extension("status");
-        fs::write(&nothing, "").map_err(|error| Failure::file("write", &nothing, &error))?;
-        if download(names, downloads, &nothing).is_err() {
+        let empty_status = folder.with_extension("status");
+        fs::write(&empty_status, "")
+            .map_err(|error| Failure::file("write", &empty_status, &error))?;
+        if download(names, downloads, &empty_status).is_err() {
             // On a new machine the package lists are empty or outdated.
             run(Command::new("apt-get").args(["update", "--quiet", "--quiet"]))?;
-            download(names, downloads, &nothing)?;
+            download(names, downloads, &empty_status)?;
         }
-        for package in chosen(names, downloads, &nothing)? {
+        for package in resolve(names, downloads, &empty_status)? {
             run(Command::new("dpkg-deb")
                 .arg("--extract")
                 .arg(downloads.join(package))
@@ -59,7 +61,7 @@ fn download(names: &[&str], downloads: &Path, status: &Path) -> Result<()> {
 }
 
 /// File names of the packages that `names` resolve to, including dependencies.
-fn chosen(names: &[&str], downloads: &Path, status: &Path) -> Result<Vec<String>> {
+fn resolve(names: &[&str], downloads: &Path, status: &Path) -> Result<Vec<String>> {
     // apt lists only what it still has to download. With an empty cache it lists every package.
     let empty = downloads.join("none");
     fs::create_dir_all(empty.join("partial"))
@@ -82,7 +84,7 @@ impl<'a> Root<'a> {
     /// Creates an empty root with the folders that every program expects.
     pub(crate) fn new(folder: &Path, packages: &'a Packages) -> Result<Self> {
         let root = Self { folder: folder.to_path_buf(), packages };
-        for made in [
+        for directory in [
             "usr/bin",
             "usr/sbin",
             "usr/lib",
@@ -97,7 +99,7 @@ impl<'a> Root<'a> {
             "proc",
             "sys",
         ] {
-            root.make_folder(made)?;
+            root.make_folder(directory)?;
         }
         for (link, to) in [
             ("bin", "usr/bin"),
@@ -157,8 +159,8 @@ impl<'a> Root<'a> {
         let busybox =
             if busybox.is_file() { busybox } else { self.packages.0.join("usr/bin/busybox") };
         let commands = capture(Command::new(&busybox).arg("--list"))?;
-        let here = self.folder.join("usr/bin/busybox");
-        fs::copy(&busybox, &here).map_err(|error| Failure::file("copy", &here, &error))?;
+        let target = self.folder.join("usr/bin/busybox");
+        fs::copy(&busybox, &target).map_err(|error| Failure::file("copy", &target, &error))?;
         for command in commands.lines().filter(|command| *command != "busybox") {
             self.link(&format!("usr/bin/{command}"), "busybox")?;
         }
@@ -173,14 +175,14 @@ impl<'a> Root<'a> {
         let program = packages.join(program);
         // Some programs, such as Java, ship libraries next to the binary. The loader must find them, but they are not
         // copied here.
-        let beside = program
+        let adjacent = program
             .parent()
             .into_iter()
             .flat_map(|folder| [folder.to_path_buf(), folder.join("server")]);
         let search: Vec<String> = folders
             .iter()
             .cloned()
-            .chain(beside)
+            .chain(adjacent)
             .map(|folder| folder.display().to_string())
             .collect();
         let listed = capture(

@@ -41,7 +41,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_file_in_etc_belongs_to_the_administrator() {
+    fn every_file_in_etc_is_a_conffile() {
         let files = ["etc/mesos/zk", "usr/bin/ekiden", "etc/default/ekiden-agent"];
         let files = files.map(|path| (path.to_owned(), 1));
         assert_eq!(conffiles(&files), "/etc/mesos/zk\n/etc/default/ekiden-agent\n");

@@ -89,22 +89,22 @@ Version References:
 ";
 
     #[test]
-    fn the_newest_version_of_the_c_library_is_needed() {
+    fn the_package_depends_on_the_highest_glibc_symbol_version() {
         let needs = Needs::parse(HEADERS).unwrap();
         assert_eq!(needs.packages, "libc6 (>= 2.34), libgcc-s1");
         assert_eq!(needs.architecture, "amd64");
     }
 
     #[test]
-    fn what_the_package_could_not_depend_on_is_refused() {
-        for (from, to, words) in [
+    fn unsupported_libraries_and_architectures_are_rejected() {
+        for (from, to, expected) in [
             ("libc.so.6\n\n", "libssl.so.3\n\n", "libssl.so.3"),
             ("elf64-x86-64", "elf32-i386", "elf32-i386"),
             ("GLIBC_2.34", "GLIBC_PRIVATE", "GLIBC_PRIVATE"),
             ("GLIBC_", "OTHER_", "glibc"),
         ] {
             let failure = Needs::parse(&HEADERS.replace(from, to)).unwrap_err().to_string();
-            assert!(failure.contains(words), "{failure}");
+            assert!(failure.contains(expected), "{failure}");
         }
     }
 }

@@ -14,10 +14,10 @@ const PARTS: [&[&str]; 2] =
     [&["--package", "ekiden"], &["--package", "frontend", "--target", "wasm32-unknown-unknown"]];
 
 /// Lower-case prefixes of licence file names.
-const NAMES: [&str; 5] = ["licen", "copying", "copyright", "notice", "unlicense"];
+const LICENCE_PREFIXES: [&str; 5] = ["licen", "copying", "copyright", "notice", "unlicense"];
 
 /// Suffixes of files that look like licences but are not.
-const OTHERS: [&str; 4] = [".rs", ".json", ".py", ".html"];
+const IGNORED_SUFFIXES: [&str; 4] = [".rs", ".json", ".py", ".html"];
 
 /// A library, as `cargo tree` prints it.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -82,8 +82,8 @@ fn collect(folder: &Path, licences: &mut Vec<String>) {
     for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
         let path = entry.path();
         let name = entry.file_name().to_string_lossy().to_lowercase();
-        let is_licence = NAMES.iter().any(|start| name.starts_with(start))
-            && !OTHERS.iter().any(|end| name.ends_with(end));
+        let is_licence = LICENCE_PREFIXES.iter().any(|start| name.starts_with(start))
+            && !IGNORED_SUFFIXES.iter().any(|end| name.ends_with(end));
         if path.is_dir() {
             collect(&path, licences);
         } else if is_licence && let Ok(bytes) = fs::read(&path) {
@@ -118,7 +118,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_libraries_of_others_are_listed() {
+    fn only_third_party_libraries_are_listed() {
         let serde = library("serde v1.0.229|MIT OR Apache-2.0 (*)").unwrap();
         assert_eq!((&*serde.name, &*serde.licence), ("serde-1.0.229", "MIT OR Apache-2.0"));
         assert_eq!(library("server v0.1.0 (/ekiden/server)|Apache-2.0"), None);

@@ -29,8 +29,8 @@ impl Tree {
     pub(super) fn make_folder(&self, path: &str) -> Result<PathBuf> {
         let folder = self.0.join(path);
         fs::create_dir_all(&folder).map_err(|error| Failure::file("create", &folder, &error))?;
-        for made in folder.ancestors().take_while(|made| made.starts_with(&self.0)) {
-            set_mode(made, 0o755)?;
+        for ancestor in folder.ancestors().take_while(|ancestor| ancestor.starts_with(&self.0)) {
+            set_mode(ancestor, 0o755)?;
         }
         Ok(folder)
     }

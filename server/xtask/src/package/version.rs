@@ -26,9 +26,9 @@ fn text(release: &str, history: Option<History>) -> String {
 
 /// `None` without git history, or in a shallow clone, where the commit count is meaningless.
 fn history(workspace: &Workspace) -> Option<History> {
-    let git = |words: &[&str]| {
-        let answer = capture(Command::new("git").current_dir(workspace.root()).args(words)).ok()?;
-        Some(answer.trim().to_owned())
+    let git = |args: &[&str]| {
+        let output = capture(Command::new("git").current_dir(workspace.root()).args(args)).ok()?;
+        Some(output.trim().to_owned())
     };
     if git(&["rev-parse", "--is-shallow-repository"])? != "false" {
         return None;
@@ -42,7 +42,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_version_counts_the_commits_and_names_the_last_one() {
+    fn a_version_includes_the_commit_count_and_hash() {
         let history = || Some(History { count: "412".to_owned(), hash: "7e6eab5".to_owned() });
         assert_eq!(text("0.1.0", history()), "0.1.0+412.g7e6eab5");
         assert_eq!(text("0.2.0-rc.1", history()), "0.2.0~rc.1+412.g7e6eab5");

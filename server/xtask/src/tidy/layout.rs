@@ -3,9 +3,9 @@
 use super::{File, Finding};
 
 const WARN_LINES: usize = 500;
-const MOST_LINES: usize = 600;
-const MOST_BYTES: usize = 1024 * 1024;
-const MOST_MEMBERS: usize = 19;
+const MAX_LINES: usize = 600;
+const MAX_BYTES: usize = 1024 * 1024;
+const MAX_MEMBERS: usize = 19;
 
 /// Names that say nothing about the content.
 const BANNED_NAMES: [&str; 6] = ["utils", "util", "helpers", "common", "misc", "manager"];
@@ -39,14 +39,14 @@ pub(super) fn size(file: &File) -> Option<Finding> {
     if file.is_test() || file.is_generated() {
         return None;
     }
-    let (path, lines) = (&file.path, lines_of_program(file.text()?));
-    if lines > MOST_LINES {
-        Some(Finding::Breach(format!(
-            "{path}: {lines} lines, but the limit is {MOST_LINES}; split it by concern"
+    let (path, lines) = (&file.path, non_test_lines(file.text()?));
+    if lines > MAX_LINES {
+        Some(Finding::Violation(format!(
+            "{path}: {lines} lines, but the limit is {MAX_LINES}; split it by concern"
         )))
     } else if lines > WARN_LINES {
         Some(Finding::Warning(format!(
-            "{path}: {lines} lines; split it before it reaches {MOST_LINES}"
+            "{path}: {lines} lines; split it before it reaches {MAX_LINES}"
         )))
     } else {
         None
@@ -54,7 +54,7 @@ pub(super) fn size(file: &File) -> Option<Finding> {
 }
 
 /// Number of lines, excluding test code (the trailing `tests` module and individual items marked `#[cfg(test)]`).
-fn lines_of_program(text: &str) -> usize {
+fn non_test_lines(text: &str) -> usize {
     let mut lines = text.lines().take_while(|line| *line != "mod tests {");
     let mut count = 0;
     while let Some(line) = lines.next() {
@@ -81,12 +81,11 @@ pub(super) fn header(file: &File) -> Option<Finding> {
     let first = text
         .lines()
         .find(|line| !line.trim().is_empty() && !line.starts_with("// ") && *line != "//");
-    let is_header =
-        |line: &str| line.strip_prefix("//!").is_some_and(|words| words.trim().len() > 1);
+    let is_header = |line: &str| line.strip_prefix("//!").is_some_and(|rest| rest.trim().len() > 1);
     if first.is_some_and(is_header) || file.is_generated() {
         return None;
     }
-    Some(Finding::Breach(format!(
+    Some(Finding::Violation(format!(
         "{}: does not start with a `//!` paragraph that says what it is for",
         file.path
     )))
@@ -98,7 +97,7 @@ pub(super) fn banned_name(file: &File) -> Option<Finding> {
         let stem = part.strip_suffix(".rs").unwrap_or(part);
         BANNED_NAMES.contains(&stem)
     })?;
-    Some(Finding::Breach(format!(
+    Some(Finding::Violation(format!(
         "{}: `{found}` is too vague; name it after what it contains",
         file.path
     )))
@@ -107,14 +106,14 @@ pub(super) fn banned_name(file: &File) -> Option<Finding> {
 /// Rejects oversized files and `mod.rs` files (use `foo.rs` next to `foo/`).
 pub(super) fn large_file(file: &File) -> Option<Finding> {
     if file.path.ends_with("/mod.rs") {
-        return Some(Finding::Breach(format!(
+        return Some(Finding::Violation(format!(
             "{}: a module must be `name.rs` next to `name/`",
             file.path
         )));
     }
     let (path, size) = (&file.path, file.bytes.len());
-    (size > MOST_BYTES)
-        .then(|| Finding::Breach(format!("{path}: {size} bytes, but the limit is {MOST_BYTES}")))
+    (size > MAX_BYTES)
+        .then(|| Finding::Violation(format!("{path}: {size} bytes, but the limit is {MAX_BYTES}")))
 }
 
 /// Limits the number of workspace members, because each one adds a test binary and a link step.
@@ -124,8 +123,8 @@ pub(super) fn members(file: &File) -> Option<Finding> {
     }
     let list = file.text()?.split("members = [").nth(1)?.split(']').next()?;
     let count = list.matches('"').count() / 2;
-    (count > MOST_MEMBERS).then(|| {
-        Finding::Breach(format!("Cargo.toml: {count} members, but the limit is {MOST_MEMBERS}"))
+    (count > MAX_MEMBERS).then(|| {
+        Finding::Violation(format!("Cargo.toml: {count} members, but the limit is {MAX_MEMBERS}"))
     })
 }
 
@@ -135,21 +134,21 @@ pub(super) fn top_level(files: &[File]) -> Vec<Finding> {
         files.iter().filter_map(|file| file.path.split('/').next()).collect();
     names.sort_unstable();
     names.dedup();
-    let strangers = names.into_iter().filter(|name| !TOP_LEVEL.contains(name));
-    strangers.map(|name| Finding::Breach(format!("{name}: not allowed at the root"))).collect()
+    let unknown = names.into_iter().filter(|name| !TOP_LEVEL.contains(name));
+    unknown.map(|name| Finding::Violation(format!("{name}: not allowed at the root"))).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::{
-        super::{breaches, file},
+        super::{file, violations},
         *,
     };
 
     #[test]
-    fn a_file_of_more_than_600_lines_is_too_long_unless_it_is_a_test_or_generated() {
+    fn files_over_600_lines_are_rejected_except_tests_and_generated_code() {
         let long = "line\n".repeat(601);
-        assert_eq!(breaches(size(&file("server/src/a.rs", &long))).len(), 1);
+        assert_eq!(violations(size(&file("server/src/a.rs", &long))).len(), 1);
         assert_eq!(size(&file("server/src/a/tests.rs", &long)), None);
         assert_eq!(size(&file("server/tests/it/main.rs", &long)), None);
         assert_eq!(size(&file("app/wire/src/v1.rs", &format!("// @generated by x\n{long}"))), None);
@@ -174,52 +173,52 @@ mod tests {
         ];
         for item in items {
             let text = format!("#[cfg(test)]\n{item}\n{}", "line\n".repeat(601));
-            assert_eq!(breaches(size(&file("server/src/a.rs", &text))).len(), 1, "{item}");
+            assert_eq!(violations(size(&file("server/src/a.rs", &text))).len(), 1, "{item}");
         }
     }
 
     #[test]
-    fn a_file_of_more_than_500_lines_is_warned_about() {
+    fn files_over_500_lines_get_a_warning() {
         let finding = size(&file("server/src/a.rs", &"line\n".repeat(501)));
         assert!(matches!(finding, Some(Finding::Warning(_))), "{finding:?}");
     }
 
     #[test]
-    fn a_module_without_a_header_is_a_breach() {
-        assert_eq!(breaches(header(&file("a.rs", "use std::fs;\n"))).len(), 1);
-        assert_eq!(breaches(header(&file("a.rs", ""))).len(), 1);
-        assert_eq!(breaches(header(&file("a.rs", "//!\nuse std::fs;\n"))).len(), 1);
+    fn a_module_without_a_header_is_rejected() {
+        assert_eq!(violations(header(&file("a.rs", "use std::fs;\n"))).len(), 1);
+        assert_eq!(violations(header(&file("a.rs", ""))).len(), 1);
+        assert_eq!(violations(header(&file("a.rs", "//!\nuse std::fs;\n"))).len(), 1);
         assert_eq!(header(&file("a/tests.rs", "use super::*;\n")), None);
         assert_eq!(header(&file("a.rs", "//! Says what it is for.\n")), None);
         assert_eq!(header(&file("a.rs", "// @generated by x\nuse std::fs;\n")), None);
     }
 
     #[test]
-    fn names_without_a_concept_are_refused_as_file_and_as_folder() {
-        assert_eq!(breaches(banned_name(&file("server/src/utils.rs", ""))).len(), 1);
-        assert_eq!(breaches(banned_name(&file("server/src/common/a.rs", ""))).len(), 1);
+    fn vague_file_and_folder_names_are_rejected() {
+        assert_eq!(violations(banned_name(&file("server/src/utils.rs", ""))).len(), 1);
+        assert_eq!(violations(banned_name(&file("server/src/common/a.rs", ""))).len(), 1);
         assert_eq!(banned_name(&file("server/src/offer_manager.rs", "")), None);
     }
 
     #[test]
-    fn a_file_above_one_mebibyte_is_too_heavy() {
-        let heavy = File { path: "end2end/evidence/a.png".into(), bytes: vec![1; MOST_BYTES + 1] };
-        assert_eq!(breaches(large_file(&heavy)).len(), 1);
-        assert_eq!(breaches(large_file(&file("server/src/a/mod.rs", ""))).len(), 1);
+    fn files_over_one_mebibyte_and_mod_rs_files_are_rejected() {
+        let heavy = File { path: "end2end/evidence/a.png".into(), bytes: vec![1; MAX_BYTES + 1] };
+        assert_eq!(violations(large_file(&heavy)).len(), 1);
+        assert_eq!(violations(large_file(&file("server/src/a/mod.rs", ""))).len(), 1);
     }
 
     #[test]
-    fn more_than_eighteen_members_are_too_many() {
+    fn the_number_of_workspace_members_is_limited() {
         let list =
             |count: usize| format!("[workspace]\nmembers = [\n{}]\n", "    \"x\",\n".repeat(count));
-        assert_eq!(breaches(members(&file("Cargo.toml", &list(MOST_MEMBERS + 1)))).len(), 1);
-        assert_eq!(members(&file("Cargo.toml", &list(MOST_MEMBERS))), None);
+        assert_eq!(violations(members(&file("Cargo.toml", &list(MAX_MEMBERS + 1)))).len(), 1);
+        assert_eq!(members(&file("Cargo.toml", &list(MAX_MEMBERS))), None);
     }
 
     #[test]
-    fn the_root_takes_no_other_names() {
+    fn unknown_names_at_the_root_are_rejected() {
         let files =
             [file("server/src/main.rs", ""), file("scripts/a.sh", ""), file("notes.md", "")];
-        assert_eq!(breaches(top_level(&files)).len(), 2);
+        assert_eq!(violations(top_level(&files)).len(), 2);
     }
 }

@@ -101,7 +101,9 @@ pub(super) fn manifest(file: &File) -> Vec<Finding> {
 
 fn unless_allowed(krate: &str, name: &str) -> Option<Finding> {
     (!ALLOWED.contains(&name)).then(|| {
-        Finding::Breach(format!("{krate}/Cargo.toml: a pure crate may not depend on `{name}` (the list is in xtask's tidy/purity.rs)"))
+        Finding::Violation(format!(
+            "{krate}/Cargo.toml: a pure crate may not depend on `{name}` (the list is in xtask's tidy/purity.rs)"
+        ))
     })
 }
 
@@ -116,16 +118,16 @@ pub(super) fn source(file: &File) -> Vec<Finding> {
         let code = line.split("//").next().unwrap_or_default();
         for (word, what) in BANNED {
             let is_exempt = file.path == INDEX && word == "HashMap";
-            if names(code, word) && !is_exempt {
-                findings.push(Finding::Breach(format!(
+            if mentions(code, word) && !is_exempt {
+                findings.push(Finding::Violation(format!(
                     "{}:{}: `{word}` makes a pure crate depend on {what}",
                     file.path,
                     at + 1
                 )));
             }
         }
-        if names(code, "async fn") {
-            findings.push(Finding::Breach(format!(
+        if mentions(code, "async fn") {
+            findings.push(Finding::Violation(format!(
                 "{}:{}: a pure crate must not contain an `async fn`",
                 file.path,
                 at + 1
@@ -136,7 +138,7 @@ pub(super) fn source(file: &File) -> Vec<Finding> {
 }
 
 /// Whether `code` contains `word`, other than as the suffix of a longer name.
-fn names(code: &str, word: &str) -> bool {
+fn mentions(code: &str, word: &str) -> bool {
     code.match_indices(word).any(|(at, _)| {
         !code[..at]
             .chars()
@@ -148,7 +150,7 @@ fn names(code: &str, word: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::{
-        super::{breaches, file},
+        super::{file, violations},
         *,
     };
 
@@ -156,30 +158,34 @@ mod tests {
     fn a_pure_manifest_may_only_name_listed_crates() {
         let text = "[package]\nname = \"model\"\n[dependencies]\nwire.workspace = true\n\nserde = { workspace = true }\ntokio.workspace = true\n\
                     [dependencies.rand]\nversion = \"1\"\n[dev-dependencies]\nproptest.workspace = true\n";
-        let found = breaches(manifest(&file("server/model/Cargo.toml", text)));
+        let found = violations(manifest(&file("server/model/Cargo.toml", text)));
         assert_eq!(found.len(), 2, "{found:?}");
         assert!(found[0].contains("`tokio`") && found[1].contains("`rand`"), "{found:?}");
         assert_eq!(manifest(&file("server/containerizer/Cargo.toml", text)), []);
     }
 
     #[test]
-    fn a_pure_source_may_not_touch_the_outside() {
+    fn pure_crates_may_not_use_io_clocks_hash_maps_or_async() {
         for line in [
             "use std::fs;",
             "let now = std::time::Instant::now();",
             "use std::collections::{BTreeMap, HashMap};",
             "async fn go() {}",
         ] {
-            assert_eq!(breaches(source(&file("server/master/src/a.rs", line))).len(), 1, "{line}");
+            assert_eq!(
+                violations(source(&file("server/master/src/a.rs", line))).len(),
+                1,
+                "{line}"
+            );
         }
         assert_eq!(source(&file("server/src/master/a.rs", "use std::fs;")), []);
     }
 
     #[test]
-    fn the_hash_map_without_iteration_is_the_one_exception() {
+    fn only_the_index_may_use_a_hash_map() {
         assert_eq!(source(&file(INDEX, "struct Index(HashMap<K, V>);")), []);
         assert_eq!(
-            breaches(source(&file("server/model/src/resources.rs", "HashMap<K, V>"))).len(),
+            violations(source(&file("server/model/src/resources.rs", "HashMap<K, V>"))).len(),
             1
         );
     }

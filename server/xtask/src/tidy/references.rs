@@ -8,8 +8,8 @@ use super::{File, Finding, text::is_fixture};
 /// Checks the comments and documents among all files of the checkout.
 pub(super) fn check(files: &[File]) -> Vec<Finding> {
     let repository = Repository(files.iter().map(|file| (file.path.as_str(), file)).collect());
-    let written = files.iter().filter(|file| !is_fixture(file) && !file.is_generated());
-    written.flat_map(|file| repository.check(file)).collect()
+    let handwritten = files.iter().filter(|file| !is_fixture(file) && !file.is_generated());
+    handwritten.flat_map(|file| repository.check(file)).collect()
 }
 
 /// All files by path.
@@ -19,17 +19,17 @@ impl Repository<'_> {
     fn check(&self, file: &File) -> Vec<Finding> {
         let mut found = Vec::new();
         // After `owner/name:`, the rest of the paragraph may name files in that project, which are not checked.
-        let mut is_elsewhere = false;
+        let mut is_external = false;
         for (at, line) in prose(file) {
             let (text, links) =
                 if is_document(&file.path) { links(line) } else { (line.into(), vec![]) };
-            is_elsewhere &= !text.trim().is_empty();
-            let lost = links.into_iter().filter(|link| !self.leads(file, link));
-            found.extend(lost.map(|link| (at, format!("the link `{link}` is broken"))));
+            is_external &= !text.trim().is_empty();
+            let broken = links.into_iter().filter(|link| !self.link_resolves(file, link));
+            found.extend(broken.map(|link| (at, format!("the link `{link}` is broken"))));
             for word in text.split(|c: char| c.is_whitespace() || "()[]<>\"'`,;".contains(c)) {
-                is_elsewhere |= is_project(word);
+                is_external |= is_project(word);
                 let name = word.trim_end_matches(['.', ':']);
-                if !is_elsewhere && is_document(name) && !self.has(name) {
+                if !is_external && is_document(name) && !self.has(name) {
                     found.push((
                         at,
                         format!("`{name}` is not in the repository; state the point here instead"),
@@ -46,19 +46,19 @@ impl Repository<'_> {
                 found.push((at, "has a date; give the reason without it".to_owned()));
             }
         }
-        let at_line = |(at, what)| Finding::Breach(format!("{}:{}: {what}", file.path, at + 1));
+        let at_line = |(at, what)| Finding::Violation(format!("{}:{}: {what}", file.path, at + 1));
         found.into_iter().map(at_line).collect()
     }
 
     /// Whether any file has this name or path suffix.
     fn has(&self, name: &str) -> bool {
         let name = name.trim_start_matches("../").trim_start_matches("./");
-        let is_it = |rest: &str| rest.is_empty() || rest.ends_with('/');
-        self.0.keys().any(|path| path.strip_suffix(name).is_some_and(is_it))
+        let is_path_boundary = |rest: &str| rest.is_empty() || rest.ends_with('/');
+        self.0.keys().any(|path| path.strip_suffix(name).is_some_and(is_path_boundary))
     }
 
     /// Whether a link in `from` points to an existing file and, if it has an anchor, to an existing heading.
-    fn leads(&self, from: &File, link: &str) -> bool {
+    fn link_resolves(&self, from: &File, link: &str) -> bool {
         if link.contains("://") {
             return true;
         }
@@ -127,8 +127,8 @@ fn prose(file: &File) -> Vec<(usize, &str)> {
 /// The comment in a line of code; empty if there is none.
 fn comment<'a>(line: &'a str, mark: &str) -> &'a str {
     let alone = line.trim_start().strip_prefix(mark);
-    let behind = || line.split_once(&format!(" {mark} ")).map(|(_, comment)| comment);
-    alone.or_else(behind).unwrap_or_default().trim_start_matches(['/', '!'])
+    let trailing = || line.split_once(&format!(" {mark} ")).map(|(_, comment)| comment);
+    alone.or_else(trailing).unwrap_or_default().trim_start_matches(['/', '!'])
 }
 
 /// Separates the text of a line from the targets of its links.
@@ -170,14 +170,14 @@ fn has_date(text: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::{
-        super::{breaches, file},
+        super::{file, violations},
         *,
     };
 
     /// The findings for a file with this name and text, in a repository that contains `docs/flags.md`.
     fn found(path: &str, text: &str) -> Vec<String> {
         let flags = file("docs/flags.md", "# Flags\n\n## Where values come from\n");
-        breaches(check(&[flags, file(path, text)]))
+        violations(check(&[flags, file(path, text)]))
     }
 
     #[test]
@@ -207,8 +207,8 @@ mod tests {
         let page = "[a](flags.md) [b](../docs/flags.md#where-values-come-from) [c](https://a.example/b.md)\n";
         assert_eq!(found("docs/a.md", page), [""; 0]);
         assert_eq!(found("docs/a.md", "# Own\n[a](#own)\n"), [""; 0]);
-        for lost in ["[a](docs/flags.md)", "[a](flags.md#flag)", "![a](a.png)", "[a](#own)"] {
-            assert_eq!(found("docs/a.md", lost).len(), 1, "{lost}");
+        for broken in ["[a](docs/flags.md)", "[a](flags.md#flag)", "![a](a.png)", "[a](#own)"] {
+            assert_eq!(found("docs/a.md", broken).len(), 1, "{broken}");
         }
     }
 

@@ -6,7 +6,7 @@ use super::{File, Finding};
 const VERBATIM: [&str; 4] = [".md", "Cargo.lock", "LICENSE", ".png"];
 
 /// Rejects lines with trailing whitespace, and text files that do not end with a newline.
-pub(super) fn trailing_blanks(file: &File) -> Vec<Finding> {
+pub(super) fn trailing_whitespace(file: &File) -> Vec<Finding> {
     let Some(text) = file.text() else { return Vec::new() };
     if is_fixture(file) || VERBATIM.iter().any(|end| file.path.ends_with(end)) {
         return Vec::new();
@@ -15,10 +15,12 @@ pub(super) fn trailing_blanks(file: &File) -> Vec<Finding> {
         .lines()
         .enumerate()
         .filter(|(_, line)| line.ends_with([' ', '\t']))
-        .map(|(at, _)| Finding::Breach(format!("{}:{}: ends with whitespace", file.path, at + 1)))
+        .map(|(at, _)| {
+            Finding::Violation(format!("{}:{}: ends with whitespace", file.path, at + 1))
+        })
         .collect();
     if !text.is_empty() && !text.ends_with('\n') {
-        findings.push(Finding::Breach(format!("{}: ends without a line break", file.path)));
+        findings.push(Finding::Violation(format!("{}: ends without a line break", file.path)));
     }
     findings
 }
@@ -35,8 +37,10 @@ pub(super) fn forbidden_words(file: &File) -> Vec<Finding> {
     let hits = lines.flat_map(|(at, line)| {
         words.iter().filter(|word| line.contains(*word)).map(move |word| (at, word))
     });
-    hits.map(|(at, word)| Finding::Breach(format!("{}:{}: contains `{word}`", file.path, at + 1)))
-        .collect()
+    hits.map(|(at, word)| {
+        Finding::Violation(format!("{}:{}: contains `{word}`", file.path, at + 1))
+    })
+    .collect()
 }
 
 /// The forbidden words. They are built from pieces, so that this file does not violate its own rule.
@@ -65,27 +69,27 @@ pub(super) fn is_fixture(file: &File) -> bool {
 #[cfg(test)]
 mod tests {
     use super::{
-        super::{breaches, file},
+        super::{file, violations},
         *,
     };
 
     #[test]
-    fn a_blank_at_a_lines_end_is_reported_with_its_line() {
+    fn trailing_whitespace_is_reported_with_its_line() {
         assert_eq!(
-            breaches(trailing_blanks(&file("a.rs", "one\ntwo \n"))),
+            violations(trailing_whitespace(&file("a.rs", "one\ntwo \n"))),
             ["a.rs:2: ends with whitespace"]
         );
         assert_eq!(
-            breaches(trailing_blanks(&file("a.rs", "one"))),
+            violations(trailing_whitespace(&file("a.rs", "one"))),
             ["a.rs: ends without a line break"]
         );
-        assert_eq!(trailing_blanks(&file("end2end/fixtures/a.json", "one")), []);
+        assert_eq!(trailing_whitespace(&file("end2end/fixtures/a.json", "one")), []);
     }
 
     #[test]
     fn machine_folders_and_registry_hosts_are_refused() {
         for word in forbidden() {
-            let found = breaches(forbidden_words(&file("a.rs", &format!("see {word}x\n"))));
+            let found = violations(forbidden_words(&file("a.rs", &format!("see {word}x\n"))));
             assert_eq!(found, [format!("a.rs:1: contains `{word}`")]);
         }
         assert_eq!(forbidden_words(&file("a.rs", "docker.io/nginx\n")), []);
