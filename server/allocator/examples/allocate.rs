@@ -5,7 +5,7 @@
 #![expect(
     clippy::disallowed_methods,
     clippy::print_stdout,
-    reason = "a measuring program reads the clock and prints what it measured"
+    reason = "a benchmark reads the clock and prints its results"
 )]
 
 use std::collections::BTreeSet;
@@ -47,27 +47,27 @@ impl Cluster {
         let frameworks: Vec<_> =
             (0..frameworks).map(|n| FrameworkId::from(format!("m-{n:04}"))).collect();
         let mut allocator = Allocator::new(Settings::default());
-        let begin = Instant::now();
+        let start = Instant::now();
         for agent in &agents {
             allocator.add_agent(agent.clone(), total.clone());
         }
-        row("add an agent", begin.elapsed(), agents.len());
-        let begin = Instant::now();
+        row("add an agent", start.elapsed(), agents.len());
+        let start = Instant::now();
         for (n, framework) in frameworks.iter().enumerate() {
             let role =
                 if roles == 1 { Role::any() } else { Role::from(format!("team/{}", n % roles)) };
             allocator.set_framework(framework.clone(), [role], &BTreeSet::new(), false);
             allocator.set_framework_active(framework, true);
         }
-        row("subscribe a framework", begin.elapsed(), frameworks.len());
+        row("subscribe a framework", start.elapsed(), frameworks.len());
         Ok(Self { allocator, frameworks, agents, grants: Vec::new() })
     }
 
     /// Runs a cycle and keeps its grants.
     fn allocate(&mut self) -> (Duration, usize) {
-        let begin = Instant::now();
+        let start = Instant::now();
         let grants = self.allocator.allocate(model::Instant::ZERO);
-        let (took, count) = (begin.elapsed(), grants.len());
+        let (took, count) = (start.elapsed(), grants.len());
         self.grants.extend(grants);
         (took, count)
     }
@@ -80,11 +80,11 @@ impl Cluster {
 
     fn answer_all(&mut self, refuse: Option<Duration>) -> (Duration, usize) {
         let grants = std::mem::take(&mut self.grants);
-        let begin = Instant::now();
+        let start = Instant::now();
         for grant in &grants {
             self.answer(grant, refuse);
         }
-        (begin.elapsed(), grants.len())
+        (start.elapsed(), grants.len())
     }
 
     fn full_allocations(&mut self) {
@@ -94,11 +94,11 @@ impl Cluster {
             let (took, count) = self.answer_all(Some(Duration::from_secs(3_600)));
             row("decline an offer for an hour", took, count);
         }
-        let begin = Instant::now();
+        let start = Instant::now();
         for framework in &self.frameworks {
             self.allocator.revive(framework, &BTreeSet::new());
         }
-        row("revive a framework, without a cycle", begin.elapsed(), self.frameworks.len());
+        row("revive a framework, without a cycle", start.elapsed(), self.frameworks.len());
         let (took, count) = self.allocate();
         row("full allocation, all frameworks revived", took, count);
     }
@@ -107,21 +107,21 @@ impl Cluster {
         let mut took = Duration::ZERO;
         for n in 0..EVENTS.min(self.grants.len()) {
             let grant = self.grants.swap_remove(n * 7_919 % self.grants.len());
-            let begin = Instant::now();
+            let start = Instant::now();
             self.answer(&grant, None);
-            took += begin.elapsed() + self.allocate().0;
+            took += start.elapsed() + self.allocate().0;
         }
         row("return an offer in a fully offered cluster", took, EVENTS);
         took = Duration::ZERO;
         for n in 0..EVENTS {
             let agent = self.agents[n * 7_919 % self.agents.len()].clone();
-            let place = self.grants.iter().position(|grant| grant.agent == agent);
-            let Some(grant) = place.map(|place| self.grants.swap_remove(place)) else { continue };
-            let begin = Instant::now();
+            let index = self.grants.iter().position(|grant| grant.agent == agent);
+            let Some(grant) = index.map(|index| self.grants.swap_remove(index)) else { continue };
+            let start = Instant::now();
             self.allocator.set_agent_active(&agent, false);
             self.answer(&grant, None);
             self.allocator.set_agent_active(&agent, true);
-            took += begin.elapsed() + self.allocate().0;
+            took += start.elapsed() + self.allocate().0;
         }
         row("deactivate and reactivate an agent", took, EVENTS);
         for framework in &self.frameworks {
@@ -132,9 +132,9 @@ impl Cluster {
         let (mut took, mut granted) = (Duration::ZERO, 0);
         for n in 0..EVENTS {
             let framework = self.frameworks[n * 101 % self.frameworks.len()].clone();
-            let begin = Instant::now();
+            let start = Instant::now();
             self.allocator.revive(&framework, &BTreeSet::new());
-            let revived = begin.elapsed();
+            let revived = start.elapsed();
             let (cycle, count) = self.allocate();
             took += revived + cycle;
             granted += count;

@@ -33,10 +33,10 @@ pub(crate) struct Account {
     /// Whether the agent's resources may be offered.
     pub(crate) is_active: bool,
     /// The agent's position in the allocation queue; `None` if it is not queued.
-    pub(crate) place: Option<u64>,
+    pub(crate) position: Option<u64>,
     held: BTreeMap<ShareSlot, Resources>,
     /// Whether the held resources exceed the agent's total.
-    is_overdrawn: bool,
+    is_overcommitted: bool,
 }
 
 impl Account {
@@ -47,9 +47,9 @@ impl Account {
             free: total.clone(),
             total,
             is_active: true,
-            place: None,
+            position: None,
             held: BTreeMap::new(),
-            is_overdrawn: false,
+            is_overcommitted: false,
         }
     }
 
@@ -66,7 +66,7 @@ impl Account {
     /// Changes the agent's total; held resources stay held.
     pub(crate) fn set_total(&mut self, total: Resources) {
         self.total = total;
-        self.settle();
+        self.recompute_free();
     }
 
     /// Marks `resources` as held by `share`. Returns false, and changes nothing, if the share already holds one of the
@@ -80,9 +80,9 @@ impl Account {
         if !held.is_empty() {
             self.held.insert(share, held);
         }
-        match self.free.checked_sub(resources).filter(|_| !self.is_overdrawn) {
+        match self.free.checked_sub(resources).filter(|_| !self.is_overcommitted) {
             Some(rest) => self.free = rest,
-            None => self.settle(),
+            None => self.recompute_free(),
         }
         true
     }
@@ -111,18 +111,18 @@ impl Account {
         } else {
             self.held.insert(share, rest);
         }
-        match self.free.checked_add(resources).filter(|_| !self.is_overdrawn) {
+        match self.free.checked_add(resources).filter(|_| !self.is_overcommitted) {
             Some(sum) => self.free = sum,
-            None => self.settle(),
+            None => self.recompute_free(),
         }
         true
     }
 
     /// Recalculates `free` from the total and everything held.
-    fn settle(&mut self) {
+    fn recompute_free(&mut self) {
         let rest =
             self.held.values().try_fold(self.total.clone(), |rest, held| rest.checked_sub(held));
-        self.is_overdrawn = rest.is_none();
+        self.is_overcommitted = rest.is_none();
         self.free = rest.unwrap_or_default();
     }
 }
@@ -145,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn held_and_free_make_the_total() {
+    fn held_and_free_add_up_to_the_total() {
         let mut account = account();
         assert!(account.hold(F, &resources("cpus:1;ports:[3-3]")));
         assert_eq!(account.free, resources("cpus:3;mem:100;ports:[1-2,4-10]"));
@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_released_that_is_not_held() {
+    fn releasing_resources_that_are_not_held_fails() {
         let mut account = account();
         account.hold(F, &resources("cpus:1"));
         assert!(!account.release(F, &resources("cpus:2")));
@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn everything_free_joins_what_is_held_already() {
+    fn hold_all_adds_the_free_resources_to_those_already_held() {
         let mut account = account();
         account.hold(F, &resources("cpus:1;ports:[3-3]"));
         let rest = account.hold_all(F, &Role::any()).unwrap();
@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_reserved_for_others_stays_free() {
+    fn resources_reserved_for_other_roles_stay_free() {
         let mut account = Account::new("A".into(), resources("cpus:4;cpus(web):2;mem(db):9"));
         let front = account.hold_all(F, &"web/front".into()).unwrap();
         assert_eq!(front, resources("cpus:4;cpus(web):2"));
@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn an_overcommitted_agent_has_nothing_free_until_enough_comes_back() {
+    fn an_overcommitted_agent_has_nothing_free_until_enough_is_released() {
         let mut account = account();
         account.hold(F, &resources("cpus:4"));
         account.hold(G, &resources("cpus:1"));
@@ -243,11 +243,11 @@ mod tests {
     proptest! {
         /// The incremental updates of `free` give the same result as a full recalculation.
         #[test]
-        fn free_is_the_total_without_what_is_held(steps in steps()) {
+        fn free_always_equals_total_minus_held(steps in steps()) {
             let mut account = account();
             for step in steps {
                 let before = (account.held.clone(), account.free.clone());
-                let is_done = match &step {
+                let succeeded = match &step {
                     Step::Hold(share, amounts) => account.hold(ShareSlot(*share), amounts),
                     Step::HoldAll(share) => {
                         account.hold_all(ShareSlot(*share), &Role::any()).is_some()
@@ -258,7 +258,7 @@ mod tests {
                         true
                     }
                 };
-                if !is_done {
+                if !succeeded {
                     prop_assert_eq!(&before, &(account.held.clone(), account.free.clone()));
                 }
                 let rest = account.held.values().try_fold(account.total.clone(), |rest, held| {

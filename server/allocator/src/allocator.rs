@@ -68,14 +68,14 @@ struct Framework {
 struct Holder {
     share: Share,
     /// The framework's demand in this role; `None` while the framework is unknown or does not have the role.
-    interest: Option<Interest>,
+    demand: Option<Demand>,
     /// The number of agents on which the share holds something.
     holdings: usize,
 }
 
 /// A framework's demand in one role, and the allocator's progress in serving it.
 #[derive(Debug, Default)]
-struct Interest {
+struct Demand {
     is_active: bool,
     is_suppressed: bool,
     takes_gpus: bool,
@@ -88,7 +88,7 @@ struct Interest {
     seen: u64,
 }
 
-impl Interest {
+impl Demand {
     /// Starts a new batch. Earlier grants no longer count towards the batch size.
     const fn begin_batch(&mut self) {
         self.open = 0;
@@ -111,7 +111,7 @@ pub struct Allocator {
     /// Agents with enough free resources for an offer, ordered by how long they have waited, longest first.
     queue: BTreeMap<u64, AgentSlot>,
     /// The most recently assigned queue position; positions start at 1.
-    last_place: u64,
+    last_position: u64,
     /// Every agent up to this queue position has been considered for all shares in [`Race::Level`].
     level: u64,
     /// Shares that can take grants but have not reached queue position `level`, ordered by their own position (`seen`).
@@ -136,7 +136,7 @@ impl Allocator {
             filters: Filters::default(),
             minimums: minimums::Minimums::default(),
             queue: BTreeMap::new(),
-            last_place: 0,
+            last_position: 0,
             level: 0,
             lagging: BTreeSet::new(),
             next_batches: BTreeSet::new(),
@@ -176,8 +176,8 @@ impl Allocator {
         self.filters.clear_agent(agent);
         let Some(account) = self.agents.remove(agent.0) else { return };
         self.change_total(Some(&account.total), None);
-        if let Some(place) = account.place {
-            self.queue.remove(&place);
+        if let Some(position) = account.position {
+            self.queue.remove(&position);
         }
         for (share, held) in account.holdings() {
             self.tree.release(share, &Quantities::from(held));
@@ -213,17 +213,17 @@ impl Allocator {
                 .remove(&role)
                 .unwrap_or_else(|| self.slot(Share { framework: id.clone(), role: role.clone() }));
             if let Some(holder) = self.holders.get_mut(slot.0) {
-                let interest = holder.interest.get_or_insert_default();
-                interest.is_active = framework.is_active;
-                interest.is_suppressed = suppressed.contains(&role);
-                interest.takes_gpus = takes_gpus;
+                let demand = holder.demand.get_or_insert_default();
+                demand.is_active = framework.is_active;
+                demand.is_suppressed = suppressed.contains(&role);
+                demand.takes_gpus = takes_gpus;
             }
             framework.roles.insert(role, slot);
-            self.start_over(slot);
+            self.reset_position(slot);
         }
         self.frameworks.insert(id, framework);
         for share in old.into_values() {
-            self.give_up(share);
+            self.leave_role(share);
         }
     }
 
@@ -232,16 +232,16 @@ impl Allocator {
         let Some(framework) = self.frameworks.get_mut(id) else { return };
         framework.is_active = is_active;
         for share in framework.roles.values().copied().collect::<Vec<_>>() {
-            if let Some(interest) = self.interest_mut(share) {
-                interest.is_active = is_active;
+            if let Some(demand) = self.demand_mut(share) {
+                demand.is_active = is_active;
                 if !is_active {
-                    interest.begin_batch();
+                    demand.begin_batch();
                 }
             }
             if !is_active {
                 self.filters.clear_share(share);
             }
-            self.start_over(share);
+            self.reset_position(share);
         }
     }
 
@@ -250,7 +250,7 @@ impl Allocator {
         self.set_minimums(id, BTreeMap::new());
         let Some(framework) = self.frameworks.remove(id) else { return };
         for share in framework.roles.into_values() {
-            self.give_up(share);
+            self.leave_role(share);
         }
     }
 
@@ -266,7 +266,7 @@ impl Allocator {
         let has = account.holds(share);
         if is_held {
             self.tree.hold(share, &Quantities::from(resources));
-            self.dequeue_unless_worthwhile(agent);
+            self.dequeue_if_below_minimum(agent);
         }
         self.count_holding(share, had, has);
         is_held
@@ -294,7 +294,7 @@ impl Allocator {
         let has = account.holds(share);
         self.tree.release(share, &Quantities::from(resources));
         if let Some(refuse) = refuse.filter(|refuse| !refuse.is_zero())
-            && self.interest(share).is_some()
+            && self.demand(share).is_some()
         {
             self.filters.refuse(share, agent, resources.clone(), now + refuse);
         }
@@ -306,9 +306,9 @@ impl Allocator {
     /// Reports that one of the share's grants was answered or rescinded, so that its batch has room for another.
     pub fn answered(&mut self, share: &Share) {
         let Some(&share) = self.by_share.get(share) else { return };
-        if let Some(interest) = self.interest_mut(share) {
-            interest.open = interest.open.saturating_sub(1);
-            self.line_up(share);
+        if let Some(demand) = self.demand_mut(share) {
+            demand.open = demand.open.saturating_sub(1);
+            self.regroup(share);
         }
     }
 
@@ -316,14 +316,14 @@ impl Allocator {
     pub fn revive(&mut self, id: &FrameworkId, roles: &BTreeSet<Role>) {
         for share in self.set_suppressed(id, roles, false) {
             self.filters.clear_share(share);
-            self.start_over(share);
+            self.reset_position(share);
         }
     }
 
     /// Stops offers in `roles` (all roles if empty) until they are revived.
     pub fn suppress(&mut self, id: &FrameworkId, roles: &BTreeSet<Role>) {
         for share in self.set_suppressed(id, roles, true) {
-            self.line_up(share);
+            self.regroup(share);
         }
     }
 
@@ -351,8 +351,8 @@ impl Allocator {
 
     /// Whether offers to the share are suppressed.
     pub fn is_suppressed(&self, share: &Share) -> bool {
-        let interest = self.by_share.get(share).and_then(|share| self.interest(*share));
-        interest.is_some_and(|interest| interest.is_suppressed)
+        let demand = self.by_share.get(share).and_then(|share| self.demand(*share));
+        demand.is_some_and(|demand| demand.is_suppressed)
     }
 
     fn set_suppressed(
@@ -362,23 +362,23 @@ impl Allocator {
         is_suppressed: bool,
     ) -> Vec<ShareSlot> {
         let Some(framework) = self.frameworks.get(id) else { return Vec::new() };
-        let named = framework.roles.iter();
-        let named = named.filter(|(role, _)| roles.is_empty() || roles.contains(*role));
-        let shares: Vec<_> = named.map(|(_, share)| *share).collect();
+        let selected = framework.roles.iter();
+        let selected = selected.filter(|(role, _)| roles.is_empty() || roles.contains(*role));
+        let shares: Vec<_> = selected.map(|(_, share)| *share).collect();
         for share in &shares {
-            if let Some(interest) = self.interest_mut(*share) {
-                interest.is_suppressed = is_suppressed;
+            if let Some(demand) = self.demand_mut(*share) {
+                demand.is_suppressed = is_suppressed;
             }
         }
         shares
     }
 
-    fn interest(&self, share: ShareSlot) -> Option<&Interest> {
-        self.holders.get(share.0)?.interest.as_ref()
+    fn demand(&self, share: ShareSlot) -> Option<&Demand> {
+        self.holders.get(share.0)?.demand.as_ref()
     }
 
-    fn interest_mut(&mut self, share: ShareSlot) -> Option<&mut Interest> {
-        self.holders.get_mut(share.0)?.interest.as_mut()
+    fn demand_mut(&mut self, share: ShareSlot) -> Option<&mut Demand> {
+        self.holders.get_mut(share.0)?.demand.as_mut()
     }
 
     /// Returns a share's internal index, creating the share if necessary.
@@ -386,7 +386,7 @@ impl Allocator {
         if let Some(slot) = self.by_share.get(&share) {
             return *slot;
         }
-        let holder = Holder { share: share.clone(), interest: None, holdings: 0 };
+        let holder = Holder { share: share.clone(), demand: None, holdings: 0 };
         let slot = ShareSlot(self.holders.insert(holder));
         self.tree.insert(slot, &share.role);
         self.by_share.insert(share, slot);
@@ -394,12 +394,12 @@ impl Allocator {
     }
 
     /// Handles a framework leaving a role. Resources that it still holds in that role remain allocated.
-    fn give_up(&mut self, share: ShareSlot) {
+    fn leave_role(&mut self, share: ShareSlot) {
         self.filters.clear_share(share);
-        self.step_out(share);
+        self.stop_competing(share);
         self.tree.forget_grants(share);
         if let Some(holder) = self.holders.get_mut(share.0) {
-            holder.interest = None;
+            holder.demand = None;
         }
         self.count_holding(share, false, false);
     }
@@ -414,7 +414,7 @@ impl Allocator {
             (false, false) | (true, true) => {}
         }
         if holder.holdings == 0
-            && holder.interest.is_none()
+            && holder.demand.is_none()
             && let Some(holder) = self.holders.remove(share.0)
         {
             self.tree.remove(share);
@@ -437,58 +437,58 @@ impl Allocator {
     /// again for every share.
     fn enqueue(&mut self, agent: AgentSlot) {
         let Some(account) = self.agents.get_mut(agent.0) else { return };
-        if let Some(place) = account.place.take() {
-            self.queue.remove(&place);
+        if let Some(position) = account.position.take() {
+            self.queue.remove(&position);
         }
         if account.is_active && self.minimums.may_be_met(&self.settings.minimum, &account.free) {
-            self.last_place += 1;
-            account.place = Some(self.last_place);
-            self.queue.insert(self.last_place, agent);
+            self.last_position += 1;
+            account.position = Some(self.last_position);
+            self.queue.insert(self.last_position, agent);
             self.is_due = true;
         }
     }
 
     /// Removes an agent from the queue if its remaining free resources are too small to offer.
-    fn dequeue_unless_worthwhile(&mut self, agent: AgentSlot) {
+    fn dequeue_if_below_minimum(&mut self, agent: AgentSlot) {
         let Some(account) = self.agents.get_mut(agent.0) else { return };
         if !self.minimums.may_be_met(&self.settings.minimum, &account.free)
-            && let Some(place) = account.place.take()
+            && let Some(position) = account.position.take()
         {
-            self.queue.remove(&place);
+            self.queue.remove(&position);
         }
     }
 
     /// Resets a share's queue position, so that every agent is considered for it again.
-    fn start_over(&mut self, share: ShareSlot) {
-        self.step_out(share);
-        if let Some(interest) = self.interest_mut(share) {
-            interest.seen = 0;
+    fn reset_position(&mut self, share: ShareSlot) {
+        self.stop_competing(share);
+        if let Some(demand) = self.demand_mut(share) {
+            demand.seen = 0;
         }
-        self.line_up(share);
+        self.regroup(share);
     }
 
     /// Stops considering the share for grants, after saving its position in the agent queue in `seen`.
-    fn step_out(&mut self, share: ShareSlot) {
+    fn stop_competing(&mut self, share: ShareSlot) {
         let was_level = self.tree.detach(Race::Level, share);
         let level = self.level;
-        let Some(interest) = self.interest_mut(share) else { return };
+        let Some(demand) = self.demand_mut(share) else { return };
         if was_level {
-            interest.seen = level;
+            demand.seen = level;
         }
-        let seen = interest.seen;
+        let seen = demand.seen;
         self.lagging.remove(&(seen, share));
     }
 
     /// Puts the share into [`Race::Level`], into `lagging` or into neither, as the invariant of this module
-    /// demands.
-    fn line_up(&mut self, share: ShareSlot) {
-        self.step_out(share);
-        let (level, most) = (self.level, self.settings.batch);
-        let Some(interest) = self.interest(share) else { return };
-        if !interest.is_active || interest.is_suppressed || interest.open >= most {
+    /// requires.
+    fn regroup(&mut self, share: ShareSlot) {
+        self.stop_competing(share);
+        let (level, batch_size) = (self.level, self.settings.batch);
+        let Some(demand) = self.demand(share) else { return };
+        if !demand.is_active || demand.is_suppressed || demand.open >= batch_size {
             return;
         }
-        let seen = interest.seen;
+        let seen = demand.seen;
         if seen >= level {
             self.tree.attach(Race::Level, share);
         } else {

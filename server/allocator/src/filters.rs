@@ -67,7 +67,7 @@ impl Filters {
     }
 
     /// Whether `share` has a filter on `agent` that covers `offered`.
-    pub(crate) fn withhold(
+    pub(crate) fn withholds(
         &self,
         now: Instant,
         share: ShareSlot,
@@ -101,13 +101,13 @@ impl Filters {
 
     /// Drops expired filters and returns the agents they applied to.
     pub(crate) fn expire(&mut self, now: Instant) -> Vec<AgentSlot> {
-        let mut concerned = Vec::new();
+        let mut affected = Vec::new();
         while let Some(&(until, share, agent)) = self.expiries.first() {
             if until > now {
                 break;
             }
             self.expiries.pop_first();
-            concerned.push(agent);
+            affected.push(agent);
             let Some(agents) = self.by_share.get_mut(&share) else { continue };
             let Some(filters) = agents.get_mut(&agent) else { continue };
             filters.retain(|filter| filter.until > now);
@@ -119,7 +119,7 @@ impl Filters {
                 self.unlist(share, agent);
             }
         }
-        concerned
+        affected
     }
 
     /// When the next filter expires.
@@ -167,17 +167,17 @@ mod tests {
     }
 
     #[test]
-    fn a_filter_withholds_what_it_contains_and_nothing_more() {
+    fn a_filter_withholds_only_subsets_of_the_refused_resources() {
         let mut filters = Filters::default();
         filters.refuse(F, A, resources("cpus:2;mem:64"), at(5));
-        let withheld = |now, text: &str| filters.withhold(at(now), F, A, &resources(text));
+        let withheld = |now, text: &str| filters.withholds(at(now), F, A, &resources(text));
         assert!(withheld(4, "cpus:2;mem:64") && withheld(4, "cpus:1"));
         assert!(!withheld(4, "cpus:3"), "an offer larger than the refused one gets through");
         assert!(!withheld(5, "cpus:1"), "the filter has expired");
     }
 
     #[test]
-    fn expired_filters_are_dropped_and_their_agents_named() {
+    fn expired_filters_are_dropped_and_their_agents_returned() {
         let mut filters = Filters::default();
         filters.refuse(F, A, resources("cpus:1"), at(5));
         filters.refuse(F, B, resources("cpus:1"), at(9));
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn refusing_the_same_again_does_not_pile_up() {
+    fn repeated_refusals_do_not_accumulate_filters() {
         let mut filters = Filters::default();
         for second in 5..50 {
             filters.refuse(F, A, resources("cpus:1"), at(second));
@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn of_two_filters_that_end_together_one_may_go() {
+    fn dropping_a_redundant_filter_keeps_a_shared_expiry_time() {
         let mut filters = Filters::default();
         filters.refuse(F, A, resources("cpus:1"), at(9));
         filters.refuse(F, A, resources("mem:64"), at(9));
@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn refusals_are_read_as_the_original_does() {
+    fn refuse_seconds_is_interpreted_as_in_mesos() {
         assert_eq!(refusal(None), DEFAULT_REFUSAL);
         assert_eq!(refusal(Some(f64::NAN)), DEFAULT_REFUSAL);
         assert_eq!(refusal(Some(-1.0)), DEFAULT_REFUSAL);
@@ -246,7 +246,7 @@ mod tests {
     proptest! {
         /// Filters give the same answers as a linear search through all refusals.
         #[test]
-        fn filters_behave_as_a_plain_list(steps in steps()) {
+        fn filters_behave_like_a_plain_list(steps in steps()) {
             let (mut filters, mut plain, mut now) = (Filters::default(), Vec::new(), 0u64);
             for step in steps {
                 match step {
@@ -277,7 +277,7 @@ mod tests {
                         for cpus in 1..4 {
                             let offered = resources(&format!("cpus:{cpus}"));
                             let is_withheld =
-                                filters.withhold(at(now), ShareSlot(share), AgentSlot(agent), &offered);
+                                filters.withholds(at(now), ShareSlot(share), AgentSlot(agent), &offered);
                             let mut wanted = mine().filter(|f| f.1 == agent && f.2 >= cpus);
                             prop_assert_eq!(is_withheld, wanted.next().is_some());
                         }

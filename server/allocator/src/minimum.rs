@@ -56,11 +56,12 @@ impl MinimumAllocatable {
 
     /// Whether `free` is large enough to offer. Reserved and unreserved amounts are added together.
     pub fn is_met_by(&self, free: &Resources) -> bool {
-        let has = |(name, _, least): (&str, _, &Quantity)| match least {
-            Quantity::Scalar(least) => free.scalar(name) >= *least,
+        let has = |(name, _, minimum): (&str, _, &Quantity)| match minimum {
+            Quantity::Scalar(minimum) => free.scalar(name) >= *minimum,
             Quantity::Ranges(_) | Quantity::Set(_) => false,
         };
-        !free.is_empty() && (self.0.is_empty() || self.0.iter().any(|least| least.iter().all(has)))
+        !free.is_empty()
+            && (self.0.is_empty() || self.0.iter().any(|minimum| minimum.iter().all(has)))
     }
 }
 
@@ -95,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_never_worth_an_offer() {
+    fn empty_resources_are_not_offered_even_without_a_minimum() {
         assert!(!MinimumAllocatable::parse("").unwrap().is_met_by(&Resources::new()));
         assert!(MinimumAllocatable::parse("").unwrap().is_met_by(&resources("ports:[1-1]")));
     }

@@ -88,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn a_resource_that_nobody_has_makes_no_share() {
+    fn a_resource_with_a_total_of_zero_is_ignored() {
         assert_eq!(share([0, 0, 0, 7], 1_000), share([0; KINDS], 1_000));
     }
 
@@ -100,7 +100,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn shares_order_as_the_fractions_do(
+        fn dominant_shares_sort_like_their_fractions(
             a in 0u64..1 << 40, b in 0u64..1 << 40, total in 1u64..1 << 40, weight in 1u64..100_000,
         ) {
             let total = Quantities::new([total, 0, 0, 0]);

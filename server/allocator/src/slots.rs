@@ -5,45 +5,45 @@
 /// A slab of values addressed by index. The indices of removed values are reused.
 #[derive(Debug)]
 pub(crate) struct Slots<T> {
-    things: Vec<Option<T>>,
+    values: Vec<Option<T>>,
     vacant: Vec<usize>,
 }
 
 impl<T> Default for Slots<T> {
     fn default() -> Self {
-        Self { things: Vec::new(), vacant: Vec::new() }
+        Self { values: Vec::new(), vacant: Vec::new() }
     }
 }
 
 impl<T> Slots<T> {
     /// Stores a value and returns its index.
-    pub(crate) fn insert(&mut self, thing: T) -> usize {
+    pub(crate) fn insert(&mut self, value: T) -> usize {
         if let Some(slot) = self.vacant.pop() {
-            self.things[slot] = Some(thing);
+            self.values[slot] = Some(value);
             return slot;
         }
-        self.things.push(Some(thing));
-        self.things.len() - 1
+        self.values.push(Some(value));
+        self.values.len() - 1
     }
 
     /// Removes a value; its index may be reused from now on.
     pub(crate) fn remove(&mut self, slot: usize) -> Option<T> {
-        let thing = self.things.get_mut(slot)?.take()?;
+        let value = self.values.get_mut(slot)?.take()?;
         self.vacant.push(slot);
-        Some(thing)
+        Some(value)
     }
 
     pub(crate) fn get(&self, slot: usize) -> Option<&T> {
-        self.things.get(slot)?.as_ref()
+        self.values.get(slot)?.as_ref()
     }
 
     pub(crate) fn get_mut(&mut self, slot: usize) -> Option<&mut T> {
-        self.things.get_mut(slot)?.as_mut()
+        self.values.get_mut(slot)?.as_mut()
     }
 
     /// All values with their indices.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (usize, &T)> {
-        self.things.iter().enumerate().filter_map(|(slot, thing)| Some((slot, thing.as_ref()?)))
+        self.values.iter().enumerate().filter_map(|(slot, value)| Some((slot, value.as_ref()?)))
     }
 }
 
@@ -52,7 +52,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_number_of_a_removed_thing_is_given_again() {
+    fn the_index_of_a_removed_value_is_reused() {
         let mut slots = Slots::default();
         let (a, b) = (slots.insert('a'), slots.insert('b'));
         assert_eq!((slots.remove(a), slots.remove(a), slots.get(a)), (Some('a'), None, None));

@@ -81,7 +81,7 @@ pub(crate) struct Tree {
 impl Default for Tree {
     fn default() -> Self {
         let mut branches = Slots::default();
-        branches.insert(Branch::default()); // The first number is `ROOT`.
+        branches.insert(Branch::default()); // The first index is `ROOT`.
         Self {
             total: Quantities::default(),
             is_stale: false,
@@ -117,7 +117,7 @@ impl Tree {
 
     /// Adds a share, which holds nothing yet, to the branch of its role.
     pub(crate) fn insert(&mut self, share: ShareSlot, role: &Role) {
-        let role_branch = self.grow(role.as_str());
+        let role_branch = self.ensure_branch(role.as_str());
         let own = self.branches.get(role_branch).and_then(|branch| branch.own);
         let own = own.unwrap_or_else(|| {
             let own = self.push(role_branch, Weight::default(), None);
@@ -149,7 +149,7 @@ impl Tree {
             self.rekey(Entry::Branch(branch));
         }
         if let Some(parent) = account.parent {
-            self.leave(parent);
+            self.remove_member(parent);
         }
     }
 
@@ -196,10 +196,10 @@ impl Tree {
     /// Removes a share from a race. Returns false when it was not competing.
     pub(crate) fn detach(&mut self, race: Race, share: ShareSlot) -> bool {
         let mut entry = Entry::Share(share);
-        let mut was_there = false;
+        let mut was_competing = false;
         while let Some(account) = self.account_mut(entry) {
             let Some(key) = account.keys[race as usize].take() else { break };
-            was_there = true;
+            was_competing = true;
             let Some(parent) = account.parent else { break };
             let Some(branch) = self.branches.get_mut(parent) else { break };
             branch.children[race as usize].remove(&key);
@@ -208,7 +208,7 @@ impl Tree {
             }
             entry = Entry::Branch(parent);
         }
-        was_there
+        was_competing
     }
 
     /// Whether no share competes in this race.
@@ -323,11 +323,11 @@ impl Tree {
     }
 
     /// Returns the branch of a role; creates it and its parents if they do not exist.
-    fn grow(&mut self, role: &str) -> usize {
+    fn ensure_branch(&mut self, role: &str) -> usize {
         if let Some(branch) = self.by_role.get(role) {
             return *branch;
         }
-        let parent = role.rsplit_once('/').map_or(ROOT, |(above, _)| self.grow(above));
+        let parent = role.rsplit_once('/').map_or(ROOT, |(above, _)| self.ensure_branch(above));
         let weight = self.weights.get(role).copied().unwrap_or_default();
         let branch = self.push(parent, weight, Some(role.to_owned()));
         self.by_role.insert(role.to_owned(), branch);
@@ -343,7 +343,7 @@ impl Tree {
     }
 
     /// Decrements the member count of `branch`, and removes every branch that is left empty.
-    fn leave(&mut self, branch: usize) {
+    fn remove_member(&mut self, branch: usize) {
         let mut branch = branch;
         while let Some(entry) = self.branches.get_mut(branch) {
             entry.members = entry.members.saturating_sub(1);

@@ -48,7 +48,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_weight_is_above_zero() {
+    fn a_weight_must_be_positive_and_finite() {
         assert_eq!(Weight::from_f64(2.5).unwrap().thousandths(), 2_500);
         assert_eq!(Weight::from_f64(1.0).unwrap(), Weight::default());
         for bad in [0.0, -1.0, f64::NAN, f64::INFINITY] {

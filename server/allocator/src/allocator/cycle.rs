@@ -44,10 +44,10 @@ impl Allocator {
     fn begin_batches(&mut self, now: Instant) {
         while let Some(&(at, share)) = self.next_batches.first().filter(|(at, _)| *at <= now) {
             self.next_batches.pop_first();
-            let interest = self.interest_mut(share);
-            if let Some(interest) = interest.filter(|interest| interest.next_batch == Some(at)) {
-                interest.begin_batch();
-                self.line_up(share);
+            let demand = self.demand_mut(share);
+            if let Some(demand) = demand.filter(|demand| demand.next_batch == Some(at)) {
+                demand.begin_batch();
+                self.regroup(share);
             }
         }
     }
@@ -57,27 +57,27 @@ impl Allocator {
     fn serve_lagging(&mut self, cycle: &mut Cycle<impl Fn(&Share, &AgentId) -> bool>) {
         let mut lagging = std::mem::take(&mut self.lagging).into_iter().peekable();
         let mut competing = Vec::new();
-        let mut place = 0;
-        while place < self.level {
+        let mut position = 0;
+        while position < self.level {
             if self.tree.is_empty(Race::CatchUp) {
                 let Some((seen, _)) = lagging.peek() else { break };
-                place = place.max(*seen); // Every lagging share has been tried for all agents up to here.
+                position = position.max(*seen); // Every lagging share has been tried for all agents up to here.
             }
-            let Some((&next, &agent)) = self.queue.range(place + 1..=self.level).next() else {
+            let Some((&next, &agent)) = self.queue.range(position + 1..=self.level).next() else {
                 break;
             };
             while let Some((_, share)) = lagging.next_if(|(seen, _)| *seen < next) {
                 self.tree.attach(Race::CatchUp, share);
                 competing.push(share);
             }
-            place = next;
-            self.try_agent(cycle, Race::CatchUp, agent, place);
+            position = next;
+            self.try_agent(cycle, Race::CatchUp, agent, position);
         }
         for share in competing.into_iter().chain(lagging.map(|(_, share)| share)) {
             self.tree.detach(Race::CatchUp, share);
-            let (level, most) = (self.level, self.settings.batch);
-            if let Some(interest) = self.interest_mut(share).filter(|i| i.open < most) {
-                interest.seen = level;
+            let (level, batch_size) = (self.level, self.settings.batch);
+            if let Some(demand) = self.demand_mut(share).filter(|d| d.open < batch_size) {
+                demand.seen = level;
                 self.tree.attach(Race::Level, share);
             }
         }
@@ -103,18 +103,19 @@ impl Allocator {
         cycle: &mut Cycle<impl Fn(&Share, &AgentId) -> bool>,
         race: Race,
         agent: AgentSlot,
-        place: u64,
+        position: u64,
     ) {
-        while let Some(share) = self.next_taker(cycle, race, agent) {
-            let Some(grant) = self.book(share, agent) else { return };
+        while let Some(share) = self.next_recipient(cycle, race, agent) {
+            let Some(grant) = self.record_grant(share, agent) else { return };
             cycle.grants.push(grant);
-            let (most, next_batch) = (self.settings.batch, cycle.now + self.settings.interval);
-            let Some(interest) = self.interest_mut(share) else { return };
-            interest.open += 1;
-            interest.seen = place;
-            if interest.open >= most {
-                if interest.next_batch.is_none() {
-                    interest.next_batch = Some(next_batch);
+            let (batch_size, next_batch) =
+                (self.settings.batch, cycle.now + self.settings.interval);
+            let Some(demand) = self.demand_mut(share) else { return };
+            demand.open += 1;
+            demand.seen = position;
+            if demand.open >= batch_size {
+                if demand.next_batch.is_none() {
+                    demand.next_batch = Some(next_batch);
                     self.next_batches.insert((next_batch, share));
                 }
                 self.tree.detach(race, share);
@@ -122,14 +123,14 @@ impl Allocator {
         }
     }
 
-    fn next_taker(
+    fn next_recipient(
         &self,
         cycle: &Cycle<impl Fn(&Share, &AgentId) -> bool>,
         race: Race,
         agent: AgentSlot,
     ) -> Option<ShareSlot> {
         let account = self.agents.get(agent.0).filter(|account| !account.free.is_empty())?;
-        let wanted = |share| self.may_have(cycle, share, agent, account);
+        let wanted = |share| self.is_eligible(cycle, share, agent, account);
         if account.free.iter().any(|(_, reserved_for, _)| reserved_for.is_none()) {
             return self.tree.first(race, &wanted);
         }
@@ -139,7 +140,7 @@ impl Allocator {
     }
 
     /// Whether a share may be granted the free resources of an agent.
-    fn may_have(
+    fn is_eligible(
         &self,
         cycle: &Cycle<impl Fn(&Share, &AgentId) -> bool>,
         share: ShareSlot,
@@ -147,19 +148,19 @@ impl Allocator {
         account: &Account,
     ) -> bool {
         let Some(holder) = self.holders.get(share.0) else { return false };
-        let Some(interest) = &holder.interest else { return false };
+        let Some(demand) = &holder.demand else { return false };
         // Compat: only frameworks that declare that they use GPUs are offered agents with GPUs
         // (--filter_gpu_resources).
-        if !interest.takes_gpus && !account.total.gpus().is_zero() {
+        if !demand.takes_gpus && !account.total.gpus().is_zero() {
             return false;
         }
         let offered = account.free.allocatable_to(&holder.share.role);
         self.minimums.of(&holder.share).unwrap_or(&self.settings.minimum).is_met_by(&offered)
-            && !self.filters.withhold(cycle.now, share, agent, &offered)
+            && !self.filters.withholds(cycle.now, share, agent, &offered)
             && (cycle.eligible)(&holder.share, &account.id)
     }
 
-    fn book(&mut self, share: ShareSlot, agent: AgentSlot) -> Option<Grant> {
+    fn record_grant(&mut self, share: ShareSlot, agent: AgentSlot) -> Option<Grant> {
         let account = self.agents.get_mut(agent.0)?;
         let holder = self.holders.get_mut(share.0)?;
         let had = account.holds(share);
@@ -168,7 +169,7 @@ impl Allocator {
             holder.holdings += 1;
         }
         let grant = Grant { share: holder.share.clone(), agent: account.id.clone(), resources };
-        self.dequeue_unless_worthwhile(agent);
+        self.dequeue_if_below_minimum(agent);
         self.tree.grant(share, &Quantities::from(&grant.resources));
         Some(grant)
     }

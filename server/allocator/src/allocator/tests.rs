@@ -29,22 +29,22 @@ fn cluster(agents: &[&str], frameworks: &[&str]) -> Allocator {
     allocator
 }
 
-fn takers(grants: &[Grant]) -> Vec<(&str, &str)> {
+fn recipients(grants: &[Grant]) -> Vec<(&str, &str)> {
     grants.iter().map(|g| (g.share.framework.as_str(), g.agent.as_str())).collect()
 }
 
 #[test]
-fn everything_free_on_an_agent_is_one_grant() {
+fn one_grant_holds_all_free_resources_of_an_agent() {
     let mut allocator = cluster(&["A"], &["F"]);
     let grants = allocator.allocate(at(0));
-    assert_eq!(takers(&grants), [("F", "A")]);
+    assert_eq!(recipients(&grants), [("F", "A")]);
     assert_eq!(grants[0].resources, resources("cpus:4;mem:1000;ports:[1-100]"));
     assert!(allocator.free(&"A".into()).unwrap().is_empty());
     assert!(!allocator.is_due() && allocator.allocate(at(1)).is_empty());
 }
 
 #[test]
-fn a_declined_agent_comes_back_when_the_filter_ends() {
+fn a_declined_agent_is_offered_again_when_the_filter_expires() {
     let mut allocator = cluster(&["A"], &["F"]);
     let grant = allocator.allocate(at(0)).remove(0);
     let refuse = Some(Duration::from_secs(5));
@@ -57,16 +57,16 @@ fn a_declined_agent_comes_back_when_the_filter_ends() {
 }
 
 #[test]
-fn what_one_refuses_the_other_gets() {
+fn declined_resources_go_to_another_framework() {
     let mut allocator = cluster(&["A"], &["F", "G"]);
     let grant = allocator.allocate(at(0)).remove(0);
     let refuse = Some(Duration::from_secs(5));
     allocator.release(at(1), &grant.share, &grant.agent, &grant.resources, refuse);
-    assert_eq!(takers(&allocator.allocate(at(1))), [("G", "A")]);
+    assert_eq!(recipients(&allocator.allocate(at(1))), [("G", "A")]);
 }
 
 #[test]
-fn more_than_was_refused_is_offered_at_once() {
+fn a_filter_does_not_block_a_larger_offer() {
     let mut allocator = cluster(&["A"], &["F"]);
     let grant = allocator.allocate(at(0)).remove(0);
     let task = resources("cpus:3");
@@ -96,7 +96,7 @@ fn reviving_clears_filters_and_suppression() {
 }
 
 #[test]
-fn suppressing_one_role_leaves_the_other() {
+fn suppressing_one_role_does_not_affect_another() {
     let mut allocator = cluster(&["A"], &[]);
     let roles = [Role::from("a"), Role::from("b")];
     allocator.set_framework("F".into(), roles, &BTreeSet::new(), false);
@@ -107,7 +107,7 @@ fn suppressing_one_role_leaves_the_other() {
 }
 
 #[test]
-fn too_little_is_no_offer() {
+fn resources_below_the_minimum_are_not_offered() {
     let mut allocator = cluster(&[], &["F"]);
     allocator.add_agent("A".into(), resources("cpus:0.009;mem:31;ports:[1-9]"));
     assert!(allocator.allocate(at(0)).is_empty());
@@ -119,33 +119,33 @@ fn too_little_is_no_offer() {
 fn inactive_agents_and_frameworks_get_nothing() {
     let mut allocator = cluster(&["A", "B"], &["F"]);
     allocator.set_agent_active(&"A".into(), false);
-    assert_eq!(takers(&allocator.allocate(at(0))), [("F", "B")]);
+    assert_eq!(recipients(&allocator.allocate(at(0))), [("F", "B")]);
     allocator.set_framework_active(&"F".into(), false);
     allocator.set_agent_active(&"A".into(), true);
     assert!(allocator.allocate(at(0)).is_empty());
     allocator.set_framework_active(&"F".into(), true);
-    assert_eq!(takers(&allocator.allocate(at(0))), [("F", "A")]);
+    assert_eq!(recipients(&allocator.allocate(at(0))), [("F", "A")]);
 }
 
 #[test]
-fn agents_with_gpus_are_kept_for_those_who_use_them() {
+fn gpu_agents_are_offered_only_to_gpu_frameworks() {
     let mut allocator = cluster(&[], &["F"]);
     allocator.add_agent("A".into(), resources("cpus:4;gpus:1"));
     assert!(allocator.allocate(at(0)).is_empty());
     allocator.set_framework("G".into(), [Role::any()], &BTreeSet::new(), true);
     allocator.set_framework_active(&"G".into(), true);
-    assert_eq!(takers(&allocator.allocate(at(0))), [("G", "A")]);
+    assert_eq!(recipients(&allocator.allocate(at(0))), [("G", "A")]);
 }
 
 #[test]
-fn sixty_four_agents_at_once_and_the_next_when_those_are_answered() {
+fn a_batch_holds_64_agents_and_each_answer_makes_room_for_another() {
     let ids: Vec<_> = (0..100).map(|n| format!("A{n:03}")).collect();
     let mut allocator = cluster(&ids.iter().map(String::as_str).collect::<Vec<_>>(), &["F"]);
     let first = allocator.allocate(at(0));
     assert_eq!(first.len(), 64);
     let slot = allocator.by_share[&first[0].share];
     assert_eq!(
-        allocator.interest(slot).unwrap().seen,
+        allocator.demand(slot).unwrap().seen,
         64,
         "agents that were already tried are not tried again"
     );
@@ -163,7 +163,7 @@ fn sixty_four_agents_at_once_and_the_next_when_those_are_answered() {
 }
 
 #[test]
-fn who_collects_more_agents_gets_the_next_sixty_four_after_an_interval() {
+fn the_next_batch_starts_after_the_interval_even_without_answers() {
     let ids: Vec<_> = (0..200).map(|n| format!("A{n:03}")).collect();
     let mut allocator = cluster(&ids.iter().map(String::as_str).collect::<Vec<_>>(), &["F"]);
     let first = allocator.allocate(at(0));
@@ -182,29 +182,29 @@ fn who_collects_more_agents_gets_the_next_sixty_four_after_an_interval() {
 }
 
 #[test]
-fn what_is_reserved_goes_to_its_role_and_those_below_only() {
+fn reserved_resources_go_only_to_their_role_and_its_sub_roles() {
     let mut allocator = cluster(&[], &["F", "G@web/front"]);
     allocator.add_agent("A".into(), resources("cpus:4;cpus(web):2;mem(db):64"));
     let grants = allocator.allocate(at(0));
-    assert_eq!(takers(&grants), [("F", "A"), ("G", "A")]);
+    assert_eq!(recipients(&grants), [("F", "A"), ("G", "A")]);
     assert_eq!(grants[0].resources, resources("cpus:4"));
     assert_eq!(grants[1].resources, resources("cpus(web):2"));
     assert_eq!(*allocator.free(&"A".into()).unwrap(), resources("mem(db):64"));
     decline(&mut allocator, &grants[0], 500);
     let grants = allocator.allocate(at(0));
-    assert_eq!(grants[0].resources, resources("cpus:4"), "another share may have what one refused");
+    assert_eq!(grants[0].resources, resources("cpus:4"), "G gets the resources that F refused");
     allocator.set_framework("D".into(), [Role::from("db")], &BTreeSet::new(), false);
     allocator.set_framework_active(&"D".into(), true);
     assert_eq!(allocator.allocate(at(0))[0].resources, resources("mem(db):64"));
 }
 
 #[test]
-fn an_agent_that_is_not_eligible_goes_to_somebody_else() {
+fn an_ineligible_agent_goes_to_another_framework() {
     let mut allocator = cluster(&["A", "B"], &["F", "G"]);
     let grants = allocator.allocate_where(at(0), |share, agent| {
         share.framework.as_str() != "F" || agent.as_str() == "B"
     });
-    assert_eq!(takers(&grants), [("G", "A"), ("F", "B")]);
+    assert_eq!(recipients(&grants), [("G", "A"), ("F", "B")]);
 }
 
 #[test]
@@ -216,7 +216,7 @@ fn a_role_with_sub_roles_competes_with_them() {
 }
 
 #[test]
-fn weights_shift_the_shares() {
+fn grants_are_proportional_to_role_weights() {
     let ids: Vec<_> = (0..12).map(|n| format!("A{n:02}")).collect();
     let ids: Vec<_> = ids.iter().map(String::as_str).collect();
     let mut allocator = cluster(&ids, &["F@a", "G@b"]);
@@ -226,7 +226,7 @@ fn weights_shift_the_shares() {
 }
 
 #[test]
-fn tasks_that_an_agent_brings_along_are_not_offered() {
+fn resources_of_existing_tasks_are_not_offered() {
     let mut allocator = cluster(&["A"], &["F"]);
     assert!(allocator.hold(&share("F", "*"), &"A".into(), &resources("cpus:1;ports:[7-7]")));
     let grants = allocator.allocate(at(0));
@@ -241,7 +241,7 @@ fn decline(allocator: &mut Allocator, grant: &Grant, seconds: u64) {
 }
 
 #[test]
-fn what_is_suppressed_from_the_start_is_not_offered() {
+fn an_initially_suppressed_role_gets_no_offers() {
     let mut allocator = cluster(&["A"], &[]);
     let suppressed = BTreeSet::from([Role::from("a")]);
     allocator.set_framework("F".into(), ["a".into(), "b".into()], &suppressed, false);
@@ -251,7 +251,7 @@ fn what_is_suppressed_from_the_start_is_not_offered() {
 }
 
 #[test]
-fn reviving_one_role_leaves_the_others_suppression_and_filters() {
+fn reviving_one_role_keeps_the_suppression_and_filters_of_other_roles() {
     let mut allocator = cluster(&["A", "B"], &[]);
     allocator.set_framework("F".into(), ["a".into(), "b".into()], &BTreeSet::new(), false);
     allocator.set_framework_active(&"F".into(), true);
@@ -268,30 +268,30 @@ fn reviving_one_role_leaves_the_others_suppression_and_filters() {
 }
 
 #[test]
-fn a_framework_that_learns_to_use_gpus_gets_the_agents_that_have_them() {
+fn a_framework_that_adds_the_gpu_capability_gets_gpu_agents() {
     let mut allocator = cluster(&[], &["F"]);
     allocator.add_agent("A".into(), resources("cpus:4;gpus:1"));
     assert!(allocator.allocate(at(0)).is_empty());
     allocator.set_framework("F".into(), [Role::any()], &BTreeSet::new(), true);
-    assert_eq!(takers(&allocator.allocate(at(0))), [("F", "A")]);
+    assert_eq!(recipients(&allocator.allocate(at(0))), [("F", "A")]);
 }
 
 #[test]
-fn a_role_given_up_keeps_what_it_holds_on_the_books_until_that_is_released() {
+fn resources_held_in_a_dropped_role_stay_allocated_until_released() {
     let mut allocator = cluster(&["A"], &["F@a", "G@b"]);
     let grant = allocator.allocate(at(0)).remove(0);
     allocator.set_framework("F".into(), [Role::from("c")], &BTreeSet::new(), false);
     allocator.add_agent("B".into(), resources("cpus:4;mem:1000"));
     allocator.add_agent("C".into(), resources("cpus:4;mem:1000"));
     let grants = allocator.allocate(at(0));
-    assert_eq!(takers(&grants), [("G", "B"), ("F", "C")], "F holds nothing in its new role");
+    assert_eq!(recipients(&grants), [("G", "B"), ("F", "C")], "F holds nothing in its new role");
     assert!(allocator.release(at(0), &grant.share, &grant.agent, &grant.resources, None));
     assert!(!allocator.by_share.contains_key(&share("F", "a")), "the share is removed");
     assert_eq!(allocator.allocate(at(0))[0].agent, grant.agent);
 }
 
 #[test]
-fn filters_end_with_their_framework_their_role_and_their_agent() {
+fn filters_are_dropped_with_their_framework_role_or_agent() {
     let declined = || {
         let mut allocator = cluster(&["A"], &["F"]);
         let grant = allocator.allocate(at(0)).remove(0);
@@ -299,7 +299,7 @@ fn filters_end_with_their_framework_their_role_and_their_agent() {
         assert_eq!(allocator.active_filters(&grant.share), 1);
         allocator
     };
-    let ends: [fn(&mut Allocator); 5] = [
+    let changes: [fn(&mut Allocator); 5] = [
         |allocator| allocator.remove_framework(&"F".into()),
         |allocator| {
             allocator.set_framework("F".into(), [Role::from("b")], &BTreeSet::new(), false);
@@ -308,16 +308,16 @@ fn filters_end_with_their_framework_their_role_and_their_agent() {
         |allocator| allocator.remove_agent(&"A".into()),
         |allocator| allocator.update_agent(&"A".into(), resources("cpus:4;mem:1000")),
     ];
-    for end in ends {
+    for change in changes {
         let mut allocator = declined();
-        end(&mut allocator);
+        change(&mut allocator);
         assert_eq!(allocator.next_expiry(), None);
         assert_eq!(allocator.active_filters(&share("F", "*")), 0);
     }
 }
 
 #[test]
-fn a_refused_release_leaves_no_filter() {
+fn a_failed_release_leaves_no_filter() {
     let mut allocator = cluster(&["A"], &["F"]);
     let refuse = Some(Duration::from_secs(5));
     for (framework, agent) in [("F", "A"), ("G", "A"), ("F", "B")] {
@@ -330,7 +330,7 @@ fn a_refused_release_leaves_no_filter() {
 }
 
 #[test]
-fn a_port_is_not_held_twice_and_leaves_no_trace() {
+fn holding_a_port_twice_fails_without_side_effects() {
     let mut allocator = cluster(&["A"], &[]);
     let tasks = share("F", "*");
     assert!(allocator.hold(&tasks, &"A".into(), &resources("cpus:1;ports:[7-7]")));
@@ -344,7 +344,7 @@ fn a_port_is_not_held_twice_and_leaves_no_trace() {
 }
 
 #[test]
-fn who_revives_gets_what_the_others_refuse_and_competes_for_the_rest() {
+fn a_revived_framework_gets_declined_agents_and_competes_for_new_ones() {
     let mut allocator = cluster(&["A", "B"], &["F", "G"]);
     for _ in 0..2 {
         for grant in allocator.allocate(at(0)) {
@@ -356,11 +356,11 @@ fn who_revives_gets_what_the_others_refuse_and_competes_for_the_rest() {
     allocator.revive(&"F".into(), &BTreeSet::new());
     allocator.add_agent("C".into(), resources("cpus:4;mem:1000"));
     let grants = allocator.allocate(at(0));
-    assert_eq!(takers(&grants), [("F", "A"), ("F", "B"), ("G", "C")]);
+    assert_eq!(recipients(&grants), [("F", "A"), ("F", "B"), ("G", "C")]);
 }
 
 #[test]
-fn one_event_touches_what_it_concerns_and_nothing_else() {
+fn an_agent_event_reconsiders_only_that_agent() {
     let ids: Vec<_> = (0..500).map(|n| format!("A{n:03}")).collect();
     let mut allocator = cluster(&ids.iter().map(String::as_str).collect::<Vec<_>>(), &["F"]);
     for _ in 0..8 {
@@ -374,21 +374,21 @@ fn one_event_touches_what_it_concerns_and_nothing_else() {
     allocator.set_agent_active(&"A007".into(), false);
     allocator.set_agent_active(&"A007".into(), true);
     assert!(allocator.allocate(at(0)).is_empty());
-    assert_eq!(allocator.level, level + 1, "only one place in the queue was tried");
+    assert_eq!(allocator.level, level + 1, "only one position in the queue was tried");
 }
 
 #[test]
-fn who_has_waited_longest_is_offered_first() {
+fn the_longest_waiting_agent_is_offered_first() {
     let mut allocator = cluster(&["A", "B", "C"], &["F"]);
     allocator.suppress(&"F".into(), &BTreeSet::new());
     allocator.set_agent_active(&"A".into(), false);
     allocator.set_agent_active(&"A".into(), true);
     allocator.revive(&"F".into(), &BTreeSet::new());
-    assert_eq!(takers(&allocator.allocate(at(0))), [("F", "B"), ("F", "C"), ("F", "A")]);
+    assert_eq!(recipients(&allocator.allocate(at(0))), [("F", "B"), ("F", "C"), ("F", "A")]);
 }
 
 #[test]
-fn those_who_had_no_room_compete_for_what_has_waited_for_them() {
+fn frameworks_compete_for_queued_agents_once_their_batches_have_room() {
     let mut allocator = Allocator::new(Settings { batch: 1, ..Settings::default() });
     for framework in ["F", "G"] {
         allocator.set_framework(framework.into(), [Role::any()], &BTreeSet::new(), false);
@@ -398,14 +398,14 @@ fn those_who_had_no_room_compete_for_what_has_waited_for_them() {
         allocator.add_agent(agent.into(), resources(&format!("cpus:{cpus}")));
     }
     let grants = allocator.allocate(at(0));
-    assert_eq!(takers(&grants), [("F", "A"), ("G", "B")]);
+    assert_eq!(recipients(&grants), [("F", "A"), ("G", "B")]);
     allocator.answered(&share("F", "*"));
     allocator.answered(&share("G", "*"));
-    assert_eq!(takers(&allocator.allocate(at(0))), [("G", "C"), ("F", "D")], "G holds less");
+    assert_eq!(recipients(&allocator.allocate(at(0))), [("G", "C"), ("F", "D")], "G holds less");
 }
 
 #[test]
-fn answers_to_a_framework_that_was_inactive_meanwhile_make_no_extra_room() {
+fn answers_while_a_framework_is_inactive_do_not_enlarge_its_next_batch() {
     let ids: Vec<_> = (0..130).map(|n| format!("A{n:03}")).collect();
     let mut allocator = cluster(&ids.iter().map(String::as_str).collect::<Vec<_>>(), &["F"]);
     let grants = allocator.allocate(at(0));
@@ -419,25 +419,26 @@ fn answers_to_a_framework_that_was_inactive_meanwhile_make_no_extra_room() {
 }
 
 #[test]
-fn a_weight_set_later_counts_from_then_on() {
+fn a_weight_change_applies_to_later_cycles() {
     let ids: Vec<_> = (0..12).map(|n| format!("A{n:02}")).collect();
     let mut allocator = cluster(&[], &["F@a", "G@b"]);
     for id in &ids {
         allocator.add_agent(id.as_str().into(), resources("cpus:1"));
     }
-    let of_a = |grants: &[Grant]| grants.iter().filter(|g| g.share.role.as_str() == "a").count();
+    let count_for_a =
+        |grants: &[Grant]| grants.iter().filter(|g| g.share.role.as_str() == "a").count();
     let grants = allocator.allocate(at(0));
-    assert_eq!(of_a(&grants), 6);
+    assert_eq!(count_for_a(&grants), 6);
     allocator.set_weight("a".into(), Weight::from_f64(2.0).unwrap());
     for grant in &grants {
         allocator.release(at(0), &grant.share, &grant.agent, &grant.resources, None);
         allocator.answered(&grant.share);
     }
-    assert_eq!(of_a(&allocator.allocate(at(0))), 8);
+    assert_eq!(count_for_a(&allocator.allocate(at(0))), 8);
 }
 
 #[test]
-fn nothing_is_due_when_nobody_could_get_anything() {
+fn no_cycle_is_due_when_nothing_can_be_granted() {
     let mut allocator = cluster(&["A"], &["F"]);
     let grant = allocator.allocate(at(0)).remove(0);
     assert!(!allocator.is_due());
@@ -488,7 +489,7 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
 }
 
 /// Runs steps against an allocator and tracks the expected totals, grants and tasks.
-struct Play {
+struct Harness {
     allocator: Allocator,
     /// Whether the agents have resources reserved for the roles `a` and `a/b`.
     has_reservations: bool,
@@ -498,7 +499,7 @@ struct Play {
     used: Vec<Grant>,
 }
 
-impl Play {
+impl Harness {
     fn new() -> Self {
         let settings = Settings { batch: 3, ..Settings::default() };
         Self {
@@ -617,20 +618,20 @@ impl Play {
     }
 
     /// Finds an agent that was not granted even though an eligible share has room in its batch.
-    fn left_over(&self) -> Option<(AgentId, Share)> {
+    fn missed_grant(&self) -> Option<(AgentId, Share)> {
         let allocator = &self.allocator;
         for (agent, account) in allocator.agents.iter() {
             if !account.is_active {
                 continue;
             }
             for (share, holder) in allocator.holders.iter() {
-                let Some(interest) = &holder.interest else { continue };
-                let wants = interest.is_active && !interest.is_suppressed && interest.open < 3;
+                let Some(demand) = &holder.demand else { continue };
+                let wants = demand.is_active && !demand.is_suppressed && demand.open < 3;
                 let (agent, share) = (AgentSlot(agent), ShareSlot(share));
                 let offered = account.free.allocatable_to(&holder.share.role);
                 if wants
                     && allocator.settings.minimum.is_met_by(&offered)
-                    && !allocator.filters.withhold(at(self.now), share, agent, &offered)
+                    && !allocator.filters.withholds(at(self.now), share, agent, &offered)
                 {
                     return Some((account.id.clone(), holder.share.clone()));
                 }
@@ -656,55 +657,55 @@ fn path(share: &Share) -> Vec<String> {
 
 proptest! {
     #[test]
-    fn held_and_free_always_make_the_total(steps in steps()) {
-        let mut play = Play::with_reservations();
+    fn held_and_free_always_add_up_to_the_total(steps in steps()) {
+        let mut harness = Harness::with_reservations();
         for step in steps {
-            play.step(step.clone());
-            for (agent, total) in &play.totals {
-                let free = play.allocator.free(agent).unwrap();
-                prop_assert_eq!(&play.held(agent).checked_add(free).unwrap(), total, "{:?}", step);
+            harness.step(step.clone());
+            for (agent, total) in &harness.totals {
+                let free = harness.allocator.free(agent).unwrap();
+                prop_assert_eq!(&harness.held(agent).checked_add(free).unwrap(), total, "{:?}", step);
             }
         }
     }
 
     #[test]
-    fn what_is_free_and_wanted_is_granted(steps in steps()) {
-        let mut play = Play::with_reservations();
+    fn a_cycle_misses_no_possible_grant(steps in steps()) {
+        let mut harness = Harness::with_reservations();
         for step in steps {
-            play.step(step);
-            play.step(Step::Allocate(0));
-            prop_assert_eq!(play.left_over(), None);
+            harness.step(step);
+            harness.step(Step::Allocate(0));
+            prop_assert_eq!(harness.missed_grant(), None);
         }
     }
 
     /// When every framework competes for every agent, each grant goes to the role or framework with the lowest dominant
     /// share. Resources already held and earlier grants of the same round both count.
     #[test]
-    fn whoever_is_granted_stood_furthest_behind(steps in steps()) {
-        let mut play = Play::new();
+    fn each_grant_goes_to_the_lowest_dominant_share(steps in steps()) {
+        let mut harness = Harness::new();
         for step in steps {
-            play.step(step);
+            harness.step(step);
         }
         for n in 0..4 {
-            play.step(Step::Revive(n));
+            harness.step(Step::Revive(n));
         }
         let mut held: BTreeMap<Share, Quantities> = BTreeMap::new();
-        for (_, account) in play.allocator.agents.iter() {
+        for (_, account) in harness.allocator.agents.iter() {
             for (share, resources) in account.holdings() {
-                let share = play.allocator.holders.get(share.0).unwrap().share.clone();
+                let share = harness.allocator.holders.get(share.0).unwrap().share.clone();
                 held.entry(share).or_default().add(&Quantities::from(resources));
             }
         }
-        let total = *play.allocator.tree.total();
+        let total = *harness.allocator.tree.total();
         let mut slots: BTreeMap<Share, usize> = BTreeMap::new();
-        for (_, holder) in play.allocator.holders.iter() {
-            if let Some(interest) = holder.interest.as_ref().filter(|i| i.is_active) {
-                slots.insert(holder.share.clone(), 3 - interest.open.min(3));
+        for (_, holder) in harness.allocator.holders.iter() {
+            if let Some(demand) = holder.demand.as_ref().filter(|i| i.is_active) {
+                slots.insert(holder.share.clone(), 3 - demand.open.min(3));
             }
         }
-        let before = play.open.len();
-        play.step(Step::Allocate(0));
-        for grant in &play.open[before..] {
+        let before = harness.open.len();
+        harness.step(Step::Allocate(0));
+        for grant in &harness.open[before..] {
             for (rival, _) in slots.iter().filter(|(rival, slots)| **slots > 0 && **rival != grant.share) {
                 let (mine, other) = (path(&grant.share), path(rival));
                 let fork = mine.iter().zip(&other).find(|(a, b)| a != b).unwrap();
@@ -738,58 +739,58 @@ proptest! {
                 allocator.answered(&grant.share);
             }
         }
-        let (least, most) = (served.values().min().unwrap(), served.values().max().unwrap());
-        prop_assert!(most - least <= 1, "{served:?}");
+        let (min, max) = (served.values().min().unwrap(), served.values().max().unwrap());
+        prop_assert!(max - min <= 1, "{served:?}");
     }
 
     #[test]
     fn a_cycle_is_due_whenever_it_would_grant_something(steps in steps()) {
-        let mut play = Play::with_reservations();
+        let mut harness = Harness::with_reservations();
         for step in steps {
-            play.step(step.clone());
-            let next_expiry = play.allocator.next_expiry().is_some_and(|end| end <= at(play.now));
-            if !play.allocator.is_due() && !next_expiry {
-                let before = play.open.len();
-                play.step(Step::Allocate(0));
-                prop_assert_eq!(play.open.len(), before, "{:?}", step);
+            harness.step(step.clone());
+            let next_expiry = harness.allocator.next_expiry().is_some_and(|end| end <= at(harness.now));
+            if !harness.allocator.is_due() && !next_expiry {
+                let before = harness.open.len();
+                harness.step(Step::Allocate(0));
+                prop_assert_eq!(harness.open.len(), before, "{:?}", step);
             }
         }
     }
 
     /// The allocator's indices, queue positions and counters match a full recalculation.
     #[test]
-    fn the_indices_agree_with_what_they_index(steps in steps()) {
-        let mut play = Play::with_reservations();
+    fn indices_match_a_full_recalculation(steps in steps()) {
+        let mut harness = Harness::with_reservations();
         for step in steps {
-            play.step(step);
-            let allocator = &play.allocator;
-            for (place, agent) in &allocator.queue {
-                prop_assert_eq!(allocator.agents.get(agent.0).unwrap().place, Some(*place));
+            harness.step(step);
+            let allocator = &harness.allocator;
+            for (position, agent) in &allocator.queue {
+                prop_assert_eq!(allocator.agents.get(agent.0).unwrap().position, Some(*position));
             }
             for (slot, account) in allocator.agents.iter() {
                 prop_assert_eq!(allocator.by_agent[&account.id], AgentSlot(slot));
-                let is_worth = account.is_active && allocator.settings.minimum.is_met_by(&account.free);
-                let is_queued = account.place.is_some_and(|place| allocator.queue.contains_key(&place));
-                prop_assert_eq!(is_worth, is_queued, "{}", account.id);
+                let is_offerable = account.is_active && allocator.settings.minimum.is_met_by(&account.free);
+                let is_queued = account.position.is_some_and(|position| allocator.queue.contains_key(&position));
+                prop_assert_eq!(is_offerable, is_queued, "{}", account.id);
             }
             for (slot, holder) in allocator.holders.iter() {
                 let share = ShareSlot(slot);
                 prop_assert_eq!(allocator.by_share[&holder.share], share);
                 let held = allocator.agents.iter().filter(|(_, account)| account.holds(share)).count();
                 prop_assert_eq!(holder.holdings, held);
-                prop_assert!(held > 0 || holder.interest.is_some(), "{:?} is unused", holder.share);
+                prop_assert!(held > 0 || holder.demand.is_some(), "{:?} is unused", holder.share);
             }
         }
     }
 
     #[test]
-    fn nobody_is_granted_an_agent_twice_in_a_cycle(steps in steps()) {
-        let mut play = Play::with_reservations();
+    fn no_share_is_granted_the_same_agent_twice_in_a_cycle(steps in steps()) {
+        let mut harness = Harness::with_reservations();
         for step in steps {
-            play.step(step);
-            let before = play.open.len();
-            play.step(Step::Allocate(1));
-            let granted = play.open[before..].iter().map(|grant| (&grant.agent, &grant.share));
+            harness.step(step);
+            let before = harness.open.len();
+            harness.step(Step::Allocate(1));
+            let granted = harness.open[before..].iter().map(|grant| (&grant.agent, &grant.share));
             let all = granted.clone().count();
             prop_assert_eq!(granted.collect::<BTreeSet<_>>().len(), all);
         }

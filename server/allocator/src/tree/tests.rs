@@ -23,31 +23,31 @@ fn tree(roles: &[&str]) -> Tree {
 }
 
 /// Grants one CPU `count` times and returns who got each.
-fn takers(tree: &mut Tree, count: usize) -> Vec<usize> {
-    let mut takers = Vec::new();
+fn recipients(tree: &mut Tree, count: usize) -> Vec<usize> {
+    let mut recipients = Vec::new();
     for _ in 0..count {
         let share = tree.first(Race::Level, &|_| true).expect("at least one share competes");
         tree.grant(share, &cpus(1));
-        takers.push(share.0);
+        recipients.push(share.0);
     }
-    takers
+    recipients
 }
 
-fn count(takers: &[usize], who: usize) -> usize {
-    takers.iter().filter(|taker| **taker == who).count()
+fn count(recipients: &[usize], who: usize) -> usize {
+    recipients.iter().filter(|recipient| **recipient == who).count()
 }
 
 #[test]
 fn equal_shares_take_turns() {
-    assert_eq!(takers(&mut tree(&["*", "*"]), 4), [0, 1, 0, 1]);
+    assert_eq!(recipients(&mut tree(&["*", "*"]), 4), [0, 1, 0, 1]);
 }
 
 #[test]
-fn who_holds_more_waits_until_the_other_has_caught_up() {
+fn a_share_that_holds_more_waits_until_the_other_catches_up() {
     let mut tree = tree(&["*", "*"]);
     tree.hold(A, &cpus(2));
     assert_eq!(
-        takers(&mut tree, 4),
+        recipients(&mut tree, 4),
         [1, 1, 0, 1],
         "among equals, the one with fewer grants comes first"
     );
@@ -57,11 +57,11 @@ fn who_holds_more_waits_until_the_other_has_caught_up() {
 fn a_role_of_double_weight_gets_twice_as_much() {
     let mut tree = tree(&["a", "b"]);
     tree.set_weight("a".into(), Weight::from_f64(2.0).unwrap());
-    assert_eq!(count(&takers(&mut tree, 9), 0), 6);
+    assert_eq!(count(&recipients(&mut tree, 9), 0), 6);
 }
 
 #[test]
-fn a_weight_that_was_set_first_counts_too() {
+fn a_weight_set_before_the_role_exists_applies() {
     let mut tree = Tree::default();
     tree.set_weight("a".into(), Weight::from_f64(2.0).unwrap());
     tree.set_total(cpus(12));
@@ -70,33 +70,33 @@ fn a_weight_that_was_set_first_counts_too() {
         tree.attach(Race::Level, share);
     }
     tree.refresh();
-    assert_eq!(count(&takers(&mut tree, 9), 0), 6);
+    assert_eq!(count(&recipients(&mut tree, 9), 0), 6);
 }
 
 #[test]
 fn siblings_compete_before_cousins() {
-    let takers = takers(&mut tree(&["a", "a", "b"]), 8);
-    assert_eq!([0, 1, 2].map(|who| count(&takers, who)), [2, 2, 4]);
+    let recipients = recipients(&mut tree(&["a", "a", "b"]), 8);
+    assert_eq!([0, 1, 2].map(|who| count(&recipients, who)), [2, 2, 4]);
 }
 
 #[test]
-fn a_role_competes_with_its_sub_roles_as_one_of_them() {
-    let takers = takers(&mut tree(&["web", "web/eu", "batch"]), 8);
-    assert_eq!([0, 1, 2].map(|who| count(&takers, who)), [2, 2, 4]);
+fn a_role_competes_with_its_sub_roles_as_their_sibling() {
+    let recipients = recipients(&mut tree(&["web", "web/eu", "batch"]), 8);
+    assert_eq!([0, 1, 2].map(|who| count(&recipients, who)), [2, 2, 4]);
 }
 
 #[test]
-fn what_a_share_holds_that_does_not_compete_counts_against_its_role() {
+fn resources_of_a_non_competing_share_count_against_its_role() {
     let mut tree = tree(&["a", "b", "a"]);
     tree.detach(Race::Level, C);
     tree.hold(C, &cpus(3));
-    assert_eq!(takers(&mut tree, 1), [1]);
+    assert_eq!(recipients(&mut tree, 1), [1]);
     tree.remove(C);
-    assert_eq!(takers(&mut tree, 1), [0], "removing the share also removes what it held");
+    assert_eq!(recipients(&mut tree, 1), [0], "removing the share also removes what it held");
 }
 
 #[test]
-fn a_change_of_the_total_changes_who_is_behind() {
+fn changing_the_total_reorders_the_shares() {
     let mut tree = tree(&["*", "*"]);
     tree.set_total(Quantities::new([10_000, 100_000, 0, 0]));
     tree.hold(A, &Quantities::new([5_000, 0, 0, 0]));
@@ -109,7 +109,7 @@ fn a_change_of_the_total_changes_who_is_behind() {
 }
 
 #[test]
-fn who_is_not_wanted_is_passed_over() {
+fn shares_rejected_by_the_predicate_are_skipped() {
     let tree = tree(&["a", "b"]);
     assert_eq!(tree.first(Race::Level, &|share| share != A), Some(B));
     assert_eq!(tree.first(Race::Level, &|_| false), None);
@@ -159,7 +159,7 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
 
 /// The expected state of a share.
 #[derive(Debug, Clone, Copy)]
-struct Plain {
+struct ModelShare {
     role: &'static str,
     held: Quantities,
     grants: u64,
@@ -168,7 +168,7 @@ struct Plain {
 
 #[derive(Default)]
 struct Model {
-    shares: BTreeMap<usize, Plain>,
+    shares: BTreeMap<usize, ModelShare>,
     weights: BTreeMap<&'static str, u64>,
     total: Quantities,
 }
@@ -186,10 +186,10 @@ impl Model {
     /// Dominant share and number of grants of a branch, summed up over everything below it.
     fn key(&self, branch: &str) -> (DominantShare, u64) {
         let (mut held, mut grants) = (Quantities::default(), 0);
-        for (share, plain) in &self.shares {
-            if Self::path(plain.role, *share).iter().any(|name| name == branch) {
-                held.add(&plain.held);
-                grants += plain.grants;
+        for (share, expected) in &self.shares {
+            if Self::path(expected.role, *share).iter().any(|name| name == branch) {
+                held.add(&expected.held);
+                grants += expected.grants;
             }
         }
         let weight = self.weights.get(branch).copied().unwrap_or(1_000);
@@ -199,8 +199,8 @@ impl Model {
     /// Whether no competing share comes before `first` when their paths are compared branch by branch.
     fn is_first(&self, race: usize, first: usize) -> bool {
         let mine = Self::path(self.shares[&first].role, first);
-        self.shares.iter().filter(|(_, plain)| plain.races[race]).all(|(share, plain)| {
-            let other = Self::path(plain.role, *share);
+        self.shares.iter().filter(|(_, expected)| expected.races[race]).all(|(share, expected)| {
+            let other = Self::path(expected.role, *share);
             let fork = mine.iter().zip(&other).find(|(a, b)| a != b);
             fork.is_none_or(|(mine, other)| self.key(mine) <= self.key(other))
         })
@@ -211,13 +211,13 @@ const fn race(is_level: bool) -> Race {
     if is_level { Race::Level } else { Race::CatchUp }
 }
 
-fn play(tree: &mut Tree, model: &mut Model, step: &Step) {
+fn apply_step(tree: &mut Tree, model: &mut Model, step: &Step) {
     match *step {
         Step::Insert(share, role) => {
             if let std::collections::btree_map::Entry::Vacant(vacant) = model.shares.entry(share) {
                 tree.insert(ShareSlot(share), &ROLES[role].into());
                 let held = Quantities::default();
-                vacant.insert(Plain { role: ROLES[role], held, grants: 0, races: [false; 2] });
+                vacant.insert(ModelShare { role: ROLES[role], held, grants: 0, races: [false; 2] });
             }
         }
         Step::Remove(share) => {
@@ -238,31 +238,31 @@ fn play(tree: &mut Tree, model: &mut Model, step: &Step) {
         | Step::Hold(share, _)
         | Step::Release(share)
         | Step::Grant(share, _) => {
-            let Some(plain) = model.shares.get_mut(&share) else { return };
+            let Some(expected) = model.shares.get_mut(&share) else { return };
             let slot = ShareSlot(share);
             match *step {
                 Step::Attach(_, is_level) => {
                     tree.attach(race(is_level), slot);
-                    plain.races[race(is_level) as usize] = true;
+                    expected.races[race(is_level) as usize] = true;
                 }
                 Step::Detach(_, is_level) => {
-                    let was = std::mem::take(&mut plain.races[race(is_level) as usize]);
+                    let was = std::mem::take(&mut expected.races[race(is_level) as usize]);
                     assert_eq!(tree.detach(race(is_level), slot), was);
                 }
                 Step::Hold(_, [cpus, mem]) => {
                     let more = Quantities::new([cpus, mem, 0, 0]);
                     tree.hold(slot, &more);
-                    plain.held.add(&more);
+                    expected.held.add(&more);
                 }
                 Step::Release(_) => {
-                    tree.release(slot, &plain.held.clone());
-                    plain.held = Quantities::default();
+                    tree.release(slot, &expected.held.clone());
+                    expected.held = Quantities::default();
                 }
                 Step::Grant(_, cpus) => {
                     let more = Quantities::new([cpus, 0, 0, 0]);
                     tree.grant(slot, &more);
-                    plain.held.add(&more);
-                    plain.grants += 1;
+                    expected.held.add(&more);
+                    expected.grants += 1;
                 }
                 Step::Insert(..) | Step::Remove(_) | Step::Weight(..) | Step::Total(_) => {}
             }
@@ -273,13 +273,13 @@ fn play(tree: &mut Tree, model: &mut Model, step: &Step) {
 proptest! {
     /// After any changes, the first share is the one that a full recalculation would choose.
     #[test]
-    fn the_first_stands_furthest_behind(steps in steps()) {
+    fn the_first_share_has_the_lowest_dominant_share(steps in steps()) {
         let (mut tree, mut model) = (Tree::default(), Model::default());
         for step in &steps {
-            play(&mut tree, &mut model, step);
+            apply_step(&mut tree, &mut model, step);
             tree.refresh();
             for race in [Race::Level, Race::CatchUp] {
-                let competes = model.shares.values().any(|plain| plain.races[race as usize]);
+                let competes = model.shares.values().any(|expected| expected.races[race as usize]);
                 prop_assert_eq!(tree.is_empty(race), !competes, "{:?}", step);
                 let first = tree.first(race, &|_| true);
                 prop_assert_eq!(first.is_some(), competes);
