@@ -34,7 +34,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         size.frameworks
     );
     let mut cluster = Cluster::recover(size)?;
-    cluster.everybody_returns()?;
+    cluster.reconnect_all()?;
     cluster.single_events();
     Ok(())
 }
@@ -117,16 +117,16 @@ impl Cluster {
             .iter()
             .map(|write| (write.path.as_str(), write.value.as_deref().unwrap_or_default()));
         let master = pb::MasterInfo { id: "n".into(), port: 5050, ..pb::MasterInfo::default() };
-        let begin = Instant::now();
+        let start = Instant::now();
         let Recovery { master, .. } =
             Master::recover(Config::new(master, Epoch(8)), NOW, wall(), records)?;
-        row("a record is recovered", begin.elapsed(), writes.len());
+        row("a record is recovered", start.elapsed(), writes.len());
         Ok(Self { size, snapshot: master.snapshot(), master, tasks: Vec::new() })
     }
 
     /// Applies a command and the allocation that it triggers.
     fn apply(&mut self, command: Command) -> (Duration, Vec<Effect>) {
-        let begin = Instant::now();
+        let start = Instant::now();
         let mut effects = self.master.apply(NOW, wall(), command);
         let is_due =
             |effect: &Effect| matches!(effect, Effect::ArmTimer { timer: Timer::Allocate, .. });
@@ -134,10 +134,10 @@ impl Cluster {
             effects.extend(self.master.apply(NOW, wall(), Command::Timer(Timer::Allocate)));
         }
         self.snapshot = self.master.snapshot();
-        (begin.elapsed(), effects)
+        (start.elapsed(), effects)
     }
 
-    fn everybody_returns(&mut self) -> Result<(), Box<dyn Error>> {
+    fn reconnect_all(&mut self) -> Result<(), Box<dyn Error>> {
         let mut took = Duration::ZERO;
         for framework in 0..self.size.frameworks {
             let stream = StreamId::new(format!("stream-{framework}"));
@@ -221,7 +221,7 @@ impl Cluster {
         Self::call(*framework, Call { r#type, acknowledge: Some(acknowledge), ..Call::default() })
     }
 
-    fn mean(&mut self, name: &str, command: impl Fn(&Self, usize) -> Command) {
+    fn measure(&mut self, name: &str, command: impl Fn(&Self, usize) -> Command) {
         let mut took = Duration::ZERO;
         for n in 0..EVENTS {
             let command = command(self, n * 7_919);
@@ -231,12 +231,12 @@ impl Cluster {
     }
 
     fn single_events(&mut self) {
-        self.mean("a status update", |cluster, n| cluster.update(n, TaskState::Running));
-        self.mean("its acknowledgement", Self::acknowledge);
-        self.mean("a task ends, its agent is offered again", |cluster, n| {
+        self.measure("a status update", |cluster, n| cluster.update(n, TaskState::Running));
+        self.measure("its acknowledgement", Self::acknowledge);
+        self.measure("a task ends, its agent is offered again", |cluster, n| {
             cluster.update(n, TaskState::Finished)
         });
-        self.mean("its acknowledgement", Self::acknowledge);
+        self.measure("its acknowledgement", Self::acknowledge);
         let r#type = Some(call::Type::Reconcile.into());
         let reconcile = Some(call::Reconcile::default());
         let call = Call { r#type, reconcile, ..Call::default() };

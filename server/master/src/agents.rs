@@ -168,7 +168,7 @@ pub(crate) struct Agents {
     unreachable_since: BTreeSet<(Timestamp, AgentId)>,
     /// Tasks of unreachable agents, by agent.
     pub(crate) unreachable_tasks: BTreeMap<AgentId, BTreeSet<(FrameworkId, TaskId)>>,
-    is_forgetting_armed: bool,
+    is_prune_timer_armed: bool,
     removals: removals::Removals,
 }
 

@@ -28,7 +28,7 @@ impl Master {
             Ok(id) => {
                 debug!(framework.id = %id, "framework `{id}` called {:?}", call.r#type());
                 self.count_call(id, &call);
-                self.carry_out(request, id, call, allowed_users);
+                self.dispatch_call(request, id, call, allowed_users);
             }
             Err(refusal) => self.refuse(request, refusal),
         }
@@ -45,7 +45,7 @@ impl Master {
         Ok(())
     }
 
-    fn carry_out(
+    fn dispatch_call(
         &mut self,
         request: RequestId,
         id: &FrameworkId,
@@ -84,8 +84,8 @@ impl Master {
             }
             call::Type::Message => self.message_executor(&call.message.unwrap_or_default()),
             call::Type::ReconcileOperations => {
-                let asked = call.reconcile_operations.unwrap_or_default();
-                reply = Reply::Operations(self.reconcile_operations(&asked));
+                let query = call.reconcile_operations.unwrap_or_default();
+                reply = Reply::Operations(self.reconcile_operations(&query));
             }
             call::Type::Unknown | call::Type::Subscribe => {
                 reply = Reply::Refused(Refusal::NotImplemented("Call"));

@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_reader_gets_the_form_that_it_knows() {
+    fn each_recipient_gets_the_resource_format_that_it_supports() {
         let cpus = Resources::parse("cpus:1;cpus(web):2").unwrap();
         let web = Role::from("web/front");
         let written = |allocated_to, reservations| {

@@ -25,7 +25,7 @@ impl Master {
         }
         info!(task.id = %id, "shutting down the executor of task `{id}`");
         let grace_period = Some(DurationInfo { nanoseconds: SHUTDOWN_GRACE_NANOS });
-        self.order_kill(framework, &id, Some(KillPolicy { grace_period }));
+        self.request_kill(framework, &id, Some(KillPolicy { grace_period }));
     }
 
     /// Counts a message to an executor. The built-in executors ignore messages.
@@ -65,7 +65,7 @@ mod tests {
     }
 
     #[test]
-    fn the_task_of_an_executor_that_is_shut_down_has_three_seconds() {
+    fn shutting_down_an_executor_kills_its_task_with_three_seconds_of_grace() {
         let mut cluster = running();
         let effects = shutdown(&mut cluster, "t", "m-S0");
         assert_eq!(reply(&effects), Reply::Accepted);
@@ -77,7 +77,7 @@ mod tests {
     }
 
     #[test]
-    fn only_an_executor_that_runs_there_is_shut_down() {
+    fn only_an_executor_running_on_the_named_agent_is_shut_down() {
         let mut cluster = running();
         for (executor, agent) in [("other", "m-S0"), ("t", "m-S1")] {
             let effects = shutdown(&mut cluster, executor, agent);
@@ -88,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_is_taken_and_counted() {
+    fn executor_messages_are_accepted_and_counted() {
         let mut cluster = running();
         let message = |agent: &str| call::Message {
             agent_id: PbAgentId { value: agent.into() },

@@ -37,7 +37,10 @@ pub(crate) fn config(id: &str) -> Config {
 }
 
 pub(crate) fn cluster() -> Cluster {
-    Cluster::over(Master::new(config("m"), Instant::ZERO, wall(Instant::ZERO)), Instant::ZERO)
+    Cluster::with_master(
+        Master::new(config("m"), Instant::ZERO, wall(Instant::ZERO)),
+        Instant::ZERO,
+    )
 }
 
 fn wall(now: Instant) -> Timestamp {
@@ -77,13 +80,13 @@ pub(crate) fn framework_info(name: &str) -> FrameworkInfo {
 }
 
 /// Returns a Docker task for agent `m-S0`, or for the agent named after an `@` in `id`.
-pub(crate) fn task(id: &str, wanted: &str) -> TaskInfo {
+pub(crate) fn task(id: &str, requested: &str) -> TaskInfo {
     let (id, agent) = id.split_once('@').unwrap_or((id, "m-S0"));
     TaskInfo {
         name: id.into(),
         task_id: pb::TaskId { value: id.into() },
         agent_id: pb::AgentId { value: agent.into() },
-        resources: model::v1::resources_to_v1(&resources(wanted), None),
+        resources: model::v1::resources_to_v1(&resources(requested), None),
         command: Some(pb::CommandInfo { shell: Some(false), ..pb::CommandInfo::default() }),
         ..TaskInfo::default()
     }
@@ -96,7 +99,7 @@ pub(crate) fn uuid(n: u8) -> Bytes {
 }
 
 impl Cluster {
-    fn over(master: Master, now: Instant) -> Self {
+    fn with_master(master: Master, now: Instant) -> Self {
         Self {
             master,
             now,
@@ -117,17 +120,17 @@ impl Cluster {
         config.epoch = Epoch(self.master.config.epoch.0 + 1);
         let Recovery { master, effects } =
             Master::recover(config, now, wall(now), records).unwrap();
-        let mut next = Self::over(master, now);
+        let mut next = Self::with_master(master, now);
         (next.links, next.streams) = (self.links, self.streams);
         next.records = self.records;
-        next.settle(effects);
+        next.process_effects(effects);
         next
     }
 
     /// Starts over with another configuration and a master elected `millis` after the start.
     pub(crate) fn restart(&mut self, config: Config, millis: u64) {
         let now = Instant::from_millis(millis);
-        *self = Self::over(Master::new(config, now, wall(now)), now);
+        *self = Self::with_master(Master::new(config, now, wall(now)), now);
     }
 
     /// Registers an agent at 10.0.0.21. Successive agents get ports starting at 5051 and link ids starting at 0.
@@ -229,10 +232,10 @@ impl Cluster {
     pub(crate) fn call(&mut self, call: Call) -> Vec<Effect> {
         let id = FrameworkId::from("m-0000");
         let stream = self.master.frameworks.get(&id).and_then(|f| f.stream().cloned());
-        self.call_by(stream, "m-0000", call)
+        self.call_as(stream, "m-0000", call)
     }
 
-    pub(crate) fn call_by(
+    pub(crate) fn call_as(
         &mut self,
         stream: Option<StreamId>,
         framework: &str,
@@ -261,8 +264,8 @@ impl Cluster {
     }
 
     /// Launches a task on the agent's offer and has the agent report it as running.
-    pub(crate) fn running(mut self, id: &str, wanted: &str) -> Self {
-        let info = task(id, wanted);
+    pub(crate) fn running(mut self, id: &str, requested: &str) -> Self {
+        let info = task(id, requested);
         let agent = info.agent_id.value.clone();
         let offer = self.offer_on(&agent);
         self.accept(&[offer], std::slice::from_ref(&info));
@@ -298,14 +301,14 @@ impl Cluster {
     /// Applies a command and fires the timers that are due.
     pub(crate) fn apply(&mut self, command: Command) -> Vec<Effect> {
         let effects = self.master.apply(self.now, wall(self.now), command);
-        self.settle(effects)
+        self.process_effects(effects)
     }
 
-    fn settle(&mut self, effects: Vec<Effect>) -> Vec<Effect> {
+    fn process_effects(&mut self, effects: Vec<Effect>) -> Vec<Effect> {
         let mut all = Vec::new();
-        let mut fresh = effects;
+        let mut pending = effects;
         loop {
-            for effect in fresh.drain(..) {
+            for effect in pending.drain(..) {
                 if let Effect::ArmTimer { at, timer } = effect {
                     self.timers.push((at, timer));
                     continue;
@@ -324,7 +327,7 @@ impl Cluster {
             let due = self.timers.iter().position(|(at, _)| *at <= self.now);
             let Some(due) = due else { return all };
             let (_, timer) = self.timers.remove(due);
-            fresh = self.master.apply(self.now, wall(self.now), Command::Timer(timer));
+            pending = self.master.apply(self.now, wall(self.now), Command::Timer(timer));
         }
     }
 
@@ -335,7 +338,7 @@ impl Cluster {
         loop {
             let next = self.timers.iter().map(|(at, _)| *at).min().filter(|at| *at <= end);
             self.now = next.unwrap_or(end);
-            all.extend(self.settle(Vec::new()));
+            all.extend(self.process_effects(Vec::new()));
             if next.is_none() {
                 return all;
             }
@@ -362,17 +365,17 @@ impl Cluster {
         self.apply(Command::StreamClosed { stream: StreamId::new(format!("stream-{n}")) })
     }
 
-    pub(crate) fn the_task(&self, id: &str) -> Arc<crate::Task> {
+    pub(crate) fn get_task(&self, id: &str) -> Arc<crate::Task> {
         let task = self.master.frameworks.task(&"m-0000".into(), &TaskId::from(id));
         Arc::clone(task.unwrap_or_else(|| panic!("unknown task {id}")))
     }
 
-    pub(crate) fn the_agent(&self, id: &str) -> Arc<crate::Agent> {
+    pub(crate) fn get_agent(&self, id: &str) -> Arc<crate::Agent> {
         let agent = self.master.agents.get(&AgentId::from(id));
         Arc::clone(agent.unwrap_or_else(|| panic!("agent {id} is not registered")))
     }
 
-    pub(crate) fn the_framework(&self) -> Arc<crate::Framework> {
+    pub(crate) fn get_framework(&self) -> Arc<crate::Framework> {
         Arc::clone(self.master.frameworks.get(&"m-0000".into()).unwrap())
     }
 }

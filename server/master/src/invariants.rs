@@ -74,18 +74,18 @@ fn pick<T: Clone>(all: &[T], n: usize) -> Option<T> {
 }
 
 /// The cluster, and the tasks that each agent really holds.
-struct Play {
+struct Harness {
     cluster: Cluster,
     held: BTreeMap<String, Vec<(pb::TaskInfo, TaskState)>>,
     launched: u32,
 }
 
-impl Play {
+impl Harness {
     fn agents(&self) -> Vec<String> {
         self.cluster.master.agents.registered.keys().map(ToString::to_string).collect()
     }
 
-    fn away(&self) -> Vec<String> {
+    fn unreachable_agents(&self) -> Vec<String> {
         self.cluster.master.agents.unreachable.keys().map(ToString::to_string).collect()
     }
 
@@ -94,10 +94,10 @@ impl Play {
         agents.filter(|agent| agent.is_connected()).map(|agent| agent.id.to_string()).collect()
     }
 
-    fn by_framework(&mut self, framework: &str, call: Call) -> Vec<Effect> {
+    fn call_as_framework(&mut self, framework: &str, call: Call) -> Vec<Effect> {
         let known = self.cluster.master.frameworks.get(&framework.into());
         let stream = known.and_then(|framework| framework.stream().cloned());
-        self.cluster.call_by(stream, framework, call)
+        self.cluster.call_as(stream, framework, call)
     }
 
     fn step(&mut self, step: &Step) {
@@ -110,9 +110,9 @@ impl Play {
                     self.cluster.close_link(&agent);
                 }
             }
-            Step::Return(n, lost) => self.come_back(n, lost),
+            Step::Return(n, lost) => self.reregister_agent(n, lost),
             Step::Subscribe => {
-                let id = format!("m-{:04}", self.cluster.master.minted.frameworks);
+                let id = format!("m-{:04}", self.cluster.master.id_counters.frameworks);
                 self.cluster.subscribe(pb::FrameworkInfo { id: None, ..framework(&id) });
             }
             Step::Resubscribe(n) => {
@@ -135,7 +135,7 @@ impl Play {
                     let decline = Some(call::Decline { offer_ids, filters: None });
                     let r#type = Some(call::Type::Decline.into());
                     let call = Call { r#type, decline, ..Call::default() };
-                    self.by_framework(offer.framework.as_str(), call);
+                    self.call_as_framework(offer.framework.as_str(), call);
                 }
             }
             Step::Update(n, state) => self.update(n, state),
@@ -144,11 +144,11 @@ impl Play {
             Step::Answer(n) => self.answer(n),
             Step::Teardown => {
                 let r#type = Some(call::Type::Teardown.into());
-                self.by_framework("m-0000", Call { r#type, ..Call::default() });
+                self.call_as_framework("m-0000", Call { r#type, ..Call::default() });
             }
             Step::Revive => {
                 let r#type = Some(call::Type::Revive.into());
-                self.by_framework("m-0000", Call { r#type, ..Call::default() });
+                self.call_as_framework("m-0000", Call { r#type, ..Call::default() });
             }
             Step::Wait(seconds) => {
                 self.cluster.wait(seconds);
@@ -163,7 +163,7 @@ impl Play {
     }
 
     /// All agents re-register with the tasks they hold, and all frameworks subscribe again.
-    fn everybody_returns(&mut self, agents: &[String]) {
+    fn reconnect_all(&mut self, agents: &[String]) {
         let known: Vec<_> = self.cluster.master.frameworks.known.keys().cloned().collect();
         for id in known {
             self.cluster.subscribe(framework(id.as_str()));
@@ -175,7 +175,7 @@ impl Play {
     }
 
     /// Describes the frameworks, agents and tasks that the leader knows, without times and connections.
-    fn picture(&self) -> Vec<String> {
+    fn describe(&self) -> Vec<String> {
         let master = &self.cluster.master;
         let agents = master.agents.registered.values();
         let agents = agents.map(|a| format!("{} {} {} {:?}", a.id, a.total, a.used, a.tasks));
@@ -191,7 +191,8 @@ impl Play {
 
     fn operate(&mut self, kind: u8, n: u8) {
         let recovered = self.cluster.master.agents.recovered.keys().map(ToString::to_string);
-        let known: Vec<_> = recovered.chain(self.agents()).chain(self.away()).collect();
+        let known: Vec<_> =
+            recovered.chain(self.agents()).chain(self.unreachable_agents()).collect();
         let agent = pick(&known, n.into()).unwrap_or_else(|| "nobody".to_owned());
         self.cluster.operate(match kind {
             0 => weights(&[("web", f64::from(n))]),
@@ -213,11 +214,11 @@ impl Play {
     fn answer(&mut self, n: usize) {
         let offers: Vec<_> = self.cluster.master.notices.offers.values().cloned().collect();
         if let Some(offer) = pick(&offers, n) {
-            self.by_framework(offer.framework.as_str(), answer(&offer.message, n % 2 == 1));
+            self.call_as_framework(offer.framework.as_str(), answer(&offer.message, n % 2 == 1));
         }
     }
 
-    fn come_back(&mut self, n: usize, lost: usize) {
+    fn reregister_agent(&mut self, n: usize, lost: usize) {
         let known: Vec<_> = self.held.keys().cloned().chain(self.agents()).collect();
         let Some(agent) = pick(&known, n) else { return };
         let held: Vec<_> =
@@ -230,10 +231,10 @@ impl Play {
         let offers: Vec<_> = self.cluster.master.offers.values().cloned().collect();
         let Some(offer) = pick(&offers, n) else { return };
         self.launched += 1;
-        let wanted = format!("cpus:{cpus};ports:[{0}-{0}]", self.launched % 50 + 1);
-        let picked = offer.resources.pick(&resources(&wanted));
-        let wanted = picked.map_or(wanted, |picked| picked.to_string());
-        let info = task(&format!("t{}@{}", self.launched, offer.agent), &wanted);
+        let requested = format!("cpus:{cpus};ports:[{0}-{0}]", self.launched % 50 + 1);
+        let picked = offer.resources.pick(&resources(&requested));
+        let requested = picked.map_or(requested, |picked| picked.to_string());
+        let info = task(&format!("t{}@{}", self.launched, offer.agent), &requested);
         let launch = pb::offer::operation::Launch { task_infos: vec![info.clone()] };
         let operation = pb::offer::Operation {
             r#type: Some(pb::offer::operation::Type::Launch.into()),
@@ -246,8 +247,10 @@ impl Play {
             filters: None,
         });
         let r#type = Some(call::Type::Accept.into());
-        let effects =
-            self.by_framework(offer.framework.as_str(), Call { r#type, accept, ..Call::default() });
+        let effects = self.call_as_framework(
+            offer.framework.as_str(),
+            Call { r#type, accept, ..Call::default() },
+        );
         let is_sent = crate::fixture::frames(&effects)
             .iter()
             .any(|frame| matches!(frame, wire::link::master_frame::Body::RunTask(_)));
@@ -269,9 +272,9 @@ impl Play {
             .flat_map(|(agent, tasks)| tasks.iter().map(move |(t, _)| (agent.clone(), t.clone())))
             .collect();
         let Some((agent, info)) = pick(&tasks, n) else { return };
-        for (held, was) in self.held.get_mut(&agent).into_iter().flatten() {
-            if held.task_id == info.task_id && !was.is_terminal() {
-                *was = state;
+        for (held, held_state) in self.held.get_mut(&agent).into_iter().flatten() {
+            if held.task_id == info.task_id && !held_state.is_terminal() {
+                *held_state = state;
             }
         }
         self.cluster.update(&agent, &info.task_id.value, state, 3);
@@ -287,7 +290,7 @@ impl Play {
         });
         let r#type = Some(call::Type::Acknowledge.into());
         let call = Call { r#type, acknowledge, ..Call::default() };
-        let effects = self.by_framework(task.framework.as_str(), call);
+        let effects = self.call_as_framework(task.framework.as_str(), call);
         let is_sent = !crate::fixture::frames(&effects).is_empty();
         if let Some(held) = self.held.get_mut(task.agent.as_str()).filter(|_| is_sent) {
             held.retain(|(info, state)| {
@@ -310,17 +313,20 @@ impl Play {
             let is_done = agent.is_connected() && agent.tasks.is_empty();
             assert!(!(is_done && is_draining(id)), "the drain of {id} did not end");
         }
-        let mut asked = BTreeMap::new();
+        let mut inverse_offers = BTreeMap::new();
         for offer in state.inverse_offers.values() {
             assert!(state.frameworks.get(&offer.framework).unwrap().is_connected());
             let window =
                 state.agents.get(&offer.agent).and_then(|a| maintenance.window_of(&a.description));
             assert!(is_draining(&offer.agent) || window == Some(offer.message.unavailability));
-            assert!(asked.insert((&offer.agent, &offer.framework), offer).is_none());
+            assert!(inverse_offers.insert((&offer.agent, &offer.framework), offer).is_none());
         }
-        for mover in state.frameworks.values().filter(|f| f.is_connected() && f.moves_tasks()) {
+        for framework in state.frameworks.values().filter(|f| f.is_connected() && f.moves_tasks()) {
             for id in switches.deactivated.keys() {
-                assert!(!is_draining(id) || asked.contains_key(&(id, &mover.id)), "{id}");
+                assert!(
+                    !is_draining(id) || inverse_offers.contains_key(&(id, &framework.id)),
+                    "{id}"
+                );
             }
         }
     }
@@ -333,10 +339,10 @@ impl Play {
         };
         for agent in master.agents.registered.values() {
             let tasks = master.frameworks.known.values().flat_map(|f| f.tasks.values());
-            let mine = tasks.filter(|t| t.agent == agent.id && !t.state.is_terminal());
+            let active = tasks.filter(|t| t.agent == agent.id && !t.state.is_terminal());
             assert_eq!(
                 agent.used,
-                sum(&mut mine.map(|t| &t.resources)),
+                sum(&mut active.map(|t| &t.resources)),
                 "resources used on {}",
                 agent.id
             );
@@ -394,52 +400,52 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(100))]
 
     #[test]
-    fn the_books_balance_after_any_commands(steps in steps()) {
-        let mut play = Play { cluster: cluster(), held: BTreeMap::new(), launched: 0 };
+    fn invariants_hold_after_any_commands(steps in steps()) {
+        let mut harness = Harness { cluster: cluster(), held: BTreeMap::new(), launched: 0 };
         for step in &steps {
-            play.step(step);
-            play.check();
+            harness.step(step);
+            harness.check();
         }
     }
 
     #[test]
     fn the_cached_state_equals_the_plain_rendering(steps in steps(), stride in 1..5_usize) {
-        let mut play = Play { cluster: cluster(), held: BTreeMap::new(), launched: 0 };
+        let mut harness = Harness { cluster: cluster(), held: BTreeMap::new(), launched: 0 };
         let mut cache = crate::view::Cache::default();
         for steps in steps.chunks(stride) {
-            steps.iter().for_each(|step| play.step(step));
-            crate::view::cache::tests::assert_same_as_plain(&mut cache, &play.cluster.master.snapshot());
+            steps.iter().for_each(|step| harness.step(step));
+            crate::view::cache::tests::assert_same_as_plain(&mut cache, &harness.cluster.master.snapshot());
         }
     }
 
     #[test]
-    fn a_new_leader_learns_the_same_from_records_and_agents(steps in steps()) {
-        let mut play = Play { cluster: cluster(), held: BTreeMap::new(), launched: 0 };
+    fn a_new_leader_rebuilds_the_same_state_from_records_and_agents(steps in steps()) {
+        let mut harness = Harness { cluster: cluster(), held: BTreeMap::new(), launched: 0 };
         for step in &steps {
-            play.step(step);
+            harness.step(step);
         }
-        let agents: Vec<_> = play.agents().into_iter().chain(play.away()).collect();
-        play.everybody_returns(&agents);
-        let before = play.picture();
-        play.step(&Step::FailOver);
-        play.everybody_returns(&agents);
-        play.check();
-        prop_assert_eq!(play.picture(), before);
+        let agents: Vec<_> = harness.agents().into_iter().chain(harness.unreachable_agents()).collect();
+        harness.reconnect_all(&agents);
+        let before = harness.describe();
+        harness.step(&Step::FailOver);
+        harness.reconnect_all(&agents);
+        harness.check();
+        prop_assert_eq!(harness.describe(), before);
     }
 
     #[test]
     fn refused_calls_change_nothing(steps in steps(), n in any::<usize>()) {
-        let mut play = Play { cluster: cluster(), held: BTreeMap::new(), launched: 0 };
+        let mut harness = Harness { cluster: cluster(), held: BTreeMap::new(), launched: 0 };
         for step in &steps {
-            play.step(step);
+            harness.step(step);
         }
-        let Some(offer) = pick(&play.cluster.master.offers.keys().cloned().collect::<Vec<_>>(), n)
+        let Some(offer) = pick(&harness.cluster.master.offers.keys().cloned().collect::<Vec<_>>(), n)
         else {
             return Ok(());
         };
         let offer_ids = vec![pb::OfferId { value: offer.to_string() }];
         let stream = Some(StreamId::new("nobody's"));
-        let before = format!("{:?}", play.cluster.master.snapshot());
+        let before = format!("{:?}", harness.cluster.master.snapshot());
         for r#type in [call::Type::Accept, call::Type::Decline, call::Type::Teardown, call::Type::Suppress] {
             let accept = call::Accept { offer_ids: offer_ids.clone(), ..Default::default() };
             let decline = call::Decline { offer_ids: offer_ids.clone(), filters: None };
@@ -449,21 +455,21 @@ proptest! {
                 decline: Some(decline),
                 ..Call::default()
             };
-            let effects = play.cluster.call_by(stream.clone(), "m-0000", call);
+            let effects = harness.cluster.call_as(stream.clone(), "m-0000", call);
             let is_refused = matches!(&effects[..], [Effect::Reply { reply: Reply::Refused(_), .. }]);
             prop_assert!(is_refused, "{type:?}: {effects:?}");
         }
-        prop_assert_eq!(format!("{:?}", play.cluster.master.snapshot()), before);
+        prop_assert_eq!(format!("{:?}", harness.cluster.master.snapshot()), before);
     }
 
     #[test]
     fn equal_commands_have_equal_effects(steps in steps()) {
         let run = || {
-            let mut play = Play { cluster: cluster(), held: BTreeMap::new(), launched: 0 };
+            let mut harness = Harness { cluster: cluster(), held: BTreeMap::new(), launched: 0 };
             for step in &steps {
-                play.step(step);
+                harness.step(step);
             }
-            (play.cluster.records, play.held, format!("{:?}", play.cluster.master.offers))
+            (harness.cluster.records, harness.held, format!("{:?}", harness.cluster.master.offers))
         };
         prop_assert_eq!(run(), run());
     }

@@ -22,7 +22,7 @@ use crate::switches::{Notices, Switches};
 
 /// How many ids of each kind this leader has generated.
 #[derive(Debug, Default)]
-pub(crate) struct Minted {
+pub(crate) struct IdCounters {
     pub(crate) agents: u64,
     pub(crate) frameworks: u64,
     pub(crate) offers: u64,
@@ -50,7 +50,7 @@ pub struct Master {
     pub(crate) to_review: BTreeSet<AgentId>,
     pub(crate) allocator: Allocator,
     pub(crate) counters: Counters,
-    pub(crate) minted: Minted,
+    pub(crate) id_counters: IdCounters,
     pub(crate) elected_at: Timestamp,
     /// Whether the replicated log is out of disk space, so that nothing can be stored.
     pub(crate) is_storage_full: bool,
@@ -137,7 +137,7 @@ impl Master {
             notices: Notices::default(),
             to_review: BTreeSet::new(),
             counters: Counters::default(),
-            minted: Minted::default(),
+            id_counters: IdCounters::default(),
             elected_at: wall,
             is_storage_full: false,
             is_allocation_armed: false,
@@ -178,7 +178,7 @@ impl Master {
             Timer::NextRemoval => self.removal_due(),
             Timer::Ping { agent, link } => self.ping_due(&agent, link),
             Timer::AgentDeadline { agent, link } => self.agent_deadline(&agent, link),
-            Timer::ForgetUnreachable => self.forgetting_due(),
+            Timer::ForgetUnreachable => self.prune_due(),
             Timer::RecoveryDeadline => self.recovery_deadline(),
             Timer::FailoverDeadline { framework, since } => {
                 self.failover_deadline(&framework, since);

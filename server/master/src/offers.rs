@@ -34,7 +34,7 @@ pub struct Offer {
     /// Offered resources.
     pub resources: Resources,
     /// When the offer was made.
-    pub made_at: Timestamp,
+    pub created_at: Timestamp,
 }
 
 impl Offer {

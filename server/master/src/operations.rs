@@ -13,18 +13,21 @@ impl Master {
         &self,
         call: &call::ReconcileOperations,
     ) -> Vec<OperationStatus> {
-        let status = |asked: &call::reconcile_operations::Operation| OperationStatus {
-            operation_id: Some(asked.operation_id.clone()),
-            state: self.unknown_operation(asked).into(),
-            agent_id: asked.agent_id.clone(),
-            resource_provider_id: asked.resource_provider_id.clone(),
+        let status = |operation: &call::reconcile_operations::Operation| OperationStatus {
+            operation_id: Some(operation.operation_id.clone()),
+            state: self.unknown_operation(operation).into(),
+            agent_id: operation.agent_id.clone(),
+            resource_provider_id: operation.resource_provider_id.clone(),
             ..OperationStatus::default()
         };
         call.operations.iter().map(status).collect()
     }
 
-    fn unknown_operation(&self, asked: &call::reconcile_operations::Operation) -> OperationState {
-        let Some(agent) = &asked.agent_id else { return OperationState::OperationUnknown };
+    fn unknown_operation(
+        &self,
+        operation: &call::reconcile_operations::Operation,
+    ) -> OperationState {
+        let Some(agent) = &operation.agent_id else { return OperationState::OperationUnknown };
         let agent = AgentId::from(agent.value.as_str());
         if self.agents.recovered.contains_key(&agent) {
             OperationState::OperationRecovering
@@ -48,16 +51,16 @@ mod tests {
     use crate::fixture::{cluster, reply};
 
     #[test]
-    fn operations_are_answered_by_what_became_of_their_agents() {
+    fn reconciled_operation_states_depend_on_the_agents_state() {
         let mut cluster = cluster().agent("cpus:4").agent("cpus:4").framework("F");
         cluster.close_link("m-S1");
         cluster.wait_with_pongs(crate::LinkId(0), 16);
-        let asked = |agent: &str| call::reconcile_operations::Operation {
+        let operation = |agent: &str| call::reconcile_operations::Operation {
             operation_id: OperationId { value: "o".into() },
             agent_id: Some(PbAgentId { value: agent.into() }),
             resource_provider_id: None,
         };
-        let operations = ["m-S0", "m-S1", "x"].map(asked).to_vec();
+        let operations = ["m-S0", "m-S1", "x"].map(operation).to_vec();
         let reconcile_operations = Some(call::ReconcileOperations { operations });
         let r#type = Some(call::Type::ReconcileOperations.into());
         let effects = cluster.call(Call { r#type, reconcile_operations, ..Call::default() });

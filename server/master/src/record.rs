@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn records_are_read_as_they_were_written() {
+    fn records_round_trip() {
         let write = agent().put();
         assert_eq!(write.path, "/master/agents/m-S0");
         let read = Record::read(&write.path, &write.value.unwrap()).unwrap();
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_record_is_refused_with_its_path() {
+    fn an_invalid_record_is_refused_with_its_path() {
         let format = Record::read("/master/agents/m-S0", b"\xff").unwrap_err();
         assert!(format.to_string().contains("/master/agents/m-S0"));
         assert!(matches!(Record::read("/master/x", b""), Err(UnreadableRecord::Path(_))));

@@ -67,29 +67,29 @@ impl Snapshot {
 
     /// Hides the frameworks that `is_shown` rejects, with their tasks and offers.
     pub fn retain_frameworks(&mut self, is_shown: impl Fn(&FrameworkInfo) -> bool) {
-        self.frameworks = kept(&self.frameworks, |_, framework| is_shown(&framework.info));
+        self.frameworks = filtered(&self.frameworks, |_, framework| is_shown(&framework.info));
         self.completed_frameworks =
             self.completed_frameworks.iter().filter(|it| is_shown(&it.info)).cloned().collect();
         let shown = &self.frameworks;
-        self.offers = kept(&self.offers, |_, offer| shown.contains_key(&offer.framework));
+        self.offers = filtered(&self.offers, |_, offer| shown.contains_key(&offer.framework));
         self.inverse_offers =
-            kept(&self.inverse_offers, |_, offer| shown.contains_key(&offer.framework));
+            filtered(&self.inverse_offers, |_, offer| shown.contains_key(&offer.framework));
         self.inverse_offer_answers =
-            kept(&self.inverse_offer_answers, |key, _| shown.contains_key(&key.1));
+            filtered(&self.inverse_offer_answers, |key, _| shown.contains_key(&key.1));
     }
 
     /// Hides the tasks that `is_shown` rejects. Hidden tasks still count towards each agent's resource totals.
     pub fn retain_tasks(&mut self, is_shown: impl Fn(&FrameworkInfo, &pb::Task) -> bool) {
-        let reduce = |whole: &Arc<Framework>| {
-            let is_shown = |task: &Task| is_shown(&whole.info, &task.description);
-            let mut part = Framework::clone(whole);
-            part.tasks = kept(&whole.tasks, |_, task| is_shown(task));
-            part.completed_tasks =
-                whole.completed_tasks.iter().filter(|task| is_shown(task)).cloned().collect();
-            for task in whole.unreachable_tasks.values().filter(|task| !is_shown(task)) {
-                part.unreachable_tasks.remove(&task.id);
+        let reduce = |framework: &Arc<Framework>| {
+            let is_shown = |task: &Task| is_shown(&framework.info, &task.description);
+            let mut visible = Framework::clone(framework);
+            visible.tasks = filtered(&framework.tasks, |_, task| is_shown(task));
+            visible.completed_tasks =
+                framework.completed_tasks.iter().filter(|task| is_shown(task)).cloned().collect();
+            for task in framework.unreachable_tasks.values().filter(|task| !is_shown(task)) {
+                visible.unreachable_tasks.remove(&task.id);
             }
-            Arc::new(part)
+            Arc::new(visible)
         };
         self.frameworks = self.frameworks.iter().map(|(id, it)| (id.clone(), reduce(it))).collect();
         self.completed_frameworks = self.completed_frameworks.iter().map(reduce).collect();
@@ -104,7 +104,7 @@ impl Snapshot {
     }
 }
 
-fn kept<K: Ord + Clone, V: Clone>(
+fn filtered<K: Ord + Clone, V: Clone>(
     all: &OrdMap<K, V>,
     is_kept: impl Fn(&K, &V) -> bool,
 ) -> OrdMap<K, V> {

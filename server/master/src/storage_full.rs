@@ -22,12 +22,12 @@ use crate::master::Master;
 use crate::record::Admission;
 
 /// How long work is postponed before it is tried again.
-const LATER: Duration = Duration::from_secs(5);
+const RETRY_DELAY: Duration = Duration::from_secs(5);
 
 impl Master {
     /// Re-arms the timer if its work needs a write and storage is full. Returns whether the work was postponed.
     pub(crate) fn postpone_if_storage_full(&mut self, timer: &Timer) -> bool {
-        let is_stored = match timer {
+        let needs_write = match timer {
             Timer::Allocate
             | Timer::FiltersEnd { .. }
             | Timer::OfferDeadline { .. }
@@ -40,9 +40,9 @@ impl Master {
             | Timer::RecoveryDeadline
             | Timer::FailoverDeadline { .. } => true,
         };
-        let is_postponed = is_stored && self.is_storage_full;
+        let is_postponed = needs_write && self.is_storage_full;
         if is_postponed {
-            self.arm(self.now + LATER, timer.clone());
+            self.arm(self.now + RETRY_DELAY, timer.clone());
         }
         is_postponed
     }
@@ -78,7 +78,7 @@ impl Master {
         let refused = Refused {
             reason: Some(refused::Reason::Busy.into()),
             message: "the master has no disk space to store the registration".to_owned(),
-            retry_after_ms: Some(u64::try_from(LATER.as_millis()).unwrap_or(u64::MAX)),
+            retry_after_ms: Some(u64::try_from(RETRY_DELAY.as_millis()).unwrap_or(u64::MAX)),
         };
         self.send_frame(link, master_frame::Body::Refused(refused));
         self.effects.push(Effect::CloseLink { link });
@@ -88,10 +88,10 @@ impl Master {
     /// Whether the agent is stored as admitted with the same description, so that nothing has to be written.
     fn matches_stored_record(&self, id: &AgentId, description: &AgentDescription) -> bool {
         if self.agents.gone.contains_key(id) {
-            return true; // It is refused for good, which needs no write.
+            return true; // A gone agent is refused permanently, which needs no write.
         }
         let description = with_id(description.clone(), id);
-        let others = self.agents.at_address(&Agents::address(&description));
+        let occupant = self.agents.at_address(&Agents::address(&description));
         let is_same = match (self.agents.get(id), self.agents.recovered.get(id)) {
             (Some(agent), _) => *agent.description == description,
             (None, Some(record)) => {
@@ -99,7 +99,7 @@ impl Master {
             }
             (None, None) => false,
         };
-        is_same && others.is_none_or(|other| other == id)
+        is_same && occupant.is_none_or(|other| other == id)
     }
 }
 
@@ -113,11 +113,11 @@ mod tests {
 
     const TOTAL: &str = "cpus:4;mem:1000";
 
-    fn storage(cluster: &mut Cluster, is_full: bool) {
+    fn set_storage_full(cluster: &mut Cluster, is_full: bool) {
         assert!(cluster.apply(Command::Storage { is_full }).is_empty());
     }
 
-    fn is_asked_to_come_back(effects: &[Effect]) -> bool {
+    fn is_told_to_retry(effects: &[Effect]) -> bool {
         let frames = frames(effects);
         let is_refused = matches!(
             frames[..],
@@ -127,20 +127,20 @@ mod tests {
     }
 
     #[test]
-    fn on_a_full_disk_a_new_agent_is_asked_to_come_back_and_admitted_once_there_is_room() {
+    fn on_a_full_disk_a_new_agent_is_told_to_retry_until_there_is_space() {
         let mut cluster = cluster();
-        storage(&mut cluster, true);
-        assert!(is_asked_to_come_back(&cluster.register(TOTAL)));
+        set_storage_full(&mut cluster, true);
+        assert!(is_told_to_retry(&cluster.register(TOTAL)));
         assert!(cluster.records.is_empty());
-        storage(&mut cluster, false);
+        set_storage_full(&mut cluster, false);
         let effects = cluster.register(TOTAL);
         assert!(matches!(frames(&effects)[..], [master_frame::Body::Registered(_)]));
     }
 
     #[test]
-    fn on_a_full_disk_a_known_agent_comes_back_and_its_tasks_go_on() {
+    fn on_a_full_disk_a_known_agent_reregisters_and_its_tasks_continue() {
         let mut cluster = cluster().agent(TOTAL).framework("F").running("t", "cpus:1");
-        storage(&mut cluster, true);
+        set_storage_full(&mut cluster, true);
         let held = [(task("t", "cpus:1"), TaskState::Running)];
         cluster.close_link("m-S0");
         let effects = cluster.reregister("m-S0", TOTAL, &held);
@@ -150,16 +150,16 @@ mod tests {
         assert_eq!(sent_updates(&effects).len(), 1);
         // A changed description would have to be stored.
         cluster.close_link("m-S0");
-        assert!(is_asked_to_come_back(&cluster.reregister("m-S0", "cpus:5", &held)));
-        storage(&mut cluster, false);
+        assert!(is_told_to_retry(&cluster.reregister("m-S0", "cpus:5", &held)));
+        set_storage_full(&mut cluster, false);
         let effects = cluster.reregister("m-S0", "cpus:5", &held);
         assert_eq!(persisted(&effects).len(), 1);
     }
 
     #[test]
-    fn on_a_full_disk_a_recovered_agent_comes_back() {
+    fn on_a_full_disk_a_recovered_agent_can_reregister() {
         let mut cluster = cluster().agent(TOTAL).framework("F").running("t", "cpus:1").fail_over();
-        storage(&mut cluster, true);
+        set_storage_full(&mut cluster, true);
         let held = [(task("t", "cpus:1"), TaskState::Running)];
         let effects = cluster.reregister("m-S0", TOTAL, &held);
         assert!(matches!(frames(&effects)[0], master_frame::Body::Reregistered(_)));
@@ -167,17 +167,17 @@ mod tests {
     }
 
     #[test]
-    fn on_a_full_disk_nobody_is_given_up_until_there_is_room() {
+    fn on_a_full_disk_agent_and_framework_removals_are_postponed() {
         let mut cluster = cluster().agent(TOTAL).framework("F").running("t", "cpus:1");
-        storage(&mut cluster, true);
+        set_storage_full(&mut cluster, true);
         // The agent does not answer pings.
         let silent = cluster.wait(120);
         assert!(persisted(&silent).is_empty() && sent_updates(&silent).is_empty());
         assert!(silent.iter().any(|effect| matches!(effect, Effect::CloseLink { .. })));
-        assert!(!cluster.the_agent("m-S0").is_connected());
+        assert!(!cluster.get_agent("m-S0").is_connected());
         cluster.close_stream(0);
         assert!(persisted(&cluster.wait(600)).is_empty());
-        storage(&mut cluster, false);
+        set_storage_full(&mut cluster, false);
         let effects = cluster.wait(6);
         assert_eq!(
             persisted(&effects).len(),
@@ -188,10 +188,10 @@ mod tests {
     }
 
     #[test]
-    fn on_a_full_disk_an_admission_that_the_agent_has_not_heard_of_is_repeated() {
+    fn on_a_full_disk_a_missed_registration_reply_is_resent() {
         let mut cluster = cluster().agent(TOTAL);
         cluster.close_link("m-S0");
-        storage(&mut cluster, true);
+        set_storage_full(&mut cluster, true);
         let register = link::Register { agent: description(5051, TOTAL), nonce: "nonce-0".into() };
         let link = cluster.open_link();
         let effects = cluster.first_frame(link, agent_frame::Body::Register(register));

@@ -110,7 +110,7 @@ impl Task {
             waiting_kill: None,
         };
         for status in statuses {
-            task.remember(status);
+            task.record_status(status);
         }
         task
     }
@@ -121,7 +121,7 @@ impl Task {
     }
 
     /// Adds a status to the history, replacing the last one if its state is the same.
-    pub(crate) fn remember(&mut self, mut status: TaskStatus) {
+    pub(crate) fn record_status(&mut self, mut status: TaskStatus) {
         // Compat: the Mesos master also drops `data`, which for Docker tasks is the full `docker inspect` output.
         status.data = None;
         if self.statuses.last().is_some_and(|last| last.state == status.state) {

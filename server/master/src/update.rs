@@ -61,51 +61,51 @@ pub(crate) mod events {
     use wire::mesos::v1::scheduler::{Event, event};
     use wire::mesos::v1::{self as pb};
 
-    fn of(r#type: event::Type) -> Event {
+    fn event_of(r#type: event::Type) -> Event {
         Event { r#type: Some(r#type.into()), ..Event::default() }
     }
 
     pub(crate) fn subscribed(subscribed: event::Subscribed) -> Event {
-        Event { subscribed: Some(subscribed), ..of(event::Type::Subscribed) }
+        Event { subscribed: Some(subscribed), ..event_of(event::Type::Subscribed) }
     }
 
     pub(crate) fn offers(offers: Vec<pb::Offer>) -> Event {
-        Event { offers: Some(event::Offers { offers }), ..of(event::Type::Offers) }
+        Event { offers: Some(event::Offers { offers }), ..event_of(event::Type::Offers) }
     }
 
     pub(crate) fn rescind(offer: &OfferId) -> Event {
         let offer_id = pb::OfferId { value: offer.to_string() };
-        Event { rescind: Some(event::Rescind { offer_id }), ..of(event::Type::Rescind) }
+        Event { rescind: Some(event::Rescind { offer_id }), ..event_of(event::Type::Rescind) }
     }
 
     pub(crate) fn inverse_offer(offer: pb::InverseOffer) -> Event {
         let inverse_offers = Some(event::InverseOffers { inverse_offers: vec![offer] });
-        Event { inverse_offers, ..of(event::Type::InverseOffers) }
+        Event { inverse_offers, ..event_of(event::Type::InverseOffers) }
     }
 
     pub(crate) fn rescind_inverse_offer(offer: &OfferId) -> Event {
         let inverse_offer_id = pb::OfferId { value: offer.to_string() };
         let rescind_inverse_offer = Some(event::RescindInverseOffer { inverse_offer_id });
-        Event { rescind_inverse_offer, ..of(event::Type::RescindInverseOffer) }
+        Event { rescind_inverse_offer, ..event_of(event::Type::RescindInverseOffer) }
     }
 
     pub(crate) fn update(status: pb::TaskStatus) -> Event {
-        Event { update: Some(event::Update { status }), ..of(event::Type::Update) }
+        Event { update: Some(event::Update { status }), ..event_of(event::Type::Update) }
     }
 
     pub(crate) fn operation(status: pb::OperationStatus) -> Event {
         Event {
             update_operation_status: Some(event::UpdateOperationStatus { status }),
-            ..of(event::Type::UpdateOperationStatus)
+            ..event_of(event::Type::UpdateOperationStatus)
         }
     }
 
     pub(crate) fn failure(failure: event::Failure) -> Event {
-        Event { failure: Some(failure), ..of(event::Type::Failure) }
+        Event { failure: Some(failure), ..event_of(event::Type::Failure) }
     }
 
     pub(crate) fn error(message: impl Into<String>) -> Event {
         let message = message.into();
-        Event { error: Some(event::Error { message }), ..of(event::Type::Error) }
+        Event { error: Some(event::Error { message }), ..event_of(event::Type::Error) }
     }
 }

@@ -38,12 +38,12 @@ fn seconds(time: Timestamp) -> f64 {
 
 impl Snapshot {
     /// Whether the agent's resources may be offered.
-    fn is_offered(&self, agent: &Agent) -> bool {
+    fn is_offerable(&self, agent: &Agent) -> bool {
         agent.is_connected() && !self.switches.is_deactivated(&agent.id)
     }
 
     fn active_agents(&self) -> usize {
-        self.agents.values().filter(|agent| self.is_offered(agent)).count()
+        self.agents.values().filter(|agent| self.is_offerable(agent)).count()
     }
 
     /// Counts the registered agents, and returns `(connected, disconnected)`.

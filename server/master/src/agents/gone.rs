@@ -38,13 +38,13 @@ impl Master {
         self.shut_down_agent(id, MESSAGE);
         let status =
             MasterStatus::new(TaskState::GoneByOperator, Reason::AgentRemovedByOperator, MESSAGE);
-        self.expel(id, &status);
+        self.clean_up_agent(id, &status);
         for (framework, task) in self.agents.unreachable_tasks.remove(id).unwrap_or_default() {
             self.end_unreachable_task_as(&framework, &task, status.clone());
         }
-        self.tell_agent_lost(id);
+        self.notify_agent_lost(id);
         self.answer_waiting_kills();
-        self.arm_forgetting();
+        self.arm_prune_timer();
     }
 
     /// Tells a connected agent to kill its tasks and exit.
@@ -55,13 +55,13 @@ impl Master {
         }
     }
 
-    /// Forgets agents that have been gone for `longest` milliseconds, and the oldest if there are too many.
-    pub(super) fn forget_gone(&mut self, longest: i64) {
+    /// Forgets agents that have been gone for `max_age` milliseconds, and the oldest if there are too many.
+    pub(super) fn forget_gone(&mut self, max_age: i64) {
         let mut gone: Vec<_> = self.agents.gone.iter().map(|(id, at)| (*at, id.clone())).collect();
         gone.sort();
         for (since, id) in gone {
             let age = self.wall.as_millis().saturating_sub(since.as_millis());
-            if age < longest && self.agents.gone.len() <= self.config.max_unreachable_agents {
+            if age < max_age && self.agents.gone.len() <= self.config.max_unreachable_agents {
                 break;
             }
             self.agents.gone.remove(&id);

@@ -12,17 +12,17 @@ use crate::master::Master;
 impl Master {
     /// Handles a frame from an agent.
     pub(crate) fn agent_frame(&mut self, link: LinkId, frame: AgentFrame) {
-        let is_first = matches!(
+        let is_registration = matches!(
             frame.body,
             Some(agent_frame::Body::Register(_) | agent_frame::Body::Reregister(_))
         );
-        if is_first && frame.epoch > self.config.epoch.0 {
+        if is_registration && frame.epoch > self.config.epoch.0 {
             // The agent has seen a newer leader's epoch, so this master has been replaced without knowing it yet.
             let message = format!("agent has seen a newer leader (epoch {})", frame.epoch);
             self.refuse_agent(link, refused::Reason::NotLeading, message);
             return;
         }
-        if !is_first {
+        if !is_registration {
             let is_current = frame.epoch == self.config.epoch.0 && frame.link == link.0;
             let Some(agent) = self.agents.of_link(link).filter(|_| is_current) else {
                 self.counters.dropped_messages += 1;
@@ -62,7 +62,7 @@ impl Master {
     /// Sends the next ping, or marks the agent unreachable if too many were not answered.
     pub(crate) fn ping_due(&mut self, id: &AgentId, link: LinkId) {
         if self.agents.get(id).is_none_or(|agent| agent.link != Some(link)) {
-            return; // It has another link by now, or none.
+            return; // The agent has disconnected or reconnected since.
         }
         let Some(liveness) = self.agents.liveness.get_mut(id) else { return };
         if liveness.unanswered >= self.config.max_pings {
@@ -89,7 +89,7 @@ impl Master {
     pub(crate) fn link_closed(&mut self, link: LinkId) {
         let Some(id) = self.agents.of_link(link).map(|agent| agent.id.clone()) else {
             self.agents.by_link.remove(&link);
-            return; // It was never admitted, or has another link by now.
+            return; // The agent was never admitted, or has reconnected since.
         };
         self.agents.by_link.remove(&link);
         self.agents.liveness.remove(&id);

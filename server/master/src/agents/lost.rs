@@ -14,17 +14,17 @@ use crate::record::{Admission, AgentRecord};
 use crate::update::{MasterStatus, events};
 
 /// How often to look for agents that have been unreachable for too long.
-const FORGETTING_INTERVAL: Duration = Duration::from_secs(15 * 60);
+const PRUNE_INTERVAL: Duration = Duration::from_secs(15 * 60);
 
 impl Master {
     /// Marks a disconnected agent unreachable unless it has come back in time.
     pub(crate) fn agent_deadline(&mut self, id: &AgentId, link: LinkId) {
-        let is_still_away = self.agents.get(id).is_some_and(|agent| {
+        let is_still_disconnected = self.agents.get(id).is_some_and(|agent| {
             // Ignore this timer if the agent has reconnected since. If the newer link was closed as well, it has its
             // own timer.
             agent.link.is_none() && self.agents.last_link(id) == Some(link)
         });
-        if is_still_away {
+        if is_still_disconnected {
             warn!(agent.id = %id, "agent `{id}` did not reconnect in time");
             self.schedule_unreachable(id);
         }
@@ -45,7 +45,7 @@ impl Master {
             self.counters.recovery_slave_removals += 1;
             self.count_unreachable();
             self.store_unreachable((*record).clone());
-            self.tell_agent_lost(id);
+            self.notify_agent_lost(id);
             return;
         }
         let Some(agent) = self.agents.get(id).cloned() else { return };
@@ -56,7 +56,7 @@ impl Master {
             self.task_unreachable(framework, task);
         }
         self.forget_registered(id);
-        self.tell_agent_lost(id);
+        self.notify_agent_lost(id);
     }
 
     fn count_unreachable(&mut self) {
@@ -75,29 +75,29 @@ impl Master {
             let Some((_, oldest)) = self.agents.unreachable_since.first().cloned() else { break };
             self.forget_unreachable(&oldest);
         }
-        self.arm_forgetting();
+        self.arm_prune_timer();
     }
 
     /// Forgets agents that have been unreachable for too long, as the Mesos registry does.
-    pub(crate) fn forgetting_due(&mut self) {
-        self.agents.is_forgetting_armed = false;
-        let longest = self.config.max_unreachable_age.as_millis();
-        let longest = i64::try_from(longest).unwrap_or(i64::MAX);
-        self.forget_gone(longest);
+    pub(crate) fn prune_due(&mut self) {
+        self.agents.is_prune_timer_armed = false;
+        let max_age = self.config.max_unreachable_age.as_millis();
+        let max_age = i64::try_from(max_age).unwrap_or(i64::MAX);
+        self.forget_gone(max_age);
         while let Some((since, oldest)) = self.agents.unreachable_since.first().cloned() {
-            if self.wall.as_millis().saturating_sub(since.as_millis()) < longest {
+            if self.wall.as_millis().saturating_sub(since.as_millis()) < max_age {
                 break;
             }
             self.forget_unreachable(&oldest);
         }
-        self.arm_forgetting();
+        self.arm_prune_timer();
     }
 
-    pub(super) fn arm_forgetting(&mut self) {
+    pub(super) fn arm_prune_timer(&mut self) {
         let has_any = !self.agents.unreachable.is_empty() || !self.agents.gone.is_empty();
-        if has_any && !self.agents.is_forgetting_armed {
-            self.agents.is_forgetting_armed = true;
-            self.arm(self.now + FORGETTING_INTERVAL, Timer::ForgetUnreachable);
+        if has_any && !self.agents.is_prune_timer_armed {
+            self.agents.is_prune_timer_armed = true;
+            self.arm(self.now + PRUNE_INTERVAL, Timer::ForgetUnreachable);
         }
     }
 
@@ -121,12 +121,12 @@ impl Master {
         self.forget_deactivation(id);
         self.agents.by_nonce.remove(&agent.nonce);
         let message = format!("Agent {} removed: {cause}", agent.hostname());
-        self.expel(id, &MasterStatus::new(TaskState::Lost, Reason::AgentRemoved, message));
-        self.tell_agent_lost(id);
+        self.clean_up_agent(id, &MasterStatus::new(TaskState::Lost, Reason::AgentRemoved, message));
+        self.notify_agent_lost(id);
     }
 
     /// Cleans up an agent's offers, tasks and connection after its removal has been stored.
-    pub(super) fn expel(&mut self, id: &AgentId, status: &MasterStatus) {
+    pub(super) fn clean_up_agent(&mut self, id: &AgentId, status: &MasterStatus) {
         self.cancel_unreachable(id);
         let Some(agent) = self.agents.get(id).cloned() else { return };
         self.counters.slave_removals += 1;
@@ -158,7 +158,7 @@ impl Master {
     }
 
     /// Sends FAILURE to every connected framework; called after the updates for the agent's tasks.
-    pub(super) fn tell_agent_lost(&mut self, id: &AgentId) {
+    pub(super) fn notify_agent_lost(&mut self, id: &AgentId) {
         for stream in self.frameworks.streams() {
             let failure = event::Failure {
                 agent_id: Some(pb::AgentId { value: id.to_string() }),
@@ -173,6 +173,6 @@ impl Master {
             let at = self.now + self.config.agent_reregister_timeout;
             self.arm(at, Timer::RecoveryDeadline);
         }
-        self.arm_forgetting();
+        self.arm_prune_timer();
     }
 }

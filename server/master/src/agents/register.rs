@@ -30,8 +30,8 @@ impl Master {
             return;
         }
         self.remove_others_at(&register.agent);
-        let id = AgentId::new(format!("{}-S{}", self.config.master.id, self.minted.agents));
-        self.minted.agents += 1;
+        let id = AgentId::new(format!("{}-S{}", self.config.master.id, self.id_counters.agents));
+        self.id_counters.agents += 1;
         self.counters.slave_registrations += 1;
         let agent = Agent {
             id: id.clone(),
@@ -79,7 +79,7 @@ impl Master {
             // An unknown agent means that the registry was lost, so restore the framework records from the agent's
             // report. If the agent is known, the registry is intact. Any framework missing from it was then removed on
             // purpose, so the agent must kill that framework's tasks.
-            self.remember_frameworks(&reregister.frameworks);
+            self.restore_frameworks(&reregister.frameworks);
         }
         self.admit(link, id, reregister.agent, total, Some(&reregister.tasks));
     }
@@ -281,7 +281,7 @@ impl Master {
         }
         // Add the reported tasks last, since they may use ports freed by the tasks that were just removed.
         for task in held {
-            self.take_held_task(id, link, &task.task, was_unreachable);
+            self.adopt_reported_task(id, link, &task.task, was_unreachable);
         }
         self.end_missing_tasks(id, &reported);
         self.send_waiting_kills(id, link);
@@ -289,8 +289,8 @@ impl Master {
 
     /// Ends the unreachable tasks that the returning agent no longer reports.
     fn end_missing_tasks(&mut self, id: &AgentId, reported: &BTreeSet<(FrameworkId, TaskId)>) {
-        let away = self.agents.unreachable_tasks.remove(id).unwrap_or_default();
-        for (framework, task) in away.into_iter().filter(|key| !reported.contains(key)) {
+        let unreachable = self.agents.unreachable_tasks.remove(id).unwrap_or_default();
+        for (framework, task) in unreachable.into_iter().filter(|key| !reported.contains(key)) {
             self.end_unreachable_task(
                 &framework,
                 &task,

@@ -12,48 +12,48 @@ use crate::master::Master;
 #[derive(Debug, Default)]
 pub(super) struct Removals {
     queue: BTreeMap<u64, AgentId>,
-    places: BTreeMap<AgentId, u64>,
+    positions: BTreeMap<AgentId, u64>,
     /// Whether the rate limit is currently blocking removals. If so, a timer is armed for when the next one is allowed.
-    is_pausing: bool,
+    is_throttled: bool,
 }
 
 impl Master {
     /// Marks a registered or recovered agent unreachable, now or when the rate limit allows it.
     pub(super) fn schedule_unreachable(&mut self, id: &AgentId) {
         let removals = &mut self.agents.removals;
-        if removals.places.contains_key(id) {
+        if removals.positions.contains_key(id) {
             return;
         }
-        let place = removals.queue.last_key_value().map_or(0, |(last, _)| last + 1);
-        removals.queue.insert(place, id.clone());
-        removals.places.insert(id.clone(), place);
+        let position = removals.queue.last_key_value().map_or(0, |(last, _)| last + 1);
+        removals.queue.insert(position, id.clone());
+        removals.positions.insert(id.clone(), position);
         self.counters.slave_unreachable_scheduled += 1;
-        if !removals.is_pausing {
+        if !removals.is_throttled {
             self.remove_next();
         }
     }
 
     /// Takes an agent out of the queue, because it has come back or has been removed for another reason.
     pub(super) fn cancel_unreachable(&mut self, id: &AgentId) {
-        if let Some(place) = self.agents.removals.places.remove(id) {
-            self.agents.removals.queue.remove(&place);
+        if let Some(position) = self.agents.removals.positions.remove(id) {
+            self.agents.removals.queue.remove(&position);
             self.counters.slave_unreachable_canceled += 1;
         }
     }
 
     /// Handles the timer that allows the next queued agent to be marked unreachable.
     pub(crate) fn removal_due(&mut self) {
-        self.agents.removals.is_pausing = false;
+        self.agents.removals.is_throttled = false;
         self.remove_next();
         self.answer_waiting_kills();
     }
 
     fn remove_next(&mut self) {
         let Some((_, id)) = self.agents.removals.queue.pop_first() else { return };
-        self.agents.removals.places.remove(&id);
+        self.agents.removals.positions.remove(&id);
         self.mark_unreachable(&id);
         if let Some(pause) = self.config.removal_interval {
-            self.agents.removals.is_pausing = true;
+            self.agents.removals.is_throttled = true;
             self.arm(self.now + pause, Timer::NextRemoval);
         }
     }

@@ -15,11 +15,11 @@ fn position(effects: &[Effect], wanted: impl Fn(&Effect) -> bool) -> usize {
 }
 
 #[test]
-fn an_agent_is_admitted_durably_before_it_hears_of_it() {
+fn an_agent_is_persisted_before_its_registration_is_confirmed() {
     let mut cluster = cluster();
     let effects = cluster.register(TOTAL);
-    let sent_updates = position(&effects, |effect| matches!(effect, Effect::SendFrame { .. }));
-    assert!(persisted_at(&effects) < sent_updates);
+    let sent_at = position(&effects, |effect| matches!(effect, Effect::SendFrame { .. }));
+    assert!(persisted_at(&effects) < sent_at);
     let master_frame::Body::Registered(registered) = frames(&effects)[0] else {
         panic!("expected Registered")
     };
@@ -29,22 +29,22 @@ fn an_agent_is_admitted_durably_before_it_hears_of_it() {
 }
 
 #[test]
-fn an_agent_that_missed_the_answer_keeps_its_id() {
+fn an_agent_that_missed_the_registration_reply_keeps_its_id() {
     let mut cluster = cluster().agent(TOTAL);
     cluster.close_link("m-S0");
     let register = link::Register { agent: description(5051, TOTAL), nonce: "nonce-0".into() };
     let link = cluster.open_link();
     let effects = cluster.first_frame(link, agent_frame::Body::Register(register));
     // The agent never received its id, so it gets the same reply as a new agent.
-    let master_frame::Body::Registered(back) = frames(&effects)[0] else {
+    let master_frame::Body::Registered(registered) = frames(&effects)[0] else {
         panic!("expected Registered")
     };
-    assert_eq!(back.agent_id.value, "m-S0");
+    assert_eq!(registered.agent_id.value, "m-S0");
     assert_eq!(cluster.master.agents.registered.len(), 1);
 }
 
 #[test]
-fn an_agent_is_pinged_and_stays_while_it_answers() {
+fn an_agent_stays_connected_while_it_answers_pings() {
     let mut cluster = cluster().agent(TOTAL);
     let effects = cluster.wait_with_pongs(LinkId(0), 60);
     let pings = frames(&effects)
@@ -52,21 +52,21 @@ fn an_agent_is_pinged_and_stays_while_it_answers() {
         .filter(|frame| matches!(frame, master_frame::Body::Ping(_)))
         .count();
     assert_eq!(pings, 20);
-    assert!(cluster.the_agent("m-S0").is_connected());
+    assert!(cluster.get_agent("m-S0").is_connected());
 }
 
 #[test]
 fn a_silent_agent_is_unreachable_after_fifteen_seconds() {
     let mut cluster = cluster().agent(TOTAL).framework("F").running("t", "cpus:1");
     cluster.wait(14);
-    assert!(cluster.the_agent("m-S0").is_connected());
+    assert!(cluster.get_agent("m-S0").is_connected());
     cluster.wait(4); // Its last frame came with the update, so the fifth unanswered ping is at 15 s.
     assert!(cluster.master.agents.registered.is_empty());
     assert!(cluster.master.agents.unreachable.contains_key("m-S0"));
 }
 
 #[test]
-fn losing_an_agent_is_durable_before_frameworks_hear_of_it() {
+fn agent_loss_is_persisted_before_frameworks_are_notified() {
     let mut cluster = cluster().agent(TOTAL).framework("F").running("t", "cpus:1");
     cluster.close_link("m-S0");
     let effects = cluster.wait(15);
@@ -85,7 +85,7 @@ fn losing_an_agent_is_durable_before_frameworks_hear_of_it() {
 }
 
 #[test]
-fn a_closed_link_takes_the_offers_back_at_once() {
+fn closing_a_link_rescinds_the_agents_offers_immediately() {
     let mut cluster = cluster().agent(TOTAL).framework("F");
     let offer = cluster.offer_on("m-S0");
     let effects = cluster.close_link("m-S0");
@@ -97,7 +97,7 @@ fn a_closed_link_takes_the_offers_back_at_once() {
 }
 
 #[test]
-fn an_agent_back_in_time_goes_on_as_if_nothing_had_happened() {
+fn an_agent_that_reconnects_in_time_keeps_its_tasks() {
     let mut cluster = cluster().agent(TOTAL).framework("F").running("t", "cpus:1");
     cluster.close_link("m-S0");
     cluster.wait(10);
@@ -105,10 +105,10 @@ fn an_agent_back_in_time_goes_on_as_if_nothing_had_happened() {
     let effects = cluster.reregister("m-S0", TOTAL, &held);
     assert!(sent_updates(&effects).is_empty());
     assert_eq!(offers(&effects).len(), 1);
-    assert_eq!(cluster.the_task("t").state, TaskState::Running);
-    let link = cluster.the_agent("m-S0").link.unwrap();
+    assert_eq!(cluster.get_task("t").state, TaskState::Running);
+    let link = cluster.get_agent("m-S0").link.unwrap();
     cluster.wait_with_pongs(link, 10);
-    assert!(cluster.the_agent("m-S0").is_connected(), "the old deadline no longer applies");
+    assert!(cluster.get_agent("m-S0").is_connected(), "the old deadline no longer applies");
 }
 
 #[test]
@@ -117,7 +117,7 @@ fn a_second_link_replaces_the_first() {
     let effects = cluster.reregister("m-S0", TOTAL, &[]);
     assert!(effects.contains(&Effect::CloseLink { link: LinkId(0) }));
     cluster.apply(Command::LinkClosed { link: LinkId(0) });
-    assert_eq!(cluster.the_agent("m-S0").link, Some(LinkId(1)));
+    assert_eq!(cluster.get_agent("m-S0").link, Some(LinkId(1)));
 }
 
 #[test]
@@ -126,13 +126,13 @@ fn an_unreachable_agent_comes_back_with_its_tasks() {
         cluster().agent(TOTAL).framework("F").running("t", "cpus:1;ports:[31001-31001]");
     cluster.close_link("m-S0");
     cluster.wait(20);
-    assert_eq!(cluster.the_framework().unreachable_tasks.len(), 1);
+    assert_eq!(cluster.get_framework().unreachable_tasks.len(), 1);
     let held = [(task("t", "cpus:1;ports:[31001-31001]"), TaskState::Running)];
     let effects = cluster.reregister("m-S0", TOTAL, &held);
     assert_eq!(sent_updates(&effects), ["TASK_RUNNING: Agent reregistered"]);
-    assert!(cluster.the_framework().unreachable_tasks.is_empty());
+    assert!(cluster.get_framework().unreachable_tasks.is_empty());
     assert_eq!(
-        cluster.the_agent("m-S0").used,
+        cluster.get_agent("m-S0").used,
         crate::fixture::resources("cpus:1;ports:[31001-31001]")
     );
     assert!(cluster.master.agents.unreachable.is_empty());
@@ -153,21 +153,21 @@ fn a_task_that_never_arrived_is_dropped_when_the_agent_returns() {
 }
 
 #[test]
-fn a_task_that_ran_and_is_not_there_any_more_is_gone() {
+fn a_running_task_that_the_agent_no_longer_reports_is_gone() {
     let mut cluster = cluster().agent(TOTAL).framework("F").running("t", "cpus:1");
     let effects = cluster.reregister("m-S0", TOTAL, &[]);
     assert_eq!(sent_updates(&effects), ["TASK_GONE: Reconciliation: Task is unknown to the agent"]);
-    assert_eq!(cluster.the_framework().completed_tasks.len(), 1);
+    assert_eq!(cluster.get_framework().completed_tasks.len(), 1);
 }
 
 #[test]
-fn a_task_that_the_agent_holds_is_booked_where_one_that_it_lost_was() {
+fn a_reported_task_can_use_the_port_of_a_task_that_the_agent_lost() {
     let port = "cpus:1;ports:[31001-31001]";
     let mut cluster = cluster().agent(TOTAL).framework("F").running("younger", port);
     let held = [(task("older", port), TaskState::Running)];
     let effects = cluster.reregister("m-S0", TOTAL, &held);
     assert_eq!(sent_updates(&effects), ["TASK_GONE: Reconciliation: Task is unknown to the agent"]);
-    assert_eq!(cluster.the_agent("m-S0").used, crate::fixture::resources(port));
+    assert_eq!(cluster.get_agent("m-S0").used, crate::fixture::resources(port));
 }
 
 #[test]
@@ -185,14 +185,16 @@ fn a_new_agent_at_the_same_address_replaces_the_old_one() {
 }
 
 #[test]
-fn an_agent_that_followed_a_later_leader_is_refused() {
+fn an_agent_that_has_seen_a_newer_leader_is_refused() {
     let mut cluster = cluster();
     let register = link::Register { agent: description(5051, TOTAL), nonce: "x".into() };
     let link = cluster.open_link();
     let body = Some(agent_frame::Body::Register(register));
     let frame = Box::new(link::AgentFrame { epoch: 8, link: 0, body });
     let effects = cluster.apply(Command::AgentFrame { link, frame });
-    let master_frame::Body::Refused(refused) = frames(&effects)[0] else { panic!("refused") };
+    let master_frame::Body::Refused(refused) = frames(&effects)[0] else {
+        panic!("expected Refused")
+    };
     assert_eq!(refused.reason(), refused::Reason::NotLeading);
     assert!(effects.contains(&Effect::CloseLink { link }));
     assert!(cluster.master.agents.registered.is_empty());
@@ -208,20 +210,22 @@ fn frames_of_another_epoch_are_dropped() {
 }
 
 #[test]
-fn an_agent_without_resources_that_make_sense_is_refused() {
+fn an_agent_with_unsupported_resources_is_refused() {
     let mut cluster = cluster();
     let mut agent = description(5051, TOTAL);
     agent.info.resources[0].reservation = Some(ReservationInfo::default());
     let link = cluster.open_link();
     let register = link::Register { agent, nonce: "x".into() };
     let effects = cluster.first_frame(link, agent_frame::Body::Register(register));
-    let master_frame::Body::Refused(refused) = frames(&effects)[0] else { panic!("refused") };
+    let master_frame::Body::Refused(refused) = frames(&effects)[0] else {
+        panic!("expected Refused")
+    };
     assert_eq!(refused.reason(), refused::Reason::Invalid);
     assert!(refused.message.contains("not supported"));
 }
 
 #[test]
-fn a_kill_for_an_absent_agent_is_sent_when_it_is_back() {
+fn a_kill_for_a_disconnected_agent_is_sent_when_it_reconnects() {
     let mut cluster = cluster().agent(TOTAL).framework("F").running("t", "cpus:1");
     cluster.close_link("m-S0");
     let effects = cluster.call(crate::tasks::kill_call("t", None));
@@ -241,15 +245,15 @@ fn a_task_that_does_not_come_back_with_its_agent_is_gone() {
     cluster.wait(20);
     let effects = cluster.reregister("m-S0", TOTAL, &[]);
     assert_eq!(sent_updates(&effects), ["TASK_GONE: Reconciliation: Task is unknown to the agent"]);
-    assert!(cluster.the_framework().unreachable_tasks.is_empty());
-    assert_eq!(cluster.the_framework().completed_tasks[0].state, TaskState::Gone);
+    assert!(cluster.get_framework().unreachable_tasks.is_empty());
+    assert_eq!(cluster.get_framework().completed_tasks[0].state, TaskState::Gone);
     let offer = cluster.offer_on("m-S0");
     cluster.accept(&[offer], &[task("t", "cpus:1")]);
-    assert_eq!(cluster.the_task("t").state, TaskState::Staging, "the task id can be reused");
+    assert_eq!(cluster.get_task("t").state, TaskState::Staging, "the task id can be reused");
 }
 
 #[test]
-fn frameworks_that_know_no_partitions_are_told_lost_and_keep_their_task() {
+fn non_partition_aware_frameworks_get_task_lost_and_keep_their_task() {
     let mut cluster = cluster().agent(TOTAL);
     let mut info = crate::fixture::framework_info("F");
     info.capabilities.clear();
@@ -262,11 +266,11 @@ fn frameworks_that_know_no_partitions_are_told_lost_and_keep_their_task() {
     let effects = cluster.reregister("m-S0", TOTAL, &held);
     assert_eq!(sent_updates(&effects), ["TASK_RUNNING: Agent reregistered"]);
     assert!(!frames(&effects).iter().any(|f| matches!(f, master_frame::Body::KillTask(_))));
-    assert_eq!(cluster.the_agent("m-S0").used, crate::fixture::resources("cpus:1"));
+    assert_eq!(cluster.get_agent("m-S0").used, crate::fixture::resources("cpus:1"));
 }
 
 #[test]
-fn an_agent_away_for_two_weeks_is_forgotten_with_its_tasks() {
+fn an_agent_unreachable_for_too_long_is_forgotten_with_its_tasks() {
     let mut cluster = cluster().agent(TOTAL).framework("F").running("t", "cpus:1");
     std::sync::Arc::make_mut(&mut cluster.master.config).max_unreachable_age =
         std::time::Duration::from_secs(3_600);
@@ -281,7 +285,7 @@ fn an_agent_away_for_two_weeks_is_forgotten_with_its_tasks() {
 }
 
 #[test]
-fn only_so_many_unreachable_agents_are_remembered() {
+fn the_number_of_unreachable_agents_is_capped() {
     let mut cluster = cluster().agent(TOTAL).agent(TOTAL).framework("F").running("t", "cpus:1");
     std::sync::Arc::make_mut(&mut cluster.master.config).max_unreachable_agents = 1;
     cluster.close_link("m-S0");
@@ -307,7 +311,7 @@ fn with_a_forgotten_task() -> Cluster {
 }
 
 fn unreachable_tasks(cluster: &Cluster) -> Vec<String> {
-    let framework = cluster.the_framework();
+    let framework = cluster.get_framework();
     framework.unreachable_tasks.values().map(|task| task.id.to_string()).collect()
 }
 
@@ -320,7 +324,7 @@ fn the_latest_unreachable_tasks_are_remembered() {
 }
 
 #[test]
-fn an_agent_does_not_answer_for_a_younger_task_with_the_id_of_a_forgotten_one() {
+fn a_returning_agent_does_not_end_a_newer_task_that_reuses_a_forgotten_id() {
     let mut cluster = with_a_forgotten_task();
     cluster.register(TOTAL);
     let mut cluster = cluster.running("old@m-S2", "cpus:1");
@@ -331,7 +335,7 @@ fn an_agent_does_not_answer_for_a_younger_task_with_the_id_of_a_forgotten_one() 
 }
 
 #[test]
-fn an_empty_nonce_is_nobodys() {
+fn an_empty_nonce_matches_no_agent() {
     let mut cluster = cluster();
     cluster.reregister("x-S5", TOTAL, &[]);
     let mut cluster = cluster.fail_over();
@@ -345,7 +349,7 @@ fn an_empty_nonce_is_nobodys() {
 }
 
 #[test]
-fn a_returning_agent_may_have_become_larger_or_smaller() {
+fn an_agent_may_reregister_with_more_or_fewer_resources() {
     let mut cluster = cluster().agent(TOTAL).framework("F").running("t", "cpus:1");
     let held = [(task("t", "cpus:1"), TaskState::Running)];
     for (total, free) in [("cpus:8;mem:1000", "cpus:7;mem:1000"), ("cpus:2", "cpus:1")] {
@@ -354,7 +358,7 @@ fn a_returning_agent_may_have_become_larger_or_smaller() {
     }
     let effects = cluster.reregister("m-S0", "cpus:0.5", &held);
     assert!(offers(&effects).is_empty(), "more is used than the agent has");
-    assert_eq!(cluster.the_task("t").state, TaskState::Running);
+    assert_eq!(cluster.get_task("t").state, TaskState::Running);
 }
 
 #[test]
@@ -371,9 +375,9 @@ fn a_timer_of_an_older_link_does_nothing() {
 }
 
 #[test]
-fn an_agent_that_makes_no_sense_on_return_leaves_the_one_known_as_it_was() {
+fn an_invalid_reregistration_leaves_the_known_agent_unchanged() {
     let mut cluster = cluster().agent(TOTAL).framework("F").running("t", "cpus:1");
-    let before = cluster.the_agent("m-S0");
+    let before = cluster.get_agent("m-S0");
     let mut nameless = description(5051, TOTAL);
     nameless.info.hostname.clear();
     let mut reserved = description(5051, TOTAL);
@@ -385,11 +389,11 @@ fn an_agent_that_makes_no_sense_on_return_leaves_the_one_known_as_it_was() {
         let link = cluster.open_link();
         let effects = cluster.first_frame(link, agent_frame::Body::Reregister(reregister));
         let [master_frame::Body::Refused(refused)] = frames(&effects)[..] else {
-            panic!("refused")
+            panic!("expected Refused")
         };
         assert_eq!(refused.reason(), refused::Reason::Invalid);
         assert!(effects.contains(&Effect::CloseLink { link }));
     }
-    assert!(std::sync::Arc::ptr_eq(&before, &cluster.the_agent("m-S0")));
-    assert_eq!(cluster.the_task("t").state, TaskState::Running);
+    assert!(std::sync::Arc::ptr_eq(&before, &cluster.get_agent("m-S0")));
+    assert_eq!(cluster.get_task("t").state, TaskState::Running);
 }

@@ -51,9 +51,9 @@ pub(crate) struct Details {
 }
 
 impl Details {
-    pub(super) fn add(&mut self, framework: &FrameworkId, what: Counted, count: usize) {
+    pub(super) fn add(&mut self, framework: &FrameworkId, counter: Counted, count: usize) {
         let counts = self.frameworks.entry(framework.clone()).or_default();
-        *Arc::make_mut(counts).entry(what).or_default() += count;
+        *Arc::make_mut(counts).entry(counter).or_default() += count;
     }
 
     /// Counts why a task has ended. Does nothing for a status that is not terminal or gives no reason.
@@ -80,7 +80,7 @@ impl Master {
                 ids.iter().filter_map(|id| offers.get(&model::OfferId::from(id.value.as_str())));
             known.filter(|offer| offer.framework == *framework).count()
         };
-        let mut add = |what, count| counters.details.add(framework, what, count);
+        let mut add = |counter, count| counters.details.add(framework, counter, count);
         add(Counted::Call(kind), 1);
         match (kind, &call.accept, &call.decline) {
             (call::Type::Accept, Some(accept), _) => {

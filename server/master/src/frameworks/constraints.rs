@@ -45,7 +45,7 @@ pub enum InvalidConstraints {
 
 #[derive(Debug, Clone)]
 struct Constraint {
-    of: Property,
+    property: Property,
     test: Test,
 }
 
@@ -116,14 +116,14 @@ fn groups(
         |problem: String| InvalidConstraints::Constraint { role: role.to_owned(), problem };
     let groups = constraints.groups.iter().map(|group| {
         let constraints = group.attribute_constraints.iter();
-        constraints.map(|one| Constraint::read(one).map_err(invalid)).collect()
+        constraints.map(|constraint| Constraint::read(constraint).map_err(invalid)).collect()
     });
     groups.collect()
 }
 
 impl Constraint {
     fn read(message: &pb::AttributeConstraint) -> Result<Self, String> {
-        let of = match &message.selector.selector {
+        let property = match &message.selector.selector {
             Some(Selector::AttributeName(name)) => Property::Attribute(name.clone()),
             Some(Selector::PseudoattributeType(number)) => {
                 match PseudoattributeType::try_from(*number) {
@@ -147,16 +147,18 @@ impl Constraint {
             Some(Predicate::NotExists(_)) => not(Test::Exists),
             Some(Predicate::TextEquals(text)) => Test::Equals(text.value.clone()),
             Some(Predicate::TextNotEquals(text)) => not(Test::Equals(text.value.clone())),
-            Some(Predicate::TextMatches(text)) => Test::Matches(whole(&text.regex)?),
-            Some(Predicate::TextNotMatches(text)) => not(Test::Matches(whole(&text.regex)?)),
+            Some(Predicate::TextMatches(text)) => Test::Matches(compile_anchored(&text.regex)?),
+            Some(Predicate::TextNotMatches(text)) => {
+                not(Test::Matches(compile_anchored(&text.regex)?))
+            }
             None => return Err("'predicate' is missing or unknown".to_owned()),
         };
-        Ok(Self { of, test })
+        Ok(Self { property, test })
     }
 
     fn holds(&self, agent: &AgentInfo) -> bool {
         let domain = agent.domain.as_ref().and_then(|domain| domain.fault_domain.as_ref());
-        let value = match &self.of {
+        let value = match &self.property {
             Property::Attribute(name) => {
                 let found = agent.attributes.iter().find(|attribute| attribute.name == *name);
                 found.map_or(Value::Missing, Value::of)
@@ -191,7 +193,7 @@ impl Test {
 }
 
 /// Compiles an expression that must match the whole text.
-fn whole(pattern: &str) -> Result<Regex, String> {
+fn compile_anchored(pattern: &str) -> Result<Regex, String> {
     let compile = |pattern: &str| RegexBuilder::new(pattern).size_limit(MAX_REGEX_BYTES).build();
     // Validate the pattern before anchoring it, because `a)(b` becomes valid once wrapped in parentheses.
     compile(pattern)
@@ -225,16 +227,16 @@ mod tests {
         read(json!({"web": {"groups": groups}})).unwrap().allow(&"web".into(), &agent())
     }
 
-    /// Returns a constraint on the attribute `of`, or on a pseudo-attribute if the name is in upper case.
-    fn one(of: &str, test: Json) -> Json {
-        let is_built_in = of.chars().all(|c| c.is_ascii_uppercase());
+    /// Returns a constraint on the attribute `name`, or on a pseudo-attribute if the name is in upper case.
+    fn constraint_on(name: &str, test: Json) -> Json {
+        let is_built_in = name.chars().all(|c| c.is_ascii_uppercase());
         let selector = if is_built_in { "pseudoattribute_type" } else { "attribute_name" };
-        json!({"selector": {selector: of}, "predicate": test})
+        json!({"selector": {selector: name}, "predicate": test})
     }
 
     #[test]
-    fn each_test_is_the_originals() {
-        for (of, test, expected) in [
+    fn predicates_behave_as_in_mesos() {
+        for (name, test, expected) in [
             ("rack", json!({"exists": {}}), true),
             ("rack", json!({"not_exists": {}}), false),
             ("none", json!({"not_exists": {}}), true),
@@ -251,14 +253,17 @@ mod tests {
             ("REGION", json!({"text_equals": {"value": "us"}}), false),
             ("ZONE", json!({"text_equals": {"value": "a"}}), true),
         ] {
-            let group = json!([{"attribute_constraints": [one(of, test.clone())]}]);
-            assert_eq!(allows(group), expected, "{of}: {test}");
+            let group = json!([{"attribute_constraints": [constraint_on(name, test.clone())]}]);
+            assert_eq!(allows(group), expected, "{name}: {test}");
         }
     }
 
     #[test]
-    fn one_group_has_to_hold_as_a_whole() {
-        let (yes, no) = (one("rack", json!({"exists": {}})), one("none", json!({"exists": {}})));
+    fn all_constraints_of_at_least_one_group_must_hold() {
+        let (yes, no) = (
+            constraint_on("rack", json!({"exists": {}})),
+            constraint_on("none", json!({"exists": {}})),
+        );
         let group = |constraints: Json| json!({"attribute_constraints": constraints});
         assert!(!allows(json!([group(json!([yes, no]))])));
         assert!(allows(json!([group(json!([yes, no])), group(json!([yes]))])));
@@ -267,15 +272,21 @@ mod tests {
     }
 
     #[test]
-    fn what_could_never_be_applied_is_refused() {
+    fn invalid_constraints_are_refused() {
         let refused = |constraints: Json| read(constraints).unwrap_err();
         assert!(refused(json!({"db": {"groups": []}})).contains("role 'db', which is not"));
         assert!(refused(json!({"web": {"groups": []}})).contains("have no groups"));
         assert!(refused(json!({"web": {"groups": [{}]}})).contains("a group without constraints"));
         for (constraint, problem) in [
-            (one("rack", json!({"text_matches": {"regex": "a)(b"}})), "'a)(b' cannot be used"),
-            (one("rack", json!({"text_matches": {"regex": "x{9999}{9}"}})), "cannot be used"),
-            (one("rack", json!({})), "'predicate' is missing"),
+            (
+                constraint_on("rack", json!({"text_matches": {"regex": "a)(b"}})),
+                "'a)(b' cannot be used",
+            ),
+            (
+                constraint_on("rack", json!({"text_matches": {"regex": "x{9999}{9}"}})),
+                "cannot be used",
+            ),
+            (constraint_on("rack", json!({})), "'predicate' is missing"),
             (json!({"selector": {}, "predicate": {"exists": {}}}), "'selector' has neither"),
         ] {
             let group = json!([{"attribute_constraints": [constraint]}]);

@@ -34,8 +34,8 @@ impl Master {
             self.refuse_stream(&stream, "Framework has been removed");
             return;
         }
-        let is_return = id.is_some();
-        let id = id.unwrap_or_else(|| self.mint_framework());
+        let has_id = id.is_some();
+        let id = id.unwrap_or_else(|| self.next_framework_id());
         info.id = Some(pb::FrameworkId { value: id.to_string() });
         let suppressed: BTreeSet<_> = suppressed_roles.into_iter().map(Role::from).collect();
         if let Some(old) = self.frameworks.get(&id) {
@@ -46,7 +46,7 @@ impl Master {
             self.counters.messages_reregister_framework += 1;
             self.resubscribe(&id, stream.clone(), info, constraints);
         } else {
-            if is_return {
+            if has_id {
                 self.counters.messages_reregister_framework += 1;
             } else {
                 self.counters.messages_register_framework += 1;
@@ -60,7 +60,7 @@ impl Master {
             self.frameworks.known.insert(id.clone(), Arc::new(framework));
             self.publish_framework_added(&id);
         }
-        self.welcome(&id, stream, &suppressed);
+        self.confirm_subscription(&id, stream, &suppressed);
     }
 
     /// Checks the `FrameworkInfo`, the suppressed roles and the offer constraints of a framework.
@@ -77,9 +77,9 @@ impl Master {
             .map_err(|problem| problem.to_string())
     }
 
-    fn mint_framework(&mut self) -> FrameworkId {
-        let id = format!("{}-{:04}", self.config.master.id, self.minted.frameworks);
-        self.minted.frameworks += 1;
+    fn next_framework_id(&mut self) -> FrameworkId {
+        let id = format!("{}-{:04}", self.config.master.id, self.id_counters.frameworks);
+        self.id_counters.frameworks += 1;
         FrameworkId::new(id)
     }
 
@@ -110,7 +110,12 @@ impl Master {
     }
 
     /// Stores the framework, then sends it SUBSCRIBED.
-    fn welcome(&mut self, id: &FrameworkId, stream: StreamId, suppressed: &BTreeSet<Role>) {
+    fn confirm_subscription(
+        &mut self,
+        id: &FrameworkId,
+        stream: StreamId,
+        suppressed: &BTreeSet<Role>,
+    ) {
         self.frameworks.by_stream.insert(stream.clone(), id.clone());
         let Some(framework) = self.frameworks.get(id).cloned() else { return };
         self.effects.push(Effect::Persist(framework.record(self.config.epoch.0).put()));
@@ -120,7 +125,7 @@ impl Master {
             master_info: Some(self.config.master.clone()),
         };
         self.send_event(&stream, events::subscribed(subscribed));
-        self.repeat_updates(id);
+        self.resend_updates(id);
         self.set_roles(&framework, suppressed);
         self.allocator.set_framework_active(id, true);
         self.review_all_later();

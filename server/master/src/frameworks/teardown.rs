@@ -18,13 +18,13 @@ use crate::update::{MasterStatus, events};
 impl Master {
     /// Removes a disconnected framework unless it has come back in time.
     pub(crate) fn failover_deadline(&mut self, id: &FrameworkId, since: Instant) {
-        let is_still_away = self.frameworks.get(id).is_some_and(|framework| {
+        let is_still_disconnected = self.frameworks.get(id).is_some_and(|framework| {
             matches!(
                 framework.connection,
                 Connection::Disconnected(at) | Connection::Recovered(at) if at == since
             )
         });
-        if is_still_away {
+        if is_still_disconnected {
             info!(framework.id = %id, "framework `{id}` did not reconnect within its failover time-out");
             self.remove_framework(id);
         }
@@ -92,7 +92,7 @@ impl Master {
     /// Adds frameworks that have tasks on an agent but are unknown to this leader.
     ///
     /// Their records are missing only if the registry was lost. Like Mesos, the master then trusts the agents.
-    pub(crate) fn remember_frameworks(&mut self, infos: &[FrameworkInfo]) {
+    pub(crate) fn restore_frameworks(&mut self, infos: &[FrameworkInfo]) {
         for info in infos {
             let Some(id) = info.id.as_ref().map(|id| FrameworkId::from(id.value.as_str())) else {
                 continue;

@@ -12,12 +12,12 @@ use crate::{Command, Effect, Reply, StreamId};
 
 const TOTAL: &str = "cpus:4;mem:1000;ports:[31000-31009]";
 
-fn known(name: &str) -> pb::FrameworkInfo {
+fn info_with_id(name: &str) -> pb::FrameworkInfo {
     let id = Some(pb::FrameworkId { value: "m-0000".into() });
     pb::FrameworkInfo { id, ..framework_info(name) }
 }
 
-fn of(r#type: call::Type) -> Call {
+fn call_of(r#type: call::Type) -> Call {
     Call { r#type: Some(r#type.into()), ..Call::default() }
 }
 
@@ -27,7 +27,7 @@ fn error_of(effects: &[Effect]) -> String {
 }
 
 #[test]
-fn a_framework_is_stored_before_it_hears_that_it_is_subscribed() {
+fn a_framework_is_persisted_before_subscribed_is_sent() {
     let mut cluster = cluster();
     let effects = cluster.subscribe(framework_info("F"));
     let sent = effects.iter().position(|e| matches!(e, Effect::SendEvent { .. })).unwrap();
@@ -40,7 +40,7 @@ fn a_framework_is_stored_before_it_hears_that_it_is_subscribed() {
 }
 
 #[test]
-fn a_new_framework_gets_everything_that_is_free() {
+fn a_new_framework_is_offered_the_free_resources() {
     let mut cluster = cluster().agent(TOTAL);
     let effects = cluster.subscribe(framework_info("F"));
     let offers = offers(&effects);
@@ -53,12 +53,12 @@ fn a_new_framework_gets_everything_that_is_free() {
 #[test]
 fn the_second_connection_of_a_framework_takes_over() {
     let mut cluster = cluster().agent(TOTAL).framework("F");
-    let effects = cluster.subscribe(known("F"));
+    let effects = cluster.subscribe(info_with_id("F"));
     assert_eq!(error_of(&effects), "Framework failed over");
     assert!(effects.contains(&Effect::CloseStream { stream: StreamId::new("stream-0") }));
     assert_eq!(offers(&effects).len(), 1, "its resources are offered again");
     cluster.close_stream(0);
-    assert!(cluster.the_framework().is_connected(), "closing the old stream has no effect");
+    assert!(cluster.get_framework().is_connected(), "closing the old stream has no effect");
 }
 
 #[test]
@@ -68,23 +68,23 @@ fn calls_need_the_current_stream() {
         Reply::Refused(refusal) => refusal.to_string(),
         Reply::Accepted | Reply::Done | Reply::Operations(_) => panic!("the call was accepted"),
     };
-    let revive = || of(call::Type::Revive);
+    let revive = || call_of(call::Type::Revive);
     let other = Some(StreamId::new("other"));
     assert_eq!(
-        refused(&cluster.call_by(other.clone(), "x", revive())),
+        refused(&cluster.call_as(other.clone(), "x", revive())),
         "Framework cannot be found"
     );
     assert_eq!(
-        refused(&cluster.call_by(None, "m-0000", revive())),
+        refused(&cluster.call_as(None, "m-0000", revive())),
         "All non-subscribe calls should include the 'Mesos-Stream-Id' header"
     );
     assert_eq!(
-        refused(&cluster.call_by(other.clone(), "m-0000", revive())),
+        refused(&cluster.call_as(other.clone(), "m-0000", revive())),
         "The stream ID 'other' included in this request didn't match the stream ID currently \
          associated with framework ID m-0000"
     );
     cluster.close_stream(0);
-    assert_eq!(refused(&cluster.call_by(other, "m-0000", revive())), "Framework is not subscribed");
+    assert_eq!(refused(&cluster.call_as(other, "m-0000", revive())), "Framework is not subscribed");
 }
 
 #[test]
@@ -93,18 +93,18 @@ fn a_disconnected_framework_loses_its_offers_and_keeps_its_tasks() {
     cluster.close_stream(0);
     assert!(cluster.master.offers.is_empty());
     cluster.wait(10);
-    assert_eq!(cluster.the_task("t").state, TaskState::Running);
-    let effects = cluster.subscribe(known("F"));
+    assert_eq!(cluster.get_task("t").state, TaskState::Running);
+    let effects = cluster.subscribe(info_with_id("F"));
     assert_eq!(
         sent_updates(&effects),
         ["TASK_RUNNING: "],
         "the update has not been acknowledged yet"
     );
-    assert_eq!(cluster.the_framework().tasks.len(), 1);
+    assert_eq!(cluster.get_framework().tasks.len(), 1);
 }
 
 #[test]
-fn a_framework_that_stays_away_is_removed_with_its_tasks() {
+fn a_framework_is_removed_with_its_tasks_after_its_failover_timeout() {
     let mut cluster = cluster().agent(TOTAL).framework("F").running("t", "cpus:1");
     cluster.close_stream(0);
     let link = crate::LinkId(0);
@@ -114,7 +114,7 @@ fn a_framework_that_stays_away_is_removed_with_its_tasks() {
     let shut_down =
         |frame: &&master_frame::Body| matches!(frame, master_frame::Body::ShutdownFramework(_));
     assert_eq!(frames(&effects).into_iter().filter(shut_down).count(), 1);
-    assert!(cluster.the_agent("m-S0").used.is_empty());
+    assert!(cluster.get_agent("m-S0").used.is_empty());
     let completed = &cluster.master.frameworks.completed[0];
     assert_eq!(completed.completed_tasks[0].state, TaskState::Killed);
     let last = completed.completed_tasks[0].statuses.last().unwrap();
@@ -123,7 +123,7 @@ fn a_framework_that_stays_away_is_removed_with_its_tasks() {
 }
 
 #[test]
-fn without_a_failover_timeout_a_disconnect_is_the_end() {
+fn a_framework_without_a_failover_timeout_is_removed_on_disconnect() {
     let mut cluster = cluster().agent(TOTAL);
     cluster.subscribe(pb::FrameworkInfo { failover_timeout: None, ..framework_info("F") });
     cluster.close_stream(0);
@@ -133,14 +133,14 @@ fn without_a_failover_timeout_a_disconnect_is_the_end() {
 #[test]
 fn a_removed_framework_cannot_come_back() {
     let mut cluster = cluster().framework("F");
-    let effects = cluster.call(of(call::Type::Teardown));
+    let effects = cluster.call(call_of(call::Type::Teardown));
     assert_eq!(reply(&effects), Reply::Accepted);
-    let effects = cluster.subscribe(known("F"));
+    let effects = cluster.subscribe(info_with_id("F"));
     assert_eq!(error_of(&effects), "Framework has been removed");
 }
 
 #[test]
-fn an_operator_ends_a_framework_by_its_id() {
+fn an_operator_tears_down_a_framework_by_id() {
     let mut cluster = cluster().framework("F");
     let teardown = |framework: &str| Command::Teardown {
         request: model::RequestId(9),
@@ -153,18 +153,18 @@ fn an_operator_ends_a_framework_by_its_id() {
 }
 
 #[test]
-fn an_agent_with_tasks_of_a_removed_framework_is_told_to_end_them() {
+fn a_returning_agent_is_told_to_shut_down_a_removed_framework() {
     let mut cluster = cluster().agent(TOTAL).framework("F").running("t", "cpus:1");
     cluster.close_link("m-S0");
-    cluster.call(of(call::Type::Teardown));
+    cluster.call(call_of(call::Type::Teardown));
     let held = [(task("t", "cpus:1"), TaskState::Running)];
     let effects = cluster.reregister("m-S0", TOTAL, &held);
     assert!(matches!(frames(&effects)[1], master_frame::Body::ShutdownFramework(_)));
-    assert!(cluster.the_agent("m-S0").tasks.is_empty());
+    assert!(cluster.get_agent("m-S0").tasks.is_empty());
 }
 
 #[test]
-fn a_bad_description_is_refused_with_an_error_event() {
+fn invalid_framework_info_is_refused_with_an_error_event() {
     let mut cluster = cluster();
     let effects = cluster
         .subscribe(pb::FrameworkInfo { failover_timeout: Some(-1.0), ..framework_info("F") });
@@ -174,28 +174,29 @@ fn a_bad_description_is_refused_with_an_error_event() {
 }
 
 #[test]
-fn the_user_of_a_framework_does_not_change_when_it_comes_back() {
+fn resubscribing_does_not_change_the_frameworks_user() {
     let mut cluster = cluster().framework("F");
-    let info = pb::FrameworkInfo { user: "nobody".into(), name: "G".into(), ..known("F") };
+    let info = pb::FrameworkInfo { user: "nobody".into(), name: "G".into(), ..info_with_id("F") };
     cluster.subscribe(info);
-    assert_eq!(cluster.the_framework().info.user, "root");
-    assert_eq!(cluster.the_framework().info.name, "G");
+    assert_eq!(cluster.get_framework().info.user, "root");
+    assert_eq!(cluster.get_framework().info.name, "G");
 }
 
 #[test]
 fn the_principal_of_a_framework_cannot_change() {
     let mut cluster = cluster().framework("F");
-    let info = pb::FrameworkInfo { principal: Some("other".into()), ..known("F") };
+    let info = pb::FrameworkInfo { principal: Some("other".into()), ..info_with_id("F") };
     let effects = cluster.subscribe(info);
     assert_eq!(error_of(&effects), "Changing framework's principal is not allowed.");
-    assert!(cluster.the_framework().is_connected());
+    assert!(cluster.get_framework().is_connected());
 }
 
 #[test]
-fn agents_learn_what_a_framework_says_about_itself_now() {
+fn updated_framework_info_is_sent_to_agents() {
     let mut cluster = cluster().agent(TOTAL).framework("F").running("t", "cpus:1");
-    let update = call::UpdateFramework { framework_info: known("new name"), ..Default::default() };
-    let call = Call { update_framework: Some(update), ..of(call::Type::UpdateFramework) };
+    let update =
+        call::UpdateFramework { framework_info: info_with_id("new name"), ..Default::default() };
+    let call = Call { update_framework: Some(update), ..call_of(call::Type::UpdateFramework) };
     let effects = cluster.call(call);
     assert_eq!(reply(&effects), Reply::Done);
     assert!(matches!(
@@ -207,9 +208,9 @@ fn agents_learn_what_a_framework_says_about_itself_now() {
 #[test]
 fn suppressing_and_reviving_turn_offers_off_and_on() {
     let mut cluster = cluster().framework("F");
-    cluster.call(of(call::Type::Suppress));
+    cluster.call(call_of(call::Type::Suppress));
     assert!(offers(&cluster.register(TOTAL)).is_empty());
-    assert_eq!(offers(&cluster.call(of(call::Type::Revive))).len(), 1);
+    assert_eq!(offers(&cluster.call(call_of(call::Type::Revive))).len(), 1);
 }
 
 #[test]
@@ -221,7 +222,7 @@ fn only_agents_that_meet_the_constraints_are_offered() {
                 "selector": {"pseudoattribute_type": "HOSTNAME"},
                 "predicate": {"text_equals": {"value": hostname}}}]}]}}});
         let offer_constraints = Some(serde_json::from_value(constraints).unwrap());
-        let framework_info = known("F");
+        let framework_info = info_with_id("F");
         Box::new(call::Subscribe { framework_info, offer_constraints, ..Default::default() })
     };
     let mut subscribed = |n: u8, subscribe: Box<call::Subscribe>| {
@@ -241,42 +242,42 @@ fn acknowledge(task: &str, n: u8) -> Call {
         task_id: pb::TaskId { value: task.into() },
         uuid: uuid(n),
     };
-    Call { acknowledge: Some(acknowledge), ..of(call::Type::Acknowledge) }
+    Call { acknowledge: Some(acknowledge), ..call_of(call::Type::Acknowledge) }
 }
 
 #[test]
-fn updates_that_a_framework_missed_are_sent_again_when_it_is_back() {
+fn missed_updates_are_resent_when_a_framework_resubscribes() {
     let mut cluster = cluster().agent(TOTAL).framework("F").running("t", "cpus:1");
     cluster.call(acknowledge("t", 1));
     cluster.close_stream(0);
     cluster.update("m-S0", "t", TaskState::Finished, 2);
-    let effects = cluster.subscribe(known("F"));
+    let effects = cluster.subscribe(info_with_id("F"));
     assert!(events(&effects)[0].subscribed.is_some(), "SUBSCRIBED comes first");
     let statuses = updates(&effects);
     assert_eq!(statuses.len(), 1, "acknowledged updates are not repeated");
     assert_eq!((statuses[0].state, statuses[0].uuid.clone()), (2, Some(uuid(2))));
     assert_eq!(statuses[0].data.as_deref(), Some(&b"inspect"[..]));
     cluster.call(acknowledge("t", 2));
-    assert!(updates(&cluster.subscribe(known("F"))).is_empty());
-    assert!(cluster.the_framework().completed_tasks[0].pending.is_none());
+    assert!(updates(&cluster.subscribe(info_with_id("F"))).is_empty());
+    assert!(cluster.get_framework().completed_tasks[0].pending.is_none());
 }
 
 #[test]
 fn an_update_sent_to_a_stream_that_broke_is_sent_again() {
     let mut cluster = cluster().agent(TOTAL).framework("F").running("t", "cpus:1");
-    let effects = cluster.subscribe(known("F"));
+    let effects = cluster.subscribe(info_with_id("F"));
     assert_eq!(updates(&effects)[0].uuid, Some(uuid(1)));
     cluster.call(acknowledge("t", 9));
-    let effects = cluster.subscribe(known("F"));
+    let effects = cluster.subscribe(info_with_id("F"));
     assert_eq!(updates(&effects).len(), 1, "an acknowledgement of another update has no effect");
 }
 
 #[test]
-fn the_time_to_come_back_begins_anew_with_each_disconnect() {
+fn the_failover_timeout_restarts_with_each_disconnect() {
     let mut cluster = cluster().framework("F");
     cluster.close_stream(0);
     cluster.wait(90);
-    cluster.subscribe(known("F"));
+    cluster.subscribe(info_with_id("F"));
     cluster.close_stream(1);
     cluster.wait(90); // 180 s after the first disconnect, 90 s after the second; the time-out is 100 s.
     assert!(cluster.master.frameworks.get(&"m-0000".into()).is_some());
@@ -285,7 +286,7 @@ fn the_time_to_come_back_begins_anew_with_each_disconnect() {
 }
 
 #[test]
-fn only_so_many_ended_frameworks_are_remembered() {
+fn the_number_of_completed_frameworks_is_capped() {
     let mut cluster = cluster();
     std::sync::Arc::make_mut(&mut cluster.master.config).max_completed_frameworks = 2;
     for n in 0..4 {
@@ -299,38 +300,38 @@ fn only_so_many_ended_frameworks_are_remembered() {
 }
 
 #[test]
-fn a_refused_change_of_a_framework_changes_nothing() {
+fn a_refused_framework_update_changes_nothing() {
     let mut cluster = cluster().framework("F");
-    let before = cluster.the_framework();
+    let before = cluster.get_framework();
     for (framework_info, field) in [
-        (pb::FrameworkInfo { user: "x".into(), ..known("G") }, "user"),
-        (pb::FrameworkInfo { checkpoint: Some(false), ..known("G") }, "checkpoint"),
-        (pb::FrameworkInfo { principal: Some("x".into()), ..known("G") }, "principal"),
+        (pb::FrameworkInfo { user: "x".into(), ..info_with_id("G") }, "user"),
+        (pb::FrameworkInfo { checkpoint: Some(false), ..info_with_id("G") }, "checkpoint"),
+        (pb::FrameworkInfo { principal: Some("x".into()), ..info_with_id("G") }, "principal"),
     ] {
         let update = call::UpdateFramework { framework_info, ..Default::default() };
-        let call = Call { update_framework: Some(update), ..of(call::Type::UpdateFramework) };
+        let call = Call { update_framework: Some(update), ..call_of(call::Type::UpdateFramework) };
         let problem = format!("Updating 'FrameworkInfo.{field}' is unsupported");
         assert_eq!(reply(&cluster.call(call)), Reply::Refused(Refusal::Invalid(problem)));
     }
-    assert!(std::sync::Arc::ptr_eq(&before, &cluster.the_framework()));
+    assert!(std::sync::Arc::ptr_eq(&before, &cluster.get_framework()));
 }
 
 #[test]
-fn a_role_given_up_takes_its_offers_along() {
+fn removing_a_role_rescinds_its_offers() {
     let capability = pb::framework_info::Capability {
         r#type: Some(pb::framework_info::capability::Type::MultiRole.into()),
     };
-    let with = |roles: &[&str]| pb::FrameworkInfo {
+    let with_roles = |roles: &[&str]| pb::FrameworkInfo {
         roles: roles.iter().map(|role| (*role).to_owned()).collect(),
         capabilities: vec![capability],
-        ..known("F")
+        ..info_with_id("F")
     };
     let mut cluster = cluster().agent(TOTAL);
-    cluster.subscribe(pb::FrameworkInfo { id: None, ..with(&["a"]) });
+    cluster.subscribe(pb::FrameworkInfo { id: None, ..with_roles(&["a"]) });
     let offer = cluster.offer_on("m-S0");
-    let update = call::UpdateFramework { framework_info: with(&["b"]), ..Default::default() };
-    let effects =
-        cluster.call(Call { update_framework: Some(update), ..of(call::Type::UpdateFramework) });
+    let update = call::UpdateFramework { framework_info: with_roles(&["b"]), ..Default::default() };
+    let effects = cluster
+        .call(Call { update_framework: Some(update), ..call_of(call::Type::UpdateFramework) });
     let rescinded: Vec<_> =
         events(&effects).into_iter().filter_map(|e| e.rescind.as_ref()).collect();
     assert_eq!(rescinded[0].offer_id.value, offer.as_str());

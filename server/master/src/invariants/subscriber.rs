@@ -86,21 +86,21 @@ proptest! {
 
     #[test]
     fn subscribed_plus_events_equals_get_state(steps in steps(), start in 0usize..15) {
-        let mut play = Play { cluster: cluster(), held: BTreeMap::new(), launched: 0 };
+        let mut harness = Harness { cluster: cluster(), held: BTreeMap::new(), launched: 0 };
         let mut mirror = Mirror::default();
         for (n, step) in steps.iter().enumerate() {
-            play.step(step);
+            harness.step(step);
             if n < start {
                 continue;
             }
             // Subscribe at the start, and again after a failover, because a new leader has no subscribers.
-            if play.cluster.master.subscribers.is_empty() {
-                play.cluster.apply(Command::AddSubscriber { stream: StreamId::new("operator") });
+            if harness.cluster.master.subscribers.is_empty() {
+                harness.cluster.apply(Command::AddSubscriber { stream: StreamId::new("operator") });
             }
-            for change in play.cluster.published.drain(..) {
+            for change in harness.cluster.published.drain(..) {
                 mirror.apply(v1::event(&change));
             }
-            let expected = Mirror::of(v1::state(&play.cluster.master.snapshot()));
+            let expected = Mirror::of(v1::state(&harness.cluster.master.snapshot()));
             prop_assert_eq!(&mirror, &expected, "after {:?}", step);
         }
     }

@@ -27,7 +27,7 @@ struct Accepted {
     agent: AgentId,
     role: Role,
     /// Resources that no task has taken yet.
-    rest: Resources,
+    remaining: Resources,
 }
 
 impl Accepted {
@@ -53,17 +53,17 @@ impl Master {
                 return;
             }
         };
-        let offered = accepted.rest.clone();
+        let offered = accepted.remaining.clone();
         for operation in accept.operations {
             self.operate(&mut accepted, operation, allowed_users);
         }
         let mut refuse = refusal_of(accept.filters.as_ref());
-        let (share, rest) = (accepted.share(), &accepted.rest);
-        if *rest == offered {
+        let (share, remaining) = (accepted.share(), &accepted.remaining);
+        if *remaining == offered {
             refuse = self.filter_for_unused_offer(refuse);
         }
-        if !rest.is_empty() {
-            self.allocator.release(self.now, &share, &accepted.agent, rest, Some(refuse));
+        if !remaining.is_empty() {
+            self.allocator.release(self.now, &share, &accepted.agent, remaining, Some(refuse));
         }
     }
 
@@ -105,7 +105,7 @@ impl Master {
                 framework: framework.clone(),
                 agent: offer.agent.clone(),
                 role: offer.role.clone(),
-                rest: Resources::new(),
+                remaining: Resources::new(),
             });
             if accepted.agent != offer.agent {
                 return Err(format!(
@@ -117,8 +117,8 @@ impl Master {
             if accepted.role != offer.role {
                 return Err("Aggregated offers must be allocated to the same role".to_owned());
             }
-            let sum = accepted.rest.checked_add(&offer.resources);
-            accepted.rest =
+            let sum = accepted.remaining.checked_add(&offer.resources);
+            accepted.remaining =
                 sum.ok_or_else(|| format!("Offer {id} cannot be added to the other offers"))?;
         }
         accepted.ok_or_else(|| "No offers specified".to_owned())
@@ -127,11 +127,11 @@ impl Master {
     /// Refuses the whole ACCEPT call, sending a status update for each task and for each operation that has an id.
     fn refuse_operations(&mut self, id: &FrameworkId, accept: &call::Accept, problem: &str) {
         for operation in &accept.operations {
-            let tasks = launched(operation);
+            let tasks = tasks_of(operation);
             for task in tasks {
                 let message = format!("Task launched with invalid offers: {problem}");
                 let dropped = MasterStatus::new(TaskState::Dropped, Reason::InvalidOffers, message);
-                self.answer_launch(id, task, dropped);
+                self.reject_launch(id, task, dropped);
             }
             if tasks.is_empty() {
                 self.refuse_operation(
@@ -143,14 +143,19 @@ impl Master {
         }
     }
 
-    fn refuse_operation(&mut self, id: &FrameworkId, operation: &pb::offer::Operation, why: &str) {
-        warn!(framework.id = %id, "refused an operation of framework `{id}`: {why}");
+    fn refuse_operation(
+        &mut self,
+        id: &FrameworkId,
+        operation: &pb::offer::Operation,
+        message: &str,
+    ) {
+        warn!(framework.id = %id, "refused an operation of framework `{id}`: {message}");
         let stream = self.frameworks.get(id).and_then(|framework| framework.stream().cloned());
         if let (Some(operation_id), Some(stream)) = (operation.id.clone(), stream) {
             let status = pb::OperationStatus {
                 operation_id: Some(operation_id),
                 state: OperationState::OperationError.into(),
-                message: Some(why.to_owned()),
+                message: Some(message.to_owned()),
                 ..pb::OperationStatus::default()
             };
             self.send_event(&stream, events::operation(status));
@@ -171,16 +176,16 @@ impl Master {
                 }
             }
             Ok(operation::Type::LaunchGroup) => {
-                for task in launched(&operation) {
+                for task in tasks_of(&operation) {
                     let message = "Task groups are not supported";
                     let error =
                         MasterStatus::new(TaskState::Error, Reason::TaskGroupInvalid, message);
-                    self.answer_launch(&accepted.framework, task, error);
+                    self.reject_launch(&accepted.framework, task, error);
                 }
             }
             Ok(other) => {
-                let why = format!("Operation {} is not supported", other.as_str_name());
-                self.refuse_operation(&accepted.framework, &operation, &why);
+                let message = format!("Operation {} is not supported", other.as_str_name());
+                self.refuse_operation(&accepted.framework, &operation, &message);
             }
             Err(_) => self.refuse_operation(&accepted.framework, &operation, "Unknown operation"),
         }
@@ -202,7 +207,7 @@ impl Master {
                 Reason::TaskUnauthorized,
                 format!("Not authorized to launch as user '{user}'"),
             )),
-            None => validation::task(&info, &framework, &accepted.agent, &accepted.rest)
+            None => validation::task(&info, &framework, &accepted.agent, &accepted.remaining)
                 .map_err(|problem| (Reason::TaskInvalid, problem.to_string())),
         };
         let resources = match checked {
@@ -210,7 +215,7 @@ impl Master {
             Err((reason, message)) => {
                 warn!(task.id = %info.task_id.value, "refused task `{}`: {message}", info.task_id.value);
                 let error = MasterStatus::new(TaskState::Error, reason, message);
-                self.answer_launch(&accepted.framework, &info, error);
+                self.reject_launch(&accepted.framework, &info, error);
                 return;
             }
         };
@@ -221,17 +226,18 @@ impl Master {
         else {
             let message = "Agent disconnected";
             let dropped = MasterStatus::new(TaskState::Dropped, Reason::AgentDisconnected, message);
-            self.answer_launch(&accepted.framework, &info, dropped);
+            self.reject_launch(&accepted.framework, &info, dropped);
             return;
         };
         allocate_to(&mut info.resources, &accepted.role);
         info.require_secret_support();
-        let kept = info.without_secret_values();
-        let task = Task::launched(&kept, &framework.id, &accepted.agent, &accepted.role, resources);
-        accepted.rest = accepted.rest.checked_sub(&task.resources).unwrap_or_default();
+        let redacted = info.without_secret_values();
+        let task =
+            Task::launched(&redacted, &framework.id, &accepted.agent, &accepted.role, resources);
+        accepted.remaining = accepted.remaining.checked_sub(&task.resources).unwrap_or_default();
         info!(task.id = %task.id, agent.id = %task.agent, "launching task `{}`", task.id);
-        let launch_id = format!("{}-L{}", self.config.master.id, self.minted.launches);
-        self.minted.launches += 1;
+        let launch_id = format!("{}-L{}", self.config.master.id, self.id_counters.launches);
+        self.id_counters.launches += 1;
         if let Some(agent) = self.agents.get_mut(&accepted.agent) {
             agent.used = used;
             agent.tasks.insert((framework.id.clone(), task.id.clone()));
@@ -249,7 +255,7 @@ impl Master {
     }
 
     /// Sends the framework the final status of a task that was never launched.
-    fn answer_launch(&mut self, id: &FrameworkId, info: &TaskInfo, status: MasterStatus) {
+    fn reject_launch(&mut self, id: &FrameworkId, info: &TaskInfo, status: MasterStatus) {
         let Some(framework) = self.frameworks.get(id) else { return };
         let is_partition_aware = framework.capabilities.partition_aware;
         let Some(stream) = framework.stream().cloned() else { return };
@@ -265,7 +271,7 @@ impl Master {
 }
 
 /// Returns the tasks that an operation launches.
-fn launched(operation: &pb::offer::Operation) -> &[TaskInfo] {
+fn tasks_of(operation: &pb::offer::Operation) -> &[TaskInfo] {
     if let Some(launch) = &operation.launch {
         return &launch.task_infos;
     }

@@ -44,9 +44,9 @@ impl Master {
     }
 
     /// Returns the id for a new offer or inverse offer, and starts its time-out.
-    pub(crate) fn mint_offer(&mut self) -> OfferId {
-        let id = OfferId::new(format!("{}-O{}", self.config.master.id, self.minted.offers));
-        self.minted.offers += 1;
+    pub(crate) fn next_offer_id(&mut self) -> OfferId {
+        let id = OfferId::new(format!("{}-O{}", self.config.master.id, self.id_counters.offers));
+        self.id_counters.offers += 1;
         if let Some(timeout) = self.config.offer_timeout {
             self.arm(self.now + timeout, Timer::OfferDeadline { offer: id.clone() });
         }
@@ -54,7 +54,7 @@ impl Master {
     }
 
     fn make_offer(&mut self, grant: &Grant) -> Option<pb::Offer> {
-        let id = self.mint_offer();
+        let id = self.next_offer_id();
         let framework = self.frameworks.get(&grant.share.framework)?;
         let agent = self.agents.get(&grant.agent)?;
         if !framework.is_connected() || !agent.is_connected() {
@@ -66,7 +66,7 @@ impl Master {
             agent: agent.id.clone(),
             role: grant.share.role.clone(),
             resources: grant.resources.clone(),
-            made_at: self.wall,
+            created_at: self.wall,
         };
         let unavailability = self.notices.windows.get(&agent.id).copied();
         let message = pb::Offer { unavailability, ..message(&offer, framework, agent) };

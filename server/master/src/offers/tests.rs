@@ -10,11 +10,11 @@ use crate::{Effect, LinkId};
 
 const TOTAL: &str = "cpus:4;mem:1000";
 
-fn of(r#type: call::Type) -> Call {
+fn call_of(r#type: call::Type) -> Call {
     Call { r#type: Some(r#type.into()), ..Call::default() }
 }
 
-fn with(r#type: capability::Type, roles: &[&str]) -> pb::FrameworkInfo {
+fn info_with(r#type: capability::Type, roles: &[&str]) -> pb::FrameworkInfo {
     let capability = Capability { r#type: Some(r#type.into()) };
     let mut info = framework_info("F");
     info.capabilities.push(capability);
@@ -27,10 +27,10 @@ fn decline(cluster: &mut Cluster, offer: &model::OfferId, seconds: f64) -> Vec<E
         offer_ids: vec![pb::OfferId { value: offer.to_string() }],
         filters: Some(pb::Filters { refuse_seconds: Some(seconds) }),
     };
-    cluster.call(Call { decline: Some(decline), ..of(call::Type::Decline) })
+    cluster.call(Call { decline: Some(decline), ..call_of(call::Type::Decline) })
 }
 
-fn accepting(offer: &model::OfferId, tasks: &[pb::TaskInfo]) -> Call {
+fn accept_call(offer: &model::OfferId, tasks: &[pb::TaskInfo]) -> Call {
     let launch = pb::offer::operation::Launch { task_infos: tasks.to_vec() };
     let operation = pb::offer::Operation {
         r#type: Some(pb::offer::operation::Type::Launch.into()),
@@ -42,12 +42,12 @@ fn accepting(offer: &model::OfferId, tasks: &[pb::TaskInfo]) -> Call {
         operations: vec![operation],
         filters: Some(pb::Filters { refuse_seconds: Some(0.0) }),
     };
-    Call { accept: Some(accept), ..of(call::Type::Accept) }
+    Call { accept: Some(accept), ..call_of(call::Type::Accept) }
 }
 
 /// Accepts an offer without filtering the unused resources.
 fn accept(cluster: &mut Cluster, offer: &model::OfferId, tasks: &[pb::TaskInfo]) -> Vec<Effect> {
-    cluster.call(accepting(offer, tasks))
+    cluster.call(accept_call(offer, tasks))
 }
 
 fn role_of(offer: &pb::Offer) -> &str {
@@ -55,15 +55,15 @@ fn role_of(offer: &pb::Offer) -> &str {
 }
 
 #[test]
-fn equal_frameworks_get_equally_many_agents() {
+fn equal_frameworks_get_the_same_number_of_agents() {
     let mut cluster = cluster().framework("F").framework("G");
     for _ in 0..6 {
         cluster.register(TOTAL);
     }
-    let of = |id: &str| {
+    let count = |id: &str| {
         cluster.master.offers.values().filter(|offer| offer.framework.as_str() == id).count()
     };
-    assert_eq!((of("m-0000"), of("m-0001")), (3, 3));
+    assert_eq!((count("m-0000"), count("m-0001")), (3, 3));
 }
 
 #[test]
@@ -76,7 +76,7 @@ fn a_framework_gets_the_offers_of_a_cycle_in_one_event() {
 }
 
 #[test]
-fn the_65th_agent_is_offered_when_one_of_the_first_is_answered() {
+fn the_65th_agent_is_offered_once_an_earlier_offer_is_answered() {
     let mut cluster = cluster().framework("F");
     for _ in 0..65 {
         cluster.register(TOTAL);
@@ -88,17 +88,17 @@ fn the_65th_agent_is_offered_when_one_of_the_first_is_answered() {
 }
 
 #[test]
-fn agents_with_gpus_are_kept_for_frameworks_that_use_them() {
+fn gpu_agents_are_offered_only_to_gpu_frameworks() {
     let mut cluster = cluster().agent("cpus:4;gpus:1").framework("F");
     assert!(cluster.master.offers.is_empty());
-    let effects = cluster.subscribe(with(capability::Type::GpuResources, &[]));
+    let effects = cluster.subscribe(info_with(capability::Type::GpuResources, &[]));
     assert_eq!(offered(&effects), resources("cpus:4;gpus:1"));
 }
 
 #[test]
-fn a_framework_of_several_roles_is_offered_each_agent_in_one_of_them() {
+fn a_multi_role_framework_is_offered_each_agent_in_one_role() {
     let mut cluster = cluster().agent(TOTAL).agent(TOTAL);
-    let effects = cluster.subscribe(with(capability::Type::MultiRole, &["a", "b"]));
+    let effects = cluster.subscribe(info_with(capability::Type::MultiRole, &["a", "b"]));
     let mut roles: Vec<_> = offers(&effects).into_iter().map(role_of).collect();
     roles.sort_unstable();
     assert_eq!(roles, ["a", "b"]);
@@ -107,30 +107,30 @@ fn a_framework_of_several_roles_is_offered_each_agent_in_one_of_them() {
 #[test]
 fn a_suppressed_role_is_not_offered_until_it_is_revived() {
     let mut cluster = cluster();
-    cluster.subscribe(with(capability::Type::MultiRole, &["a", "b"]));
+    cluster.subscribe(info_with(capability::Type::MultiRole, &["a", "b"]));
     let suppress = call::Suppress { roles: vec!["a".into()] };
-    cluster.call(Call { suppress: Some(suppress), ..of(call::Type::Suppress) });
+    cluster.call(Call { suppress: Some(suppress), ..call_of(call::Type::Suppress) });
     for _ in 0..2 {
         assert_eq!(role_of(offers(&cluster.register(TOTAL))[0]), "b");
     }
     let suppress = call::Suppress { roles: vec!["b".into()] };
-    cluster.call(Call { suppress: Some(suppress), ..of(call::Type::Suppress) });
+    cluster.call(Call { suppress: Some(suppress), ..call_of(call::Type::Suppress) });
     assert!(offers(&cluster.register(TOTAL)).is_empty());
     let revive = call::Revive { roles: vec!["a".into()] };
-    let effects = cluster.call(Call { revive: Some(revive), ..of(call::Type::Revive) });
+    let effects = cluster.call(Call { revive: Some(revive), ..call_of(call::Type::Revive) });
     assert_eq!(role_of(offers(&effects)[0]), "a");
 }
 
 #[test]
-fn reviving_ends_filters() {
+fn reviving_clears_filters() {
     let mut cluster = cluster().agent(TOTAL).framework("F");
     let offer = cluster.offer_on("m-S0");
     assert!(offers(&decline(&mut cluster, &offer, 1e9)).is_empty());
-    assert_eq!(offers(&cluster.call(of(call::Type::Revive))).len(), 1);
+    assert_eq!(offers(&cluster.call(call_of(call::Type::Revive))).len(), 1);
 }
 
 #[test]
-fn an_untouched_offer_comes_back_with_the_next_cycle_whatever_the_filter() {
+fn an_unused_offer_waits_one_interval_even_with_a_zero_filter() {
     let mut cluster = cluster().agent(TOTAL).framework("F");
     let offer = cluster.offer_on("m-S0");
     assert!(offers(&decline(&mut cluster, &offer, 0.0)).is_empty());
@@ -144,7 +144,7 @@ fn an_untouched_offer_comes_back_with_the_next_cycle_whatever_the_filter() {
 }
 
 #[test]
-fn what_is_left_of_an_offer_that_was_used_comes_back_at_once() {
+fn the_remainder_of_a_used_offer_is_offered_again_immediately() {
     let mut cluster = cluster().agent(TOTAL).framework("F");
     let offer = cluster.offer_on("m-S0");
     let effects = accept(&mut cluster, &offer, &[task("t", "cpus:1")]);
@@ -156,14 +156,14 @@ fn reserved_resources_are_offered_and_used_under_their_role_only() {
     let total = "cpus:4;mem:1000;cpus(web):2;mem(web):500";
     let mut cluster = cluster().agent(total).framework("F");
     assert_eq!(cluster.master.offers.values().next().unwrap().resources, resources(TOTAL));
-    let effects = cluster.subscribe(with(capability::Type::MultiRole, &["web/front"]));
+    let effects = cluster.subscribe(info_with(capability::Type::MultiRole, &["web/front"]));
     let offer = offers(&effects)[0].clone();
     assert_eq!(offered(&effects), resources("cpus(web):2;mem(web):500"));
     assert!(offer.resources.iter().all(|resource| resource.role() == "web"));
     let stream = cluster.master.frameworks.get(&"m-0001".into()).unwrap().stream().cloned();
     let mut launch = |id: &str, wanted: &str| {
-        let call = accepting(&offer.id.value.as_str().into(), &[task(id, wanted)]);
-        cluster.call_by(stream.clone(), "m-0001", call)
+        let call = accept_call(&offer.id.value.as_str().into(), &[task(id, wanted)]);
+        cluster.call_as(stream.clone(), "m-0001", call)
     };
     let effects = launch("t", "cpus(web):1;mem(web):100");
     assert_eq!(
@@ -171,7 +171,7 @@ fn reserved_resources_are_offered_and_used_under_their_role_only() {
         resources("cpus(web):1;mem(web):400"),
         "the rest of the reservation is offered to the role again"
     );
-    let agent = cluster.the_agent("m-S0");
+    let agent = cluster.get_agent("m-S0");
     assert_eq!(agent.used, resources("cpus(web):1;mem(web):100"));
     let offer = cluster.master.offers.values().find(|offer| offer.role.as_str() == "*");
     let offer = offer.unwrap().id.clone();
@@ -183,7 +183,7 @@ fn reserved_resources_are_offered_and_used_under_their_role_only() {
 }
 
 #[test]
-fn what_one_framework_refuses_the_other_gets() {
+fn declined_resources_go_to_another_framework() {
     let mut cluster = cluster().agent(TOTAL).framework("F").framework("G");
     let offer = cluster.offer_on("m-S0");
     decline(&mut cluster, &offer, 60.0);
@@ -192,17 +192,20 @@ fn what_one_framework_refuses_the_other_gets() {
 }
 
 #[test]
-fn an_agent_is_not_offered_while_it_is_away() {
+fn a_disconnected_agent_is_not_offered() {
     let mut cluster = cluster().agent(TOTAL).framework("F");
     let offer = cluster.offer_on("m-S0");
     decline(&mut cluster, &offer, 3.0);
     cluster.close_link("m-S0");
-    assert!(offers(&cluster.wait(10)).is_empty(), "the filter has expired, but the agent is away");
+    assert!(
+        offers(&cluster.wait(10)).is_empty(),
+        "the filter has expired, but the agent is disconnected"
+    );
     assert_eq!(offers(&cluster.reregister("m-S0", TOTAL, &[])).len(), 1);
 }
 
 #[test]
-fn an_accepted_offer_without_operations_is_a_refusal() {
+fn accepting_an_offer_without_operations_declines_it() {
     let mut cluster = cluster().agent(TOTAL).framework("F");
     let offer = cluster.offer_on("m-S0");
     assert!(offers(&cluster.accept(&[offer], &[])).is_empty());
@@ -216,7 +219,7 @@ fn an_accepted_offer_without_operations_is_a_refusal() {
 }
 
 #[test]
-fn what_a_task_used_is_offered_beside_the_rest() {
+fn resources_of_an_ended_task_are_sent_in_an_additional_offer() {
     let mut cluster = cluster().agent(TOTAL).framework("F").running("t", "cpus:3;mem:900");
     cluster.wait_with_pongs(LinkId(0), 6);
     let rest = cluster.offer_on("m-S0");
@@ -226,14 +229,14 @@ fn what_a_task_used_is_offered_beside_the_rest() {
 }
 
 #[test]
-fn a_call_that_names_an_offer_twice_is_void_as_a_whole() {
+fn an_accept_with_duplicate_offers_or_no_offers_launches_nothing() {
     let mut cluster = cluster().agent(TOTAL).framework("F");
     let offer = cluster.offer_on("m-S0");
     let effects = cluster.accept(&[offer.clone(), offer], &[task("t", "cpus:1")]);
     assert!(sent_updates(&effects)[0].contains("Duplicate offer m-O0 in offer list"));
     let effects = cluster.accept(&[], &[task("t", "cpus:1")]);
     assert!(sent_updates(&effects)[0].contains("No offers specified"));
-    assert!(cluster.the_framework().tasks.is_empty());
+    assert!(cluster.get_framework().tasks.is_empty());
 }
 
 #[test]
@@ -255,7 +258,7 @@ fn a_task_group_is_an_error_for_each_of_its_tasks() {
         operations: vec![operation],
         filters: Some(pb::Filters { refuse_seconds: Some(0.0) }),
     };
-    let effects = cluster.call(Call { accept: Some(accept), ..of(call::Type::Accept) });
+    let effects = cluster.call(Call { accept: Some(accept), ..call_of(call::Type::Accept) });
     assert_eq!(sent_updates(&effects), ["TASK_ERROR: Task groups are not supported"; 2]);
     assert_eq!(offered(&cluster.wait(1)), resources(TOTAL), "all resources are offered again");
 }

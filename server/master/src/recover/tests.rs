@@ -16,9 +16,9 @@ fn failed_over() -> Cluster {
 }
 
 #[test]
-fn frameworks_and_agents_are_known_again_from_their_records() {
+fn frameworks_and_agents_are_recovered_from_their_records() {
     let cluster = failed_over();
-    let framework = cluster.the_framework();
+    let framework = cluster.get_framework();
     assert!(matches!(framework.connection, Connection::Recovered(_)));
     assert_eq!(framework.info.name, "F");
     let snapshot = cluster.master.snapshot();
@@ -27,14 +27,14 @@ fn frameworks_and_agents_are_known_again_from_their_records() {
 }
 
 #[test]
-fn a_returning_agent_brings_its_tasks_and_the_rest_is_offered() {
+fn a_returning_agent_reports_its_tasks_and_its_free_resources_are_offered() {
     let mut cluster = failed_over();
     cluster.resubscribe();
     let held = [(task("t", "cpus:1"), TaskState::Running)];
     let effects = cluster.reregister("m-S0", TOTAL, &held);
     assert!(sent_updates(&effects).is_empty());
-    assert_eq!(cluster.the_task("t").state, TaskState::Running);
-    assert_eq!(cluster.the_agent("m-S0").used, resources("cpus:1"));
+    assert_eq!(cluster.get_task("t").state, TaskState::Running);
+    assert_eq!(cluster.get_agent("m-S0").used, resources("cpus:1"));
     assert_eq!(offered(&effects), resources("cpus:3;mem:1000"));
 }
 
@@ -49,7 +49,7 @@ fn offers_carry_the_new_masters_id() {
 }
 
 #[test]
-fn an_agent_that_stays_away_for_a_minute_is_unreachable() {
+fn an_agent_that_does_not_reregister_within_a_minute_is_unreachable() {
     let mut cluster = failed_over();
     cluster.resubscribe();
     assert!(events(&cluster.wait(58)).iter().all(|event| event.failure.is_none()));
@@ -59,22 +59,22 @@ fn an_agent_that_stays_away_for_a_minute_is_unreachable() {
     let Record::Agent(record) =
         Record::read("/master/agents/m-S0", &cluster.records["/master/agents/m-S0"]).unwrap()
     else {
-        panic!("an agent's record")
+        panic!("expected an agent record")
     };
     assert!(matches!(record.admission, Admission::Unreachable(_)));
 }
 
 #[test]
-fn an_agent_that_returns_in_time_is_not_given_up() {
+fn an_agent_that_reregisters_in_time_stays_connected() {
     let mut cluster = failed_over();
     cluster.reregister("m-S0", TOTAL, &[]);
-    let link = cluster.the_agent("m-S0").link.unwrap();
+    let link = cluster.get_agent("m-S0").link.unwrap();
     cluster.wait_with_pongs(link, 70);
-    assert!(cluster.the_agent("m-S0").is_connected());
+    assert!(cluster.get_agent("m-S0").is_connected());
 }
 
 #[test]
-fn a_framework_without_a_failover_timeout_survives_the_change_of_the_leader() {
+fn a_framework_without_a_failover_timeout_gets_a_minute_after_a_leader_change() {
     let mut cluster = cluster();
     cluster.subscribe(pb::FrameworkInfo { failover_timeout: None, ..framework_info("F") });
     let mut cluster = cluster.fail_over();
@@ -85,24 +85,24 @@ fn a_framework_without_a_failover_timeout_survives_the_change_of_the_leader() {
 }
 
 #[test]
-fn agents_of_a_lost_registry_bring_their_frameworks_along() {
+fn frameworks_are_restored_from_agents_when_the_registry_is_lost() {
     let mut cluster = cluster();
     let held = [(task("t", "cpus:1"), TaskState::Running)];
     cluster.reregister("m-S0", TOTAL, &held);
-    assert!(cluster.the_framework().is_recovered());
-    assert_eq!(cluster.the_task("t").state, TaskState::Running);
+    assert!(cluster.get_framework().is_recovered());
+    assert_eq!(cluster.get_task("t").state, TaskState::Running);
     assert!(cluster.records.contains_key("/master/agents/m-S0"));
 }
 
 #[test]
-fn what_agents_of_a_lost_registry_brought_outlives_the_next_change_of_the_leader() {
+fn frameworks_restored_from_agents_survive_the_next_leader_change() {
     let mut cluster = cluster();
     let held = [(task("t", "cpus:1"), TaskState::Running)];
     cluster.reregister("m-S0", TOTAL, &held);
     let mut cluster = cluster.fail_over();
     let effects = cluster.reregister("m-S0", TOTAL, &held);
-    assert_eq!(frames(&effects).len(), 1, "the agent is not told to end its framework");
-    assert_eq!(cluster.the_task("t").state, TaskState::Running);
+    assert_eq!(frames(&effects).len(), 1, "the agent is not told to shut down the framework");
+    assert_eq!(cluster.get_task("t").state, TaskState::Running);
 }
 
 #[test]
@@ -114,7 +114,7 @@ fn unreadable_records_stop_the_recovery() {
 }
 
 #[test]
-fn a_framework_that_ended_before_does_not_come_back_with_an_agent() {
+fn a_removed_framework_is_not_restored_from_an_agents_report() {
     let mut cluster = cluster().agent(TOTAL).framework("F").running("t", "cpus:1");
     cluster.close_link("m-S0");
     let r#type = Some(pb::scheduler::call::Type::Teardown.into());
@@ -122,34 +122,36 @@ fn a_framework_that_ended_before_does_not_come_back_with_an_agent() {
     let mut cluster = cluster.fail_over();
     let effects = cluster.reregister("m-S0", TOTAL, &[(task("t", "cpus:1"), TaskState::Running)]);
     let is_shut_down = |frame: &&master_frame::Body| {
-        matches!(frame, master_frame::Body::ShutdownFramework(over)
-            if over.framework_id.value == "m-0000")
+        matches!(frame, master_frame::Body::ShutdownFramework(shutdown)
+            if shutdown.framework_id.value == "m-0000")
     };
     assert!(frames(&effects).iter().any(is_shut_down));
     assert!(cluster.master.frameworks.known.is_empty());
-    assert!(cluster.the_agent("m-S0").used.is_empty());
+    assert!(cluster.get_agent("m-S0").used.is_empty());
 }
 
 #[test]
-fn an_agent_that_the_operator_gave_up_stays_out_under_the_next_leader() {
+fn an_agent_marked_gone_is_refused_by_the_next_leader() {
     let mut cluster = cluster().agent(TOTAL).framework("F").running("t", "cpus:1");
     let Record::Agent(record) =
         Record::read("/master/agents/m-S0", &cluster.records["/master/agents/m-S0"]).unwrap()
     else {
-        panic!("an agent's record")
+        panic!("expected an agent record")
     };
     let admission = Admission::Gone(model::Timestamp::from_millis(5));
     let write = AgentRecord { admission, ..*record }.put();
     cluster.records.insert(write.path, write.value.unwrap());
     let mut cluster = cluster.fail_over();
     let effects = cluster.reregister("m-S0", TOTAL, &[(task("t", "cpus:1"), TaskState::Running)]);
-    let master_frame::Body::Refused(refused) = frames(&effects)[0] else { panic!("refused") };
+    let master_frame::Body::Refused(refused) = frames(&effects)[0] else {
+        panic!("expected Refused")
+    };
     assert_eq!(refused.reason(), wire::link::refused::Reason::AgentGone);
     assert!(cluster.master.agents.registered.is_empty());
 }
 
 #[test]
-fn an_unreachable_agent_is_still_so_under_the_next_leader_and_may_return() {
+fn an_agent_stays_unreachable_across_a_leader_change_and_may_return() {
     let mut cluster = cluster().agent(TOTAL).framework("F").running("t", "cpus:1");
     cluster.close_link("m-S0");
     cluster.wait(20);
@@ -162,7 +164,7 @@ fn an_unreachable_agent_is_still_so_under_the_next_leader_and_may_return() {
 }
 
 #[test]
-fn updates_that_come_before_the_framework_are_kept_for_it() {
+fn updates_are_kept_until_the_framework_resubscribes() {
     let mut cluster = failed_over();
     cluster.reregister("m-S0", TOTAL, &[(task("t", "cpus:1"), TaskState::Running)]);
     cluster.update("m-S0", "t", TaskState::Failed, 4);
@@ -182,9 +184,9 @@ fn calls_on_a_stream_of_the_earlier_leader_are_refused() {
             panic!("the call was accepted")
         }
     };
-    let effects = cluster.call_by(old.clone(), "m-0000", call());
+    let effects = cluster.call_as(old.clone(), "m-0000", call());
     assert_eq!(refusal(&effects), crate::Refusal::NotSubscribed);
     cluster.resubscribe();
-    let effects = cluster.call_by(old, "m-0000", call());
+    let effects = cluster.call_as(old, "m-0000", call());
     assert!(matches!(refusal(&effects), crate::Refusal::OtherStream { .. }));
 }

@@ -73,7 +73,7 @@ fn each_health_result_is_published_once() {
 }
 
 #[test]
-fn an_agent_leaves_after_its_tasks_and_returns_before_them() {
+fn an_agent_is_removed_after_its_tasks_and_added_before_them() {
     let mut cluster = watched();
     cluster.close_link("m-S0");
     cluster.wait(16);

@@ -129,22 +129,22 @@ impl Master {
         let Some(link) = agent.link else { return };
         self.send_drain(id);
         // Measured by the wall clock, so that a failover does not restart the time-out.
-        let passed = self.wall.as_millis().saturating_sub(drain.started_at.as_millis());
-        let passed = Duration::from_millis(u64::try_from(passed).unwrap_or(0));
-        let left = self.config.drain_timeout.saturating_sub(passed);
+        let elapsed = self.wall.as_millis().saturating_sub(drain.started_at.as_millis());
+        let elapsed = Duration::from_millis(u64::try_from(elapsed).unwrap_or(0));
+        let remaining = self.config.drain_timeout.saturating_sub(elapsed);
         let mut is_waiting = false;
         for (framework, task) in &agent.tasks {
             if self.frameworks.task(framework, task).is_none_or(|task| task.state.is_terminal()) {
                 continue;
             }
-            if !left.is_zero() && self.frameworks.moves_tasks(framework) {
+            if !remaining.is_zero() && self.frameworks.moves_tasks(framework) {
                 is_waiting = true;
             } else {
                 self.send_kill(link, framework, task, None);
             }
         }
         if is_waiting {
-            self.arm(self.now + left, Timer::DrainDeadline { link });
+            self.arm(self.now + remaining, Timer::DrainDeadline { link });
         }
     }
 
@@ -157,7 +157,7 @@ impl Master {
     }
 
     fn send_drain(&mut self, id: &AgentId) {
-        let agent = self.agents.get(id).filter(|agent| knows_drains(agent));
+        let agent = self.agents.get(id).filter(|agent| supports_draining(agent));
         let Some(link) = agent.and_then(|agent| agent.link) else { return };
         let drain = self.switches.drain(id);
         let update = UpdateDrain {
@@ -191,13 +191,13 @@ impl Master {
     ) -> Option<KillPolicy> {
         let limit = self.switches.drain(&task.agent).and_then(|drain| drain.max_grace_period);
         let Some(limit) = limit else { return policy };
-        if self.agents.get(&task.agent).is_some_and(|agent| knows_drains(agent)) {
+        if self.agents.get(&task.agent).is_some_and(|agent| supports_draining(agent)) {
             return policy;
         }
         let periods = [policy, task.description.kill_policy];
         let mut periods = periods.into_iter().filter_map(|policy| policy?.grace_period);
-        let wanted = periods.find(|period| period.nanoseconds >= 0).unwrap_or(limit);
-        let nanoseconds = wanted.nanoseconds.min(limit.nanoseconds);
+        let requested = periods.find(|period| period.nanoseconds >= 0).unwrap_or(limit);
+        let nanoseconds = requested.nanoseconds.min(limit.nanoseconds);
         Some(KillPolicy { grace_period: Some(pb::DurationInfo { nanoseconds }) })
     }
 
@@ -218,7 +218,7 @@ impl Master {
     }
 }
 
-fn knows_drains(agent: &Agent) -> bool {
+fn supports_draining(agent: &Agent) -> bool {
     let wanted = Some(i32::from(agent_info::capability::Type::AgentDraining));
     agent.description.capabilities.iter().any(|capability| capability.r#type == wanted)
 }

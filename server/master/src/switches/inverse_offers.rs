@@ -77,7 +77,7 @@ impl Master {
             }
             self.notices.answers.remove(&(agent.clone(), framework));
         }
-        for framework in self.frameworks_concerned(agent) {
+        for framework in self.affected_frameworks(agent) {
             let is_due = notices.get(&framework).is_none_or(|notice: &Notice| {
                 matches!(notice.state, State::FilteredUntil(end) if end <= self.now)
             });
@@ -106,25 +106,25 @@ impl Master {
         }
     }
 
-    fn frameworks_concerned(&self, id: &AgentId) -> BTreeSet<FrameworkId> {
-        let mut concerned = BTreeSet::new();
+    fn affected_frameworks(&self, id: &AgentId) -> BTreeSet<FrameworkId> {
+        let mut affected = BTreeSet::new();
         if let Some(agent) = self.agents.get(id) {
-            concerned.extend(agent.tasks.iter().map(|(framework, _)| framework.clone()));
+            affected.extend(agent.tasks.iter().map(|(framework, _)| framework.clone()));
             let offers = agent.offers.iter().filter_map(|offer| self.offers.get(offer));
-            concerned.extend(offers.map(|offer| offer.framework.clone()));
+            affected.extend(offers.map(|offer| offer.framework.clone()));
         }
         if self.draining_since(id).is_some() {
             // An agent's tasks are unknown until it re-registers, so notify every framework that moves its own tasks.
             let moving = self.frameworks.known.values().filter(|framework| framework.moves_tasks());
-            concerned.extend(moving.map(|framework| framework.id.clone()));
+            affected.extend(moving.map(|framework| framework.id.clone()));
         }
-        concerned
+        affected
     }
 
     fn send_inverse_offer(&mut self, agent: &AgentId, framework: &FrameworkId) -> Option<Notice> {
         let unavailability = self.unavailability_for(agent, framework)?;
         let stream = self.frameworks.get(framework)?.stream()?.clone();
-        let id = self.mint_offer();
+        let id = self.next_offer_id();
         let message = pb::InverseOffer {
             id: pb::OfferId { value: id.to_string() },
             url: self.agents.get(agent).map(|agent| agent.url()),

@@ -35,7 +35,7 @@ impl Cluster {
         effects
     }
 
-    fn switched(&mut self, switch: Switch) -> Vec<Effect> {
+    fn operate_ok(&mut self, switch: Switch) -> Vec<Effect> {
         let effects = self.operate(switch);
         assert_eq!(reply(&effects), Reply::Done);
         effects
@@ -50,12 +50,12 @@ impl Cluster {
         Arc::make_mut(&mut self.master.config)
     }
 
-    fn return_with_task(&mut self) -> Vec<Effect> {
+    fn reregister_with_task(&mut self) -> Vec<Effect> {
         self.reregister("m-S0", TOTAL, &[(task("t", "cpus:1"), TaskState::Running)])
     }
 
     /// Subscribes `m-0000` again, as a framework that moves its own tasks.
-    fn subscribe_mover(&mut self) -> Vec<Effect> {
+    fn subscribe_moving_tasks(&mut self) -> Vec<Effect> {
         let id = Some(pb::FrameworkId { value: "m-0000".into() });
         self.subscribe(pb::FrameworkInfo { id, labels: Some(moves_tasks()), ..framework_info("F") })
     }
@@ -109,15 +109,15 @@ pub(crate) fn answer(offer: &pb::InverseOffer, is_accepted: bool) -> Call {
     let filters = Some(pb::Filters { refuse_seconds: Some(10.0) });
     if is_accepted {
         let accept_inverse_offers = Some(call::AcceptInverseOffers { inverse_offer_ids, filters });
-        Call { accept_inverse_offers, ..of(call::Type::AcceptInverseOffers) }
+        Call { accept_inverse_offers, ..call_of(call::Type::AcceptInverseOffers) }
     } else {
         let decline_inverse_offers =
             Some(call::DeclineInverseOffers { inverse_offer_ids, filters });
-        Call { decline_inverse_offers, ..of(call::Type::DeclineInverseOffers) }
+        Call { decline_inverse_offers, ..call_of(call::Type::DeclineInverseOffers) }
     }
 }
 
-fn of(r#type: call::Type) -> Call {
+fn call_of(r#type: call::Type) -> Call {
     Call { r#type: Some(r#type.into()), ..Call::default() }
 }
 
@@ -138,6 +138,6 @@ fn is_shut_down(effects: &[Effect]) -> bool {
     frames(effects).iter().any(|frame| matches!(frame, Body::Shutdown(_)))
 }
 
-fn is_turned_away(effects: &[Effect]) -> bool {
+fn is_agent_refused(effects: &[Effect]) -> bool {
     matches!(frames(effects)[0], Body::Refused(_))
 }

@@ -13,11 +13,11 @@ use crate::switches::refusal::{InvalidSwitch, check_size};
 impl Master {
     pub(super) fn update_weights(&mut self, infos: &[WeightInfo]) -> Result<(), InvalidSwitch> {
         let mut weights = self.switches.weights.clone();
-        let mut named = Vec::new();
+        let mut updated = Vec::new();
         for info in infos {
             let (role, weight) = self.read_weight(info).map_err(InvalidSwitch::Weight)?;
             weights.insert(role.clone(), weight);
-            named.push(role);
+            updated.push(role);
         }
         let write = SwitchRecord::Weights(weights.clone()).put();
         check_size("weights", write.value.as_ref().map_or(0, |value| value.len()))?;
@@ -26,7 +26,7 @@ impl Master {
         // Outstanding offers were allocated using the old weights, so rescind them all if the change affects a role of
         // any framework.
         let roles: Vec<Role> = self.frameworks.known.values().flat_map(|f| f.roles()).collect();
-        if roles.iter().any(|role| named.iter().any(|named| role.is_within(named))) {
+        if roles.iter().any(|role| updated.iter().any(|updated| role.is_within(updated))) {
             let offers = self.offers.clone();
             for offer in offers.keys() {
                 self.rescind(offer);

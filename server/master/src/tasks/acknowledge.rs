@@ -26,10 +26,11 @@ impl Master {
             return;
         };
         let forwarded = task.and_then(|task| task.forwarded.as_ref());
-        let seen = forwarded.filter(|(_, uuid)| *uuid == acknowledge.uuid).map(|(state, _)| *state);
-        if seen.is_some_and(TaskState::is_terminal) {
+        let acked_state =
+            forwarded.filter(|(_, uuid)| *uuid == acknowledge.uuid).map(|(state, _)| *state);
+        if acked_state.is_some_and(TaskState::is_terminal) {
             self.complete_task(framework, &task_id);
-        } else if seen.is_some()
+        } else if acked_state.is_some()
             && let Some(task) = self.frameworks.task_mut(framework, &task_id)
         {
             task.pending = None;

@@ -15,21 +15,21 @@ impl Master {
     pub(crate) fn kill(&mut self, framework: &FrameworkId, kill: call::Kill) {
         self.counters.messages_kill_task += 1;
         let task_id = TaskId::from(kill.task_id.value.as_str());
-        let named = kill.agent_id.as_ref().map(|agent| AgentId::from(agent.value.as_str()));
+        let named_agent = kill.agent_id.as_ref().map(|agent| AgentId::from(agent.value.as_str()));
         let Some(task) = self.frameworks.task(framework, &task_id).cloned() else {
-            self.kill_unknown(framework, task_id, named, kill);
+            self.kill_unknown(framework, task_id, named_agent, kill);
             return;
         };
-        if named.is_some_and(|named| named != task.agent) {
+        if named_agent.is_some_and(|named_agent| named_agent != task.agent) {
             warn!(task.id = %task_id, "ignored a kill of task `{task_id}` that names the wrong agent");
             return;
         }
         info!(task.id = %task_id, "killing task `{task_id}`");
-        self.order_kill(framework, &task_id, kill.kill_policy);
+        self.request_kill(framework, &task_id, kill.kill_policy);
     }
 
     /// Sends the kill of a known task to its agent, now or when the agent reconnects.
-    pub(crate) fn order_kill(
+    pub(crate) fn request_kill(
         &mut self,
         framework: &FrameworkId,
         id: &TaskId,
@@ -65,8 +65,8 @@ impl Master {
             let waiting = WaitingKill { agent, policy: kill.kill_policy };
             self.agents.waiting_kills.insert((framework.clone(), task), waiting);
         } else {
-            let asked = reconcile::Task { task_id: kill.task_id, agent_id: kill.agent_id };
-            self.reconcile_task(framework, &asked);
+            let query = reconcile::Task { task_id: kill.task_id, agent_id: kill.agent_id };
+            self.reconcile_task(framework, &query);
         }
     }
 
@@ -92,17 +92,18 @@ impl Master {
         let tasks = self.agents.get(agent).map(|agent| agent.tasks.clone()).unwrap_or_default();
         for (framework, task) in &tasks {
             let key = (framework.clone(), task.clone());
-            let before = self.agents.waiting_kills.remove(&key).map(|kill| kill.policy);
-            let known = self
+            let deferred_while_unknown =
+                self.agents.waiting_kills.remove(&key).map(|kill| kill.policy);
+            let has_waiting_kill = self
                 .frameworks
                 .task(framework, task)
                 .is_some_and(|task| task.waiting_kill.is_some());
-            let since = if known {
+            let deferred_on_task = if has_waiting_kill {
                 self.frameworks.task_mut(framework, task).and_then(|task| task.waiting_kill.take())
             } else {
                 None
             };
-            if let Some(policy) = since.or(before) {
+            if let Some(policy) = deferred_on_task.or(deferred_while_unknown) {
                 self.send_kill(link, framework, task, policy);
             }
         }

@@ -30,22 +30,22 @@ impl Master {
         let (wall, limit) = (self.wall, self.config.max_unreachable_tasks);
         let Some(framework_mut) = self.frameworks.get_mut(framework) else { return };
         framework_mut.tasks.remove(id);
-        let mut away = (*task).clone();
+        let mut updated = (*task).clone();
         let is_partition_aware = framework_mut.capabilities.partition_aware;
         let status = unreachable.clone().status(id, Some(&task.agent), is_partition_aware, wall);
-        away.state = TaskState::Unreachable;
-        away.pending = None; // The agent repeats it if it comes back.
+        updated.state = TaskState::Unreachable;
+        updated.pending = None; // The agent resends the pending update if it comes back.
         self.counters.details.count_reason(&status);
-        away.remember(status);
-        let away = Arc::new(away);
-        let forgotten = framework_mut.unreachable_tasks.insert(Arc::clone(&away), limit);
-        self.publish_task_updated(&away);
+        updated.record_status(status);
+        let updated = Arc::new(updated);
+        let evicted = framework_mut.unreachable_tasks.insert(Arc::clone(&updated), limit);
+        self.publish_task_updated(&updated);
         let key = (framework.clone(), id.clone());
         self.agents.unreachable_tasks.entry(task.agent.clone()).or_default().insert(key);
-        if let Some(forgotten) = forgotten {
+        if let Some(evicted) = evicted {
             // The oldest unreachable task was evicted. Compat: as in Mesos, no update is sent for it; the framework
             // learns its state through reconciliation.
-            self.agents.forget_unreachable_task(&forgotten);
+            self.agents.forget_unreachable_task(&evicted);
         }
         if !is_partition_aware {
             self.counters.task_ended(framework, TaskState::Lost);
@@ -85,12 +85,13 @@ impl Master {
         if is_partition_aware {
             self.counters.details.count_reason(&status);
         }
-        task.remember(status);
+        task.record_status(status);
         let task = Arc::new(task);
         framework_mut.complete(Arc::clone(&task), limit);
         self.publish_task_updated(&task);
         if is_partition_aware {
-            self.counters.task_ended(framework, gone.state); // Other frameworks have already been sent TASK_LOST.
+            // Frameworks that are not partition-aware have already been sent TASK_LOST.
+            self.counters.task_ended(framework, gone.state);
             self.send_master_update(framework, id, Some(&agent), gone);
         }
     }
@@ -135,7 +136,7 @@ impl Master {
             let state = TaskState::from_number(status.state).unwrap_or(TaskState::Lost);
             self.counters.details.count_reason(&status);
             if let Some(task) = self.frameworks.task_mut(framework, id) {
-                task.remember(status);
+                task.record_status(status);
             }
             self.set_state(framework, id, state);
         }

@@ -12,8 +12,8 @@ impl Master {
     /// Sends status updates for the listed tasks, or for all of the framework's tasks if the list is empty.
     pub(crate) fn reconcile(&mut self, framework: &FrameworkId, reconcile: &call::Reconcile) {
         self.counters.messages_reconcile_tasks += 1;
-        for asked in &reconcile.tasks {
-            self.reconcile_task(framework, asked);
+        for query in &reconcile.tasks {
+            self.reconcile_task(framework, query);
         }
         if !reconcile.tasks.is_empty() {
             return;
@@ -21,7 +21,7 @@ impl Master {
         let Some(known) = self.frameworks.get(framework).cloned() else { return };
         let Some(stream) = known.stream() else { return };
         for task in known.tasks.values() {
-            self.send_event(stream, events::update(latest(task, self.wall)));
+            self.send_event(stream, events::update(latest_status(task, self.wall)));
         }
         for task in known.unreachable_tasks.values() {
             let agent = Some(&task.agent);
@@ -31,16 +31,16 @@ impl Master {
     }
 
     /// Reconciles one task, following the first of Mesos' six reconciliation rules that applies.
-    pub(crate) fn reconcile_task(&mut self, framework: &FrameworkId, asked: &reconcile::Task) {
-        let id = TaskId::from(asked.task_id.value.as_str());
+    pub(crate) fn reconcile_task(&mut self, framework: &FrameworkId, query: &reconcile::Task) {
+        let id = TaskId::from(query.task_id.value.as_str());
         let Some(known) = self.frameworks.get(framework).cloned() else { return };
         if let (Some(task), Some(stream)) = (known.tasks.get(&id), known.stream()) {
-            self.send_event(stream, events::update(latest(task, self.wall)));
+            self.send_event(stream, events::update(latest_status(task, self.wall)));
             return;
         }
-        let named = asked.agent_id.as_ref().map(|agent| AgentId::from(agent.value.as_str()));
-        let away = known.unreachable_tasks.get(&id).map(|task| task.agent.clone());
-        let agent = named.or(away);
+        let named_agent = query.agent_id.as_ref().map(|agent| AgentId::from(agent.value.as_str()));
+        let unreachable_agent = known.unreachable_tasks.get(&id).map(|task| task.agent.clone());
+        let agent = named_agent.or(unreachable_agent);
         let answer = |state, message: &str| {
             MasterStatus::new(state, task_status::Reason::Reconciliation, message)
         };
@@ -75,7 +75,7 @@ impl Master {
 
 /// Builds a reconciliation status. The state is that of the last forwarded update, or the task's current state if none
 /// was forwarded. The details come from the latest status.
-fn latest(task: &Task, wall: Timestamp) -> TaskStatus {
+fn latest_status(task: &Task, wall: Timestamp) -> TaskStatus {
     let state = task.forwarded.as_ref().map_or(task.state, |(state, _)| *state);
     let last = task.statuses.last();
     TaskStatus {

@@ -61,7 +61,7 @@ impl Master {
             if task.statuses.last().is_none_or(|last| last.state != update.status.state) {
                 self.counters.details.count_reason(&update.status);
             }
-            task.remember(update.status);
+            task.record_status(update.status);
         }
         self.set_state(&framework_id, &task_id, latest);
         self.publish_task_status(framework.tasks.get(&task_id));
@@ -86,12 +86,12 @@ impl Master {
         if let Some(task) = self.frameworks.task_mut(&framework.id, &id)
             && task.state == TaskState::Staging
         {
-            task.remember(status);
+            task.record_status(status);
         }
     }
 
     /// Resends every update that a resubscribed framework has not acknowledged, since it may have missed them.
-    pub(crate) fn repeat_updates(&mut self, framework: &FrameworkId) {
+    pub(crate) fn resend_updates(&mut self, framework: &FrameworkId) {
         let Some(framework) = self.frameworks.get(framework).cloned() else { return };
         let Some(stream) = framework.stream() else { return };
         for status in framework.tasks.values().filter_map(|task| task.pending.as_ref()) {
@@ -129,7 +129,7 @@ impl Master {
     }
 
     /// Records a task reported by a re-registering agent, or tells the agent to kill it.
-    pub(crate) fn take_held_task(
+    pub(crate) fn adopt_reported_task(
         &mut self,
         agent: &AgentId,
         link: LinkId,
@@ -151,7 +151,7 @@ impl Master {
                 return;
             }
             self.set_state(&framework_id, &task_id, state);
-        } else if self.add_held_task(agent, message, state).is_some() {
+        } else if self.add_reported_task(agent, message, state).is_some() {
             self.publish_task_added(&framework_id, &task_id);
         } else {
             return;
@@ -161,13 +161,13 @@ impl Master {
         }
         if was_unreachable && !state.is_terminal() {
             let message = "Agent reregistered";
-            let back = MasterStatus::new(state, Reason::AgentReregistered, message);
-            self.send_master_update(&framework_id, &task_id, Some(agent), back);
+            let status = MasterStatus::new(state, Reason::AgentReregistered, message);
+            self.send_master_update(&framework_id, &task_id, Some(agent), status);
         }
     }
 
     /// Adds a task that is new to this leader; returns `None` if it cannot be added.
-    fn add_held_task(
+    fn add_reported_task(
         &mut self,
         agent: &AgentId,
         message: &pb::Task,

@@ -32,7 +32,7 @@ pub fn call(call: &Call) -> Result<(), InvalidCall> {
     if id.is_none() {
         return Err(InvalidCall::Missing("framework_id"));
     }
-    check_member(call)?;
+    check_payload(call)?;
     if let Some(acknowledge) = &call.acknowledge
         && call.r#type() == call::Type::Acknowledge
     {
@@ -49,14 +49,14 @@ pub fn call(call: &Call) -> Result<(), InvalidCall> {
 fn check_ids(
     id: Option<&wire::mesos::v1::FrameworkId>,
     info: &wire::mesos::v1::FrameworkInfo,
-    member: &'static str,
+    field: &'static str,
 ) -> Result<(), InvalidCall> {
     let inner = info.id.as_ref().filter(|id| !id.value.is_empty());
-    if inner == id { Ok(()) } else { Err(InvalidCall::OtherId(member)) }
+    if inner == id { Ok(()) } else { Err(InvalidCall::OtherId(field)) }
 }
 
-fn check_member(call: &Call) -> Result<(), InvalidCall> {
-    let (is_there, member) = match call.r#type() {
+fn check_payload(call: &Call) -> Result<(), InvalidCall> {
+    let (is_present, field) = match call.r#type() {
         call::Type::Accept => (call.accept.is_some(), "accept"),
         call::Type::Decline => (call.decline.is_some(), "decline"),
         call::Type::AcceptInverseOffers => {
@@ -85,7 +85,7 @@ fn check_member(call: &Call) -> Result<(), InvalidCall> {
         | call::Type::Revive
         | call::Type::Suppress => (true, ""),
     };
-    if is_there { Ok(()) } else { Err(InvalidCall::Missing(member)) }
+    if is_present { Ok(()) } else { Err(InvalidCall::Missing(field)) }
 }
 
 /// Accepts 16 bytes whose UUID version is between 1 and 5.
@@ -104,7 +104,7 @@ mod tests {
         Some(FrameworkId { value: text.into() })
     }
 
-    fn of(r#type: call::Type) -> Call {
+    fn call_of(r#type: call::Type) -> Call {
         Call { framework_id: id("F"), r#type: Some(r#type.into()), ..Call::default() }
     }
 
@@ -113,8 +113,8 @@ mod tests {
     }
 
     #[test]
-    fn a_call_without_its_member_is_refused_with_its_name() {
-        for (r#type, member) in [
+    fn errors_name_the_missing_payload_field() {
+        for (r#type, field) in [
             (call::Type::Accept, "accept"),
             (call::Type::Decline, "decline"),
             (call::Type::Kill, "kill"),
@@ -125,33 +125,33 @@ mod tests {
             (call::Type::Shutdown, "shutdown"),
             (call::Type::UpdateFramework, "update_framework"),
         ] {
-            assert_eq!(problem(&of(r#type)), format!("Expecting '{member}' to be present"));
+            assert_eq!(problem(&call_of(r#type)), format!("Expecting '{field}' to be present"));
         }
         assert_eq!(problem(&Call::default()), "Expecting 'type' to be present");
     }
 
     #[test]
-    fn revive_and_suppress_need_no_member() {
+    fn revive_suppress_and_teardown_need_no_payload() {
         for r#type in [call::Type::Revive, call::Type::Suppress, call::Type::Teardown] {
-            assert_eq!(call(&of(r#type)), Ok(()));
+            assert_eq!(call(&call_of(r#type)), Ok(()));
         }
     }
 
     #[test]
-    fn only_a_subscription_may_lack_the_framework() {
-        let mut subscribe = of(call::Type::Subscribe);
+    fn only_subscribe_may_omit_the_framework_id() {
+        let mut subscribe = call_of(call::Type::Subscribe);
         subscribe.framework_id = None;
         assert_eq!(problem(&subscribe), "Expecting 'subscribe' to be present");
         subscribe.subscribe = Some(call::Subscribe::default());
         assert_eq!(call(&subscribe), Ok(()));
-        let mut revive = of(call::Type::Revive);
+        let mut revive = call_of(call::Type::Revive);
         revive.framework_id = None;
         assert_eq!(problem(&revive), "Expecting 'framework_id' to be present");
     }
 
     #[test]
-    fn both_ids_of_a_subscription_are_the_same() {
-        let mut subscribe = of(call::Type::Subscribe);
+    fn both_framework_ids_in_subscribe_must_match() {
+        let mut subscribe = call_of(call::Type::Subscribe);
         let framework_info = FrameworkInfo { id: id("G"), ..FrameworkInfo::default() };
         subscribe.subscribe = Some(call::Subscribe { framework_info, ..Default::default() });
         assert_eq!(
@@ -163,8 +163,8 @@ mod tests {
     }
 
     #[test]
-    fn an_acknowledgement_names_a_real_uuid() {
-        let mut acknowledge = of(call::Type::Acknowledge);
+    fn an_acknowledgement_needs_a_valid_uuid() {
+        let mut acknowledge = call_of(call::Type::Acknowledge);
         let mut uuid = [7; 16];
         uuid[6] = 0x40;
         for (bytes, is_valid) in [(&uuid[..], true), (&uuid[..15], false), (&[0xf0; 16], false)] {

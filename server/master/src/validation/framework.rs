@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn roles_are_named_in_one_way() {
+    fn role_fields_must_match_the_multi_role_capability_and_have_no_duplicates() {
         assert_eq!(check(&with_roles(&["a", "a/b", "*"]), &["a"]), Ok(()));
         let both = FrameworkInfo { role: Some("a".into()), ..with_roles(&["a"]) };
         assert!(check(&both, &[]).is_err());
@@ -145,19 +145,19 @@ mod tests {
     }
 
     #[test]
-    fn a_role_that_is_no_path_is_refused() {
+    fn a_role_with_an_empty_component_is_refused() {
         let problem = check(&with_roles(&["a//b"]), &[]).unwrap_err();
         assert_eq!(problem, "role `a//b` is invalid: it has an empty component");
     }
 
     #[test]
-    fn only_own_roles_can_be_suppressed() {
+    fn a_framework_can_suppress_only_its_own_roles() {
         let problem = check(&with_roles(&["a"]), &["b"]).unwrap_err();
         assert_eq!(problem, "Suppressed role 'b' is not contained in the list of roles");
     }
 
     #[test]
-    fn the_failover_timeout_is_a_time() {
+    fn the_failover_timeout_must_be_a_valid_duration() {
         for bad in [-1.0, f64::NAN, f64::INFINITY, 1e300] {
             let info = FrameworkInfo { failover_timeout: Some(bad), ..FrameworkInfo::default() };
             assert!(check(&info, &[]).is_err(), "{bad}");
@@ -167,14 +167,14 @@ mod tests {
     }
 
     #[test]
-    fn a_description_that_cannot_be_stored_is_refused() {
+    fn framework_info_too_large_to_store_is_refused() {
         let info = FrameworkInfo { name: "x".repeat(MAX_BYTES), ..with_roles(&["a"]) };
         let refusal = check(&info, &[]).unwrap_err();
         assert!(refusal.starts_with("FrameworkInfo has 9000"), "{refusal}");
     }
 
     #[test]
-    fn an_id_that_could_leave_its_folder_is_refused() {
+    fn an_id_that_allows_path_traversal_is_refused() {
         let id = Some(FrameworkId { value: "../x".into() });
         assert!(check(&FrameworkInfo { id, ..FrameworkInfo::default() }, &[]).is_err());
     }

@@ -39,10 +39,10 @@ pub enum InvalidTask {
     #[error("Task uses no resources")]
     NoResources,
     /// The task uses more than the offers have left.
-    #[error("Task uses more resources {wanted} than available {available}")]
+    #[error("Task uses more resources {requested} than available {available}")]
     TooMuch {
         /// Resources that the task asks for.
-        wanted: Resources,
+        requested: Resources,
         /// Resources remaining in the offers.
         available: Resources,
     },
@@ -99,7 +99,7 @@ pub fn task(
         let (named, offered) = (info.agent_id.value.clone(), agent.clone());
         return Err(InvalidTask::Agent { named, offered });
     }
-    check_what_runs(info)?;
+    check_command(info)?;
     check_times(info)?;
     if let Some(check) = &info.health_check {
         check_health(check).map_err(InvalidTask::HealthCheck)?;
@@ -107,18 +107,18 @@ pub fn task(
     if let Some(container) = &info.container {
         check_container(container).map_err(InvalidTask::Container)?;
     }
-    let wanted = resources_from_v1(&info.resources)?;
-    if wanted.is_empty() {
+    let requested = resources_from_v1(&info.resources)?;
+    if requested.is_empty() {
         return Err(InvalidTask::NoResources);
     }
-    check_limits(info, &wanted)?;
-    if !available.contains(&wanted) {
-        return Err(InvalidTask::TooMuch { wanted, available: available.clone() });
+    check_limits(info, &requested)?;
+    if !available.contains(&requested) {
+        return Err(InvalidTask::TooMuch { requested, available: available.clone() });
     }
-    Ok(wanted)
+    Ok(requested)
 }
 
-fn check_what_runs(info: &TaskInfo) -> Result<(), InvalidTask> {
+fn check_command(info: &TaskInfo) -> Result<(), InvalidTask> {
     if info.executor.is_some() == info.command.is_some() {
         return Err(InvalidTask::CommandOrExecutor);
     }
@@ -143,11 +143,11 @@ fn check_what_runs(info: &TaskInfo) -> Result<(), InvalidTask> {
 }
 
 /// An infinite limit means no limit.
-fn check_limits(info: &TaskInfo, wanted: &Resources) -> Result<(), InvalidTask> {
+fn check_limits(info: &TaskInfo, requested: &Resources) -> Result<(), InvalidTask> {
     for (resource, limit) in &info.limits {
         let request = match resource.as_str() {
-            "cpus" => wanted.cpus().to_f64(),
-            "mem" => wanted.mem().to_f64(),
+            "cpus" => requested.cpus().to_f64(),
+            "mem" => requested.mem().to_f64(),
             _ => return Err(InvalidTask::Limit(resource.clone())),
         };
         // Written this way so that NaN is refused: it compares false with everything.
@@ -216,7 +216,7 @@ fn check_health(check: &pb::HealthCheck) -> Result<(), &'static str> {
 fn check_container(container: &pb::ContainerInfo) -> Result<(), &'static str> {
     for volume in &container.volumes {
         let sources = [volume.host_path.is_some(), volume.image.is_some(), volume.source.is_some()];
-        if sources.into_iter().filter(|is_there| *is_there).count() != 1 {
+        if sources.into_iter().filter(|is_set| *is_set).count() != 1 {
             return Err("Only one of them should be set: 'host_path', 'image' and 'source'");
         }
     }

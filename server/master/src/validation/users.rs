@@ -3,8 +3,8 @@
 use wire::mesos::v1::{FrameworkInfo, TaskInfo};
 
 /// Returns the user set on the task, falling back to the framework's user.
-pub fn user_of<'a>(of_task: Option<&'a str>, framework: &'a FrameworkInfo) -> &'a str {
-    name(of_task.filter(|user| !user.is_empty()).unwrap_or(framework.user.as_str()))
+pub fn user_of<'a>(task_user: Option<&'a str>, framework: &'a FrameworkInfo) -> &'a str {
+    name(task_user.filter(|user| !user.is_empty()).unwrap_or(framework.user.as_str()))
 }
 
 /// Returns the users that a launch needs permission for: the task's own, and any in Docker's `user` parameter.
@@ -32,7 +32,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_user_parameter_of_docker_needs_permission_too() {
+    fn the_docker_user_parameter_needs_permission_too() {
         let parameters = vec![Parameter { key: "user".to_owned(), value: "0:staff".to_owned() }];
         let docker = Some(DockerInfo { parameters, ..DockerInfo::default() });
         let container = Some(ContainerInfo { docker, ..ContainerInfo::default() });

@@ -16,9 +16,9 @@ use crate::view::{seconds, v1};
 
 /// Response of `/slaves`; limited to one agent if an id is given.
 pub fn slaves(snapshot: &Snapshot, id: Option<&str>) -> v0::Slaves {
-    let wanted = |agent: &str| id.is_none_or(|id| id == agent);
-    let agents = snapshot.agents.values().filter(|agent| wanted(agent.id.as_str()));
-    let recovered = recovered_slaves(snapshot).into_iter().filter(|agent| wanted(&agent.id));
+    let is_selected = |agent: &str| id.is_none_or(|id| id == agent);
+    let agents = snapshot.agents.values().filter(|agent| is_selected(agent.id.as_str()));
+    let recovered = recovered_slaves(snapshot).into_iter().filter(|agent| is_selected(&agent.id));
     v0::Slaves {
         slaves: agents.map(|agent| slave_full(agent, snapshot)).collect(),
         recovered_slaves: recovered.collect(),
@@ -52,7 +52,7 @@ fn attributes(description: &AgentDescription) -> BTreeMap<String, Value> {
             Value::from(other.to_string())
         }
     };
-    attributes.iter().map(|(name, one)| (name.to_owned(), value(one))).collect()
+    attributes.iter().map(|(name, attribute)| (name.to_owned(), value(attribute))).collect()
 }
 
 fn domain(description: &AgentDescription) -> Option<v0::Domain> {
@@ -81,7 +81,7 @@ pub(crate) fn slave(agent: &Agent, snapshot: &Snapshot) -> v0::Slave {
         offered_resources: summary(&agent.offered),
         reserved_resources: reserved(&agent.total, summary),
         unreserved_resources: summary(&agent.total.unreserved()),
-        active: snapshot.is_offered(agent),
+        active: snapshot.is_offerable(agent),
         deactivated: snapshot.switches.is_deactivated(&agent.id),
         version: agent.description.version.clone(),
         capabilities: capabilities.collect(),

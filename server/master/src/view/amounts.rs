@@ -106,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn the_four_kinds_are_always_there_and_ports_only_when_there_are_some() {
+    fn a_summary_always_has_the_standard_scalars_and_omits_empty_ports() {
         let json = serde_json::to_value(summary(&resources("cpus:0.1;mem:32"))).unwrap();
         assert_eq!(json, serde_json::json!({"disk":0.0,"mem":32.0,"gpus":0.0,"cpus":0.1}));
         let json =
@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn the_same_port_on_two_machines_stands_once() {
+    fn the_same_port_on_two_machines_is_listed_once() {
         let one = resources("cpus:1;ports:[1-5]");
         let sum = Sum::of([&one, &one]).summary();
         assert_eq!(sum, summary(&resources("cpus:2;ports:[1-5]")));

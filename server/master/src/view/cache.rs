@@ -44,7 +44,7 @@ impl<F: Fragment> Cache<F> {
             self.agents = List::default();
         }
         let slaves =
-            self.agents.render(snapshot.agents.values(), |one| agents::slave(one, snapshot));
+            self.agents.render(snapshot.agents.values(), |agent| agents::slave(agent, snapshot));
         let recovered =
             self.recovered_agents.render(snapshot.recovered_agents.values(), agents::recovered);
         let [known, completed] = self.framework_lists(snapshot);

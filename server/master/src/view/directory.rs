@@ -15,17 +15,17 @@ use crate::{Framework, Snapshot, Task};
 const MAX_PORTS: usize = 256;
 
 /// Returns the changes between two snapshots from the same leader term, or the full directory if `before` is `None`.
-pub fn directory(before: Option<&Snapshot>, now: &Snapshot) -> Update {
+pub fn directory(before: Option<&Snapshot>, current: &Snapshot) -> Update {
     let mut changes = Vec::new();
     if before.is_none() {
-        let address = now.config.master.address.as_ref();
+        let address = current.config.master.address.as_ref();
         changes.push((Key::Leader, address.and_then(socket).map(Entry::Leader)));
     }
-    if before.is_none_or(|before| !before.agents.ptr_eq(&now.agents)) {
+    if before.is_none_or(|before| !before.agents.ptr_eq(&current.agents)) {
         let known = before.iter().flat_map(|before| before.agents.keys());
-        let gone = known.filter(|id| !now.agents.contains_key(*id));
+        let gone = known.filter(|id| !current.agents.contains_key(*id));
         changes.extend(gone.map(|id| (Key::Agent(id.to_string()), None)));
-        for (id, agent) in &now.agents {
+        for (id, agent) in &current.agents {
             let old = before.and_then(|before| before.agents.get(id));
             if old.is_none_or(|old| old.address() != agent.address()) {
                 changes
@@ -34,33 +34,33 @@ pub fn directory(before: Option<&Snapshot>, now: &Snapshot) -> Update {
         }
     }
     for old in before.iter().flat_map(|before| before.frameworks.values()) {
-        if now.frameworks.get(&old.id).is_none_or(|new| entry(new) != entry(old)) {
+        if current.frameworks.get(&old.id).is_none_or(|new| entry(new) != entry(old)) {
             let tasks = old.tasks.keys().map(|id| Key::Task(old.id.to_string(), id.to_string()));
             let keys = tasks.chain([Key::Framework(old.id.to_string())]);
             changes.extend(keys.map(|key| (key, None)));
         }
     }
-    for new in now.frameworks.values() {
+    for new in current.frameworks.values() {
         let old = before.and_then(|before| before.frameworks.get(&new.id));
         let old = old.filter(|old| entry(old) == entry(new));
         if old.is_none() {
             changes.push((Key::Framework(new.id.to_string()), Some(entry(new))));
         }
         for (id, task) in changed(old.map(|old| &old.tasks), &new.tasks) {
-            let entry = task.and_then(|task| running(&task, new, now));
+            let entry = task.and_then(|task| running(&task, new, current));
             changes.push((Key::Task(new.id.to_string(), id), entry));
         }
     }
-    let awaited_agents = now.recovered_agents.keys().map(ToString::to_string).collect();
+    let awaited_agents = current.recovered_agents.keys().map(ToString::to_string).collect();
     Update { is_first: before.is_none(), changes, awaited_agents }
 }
 
 fn changed(
     before: Option<&OrdMap<TaskId, Arc<Task>>>,
-    now: &OrdMap<TaskId, Arc<Task>>,
+    current: &OrdMap<TaskId, Arc<Task>>,
 ) -> Vec<(String, Option<Arc<Task>>)> {
     let empty = OrdMap::new();
-    let changes = before.unwrap_or(&empty).diff(now).map(|item| match item {
+    let changes = before.unwrap_or(&empty).diff(current).map(|item| match item {
         DiffItem::Add(key, value) | DiffItem::Update { new: (key, value), .. } => {
             (key.to_string(), Some(Arc::clone(value)))
         }

@@ -11,12 +11,12 @@ use crate::view::{seconds, tasks};
 
 /// Response of `/frameworks`; limited to one framework if an id is given.
 pub fn frameworks(snapshot: &Snapshot, id: Option<&str>) -> v0::Frameworks {
-    let wanted = |framework: &Framework| id.is_none_or(|id| id == framework.id.as_str());
-    let known = snapshot.frameworks.values().filter(|one| wanted(one));
-    let completed = snapshot.completed_frameworks.iter().filter(|one| wanted(one));
+    let is_selected = |framework: &Framework| id.is_none_or(|id| id == framework.id.as_str());
+    let known = snapshot.frameworks.values().filter(|f| is_selected(f));
+    let completed = snapshot.completed_frameworks.iter().filter(|f| is_selected(f));
     v0::Frameworks {
-        frameworks: known.map(|one| framework(one, snapshot)).collect(),
-        completed_frameworks: completed.map(|one| framework(one, snapshot)).collect(),
+        frameworks: known.map(|f| framework(f, snapshot)).collect(),
+        completed_frameworks: completed.map(|f| framework(f, snapshot)).collect(),
         unregistered_frameworks: Vec::new(),
     }
 }
@@ -48,7 +48,7 @@ pub(crate) fn framework(framework: &Framework, snapshot: &Snapshot) -> v0::Frame
             .map(|task| tasks::task(task))
             .collect(),
         completed_tasks: framework.completed_tasks.iter().map(|task| tasks::task(task)).collect(),
-        offers: offers.map(|one| offer(one)).collect(),
+        offers: offers.map(|o| offer(o)).collect(),
         ..outline(framework, &used, &offered)
     }
 }

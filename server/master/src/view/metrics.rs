@@ -45,7 +45,7 @@ pub fn metrics(snapshot: Option<&Snapshot>) -> BTreeMap<String, f64> {
     let mut metrics: BTreeMap<_, _> =
         ALWAYS_ZERO.iter().map(|&name| (name.to_owned(), 0.0)).collect();
     let counters = snapshot.map(|snapshot| snapshot.counters.clone()).unwrap_or_default();
-    for (name, value) in counted(&counters) {
+    for (name, value) in counter_values(&counters) {
         metrics.insert(name.to_owned(), float(value));
     }
     metrics.insert("master/elected".to_owned(), f64::from(u8::from(snapshot.is_some())));
@@ -133,7 +133,7 @@ fn resources(metrics: &mut BTreeMap<String, f64>, snapshot: Option<&Snapshot>) {
     }
 }
 
-fn counted(counters: &Counters) -> [(&'static str, u64); 43] {
+fn counter_values(counters: &Counters) -> [(&'static str, u64); 43] {
     let c = counters;
     let acknowledgements = c.messages_operation_status_update_acknowledgement;
     [

@@ -10,7 +10,7 @@ use crate::snapshot::Snapshot;
 /// for them.
 pub fn registry(snapshot: &Snapshot) -> Value {
     let (switches, maintenance) = (&snapshot.switches, &snapshot.switches.maintenance);
-    let switched = |id: &AgentId, mut entry: Value| {
+    let with_drain_state = |id: &AgentId, mut entry: Value| {
         entry["deactivated"] = switches.is_deactivated(id).into();
         if let Some(drain) = switches.drain(id) {
             entry["drain_info"] = json!(drain.info());
@@ -20,12 +20,14 @@ pub fn registry(snapshot: &Snapshot) -> Value {
     let admitted = |id: &AgentId, description: &AgentDescription| {
         let mut entry = json!({"info": description.info});
         entry["info"]["id"] = json!({"value": id.as_str()});
-        switched(id, entry)
+        with_drain_state(id, entry)
     };
     let registered = snapshot.agents.values().map(|it| admitted(&it.id, &it.description));
     let recovered = snapshot.recovered_agents.values().map(|it| admitted(&it.id, &it.description));
-    let unreachable =
-        snapshot.unreachable_agents.iter().map(|(id, it)| switched(id, marked(id, it.since)));
+    let unreachable = snapshot
+        .unreachable_agents
+        .iter()
+        .map(|(id, it)| with_drain_state(id, marked(id, it.since)));
     let gone = snapshot.gone_agents.iter().map(|(id, at)| marked(id, *at));
     let machines = maintenance.windows().iter().map(|(machine, window)| {
         let mode = if maintenance.down().contains(machine) { "DOWN" } else { "DRAINING" };

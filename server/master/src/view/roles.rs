@@ -11,11 +11,11 @@ use crate::snapshot::Snapshot;
 use crate::view::amounts::Sum;
 
 #[derive(Default)]
-struct InRole<'a> {
+struct RoleUsage<'a> {
     frameworks: BTreeSet<&'a FrameworkId>,
     allocated: Sum,
     offered: Sum,
-    both: Sum,
+    allocated_or_offered: Sum,
     reserved: Sum,
     /// All reserved resources (in use or not), plus the unreserved resources that tasks use.
     consumed: Sum,
@@ -25,7 +25,7 @@ struct InRole<'a> {
 /// parent roles.
 pub fn roles(snapshot: &Snapshot) -> Value {
     let list: Vec<_> =
-        known(snapshot).iter().map(|(name, role)| one(name, role, snapshot)).collect();
+        known(snapshot).iter().map(|(name, role)| role_json(name, role, snapshot)).collect();
     json!({ "roles": list })
 }
 
@@ -34,7 +34,9 @@ pub(super) fn dominant_shares(snapshot: &Snapshot) -> BTreeMap<String, f64> {
     let mut totals = Sum::of(snapshot.agents.values().map(|agent| &agent.total)).scalars();
     totals.retain(|_, total| *total > 0.0);
     let shares = known(snapshot).into_iter().map(|(name, role)| {
-        let fractions = totals.iter().map(|(resource, total)| role.both.scalar(resource) / total);
+        let fractions = totals
+            .iter()
+            .map(|(resource, total)| role.allocated_or_offered.scalar(resource) / total);
         let weight = snapshot.switches.weight(&Role::from(name.as_str()));
         (name, fractions.fold(0.0, f64::max) / weight)
     });
@@ -45,8 +47,8 @@ pub(crate) fn role_names(snapshot: &Snapshot) -> Vec<String> {
     known(snapshot).into_keys().collect()
 }
 
-fn known(snapshot: &Snapshot) -> BTreeMap<String, InRole<'_>> {
-    let mut roles: BTreeMap<String, InRole<'_>> = BTreeMap::new();
+fn known(snapshot: &Snapshot) -> BTreeMap<String, RoleUsage<'_>> {
+    let mut roles: BTreeMap<String, RoleUsage<'_>> = BTreeMap::new();
     let any = Role::any();
     let listed = snapshot.config.roles.iter().flat_map(|listed| listed.iter().chain([&any]));
     for name in listed.chain(snapshot.switches.weights.keys()).flat_map(with_ancestors) {
@@ -63,7 +65,7 @@ fn known(snapshot: &Snapshot) -> BTreeMap<String, InRole<'_>> {
             for name in with_ancestors(&task.role) {
                 let role = roles.entry(name.to_owned()).or_default();
                 role.allocated.add(&task.resources);
-                role.both.add(&task.resources);
+                role.allocated_or_offered.add(&task.resources);
                 role.consumed.add(&task.resources.unreserved());
             }
         }
@@ -72,7 +74,7 @@ fn known(snapshot: &Snapshot) -> BTreeMap<String, InRole<'_>> {
         for name in with_ancestors(&offer.role) {
             let role = roles.entry(name.to_owned()).or_default();
             role.offered.add(&offer.resources);
-            role.both.add(&offer.resources);
+            role.allocated_or_offered.add(&offer.resources);
         }
     }
     for agent in snapshot.agents.values() {
@@ -97,7 +99,7 @@ fn with_ancestors(role: &Role) -> impl Iterator<Item = &str> {
     std::iter::once(name).chain(above)
 }
 
-fn one(name: &str, role: &InRole<'_>, snapshot: &Snapshot) -> Value {
+fn role_json(name: &str, role: &RoleUsage<'_>, snapshot: &Snapshot) -> Value {
     json!({
         "name": name,
         "weight": snapshot.switches.weight(&Role::from(name)),
@@ -107,7 +109,7 @@ fn one(name: &str, role: &InRole<'_>, snapshot: &Snapshot) -> Value {
             "limit": {},
             "consumed": role.consumed.scalars(),
         },
-        "resources": role.both.summary(),
+        "resources": role.allocated_or_offered.summary(),
         "allocated": role.allocated.scalars(),
         "offered": role.offered.scalars(),
         "reserved": role.reserved.scalars(),

@@ -31,11 +31,11 @@ pub fn state(snapshot: &Snapshot, facts: &Facts) -> v0::MasterState {
     v0::MasterState {
         slaves: snapshot.agents.values().map(|agent| slave(agent, snapshot)).collect(),
         recovered_slaves: recovered_slaves(snapshot),
-        frameworks: snapshot.frameworks.values().map(|one| framework(one, snapshot)).collect(),
+        frameworks: snapshot.frameworks.values().map(|f| framework(f, snapshot)).collect(),
         completed_frameworks: snapshot
             .completed_frameworks
             .iter()
-            .map(|one| framework(one, snapshot))
+            .map(|f| framework(f, snapshot))
             .collect(),
         ..outline(snapshot, facts)
     }
@@ -103,7 +103,7 @@ pub fn state_summary(snapshot: &Snapshot, facts: &Facts) -> v0::StateSummary {
         hostname: snapshot.config.master.hostname.clone().unwrap_or_default(),
         cluster: facts.cluster.clone(),
         slaves: slaves.collect(),
-        frameworks: snapshot.frameworks.values().map(|one| summary_of(one, snapshot)).collect(),
+        frameworks: snapshot.frameworks.values().map(|f| summary_of(f, snapshot)).collect(),
     }
 }
 

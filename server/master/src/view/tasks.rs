@@ -39,9 +39,9 @@ impl Default for TaskQuery {
 /// and first in ascending order.
 pub fn tasks(snapshot: &Snapshot, query: &TaskQuery) -> v0::Tasks {
     let frameworks = snapshot.frameworks.values().chain(&snapshot.completed_frameworks);
-    let wanted = frameworks
+    let selected = frameworks
         .filter(|framework| query.framework.as_ref().is_none_or(|id| framework.id.as_str() == id));
-    let mut tasks: Vec<_> = wanted
+    let mut tasks: Vec<_> = selected
         .flat_map(|framework| {
             let active = framework.tasks.values().chain(framework.unreachable_tasks.values());
             active.chain(&framework.completed_tasks)
@@ -80,12 +80,7 @@ pub(crate) fn task(task: &Task) -> v0::Task {
         resources: summary(&task.resources),
         limits: limits(&description.limits),
         role: Some(task.role.to_string()),
-        statuses: task
-            .statuses
-            .iter()
-            .filter(|one| is_listed(one))
-            .map(|one| status(one))
-            .collect(),
+        statuses: task.statuses.iter().filter(|s| is_listed(s)).map(|s| status(s)).collect(),
         user: description.user.clone(),
         labels: labels(description.labels.as_ref()),
         discovery: embedded(description.discovery.as_ref()),

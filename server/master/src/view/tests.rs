@@ -102,10 +102,10 @@ fn framework_id() -> String {
     format!("{MASTER}-0000")
 }
 
-fn by_marathon(cluster: &mut Cluster, call: Call) {
+fn call_as_marathon(cluster: &mut Cluster, call: Call) {
     let framework = cluster.master.frameworks.get(&framework_id().into()).unwrap();
     let stream = framework.stream().cloned();
-    cluster.call_by(stream, &framework_id(), call);
+    cluster.call_as(stream, &framework_id(), call);
 }
 
 fn launch(cluster: &mut Cluster, info: TaskInfo) {
@@ -121,7 +121,7 @@ fn launch(cluster: &mut Cluster, info: TaskInfo) {
         filters: Some(pb::Filters { refuse_seconds: Some(0.0) }),
     });
     let r#type = Some(call::Type::Accept.into());
-    by_marathon(cluster, Call { r#type, accept, ..Call::default() });
+    call_as_marathon(cluster, Call { r#type, accept, ..Call::default() });
 }
 
 fn report(
@@ -194,15 +194,15 @@ fn example() -> Snapshot {
         uuid: uuid(1),
     });
     let r#type = Some(call::Type::Acknowledge.into());
-    by_marathon(&mut cluster, Call { r#type, acknowledge, ..Call::default() });
+    call_as_marathon(&mut cluster, Call { r#type, acknowledge, ..Call::default() });
     at(&mut cluster, 200_000);
     let offers: Vec<_> = cluster.master.offers.keys().cloned().collect();
     for offer in offers {
         cluster.master.drop_offer(&offer);
     }
-    cluster.master.minted.offers = 12;
+    cluster.master.id_counters.offers = 12;
     let revive = Call { r#type: Some(call::Type::Revive.into()), ..Call::default() };
-    by_marathon(&mut cluster, revive);
+    call_as_marathon(&mut cluster, revive);
     launch(&mut cluster, serde_json::from_str(include_str!("golden/web-task.json")).unwrap());
     let web = "web.6b1f2a90-83aa-11ee-b962-0242ac110002";
     let container = "f1a121be-2e79-4856-bd5c-576db3497fba";
@@ -263,13 +263,13 @@ fn sorted(mut value: Value) -> Value {
     value
 }
 
-fn assert_golden(ours: impl serde::Serialize, golden: &Value, at: &str) {
-    compare(&sorted(serde_json::to_value(ours).unwrap()), &sorted(golden.clone()), at);
+fn assert_golden(actual: impl serde::Serialize, golden: &Value, at: &str) {
+    compare(&sorted(serde_json::to_value(actual).unwrap()), &sorted(golden.clone()), at);
 }
 
 /// Fails at the first difference and reports its path, which is easier to read than two whole documents.
-fn compare(ours: &Value, golden: &Value, at: &str) {
-    match (ours, golden) {
+fn compare(actual: &Value, golden: &Value, at: &str) {
+    match (actual, golden) {
         (Value::Object(a), Value::Object(b)) => {
             let keys = |map: &serde_json::Map<String, Value>| {
                 let mut keys: Vec<_> = map.keys().cloned().collect();
@@ -295,24 +295,24 @@ fn golden(text: &str) -> Value {
 }
 
 #[test]
-fn the_state_is_the_originals() {
+fn the_state_response_matches_mesos() {
     let golden = golden(include_str!("golden/state.json"));
     assert_golden(state(&example(), &facts()), &golden, "state");
 }
 
 #[test]
-fn the_agents_are_the_originals() {
+fn the_slaves_response_matches_mesos() {
     let golden = golden(include_str!("golden/slaves.json"));
     assert_golden(slaves(&example(), None), &golden, "slaves");
     assert!(slaves(&example(), Some("x")).slaves.is_empty());
 }
 
 #[test]
-fn the_frameworks_are_those_of_the_state() {
+fn the_frameworks_response_matches_the_frameworks_in_the_state() {
     let golden = golden(include_str!("golden/state.json"));
-    let ours = serde_json::to_value(frameworks(&example(), None)).unwrap();
-    compare(&ours["frameworks"], &golden["frameworks"], "frameworks");
-    assert_eq!(ours["unregistered_frameworks"], serde_json::json!([]));
+    let actual = serde_json::to_value(frameworks(&example(), None)).unwrap();
+    compare(&actual["frameworks"], &golden["frameworks"], "frameworks");
+    assert_eq!(actual["unregistered_frameworks"], serde_json::json!([]));
 }
 
 #[test]
@@ -346,7 +346,7 @@ fn roles_and_summaries_add_up() {
 }
 
 #[test]
-fn what_agents_reserve_stands_by_role() {
+fn reserved_resources_are_listed_by_role() {
     let cluster = cluster().framework("F").agent("cpus:4;cpus(web/front):2;mem:64");
     let snapshot = cluster.master.snapshot();
     let slaves = serde_json::to_value(slaves(&snapshot, None)).unwrap();
@@ -374,7 +374,7 @@ fn what_agents_reserve_stands_by_role() {
 }
 
 #[test]
-fn metrics_have_true_values_and_exist_without_a_leadership() {
+fn metrics_reflect_the_state_and_are_zero_on_a_non_leader() {
     let metrics_of = |snapshot: Option<&Snapshot>, name: &str| {
         let value = metrics(snapshot)[name];
         format!("{value}")
@@ -403,11 +403,12 @@ fn ended_tasks_are_counted_by_framework_and_reason() {
     let mut cluster = cluster().framework("a/b c").agent("cpus:4;mem:64");
     cluster.accept(&["stale".into()], &[task("t", "cpus:1")]);
     let all = metrics(Some(&cluster.master.snapshot()));
-    let ones =
-        |end: &str| all.iter().filter(|(name, value)| name.ends_with(end) && **value > 0.0).count();
-    assert_eq!(ones("/source_master/reason_invalid_offers"), 1);
-    assert_eq!(ones("master/frameworks/a%2Fb%20c/m-0000/operations/launch"), 1);
-    assert_eq!(ones("/terminal/task_lost") + ones("/terminal/task_dropped"), 1);
+    let nonzero = |suffix: &str| {
+        all.iter().filter(|(name, value)| name.ends_with(suffix) && **value > 0.0).count()
+    };
+    assert_eq!(nonzero("/source_master/reason_invalid_offers"), 1);
+    assert_eq!(nonzero("master/frameworks/a%2Fb%20c/m-0000/operations/launch"), 1);
+    assert_eq!(nonzero("/terminal/task_lost") + nonzero("/terminal/task_dropped"), 1);
     cluster.master.remove_framework(&"m-0000".into());
     assert!(cluster.master.counters.details.frameworks.is_empty());
 }

@@ -42,12 +42,12 @@ pub fn executors() -> GetExecutors {
 
 /// Response of GET_TASKS. For removed frameworks, it lists only the tasks that have ended.
 pub fn tasks(snapshot: &Snapshot) -> GetTasks {
-    let unreachable = snapshot.frameworks.values().flat_map(|one| one.unreachable_tasks.values());
+    let unreachable = snapshot.frameworks.values().flat_map(|f| f.unreachable_tasks.values());
     let all = snapshot.frameworks.values().chain(&snapshot.completed_frameworks);
     GetTasks {
-        tasks: snapshot.tasks().map(|one| task(one)).collect(),
-        unreachable_tasks: unreachable.map(|one| task(one)).collect(),
-        completed_tasks: all.flat_map(|one| &one.completed_tasks).map(|one| task(one)).collect(),
+        tasks: snapshot.tasks().map(|t| task(t)).collect(),
+        unreachable_tasks: unreachable.map(|t| task(t)).collect(),
+        completed_tasks: all.flat_map(|f| &f.completed_tasks).map(|t| task(t)).collect(),
         ..GetTasks::default()
     }
 }
@@ -56,7 +56,7 @@ pub fn tasks(snapshot: &Snapshot) -> GetTasks {
 pub fn agents(snapshot: &Snapshot) -> GetAgents {
     let recovered = snapshot.recovered_agents.values();
     GetAgents {
-        agents: snapshot.agents.values().map(|one| agent(one, snapshot)).collect(),
+        agents: snapshot.agents.values().map(|a| agent(a, snapshot)).collect(),
         recovered_agents: recovered.map(|record| agent_info(&record.description.info)).collect(),
     }
 }
@@ -65,8 +65,8 @@ pub fn agents(snapshot: &Snapshot) -> GetAgents {
 pub fn frameworks(snapshot: &Snapshot) -> GetFrameworks {
     let completed = snapshot.completed_frameworks.iter();
     GetFrameworks {
-        frameworks: snapshot.frameworks.values().map(|one| framework(one, snapshot)).collect(),
-        completed_frameworks: completed.map(|one| framework(one, snapshot)).collect(),
+        frameworks: snapshot.frameworks.values().map(|f| framework(f, snapshot)).collect(),
+        completed_frameworks: completed.map(|f| framework(f, snapshot)).collect(),
         recovered_frameworks: Vec::new(),
     }
 }
@@ -88,7 +88,7 @@ pub(crate) fn agent(agent: &Agent, snapshot: &Snapshot) -> get_agents::Agent {
     let drain = snapshot.switches.drain(&agent.id);
     get_agents::Agent {
         agent_info: agent_info(agent.info()),
-        active: snapshot.is_offered(agent),
+        active: snapshot.is_offerable(agent),
         deactivated: Some(snapshot.switches.is_deactivated(&agent.id)),
         version: agent.description.version.clone(),
         pid: Some(agent.pid()),

@@ -41,9 +41,9 @@ fn a_task_is_sent_to_the_offers_agent() {
     assert_eq!(run.framework.id.as_ref().unwrap().value, "m-0000");
     let allocated = run.task.resources[0].allocation_info.as_ref().unwrap();
     assert_eq!(allocated.role.as_deref(), Some("*"));
-    let agent = cluster.the_agent("m-S0");
+    let agent = cluster.get_agent("m-S0");
     assert_eq!(agent.used, resources("cpus:1;ports:[31003-31003]"));
-    assert_eq!(cluster.the_task("t").state, TaskState::Staging);
+    assert_eq!(cluster.get_task("t").state, TaskState::Staging);
 }
 
 #[test]
@@ -59,7 +59,7 @@ fn several_tasks_share_an_offer_and_the_rest_is_filtered() {
 }
 
 #[test]
-fn a_task_that_wants_too_much_is_an_error_and_stops_no_other() {
+fn an_oversized_task_is_an_error_and_does_not_block_other_tasks() {
     let mut cluster = cluster().agent(TOTAL).framework("F");
     let offer = cluster.offer_on("m-S0");
     let effects =
@@ -90,7 +90,7 @@ fn an_offer_is_used_once() {
 }
 
 #[test]
-fn a_void_call_gives_the_offers_that_stand_back_without_a_filter() {
+fn an_invalid_accept_releases_its_valid_offers_without_a_filter() {
     let mut cluster = cluster().agent(TOTAL).framework("F");
     let offer = cluster.offer_on("m-S0");
     let effects = cluster.accept(&[offer, "m-O99".into()], &[task("t", "cpus:1")]);
@@ -122,7 +122,7 @@ fn two_offers_of_one_agent_are_used_together() {
 }
 
 #[test]
-fn offers_that_cannot_be_added_up_are_refused_and_made_again() {
+fn offers_that_cannot_be_combined_are_refused_and_offered_again() {
     let mut cluster = cluster().agent(TOTAL).framework("F").running("a", "cpus:2");
     cluster.wait_with_pongs(crate::LinkId(0), 6);
     let first = cluster.offer_on("m-S0");
@@ -144,7 +144,7 @@ fn offers_that_cannot_be_added_up_are_refused_and_made_again() {
 }
 
 #[test]
-fn another_frameworks_offer_is_not_valid() {
+fn a_framework_cannot_decline_another_frameworks_offer() {
     let mut cluster = cluster().agent(TOTAL).framework("G").framework("F");
     let offer = cluster.offer_on("m-S0");
     let owner = cluster.master.offers.get(&offer).unwrap().framework.clone();
@@ -155,15 +155,12 @@ fn another_frameworks_offer_is_not_valid() {
         ..call::Decline::default()
     };
     let r#type = Some(call::Type::Decline.into());
-    cluster.call_by(stream, "m-0001", Call { r#type, decline: Some(decline), ..Call::default() });
-    assert!(
-        cluster.master.offers.contains_key(&offer),
-        "another framework cannot decline it either"
-    );
+    cluster.call_as(stream, "m-0001", Call { r#type, decline: Some(decline), ..Call::default() });
+    assert!(cluster.master.offers.contains_key(&offer), "the offer is still outstanding");
 }
 
 #[test]
-fn a_declined_offer_comes_back_after_the_time_given() {
+fn declined_resources_are_offered_again_after_refuse_seconds() {
     let mut cluster = cluster().agent(TOTAL).framework("F");
     let offer = cluster.offer_on("m-S0");
     let decline = call::Decline {
@@ -184,11 +181,11 @@ fn a_duplicate_task_id_is_an_error() {
     let offer = cluster.offer_on("m-S0");
     let effects = cluster.accept(&[offer], &[task("t", "cpus:1")]);
     assert_eq!(sent_updates(&effects), ["TASK_ERROR: Task has duplicate ID: t"]);
-    assert_eq!(cluster.the_task("t").state, TaskState::Running);
+    assert_eq!(cluster.get_task("t").state, TaskState::Running);
 }
 
 #[test]
-fn operations_that_do_not_exist_yet_are_answered() {
+fn unsupported_operations_get_an_error_status() {
     let mut cluster = cluster().agent(TOTAL).framework("F");
     let offer = cluster.offer_on("m-S0");
     let operation = pb::offer::Operation {
@@ -218,7 +215,7 @@ fn a_rescinded_offer_cannot_be_used() {
 }
 
 #[test]
-fn frameworks_that_are_not_partition_aware_are_told_lost() {
+fn frameworks_that_are_not_partition_aware_get_task_lost() {
     let mut cluster = cluster();
     let mut info = crate::fixture::framework_info("F");
     info.capabilities.clear();

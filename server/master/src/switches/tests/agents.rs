@@ -29,7 +29,7 @@ fn end_task(cluster: &mut Cluster) -> Vec<Effect> {
         task_id: pb::TaskId { value: "t".into() },
         uuid: uuid(2),
     });
-    effects.extend(cluster.call(Call { acknowledge, ..of(call::Type::Acknowledge) }));
+    effects.extend(cluster.call(Call { acknowledge, ..call_of(call::Type::Acknowledge) }));
     effects
 }
 
@@ -45,17 +45,17 @@ fn reactivate() -> Switch {
 fn a_deactivated_agent_keeps_its_tasks_and_is_not_offered_by_any_leader() {
     let mut cluster = busy();
     cluster.wait(6);
-    let effects = cluster.switched(Switch::Deactivate("m-S0".into()));
+    let effects = cluster.operate_ok(Switch::Deactivate("m-S0".into()));
     assert_eq!((rescinds(&effects), offers(&effects).len(), kills(&effects).len()), (1, 0, 0));
     let mut cluster = cluster.fail_over();
     cluster.resubscribe();
-    assert!(offers(&cluster.return_with_task()).is_empty());
-    assert_eq!(offers(&cluster.switched(reactivate())).len(), 1);
+    assert!(offers(&cluster.reregister_with_task()).is_empty());
+    assert_eq!(offers(&cluster.operate_ok(reactivate())).len(), 1);
     assert!(cluster.fail_over().master.switches.deactivated.is_empty());
 }
 
 #[test]
-fn switches_that_do_not_fit_the_agent_are_refused() {
+fn invalid_agent_operations_are_refused() {
     let mut cluster = busy();
     for (switch, text) in [
         (Switch::MarkGone("x".into()), "Agent 'x' not found"),
@@ -74,7 +74,7 @@ fn switches_that_do_not_fit_the_agent_are_refused() {
 #[test]
 fn a_drain_kills_at_once_and_ends_with_the_last_acknowledgement() {
     let mut cluster = busy();
-    let effects = cluster.switched(drain("m-S0", None, false));
+    let effects = cluster.operate_ok(drain("m-S0", None, false));
     assert_eq!((persisted_at(&effects), kills(&effects)), (0, vec![None]));
     assert!(inverse_offers(&effects).is_empty());
     assert_eq!(cluster.refusal_of(reactivate()), "Agent is still in the DRAINING state");
@@ -83,26 +83,26 @@ fn a_drain_kills_at_once_and_ends_with_the_last_acknowledgement() {
     assert!(offers(&effects).is_empty());
     let mut cluster = cluster.fail_over();
     assert!(is_drained(&cluster));
-    cluster.switched(reactivate());
+    cluster.operate_ok(reactivate());
 }
 
 #[test]
 fn a_drained_agent_is_marked_gone_on_request() {
     let mut cluster = busy();
-    cluster.switched(drain("m-S0", None, true));
+    cluster.operate_ok(drain("m-S0", None, true));
     let effects = end_task(&mut cluster);
     assert_eq!(sent_updates(&effects), ["TASK_GONE_BY_OPERATOR: "]);
     assert!(is_shut_down(&effects));
-    assert!(is_turned_away(&cluster.fail_over().return_with_task()));
+    assert!(is_agent_refused(&cluster.fail_over().reregister_with_task()));
 }
 
 #[test]
 fn the_master_limits_grace_periods_for_an_older_agent() {
     let mut cluster = busy();
-    assert_eq!(kills(&cluster.switched(drain("m-S0", Some(7), false))), [Some(7)]);
-    for (asked, sent) in [(60, 7), (2, 2)] {
+    assert_eq!(kills(&cluster.operate_ok(drain("m-S0", Some(7), false))), [Some(7)]);
+    for (requested, sent) in [(60, 7), (2, 2)] {
         let mut call = crate::tasks::kill_call("t", None);
-        let grace_period = Some(pb::DurationInfo { nanoseconds: asked * SECOND });
+        let grace_period = Some(pb::DurationInfo { nanoseconds: requested * SECOND });
         call.kill.as_mut().unwrap().kill_policy = Some(pb::KillPolicy { grace_period });
         assert_eq!(kills(&cluster.call(call)), [Some(sent)]);
     }
@@ -116,7 +116,7 @@ fn a_capable_agent_is_told_when_its_drain_starts_and_ends() {
     let link = cluster.open_link();
     cluster.first_frame(link, agent_frame::Body::Register(Register { agent, nonce: uuid(9) }));
     for (switch, is_draining) in [(drain("m-S0", Some(7), false), true), (reactivate(), false)] {
-        let effects = cluster.switched(switch);
+        let effects = cluster.operate_ok(switch);
         let Body::UpdateDrain(update) = frames(&effects)[0] else { panic!("{effects:?}") };
         assert_eq!(update.config.is_some(), is_draining);
     }
@@ -126,13 +126,13 @@ fn a_capable_agent_is_told_when_its_drain_starts_and_ends() {
 fn a_framework_that_moves_its_tasks_keeps_its_inverse_offer_until_the_drain_ends() {
     let mut cluster = busy();
     cluster.settings().offer_timeout = Some(Duration::from_secs(2));
-    cluster.subscribe_mover();
-    let effects = cluster.switched(drain("m-S0", None, false));
+    cluster.subscribe_moving_tasks();
+    let effects = cluster.operate_ok(drain("m-S0", None, false));
     let offer = inverse_offers(&effects)[0];
     assert!(kills(&effects).is_empty() && offer.unavailability.duration.is_none());
     cluster.call(answer(offer, true));
     assert!(events(&cluster.wait_with_pongs(LinkId(0), 20)).is_empty());
-    let again = cluster.subscribe_mover();
+    let again = cluster.subscribe_moving_tasks();
     assert_eq!(inverse_offers(&again)[0].unavailability, offer.unavailability);
     assert_eq!(inverse_rescinds(&end_task(&mut cluster)), 1);
 }
@@ -140,9 +140,9 @@ fn a_framework_that_moves_its_tasks_keeps_its_inverse_offer_until_the_drain_ends
 #[test]
 fn a_cancelled_drain_neither_kills_nor_marks_gone() {
     let mut cluster = busy();
-    cluster.subscribe_mover();
-    cluster.switched(drain("m-S0", None, true));
-    let mut effects = cluster.switched(Switch::CancelDrain("m-S0".into()));
+    cluster.subscribe_moving_tasks();
+    cluster.operate_ok(drain("m-S0", None, true));
+    let mut effects = cluster.operate_ok(Switch::CancelDrain("m-S0".into()));
     assert_eq!(inverse_rescinds(&effects), 1);
     effects.extend(cluster.wait_with_pongs(LinkId(0), 700));
     assert_eq!((offers(&effects).len(), kills(&effects).len()), (1, 0));
@@ -153,12 +153,12 @@ fn a_cancelled_drain_neither_kills_nor_marks_gone() {
 #[test]
 fn a_failover_does_not_restart_the_drain_time_out() {
     let mut cluster = busy();
-    cluster.subscribe_mover();
-    cluster.switched(drain("m-S0", None, false));
+    cluster.subscribe_moving_tasks();
+    cluster.operate_ok(drain("m-S0", None, false));
     cluster.wait_with_pongs(LinkId(0), 590);
     let mut cluster = cluster.fail_over();
-    assert_eq!(inverse_offers(&cluster.subscribe_mover()).len(), 1);
-    assert!(kills(&cluster.return_with_task()).is_empty());
+    assert_eq!(inverse_offers(&cluster.subscribe_moving_tasks()).len(), 1);
+    assert!(kills(&cluster.reregister_with_task()).is_empty());
     assert!(kills(&cluster.wait(8)).is_empty());
     assert_eq!(kills(&cluster.wait(1)).len(), 1);
 }
@@ -167,16 +167,16 @@ fn a_failover_does_not_restart_the_drain_time_out() {
 fn an_unreachable_agent_is_drained_when_it_returns() {
     let mut cluster = busy();
     cluster.wait(20);
-    assert!(kills(&cluster.switched(drain("m-S0", None, false))).is_empty());
+    assert!(kills(&cluster.operate_ok(drain("m-S0", None, false))).is_empty());
     let mut cluster = cluster.fail_over();
     assert!(!is_drained(&cluster));
-    assert_eq!(kills(&cluster.return_with_task()).len(), 1);
+    assert_eq!(kills(&cluster.reregister_with_task()).len(), 1);
 }
 
 #[test]
-fn the_end_of_a_drain_waits_for_room_in_the_log() {
+fn a_drain_does_not_complete_while_storage_is_full() {
     let mut cluster = busy();
-    cluster.switched(drain("m-S0", None, false));
+    cluster.operate_ok(drain("m-S0", None, false));
     cluster.apply(Command::Storage { is_full: true });
     end_task(&mut cluster);
     assert!(!is_drained(&cluster));
@@ -187,7 +187,7 @@ fn the_end_of_a_drain_waits_for_room_in_the_log() {
 #[test]
 fn the_switches_of_an_agent_that_an_older_leader_removed_are_dropped() {
     let mut cluster = cluster().agent(TOTAL);
-    cluster.switched(Switch::Deactivate("m-S0".into()));
+    cluster.operate_ok(Switch::Deactivate("m-S0".into()));
     cluster.records.retain(|path, _| !path.starts_with("/master/"));
     assert_eq!(cluster.records.len(), 1);
     assert!(cluster.fail_over().records.is_empty());
@@ -198,18 +198,18 @@ fn marking_gone_ends_the_tasks_of_connected_and_unreachable_agents() {
     for silence in [0, 20] {
         let mut cluster = busy();
         cluster.wait(silence);
-        let effects = cluster.switched(Switch::MarkGone("m-S0".into()));
+        let effects = cluster.operate_ok(Switch::MarkGone("m-S0".into()));
         assert_eq!(sent_updates(&effects), ["TASK_GONE_BY_OPERATOR: Agent has been marked gone"]);
         assert_eq!((persisted_at(&effects), is_shut_down(&effects)), (0, silence == 0));
-        assert_eq!(cluster.switched(Switch::MarkGone("m-S0".into())).len(), 1);
-        assert!(is_turned_away(&cluster.return_with_task()));
+        assert_eq!(cluster.operate_ok(Switch::MarkGone("m-S0".into())).len(), 1);
+        assert!(is_agent_refused(&cluster.reregister_with_task()));
     }
 }
 
 #[test]
-fn a_gone_agent_is_forgotten_in_the_end() {
+fn a_gone_agent_is_eventually_forgotten() {
     let mut cluster = cluster().agent(TOTAL).fail_over();
-    cluster.switched(Switch::MarkGone("m-S0".into()));
+    cluster.operate_ok(Switch::MarkGone("m-S0".into()));
     cluster.wait(13 * 86_400);
     assert_eq!(cluster.master.snapshot().gone_agents.len(), 1);
     cluster.wait(2 * 86_400);
@@ -217,7 +217,7 @@ fn a_gone_agent_is_forgotten_in_the_end() {
 }
 
 #[test]
-fn silent_agents_wait_for_their_turn_and_are_spared_if_they_return() {
+fn agent_removals_are_rate_limited_and_cancelled_if_the_agent_returns() {
     let three = || cluster().agent(TOTAL).agent(TOTAL).agent(TOTAL);
     for mut cluster in [three(), three().fail_over()] {
         cluster.settings().removal_interval = Some(Duration::from_secs(100));

@@ -27,12 +27,12 @@ fn error(effects: &[Effect]) -> String {
 }
 
 #[test]
-fn new_weights_share_out_the_offers_anew() {
+fn changing_weights_redistributes_the_offers() {
     let mut cluster = (0..8).fold(cluster(), |cluster, _| cluster.agent(TOTAL));
     cluster.subscribe(in_role("a"));
     cluster.subscribe(in_role("b"));
-    assert_eq!(rescinds(&cluster.switched(weights(&[("unused", 2.0)]))), 0);
-    assert_eq!(rescinds(&cluster.switched(weights(&[("b", 3.0)]))), 8);
+    assert_eq!(rescinds(&cluster.operate_ok(weights(&[("unused", 2.0)]))), 0);
+    assert_eq!(rescinds(&cluster.operate_ok(weights(&[("b", 3.0)]))), 8);
     assert_eq!(
         cluster.master.offers.values().filter(|offer| offer.role.as_str() == "b").count(),
         6
@@ -41,21 +41,22 @@ fn new_weights_share_out_the_offers_anew() {
 
 #[test]
 fn configured_weights_apply_until_weights_are_stored() {
-    let weighing = |role: &str| Config {
+    let config_with_weight = |role: &str| Config {
         weights: [(Role::from(role), Weight::from_thousandths(2_000))].into(),
         ..config("m")
     };
     let mut cluster = cluster();
-    cluster.restart(weighing("a"), 0);
-    cluster.switched(weights(&[("b/c", 0.5)]));
+    cluster.restart(config_with_weight("a"), 0);
+    cluster.operate_ok(weights(&[("b/c", 0.5)]));
     let records = cluster.records.iter().map(|(path, value)| (path.as_str(), &value[..]));
-    let next = Master::recover(weighing("d"), Instant::ZERO, Timestamp::from_millis(0), records);
+    let next =
+        Master::recover(config_with_weight("d"), Instant::ZERO, Timestamp::from_millis(0), records);
     let found = next.unwrap().master.switches.weight_infos();
     assert_eq!(Switch::UpdateWeights(found), weights(&[("a", 2.0), ("b/c", 0.5)]));
 }
 
 #[test]
-fn one_invalid_weight_refuses_all() {
+fn one_invalid_weight_fails_the_whole_update() {
     let mut cluster = cluster();
     assert!(
         cluster.refusal_of(weights(&[("x".repeat(400_000).as_str(), 1.0)])).contains("at most")

@@ -15,27 +15,27 @@ fn statuses(cluster: &Cluster) -> Vec<Status> {
 fn offers_and_inverse_offers_follow_the_schedule() {
     let mut cluster = busy();
     for (seconds, rescinded) in [(60, 0), (90, 1)] {
-        let effects = cluster.switched(schedule(vec![node()], seconds));
+        let effects = cluster.operate_ok(schedule(vec![node()], seconds));
         assert_eq!((rescinds(&effects), inverse_rescinds(&effects)), (rescinded, rescinded));
         assert_eq!(offers(&effects)[0].unavailability, Some(window(seconds)));
         assert_eq!(inverse_offers(&effects)[0].unavailability, window(seconds));
     }
-    assert!(events(&cluster.switched(schedule(vec![node()], 90))).is_empty());
-    let effects = cluster.switched(no_schedule());
+    assert!(events(&cluster.operate_ok(schedule(vec![node()], 90))).is_empty());
+    let effects = cluster.operate_ok(no_schedule());
     assert_eq!((inverse_rescinds(&effects), offers(&effects)[0].unavailability), (1, None));
 }
 
 #[test]
-fn a_machine_needs_both_the_name_and_the_address_of_an_agent() {
+fn a_machine_matches_an_agent_only_by_both_hostname_and_ip() {
     let others =
         vec![pb::MachineId { ip: None, ..node() }, pb::MachineId { hostname: None, ..node() }];
-    assert!(events(&busy().switched(schedule(others, 60))).is_empty());
+    assert!(events(&busy().operate_ok(schedule(others, 60))).is_empty());
 }
 
 #[test]
 fn an_answer_shows_in_the_status_and_filters_inverse_offers() {
     let mut cluster = busy();
-    let first = cluster.switched(schedule(vec![node()], 60));
+    let first = cluster.operate_ok(schedule(vec![node()], 60));
     cluster.call(answer(inverse_offers(&first)[0], false));
     cluster.call(answer(inverse_offers(&first)[0], true)); // No longer valid.
     assert_eq!(statuses(&cluster), [Status::Decline]);
@@ -43,55 +43,56 @@ fn an_answer_shows_in_the_status_and_filters_inverse_offers() {
     let second = cluster.wait(1);
     cluster.call(answer(inverse_offers(&second)[0], true));
     assert_eq!(statuses(&cluster), [Status::Accept]);
-    assert_eq!(inverse_offers(&cluster.call(of(call::Type::Revive))).len(), 1);
-    cluster.call(of(call::Type::Teardown));
+    assert_eq!(inverse_offers(&cluster.call(call_of(call::Type::Revive))).len(), 1);
+    cluster.call(call_of(call::Type::Teardown));
     assert!(statuses(&cluster).is_empty());
 }
 
 #[test]
-fn an_unanswered_inverse_offer_times_out_and_is_made_again() {
+fn an_unanswered_inverse_offer_times_out_and_is_resent() {
     let mut cluster = busy();
     cluster.settings().offer_timeout = Some(Duration::from_secs(4));
-    cluster.switched(schedule(vec![node()], 60));
+    cluster.operate_ok(schedule(vec![node()], 60));
     assert_eq!(inverse_rescinds(&cluster.wait(4)), 1);
     assert_eq!(inverse_offers(&cluster.wait(1)).len(), 1);
 }
 
 #[test]
-fn the_next_leader_makes_the_inverse_offers_again() {
+fn the_next_leader_resends_inverse_offers() {
     let mut cluster = busy();
-    cluster.switched(schedule(vec![node()], 60));
+    cluster.operate_ok(schedule(vec![node()], 60));
     let mut cluster = cluster.fail_over();
     cluster.resubscribe();
-    assert_eq!(inverse_offers(&cluster.return_with_task()).len(), 1);
+    assert_eq!(inverse_offers(&cluster.reregister_with_task()).len(), 1);
 }
 
 #[test]
 fn a_machine_that_is_down_has_no_agents_until_it_is_up() {
     let mut cluster = busy();
-    cluster.switched(schedule(vec![node()], 60));
-    let effects = cluster.switched(Switch::MachinesDown(vec![node()]));
+    cluster.operate_ok(schedule(vec![node()], 60));
+    let effects = cluster.operate_ok(Switch::MachinesDown(vec![node()]));
     assert_eq!((persisted_at(&effects), inverse_rescinds(&effects)), (0, 1));
     assert!(is_shut_down(&effects) && sent_updates(&effects)[0].starts_with("TASK_LOST"));
     let mut cluster = cluster.fail_over();
     let status = cluster.master.snapshot().maintenance_status();
     assert_eq!((status.draining_machines.len(), status.down_machines.len()), (0, 1));
     assert!(
-        is_turned_away(&cluster.register(TOTAL)) && is_turned_away(&cluster.return_with_task())
+        is_agent_refused(&cluster.register(TOTAL))
+            && is_agent_refused(&cluster.reregister_with_task())
     );
     assert!(cluster.refusal_of(no_schedule()).ends_with("cannot be removed from the schedule"));
     assert!(
         cluster.refusal_of(Switch::MachinesDown(vec![node()])).contains("not in DRAINING mode")
     );
-    cluster.switched(Switch::MachinesUp(vec![node()]));
+    cluster.operate_ok(Switch::MachinesUp(vec![node()]));
     assert!(cluster.master.switches.maintenance.schedule().windows.is_empty());
-    assert!(!is_turned_away(&cluster.register(TOTAL)));
+    assert!(!is_agent_refused(&cluster.register(TOTAL)));
 }
 
 #[test]
 fn invalid_schedules_and_machines_are_refused() {
     let mut cluster = busy();
-    cluster.switched(schedule(vec![node()], 60));
+    cluster.operate_ok(schedule(vec![node()], 60));
     let named = |name: &str| pb::MachineId { hostname: Some(name.into()), ..node() };
     for (switch, text) in [
         (schedule(Vec::new(), 1), "in the maintenance window is empty"),

@@ -26,24 +26,24 @@ fn an_acknowledgement_reaches_the_agent() {
         master_frame::Body::AcknowledgeUpdate(update) if update.uuid == uuid(1)
     ));
     assert_eq!(cluster.master.counters.valid_status_update_acknowledgements, 1);
-    assert_eq!(cluster.the_task("t").state, TaskState::Running);
+    assert_eq!(cluster.get_task("t").state, TaskState::Running);
 }
 
 #[test]
-fn a_task_is_history_once_its_last_update_is_acknowledged() {
+fn a_task_is_completed_once_its_final_update_is_acknowledged() {
     let mut cluster = cluster().agent(TOTAL).framework("F").running("t", "cpus:1");
     cluster.update("m-S0", "t", TaskState::Finished, 2);
     acknowledge(&mut cluster, "m-S0", "t", 1);
-    assert_eq!(cluster.the_framework().tasks.len(), 1, "only an earlier update was acknowledged");
+    assert_eq!(cluster.get_framework().tasks.len(), 1, "only an earlier update was acknowledged");
     acknowledge(&mut cluster, "m-S0", "t", 2);
-    let framework = cluster.the_framework();
+    let framework = cluster.get_framework();
     assert!(framework.tasks.is_empty());
     assert_eq!(framework.completed_tasks[0].state, TaskState::Finished);
-    assert!(cluster.the_agent("m-S0").tasks.is_empty());
+    assert!(cluster.get_agent("m-S0").tasks.is_empty());
 }
 
 #[test]
-fn an_acknowledgement_of_what_was_never_forwarded_is_dropped() {
+fn an_acknowledgement_is_dropped_if_no_update_was_forwarded() {
     let mut cluster = cluster().agent(TOTAL).framework("F");
     let offer = cluster.offer_on("m-S0");
     cluster.accept(&[offer], &[task("t", "cpus:1")]);
@@ -62,13 +62,13 @@ fn an_acknowledgement_for_an_absent_agent_is_dropped() {
 }
 
 #[test]
-fn an_acknowledgement_of_a_task_not_known_is_passed_on() {
+fn an_acknowledgement_for_an_unknown_task_is_forwarded() {
     let mut cluster = cluster().agent(TOTAL).framework("F");
     assert_eq!(frames(&acknowledge(&mut cluster, "m-S0", "x", 1)).len(), 1);
 }
 
 #[test]
-fn history_is_bounded() {
+fn the_number_of_completed_tasks_is_capped() {
     let mut cluster = cluster().agent(TOTAL).framework("F");
     std::sync::Arc::make_mut(&mut cluster.master.config).max_completed_tasks = 2;
     for n in 0..3 {
@@ -79,14 +79,14 @@ fn history_is_bounded() {
         acknowledge(&mut cluster, "m-S0", &id, n);
     }
     let kept: Vec<_> =
-        cluster.the_framework().completed_tasks.iter().map(|t| t.id.to_string()).collect();
+        cluster.get_framework().completed_tasks.iter().map(|t| t.id.to_string()).collect();
     assert_eq!(kept, ["t1", "t2"]);
 }
 
 #[test]
-fn an_acknowledgement_of_an_earlier_state_does_not_end_a_task_that_has_ended() {
+fn acknowledging_an_earlier_update_does_not_complete_a_terminal_task() {
     let mut cluster = cluster().agent(TOTAL).framework("F").running("t", "cpus:1");
-    let link = cluster.the_agent("m-S0").link.unwrap();
+    let link = cluster.get_agent("m-S0").link.unwrap();
     let mut update = wire::link::UpdateStatus {
         framework_id: pb::FrameworkId { value: "m-0000".into() },
         latest_state: TaskState::Finished.number(),
@@ -98,21 +98,21 @@ fn an_acknowledgement_of_an_earlier_state_does_not_end_a_task_that_has_ended() {
     cluster.frame(link, wire::link::agent_frame::Body::UpdateStatus(update));
     acknowledge(&mut cluster, "m-S0", "t", 1);
     assert_eq!(
-        cluster.the_task("t").state,
+        cluster.get_task("t").state,
         TaskState::Finished,
         "the final update has not been forwarded yet"
     );
     cluster.update("m-S0", "t", TaskState::Finished, 2);
     acknowledge(&mut cluster, "m-S0", "t", 2);
-    assert!(cluster.the_framework().tasks.is_empty());
+    assert!(cluster.get_framework().tasks.is_empty());
 }
 
 #[test]
-fn a_repeated_acknowledgement_is_passed_on_and_changes_nothing() {
+fn a_repeated_acknowledgement_is_forwarded_and_changes_nothing() {
     let mut cluster = cluster().agent(TOTAL).framework("F").running("t", "cpus:1");
     cluster.update("m-S0", "t", TaskState::Finished, 2);
     acknowledge(&mut cluster, "m-S0", "t", 2);
     let effects = acknowledge(&mut cluster, "m-S0", "t", 2);
     assert_eq!(frames(&effects).len(), 1, "repeated acknowledgements are forwarded");
-    assert_eq!(cluster.the_framework().completed_tasks.len(), 1);
+    assert_eq!(cluster.get_framework().completed_tasks.len(), 1);
 }

@@ -24,7 +24,7 @@ fn a_kill_that_names_another_agent_is_ignored() {
 }
 
 #[test]
-fn a_kill_of_an_unknown_task_is_answered_as_reconciliation_is() {
+fn killing_an_unknown_task_sends_a_reconciliation_update() {
     let mut cluster = cluster().agent(TOTAL).framework("F");
     let effects = cluster.call(kill_call("x", Some("m-S0")));
     assert_eq!(sent_updates(&effects), ["TASK_GONE: Reconciliation: Task is unknown to the agent"]);
@@ -33,7 +33,7 @@ fn a_kill_of_an_unknown_task_is_answered_as_reconciliation_is() {
 }
 
 #[test]
-fn a_kill_waits_for_an_agent_that_is_not_back_after_a_change_of_the_leader() {
+fn a_kill_waits_for_the_agent_to_reregister_after_a_leader_change() {
     for named in [Some("m-S0"), None] {
         let cluster = cluster().agent(TOTAL).framework("F").running("t", "cpus:1");
         let mut cluster = cluster.fail_over();
@@ -49,23 +49,23 @@ fn a_kill_waits_for_an_agent_that_is_not_back_after_a_change_of_the_leader() {
 }
 
 #[test]
-fn a_waiting_kill_is_answered_when_its_agent_does_not_bring_the_task() {
+fn a_waiting_kill_is_answered_when_its_agent_does_not_report_the_task() {
     for named in [Some("m-S0"), None] {
         let mut cluster = cluster().agent(TOTAL).framework("F").fail_over();
         cluster.resubscribe();
         assert!(sent_updates(&cluster.call(kill_call("t", named))).is_empty());
         let answer = sent_updates(&cluster.reregister("m-S0", TOTAL, &[]));
-        let (state, what) = match named {
+        let (state, message) = match named {
             Some(_) => ("TASK_GONE", "Task is unknown to the agent"),
             None => ("TASK_UNKNOWN", "Task is unknown"),
         };
-        assert_eq!(answer, [format!("{state}: Reconciliation: {what}")]);
+        assert_eq!(answer, [format!("{state}: Reconciliation: {message}")]);
         assert!(cluster.master.agents.waiting_kills.is_empty());
     }
 }
 
 #[test]
-fn a_kill_without_an_agent_waits_for_the_last_one() {
+fn a_kill_without_an_agent_id_waits_for_all_recovered_agents() {
     let mut cluster = cluster().agent(TOTAL).agent(TOTAL).framework("F").fail_over();
     cluster.resubscribe();
     cluster.call(kill_call("t", None));
@@ -78,7 +78,7 @@ fn a_kill_without_an_agent_waits_for_the_last_one() {
 }
 
 #[test]
-fn a_waiting_kill_is_answered_when_its_agent_stays_away() {
+fn a_waiting_kill_is_answered_when_its_agent_becomes_unreachable() {
     let mut cluster = cluster().agent(TOTAL).framework("F").fail_over();
     cluster.resubscribe();
     cluster.call(kill_call("t", Some("m-S0")));

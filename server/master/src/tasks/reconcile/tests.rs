@@ -19,7 +19,7 @@ fn reconcile(cluster: &mut Cluster, tasks: &[(&str, Option<&str>)]) -> Vec<crate
 }
 
 #[test]
-fn asking_for_nothing_answers_for_everything() {
+fn implicit_reconciliation_reports_all_tasks() {
     let mut cluster = cluster().agent(TOTAL).framework("F").running("t", "cpus:1");
     let effects = reconcile(&mut cluster, &[]);
     assert_eq!(sent_updates(&effects), ["TASK_RUNNING: Reconciliation: Latest task state"]);
@@ -38,7 +38,7 @@ fn a_known_task_is_answered_with_its_last_forwarded_state() {
 }
 
 #[test]
-fn the_task_of_an_agent_that_is_not_back_yet_is_not_answered() {
+fn a_task_is_not_reconciled_until_its_recovered_agent_reregisters() {
     let cluster = cluster().agent(TOTAL).framework("F").running("t", "cpus:1");
     let mut cluster = cluster.fail_over();
     cluster.resubscribe();
@@ -50,7 +50,7 @@ fn the_task_of_an_agent_that_is_not_back_yet_is_not_answered() {
 }
 
 #[test]
-fn each_of_the_rules_has_its_own_answer() {
+fn the_answer_for_an_unknown_task_depends_on_the_agents_state() {
     let mut cluster = cluster().agent(TOTAL).agent(TOTAL).framework("F");
     cluster.close_link("m-S1");
     let other = crate::LinkId(0);
@@ -72,8 +72,8 @@ fn an_unreachable_task_is_answered_with_the_time_of_the_loss() {
     let mut cluster = cluster().agent(TOTAL).framework("F").running("t", "cpus:1");
     cluster.close_link("m-S0");
     cluster.wait(20);
-    for asked in [vec![], vec![("t", None)], vec![("t", Some("m-S0"))]] {
-        let effects = reconcile(&mut cluster, &asked);
+    for tasks in [vec![], vec![("t", None)], vec![("t", Some("m-S0"))]] {
+        let effects = reconcile(&mut cluster, &tasks);
         assert_eq!(
             sent_updates(&effects),
             ["TASK_UNREACHABLE: Reconciliation: Task is unreachable"]
@@ -83,11 +83,11 @@ fn an_unreachable_task_is_answered_with_the_time_of_the_loss() {
 }
 
 #[test]
-fn a_task_that_waits_for_its_last_acknowledgement_is_still_known() {
+fn a_task_is_known_until_its_final_update_is_acknowledged() {
     let mut cluster = cluster().agent(TOTAL).framework("F").running("t", "cpus:1");
     cluster.update("m-S0", "t", TaskState::Finished, 2);
-    for asked in [vec![], vec![("t", None)]] {
-        let effects = reconcile(&mut cluster, &asked);
+    for tasks in [vec![], vec![("t", None)]] {
+        let effects = reconcile(&mut cluster, &tasks);
         assert_eq!(sent_updates(&effects), ["TASK_FINISHED: Reconciliation: Latest task state"]);
     }
     let acknowledge = call::Acknowledge {
@@ -103,7 +103,7 @@ fn a_task_that_waits_for_its_last_acknowledgement_is_still_known() {
 }
 
 #[test]
-fn frameworks_that_know_no_partitions_are_answered_lost() {
+fn frameworks_that_are_not_partition_aware_get_task_lost() {
     let mut cluster = cluster();
     let mut info = framework_info("F");
     info.capabilities.clear();

@@ -20,9 +20,9 @@ fn refused(change: impl FnOnce(&mut TaskInfo)) -> String {
 }
 
 #[test]
-fn what_fits_is_accepted() {
-    let wanted = "cpus:1;ports:[31001-31001]";
-    assert_eq!(check(&some_task("t", wanted)).unwrap(), resources(wanted));
+fn a_task_that_fits_the_offer_is_accepted() {
+    let requested = "cpus:1;ports:[31001-31001]";
+    assert_eq!(check(&some_task("t", requested)).unwrap(), resources(requested));
 }
 
 #[test]
@@ -35,7 +35,7 @@ fn ids_and_agents_are_checked() {
 }
 
 #[test]
-fn exactly_one_thing_is_to_be_run() {
+fn a_task_needs_a_command_and_no_executor() {
     assert!(refused(|t| t.command = None).starts_with("Task should have at least one"));
     let executor = Box::new(pb::ExecutorInfo::default());
     assert!(refused(|t| t.executor = Some(executor.clone())).contains("(but not both)"));
@@ -44,7 +44,7 @@ fn exactly_one_thing_is_to_be_run() {
 }
 
 #[test]
-fn a_task_uses_something_and_not_too_much() {
+fn resources_must_be_non_empty_and_fit_the_offer() {
     assert_eq!(refused(|t| t.resources.clear()), "Task uses no resources");
     assert_eq!(
         check(&some_task("t", "cpus:2.001")).unwrap_err(),
@@ -54,32 +54,32 @@ fn a_task_uses_something_and_not_too_much() {
 }
 
 #[test]
-fn times_are_not_negative() {
-    let minus = pb::DurationInfo { nanoseconds: -1 };
+fn negative_durations_are_refused() {
+    let negative = pb::DurationInfo { nanoseconds: -1 };
     assert!(
-        refused(|t| t.kill_policy = Some(pb::KillPolicy { grace_period: Some(minus) }))
+        refused(|t| t.kill_policy = Some(pb::KillPolicy { grace_period: Some(negative) }))
             .contains("kill_policy")
     );
-    assert!(refused(|t| t.max_completion_time = Some(minus)).contains("max_completion_time"));
+    assert!(refused(|t| t.max_completion_time = Some(negative)).contains("max_completion_time"));
 }
 
 #[test]
-fn health_checks_say_what_they_check() {
-    let of = |r#type: health_check::Type| pb::HealthCheck {
+fn health_checks_need_a_known_type_and_its_settings() {
+    let check_of = |r#type: health_check::Type| pb::HealthCheck {
         r#type: Some(r#type.into()),
         ..pb::HealthCheck::default()
     };
     for kind in [health_check::Type::Unknown, health_check::Type::Http, health_check::Type::Tcp] {
-        let problem = refused(|t| t.health_check = Some(of(kind).into()));
+        let problem = refused(|t| t.health_check = Some(check_of(kind).into()));
         assert!(problem.starts_with("Task uses invalid health check"), "{problem}");
     }
     let tcp = Some(health_check::TcpCheckInfo { port: 0, ..Default::default() });
-    let bad_port = pb::HealthCheck { tcp, ..of(health_check::Type::Tcp) };
+    let bad_port = pb::HealthCheck { tcp, ..check_of(health_check::Type::Tcp) };
     assert!(refused(|t| t.health_check = Some(bad_port.into())).contains("invalid port"));
 }
 
 #[test]
-fn containers_and_volumes_are_complete() {
+fn incomplete_containers_and_volumes_are_refused() {
     let docker = pb::ContainerInfo {
         r#type: pb::container_info::Type::Docker.into(),
         ..pb::ContainerInfo::default()
@@ -91,7 +91,7 @@ fn containers_and_volumes_are_complete() {
 }
 
 #[test]
-fn environment_variables_have_values() {
+fn an_environment_variable_needs_a_value() {
     let variable = pb::environment::Variable { name: "A".into(), ..Default::default() };
     let environment = pb::Environment { variables: vec![variable] };
     let problem = refused(|t| {
@@ -101,8 +101,8 @@ fn environment_variables_have_values() {
 }
 
 #[test]
-fn each_kind_of_health_check_is_complete() {
-    let with = |change: &dyn Fn(&mut pb::HealthCheck)| {
+fn health_check_commands_ports_paths_and_times_are_validated() {
+    let accepts = |change: &dyn Fn(&mut pb::HealthCheck)| {
         let mut health = pb::HealthCheck::default();
         change(&mut health);
         let mut info = some_task("t", "cpus:1");
@@ -119,25 +119,25 @@ fn each_kind_of_health_check_is_complete() {
         ..health_check::HttpCheckInfo::default()
     };
     let (command_type, http_type) = (health_check::Type::Command, health_check::Type::Http);
-    assert!(with(&|c| {
+    assert!(accepts(&|c| {
         c.r#type = Some(command_type.into());
         c.command = Some(command(Some("true")));
     }));
-    assert!(!with(&|c| {
+    assert!(!accepts(&|c| {
         c.r#type = Some(command_type.into());
         c.command = Some(command(None));
     }));
     for (port, path, is_valid) in
         [(80, "/", true), (80, "x", false), (0, "/", false), (70_000, "/", false)]
     {
-        let is_accepted = with(&|c| {
+        let is_accepted = accepts(&|c| {
             c.r#type = Some(http_type.into());
             c.http = Some(http(port, path));
         });
         assert_eq!(is_accepted, is_valid, "{port} {path}");
     }
     for seconds in [-1.0, f64::NAN, f64::INFINITY] {
-        assert!(!with(&|c| {
+        assert!(!accepts(&|c| {
             c.r#type = Some(http_type.into());
             c.http = Some(http(80, "/"));
             c.interval_seconds = Some(seconds);
@@ -146,8 +146,8 @@ fn each_kind_of_health_check_is_complete() {
 }
 
 #[test]
-fn a_container_may_not_name_itself() {
-    let with = |key: &str| {
+fn the_docker_name_parameter_is_refused() {
+    let check_parameter = |key: &str| {
         let parameters = vec![pb::Parameter { key: key.into(), value: "x".into() }];
         let docker = pb::container_info::DockerInfo {
             image: "nginx".into(),
@@ -162,12 +162,12 @@ fn a_container_may_not_name_itself() {
         });
         check(&info)
     };
-    assert!(with("hostname").is_ok());
-    assert!(with("name").unwrap_err().contains("must not be 'name'"));
+    assert!(check_parameter("hostname").is_ok());
+    assert!(check_parameter("name").unwrap_err().contains("must not be 'name'"));
 }
 
 #[test]
-fn a_secret_has_a_secret() {
+fn a_secret_environment_variable_needs_a_secret() {
     let secret = pb::environment::variable::Type::Secret.into();
     let variable =
         pb::environment::Variable { name: "A".into(), r#type: Some(secret), ..Default::default() };
@@ -177,7 +177,7 @@ fn a_secret_has_a_secret() {
 }
 
 #[test]
-fn limits_are_of_processors_and_memory_and_not_below_the_request() {
+fn limits_must_be_on_cpus_or_mem_and_not_below_the_request() {
     let limited = |name: &str, value: f64| {
         let mut info = some_task("t", "cpus:1;mem:32");
         info.limits = [(name.to_owned(), pb::value::Scalar { value })].into();

@@ -87,10 +87,10 @@ impl<T: Element, F: Fragment> List<T, F> {
             let rest = &elements[start..];
             let key = Arc::as_ptr(rest[0]);
             let fits = earlier.get(&key).is_some_and(|chunk| chunk.fits(rest, start == 0));
-            let kept = if fits { earlier.remove(&key) } else { None };
+            let reused = if fits { earlier.remove(&key) } else { None };
             let length =
-                kept.as_ref().map_or_else(|| next_length(rest), |chunk| chunk.elements.len());
-            plan.push((&rest[..length], kept));
+                reused.as_ref().map_or_else(|| next_length(rest), |chunk| chunk.elements.len());
+            plan.push((&rest[..length], reused));
             start += length;
         }
         // Most elements of an outdated chunk are unchanged, and copying their text is far cheaper than rendering it.
@@ -100,9 +100,9 @@ impl<T: Element, F: Fragment> List<T, F> {
             None => serde_json::to_writer(text, &view(element.as_ref()))
                 .expect("a view always serialises to JSON"),
         };
-        for (elements, kept) in plan {
+        for (elements, reused) in plan {
             let is_first = self.0.is_empty();
-            self.0.push(kept.unwrap_or_else(|| Chunk::new(elements, is_first, &write)));
+            self.0.push(reused.unwrap_or_else(|| Chunk::new(elements, is_first, &write)));
         }
         self.0.iter().map(|chunk| chunk.text.clone()).collect()
     }
@@ -148,21 +148,25 @@ impl<T: Element, F: Fragment> Chunk<T, F> {
         let length = self.elements.len();
         self.is_first == is_first
             && (length == rest.len() || (self.is_complete && length < rest.len()))
-            && self.elements.iter().zip(rest).all(|((ours, _), theirs)| Arc::ptr_eq(ours, theirs))
+            && self
+                .elements
+                .iter()
+                .zip(rest)
+                .all(|((cached, _), current)| Arc::ptr_eq(cached, current))
     }
 
     fn texts(&self) -> impl Iterator<Item = (*const T, &[u8])> {
         let text: &[u8] = self.text.as_ref();
         self.elements
             .iter()
-            .map(move |(element, place)| (Arc::as_ptr(element), &text[place.clone()]))
+            .map(move |(element, range)| (Arc::as_ptr(element), &text[range.clone()]))
     }
 }
 
 /// How many elements at the start of `rest` belong in the next chunk.
 fn next_length<T: Element>(rest: &[&Arc<T>]) -> usize {
-    let most = rest.len().min(MAX_LENGTH);
-    rest[..most].iter().position(|element| ends_chunk(element.id())).map_or(most, |last| last + 1)
+    let max = rest.len().min(MAX_LENGTH);
+    rest[..max].iter().position(|element| ends_chunk(element.id())).map_or(max, |last| last + 1)
 }
 
 fn ends_chunk(id: &str) -> bool {

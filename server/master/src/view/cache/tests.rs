@@ -23,7 +23,7 @@ pub(crate) fn assert_same_as_plain(cache: &mut Cache<Bytes>, snapshot: &Snapshot
 }
 
 #[test]
-fn a_name_that_looks_like_a_list_is_left_alone() {
+fn a_name_that_looks_like_a_json_list_is_rendered_correctly() {
     let cluster = cluster().agent("cpus:4;mem:1024").framework(r#""offers":[]"#);
     assert_same_as_plain(&mut Cache::default(), &cluster.master.snapshot());
 }

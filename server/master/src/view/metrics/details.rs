@@ -42,15 +42,16 @@ pub(super) fn add(metrics: &mut BTreeMap<String, f64>, snapshot: &Snapshot) {
     }
     for framework in snapshot.frameworks.values().filter(|_| is_per_framework) {
         let prefix = prefix(framework);
-        for (name, value) in of_framework(framework, snapshot) {
+        for (name, value) in framework_metrics(framework, snapshot) {
             metrics.insert(format!("{prefix}/{}", name.to_ascii_lowercase()), float(value));
         }
     }
 }
 
-fn of_framework(framework: &Framework, snapshot: &Snapshot) -> BTreeMap<String, usize> {
+fn framework_metrics(framework: &Framework, snapshot: &Snapshot) -> BTreeMap<String, usize> {
     let counts = snapshot.counters.details.frameworks.get(&framework.id);
-    let count = |what: Counted| counts.and_then(|counts| counts.get(&what)).copied().unwrap_or(0);
+    let count =
+        |counter: Counted| counts.and_then(|counts| counts.get(&counter)).copied().unwrap_or(0);
     let mut all = BTreeMap::from([
         ("subscribed".to_owned(), usize::from(framework.is_connected())),
         ("offers/sent".to_owned(), count(Counted::OffersSent)),
@@ -58,9 +59,9 @@ fn of_framework(framework: &Framework, snapshot: &Snapshot) -> BTreeMap<String, 
         ("offers/declined".to_owned(), count(Counted::OffersDeclined)),
         ("offers/rescinded".to_owned(), count(Counted::Event(event::Type::Rescind))),
     ]);
-    let mut add = |group: &str, name: &str, what: Counted| {
-        *all.entry(group.to_owned()).or_default() += count(what);
-        all.insert(format!("{group}/{name}"), count(what));
+    let mut add = |group: &str, name: &str, counter: Counted| {
+        *all.entry(group.to_owned()).or_default() += count(counter);
+        all.insert(format!("{group}/{name}"), count(counter));
     };
     for number in TYPE_NUMBERS {
         if let Ok(kind) = call::Type::try_from(number) {

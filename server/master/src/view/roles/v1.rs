@@ -16,7 +16,7 @@ pub fn roles(snapshot: &Snapshot) -> GetRoles {
             .into_iter()
             .map(|id| pb::FrameworkId { value: id.to_string() })
             .collect(),
-        resources: role.both.scalars().into_iter().map(scalar).collect(),
+        resources: role.allocated_or_offered.scalars().into_iter().map(scalar).collect(),
     });
     GetRoles { roles: roles.collect() }
 }
