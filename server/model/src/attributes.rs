@@ -87,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn kinds_are_told_by_their_form() {
+    fn attribute_types_are_inferred_from_their_syntax() {
         let attributes = Attributes::parse("rack:abc;level:10;keys:[1000-1500]").unwrap();
         assert_eq!(attributes.get("rack"), Some(&AttributeValue::Text("abc".into())));
         assert_eq!(attributes.get("level"), Some(&AttributeValue::Scalar(Scalar::from_units(10))));

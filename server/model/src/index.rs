@@ -87,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_stored_is_found_until_removed() {
+    fn an_inserted_value_is_found_until_it_is_removed() {
         let mut index: Index<String, u32> = Index::new();
         assert_eq!(index.insert("a".to_owned(), 1), None);
         assert_eq!(index.insert("a".to_owned(), 2), Some(1));

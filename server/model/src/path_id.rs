@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn relative_ids_count_from_their_base() {
+    fn relative_ids_are_resolved_against_their_base() {
         assert_eq!(id("nginx").as_str(), "/nginx");
         assert_eq!(id("/a//b/").as_str(), "/a/b");
         assert_eq!(PathId::resolve("../x", &id("/a/b")).unwrap(), id("/a/x"));
@@ -157,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn the_grammar_is_marathons() {
+    fn ids_follow_marathons_grammar() {
         for good in ["basic-0", "a.b", "1", "a/b-c.d"] {
             assert!(PathId::parse(good).is_ok(), "{good}");
         }
@@ -194,7 +194,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_parsed_id_reads_back(text in "[a-z0-9./-]{1,20}") {
+        fn a_parsed_id_round_trips(text in "[a-z0-9./-]{1,20}") {
             if let Ok(id) = PathId::parse(&text) {
                 prop_assert_eq!(PathId::parse(id.as_str()).unwrap(), id);
             }

@@ -110,7 +110,7 @@ impl Ranges {
             while holes.peek().is_some_and(|hole| hole.1 < from) {
                 holes.next();
             }
-            let mut rest = true;
+            let mut has_tail = true;
             let mut ahead = holes.clone();
             while let Some(&&(hole_from, hole_to)) = ahead.peek() {
                 if hole_from > to {
@@ -120,13 +120,13 @@ impl Ranges {
                     left.push((from, hole_from - 1));
                 }
                 if hole_to >= to {
-                    rest = false;
+                    has_tail = false;
                     break;
                 }
                 from = from.max(hole_to + 1);
                 ahead.next();
             }
-            if rest {
+            if has_tail {
                 left.push((from, to));
             }
         }
@@ -207,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn neighbours_join_and_single_numbers_print_both_sides() {
+    fn adjacent_numbers_merge_and_a_single_number_prints_as_a_range() {
         let ranges: Ranges = [31001, 31000, 31003].into_iter().collect();
         assert_eq!(ranges.to_string(), "[31000-31001, 31003-31003]");
         assert_eq!(ranges.to_string().parse::<Ranges>().unwrap(), ranges);
@@ -249,7 +249,7 @@ mod tests {
         }
 
         #[test]
-        fn ranges_stay_sorted_and_apart(a in some_ranges(), b in some_ranges()) {
+        fn ranges_stay_sorted_and_non_adjacent(a in some_ranges(), b in some_ranges()) {
             for ranges in [a.union(&b), a.without(&b)] {
                 let pairs: Vec<_> = ranges.pairs().collect();
                 prop_assert!(pairs.windows(2).all(|w| w[0].1 + 1 < w[1].0), "{ranges}");

@@ -19,7 +19,7 @@ pub use list::{InvalidReservation, InvalidResource};
 pub use text::MalformedResources;
 
 #[cfg(feature = "v1")]
-pub(crate) use list::{Amount, Reservation, Stated, total};
+pub(crate) use list::{Amount, RawResource, Reservation, total};
 
 /// The amount of one resource.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -85,14 +85,14 @@ impl Quantity {
                 Some((Self::Ranges(b.without(&missing)), Self::Ranges(missing)))
             }
             (Self::Set(a), Self::Set(b)) => {
-                let (here, missing) = b.iter().cloned().partition(|item| a.contains(item));
-                Some((Self::Set(here), Self::Set(missing)))
+                let (covered, missing) = b.iter().cloned().partition(|item| a.contains(item));
+                Some((Self::Set(covered), Self::Set(missing)))
             }
             (Self::Scalar(_) | Self::Ranges(_) | Self::Set(_), _) => None,
         }
     }
 
-    /// Adds an amount, which must satisfy `is_apart_from`. Scalars saturate instead of overflowing.
+    /// Adds an amount, which must satisfy `is_compatible_with`. Scalars saturate instead of overflowing.
     fn with(&self, other: &Self) -> Self {
         match (self, other) {
             (Self::Scalar(a), Self::Scalar(b)) => Self::Scalar(a.saturating_add(*b)),
@@ -103,7 +103,7 @@ impl Quantity {
     }
 
     /// This amount minus the ports or items it shares with `other`. Scalars are unchanged.
-    fn apart_from(&self, other: &Self) -> Self {
+    fn without_shared(&self, other: &Self) -> Self {
         match (self, other) {
             (Self::Ranges(a), Self::Ranges(b)) => Self::Ranges(a.without(b)),
             (Self::Set(a), Self::Set(b)) => Self::Set(a.difference(b).cloned().collect()),
@@ -113,7 +113,7 @@ impl Quantity {
 
     /// Whether the two amounts can be combined under one resource name: they have the same type and no port or item in
     /// common.
-    fn is_apart_from(&self, other: &Self) -> bool {
+    fn is_compatible_with(&self, other: &Self) -> bool {
         match (self, other) {
             (Self::Scalar(_), Self::Scalar(_)) => true,
             (Self::Ranges(a), Self::Ranges(b)) => !a.intersects(b),
@@ -197,8 +197,8 @@ impl Resources {
 
     /// The scalar amount of `name`, reserved or not; zero when absent.
     pub fn scalar(&self, name: &str) -> Scalar {
-        self.iter().fold(Scalar::ZERO, |sum, (of, _, quantity)| match quantity {
-            Quantity::Scalar(scalar) if of == name => sum.saturating_add(*scalar),
+        self.iter().fold(Scalar::ZERO, |sum, (entry_name, _, quantity)| match quantity {
+            Quantity::Scalar(scalar) if entry_name == name => sum.saturating_add(*scalar),
             Quantity::Scalar(_) | Quantity::Ranges(_) | Quantity::Set(_) => sum,
         })
     }
@@ -245,8 +245,8 @@ impl Resources {
 
     /// The reserved amounts by role.
     pub fn by_reservation(&self) -> BTreeMap<&Role, Self> {
-        let of = |role| (role, self.only(|reserved_for| reserved_for == Some(role)));
-        self.reservations().into_iter().map(of).collect()
+        let entry = |role| (role, self.only(|reserved_for| reserved_for == Some(role)));
+        self.reservations().into_iter().map(entry).collect()
     }
 
     /// The same amounts without their reservations, so that every name appears once.
@@ -321,7 +321,7 @@ impl Resources {
             let mut others = self.0.iter().filter(|(held, _)| {
                 held.name == kind.name && held.reserved_for != kind.reserved_for
             });
-            if others.any(|(_, held)| !held.is_apart_from(more)) {
+            if others.any(|(_, held)| !held.is_compatible_with(more)) {
                 return None;
             }
             let total = match sum.get(kind) {
@@ -340,7 +340,7 @@ impl Resources {
         self.checked_add(other).unwrap_or_else(|| {
             other.0.iter().fold(self.clone(), |sum, (kind, more)| {
                 let held = sum.0.iter().filter(|(held, _)| held.name == kind.name);
-                let more = held.fold(more.clone(), |more, (_, held)| more.apart_from(held));
+                let more = held.fold(more.clone(), |more, (_, held)| more.without_shared(held));
                 let more = Self::one(&kind.name, kind.reserved_for.clone(), more);
                 sum.checked_add(&more).unwrap_or(sum)
             })

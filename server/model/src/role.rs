@@ -62,7 +62,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_role_that_is_no_path_is_refused() {
+    fn malformed_roles_are_refused() {
         for bad in ["", "/a", "a/", "a//b", "a/..", ".", "a/*", "-a", "a/-b", "a b", "a\t"] {
             assert!(Role::checked(bad).is_err(), "{bad:?}");
         }
@@ -72,7 +72,7 @@ mod tests {
     }
 
     #[test]
-    fn a_role_is_within_itself_and_those_above() {
+    fn a_role_is_within_itself_and_its_ancestors() {
         let is_within = |role: &str, other: &str| Role::from(role).is_within(&Role::from(other));
         assert!(is_within("web", "web") && is_within("web/front/a", "web"));
         assert!(!is_within("web", "web/front") && !is_within("website", "web"));

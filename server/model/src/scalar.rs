@@ -148,12 +148,12 @@ mod tests {
     }
 
     #[test]
-    fn no_quantity_is_larger_than_the_largest() {
-        let (largest, least) = (Scalar::from_f64(9e12).unwrap(), Scalar(1));
+    fn quantities_cannot_exceed_the_maximum() {
+        let (largest, smallest) = (Scalar::from_f64(9e12).unwrap(), Scalar(1));
         assert_eq!(Scalar::from_thousandths(largest.thousandths()), Some(largest));
         assert_eq!(Scalar::from_thousandths(largest.thousandths() + 1), None);
-        assert_eq!(largest.checked_add(least), None);
-        assert_eq!(largest.saturating_add(least), largest);
+        assert_eq!(largest.checked_add(smallest), None);
+        assert_eq!(largest.saturating_add(smallest), largest);
     }
 
     #[test]
@@ -181,13 +181,13 @@ mod tests {
 
     proptest! {
         #[test]
-        fn thousandths_survive_the_float(thousandths in 0i64..9_000_000_000_000) {
+        fn scalars_round_trip_through_f64(thousandths in 0i64..9_000_000_000_000) {
             let scalar = Scalar::from_thousandths(thousandths).unwrap();
             prop_assert_eq!(Scalar::from_f64(scalar.to_f64()).unwrap(), scalar);
         }
 
         #[test]
-        fn taking_back_what_was_added_changes_nothing(a in 0i64..1 << 50, b in 0i64..1 << 50) {
+        fn subtraction_undoes_addition(a in 0i64..1 << 50, b in 0i64..1 << 50) {
             let (a, b) = (Scalar::from_thousandths(a).unwrap(), Scalar::from_thousandths(b).unwrap());
             prop_assert_eq!(a.checked_add(b).unwrap().checked_sub(b), Some(a));
         }

@@ -159,7 +159,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_and_numbers_lead_back() {
+    fn states_round_trip_through_names_and_numbers() {
         for state in TaskState::ALL {
             assert_eq!(TaskState::from_name(state.name()), Some(state));
             assert_eq!(TaskState::from_number(state.number()), Some(state));
@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unreachable_task_may_come_back() {
+    fn unreachable_is_not_terminal_and_maps_to_lost() {
         assert!(!TaskState::Unreachable.is_terminal());
         assert_eq!(TaskState::Unreachable.without_partition_awareness(), TaskState::Lost);
     }

@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn an_instant_is_never_before_the_start() {
+    fn duration_since_saturates_at_zero_and_durations_can_be_added() {
         let start = Instant::from_secs(5);
         assert_eq!(Instant::from_secs(3).duration_since(start), Duration::ZERO);
         assert_eq!((start + Duration::from_millis(20)).as_millis(), 5_020);

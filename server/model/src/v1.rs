@@ -6,7 +6,7 @@
 
 use wire::mesos::v1;
 
-use crate::resources::{Amount, Reservation, Stated, total};
+use crate::resources::{Amount, RawResource, Reservation, total};
 use crate::{
     AttributeValue, Attributes, InvalidResource, Quantity, Ranges, Resources, Role, Scalar,
     TaskState,
@@ -17,10 +17,10 @@ use crate::{
 /// # Errors
 /// When an entry is malformed, dynamically reserved, shared, revocable, part of a volume, or overlaps another.
 pub fn resources_from_v1(list: &[v1::Resource]) -> Result<Resources, InvalidResource> {
-    total(list.iter().map(stated))
+    total(list.iter().map(to_raw))
 }
 
-fn stated(resource: &v1::Resource) -> Result<Stated<'_>, InvalidResource> {
+fn to_raw(resource: &v1::Resource) -> Result<RawResource<'_>, InvalidResource> {
     let amount = match v1::value::Type::try_from(resource.r#type) {
         Ok(v1::value::Type::Scalar) => {
             resource.scalar.as_ref().map(|scalar| Amount::Scalar(scalar.value))
@@ -35,12 +35,12 @@ fn stated(resource: &v1::Resource) -> Result<Stated<'_>, InvalidResource> {
     };
     // In the older format, a dynamic reservation is given in the `reservation` field, alongside `role`.
     let by_role = resource.reservation.iter().map(|_| Reservation::Dynamic);
-    let by_list = resource.reservations.iter().map(|one| match one.r#type() {
-        v1::resource::reservation_info::Type::Static => Reservation::Static(one.role()),
+    let by_list = resource.reservations.iter().map(|reservation| match reservation.r#type() {
+        v1::resource::reservation_info::Type::Static => Reservation::Static(reservation.role()),
         v1::resource::reservation_info::Type::Dynamic => Reservation::Dynamic,
         v1::resource::reservation_info::Type::Unknown => Reservation::Untyped,
     });
-    Ok(Stated {
+    Ok(RawResource {
         name: &resource.name,
         amount,
         role: resource.role.as_deref(),
@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn resources_come_back_as_they_went() {
+    fn resources_round_trip() {
         let list = resources_to_v1(&sample(), Some(&Role::any()));
         assert_eq!(resources_from_v1(&list).unwrap(), sample());
         assert!(list.iter().all(|r| r.allocation_info.as_ref().unwrap().role() == "*"));
@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_kept_is_refused_by_name() {
+    fn unsupported_or_malformed_resources_are_refused() {
         let mut list = resources_to_v1(&sample(), None);
         list[0].reservation = Some(v1::resource::ReservationInfo::default());
         let error = resources_from_v1(&list).unwrap_err();
@@ -209,13 +209,13 @@ mod tests {
     }
 
     #[test]
-    fn attributes_come_back_as_they_went() {
+    fn attributes_round_trip() {
         let attributes = Attributes::parse("rack:abc;level:10;keys:[1000-1500]").unwrap();
         assert_eq!(attributes_from_v1(&attributes_to_v1(&attributes)), attributes);
     }
 
     #[test]
-    fn every_task_state_has_its_message() {
+    fn every_task_state_matches_its_protobuf_variant() {
         for state in TaskState::ALL {
             assert_eq!(TaskState::from(v1::TaskState::from(state)), state);
             assert_eq!(v1::TaskState::from(state).as_str_name(), state.name());

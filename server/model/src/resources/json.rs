@@ -7,7 +7,7 @@
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
-use super::list::{Amount, Reservation, Stated, total};
+use super::list::{Amount, RawResource, Reservation, total};
 use super::{MalformedResources, Resources};
 
 #[derive(Deserialize)]
@@ -85,10 +85,10 @@ enum ReservationType {
 pub(super) fn parse(text: &str) -> Result<Resources, MalformedResources> {
     let list: Vec<Listed> =
         serde_json::from_str(text).map_err(|error| MalformedResources::Json(error.to_string()))?;
-    Ok(total(list.iter().map(|listed| Ok(stated(listed))))?)
+    Ok(total(list.iter().map(|listed| Ok(to_raw(listed))))?)
 }
 
-fn stated(listed: &Listed) -> Stated<'_> {
+fn to_raw(listed: &Listed) -> RawResource<'_> {
     let amount = match listed.r#type {
         Type::Scalar => listed.scalar.as_ref().map(|scalar| Amount::Scalar(scalar.value)),
         Type::Ranges => listed.ranges.as_ref().map(|ranges| {
@@ -98,9 +98,9 @@ fn stated(listed: &Listed) -> Stated<'_> {
     };
     // In the older format, a dynamic reservation is given in the `reservation` field, alongside `role`.
     let by_role = listed.reservation.iter().map(|_| Reservation::Dynamic);
-    let by_list = listed.reservations.iter().map(|one| match one.r#type {
+    let by_list = listed.reservations.iter().map(|reservation| match reservation.r#type {
         Some(ReservationType::Static) => {
-            Reservation::Static(one.role.as_deref().unwrap_or_default())
+            Reservation::Static(reservation.role.as_deref().unwrap_or_default())
         }
         Some(ReservationType::Dynamic) => Reservation::Dynamic,
         None => Reservation::Untyped,
@@ -112,11 +112,13 @@ fn stated(listed: &Listed) -> Stated<'_> {
         (listed.provider_id.is_some(), "a resource provider"),
         (listed.allocation_info.is_some(), "the field `allocation_info`"),
     ];
-    Stated {
+    RawResource {
         name: &listed.name,
         amount,
         role: listed.role.as_deref(),
         reservations: by_role.chain(by_list).collect(),
-        unsupported: unsupported.into_iter().find_map(|(is_there, what)| is_there.then_some(what)),
+        unsupported: unsupported
+            .into_iter()
+            .find_map(|(is_present, what)| is_present.then_some(what)),
     }
 }

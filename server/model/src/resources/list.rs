@@ -84,7 +84,7 @@ pub enum InvalidReservation {
 }
 
 /// One entry of a list before validation.
-pub(crate) struct Stated<'a> {
+pub(crate) struct RawResource<'a> {
     pub(crate) name: &'a str,
     /// `None` when the value required by the type is missing.
     pub(crate) amount: Option<Amount>,
@@ -110,26 +110,26 @@ pub(crate) enum Reservation<'a> {
 
 /// Validates the entries of a list and adds them up.
 pub(crate) fn total<'a>(
-    list: impl IntoIterator<Item = Result<Stated<'a>, InvalidResource>>,
+    list: impl IntoIterator<Item = Result<RawResource<'a>, InvalidResource>>,
 ) -> Result<Resources, InvalidResource> {
     let mut sum = Resources::new();
-    for stated in list {
-        let stated = stated?;
-        let twice = || InvalidResource::Twice(stated.name.to_owned());
-        sum = sum.checked_add(&checked(&stated)?).ok_or_else(twice)?;
+    for raw in list {
+        let raw = raw?;
+        let twice = || InvalidResource::Twice(raw.name.to_owned());
+        sum = sum.checked_add(&validate(&raw)?).ok_or_else(twice)?;
     }
     Ok(sum)
 }
 
-fn checked(stated: &Stated<'_>) -> Result<Resources, InvalidResource> {
-    if stated.name.is_empty() {
+fn validate(raw: &RawResource<'_>) -> Result<Resources, InvalidResource> {
+    if raw.name.is_empty() {
         return Err(InvalidResource::NoName);
     }
-    let name = || stated.name.to_owned();
-    if let Some(what) = stated.unsupported {
+    let name = || raw.name.to_owned();
+    if let Some(what) = raw.unsupported {
         return Err(InvalidResource::Unsupported { name: name(), what });
     }
-    let quantity = match &stated.amount {
+    let quantity = match &raw.amount {
         None => return Err(InvalidResource::NoValue(name())),
         Some(Amount::Scalar(value)) => Scalar::from_f64(*value)
             .map(Quantity::Scalar)
@@ -142,11 +142,11 @@ fn checked(stated: &Stated<'_>) -> Result<Resources, InvalidResource> {
         }
         Some(Amount::Set(items)) => Quantity::Set(items.iter().cloned().collect()),
     };
-    let reserved_for = reserved_for(stated.role, &stated.reservations)
+    let reserved_for = reserved_for(raw.role, &raw.reservations)
         .map_err(|source| InvalidResource::Reservation { name: name(), source })?;
     Ok(match reserved_for {
-        Some(role) => Resources::reserved(&role, stated.name, quantity),
-        None => Resources::new().with(stated.name, quantity),
+        Some(role) => Resources::reserved(&role, raw.name, quantity),
+        None => Resources::new().with(raw.name, quantity),
     })
 }
 

@@ -27,7 +27,7 @@ fn refusal(text: &str) -> String {
 }
 
 #[test]
-fn the_flags_form_is_read_and_printed() {
+fn the_flag_format_is_parsed_and_printed() {
     let text = "cpus:4; cpus(web):2; disk:10240; mem:1024.5; ports:[31000-32000, 33000-33999]; \
                 x(db/a):{a, b}";
     let all = resources(text);
@@ -39,7 +39,7 @@ fn the_flags_form_is_read_and_printed() {
 }
 
 #[test]
-fn malformed_resources_are_refused_by_name() {
+fn errors_name_the_malformed_resource() {
     for (text, problem) in [
         ("cpus", "resource `cpus` is not of the form name:value or name(role):value"),
         ("cpus(web:2", "resource `cpus(web:2` is not of the form name:value or name(role):value"),
@@ -69,7 +69,7 @@ fn malformed_resources_are_refused_by_name() {
 }
 
 #[test]
-fn both_json_forms_say_the_same() {
+fn both_json_reservation_formats_parse_to_the_same_resources() {
     let expected = resources("cpus:4;cpus(web):2;ports(web):[8000-8009];x:{a,b}");
     let rest = r#"{"name":"cpus","type":"SCALAR","scalar":{"value":4},"role":"*"},
         {"name":"x","type":"SET","set":{"item":["a","b"]}}"#;
@@ -82,7 +82,7 @@ fn both_json_forms_say_the_same() {
 }
 
 #[test]
-fn json_that_cannot_be_kept_is_refused_with_the_reason() {
+fn unsupported_or_malformed_json_is_refused_with_the_reason() {
     let disk = |more: &str| {
         refusal(&format!(r#"[{{"name":"disk","type":"SCALAR","scalar":{{"value":9}},{more}}}]"#))
     };
@@ -125,7 +125,7 @@ fn json_that_cannot_be_kept_is_refused_with_the_reason() {
 }
 
 #[test]
-fn a_role_may_have_what_is_reserved_for_it_or_above_it() {
+fn a_role_may_use_resources_reserved_for_it_or_an_ancestor() {
     let all = resources("cpus:4;cpus(web):2;mem(web/front):64;mem(db):32");
     let to = |role: &str| all.allocatable_to(&Role::from(role)).to_string();
     assert_eq!(to("*"), "cpus:4");
@@ -136,7 +136,7 @@ fn a_role_may_have_what_is_reserved_for_it_or_above_it() {
 }
 
 #[test]
-fn amounts_are_told_apart_by_reservation_and_added_up_without() {
+fn amounts_can_be_split_by_reservation_or_merged() {
     let all = resources("cpus:4;cpus(web):2;ports:[1-5];ports(web):[6-9];x(db):{a}");
     assert_eq!(all.unreserved(), resources("cpus:4;ports:[1-5]"));
     let reserved = all.by_reservation();
@@ -146,7 +146,7 @@ fn amounts_are_told_apart_by_reservation_and_added_up_without() {
 }
 
 #[test]
-fn what_is_reserved_is_picked_before_what_others_may_have() {
+fn reserved_resources_are_picked_before_unreserved_ones() {
     let all = resources("cpus:4;cpus(web):2;mem:64;ports:[1-5];ports(web):[6-9]");
     let picked = |wanted: &str| all.pick(&resources(wanted)).map(|picked| picked.to_string());
     assert_eq!(picked("cpus:1;mem:8").unwrap(), "cpus(web):1; mem:8");
@@ -163,7 +163,7 @@ fn the_same_port_is_never_added_twice() {
 }
 
 #[test]
-fn a_report_counts_a_shared_port_once_and_all_the_rest() {
+fn reported_sums_count_shared_ports_once_and_add_the_rest() {
     let one = resources("cpus:1;ports:[1-3];x:{a}");
     let two = resources("cpus:2;ports:[3-4];ports(web):[2-2, 5-5];x:{a,b}");
     let sum = one.reported_with(&two);
@@ -172,7 +172,7 @@ fn a_report_counts_a_shared_port_once_and_all_the_rest() {
 
 proptest! {
     #[test]
-    fn taking_back_what_was_added_changes_nothing(a in some_resources(), b in some_resources()) {
+    fn subtraction_undoes_addition(a in some_resources(), b in some_resources()) {
         if let Some(sum) = a.checked_add(&b) {
             prop_assert!(sum.contains(&a) && sum.contains(&b));
             prop_assert_eq!(sum.checked_sub(&b), Some(a.clone()));
@@ -181,7 +181,7 @@ proptest! {
     }
 
     #[test]
-    fn containing_is_being_able_to_give(a in some_resources(), b in some_resources()) {
+    fn contains_is_true_exactly_when_subtraction_succeeds(a in some_resources(), b in some_resources()) {
         prop_assert_eq!(a.contains(&b), a.checked_sub(&b).is_some());
         if let Some(rest) = a.checked_sub(&b) {
             prop_assert_eq!(rest.checked_add(&b), Some(a));
@@ -189,7 +189,7 @@ proptest! {
     }
 
     #[test]
-    fn what_is_picked_is_there_and_as_much_as_wanted(a in some_resources(), b in some_resources()) {
+    fn pick_returns_a_subset_with_the_requested_amounts(a in some_resources(), b in some_resources()) {
         let wanted = b.only(|reserved| reserved.is_none());
         let is_enough = a.cpus() >= wanted.cpus()
             && a.mem() >= wanted.mem()
@@ -204,7 +204,7 @@ proptest! {
     }
 
     #[test]
-    fn printing_and_reading_is_identity(a in some_resources()) {
+    fn resources_round_trip_through_text(a in some_resources()) {
         prop_assert_eq!(resources(&a.to_string()), a);
     }
 }

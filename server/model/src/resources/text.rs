@@ -71,7 +71,7 @@ impl Resources {
                 return Err(no_value());
             }
             let quantity = parse_quantity(name, value)?;
-            let one = match role.filter(|role| *role != "*") {
+            let entry = match role.filter(|role| *role != "*") {
                 None => Self::new().with(name, quantity),
                 Some(role) => {
                     let role = reservable(role).map_err(|source| {
@@ -80,8 +80,9 @@ impl Resources {
                     Self::reserved(&role, name, quantity)
                 }
             };
-            sum =
-                sum.checked_add(&one).ok_or_else(|| MalformedResources::Twice(name.to_owned()))?;
+            sum = sum
+                .checked_add(&entry)
+                .ok_or_else(|| MalformedResources::Twice(name.to_owned()))?;
         }
         Ok(sum)
     }
@@ -119,8 +120,8 @@ impl fmt::Display for Resources {
             return f.write_str("{}");
         }
         for (n, (name, role, quantity)) in self.iter().enumerate() {
-            let gap = if n == 0 { "" } else { "; " };
-            write!(f, "{gap}{name}")?;
+            let separator = if n == 0 { "" } else { "; " };
+            write!(f, "{separator}{name}")?;
             if let Some(role) = role {
                 write!(f, "({role})")?;
             }
