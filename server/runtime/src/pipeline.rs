@@ -21,7 +21,7 @@ pub const BATCH_COMMANDS: usize = 1_024;
 /// A batch is closed once its writes reach this size, which is well below the limit for one proposal.
 const BATCH_BYTES: usize = 16 << 20;
 /// Maximum number of batches that are applied but not released.
-const IN_FLIGHT: usize = 8;
+const MAX_IN_FLIGHT: usize = 8;
 
 /// A core with its waiting commands, its timers and its unreleased batches.
 pub struct Pipeline<C: Core> {
@@ -92,7 +92,7 @@ impl<C: Core> Pipeline<C> {
 
     /// Whether the limit on unreleased batches has been reached, so that no further batch can be applied yet.
     pub fn is_full(&self) -> bool {
-        self.in_flight.len() >= IN_FLIGHT
+        self.in_flight.len() >= MAX_IN_FLIGHT
     }
 
     /// Applies queued commands as one batch and returns its writes. If there are any, the driver stores them atomically

@@ -1,13 +1,13 @@
 //! Tests the pipeline with a core that echoes its commands back as effects.
 
-use self::Step::{Say, Store, Wake};
+use self::Step::{Emit, Store, Wake};
 use super::*;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Step {
     Store(usize),
     Wake(u64),
-    Say(u64),
+    Emit(u64),
 }
 
 /// A core that echoes commands as effects and counts the batches.
@@ -37,12 +37,12 @@ impl Core for Echo {
         match step {
             Store(bytes) => Output::Write(bytes, bytes),
             Wake(secs) => Output::Timer(Instant::from_secs(secs), secs),
-            Say(_) => Output::Other(step),
+            Emit(_) => Output::Other(step),
         }
     }
 
     fn timer_fired(secs: u64) -> Step {
-        Say(secs)
+        Emit(secs)
     }
 }
 
@@ -54,13 +54,13 @@ fn apply(pipeline: &mut Pipeline<Echo>, steps: &[Step]) -> Vec<usize> {
 #[test]
 fn a_batch_waits_for_its_own_writes_and_for_earlier_ones() {
     let mut pipeline = Pipeline::new(Echo(0));
-    assert_eq!(apply(&mut pipeline, &[Say(1), Store(5)]), [5]);
-    assert!(apply(&mut pipeline, &[Say(2)]).is_empty());
-    assert_eq!(apply(&mut pipeline, &[Store(6), Say(3)]), [6]);
+    assert_eq!(apply(&mut pipeline, &[Emit(1), Store(5)]), [5]);
+    assert!(apply(&mut pipeline, &[Emit(2)]).is_empty());
+    assert_eq!(apply(&mut pipeline, &[Store(6), Emit(3)]), [6]);
     assert_eq!(pipeline.release(), None);
     pipeline.committed();
-    assert_eq!(pipeline.release(), Some(Released { snapshot: 1, effects: vec![Say(1)] }));
-    assert_eq!(pipeline.release(), Some(Released { snapshot: 2, effects: vec![Say(2)] }));
+    assert_eq!(pipeline.release(), Some(Released { snapshot: 1, effects: vec![Emit(1)] }));
+    assert_eq!(pipeline.release(), Some(Released { snapshot: 2, effects: vec![Emit(2)] }));
     assert_eq!(pipeline.release(), None);
 }
 
@@ -79,6 +79,6 @@ fn timers_fire_once_in_order_and_never_early() {
     pipeline.release().unwrap();
     pipeline.fire_timers(Instant::from_secs(4));
     apply(&mut pipeline, &[]);
-    assert_eq!(pipeline.release().unwrap().effects, [Say(2), Say(4)]);
+    assert_eq!(pipeline.release().unwrap().effects, [Emit(2), Emit(4)]);
     assert_eq!(pipeline.next_timer(), Some(Instant::from_secs(9)));
 }
