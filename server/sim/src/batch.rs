@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use coordination::Election;
-use marathon_core::Command as Heard;
+use marathon_core::Command as MarathonCommand;
 use marathon_core::command::StatusUpdate;
 use marathon_core::effect::Call;
 use marathon_core::scheduler_api::{call_to_v1, offer_from_v1, status_from_v1};
@@ -23,14 +23,14 @@ use wire::mesos::v1::offer::{Operation, operation};
 use wire::mesos::v1::scheduler::call::{Accept, Subscribe, Type as CallType};
 use wire::mesos::v1::scheduler::event::Type;
 
-use crate::event::{Event, Message, Place, Side};
+use crate::event::{Event, Message, ProcessId, Side};
 use crate::network::Kind as ConnectionKind;
 use crate::world::World;
 
 /// Interval at which the scheduler checks its tasks.
-const TURN: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The scheduler reconciles a task after this long without a status update.
-const SILENCE: Duration = Duration::from_secs(10);
+const RECONCILE_AFTER: Duration = Duration::from_secs(10);
 /// Resources of each task. Agents reserve some for this framework's role.
 const RESOURCES: &str = "cpus:0.1;mem:32";
 
@@ -39,7 +39,7 @@ const RESOURCES: &str = "cpus:0.1;mem:32";
 pub(crate) struct BatchTask {
     pub(crate) agent: AgentId,
     pub(crate) state: TaskState,
-    heard: Instant,
+    last_update_at: Instant,
     is_killed: bool,
 }
 
@@ -50,7 +50,7 @@ pub(crate) struct Batch {
     framework: Option<FrameworkId>,
     subscription: Option<Subscription>,
     launched: u64,
-    wanted: usize,
+    desired: usize,
     /// When the scheduler's latest call reaches the master. Used to deliver calls in order.
     last_call: Instant,
 }
@@ -58,16 +58,16 @@ pub(crate) struct Batch {
 #[derive(Debug)]
 struct Subscription {
     node: usize,
-    lead: u64,
+    leadership: u64,
     connection: u64,
     stream: StreamId,
     is_answered: bool,
 }
 
 impl Batch {
-    /// Creates a scheduler that keeps `wanted` tasks running.
-    pub(crate) fn new(wanted: usize) -> Self {
-        Self { wanted, ..Self::default() }
+    /// Creates a scheduler that keeps `desired` tasks running.
+    pub(crate) fn new(desired: usize) -> Self {
+        Self { desired, ..Self::default() }
     }
 
     /// Returns the connection that carries the scheduler's event stream.
@@ -76,24 +76,24 @@ impl Batch {
     }
 
     /// Checks that the scheduler has the desired number of tasks, and that all of them are running.
-    pub(crate) fn at_rest(&self) -> Result<(), String> {
+    pub(crate) fn check_settled(&self) -> Result<(), String> {
         let mut tasks = self.tasks.iter();
         if let Some((id, task)) = tasks.find(|(_, t)| t.state != TaskState::Running || t.is_killed)
         {
             return Err(format!("task {id} of the second framework is {:?}", task.state));
         }
-        if self.tasks.len() == self.wanted {
+        if self.tasks.len() == self.desired {
             Ok(())
         } else {
-            Err(format!("the second framework has {} of {} tasks", self.tasks.len(), self.wanted))
+            Err(format!("the second framework has {} of {} tasks", self.tasks.len(), self.desired))
         }
     }
 }
 
 impl World {
     pub(crate) fn batch_turn(&mut self) {
-        self.schedule(self.now + TURN, Event::Batch);
-        if self.batch.wanted == 0 {
+        self.schedule(self.now + CHECK_INTERVAL, Event::Batch);
+        if self.batch.desired == 0 {
             return;
         }
         if self.batch.subscription.is_none() {
@@ -110,14 +110,14 @@ impl World {
         let kills = tasks.iter().filter(|(_, task)| task.is_killed);
         let kills =
             kills.map(|(id, t)| Call::Kill { task: id.clone(), agent: Some(t.agent.clone()) });
-        let silent = tasks.iter().filter(|(_, task)| now >= task.heard + SILENCE);
+        let silent = tasks.iter().filter(|(_, task)| now >= task.last_update_at + RECONCILE_AFTER);
         let silent: Vec<_> =
             silent.map(|(id, task)| (id.clone(), Some(task.agent.clone()))).collect();
         let mut calls: Vec<Call> = kills.collect();
         if !silent.is_empty() {
             calls.push(Call::Reconcile(silent));
         }
-        if self.batch.tasks.len() < self.batch.wanted {
+        if self.batch.tasks.len() < self.batch.desired {
             calls.push(Call::Revive);
         }
         for call in calls {
@@ -127,32 +127,32 @@ impl World {
 
     fn subscribe_batch(&mut self) {
         let leader = self.leading_master();
-        let Some(node) = leader.filter(|node| self.is_responsive(Place::Node(*node))) else {
+        let Some(node) = leader.filter(|node| self.is_responsive(ProcessId::Node(*node))) else {
             return;
         };
-        let Some(lead) = self.lead_of(node, Election::Mesos) else { return };
+        let Some(leadership) = self.leadership_of(node, Election::Mesos) else { return };
         if self.nodes[node].disk.is_full {
             return; // The master refuses subscriptions, since it must store them.
         }
         let stream = StreamId::new(format!("batch-{}", self.random.next()));
         let kind = ConnectionKind::Batch { stream: stream.clone() };
-        let connection = self.connect(kind, node, lead, 0);
+        let connection = self.connect(kind, node, leadership, 0);
         if let Some(master) = &mut self.nodes[node].master {
             master.streams.insert(stream.clone(), connection);
         }
         let subscribe = Box::new(subscribe_call(self.batch.framework.as_ref()));
         self.batch.subscription = Some(Subscription {
             node,
-            lead,
+            leadership,
             connection,
             stream: stream.clone(),
             is_answered: false,
         });
-        self.tell_master(node, Command::Subscribe { stream, subscribe });
+        self.enqueue_for_master(node, Command::Subscribe { stream, subscribe });
     }
 
     /// Handles an event on the stream, or the end of the stream.
-    pub(crate) fn batch_heard(&mut self, connection: u64, message: Message) {
+    pub(crate) fn batch_receives(&mut self, connection: u64, message: Message) {
         let Some(subscription) = &mut self.batch.subscription else { return };
         if subscription.connection != connection {
             return;
@@ -180,8 +180,8 @@ impl World {
                 }
             }
             Some(Type::Error) => {
-                let why = event.error.as_ref().map(|error| error.message.clone());
-                self.fail("calls", format!("the master refused the second framework: {why:?}"));
+                let reason = event.error.as_ref().map(|error| error.message.clone());
+                self.fail("calls", format!("the master refused the second framework: {reason:?}"));
             }
             _ => {}
         }
@@ -189,17 +189,18 @@ impl World {
 
     fn batch_offered(&mut self, message: &v1::Offer) {
         let offer = offer_from_v1(message);
-        let wanted = Resources::parse(RESOURCES).unwrap_or_default();
-        let wanted = offer.resources.pick(&wanted);
-        let Some(wanted) = wanted.filter(|_| self.batch.tasks.len() < self.batch.wanted) else {
+        let resources = Resources::parse(RESOURCES).unwrap_or_default();
+        let resources = offer.resources.pick(&resources);
+        let Some(resources) = resources.filter(|_| self.batch.tasks.len() < self.batch.desired)
+        else {
             let refuse = Duration::from_secs(2);
             return self.batch_calls(&Call::Decline { offers: vec![offer.id], refuse });
         };
         self.batch.launched += 1;
         let task = TaskId::new(format!("batch-task-{}", self.batch.launched));
-        let info = task_info(&task, &offer.agent, &wanted, &offer.role);
-        let (state, heard) = (TaskState::Staging, self.now);
-        let known = BatchTask { agent: offer.agent, state, heard, is_killed: false };
+        let info = task_info(&task, &offer.agent, &resources, &offer.role);
+        let (state, last_update_at) = (TaskState::Staging, self.now);
+        let known = BatchTask { agent: offer.agent, state, last_update_at, is_killed: false };
         self.batch.tasks.insert(task, known);
         let launch = operation::Launch { task_infos: vec![info] };
         let operation = Operation {
@@ -232,12 +233,12 @@ impl World {
         if update.state.is_terminal() {
             self.batch.tasks.remove(&update.task);
         } else if let Some(task) = self.batch.tasks.get_mut(&update.task) {
-            (task.state, task.heard) = (update.state, self.now);
+            (task.state, task.last_update_at) = (update.state, self.now);
         } else if let Some(agent) = update.agent.clone() {
             // Kill the task: the framework either does not know it or was already told that it ended.
             self.batch_calls(&Call::Kill { task: update.task.clone(), agent: Some(agent) });
         }
-        self.framework_hears(&Heard::StatusUpdate(update));
+        self.framework_receives(&MarathonCommand::StatusUpdate(update));
         if let Some(acknowledge) = acknowledge {
             if let Call::Acknowledge { uuid, task, .. } = &acknowledge {
                 self.check.terminal.acknowledged(&self.check.updates, task, uuid);
@@ -259,8 +260,8 @@ impl World {
         };
         let Some(framework) = &self.batch.framework else { return };
         call.framework_id = Some(v1::FrameworkId { value: framework.to_string() });
-        let (node, lead, stream) =
-            (subscription.node, subscription.lead, subscription.stream.clone());
+        let (node, leadership, stream) =
+            (subscription.node, subscription.leadership, subscription.stream.clone());
         let connection = subscription.connection;
         if self.faults.loses_calls && self.random.percent(10) {
             // The call is lost. A real client would get no response and drop its subscription, which also discards its
@@ -271,13 +272,13 @@ impl World {
         let at = self.now + self.random.micros(30, 3_000);
         let at = at.max(self.batch.last_call + Duration::from_nanos(1));
         self.batch.last_call = at;
-        self.schedule(at, Event::BatchCall { node, lead, stream, call: Box::new(call) });
+        self.schedule(at, Event::BatchCall { node, leadership, stream, call: Box::new(call) });
     }
 
     pub(crate) fn batch_call_arrives(
         &mut self,
         node: usize,
-        lead: u64,
+        leadership: u64,
         stream: StreamId,
         call: Box<v1::scheduler::Call>,
     ) {
@@ -285,9 +286,9 @@ impl World {
             return self
                 .fail("calls", format!("the second framework's call is invalid: {problem}"));
         }
-        if self.lead_of(node, Election::Mesos) == Some(lead) {
+        if self.leadership_of(node, Election::Mesos) == Some(leadership) {
             let request = RequestId(u64::MAX);
-            self.tell_master(
+            self.enqueue_for_master(
                 node,
                 Command::Call { request, stream: Some(stream), call, allowed_users: None },
             );
@@ -295,12 +296,12 @@ impl World {
     }
 }
 
-fn task_info(task: &TaskId, agent: &AgentId, wanted: &Resources, role: &Role) -> v1::TaskInfo {
+fn task_info(task: &TaskId, agent: &AgentId, resources: &Resources, role: &Role) -> v1::TaskInfo {
     v1::TaskInfo {
         name: "batch".to_owned(),
         task_id: v1::TaskId { value: task.to_string() },
         agent_id: v1::AgentId { value: agent.to_string() },
-        resources: resources_to_v1(wanted, Some(role)),
+        resources: resources_to_v1(resources, Some(role)),
         command: Some(v1::CommandInfo { shell: Some(false), ..v1::CommandInfo::default() }),
         container: Some(v1::ContainerInfo {
             r#type: ContainerType::Docker.into(),

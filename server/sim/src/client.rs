@@ -13,28 +13,28 @@ use marathon_core::run_spec::RunSpec;
 use model::{AppId, RequestId};
 use serde_json::{Value, json};
 
-use crate::event::{Event, Place};
+use crate::event::{Event, ProcessId};
 use crate::world::World;
 
 /// What a client knows about an app: its instance count and version marker, or `None` if the app does not exist.
-pub(crate) type Known = Option<(u32, String)>;
+pub(crate) type AppState = Option<(u32, String)>;
 
 /// A request that has not been answered.
 #[derive(Debug)]
 struct Pending {
     node: usize,
-    lead: u64,
+    leadership: u64,
     app: AppId,
     /// The app's state if the request is applied. The outer `Option` is `None` if the request does not change the
     /// definition.
-    outcome: Option<Known>,
+    outcome: Option<AppState>,
 }
 
 /// The combined state of all simulated clients.
 #[derive(Debug, Default)]
 pub(crate) struct Client {
     /// Possible states of each app. There are several if the outcome of a request is unknown.
-    pub(crate) apps: BTreeMap<AppId, Vec<Known>>,
+    pub(crate) apps: BTreeMap<AppId, Vec<AppState>>,
     pending: BTreeMap<RequestId, Pending>,
     requests: u64,
     marks: u64,
@@ -96,7 +96,7 @@ impl World {
         let next = self.now + self.random.millis(pause / 4, pause);
         self.schedule(next, Event::Client);
         let leading = (0..self.nodes.len()).filter(|node| {
-            self.is_responsive(Place::Node(*node)) && self.nodes[*node].marathon.is_some()
+            self.is_responsive(ProcessId::Node(*node)) && self.nodes[*node].marathon.is_some()
         });
         let leading: Vec<usize> = leading.collect();
         let Some(node) = self.random.pick(&leading) else { return };
@@ -132,16 +132,16 @@ impl World {
         }
     }
 
-    fn request(&mut self, node: usize, app: AppId, known: Known) {
+    fn request(&mut self, node: usize, app: AppId, known: AppState) {
         self.client.requests += 1;
         let request = RequestId(self.client.requests);
-        let Some(lead) = self.lead_of(node, Election::Marathon) else { return };
+        let Some(leadership) = self.leadership_of(node, Election::Marathon) else { return };
         let (command, outcome) = match known {
             None => {
                 let (spec, outcome) = self.new_definition(&app);
                 (self.change(request, AppChange::Create(spec)), Some(outcome))
             }
-            Some((instances, mark)) => self.change_of(request, &app, instances, mark),
+            Some((instances, mark)) => self.random_change(request, &app, instances, mark),
         };
         self.trace.note(self.now, || {
             let what = match &command {
@@ -161,8 +161,8 @@ impl World {
             let possible = self.client.apps.entry(app.clone()).or_default();
             possible.push(outcome.clone());
         }
-        self.client.pending.insert(request, Pending { node, lead, app, outcome });
-        self.tell_marathon(node, command);
+        self.client.pending.insert(request, Pending { node, leadership, app, outcome });
+        self.enqueue_for_marathon(node, command);
     }
 
     #[cfg(test)]
@@ -172,7 +172,7 @@ impl World {
         app
     }
 
-    fn new_definition(&mut self, app: &AppId) -> (RunSpec, Known) {
+    fn new_definition(&mut self, app: &AppId) -> (RunSpec, AppState) {
         self.client.marks += 1;
         let mark = format!("m{}", self.client.marks);
         let instances = u32::try_from(self.random.between(1, 4)).unwrap_or(1);
@@ -195,13 +195,13 @@ impl World {
         Command::ChangeApps(ChangeApps { request, changes: vec![change], force, caller: None })
     }
 
-    fn change_of(
+    fn random_change(
         &mut self,
         request: RequestId,
         app: &AppId,
         instances: u32,
         mark: String,
-    ) -> (Command, Option<Known>) {
+    ) -> (Command, Option<AppState>) {
         match self.random.below(100) {
             0..30 => {
                 let (spec, outcome) = self.new_definition(app);
@@ -251,9 +251,10 @@ impl World {
     }
 
     /// Forgets the requests to a process that has crashed or no longer leads; they will never be answered.
-    pub(crate) fn client_lost(&mut self, node: usize, lead: Option<u64>) {
+    pub(crate) fn client_lost(&mut self, node: usize, leadership: Option<u64>) {
         self.client.pending.retain(|_, pending| {
-            pending.node != node || lead.is_some_and(|lead| lead != pending.lead)
+            pending.node != node
+                || leadership.is_some_and(|leadership| leadership != pending.leadership)
         });
     }
 }

@@ -26,16 +26,16 @@ use crate::{Bug, Failure, Options, Report, Violation};
 /// Number of faults in a run.
 const FAULTS: usize = 12;
 /// How long the masters may take to recover from all faults.
-const PATIENCE: Duration = Duration::from_secs(30);
+const CONVERGENCE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Runs the masters-only simulation with the given seed.
 ///
 /// # Errors
 /// When an invariant is violated.
 pub fn run(seed: u64, options: Options) -> Result<Report, Box<Failure>> {
-    let mut scene = Scene::new(seed, masters_of(seed), options);
-    let outcome = scene.play();
-    scene.report(seed, outcome)
+    let mut scenario = Scenario::new(seed, master_count(seed), options);
+    let outcome = scenario.play();
+    scenario.report(seed, outcome)
 }
 
 /// Like [`run`], with ZooKeeper clients on all masters.
@@ -43,16 +43,16 @@ pub fn run(seed: u64, options: Options) -> Result<Report, Box<Failure>> {
 /// # Errors
 /// When an invariant is violated.
 pub fn run_with_clients(seed: u64, options: Options) -> Result<Report, Box<Failure>> {
-    let mut scene = Scene::new(seed, masters_of(seed), options);
-    let outcome = scene.play_with_clients(options.bug);
-    scene.report(seed, outcome)
+    let mut scenario = Scenario::new(seed, master_count(seed), options);
+    let outcome = scenario.play_with_clients(options.bug);
+    scenario.report(seed, outcome)
 }
 
-fn masters_of(seed: u64) -> usize {
+fn master_count(seed: u64) -> usize {
     if seed % 4 == 3 { 5 } else { 3 }
 }
 
-struct Scene {
+struct Scenario {
     counters: [Counter; 2],
     clients: Clients,
     operator: Operator,
@@ -63,7 +63,7 @@ struct Scene {
     trace: Trace,
 }
 
-impl Scene {
+impl Scenario {
     fn new(seed: u64, count: usize, options: Options) -> Self {
         let (mut random, now) = (Random::new(seed), Instant::from_secs(1_000));
         let mut masters = Masters::new(random.next(), count, Timing::default(), now);
@@ -101,10 +101,10 @@ impl Scene {
         self.clients = Clients::new(self.starts_at.len(), bug);
         // Run two series of faults, because a single series lasts barely longer than a session time-out.
         let healing = self.play()?.max(self.play()?);
-        self.clients.are_restless = false;
+        self.clients.are_disruptive = false;
         self.serve_clients()?;
         let since = self.masters.now;
-        self.clients.silence(since + PATIENCE);
+        self.clients.silence(since + CONVERGENCE_TIMEOUT);
         while self.clients.open_sessions() > 0 {
             self.run_for(self.masters.tick)?;
             expiry::check_silence(
@@ -118,8 +118,8 @@ impl Scene {
     /// Runs until each ZooKeeper client has made new progress, beyond the writes that were already in flight.
     fn serve_clients(&mut self) -> Result<(), Violation> {
         let goals = self.clients.counts().map(|count| count + 21);
-        self.run_until("all ZooKeeper clients write", |scene| {
-            scene.clients.counts().into_iter().zip(goals).all(|(count, goal)| count >= goal)
+        self.run_until("all ZooKeeper clients write", |scenario| {
+            scenario.clients.counts().into_iter().zip(goals).all(|(count, goal)| count >= goal)
         })
     }
 
@@ -140,8 +140,8 @@ impl Scene {
     fn fault(&mut self) -> String {
         let any = self.random.index(self.starts_at.len());
         let host = self.masters.raft_leader().filter(|_| self.random.percent(40)).unwrap_or(any);
-        let longest = self.random.pick(&[50, 500, 2_500]).unwrap_or(0);
-        let length = self.random.millis(0, longest);
+        let max_millis = self.random.pick(&[50, 500, 2_500]).unwrap_or(0);
+        let length = self.random.millis(0, max_millis);
         let what = match self.random.below(20) {
             0..3 => {
                 self.crash(host, length);
@@ -161,7 +161,7 @@ impl Scene {
             }
             8..11 if matches!(self.operator, Operator::Idle) && self.masters.is_whole() => {
                 self.operator =
-                    Operator::exchange(host, self.random.percent(50), &mut self.masters);
+                    Operator::replace_machine(host, self.random.percent(50), &mut self.masters);
                 "gets a new machine"
             }
             11 => {
@@ -173,15 +173,15 @@ impl Scene {
         format!("host {host} {what} ({length:?})")
     }
 
-    fn crash(&mut self, host: usize, away: Duration) {
+    fn crash(&mut self, host: usize, downtime: Duration) {
         self.masters.crash(host);
-        self.starts_at[host] = self.masters.now + away;
+        self.starts_at[host] = self.masters.now + downtime;
     }
 
-    fn stop(&mut self, host: usize, away: Duration) {
+    fn stop(&mut self, host: usize, downtime: Duration) {
         self.counters.iter_mut().for_each(|counter| counter.resign(host));
         self.masters.stop(host);
-        self.starts_at[host] = self.masters.now + away;
+        self.starts_at[host] = self.masters.now + downtime;
     }
 
     fn step(&mut self) -> Result<(), Violation> {
@@ -200,11 +200,11 @@ impl Scene {
 
     fn run_for(&mut self, time: Duration) -> Result<(), Violation> {
         let end = self.masters.now + time;
-        self.run_until("the time has passed", |scene| scene.masters.now >= end)
+        self.run_until("the time has passed", |scenario| scenario.masters.now >= end)
     }
 
     fn run_until(&mut self, what: &str, is_done: impl Fn(&Self) -> bool) -> Result<(), Violation> {
-        let end = self.masters.now + PATIENCE;
+        let end = self.masters.now + CONVERGENCE_TIMEOUT;
         while !is_done(self) {
             for host in (0..self.starts_at.len()).filter(|host| !self.operator.works_on(*host)) {
                 let failure = self.masters.failure(host);
@@ -222,24 +222,25 @@ impl Scene {
 
     /// Runs until all masters are healthy members and the counters of both elections advance.
     fn converge(&mut self) -> Result<(), Violation> {
-        self.run_until("all masters vote", |scene| {
-            matches!(scene.operator, Operator::Idle) && scene.masters.is_whole()
+        self.run_until("all masters vote", |scenario| {
+            matches!(scenario.operator, Operator::Idle) && scenario.masters.is_whole()
         })?;
-        self.count_on(3)?;
-        let applied =
-            |scene: &Self, host| scene.masters.cluster(host).map(|cluster| cluster.applied().index);
+        self.await_writes(3)?;
+        let applied = |scenario: &Self, host| {
+            scenario.masters.cluster(host).map(|cluster| cluster.applied().index)
+        };
         let hosts = 0..self.starts_at.len();
         let newest = hosts.clone().filter_map(|host| applied(self, host)).max();
-        self.run_until("all masters have caught up", |scene| {
-            hosts.clone().all(|host| applied(scene, host) >= newest)
+        self.run_until("all masters have caught up", |scenario| {
+            hosts.clone().all(|host| applied(scenario, host) >= newest)
         })
     }
 
     /// Runs until each counter has had `writes` more writes acknowledged.
-    fn count_on(&mut self, writes: u64) -> Result<(), Violation> {
+    fn await_writes(&mut self, writes: u64) -> Result<(), Violation> {
         let goals = self.counters.each_ref().map(|counter| counter.acknowledged + writes);
-        self.run_until("both leaders write", |scene| {
-            scene.counters.iter().zip(goals).all(|(it, goal)| it.acknowledged >= goal)
+        self.run_until("both leaders write", |scenario| {
+            scenario.counters.iter().zip(goals).all(|(it, goal)| it.acknowledged >= goal)
         })
     }
 

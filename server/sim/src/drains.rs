@@ -9,10 +9,10 @@ use master_core::{Command, Snapshot, Switch};
 use model::RequestId;
 use wire::mesos::v1::{DrainConfig, DurationInfo};
 
-use crate::event::Place;
+use crate::event::ProcessId;
 use crate::random::Random;
 use crate::world::World;
-use crate::{Failure, Options, PATIENCE, SHOCK, settle};
+use crate::{AFTEREFFECT_PERIOD, CONVERGENCE_TIMEOUT, Failure, Options, settle};
 
 /// Like [`run`](crate::run), with the operator. Returns how often the operator found an agent fully drained.
 ///
@@ -23,7 +23,7 @@ pub fn run_with_drains(seed: u64, options: Options) -> Result<usize, Box<Failure
     let healed = world.faults.ends_at;
     while world.violation.is_none() {
         world.run_until(world.now + Duration::from_secs(2));
-        if world.now > healed + PATIENCE {
+        if world.now > healed + CONVERGENCE_TIMEOUT {
             world.fail("convergence", "the operator cannot reactivate all agents".to_owned());
         }
         let Some((node, state)) = reachable_leader(&world) else { continue };
@@ -33,7 +33,7 @@ pub fn run_with_drains(seed: u64, options: Options) -> Result<usize, Box<Failure
                 Switch::Reactivate(agent.clone())
             }
             Some((agent, _)) if random.percent(10) => Switch::CancelDrain(agent.clone()),
-            None if world.now > healed + SHOCK => break,
+            None if world.now > healed + AFTEREFFECT_PERIOD => break,
             None if world.now < healed && random.percent(30) => {
                 let agents: Vec<_> = state.agents.keys().cloned().collect();
                 let Some(agent) = random.pick(&agents) else { continue };
@@ -45,14 +45,14 @@ pub fn run_with_drains(seed: u64, options: Options) -> Result<usize, Box<Failure
         };
         world.trace.note(world.now, || format!("operator: {switch:?}"));
         // No pending call has this request id, so the master's reply is dropped.
-        world.tell_master(node, Command::Operate { request: RequestId(u64::MAX), switch });
+        world.enqueue_for_master(node, Command::Operate { request: RequestId(u64::MAX), switch });
     }
     settle(seed, world).map(|_| finished)
 }
 
 /// The node whose master can accept a drain or a reactivation now, and that master's published state.
 fn reachable_leader(world: &World) -> Option<(usize, Snapshot)> {
-    let node = world.leading_master().filter(|node| world.is_responsive(Place::Node(*node)))?;
+    let node = world.leading_master().filter(|node| world.is_responsive(ProcessId::Node(*node)))?;
     let master = world.nodes[node].master.as_ref().filter(|_| !world.nodes[node].disk.is_full)?;
     Some((node, master.published.clone()))
 }

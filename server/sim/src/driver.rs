@@ -26,11 +26,11 @@ impl<C: Core> Driver<C> {
     }
 
     /// Returns the delay until the next turn, unless no turn is needed or an earlier one is already scheduled.
-    pub(crate) fn plan_turn(&mut self, now: Instant, reaction: Duration) -> Option<Duration> {
+    pub(crate) fn plan_turn(&mut self, now: Instant, latency: Duration) -> Option<Duration> {
         let at = if self.pipeline.has_commands() {
-            now + reaction
+            now + latency
         } else {
-            self.pipeline.next_timer()?.max(now + reaction)
+            self.pipeline.next_timer()?.max(now + latency)
         };
         let is_needed =
             self.may_apply() && self.next_turn.is_none_or(|planned| at < planned || planned <= now);

@@ -15,7 +15,7 @@ use crate::machine::jobs::{EngineAnswer, EngineCall, JobId};
 
 /// A process that can crash, pause and restart.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Place {
+pub(crate) enum ProcessId {
     /// A master node: the Mesos master and Marathon in one process.
     Node(usize),
     /// The agent process of a machine.
@@ -46,7 +46,7 @@ pub(crate) enum Message {
 pub(crate) struct Caller {
     pub(crate) node: usize,
     pub(crate) incarnation: u64,
-    pub(crate) lead: u64,
+    pub(crate) leadership: u64,
     /// Sequence number of the call within one Marathon leadership.
     pub(crate) number: u64,
 }
@@ -93,7 +93,7 @@ pub(crate) enum Event {
     /// A call from the batch framework reaches the master.
     BatchCall {
         node: usize,
-        lead: u64,
+        leadership: u64,
         stream: StreamId,
         call: Box<Call>,
     },
@@ -102,7 +102,7 @@ pub(crate) enum Event {
     Fault(Fault),
     /// Forces a planned crash if the process has not yet reached the step at which it was due to crash.
     Overdue {
-        place: Place,
+        process: ProcessId,
         incarnation: u64,
     },
     /// A node's disk has free space again.
@@ -112,7 +112,7 @@ pub(crate) enum Event {
     /// A stopped engine runs again.
     EngineUp(usize),
     /// A hanging engine responds again.
-    EngineWell(usize),
+    EngineRecovers(usize),
     /// All faults end.
     Heal,
 }
@@ -126,15 +126,15 @@ pub(crate) enum NodeEvent {
         role: Election,
     },
     Subscribe {
-        lead: u64,
+        leadership: u64,
     },
     CallAnswered {
-        lead: u64,
+        leadership: u64,
         number: u64,
         is_ok: bool,
     },
     CallOverdue {
-        lead: u64,
+        leadership: u64,
         number: u64,
     },
 }
@@ -153,7 +153,7 @@ pub(crate) enum EngineEvent {
     /// A call reaches the container engine; the response goes to the given incarnation of the agent.
     Call { incarnation: u64, job: JobId, call: EngineCall },
     /// The caller times out on a call that a hanging engine has not answered.
-    GivenUp { number: u64 },
+    TimedOut { number: u64 },
     /// A container's main process exits, because it was stopped or by itself.
     Exit { name: String, run: u64, status: i64, by_itself: bool },
 }

@@ -6,7 +6,7 @@ use coordination::Election;
 use model::Instant;
 
 use crate::batch::Batch;
-use crate::event::{Event, Place, Side};
+use crate::event::{Event, ProcessId, Side};
 use crate::machine::Machine;
 use crate::machine::engine::Container;
 use crate::node::Node;
@@ -16,9 +16,9 @@ use crate::world::World;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Fault {
     /// A process crashes at one of its next steps.
-    Kill(Place),
+    Kill(ProcessId),
     /// A process is paused for a while.
-    Pause(Place),
+    Pause(ProcessId),
     /// A machine loses power.
     PowerOff(usize),
     /// A node loses its leadership, but its process keeps running.
@@ -40,11 +40,11 @@ pub(crate) enum Fault {
     /// A container engine accepts calls but does not answer for a while, or until all faults are healed.
     HangEngine(usize),
     /// A container keeps running but no longer answers health checks.
-    Sicken(usize),
+    MakeUnhealthy(usize),
     /// A node's disk is full for a while.
     FillDisk(usize),
     /// A node is cut off from the other nodes, while agents and frameworks still reach it.
-    Deafen(usize),
+    IsolateNode(usize),
     /// A fault in the masters' network, or in one master's disk or clock.
     DisturbMasters,
     /// The wall clock jumps.
@@ -60,7 +60,7 @@ pub(crate) struct Faults {
     /// Whether scheduler API calls are sometimes lost.
     pub(crate) loses_calls: bool,
     /// Percentage of containers that exit by themselves shortly after starting.
-    pub(crate) short_lives: u64,
+    pub(crate) short_lived_percent: u64,
 }
 
 impl World {
@@ -81,26 +81,26 @@ impl World {
             let at = self.now + self.random.millis(0, latest);
             self.schedule(at, Event::StartAgent(machine));
         }
-        let wanted = self.random.pick(&[0, 1, 2, 3]).unwrap_or(0);
-        self.batch = Batch::new(wanted);
+        let batch_tasks = self.random.pick(&[0, 1, 2, 3]).unwrap_or(0);
+        self.batch = Batch::new(batch_tasks);
         self.schedule(self.now + Duration::from_millis(900), Event::Batch);
-        let begin = self.now;
+        let start = self.now;
         let length = self.random.millis(15_000, 100_000);
-        self.faults.ends_at = begin + length;
+        self.faults.ends_at = start + length;
         self.faults.loses_calls = self.random.percent(20);
-        self.faults.short_lives = self.random.pick(&[0, 0, 10, 40]).unwrap_or(0);
+        self.faults.short_lived_percent = self.random.pick(&[0, 0, 10, 40]).unwrap_or(0);
         let count = self.random.pick(&[0, 3, 8, 15, 25, 40]).unwrap_or(0);
         let millis = u64::try_from(length.as_millis()).unwrap_or(0);
         for _ in 0..count {
             let fault = self.draw_fault();
-            let at = begin + self.random.millis(1_500, millis);
+            let at = start + self.random.millis(1_500, millis);
             self.schedule(at, Event::Fault(fault));
         }
         if nodes > 1 && self.random.percent(70) {
-            let at = begin + self.random.millis(3_000, millis);
-            self.schedule(at, Event::Fault(Fault::Deafen(0)));
+            let at = start + self.random.millis(3_000, millis);
+            self.schedule(at, Event::Fault(Fault::IsolateNode(0)));
         }
-        self.schedule(begin + Duration::from_millis(600), Event::Client);
+        self.schedule(start + Duration::from_millis(600), Event::Client);
         self.schedule(self.faults.ends_at, Event::Heal);
     }
 
@@ -108,10 +108,10 @@ impl World {
         let node = self.random.index(self.nodes.len());
         let machine = self.random.index(self.machines.len());
         match self.random.below(110) {
-            0..16 => Fault::Kill(Place::Node(node)),
-            16..36 => Fault::Kill(Place::Agent(machine)),
-            36..42 => Fault::Pause(Place::Node(node)),
-            42..47 => Fault::Pause(Place::Agent(machine)),
+            0..16 => Fault::Kill(ProcessId::Node(node)),
+            16..36 => Fault::Kill(ProcessId::Agent(machine)),
+            36..42 => Fault::Pause(ProcessId::Node(node)),
+            42..47 => Fault::Pause(ProcessId::Agent(machine)),
             47..55 => Fault::PowerOff(machine),
             55..60 => Fault::Depose(node, Election::Mesos),
             60..65 => Fault::Depose(node, Election::Marathon),
@@ -119,12 +119,12 @@ impl World {
             72..78 => Fault::Isolate(machine),
             78..83 => Fault::CutStream(node),
             83..86 => Fault::EndContainer(machine),
-            86..89 => Fault::Sicken(machine),
+            86..89 => Fault::MakeUnhealthy(machine),
             89..92 => Fault::RemoveContainer(machine),
             92..94 => Fault::HangEngine(machine),
             94..95 => Fault::StopEngine(machine),
             95..97 => Fault::FillDisk(node),
-            97..99 => Fault::Deafen(node),
+            97..99 => Fault::IsolateNode(node),
             99 => Fault::JumpClock,
             _ => Fault::DisturbMasters,
         }
@@ -133,14 +133,14 @@ impl World {
     pub(crate) fn fault(&mut self, fault: Fault) {
         self.trace.note(self.now, || format!("fault: {fault:?}"));
         match fault {
-            Fault::Kill(place) => self.light_fuse(place),
-            Fault::Pause(place) => self.pause(place),
+            Fault::Kill(process) => self.plan_crash(process),
+            Fault::Pause(process) => self.pause(process),
             Fault::PowerOff(machine) => {
-                let away = self.absence();
-                self.crash_machine(machine, away);
+                let downtime = self.outage_duration();
+                self.crash_machine(machine, downtime);
             }
             Fault::Depose(node, role) => {
-                if self.lead_of(node, role).is_some() {
+                if self.leadership_of(node, role).is_some() {
                     self.end_leadership(node, role);
                 }
             }
@@ -171,7 +171,7 @@ impl World {
                     Fault::RemoveContainer(_) => {
                         let container = self.machines[machine].engine.containers.get(&name);
                         if let Some(task) = container.map(Container::task) {
-                            self.check.started.removed_by_hand(&task);
+                            self.check.started.removed_manually(&task);
                         }
                         self.remove_container(machine, &name);
                     }
@@ -180,8 +180,8 @@ impl World {
             }
             Fault::StopEngine(machine) => {
                 self.machines[machine].engine.is_down = true;
-                let back = self.now + self.random.millis(500, 10_000);
-                self.schedule(back, Event::EngineUp(machine));
+                let restored_at = self.now + self.random.millis(500, 10_000);
+                self.schedule(restored_at, Event::EngineUp(machine));
             }
             Fault::HangEngine(machine) => {
                 let length = match self.random.below(4) {
@@ -191,16 +191,16 @@ impl World {
                 };
                 self.hang_engine(machine, length);
             }
-            Fault::Sicken(machine) => self.sicken(machine),
+            Fault::MakeUnhealthy(machine) => self.make_unhealthy(machine),
             Fault::FillDisk(node) => {
                 let free = self.now + self.random.millis(200, 15_000);
                 self.fill_disk(node, free);
             }
-            Fault::Deafen(node) => {
+            Fault::IsolateNode(node) => {
                 // Prefer the leader, because faults there are the most likely to expose bugs.
                 let leading = (0..self.nodes.len())
-                    .find(|node| self.lead_of(*node, Election::Mesos).is_some());
-                self.deafen(leading.unwrap_or(node));
+                    .find(|node| self.leadership_of(*node, Election::Mesos).is_some());
+                self.isolate_node(leading.unwrap_or(node));
             }
             Fault::DisturbMasters => {
                 let what = self.masters.disturb();
@@ -214,7 +214,7 @@ impl World {
     }
 
     /// Returns the length of an outage: usually short, sometimes longer than any time-out.
-    fn absence(&mut self) -> Duration {
+    fn outage_duration(&mut self) -> Duration {
         match self.random.below(10) {
             0 => self.random.millis(20_000, 80_000),
             1..4 => self.random.millis(2_000, 20_000),
@@ -222,64 +222,67 @@ impl World {
         }
     }
 
-    fn light_fuse(&mut self, place: Place) {
+    fn plan_crash(&mut self, process: ProcessId) {
         let steps = self.random.pick(&[0, 1, 2, 4, 8, 16, 40]).unwrap_or(0);
         let steps = self.random.between(0, steps);
-        let incarnation = match place {
-            Place::Node(node) => {
-                self.nodes[node].fuse = Some(steps);
+        let incarnation = match process {
+            ProcessId::Node(node) => {
+                self.nodes[node].crash_countdown = Some(steps);
                 self.nodes[node].incarnation
             }
-            Place::Agent(machine) => {
-                self.machines[machine].fuse = Some(steps);
+            ProcessId::Agent(machine) => {
+                self.machines[machine].crash_countdown = Some(steps);
                 self.machines[machine].incarnation
             }
         };
         let at = self.now + Duration::from_secs(8);
-        self.schedule(at, Event::Overdue { place, incarnation });
+        self.schedule(at, Event::Overdue { process, incarnation });
     }
 
     /// Crashes a process that has reached its planned crash point.
-    pub(crate) fn die(&mut self, place: Place) {
-        let away = if self.faults.is_over { Duration::from_millis(200) } else { self.absence() };
-        match place {
-            Place::Node(node) => self.crash_node(node, away),
-            Place::Agent(machine) => self.crash_agent(machine, away),
+    pub(crate) fn crash_process(&mut self, process: ProcessId) {
+        let downtime =
+            if self.faults.is_over { Duration::from_millis(200) } else { self.outage_duration() };
+        match process {
+            ProcessId::Node(node) => self.crash_node(node, downtime),
+            ProcessId::Agent(machine) => self.crash_agent(machine, downtime),
         }
     }
 
-    pub(crate) fn overdue(&mut self, place: Place, incarnation: u64) {
-        let (present, fuse) = match place {
-            Place::Node(node) => (self.nodes[node].incarnation, self.nodes[node].fuse),
-            Place::Agent(machine) => {
-                (self.machines[machine].incarnation, self.machines[machine].fuse)
+    pub(crate) fn overdue(&mut self, process: ProcessId, incarnation: u64) {
+        let (current, crash_countdown) = match process {
+            ProcessId::Node(node) => {
+                (self.nodes[node].incarnation, self.nodes[node].crash_countdown)
+            }
+            ProcessId::Agent(machine) => {
+                (self.machines[machine].incarnation, self.machines[machine].crash_countdown)
             }
         };
-        if present == incarnation && fuse.is_some() {
-            self.die(place);
+        if current == incarnation && crash_countdown.is_some() {
+            self.crash_process(process);
         }
     }
 
-    fn pause(&mut self, place: Place) {
-        let until = self.now + self.absence();
-        match place {
-            Place::Node(node) if self.nodes[node].is_up => {
+    fn pause(&mut self, process: ProcessId) {
+        let until = self.now + self.outage_duration();
+        match process {
+            ProcessId::Node(node) if self.nodes[node].is_up => {
                 let paused_until = &mut self.nodes[node].paused_until;
                 // Never shorten a pause: events already postponed to its end would be overtaken by newer ones.
                 *paused_until = (*paused_until).max(Some(until));
                 self.masters.hosts[node].paused_until = paused_until.unwrap_or(until);
             }
-            Place::Agent(machine) if self.machines[machine].agent.is_some() => {
+            ProcessId::Agent(machine) if self.machines[machine].agent.is_some() => {
                 let paused_until = &mut self.machines[machine].paused_until;
                 *paused_until = (*paused_until).max(Some(until));
             }
-            Place::Node(_) | Place::Agent(_) => {}
+            ProcessId::Node(_) | ProcessId::Agent(_) => {}
         }
     }
 
     /// Cuts a node off from the other nodes. Also resets the agents' links repeatedly, so that agents try each master
     /// in turn.
-    fn deafen(&mut self, node: usize) {
+    fn isolate_node(&mut self, node: usize) {
         if self.nodes.len() == 1 || !self.nodes[node].is_up {
             return; // A single node is its own quorum.
         }
@@ -309,8 +312,8 @@ impl World {
         if let Some(connection) = self.link_of(machine) {
             self.cut_soon(connection);
         }
-        let back = self.now + self.absence();
-        self.schedule(back, Event::Reachable(machine));
+        let restored_at = self.now + self.outage_duration();
+        self.schedule(restored_at, Event::Reachable(machine));
     }
 
     /// Ends every fault and restarts whatever is down.
@@ -321,15 +324,15 @@ impl World {
         // Let pauses run out instead of ending them here, so that new events do not overtake those that a pause has
         // postponed.
         for node in 0..self.nodes.len() {
-            self.nodes[node].fuse = None;
+            self.nodes[node].crash_countdown = None;
             self.free_disk(node);
             self.start_node(node);
         }
         for machine in 0..self.machines.len() {
-            self.machines[machine].fuse = None;
+            self.machines[machine].crash_countdown = None;
             self.machines[machine].is_reachable = true;
             self.machines[machine].engine.is_down = false;
-            self.engine_is_well(machine);
+            self.end_hang(machine);
             self.start_agent(machine);
         }
         // Make both sides of each broken connection notice the break soon.

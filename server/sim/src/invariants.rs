@@ -53,11 +53,11 @@ impl World {
     }
 
     /// Runs before a framework's core receives something from the master.
-    pub(crate) fn framework_hears(&mut self, command: &Command) {
+    pub(crate) fn framework_receives(&mut self, command: &Command) {
         let Command::StatusUpdate(update) = command else { return };
         if let Some(uuid) = &update.uuid {
-            let found = self.check.updates.heard(&update.task, uuid);
-            self.fail_if(found);
+            let violation = self.check.updates.received(&update.task, uuid);
+            self.fail_if(violation);
         }
         if update.state.is_terminal() {
             self.check_ended(update);

@@ -35,11 +35,11 @@ pub use crate::world::{Options, Violation};
 use crate::world::World;
 
 /// How long everything may take to settle after the faults have been healed.
-const PATIENCE: Duration = Duration::from_secs(900);
+const CONVERGENCE_TIMEOUT: Duration = Duration::from_secs(900);
 /// How long a request or fault can keep having effects. For example, a lost kill is resent after 30 s.
-const SHOCK: Duration = Duration::from_secs(40);
+const AFTEREFFECT_PERIOD: Duration = Duration::from_secs(40);
 /// How long everything must stay settled.
-const REST: Duration = Duration::from_secs(20);
+const STABLE_PERIOD: Duration = Duration::from_secs(20);
 
 /// Result of a run without violations.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -83,27 +83,32 @@ pub fn run(seed: u64, options: Options) -> Result<Report, Box<Failure>> {
 /// Runs the world, without further faults, until it has converged.
 fn settle(seed: u64, mut world: World) -> Result<Report, Box<Failure>> {
     let healed = world.now;
-    let mut rested_at = None;
-    let mut unrest = String::new();
+    let mut settled_at = None;
+    let mut unsettled_reason = String::new();
     while world.violation.is_none() {
         let next = world.now + Duration::from_secs(1);
         world.run_until(next);
-        if world.now.duration_since(healed) < SHOCK {
+        if world.now.duration_since(healed) < AFTEREFFECT_PERIOD {
             continue;
         }
-        match (world.is_at_rest(), rested_at) {
-            (Ok(()), Some(since)) if world.now.duration_since(since) >= REST => break,
+        match (world.check_converged(), settled_at) {
+            (Ok(()), Some(since)) if world.now.duration_since(since) >= STABLE_PERIOD => break,
             (Ok(()), Some(_)) => {}
-            (Ok(()), None) => rested_at = Some(world.now),
+            (Ok(()), None) => settled_at = Some(world.now),
             (Err(reason), Some(_)) if world.violation.is_none() => {
                 world.fail("convergence", format!("everything had settled, but then {reason}"));
             }
-            (Err(reason), _) => unrest = reason,
+            (Err(reason), _) => unsettled_reason = reason,
         }
-        if world.now.duration_since(healed) > PATIENCE + REST && rested_at.is_none() {
+        if world.now.duration_since(healed) > CONVERGENCE_TIMEOUT + STABLE_PERIOD
+            && settled_at.is_none()
+        {
             world.fail(
                 "convergence",
-                format!("not settled after {} s: {unrest}", PATIENCE.as_secs()),
+                format!(
+                    "not settled after {} s: {unsettled_reason}",
+                    CONVERGENCE_TIMEOUT.as_secs()
+                ),
             );
         }
     }
@@ -113,7 +118,7 @@ fn settle(seed: u64, mut world: World) -> Result<Report, Box<Failure>> {
         }
         None => Ok(Report {
             events: world.events,
-            healing: rested_at.unwrap_or(world.now).duration_since(healed),
+            healing: settled_at.unwrap_or(world.now).duration_since(healed),
         }),
     }
 }

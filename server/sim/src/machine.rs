@@ -26,7 +26,7 @@ use self::journal::Journal;
 use self::link::LinkClient;
 use crate::bug::Bug;
 use crate::driver::Driver;
-use crate::event::{AgentEvent, Event, Place};
+use crate::event::{AgentEvent, Event, ProcessId};
 use crate::world::World;
 
 /// The process of an agent.
@@ -35,7 +35,7 @@ pub(crate) struct AgentProcess {
     pub(crate) driver: Driver<Agent>,
     link: LinkClient,
     jobs: BTreeMap<JobId, Job>,
-    jobs_begun: JobId,
+    last_job_id: JobId,
 }
 
 /// A machine and what runs on it.
@@ -46,7 +46,7 @@ pub(crate) struct Machine {
     pub(crate) boot: u64,
     pub(crate) paused_until: Option<Instant>,
     pub(crate) is_reachable: bool,
-    pub(crate) fuse: Option<u64>,
+    pub(crate) crash_countdown: Option<u64>,
     pub(crate) journal: Journal,
     pub(crate) engine: Engine,
 }
@@ -99,12 +99,12 @@ impl World {
             return;
         }
         let seed = [self.random.next(), self.random.next()];
-        let known = &mut self.machines[machine];
-        known.incarnation += 1;
-        known.paused_until = None;
-        known.fuse = None;
-        let settings = settings(machine, known.boot, known.incarnation);
-        let records = known.journal.open();
+        let state = &mut self.machines[machine];
+        state.incarnation += 1;
+        state.paused_until = None;
+        state.crash_countdown = None;
+        let settings = settings(machine, state.boot, state.incarnation);
+        let records = state.journal.open();
         self.trace
             .note(self.now, || format!("agent {machine}: starts with {} records", records.len()));
         let core = match Agent::recover(settings, seed, records) {
@@ -113,13 +113,13 @@ impl World {
                 return self.fail("records", format!("the agent cannot recover: {error}"));
             }
         };
-        known.journal.rewrite(&core.checkpoint());
+        state.journal.rewrite(&core.checkpoint());
         let effects = core.start();
-        known.agent = Some(AgentProcess {
+        state.agent = Some(AgentProcess {
             driver: Driver::new(core, effects),
             link: LinkClient::default(),
             jobs: BTreeMap::new(),
-            jobs_begun: 0,
+            last_job_id: 0,
         });
         self.agent_event(machine, AgentEvent::Connect);
         self.perform_agent(machine);
@@ -131,25 +131,25 @@ impl World {
             return;
         }
         self.trace.note(self.now, || format!("agent {machine}: crashes"));
-        self.orphan_connections(Place::Agent(machine), false);
-        let known = &mut self.machines[machine];
-        known.agent = None;
-        known.fuse = None;
-        known.paused_until = None;
+        self.orphan_connections(ProcessId::Agent(machine), false);
+        let state = &mut self.machines[machine];
+        state.agent = None;
+        state.crash_countdown = None;
+        state.paused_until = None;
         self.schedule(self.now + restart_after, Event::StartAgent(machine));
     }
 
     /// Turns the power off: stops the process and every container, and drops unsynced data.
     pub(crate) fn crash_machine(&mut self, machine: usize, restart_after: Duration) {
         self.trace.note(self.now, || format!("machine {machine}: loses power"));
-        self.orphan_connections(Place::Agent(machine), true);
-        let known = &mut self.machines[machine];
-        let was_running = known.agent.take().is_some();
-        known.fuse = None;
-        known.paused_until = None;
-        known.boot += 1;
-        known.engine.power_off();
-        known.journal.lose_unsynced(&mut self.random);
+        self.orphan_connections(ProcessId::Agent(machine), true);
+        let state = &mut self.machines[machine];
+        let was_running = state.agent.take().is_some();
+        state.crash_countdown = None;
+        state.paused_until = None;
+        state.boot += 1;
+        state.engine.power_off();
+        state.journal.lose_unsynced(&mut self.random);
         self.check.updates.machine_died(machine);
         if was_running {
             self.schedule(self.now + restart_after, Event::StartAgent(machine));
@@ -161,23 +161,23 @@ impl World {
             AgentEvent::Drive => self.drive_agent(machine),
             AgentEvent::Connect => self.connect_agent(machine),
             AgentEvent::Engine(job, answer) => self.engine_answered(machine, job, answer),
-            AgentEvent::Retry(job) => self.ask_engine(machine, job),
+            AgentEvent::Retry(job) => self.send_engine_call(machine, job),
         }
     }
 
-    pub(crate) fn tell_agent(&mut self, machine: usize, command: Command) {
+    pub(crate) fn enqueue_for_agent(&mut self, machine: usize, command: Command) {
         let Some(agent) = &mut self.machines[machine].agent else { return };
-        let found = self.check.acknowledgement(&command);
+        let violation = self.check.acknowledgement(&command);
         agent.driver.pipeline.push([command]);
-        self.fail_if(found);
+        self.fail_if(violation);
         self.wake_agent(machine);
     }
 
     fn wake_agent(&mut self, machine: usize) {
-        let (reaction, incarnation) =
+        let (latency, incarnation) =
             (self.random.micros(1, 300), self.machines[machine].incarnation);
         let Some(agent) = &mut self.machines[machine].agent else { return };
-        if let Some(delay) = agent.driver.plan_turn(self.now, reaction) {
+        if let Some(delay) = agent.driver.plan_turn(self.now, latency) {
             self.schedule(
                 self.now + delay,
                 Event::Agent { machine, incarnation, what: AgentEvent::Drive },
@@ -206,7 +206,7 @@ impl World {
         }
         let incarnation = self.machines[machine].incarnation;
         for effect in others {
-            if !self.burn(Place::Agent(machine))
+            if !self.survives_step(ProcessId::Agent(machine))
                 || self.machines[machine].incarnation != incarnation
             {
                 return;
@@ -222,14 +222,14 @@ impl World {
         if records.is_empty() {
             return true;
         }
-        let lives = self.burn(Place::Agent(machine));
-        let known = &mut self.machines[machine];
-        if lives {
-            known.journal.append(records);
+        let survives = self.survives_step(ProcessId::Agent(machine));
+        let state = &mut self.machines[machine];
+        if survives {
+            state.journal.append(records);
         } else {
-            known.journal.append_torn(records, &mut self.random);
+            state.journal.append_torn(records, &mut self.random);
         }
-        lives
+        survives
     }
 
     fn perform_one(&mut self, machine: usize, effect: Effect) {
@@ -259,7 +259,7 @@ impl World {
             Effect::Probe(probe) => {
                 let outcome = self.answer_agent(machine, &probe);
                 let (task, kind, number) = (probe.task, probe.kind, probe.number);
-                self.tell_agent(machine, Command::Probed { task, kind, number, outcome });
+                self.enqueue_for_agent(machine, Command::Probed { task, kind, number, outcome });
             }
             Effect::Stop { task, name, grace } => {
                 self.trace.note(self.now, || format!("agent {machine}: stops {name}"));
@@ -271,9 +271,9 @@ impl World {
             }
             Effect::FindContainers => self.begin_job(machine, Job::Find),
             // The simulated engine does not know when the container ended, so the removal delay restarts from now.
-            Effect::FindEnd(name) => self.tell_agent(machine, Command::EndFound(name, None)),
+            Effect::FindEnd(name) => self.enqueue_for_agent(machine, Command::EndFound(name, None)),
             Effect::FindProcesses => {
-                self.tell_agent(machine, Command::ProcessesFound(Vec::new()));
+                self.enqueue_for_agent(machine, Command::ProcessesFound(Vec::new()));
             }
             Effect::Exit(reason) => {
                 self.fail("agents", format!("agent {machine} exits by itself: {reason}"));

@@ -1,6 +1,6 @@
 //! `sim --seeds A..B` runs many seeds and prints those that fail; `sim --seed N` replays one seed and
 //! prints its trace if it fails. `--bug NAME` before either switches a bug on. With `consensus` as the first
-//! word, only the masters are simulated; with `zookeeper`, the masters and ZooKeeper clients.
+//! argument, only the masters are simulated; with `zookeeper`, the masters and ZooKeeper clients.
 #![expect(clippy::print_stdout, reason = "a command-line tool prints to stdout")]
 
 use std::process::ExitCode;
@@ -14,25 +14,25 @@ const SEEDS: std::ops::Range<u64> = 0..2_000;
 
 fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let words: Vec<&str> = arguments.iter().map(String::as_str).collect();
-    let (run, words): (Simulation, _) = match words.as_slice() {
+    let args: Vec<&str> = arguments.iter().map(String::as_str).collect();
+    let (run, args): (Simulation, _) = match args.as_slice() {
         ["consensus", rest @ ..] => (sim::consensus::run, rest),
         ["zookeeper", rest @ ..] => (sim::consensus::run_with_clients, rest),
-        words => (sim::run, words),
+        args => (sim::run, args),
     };
-    let (bug, words) = match words {
+    let (bug, args) = match args {
         ["--bug", name, rest @ ..] => match Bug::ALL.iter().find(|bug| format!("{bug:?}") == *name)
         {
             Some(bug) => (Some(*bug), rest),
             None => return usage(),
         },
-        words => (None, words),
+        args => (None, args),
     };
     let options = Options { bug, traces: false };
-    match words {
-        [] => many(run, SEEDS, options),
+    match args {
+        [] => run_seeds(run, SEEDS, options),
         ["--seeds", range] => match parse_range(range) {
-            Some(seeds) => many(run, seeds, options),
+            Some(seeds) => run_seeds(run, seeds, options),
             None => usage(),
         },
         ["--seed", seed] => match seed.parse() {
@@ -56,7 +56,7 @@ fn parse_range(text: &str) -> Option<std::ops::Range<u64>> {
     Some(from.parse().ok()?..to.parse().ok()?)
 }
 
-fn many(run: Simulation, seeds: std::ops::Range<u64>, options: Options) -> ExitCode {
+fn run_seeds(run: Simulation, seeds: std::ops::Range<u64>, options: Options) -> ExitCode {
     let (mut failed, mut events, mut slowest) = (0_u64, 0, (std::time::Duration::ZERO, 0));
     let count = seeds.end.saturating_sub(seeds.start);
     for seed in seeds {

@@ -11,7 +11,7 @@ use master_core::{Command, LinkId, StreamId};
 use model::Instant;
 
 use crate::bug::Bug;
-use crate::event::{Event, Message, Place, Side};
+use crate::event::{Event, Message, ProcessId, Side};
 use crate::world::World;
 
 /// Purpose of a connection.
@@ -20,7 +20,7 @@ pub(crate) enum Kind {
     /// The link of an agent; `connection` is the agent's own number for it.
     Link { machine: usize, link: LinkId, connection: u64 },
     /// The event stream of Marathon on a node.
-    Stream { marathon: usize, lead: u64, stream: StreamId },
+    Stream { marathon: usize, leadership: u64, stream: StreamId },
     /// The event stream of the second framework.
     Batch { stream: StreamId },
 }
@@ -29,9 +29,9 @@ pub(crate) enum Kind {
 #[derive(Debug)]
 pub(crate) struct Connection {
     pub(crate) kind: Kind,
-    /// The master's node; `lead` identifies that master's period as leader.
+    /// The master's node; `leadership` identifies that master's period as leader.
     pub(crate) node: usize,
-    pub(crate) lead: u64,
+    pub(crate) leadership: u64,
     /// Incarnation of the process that connected to the master.
     pub(crate) incarnation: u64,
     pub(crate) is_broken: bool,
@@ -40,29 +40,41 @@ pub(crate) struct Connection {
 
 impl Connection {
     /// Returns the process at one end, if it can crash.
-    pub(crate) fn place(&self, side: Side) -> Option<Place> {
+    pub(crate) fn process(&self, side: Side) -> Option<ProcessId> {
         match side {
-            Side::Master => Some(Place::Node(self.node)),
+            Side::Master => Some(ProcessId::Node(self.node)),
             Side::Remote => self.remote(),
         }
     }
 
-    fn remote(&self) -> Option<Place> {
+    fn remote(&self) -> Option<ProcessId> {
         match self.kind {
-            Kind::Link { machine, .. } => Some(Place::Agent(machine)),
-            Kind::Stream { marathon, .. } => Some(Place::Node(marathon)),
+            Kind::Link { machine, .. } => Some(ProcessId::Agent(machine)),
+            Kind::Stream { marathon, .. } => Some(ProcessId::Node(marathon)),
             Kind::Batch { .. } => None,
         }
     }
 }
 
 impl World {
-    pub(crate) fn connect(&mut self, kind: Kind, node: usize, lead: u64, incarnation: u64) -> u64 {
-        self.minted += 1;
-        let connection =
-            Connection { kind, node, lead, incarnation, is_broken: false, last: [self.now; 2] };
-        self.connections.insert(self.minted, connection);
-        self.minted
+    pub(crate) fn connect(
+        &mut self,
+        kind: Kind,
+        node: usize,
+        leadership: u64,
+        incarnation: u64,
+    ) -> u64 {
+        self.last_id += 1;
+        let connection = Connection {
+            kind,
+            node,
+            leadership,
+            incarnation,
+            is_broken: false,
+            last: [self.now; 2],
+        };
+        self.connections.insert(self.last_id, connection);
+        self.last_id
     }
 
     pub(crate) fn send(&mut self, connection: u64, to: Side, message: Message) {
@@ -72,14 +84,14 @@ impl World {
         };
         let reorders = self.options.bug == Some(Bug::LinkReorders);
         let now = self.now;
-        let Some(known) = self.connections.get_mut(&connection) else { return };
-        if known.is_broken {
+        let Some(state) = self.connections.get_mut(&connection) else { return };
+        if state.is_broken {
             return;
         }
         let mut at = now + delay;
-        let is_link = matches!(known.kind, Kind::Link { .. });
+        let is_link = matches!(state.kind, Kind::Link { .. });
         if !(reorders && is_link) {
-            let last = &mut known.last[usize::from(to == Side::Remote)];
+            let last = &mut state.last[usize::from(to == Side::Remote)];
             at = at.max(*last + Duration::from_nanos(1));
             *last = at;
         }
@@ -88,8 +100,8 @@ impl World {
 
     /// Cuts a connection; each side notices after its own delay.
     pub(crate) fn cut(&mut self, connection: u64, master: Duration, remote: Duration) {
-        let Some(known) = self.connections.get_mut(&connection) else { return };
-        if std::mem::replace(&mut known.is_broken, true) {
+        let Some(state) = self.connections.get_mut(&connection) else { return };
+        if std::mem::replace(&mut state.is_broken, true) {
             return;
         }
         self.trace.note(self.now, || format!("net: connection {connection} is cut"));
@@ -98,15 +110,15 @@ impl World {
     }
 
     /// Ends the connections of a process that has crashed or lost power.
-    pub(crate) fn orphan_connections(&mut self, place: Place, machine_is_gone: bool) {
+    pub(crate) fn orphan_connections(&mut self, process: ProcessId, machine_is_gone: bool) {
         let mut ends = Vec::new();
         for (number, connection) in &self.connections {
             if connection.is_broken {
                 continue;
             }
-            if Place::Node(connection.node) == place {
+            if ProcessId::Node(connection.node) == process {
                 ends.push((*number, Side::Remote));
-            } else if connection.remote() == Some(place) {
+            } else if connection.remote() == Some(process) {
                 ends.push((*number, Side::Master));
             }
         }
@@ -126,7 +138,7 @@ impl World {
     }
 
     pub(crate) fn deliver(&mut self, connection: u64, to: Side, message: Message) {
-        let is_broken = self.connections.get(&connection).is_none_or(|known| known.is_broken);
+        let is_broken = self.connections.get(&connection).is_none_or(|state| state.is_broken);
         if !is_broken {
             match to {
                 Side::Master => self.deliver_to_master(connection, message),
@@ -143,9 +155,10 @@ impl World {
     }
 
     fn deliver_to_master(&mut self, connection: u64, message: Message) {
-        let Some(known) = self.connections.get(&connection) else { return };
-        let (node, lead, kind) = (known.node, known.lead, known.kind.clone());
-        let Some(master) = self.nodes[node].master.as_mut().filter(|m| m.lead == lead) else {
+        let Some(state) = self.connections.get(&connection) else { return };
+        let (node, leadership, kind) = (state.node, state.leadership, state.kind.clone());
+        let Some(master) = self.nodes[node].master.as_mut().filter(|m| m.leadership == leadership)
+        else {
             return;
         };
         let command = match (kind, message) {
@@ -164,22 +177,22 @@ impl World {
                 Command::StreamClosed { stream }
             }
         };
-        self.tell_master(node, command);
+        self.enqueue_for_master(node, command);
     }
 
     fn deliver_to_remote(&mut self, connection: u64, message: Message) {
-        let Some(known) = self.connections.get(&connection) else { return };
-        let incarnation = known.incarnation;
-        match known.kind.clone() {
+        let Some(state) = self.connections.get(&connection) else { return };
+        let incarnation = state.incarnation;
+        match state.kind.clone() {
             Kind::Link { machine, connection: number, .. } => {
                 if self.machines[machine].incarnation == incarnation {
-                    self.link_heard(machine, number, message);
+                    self.link_receives(machine, number, message);
                 }
             }
-            Kind::Batch { .. } => self.batch_heard(connection, message),
-            Kind::Stream { marathon, lead, .. } => {
+            Kind::Batch { .. } => self.batch_receives(connection, message),
+            Kind::Stream { marathon, leadership, .. } => {
                 if self.nodes[marathon].incarnation == incarnation {
-                    self.stream_heard(marathon, lead, connection, message);
+                    self.stream_receives(marathon, leadership, connection, message);
                 }
             }
         }

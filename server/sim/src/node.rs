@@ -12,10 +12,10 @@ use coordination::Election;
 use model::{Instant, RecordWrite};
 
 use self::disk::Disk;
-use self::marathon::MarathonLead;
-use self::master::MasterLead;
+use self::marathon::LeadingMarathon;
+use self::master::LeadingMaster;
 use crate::bug::Bug;
-use crate::event::{Event, NodeEvent, Place};
+use crate::event::{Event, NodeEvent, ProcessId};
 use crate::seat::{Change, Seat, host_of};
 use crate::world::World;
 
@@ -29,10 +29,10 @@ pub(crate) struct Node {
     pub(crate) known_master: Option<usize>,
     pub(crate) disk: Disk,
     /// Number of steps until the process crashes.
-    pub(crate) fuse: Option<u64>,
+    pub(crate) crash_countdown: Option<u64>,
     seats: [Seat; 2],
-    pub(crate) master: Option<MasterLead>,
-    pub(crate) marathon: Option<MarathonLead>,
+    pub(crate) master: Option<LeadingMaster>,
+    pub(crate) marathon: Option<LeadingMarathon>,
 }
 
 impl Node {
@@ -63,7 +63,7 @@ impl World {
         let process = &mut self.nodes[node];
         if !std::mem::replace(&mut process.is_up, true) {
             process.incarnation += 1;
-            process.fuse = None;
+            process.crash_countdown = None;
             self.trace.note(self.now, || format!("node {node}: starts"));
             self.masters.start(node);
         }
@@ -76,7 +76,7 @@ impl World {
         }
         self.trace.note(self.now, || format!("node {node}: crashes"));
         self.masters.crash(node);
-        self.orphan_connections(Place::Node(node), false);
+        self.orphan_connections(ProcessId::Node(node), false);
         let Node { incarnation, disk, .. } = std::mem::take(&mut self.nodes[node]);
         self.nodes[node] = Node { incarnation, disk, ..Node::default() };
         self.client_lost(node, None);
@@ -85,16 +85,16 @@ impl World {
 
     pub(crate) fn node_event(&mut self, node: usize, what: NodeEvent) {
         match what {
-            NodeEvent::Storage => self.tell_storage(node),
+            NodeEvent::Storage => self.report_storage_state(node),
             NodeEvent::Drive { role } if !self.holds_lease(node, role) => {}
             NodeEvent::Drive { role: Election::Mesos } => self.drive_master(node),
             NodeEvent::Drive { role: Election::Marathon } => self.drive_marathon(node),
-            NodeEvent::Subscribe { lead } => self.subscribe(node, lead),
-            NodeEvent::CallAnswered { lead, number, is_ok } => {
-                self.call_answered(node, lead, number, is_ok)
+            NodeEvent::Subscribe { leadership } => self.subscribe(node, leadership),
+            NodeEvent::CallAnswered { leadership, number, is_ok } => {
+                self.call_answered(node, leadership, number, is_ok)
             }
-            NodeEvent::CallOverdue { lead, number } => {
-                self.call_answered(node, lead, number, false)
+            NodeEvent::CallOverdue { leadership, number } => {
+                self.call_answered(node, leadership, number, false)
             }
         }
     }
@@ -102,14 +102,14 @@ impl World {
     /// Advances the coordination nodes, and lets each process react to the changes in its own coordination node.
     pub(crate) fn tick(&mut self) {
         self.schedule(self.now + self.masters.tick, Event::Tick);
-        let found = self.masters.step().err();
-        self.fail_if(found);
+        let violation = self.masters.step().err();
+        self.fail_if(violation);
         for node in 0..self.nodes.len() {
             if let Some(reason) = self.masters.failure(node) {
                 self.fail("masters", format!("node {node} has stopped: {reason}"));
             }
             let Some(session) =
-                self.masters.session(node).filter(|_| self.is_responsive(Place::Node(node)))
+                self.masters.session(node).filter(|_| self.is_responsive(ProcessId::Node(node)))
             else {
                 continue;
             };
@@ -123,7 +123,7 @@ impl World {
                 {
                     self.seat_changed(node, role, change);
                 }
-                self.go_on(node, role);
+                self.advance_leader(node, role);
             }
         }
     }
@@ -151,29 +151,28 @@ impl World {
     }
 
     /// Proposes the writes and releases the effects that are ready, then schedules the driver's next turn.
-    pub(crate) fn go_on(&mut self, node: usize, role: Election) {
-        let Some(lead) = self.lead_of(node, role) else { return };
+    pub(crate) fn advance_leader(&mut self, node: usize, role: Election) {
+        let Some(leadership) = self.leadership_of(node, role) else { return };
         self.propose_batch(node, role);
         match role {
-            Election::Mesos => self.release_master_batches(node, lead),
-            Election::Marathon => self.release_marathon_batches(node, lead),
+            Election::Mesos => self.release_master_batches(node, leadership),
+            Election::Marathon => self.release_marathon_batches(node, leadership),
         }
         self.wake(node, role);
     }
 
     fn wake(&mut self, node: usize, role: Election) {
-        let (now, reaction, process) =
-            (self.now, self.random.micros(1, 400), &mut self.nodes[node]);
+        let (now, latency, process) = (self.now, self.random.micros(1, 400), &mut self.nodes[node]);
         let delay = match role {
             Election::Mesos => {
-                process.master.as_mut().and_then(|it| it.driver.plan_turn(now, reaction))
+                process.master.as_mut().and_then(|it| it.driver.plan_turn(now, latency))
             }
             Election::Marathon => {
-                process.marathon.as_mut().and_then(|it| it.driver.plan_turn(now, reaction))
+                process.marathon.as_mut().and_then(|it| it.driver.plan_turn(now, latency))
             }
         };
         if let Some(delay) = delay {
-            self.later_node(node, delay, NodeEvent::Drive { role });
+            self.schedule_node_event(node, delay, NodeEvent::Drive { role });
         }
     }
 
@@ -186,7 +185,7 @@ impl World {
             .iter()
             .map(|write| write.path.len() + write.value.as_ref().map_or(0, bytes::Bytes::len))
             .sum();
-        if !self.nodes[node].disk.takes(bytes) || !self.burn(Place::Node(node)) {
+        if !self.nodes[node].disk.try_reserve(bytes) || !self.survives_step(ProcessId::Node(node)) {
             return;
         }
         let writes = self.nodes[node].writes(role).map(std::mem::take).unwrap_or_default();
@@ -217,10 +216,12 @@ impl World {
     }
 
     /// Returns the id of the node's current leadership of `role`; `None` if it is not leading.
-    pub(crate) fn lead_of(&self, node: usize, role: Election) -> Option<u64> {
+    pub(crate) fn leadership_of(&self, node: usize, role: Election) -> Option<u64> {
         match role {
-            Election::Mesos => self.nodes[node].master.as_ref().map(|master| master.lead),
-            Election::Marathon => self.nodes[node].marathon.as_ref().map(|marathon| marathon.lead),
+            Election::Mesos => self.nodes[node].master.as_ref().map(|master| master.leadership),
+            Election::Marathon => {
+                self.nodes[node].marathon.as_ref().map(|marathon| marathon.leadership)
+            }
         }
     }
 
@@ -229,13 +230,13 @@ impl World {
         self.trace.note(self.now, || format!("node {node}: no longer leads {role:?}"));
         match role {
             Election::Mesos => {
-                self.close_all_of_master(node);
+                self.close_master_connections(node);
                 self.nodes[node].master = None;
             }
             Election::Marathon => {
                 self.end_subscription(node, false);
-                let lead = self.lead_of(node, Election::Marathon);
-                self.client_lost(node, lead);
+                let leadership = self.leadership_of(node, Election::Marathon);
+                self.client_lost(node, leadership);
                 self.nodes[node].marathon = None;
             }
         }

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use model::Instant;
 
 /// Maximum number of lines to keep.
-const KEPT: usize = 20_000;
+const MAX_LINES: usize = 20_000;
 
 /// A bounded log. Lines are formatted only if they are kept.
 #[derive(Debug, Default)]
@@ -24,7 +24,7 @@ impl Trace {
         if !self.is_on {
             return;
         }
-        if self.lines.len() == KEPT {
+        if self.lines.len() == MAX_LINES {
             self.lines.pop_front();
         }
         let micros = now.as_nanos() / 1_000;

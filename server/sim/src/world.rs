@@ -10,7 +10,7 @@ use runtime::Now;
 use crate::batch::Batch;
 use crate::bug::Bug;
 use crate::client::Client;
-use crate::event::{Event, NodeEvent, Place};
+use crate::event::{Event, NodeEvent, ProcessId};
 use crate::faults::Faults;
 use crate::invariants::Checks;
 use crate::machine::Machine;
@@ -21,9 +21,9 @@ use crate::random::Random;
 use crate::trace::Trace;
 
 /// Wall-clock time at which a world starts, in milliseconds since 1970.
-const BEGINNING: i64 = 1_700_000_000_000;
+const START_MILLIS: i64 = 1_700_000_000_000;
 /// Maximum number of events. No run needs that many, so reaching it means an endless loop.
-const MOST_EVENTS: u64 = 3_000_000;
+const MAX_EVENTS: u64 = 3_000_000;
 
 /// Raft timing, slower than in production because simulating minutes of heartbeats would dominate the run time.
 const TIMING: Timing = Timing { election_timeout: Duration::from_secs(2) };
@@ -68,7 +68,7 @@ pub(crate) struct World {
     /// How far the wall clock is off, in milliseconds.
     pub(crate) wall_offset: i64,
     /// The last id assigned to a connection or a leadership.
-    pub(crate) minted: u64,
+    pub(crate) last_id: u64,
     pub(crate) masters: Masters,
     pub(crate) nodes: Vec<Node>,
     pub(crate) machines: Vec<Machine>,
@@ -97,7 +97,7 @@ impl World {
             events: 0,
             random,
             wall_offset: 0,
-            minted: 0,
+            last_id: 0,
             masters,
             nodes: Vec::new(),
             machines: Vec::new(),
@@ -115,8 +115,8 @@ impl World {
     }
 
     pub(crate) fn wall(&self) -> Timestamp {
-        let passed = i64::try_from(self.now.as_millis()).unwrap_or(i64::MAX);
-        Timestamp::from_millis(BEGINNING + passed + self.wall_offset)
+        let elapsed = i64::try_from(self.now.as_millis()).unwrap_or(i64::MAX);
+        Timestamp::from_millis(START_MILLIS + elapsed + self.wall_offset)
     }
 
     pub(crate) fn clocks(&self) -> Now {
@@ -138,7 +138,7 @@ impl World {
     }
 
     /// Schedules an event for the current process of a node.
-    pub(crate) fn later_node(&mut self, node: usize, delay: Duration, what: NodeEvent) {
+    pub(crate) fn schedule_node_event(&mut self, node: usize, delay: Duration, what: NodeEvent) {
         let incarnation = self.nodes[node].incarnation;
         self.schedule(self.now + delay, Event::Node { node, incarnation, what });
     }
@@ -157,33 +157,33 @@ impl World {
     }
 
     /// Counts one step towards a process's planned crash; returns false if the process crashes at this step.
-    pub(crate) fn burn(&mut self, place: Place) -> bool {
-        let fuse = match place {
-            Place::Node(node) => &mut self.nodes[node].fuse,
-            Place::Agent(machine) => &mut self.machines[machine].fuse,
+    pub(crate) fn survives_step(&mut self, process: ProcessId) -> bool {
+        let crash_countdown = match process {
+            ProcessId::Node(node) => &mut self.nodes[node].crash_countdown,
+            ProcessId::Agent(machine) => &mut self.machines[machine].crash_countdown,
         };
-        let Some(left) = fuse else { return self.is_alive(place) };
+        let Some(left) = crash_countdown else { return self.is_alive(process) };
         if *left > 0 {
             *left -= 1;
             return true;
         }
-        self.die(place);
+        self.crash_process(process);
         false
     }
 
     /// Whether a process is running and not paused.
-    pub(crate) fn is_responsive(&self, place: Place) -> bool {
-        let paused_until = match place {
-            Place::Node(node) => self.nodes[node].paused_until,
-            Place::Agent(machine) => self.machines[machine].paused_until,
+    pub(crate) fn is_responsive(&self, process: ProcessId) -> bool {
+        let paused_until = match process {
+            ProcessId::Node(node) => self.nodes[node].paused_until,
+            ProcessId::Agent(machine) => self.machines[machine].paused_until,
         };
-        self.is_alive(place) && paused_until.is_none_or(|until| until < self.now)
+        self.is_alive(process) && paused_until.is_none_or(|until| until < self.now)
     }
 
-    fn is_alive(&self, place: Place) -> bool {
-        match place {
-            Place::Node(node) => self.nodes[node].is_up,
-            Place::Agent(machine) => self.machines[machine].agent.is_some(),
+    fn is_alive(&self, process: ProcessId) -> bool {
+        match process {
+            ProcessId::Node(node) => self.nodes[node].is_up,
+            ProcessId::Agent(machine) => self.machines[machine].agent.is_some(),
         }
     }
 
@@ -196,7 +196,7 @@ impl World {
             let ((at, _), event) = entry.remove_entry();
             self.now = self.now.max(at);
             self.events += 1;
-            if self.events > MOST_EVENTS {
+            if self.events > MAX_EVENTS {
                 return self
                     .fail("progress", "too many events, so something is looping".to_owned());
             }
@@ -206,18 +206,20 @@ impl World {
     }
 
     /// Returns the process that an event is for, and its incarnation if the event names one.
-    fn addressee(&self, event: &Event) -> Option<(Place, Option<u64>)> {
+    fn recipient(&self, event: &Event) -> Option<(ProcessId, Option<u64>)> {
         match event {
-            Event::Node { node, incarnation, .. } => Some((Place::Node(*node), Some(*incarnation))),
+            Event::Node { node, incarnation, .. } => {
+                Some((ProcessId::Node(*node), Some(*incarnation)))
+            }
             Event::CallArrives { node, .. } | Event::BatchCall { node, .. } => {
-                Some((Place::Node(*node), None))
+                Some((ProcessId::Node(*node), None))
             }
             Event::Agent { machine, incarnation, .. } => {
-                Some((Place::Agent(*machine), Some(*incarnation)))
+                Some((ProcessId::Agent(*machine), Some(*incarnation)))
             }
             Event::Deliver { connection, to, .. } | Event::Notice { connection, side: to } => {
                 let known = self.connections.get(connection)?;
-                Some((known.place(*to)?, None))
+                Some((known.process(*to)?, None))
             }
             Event::StartNode(_)
             | Event::StartAgent(_)
@@ -230,45 +232,45 @@ impl World {
             | Event::DiskFree(_)
             | Event::Reachable(_)
             | Event::EngineUp(_)
-            | Event::EngineWell(_)
+            | Event::EngineRecovers(_)
             | Event::Heal => None,
         }
     }
 
     fn dispatch(&mut self, event: Event) {
-        if let Some((place, incarnation)) = self.addressee(&event) {
-            let (is_up, present, paused_until) = match place {
-                Place::Node(node) => {
+        if let Some((process, incarnation)) = self.recipient(&event) {
+            let (is_up, current, paused_until) = match process {
+                ProcessId::Node(node) => {
                     let node = &self.nodes[node];
                     (node.is_up, node.incarnation, node.paused_until)
                 }
-                Place::Agent(machine) => {
+                ProcessId::Agent(machine) => {
                     let machine = &self.machines[machine];
                     (machine.agent.is_some(), machine.incarnation, machine.paused_until)
                 }
             };
-            if !is_up || incarnation.is_some_and(|incarnation| incarnation != present) {
+            if !is_up || incarnation.is_some_and(|incarnation| incarnation != current) {
                 return;
             }
             if let Some(until) = paused_until {
                 if until >= self.now {
                     return self.schedule(until + Duration::from_nanos(1), event);
                 }
-                self.resume(place);
+                self.resume(process);
             }
         }
-        self.happen(event);
+        self.handle_event(event);
     }
 
-    fn resume(&mut self, place: Place) {
-        match place {
-            Place::Node(node) => self.nodes[node].paused_until = None,
-            Place::Agent(machine) => self.machines[machine].paused_until = None,
+    fn resume(&mut self, process: ProcessId) {
+        match process {
+            ProcessId::Node(node) => self.nodes[node].paused_until = None,
+            ProcessId::Agent(machine) => self.machines[machine].paused_until = None,
         }
-        self.trace.note(self.now, || format!("{place:?} resumes"));
+        self.trace.note(self.now, || format!("{process:?} resumes"));
     }
 
-    fn happen(&mut self, event: Event) {
+    fn handle_event(&mut self, event: Event) {
         match event {
             Event::StartNode(node) => self.start_node(node),
             Event::Node { node, what, .. } => self.node_event(node, what),
@@ -287,15 +289,15 @@ impl World {
             }
             Event::Client => self.client_acts(),
             Event::Batch => self.batch_turn(),
-            Event::BatchCall { node, lead, stream, call } => {
-                self.batch_call_arrives(node, lead, stream, call);
+            Event::BatchCall { node, leadership, stream, call } => {
+                self.batch_call_arrives(node, leadership, stream, call);
             }
             Event::Fault(fault) => self.fault(fault),
-            Event::Overdue { place, incarnation } => self.overdue(place, incarnation),
+            Event::Overdue { process, incarnation } => self.overdue(process, incarnation),
             Event::DiskFree(node) => self.free_disk(node),
             Event::Reachable(machine) => self.machines[machine].is_reachable = true,
             Event::EngineUp(machine) => self.machines[machine].engine.is_down = false,
-            Event::EngineWell(machine) => self.engine_is_well(machine),
+            Event::EngineRecovers(machine) => self.end_hang(machine),
             Event::Heal => self.heal(),
         }
     }

@@ -29,7 +29,7 @@ pub(super) struct Clients {
     /// The hosts that clients connect to.
     pub(super) hosts: Range<usize>,
     /// Whether clients randomly switch servers, go silent and close their sessions. The first client never does.
-    pub(super) are_restless: bool,
+    pub(super) are_disruptive: bool,
     clients: Vec<Client>,
     shared: Shared,
     /// The most recent state that any master has applied.
@@ -65,7 +65,7 @@ impl Clients {
     pub(super) fn new(hosts: usize, bug: Option<Bug>) -> Self {
         let clients =
             (0..CLIENTS).map(|index| Client { index, bug, ..Client::default() }).collect();
-        Self { hosts: 0..hosts, are_restless: true, clients, ..Self::default() }
+        Self { hosts: 0..hosts, are_disruptive: true, clients, ..Self::default() }
     }
 
     pub(super) fn tally(&self) -> Tally {
@@ -111,10 +111,10 @@ impl Clients {
             if client.connection.is_none() && random.percent(10) {
                 client.connect(masters, self.hosts.start + random.index(self.hosts.len()));
             }
-            if client.ask(&self.shared, random)
-                && self.are_restless
+            if client.maybe_queue_requests(&self.shared, random)
+                && self.are_disruptive
                 && index > 0
-                && let Some(what) = client.stray(&mut self.shared, now, random)
+                && let Some(what) = client.maybe_disrupt(&mut self.shared, now, random)
             {
                 trace.note(now, || format!("client {index} {what}"));
             }

@@ -8,7 +8,7 @@ use crate::random::Random;
 #[derive(Debug)]
 pub(super) enum Operator {
     Idle,
-    Asking {
+    Requesting {
         host: usize,
         change: MemberChange,
         attempt: Option<Task<Result<(), ClusterError>>>,
@@ -20,43 +20,51 @@ pub(super) enum Operator {
 
 impl Operator {
     /// Replaces a master that has lost its data, or removes a running one and adds it again.
-    pub(super) fn exchange(host: usize, has_lost_data: bool, masters: &mut Masters) -> Self {
+    pub(super) fn replace_machine(host: usize, has_lost_data: bool, masters: &mut Masters) -> Self {
         let mut change = MemberChange::Remove(number(host));
         if has_lost_data {
             masters.wipe(host);
             change = MemberChange::Replace(number(host), None);
         }
-        Self::Asking { host, change, attempt: None }
+        Self::Requesting { host, change, attempt: None }
     }
 
-    pub(super) fn works_on(&self, wanted: usize) -> bool {
-        matches!(self, Self::Asking { host, .. } | Self::AwaitingStop(host) | Self::AwaitingJoin(host) if *host == wanted)
+    pub(super) fn works_on(&self, target: usize) -> bool {
+        matches!(
+            self,
+            Self::Requesting { host, .. } | Self::AwaitingStop(host) | Self::AwaitingJoin(host)
+                if *host == target
+        )
     }
 
-    pub(super) fn keeps_down(&self, wanted: usize) -> bool {
-        matches!(self, Self::Asking { host, change: MemberChange::Add(..) | MemberChange::Replace(..), .. } if *host == wanted)
+    pub(super) fn keeps_down(&self, target: usize) -> bool {
+        matches!(
+            self,
+            Self::Requesting { host, change: MemberChange::Add(..) | MemberChange::Replace(..), .. }
+                if *host == target
+        )
     }
 
     pub(super) fn step(&mut self, masters: &mut Masters, random: &mut Random) {
         match self {
-            Self::Asking { host, change: MemberChange::Remove(_), .. }
+            Self::Requesting { host, change: MemberChange::Remove(_), .. }
             | Self::AwaitingStop(host)
                 if masters.failure(*host).is_some_and(|reason| reason.contains("was removed")) =>
             {
                 masters.wipe(*host);
-                *self = Self::Asking {
+                *self = Self::Requesting {
                     host: *host,
                     change: MemberChange::Add(number(*host), host.to_string()),
                     attempt: None,
                 };
             }
-            Self::Asking { change, attempt: attempt @ None, .. } if random.percent(10) => {
+            Self::Requesting { change, attempt: attempt @ None, .. } if random.percent(10) => {
                 let (via, change) = (random.index(masters.hosts.len()), change.clone());
                 *attempt = masters.cluster(via).and_then(|cluster| {
                     masters.spawn(via, async move { cluster.change(change).await })
                 });
             }
-            Self::Asking { host, change, attempt } => {
+            Self::Requesting { host, change, attempt } => {
                 if let Some(Ok(())) =
                     attempt.take_if(|task| task.is_over()).and_then(|mut task| task.take())
                 {

@@ -9,17 +9,17 @@ use crate::masters::number;
 
 type Outcome = Result<(), Violation>;
 
-const FOR_EVER: Duration = Duration::from_secs(1_000);
+const FOREVER: Duration = Duration::from_secs(1_000);
 
 fn ms(millis: u64) -> Duration {
     Duration::from_millis(millis)
 }
 
-fn three(seed: u64) -> Scene {
-    Scene::new(seed, 3, Options::default())
+fn three_masters(seed: u64) -> Scenario {
+    Scenario::new(seed, 3, Options::default())
 }
 
-impl Scene {
+impl Scenario {
     /// Lets the cluster converge, and returns the raft leader and its two followers.
     fn roles(&mut self) -> Result<[usize; 3], Violation> {
         self.converge()?;
@@ -33,7 +33,9 @@ impl Scene {
     }
 
     fn refusal(&mut self, host: usize) -> Result<String, Violation> {
-        self.run_until("the master refuses to run", |scene| scene.masters.failure(host).is_some())?;
+        self.run_until("the master refuses to run", |scenario| {
+            scenario.masters.failure(host).is_some()
+        })?;
         Ok(self.masters.failure(host).unwrap())
     }
 
@@ -49,26 +51,26 @@ impl Scene {
 /// Cuts the leader off from one follower, so that only the other follower extends its lease, and then restarts that
 /// other follower.
 fn restart_beside_an_isolated_follower(seed: u64, bug: Option<Bug>) -> Outcome {
-    let mut scene = Scene::new(seed, 3, Options { bug, traces: false });
-    let [leader, isolated, restarted] = scene.roles()?;
-    (scene.masters.hosts[leader].rate, scene.masters.hosts[restarted].rate) = (900, 1_100);
-    scene.sever(leader, isolated, ms(2_500));
-    scene.run_for(ms(700 + seed * 13 % 100))?;
-    let tick = std::mem::replace(&mut scene.masters.tick, ms(1));
-    scene.sever(leader, restarted, ms(1_500));
-    scene.crash(restarted, ms([0, 0, 100, 300][usize::try_from(seed % 4).unwrap()]));
-    scene.run_for(ms(1_000))?;
-    scene.masters.tick = tick;
-    scene.converge()
+    let mut scenario = Scenario::new(seed, 3, Options { bug, traces: false });
+    let [leader, isolated, restarted] = scenario.roles()?;
+    (scenario.masters.hosts[leader].rate, scenario.masters.hosts[restarted].rate) = (900, 1_100);
+    scenario.sever(leader, isolated, ms(2_500));
+    scenario.run_for(ms(700 + seed * 13 % 100))?;
+    let tick = std::mem::replace(&mut scenario.masters.tick, ms(1));
+    scenario.sever(leader, restarted, ms(1_500));
+    scenario.crash(restarted, ms([0, 0, 100, 300][usize::try_from(seed % 4).unwrap()]));
+    scenario.run_for(ms(1_000))?;
+    scenario.masters.tick = tick;
+    scenario.converge()
 }
 
 #[test]
-fn a_follower_isolated_while_the_other_restarts_never_gives_two_acting_leaders() -> Outcome {
+fn isolating_one_follower_while_the_other_restarts_never_gives_two_leaders() -> Outcome {
     (0..24).try_for_each(|seed| restart_beside_an_isolated_follower(seed, None))
 }
 
 #[test]
-fn a_voter_that_forgets_its_lease_is_found() {
+fn a_voter_that_forgets_its_lease_is_detected() {
     let found = (0..24).find_map(|seed| {
         restart_beside_an_isolated_follower(seed, Some(Bug::VoterForgetsLease)).err()
     });
@@ -76,25 +78,25 @@ fn a_voter_that_forgets_its_lease_is_found() {
 }
 
 #[test]
-fn a_master_behind_the_purge_survives_a_crash_at_each_step_of_the_install() -> Outcome {
+fn a_lagging_master_survives_a_crash_at_each_step_of_a_snapshot_install() -> Outcome {
     for ticks in 0.. {
-        let mut scene = three(1);
-        scene.masters.hosts.iter_mut().for_each(|host| host.config.segment_bytes = 4 << 20);
-        let [_, lagging, _] = scene.roles()?;
-        scene.crash(lagging, FOR_EVER);
-        scene.count_on(10)?;
+        let mut scenario = three_masters(1);
+        scenario.masters.hosts.iter_mut().for_each(|host| host.config.segment_bytes = 4 << 20);
+        let [_, lagging, _] = scenario.roles()?;
+        scenario.crash(lagging, FOREVER);
+        scenario.await_writes(10)?;
         // Pad the values so that the snapshot is sent in two chunks.
-        scene.counters[0].width = 60_000;
-        scene.count_on(18)?;
-        scene.counters[0].width = 0;
-        scene.crash(lagging, ms(0));
-        scene.run_until("a snapshot arrives", |scene| {
-            scene.snapshots(lagging).contains(&"incoming.new".to_owned())
+        scenario.counters[0].width = 60_000;
+        scenario.await_writes(18)?;
+        scenario.counters[0].width = 0;
+        scenario.crash(lagging, ms(0));
+        scenario.run_until("a snapshot arrives", |scenario| {
+            scenario.snapshots(lagging).contains(&"incoming.new".to_owned())
         })?;
-        scene.run_for(scene.masters.tick * ticks)?;
-        let is_stored = !scene.snapshots(lagging).contains(&"incoming.new".to_owned());
-        scene.crash(lagging, ms(0));
-        scene.converge()?;
+        scenario.run_for(scenario.masters.tick * ticks)?;
+        let is_stored = !scenario.snapshots(lagging).contains(&"incoming.new".to_owned());
+        scenario.crash(lagging, ms(0));
+        scenario.converge()?;
         if is_stored && ticks >= 10 {
             break;
         }
@@ -103,137 +105,144 @@ fn a_master_behind_the_purge_survives_a_crash_at_each_step_of_the_install() -> O
 }
 
 #[test]
-fn two_versions_in_one_cluster_have_equal_digests_and_the_level_waits_for_the_last() -> Outcome {
-    let mut scene = three(2);
-    let is_raised =
-        |scene: &Scene| scene.masters.newest().unwrap().load(CLUSTER_RECORD).iter().count() == 1;
-    let newest = scene.masters.hosts[0].config.newest_format;
-    scene.masters.hosts.iter_mut().for_each(|host| host.config.newest_format = 1);
-    scene.converge()?;
+fn a_rolling_upgrade_keeps_digests_equal_and_raises_the_level_only_at_the_end() -> Outcome {
+    let mut scenario = three_masters(2);
+    let is_raised = |scenario: &Scenario| {
+        scenario.masters.newest().unwrap().load(CLUSTER_RECORD).iter().count() == 1
+    };
+    let newest = scenario.masters.hosts[0].config.newest_format;
+    scenario.masters.hosts.iter_mut().for_each(|host| host.config.newest_format = 1);
+    scenario.converge()?;
     for host in 0..3 {
-        scene.run_for(ms(1_500))?;
-        assert!(!is_raised(&scene), "{host} of 3 masters are upgraded");
-        scene.masters.hosts[host].config.newest_format = newest;
-        scene.stop(host, ms(0));
-        scene.converge()?;
-        let digest = |scene: &Scene, host| scene.masters.cluster(host).unwrap().digest();
-        scene.run_until("the digests are equal", |scene| {
-            (1..3).all(|host| digest(scene, host) == digest(scene, 0))
+        scenario.run_for(ms(1_500))?;
+        assert!(!is_raised(&scenario), "{host} of 3 masters are upgraded");
+        scenario.masters.hosts[host].config.newest_format = newest;
+        scenario.stop(host, ms(0));
+        scenario.converge()?;
+        let digest = |scenario: &Scenario, host| scenario.masters.cluster(host).unwrap().digest();
+        scenario.run_until("the digests are equal", |scenario| {
+            (1..3).all(|host| digest(scenario, host) == digest(scenario, 0))
         })?;
     }
-    scene.run_until("the level is raised", is_raised)
+    scenario.run_until("the level is raised", is_raised)
 }
 
 #[test]
-fn two_of_three_disks_stalled_for_400_ms_under_load_cost_no_leadership() -> Outcome {
+fn stalling_two_of_three_disks_for_400_ms_causes_no_leader_change() -> Outcome {
     for seed in 0..12 {
-        let mut scene = three(seed);
-        scene.masters.hosts.iter_mut().for_each(|host| host.rate = 1_000);
-        let healthy = scene.roles()?[usize::try_from(seed % 3).unwrap()];
+        let mut scenario = three_masters(seed);
+        scenario.masters.hosts.iter_mut().for_each(|host| host.rate = 1_000);
+        let healthy = scenario.roles()?[usize::try_from(seed % 3).unwrap()];
         for host in (0..3).filter(|host| *host != healthy) {
-            scene.masters.hosts[host].disk_stalled_until = scene.masters.now + ms(400);
+            scenario.masters.hosts[host].disk_stalled_until = scenario.masters.now + ms(400);
         }
-        scene.run_for(ms(1_500))?;
-        scene.converge()?;
-        assert_eq!(scene.counters.each_ref().map(|counter| counter.leaders), [1, 1], "seed {seed}");
+        scenario.run_for(ms(1_500))?;
+        scenario.converge()?;
+        assert_eq!(
+            scenario.counters.each_ref().map(|counter| counter.leaders),
+            [1, 1],
+            "seed {seed}"
+        );
     }
     Ok(())
 }
 
 #[test]
-fn one_voter_wiped_and_another_cut_off_is_refused_and_loses_nothing() -> Outcome {
-    let mut scene = three(3);
-    let [leader, wiped, behind] = scene.roles()?;
+fn a_wiped_voter_is_refused_and_no_write_is_lost_while_another_voter_lags() -> Outcome {
+    let mut scenario = three_masters(3);
+    let [leader, wiped, behind] = scenario.roles()?;
     // The writes below reach only the leader and the voter that will be wiped.
-    scene.masters.isolate(behind, FOR_EVER);
-    scene.count_on(10)?;
-    scene.masters.isolate(leader, ms(8_000));
-    scene.sever(wiped, behind, ms(0));
-    scene.masters.wipe(wiped);
-    assert!(scene.refusal(wiped)?.contains(&format!("`ekiden member replace {}`", number(wiped))));
-    scene.operator = Operator::exchange(wiped, true, &mut scene.masters);
-    scene.converge()
+    scenario.masters.isolate(behind, FOREVER);
+    scenario.await_writes(10)?;
+    scenario.masters.isolate(leader, ms(8_000));
+    scenario.sever(wiped, behind, ms(0));
+    scenario.masters.wipe(wiped);
+    assert!(
+        scenario.refusal(wiped)?.contains(&format!("`ekiden member replace {}`", number(wiped)))
+    );
+    scenario.operator = Operator::replace_machine(wiped, true, &mut scenario.masters);
+    scenario.converge()
 }
 
 #[test]
-fn three_empty_masters_found_one_cluster_in_every_order_with_a_crash_at_each_step() -> Outcome {
+fn three_empty_masters_bootstrap_in_any_order_despite_a_crash_at_any_step() -> Outcome {
     for order in [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]] {
         for ticks in 0_u32.. {
-            let mut scene = three(4);
-            scene.masters.tick = ms(10);
-            scene.starts_at = order.map(|place| scene.masters.now + ms(150) * place).to_vec();
-            scene.run_for(scene.masters.tick * ticks)?;
-            if scene.masters.is_whole() {
+            let mut scenario = three_masters(4);
+            scenario.masters.tick = ms(10);
+            scenario.starts_at = order.map(|rank| scenario.masters.now + ms(150) * rank).to_vec();
+            scenario.run_for(scenario.masters.tick * ticks)?;
+            if scenario.masters.is_whole() {
                 break;
             }
             // Crash all masters. In each iteration, a different master is the last to restart.
             (0..3).for_each(|host| {
-                scene.crash(host, ms(if host == ticks as usize % 3 { 500 } else { 0 }))
+                scenario.crash(host, ms(if host == ticks as usize % 3 { 500 } else { 0 }))
             });
-            scene.run_until("all masters vote", |scene| scene.masters.is_whole())?;
+            scenario.run_until("all masters vote", |scenario| scenario.masters.is_whole())?;
         }
     }
     Ok(())
 }
 
 #[test]
-fn one_of_three_masters_says_what_it_waits_for() -> Outcome {
-    let mut scene = three(5);
-    (0..2).for_each(|host| scene.crash(host, ms(3_000)));
-    scene.run_for(ms(2_000))?;
-    let reason = scene.masters.hosts[2].config.waiting_for.borrow().clone().unwrap();
+fn a_lone_master_of_three_reports_what_it_is_waiting_for() -> Outcome {
+    let mut scenario = three_masters(5);
+    (0..2).for_each(|host| scenario.crash(host, ms(3_000)));
+    scenario.run_for(ms(2_000))?;
+    let reason = scenario.masters.hosts[2].config.waiting_for.borrow().clone().unwrap();
     assert!(reason.starts_with("waiting for more masters: 2 of these"), "{reason}");
-    scene.converge()
+    scenario.converge()
 }
 
 #[test]
-fn one_master_grows_to_three_and_can_then_be_lost() -> Outcome {
-    let mut scene = three(6);
-    scene.masters.hosts[0].config.masters.clear();
-    (1..3).for_each(|host| scene.crash(host, ms(3_000)));
-    scene.run_for(ms(5_000))?;
+fn a_cluster_grown_from_one_master_to_three_survives_losing_the_first() -> Outcome {
+    let mut scenario = three_masters(6);
+    scenario.masters.hosts[0].config.masters.clear();
+    (1..3).for_each(|host| scenario.crash(host, ms(3_000)));
+    scenario.run_for(ms(5_000))?;
     for host in 1..3 {
-        let reason = scene.masters.hosts[host].config.waiting_for.borrow().clone().unwrap();
+        let reason = scenario.masters.hosts[host].config.waiting_for.borrow().clone().unwrap();
         assert!(
             reason.contains(&format!("`ekiden member add {} {host}`", number(host))),
             "{reason}"
         );
-        let cluster = scene.masters.cluster(0).unwrap();
-        scene.masters.spawn(0, async move {
+        let cluster = scenario.masters.cluster(0).unwrap();
+        scenario.masters.spawn(0, async move {
             cluster.change(MemberChange::Add(number(host), host.to_string())).await
         });
     }
-    scene.converge()?;
-    scene.crash(0, FOR_EVER);
-    scene.count_on(5)
+    scenario.converge()?;
+    scenario.crash(0, FOREVER);
+    scenario.await_writes(5)
 }
 
 #[test]
 fn the_data_of_another_cluster_and_a_folder_without_its_log_are_refused() -> Outcome {
-    let (mut scene, mut other) = (three(7), three(8));
-    scene.converge()?;
+    let (mut scenario, mut other) = (three_masters(7), three_masters(8));
+    scenario.converge()?;
     other.converge()?;
-    scene.masters.crash(2);
-    std::fs::remove_dir_all(scene.masters.folder(2).join("log")).unwrap();
-    assert!(scene.refusal(2)?.contains("its data is gone"));
-    scene.masters.wipe(2);
+    scenario.masters.crash(2);
+    std::fs::remove_dir_all(scenario.masters.folder(2).join("log")).unwrap();
+    assert!(scenario.refusal(2)?.contains("its data is gone"));
+    scenario.masters.wipe(2);
     other.masters.crash(2);
-    std::fs::rename(other.masters.folder(2), scene.masters.folder(2)).unwrap();
-    assert!(scene.refusal(2)?.contains("belongs to another cluster"));
+    std::fs::rename(other.masters.folder(2), scenario.masters.folder(2)).unwrap();
+    assert!(scenario.refusal(2)?.contains("belongs to another cluster"));
     Ok(())
 }
 
 #[test]
-fn writes_go_on_while_any_one_master_is_half_cut_off_or_has_a_dead_disk() -> Outcome {
+fn writes_continue_while_one_master_has_a_one_way_partition_or_a_dead_disk() -> Outcome {
     for (seed, role) in (0..9).zip([0, 1, 2].into_iter().cycle()) {
-        let mut scene = three(seed);
-        let (host, end) = (scene.roles()?[role], scene.masters.now + FOR_EVER);
+        let mut scenario = three_masters(seed);
+        let (host, end) = (scenario.roles()?[role], scenario.masters.now + FOREVER);
         match seed / 3 {
-            0 => (0..3).for_each(|other| scene.masters.network.cut(other, host, end)),
-            1 => (0..3).for_each(|other| scene.masters.network.cut(host, other, end)),
-            _ => scene.masters.hosts[host].disk_stalled_until = end,
+            0 => (0..3).for_each(|other| scenario.masters.network.cut(other, host, end)),
+            1 => (0..3).for_each(|other| scenario.masters.network.cut(host, other, end)),
+            _ => scenario.masters.hosts[host].disk_stalled_until = end,
         }
-        scene.count_on(40)?;
+        scenario.await_writes(40)?;
     }
     Ok(())
 }
@@ -241,56 +250,60 @@ fn writes_go_on_while_any_one_master_is_half_cut_off_or_has_a_dead_disk() -> Out
 #[test]
 fn a_hand_over_whose_message_is_lost_ends_in_an_election() -> Outcome {
     for (seed, ticks) in (0..12).zip(0..) {
-        let mut scene = Scene::new(seed, 2, Options::default());
-        scene.converge()?;
-        let leader = scene.masters.raft_leader().unwrap();
-        let cluster = scene.masters.cluster(leader).unwrap();
-        scene.masters.spawn(leader, async move {
+        let mut scenario = Scenario::new(seed, 2, Options::default());
+        scenario.converge()?;
+        let leader = scenario.masters.raft_leader().unwrap();
+        let cluster = scenario.masters.cluster(leader).unwrap();
+        scenario.masters.spawn(leader, async move {
             cluster.change(MemberChange::Remove(number(leader))).await
         });
-        scene.operator = Operator::AwaitingStop(leader);
-        scene.run_for(scene.masters.tick * ticks)?;
-        scene.sever(0, 1, ms(60));
-        scene.run_for(ms(1_000))?;
-        scene.count_on(5)?;
+        scenario.operator = Operator::AwaitingStop(leader);
+        scenario.run_for(scenario.masters.tick * ticks)?;
+        scenario.sever(0, 1, ms(60));
+        scenario.run_for(ms(1_000))?;
+        scenario.await_writes(5)?;
     }
     Ok(())
 }
 
 #[test]
-fn masters_that_have_each_run_alone_do_not_work_side_by_side() -> Outcome {
-    let (mut scene, mut alone) = (three(9), Scene::new(10, 1, Options::default()));
-    scene.converge()?;
+fn a_master_that_bootstrapped_alone_cannot_join_another_cluster() -> Outcome {
+    let (mut scenario, mut alone) = (three_masters(9), Scenario::new(10, 1, Options::default()));
+    scenario.converge()?;
     alone.converge()?;
     alone.masters.crash(0);
-    scene.crash(2, FOR_EVER);
-    scene.masters.wipe(0);
-    std::fs::rename(alone.masters.folder(0), scene.masters.folder(0)).unwrap();
-    assert!(scene.refusal(0)?.contains("clusters cannot be merged"));
+    scenario.crash(2, FOREVER);
+    scenario.masters.wipe(0);
+    std::fs::rename(alone.masters.folder(0), scenario.masters.folder(0)).unwrap();
+    assert!(scenario.refusal(0)?.contains("clusters cannot be merged"));
     Ok(())
 }
 
 #[test]
-fn lowering_the_election_timeout_master_by_master_never_gives_two_acting_leaders() -> Outcome {
-    let mut scene = three(11);
-    scene.masters.hosts.iter_mut().for_each(|host| host.config.timing.election_timeout = ms(3_000));
-    for host in scene.roles()?.into_iter().rev() {
-        scene.masters.hosts[host].config.timing = Timing::default();
-        scene.crash(host, ms(0));
-        scene.run_for(ms(6_000))?;
+fn a_rolling_decrease_of_the_election_timeout_never_gives_two_leaders() -> Outcome {
+    let mut scenario = three_masters(11);
+    scenario
+        .masters
+        .hosts
+        .iter_mut()
+        .for_each(|host| host.config.timing.election_timeout = ms(3_000));
+    for host in scenario.roles()?.into_iter().rev() {
+        scenario.masters.hosts[host].config.timing = Timing::default();
+        scenario.crash(host, ms(0));
+        scenario.run_for(ms(6_000))?;
     }
-    scene.converge()
+    scenario.converge()
 }
 
 #[test]
-fn a_master_that_cannot_write_its_log_learns_who_has_taken_over() -> Outcome {
-    let mut scene = three(12);
-    scene.converge()?;
-    let leader = scene.masters.winner(Election::Mesos).unwrap();
+fn a_leader_that_cannot_write_its_log_still_learns_of_its_successor() -> Outcome {
+    let mut scenario = three_masters(12);
+    scenario.converge()?;
+    let leader = scenario.masters.winner(Election::Mesos).unwrap();
     let host = crate::seat::host_of(&leader).unwrap();
-    let seen = scene.masters.session(host).unwrap().election(Election::Mesos);
-    scene.masters.hosts[host].disk_stalled_until = scene.masters.now + FOR_EVER;
-    scene.run_until("it knows its successor", |_| {
+    let seen = scenario.masters.session(host).unwrap().election(Election::Mesos);
+    scenario.masters.hosts[host].disk_stalled_until = scenario.masters.now + FOREVER;
+    scenario.run_until("the old leader knows its successor", |_| {
         seen.borrow().as_ref().is_some_and(|new| new.epoch > leader.epoch)
     })
 }

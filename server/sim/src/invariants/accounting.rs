@@ -19,12 +19,12 @@ impl World {
             let used = sum(tasks.map(|task| &task.resources));
             let offers = snapshot.offers.values().filter(|offer| offer.agent == agent.id);
             let offered = sum(offers.map(|offer| &offer.resources));
-            let is_right = used.as_ref() == Some(&agent.used)
+            let is_balanced = used.as_ref() == Some(&agent.used)
                 && offered.as_ref() == Some(&agent.offered)
                 && agent.used.checked_add(&agent.offered).is_some_and(|held| {
                     held.checked_add(&agent.free()).as_ref() == Some(&agent.total)
                 });
-            if !is_right {
+            if !is_balanced {
                 let found = format!(
                     "agent {}: total {}, used {}, offered {}; but its tasks use {used:?}, its offers hold {offered:?}",
                     agent.id, agent.total, agent.used, agent.offered
@@ -42,7 +42,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_wrong_sum_is_found() {
+    fn a_wrong_sum_is_detected() {
         let mut world = World::with_one_node();
         while world.nodes[0].master.as_ref().is_none_or(|m| m.published.agents.is_empty()) {
             world.run_until(world.now + std::time::Duration::from_millis(100));

@@ -13,11 +13,11 @@ use crate::world::World;
 /// Maximum number of instances during an upgrade. For simplicity, at least one extra instance is always allowed, even
 /// if the upgrade could proceed without it.
 fn cap(spec: &RunSpec) -> usize {
-    let wanted = spec.instances() as usize;
+    let desired = spec.instances() as usize;
     // Round `over` down by counting up to it, which avoids a float-to-integer cast. The numbers are small.
     let over = f64::from(spec.instances()) * spec.upgrade_strategy().maximum_over_capacity + 1e-9;
     let over = (0..=spec.instances()).take_while(|more| f64::from(*more) <= over).count() - 1;
-    wanted + over.max(usize::from(over == 0))
+    desired + over.max(usize::from(over == 0))
 }
 
 fn is_live(instance: &Instance) -> bool {
@@ -30,12 +30,12 @@ fn live(snapshot: &Snapshot, app: &AppId) -> usize {
 
 /// Counts live instances that were not previously considered lost. A lost instance that reappears next to its
 /// replacement does not count as a launch.
-fn live_all_along(now: &Snapshot, before: &Snapshot, app: &AppId) -> usize {
+fn live_excluding_returned(current: &Snapshot, before: &Snapshot, app: &AppId) -> usize {
     let was_lost = |instance: &Instance| {
         let known = before.instances_of(app).find(|known| known.id == instance.id);
         known.is_some_and(|known| !is_live(known))
     };
-    now.instances_of(app).filter(|instance| is_live(instance) && !was_lost(instance)).count()
+    current.instances_of(app).filter(|instance| is_live(instance) && !was_lost(instance)).count()
 }
 
 /// Whether the current step of the app's deployment restarts the app.
@@ -51,32 +51,33 @@ impl World {
     /// Compares the state that Marathon has just published with the previous one.
     pub(crate) fn check_capacity(&mut self, node: usize, before: &Snapshot) {
         let Some(marathon) = &self.nodes[node].marathon else { return };
-        let now = &marathon.published;
-        let mut wrong = None;
-        for (id, app) in &now.apps {
+        let current = &marathon.published;
+        let mut problem = None;
+        for (id, app) in &current.apps {
             let spec = &app.definition.spec;
-            let (live, was) = (live_all_along(now, before, id), live(before, id));
-            if is_restarting(now, id) && is_restarting(before, id) {
+            let (live, live_before) =
+                (live_excluding_returned(current, before, id), live(before, id));
+            if is_restarting(current, id) && is_restarting(before, id) {
                 let cap = cap(spec);
-                if live > cap.max(was) {
-                    wrong = Some(format!(
+                if live > cap.max(live_before) {
+                    problem = Some(format!(
                         "app {id} has {live} instances, but its upgrade allows only {cap}"
                     ));
                 }
-            } else if !now.locks.contains_key(id) {
+            } else if !current.locks.contains_key(id) {
                 // Do not count instances on drained agents: they run alongside their replacements for a while.
-                let kept = now.instances_of(id);
+                let kept = current.instances_of(id);
                 let kept = kept.filter(|i| i.agent().is_none_or(|it| !self.drained.contains(it)));
                 let kept = kept.filter(|i| is_live(i) && i.goal == Goal::Running).count();
-                let wanted = spec.instances() as usize;
-                if kept > wanted {
-                    wrong = Some(format!(
-                        "app {id} keeps {kept} instances, but only {wanted} are wanted"
+                let desired = spec.instances() as usize;
+                if kept > desired {
+                    problem = Some(format!(
+                        "app {id} keeps {kept} instances, but only {desired} are wanted"
                     ));
                 }
             }
         }
-        if let Some(found) = wrong {
+        if let Some(found) = problem {
             self.fail("capacity", found);
         }
     }
@@ -91,7 +92,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_instance_too_many_is_found() {
+    fn a_surplus_instance_is_detected() {
         let mut world = World::with_one_node();
         while world.nodes[0].marathon.as_ref().is_none_or(|m| m.published.instances.is_empty()) {
             world.run_until(world.now + std::time::Duration::from_millis(100));
@@ -102,13 +103,17 @@ mod tests {
         let mut more = published.clone();
         more.locks = Default::default();
         for (app, instances) in &published.instances {
-            let one = instances.values().next().unwrap();
-            let wanted = more.apps[app].definition.spec.instances();
-            for number in 0..=wanted {
-                let id = InstanceId::new(format!("{}-{number}", one.id));
+            let template = instances.values().next().unwrap();
+            let desired = more.apps[app].definition.spec.instances();
+            for number in 0..=desired {
+                let id = InstanceId::new(format!("{}-{number}", template.id));
                 let condition = Condition::Running;
-                let copy =
-                    Instance { id: id.clone(), condition, goal: Goal::Running, ..(**one).clone() };
+                let copy = Instance {
+                    id: id.clone(),
+                    condition,
+                    goal: Goal::Running,
+                    ..(**template).clone()
+                };
                 more.instances.get_mut(app).unwrap().insert(id, Arc::new(copy));
             }
         }

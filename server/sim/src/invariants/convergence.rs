@@ -9,22 +9,22 @@ use marathon_core::Snapshot;
 use marathon_core::instance::{Condition, Goal};
 use model::TaskId;
 
-use crate::event::Place;
+use crate::event::ProcessId;
 use crate::world::World;
 
 impl World {
     /// Checks that everything has settled; the error names what has not.
-    pub(crate) fn is_at_rest(&self) -> Result<(), String> {
-        let nodes = (0..self.nodes.len()).map(Place::Node);
-        let mut places = nodes.chain((0..self.machines.len()).map(Place::Agent));
-        if let Some(place) = places.find(|place| !self.is_responsive(*place)) {
-            return Err(format!("{place:?} is not running"));
+    pub(crate) fn check_converged(&self) -> Result<(), String> {
+        let nodes = (0..self.nodes.len()).map(ProcessId::Node);
+        let mut processes = nodes.chain((0..self.machines.len()).map(ProcessId::Agent));
+        if let Some(process) = processes.find(|process| !self.is_responsive(*process)) {
+            return Err(format!("{process:?} is not running"));
         }
         if !self.masters.is_whole() {
-            return Err("not all masters vote and reach each other".to_owned());
+            return Err("not all masters are healthy members of the cluster".to_owned());
         }
         let leading =
-            |role| (0..self.nodes.len()).filter(move |n| self.lead_of(*n, role).is_some());
+            |role| (0..self.nodes.len()).filter(move |n| self.leadership_of(*n, role).is_some());
         let (masters, marathons): (Vec<_>, Vec<_>) =
             (leading(Election::Mesos).collect(), leading(Election::Marathon).collect());
         let ([_], [node]) = (masters.as_slice(), marathons.as_slice()) else {
@@ -33,10 +33,10 @@ impl World {
             ));
         };
         let Some(marathon) = &self.nodes[*node].marathon else {
-            return Err("no Marathon leads".to_owned());
+            return Err("Marathon has no leader".to_owned());
         };
-        let shown = &marathon.published;
-        if let Some(id) = shown.deployments.keys().next() {
+        let published = &marathon.published;
+        if let Some(id) = published.deployments.keys().next() {
             return Err(format!("deployment {id} is not finished"));
         }
         // A kill that did not reach a disconnected agent is sent again after a while.
@@ -44,24 +44,27 @@ impl World {
         if kills > 0 {
             return Err(format!("{kills} tasks have been told to stop but are still running"));
         }
-        self.batch.at_rest()?;
-        let mut owned = self.instances_at_rest(shown)?;
+        self.batch.check_settled()?;
+        let mut owned = self.check_instances_settled(published)?;
         let others = self.batch.tasks.iter();
         owned.extend(others.map(|(id, task)| (id.clone(), task.agent.to_string())));
-        self.containers_at_rest(&owned)?;
-        self.agents_at_rest()
+        self.check_containers_settled(&owned)?;
+        self.check_agents_settled()
     }
 
     /// Returns the tasks that should run, each with its agent.
-    fn instances_at_rest(&self, shown: &Snapshot) -> Result<BTreeMap<TaskId, String>, String> {
+    fn check_instances_settled(
+        &self,
+        published: &Snapshot,
+    ) -> Result<BTreeMap<TaskId, String>, String> {
         let mut owned = BTreeMap::new();
         for (app, possible) in &self.client.apps {
-            let wanted = shown.apps.get(app).map_or(0, |app| app.definition.spec.instances());
+            let desired = published.apps.get(app).map_or(0, |app| app.definition.spec.instances());
             if possible.len() != 1 {
                 return Err(format!("the state of app {app} is uncertain: {possible:?}"));
             }
             let mut count = 0;
-            for instance in shown.instances_of(app) {
+            for instance in published.instances_of(app) {
                 if instance.condition != Condition::Running || instance.goal != Goal::Running {
                     let (condition, goal) = (instance.condition, instance.goal);
                     return Err(format!(
@@ -70,38 +73,38 @@ impl World {
                     ));
                 }
                 let current =
-                    shown.apps.get(app).map(|app| app.definition.info.last_config_change_at);
+                    published.apps.get(app).map(|app| app.definition.info.last_config_change_at);
                 if current.is_none_or(|current| instance.version < current) {
                     return Err(format!("instance {} runs an old version", instance.id));
                 }
                 count += 1;
-                let spec = shown.apps.get(app).map(|app| &app.definition.spec);
+                let spec = published.apps.get(app).map(|app| &app.definition.spec);
                 let is_checked = spec.is_some_and(|spec| !spec.health_checks().is_empty());
                 if let Some(task) = instance.task.as_ref().filter(|_| is_checked) {
-                    self.is_well(&task.id)?;
+                    self.check_healthy(&task.id)?;
                 }
                 if let Some(task) = &instance.task {
                     owned.insert(task.id.clone(), task.agent.to_string());
                 }
             }
-            if count != wanted {
-                return Err(format!("app {app} has {count} of {wanted} instances"));
+            if count != desired {
+                return Err(format!("app {app} has {count} of {desired} instances"));
             }
         }
         Ok(owned)
     }
 
     /// Checks the task's health: a container that fails its health checks must have been replaced by now.
-    fn is_well(&self, task: &TaskId) -> Result<(), String> {
+    fn check_healthy(&self, task: &TaskId) -> Result<(), String> {
         let mut containers =
             self.machines.iter().flat_map(|machine| machine.engine.containers.values());
-        match containers.find(|it| it.is_sick && it.is_running() && it.task() == *task) {
-            Some(sick) => Err(format!("{} of {task} is unhealthy", sick.spec.name)),
+        match containers.find(|it| it.is_unhealthy && it.is_running() && it.task() == *task) {
+            Some(unhealthy) => Err(format!("{} of {task} is unhealthy", unhealthy.spec.name)),
             None => Ok(()),
         }
     }
 
-    fn containers_at_rest(&self, owned: &BTreeMap<TaskId, String>) -> Result<(), String> {
+    fn check_containers_settled(&self, owned: &BTreeMap<TaskId, String>) -> Result<(), String> {
         let mut running = 0;
         for (number, machine) in self.machines.iter().enumerate() {
             let containers = &machine.engine.containers;
@@ -123,7 +126,7 @@ impl World {
         }
     }
 
-    fn agents_at_rest(&self) -> Result<(), String> {
+    fn check_agents_settled(&self) -> Result<(), String> {
         for (number, machine) in self.machines.iter().enumerate() {
             let Some(agent) = &machine.agent else {
                 return Err(format!("agent {number} is down"));

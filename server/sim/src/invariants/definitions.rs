@@ -5,10 +5,10 @@
 use marathon_core::Snapshot;
 use model::AppId;
 
-use crate::client::Known;
+use crate::client::AppState;
 use crate::world::World;
 
-fn shown(snapshot: &Snapshot, app: &AppId) -> Known {
+fn app_state(snapshot: &Snapshot, app: &AppId) -> AppState {
     snapshot.apps.get(app).map(|app| {
         let spec = &app.definition.spec;
         (spec.instances(), spec.env().get("MARK").cloned().unwrap_or_default())
@@ -20,7 +20,7 @@ impl World {
     /// consistent with earlier responses.
     pub(crate) fn check_read(&mut self, node: usize, app: &AppId) {
         let Some(marathon) = &self.nodes[node].marathon else { return };
-        let found = shown(&marathon.published, app);
+        let found = app_state(&marathon.published, app);
         let Some(possible) = self.client.apps.get(app) else { return };
         if !possible.contains(&found) {
             let found = format!("a client read app {app} as {found:?}, but expected {possible:?}");
@@ -32,18 +32,18 @@ impl World {
     pub(crate) fn check_apps(&mut self, node: usize) {
         let Some(marathon) = &self.nodes[node].marathon else { return };
         let published = &marathon.published;
-        let mut wrong = None;
+        let mut problem = None;
         for app in self.client.apps.keys().cloned().collect::<Vec<_>>() {
-            let found = shown(published, &app);
+            let found = app_state(published, &app);
             let is_waiting = self.client.is_waiting(&app);
             let Some(possible) = self.client.apps.get_mut(&app) else { continue };
             if !possible.contains(&found) {
-                wrong = Some(format!("app {app} is {found:?}, but clients expect {possible:?}"));
+                problem = Some(format!("app {app} is {found:?}, but clients expect {possible:?}"));
             } else if !is_waiting {
                 *possible = vec![found];
             }
         }
-        if let Some(found) = wrong {
+        if let Some(found) = problem {
             self.fail("definitions", found);
         }
     }

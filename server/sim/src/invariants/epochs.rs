@@ -9,14 +9,14 @@ use crate::world::World;
 /// The epochs of all masters, and the highest epoch that each agent has followed.
 #[derive(Debug, Default)]
 pub(crate) struct Epochs {
-    of_masters: BTreeMap<String, Epoch>,
+    by_master: BTreeMap<String, Epoch>,
     followed: BTreeMap<usize, Epoch>,
 }
 
 impl Epochs {
     /// Records the epoch of a newly elected master.
     pub(crate) fn elected(&mut self, master: &str, epoch: Epoch) {
-        self.of_masters.insert(master.to_owned(), epoch);
+        self.by_master.insert(master.to_owned(), epoch);
     }
 }
 
@@ -27,7 +27,7 @@ impl World {
         let snapshot = agent.driver.pipeline.core().snapshot();
         let master = snapshot.master.as_ref().filter(|_| snapshot.is_registered);
         let epochs = &mut self.check.epochs;
-        let Some(epoch) = master.and_then(|master| epochs.of_masters.get(&master.id)).copied()
+        let Some(epoch) = master.and_then(|master| epochs.by_master.get(&master.id)).copied()
         else {
             return;
         };

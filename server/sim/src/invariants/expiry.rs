@@ -17,47 +17,50 @@ const NAME: &str = "expiry";
 /// The time-out of all sessions, which is the shortest that the default settings allow.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(4);
 /// A gap this long between two acknowledged writes counts as a break in service.
-const BREAK: Duration = Duration::from_millis(500);
+const SERVICE_GAP: Duration = Duration::from_millis(500);
 
 /// Tracks the sessions that clients are trying to keep alive.
 #[derive(Debug, Default)]
 pub(crate) struct Expiry {
     /// How many sessions have expired although their clients wanted to keep them.
     pub(crate) expired: u64,
-    lives: BTreeMap<SessionId, Life>,
+    sessions: BTreeMap<SessionId, SessionTimes>,
 }
 
 #[derive(Debug)]
-struct Life {
-    asked_at: Instant,
+struct SessionTimes {
+    requested_at: Instant,
     served_since: Instant,
     served_at: Instant,
 }
 
 impl Expiry {
-    pub(crate) fn opened(&mut self, session: SessionId, asked_at: Instant) {
-        self.lives.insert(session, Life { asked_at, served_since: asked_at, served_at: asked_at });
+    pub(crate) fn opened(&mut self, session: SessionId, requested_at: Instant) {
+        self.sessions.insert(
+            session,
+            SessionTimes { requested_at, served_since: requested_at, served_at: requested_at },
+        );
     }
 
     pub(crate) fn served(&mut self, session: SessionId, now: Instant) {
-        if let Some(life) = self.lives.get_mut(&session)
-            && now >= std::mem::replace(&mut life.served_at, now) + BREAK
+        if let Some(times) = self.sessions.get_mut(&session)
+            && now >= std::mem::replace(&mut times.served_at, now) + SERVICE_GAP
         {
-            life.served_since = now;
+            times.served_since = now;
         }
     }
 
     /// The client has asked to close the session, which may therefore end at any time.
     pub(crate) fn released(&mut self, session: SessionId) {
-        self.lives.remove(&session);
+        self.sessions.remove(&session);
     }
 
     pub(crate) fn ended(&mut self, session: SessionId, now: Instant) -> Result<(), Violation> {
-        let Some(life) = self.lives.remove(&session) else { return Ok(()) };
+        let Some(times) = self.sessions.remove(&session) else { return Ok(()) };
         self.expired += 1;
-        let is_served = now < life.served_at + BREAK && now >= life.served_since + TIMEOUT;
-        Violation::unless(now >= life.asked_at + TIMEOUT && !is_served, NAME, || {
-            format!("session {session} ended too early, at {now:?}: {life:?}")
+        let is_served = now < times.served_at + SERVICE_GAP && now >= times.served_since + TIMEOUT;
+        Violation::unless(now >= times.requested_at + TIMEOUT && !is_served, NAME, || {
+            format!("session {session} ended too early, at {now:?}: {times:?}")
         })
     }
 }
@@ -75,7 +78,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_old_session_may_end_only_after_its_service_has() {
+    fn a_session_may_expire_only_after_its_client_is_no_longer_served() {
         let may_end = |seconds| {
             let (mut expiry, session) = (Expiry::default(), SessionId(1));
             expiry.opened(session, Instant::ZERO);

@@ -11,7 +11,7 @@ impl World {
         let total = model::Resources::parse(RESOURCES).unwrap_or_default();
         let (mut shares, mut memory) = (0, 0);
         let mut ports = BTreeSet::new();
-        let mut twice = None;
+        let mut duplicate_port = None;
         for container in self.machines[machine].engine.containers.values() {
             if !container.is_running() {
                 continue;
@@ -20,11 +20,11 @@ impl World {
             memory += container.spec.memory_bytes;
             for port in &container.spec.ports {
                 if !ports.insert(port.host_port) {
-                    twice = Some(port.host_port);
+                    duplicate_port = Some(port.host_port);
                 }
             }
         }
-        if let Some(port) = twice {
+        if let Some(port) = duplicate_port {
             return self.fail("resources", format!("machine {machine} uses port {port} twice"));
         }
         // Allow an excess of 0.001 CPUs: CPU shares are rounded to whole numbers, so a container may get slightly more

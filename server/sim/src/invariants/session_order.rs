@@ -79,7 +79,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_overtaking_reply_and_an_older_zxid_are_found() {
+    fn an_out_of_order_reply_and_an_older_zxid_are_detected() {
         let holds = |(xid, zxid)| {
             SessionOrder { zxid: 5, ..Default::default() }.replied(xid, 1, zxid).is_ok()
         };
@@ -87,12 +87,12 @@ mod tests {
     }
 
     #[test]
-    fn only_the_writes_of_a_lost_connection_may_go_either_way() {
-        for (is_certain, wanted) in
+    fn only_writes_on_a_lost_connection_have_an_uncertain_outcome() {
+        for (is_certain, expected) in
             [(true, [false, true, false, false]), (false, [false, true, true, false])]
         {
             let order = || SessionOrder { stored: 2, sent: 3, is_certain, ..Default::default() };
-            assert_eq!([1, 2, 3, 4].map(|count| order().read_own(count).is_ok()), wanted);
+            assert_eq!([1, 2, 3, 4].map(|count| order().read_own(count).is_ok()), expected);
         }
     }
 }

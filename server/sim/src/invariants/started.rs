@@ -29,7 +29,7 @@ impl Started {
     }
 
     /// Records that somebody removed the container of a task without the agent knowing.
-    pub(crate) fn removed_by_hand(&mut self, task: &TaskId) {
+    pub(crate) fn removed_manually(&mut self, task: &TaskId) {
         self.starts.remove(task);
     }
 

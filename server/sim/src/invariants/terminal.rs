@@ -43,8 +43,8 @@ impl World {
     /// the convergence check waits for the removal.
     pub(crate) fn check_ended(&mut self, update: &StatusUpdate) {
         self.check.terminal.ended.entry(update.task.clone()).or_insert(update.state);
-        let of_launches = ["REASON_CONTAINER_LAUNCH_FAILED", "REASON_TASK_KILLED_DURING_LAUNCH"];
-        let is_launch = update.reason.as_deref().is_some_and(|why| of_launches.contains(&why));
+        let launch_reasons = ["REASON_CONTAINER_LAUNCH_FAILED", "REASON_TASK_KILLED_DURING_LAUNCH"];
+        let is_launch = update.reason.as_deref().is_some_and(|r| launch_reasons.contains(&r));
         for (number, machine) in self.machines.iter().enumerate() {
             if is_launch && (machine.engine.hangs() || machine.engine.is_down) {
                 continue;
@@ -53,9 +53,9 @@ impl World {
             if containers.any(|container| container.is_running() && container.task() == update.task)
             {
                 let (task, state) = (&update.task, update.state);
-                let why = update.message.as_deref().unwrap_or_default();
+                let message = update.message.as_deref().unwrap_or_default();
                 let found = format!(
-                    "task {task} was reported as {state:?} ({why}), but runs on machine {number}"
+                    "task {task} was reported as {state:?} ({message}), but runs on machine {number}"
                 );
                 return self.fail("terminal", found);
             }

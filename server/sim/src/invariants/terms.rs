@@ -23,7 +23,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_second_leader_in_one_term_is_found() {
+    fn a_second_leader_in_one_term_is_detected() {
         let mut terms = Terms::default();
         let results = [(1, 1), (2, 3), (2, 3), (1, 3)]
             .map(|(term, leader)| terms.check(EntryId { index: 0, term, leader }).is_ok());

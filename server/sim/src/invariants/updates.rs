@@ -23,7 +23,7 @@ struct Sent {
 pub(crate) struct Updates {
     sent: BTreeMap<TaskId, Vec<Sent>>,
     states: BTreeMap<Vec<u8>, TaskState>,
-    heard: BTreeSet<Vec<u8>>,
+    received: BTreeSet<Vec<u8>>,
 }
 
 impl Updates {
@@ -45,11 +45,11 @@ impl Updates {
 
     /// Records that a framework received an update. Every earlier update of the task must have been
     /// received before.
-    pub(crate) fn heard(&mut self, task: &TaskId, uuid: &[u8]) -> Option<Violation> {
+    pub(crate) fn received(&mut self, task: &TaskId, uuid: &[u8]) -> Option<Violation> {
         let sent = self.sent.get(task)?;
         let position = sent.iter().position(|update| update.uuid == uuid)?;
-        let skipped = sent[..position].iter().find(|update| !self.heard.contains(&update.uuid));
-        let found = skipped.map(|update| Violation {
+        let skipped = sent[..position].iter().find(|update| !self.received.contains(&update.uuid));
+        let violation = skipped.map(|update| Violation {
             invariant: "updates",
             found: format!(
                 "update {:?} of task {task} was received before {:?}, which was sent first",
@@ -57,17 +57,17 @@ impl Updates {
                 self.state_of(&update.uuid)
             ),
         });
-        self.heard.insert(uuid.to_vec());
-        found
+        self.received.insert(uuid.to_vec());
+        violation
     }
 
     /// After a power loss, forgets the machine's updates that no framework has received, since they may have been lost
     /// with its journal.
     pub(crate) fn machine_died(&mut self, machine: usize) {
-        let (heard, states) = (&self.heard, &mut self.states);
+        let (received, states) = (&self.received, &mut self.states);
         for sent in self.sent.values_mut() {
             sent.retain(|update| {
-                let is_kept = update.machine != machine || heard.contains(&update.uuid);
+                let is_kept = update.machine != machine || received.contains(&update.uuid);
                 if !is_kept {
                     states.remove(&update.uuid);
                 }
@@ -78,7 +78,7 @@ impl Updates {
 
     fn acknowledged(&self, uuid: &[u8]) -> Option<Violation> {
         let state = self.state_of(uuid)?;
-        (!self.heard.contains(uuid)).then(|| Violation {
+        (!self.received.contains(uuid)).then(|| Violation {
             invariant: "updates",
             found: format!("update {state:?} was acknowledged, but no framework has received it"),
         })
@@ -89,8 +89,8 @@ impl super::Checks {
     /// Checks a command before the agent's core receives it.
     pub(crate) fn acknowledgement(&self, command: &Command) -> Option<Violation> {
         let Command::FrameArrived(_, frame) = command else { return None };
-        let Some(master_frame::Body::AcknowledgeUpdate(seen)) = &frame.body else { return None };
-        self.updates.acknowledged(&seen.uuid)
+        let Some(master_frame::Body::AcknowledgeUpdate(ack)) = &frame.body else { return None };
+        self.updates.acknowledged(&ack.uuid)
     }
 }
 

@@ -9,7 +9,7 @@ use std::time::Duration;
 use agent_core::container::{ContainerSpec, Exit, FoundContainer, FoundState, Inspection};
 use model::TaskId;
 
-use super::hanging::{Hang, NOBODY};
+use super::hanging::{Hang, NO_CALLER};
 use super::jobs::{EngineAnswer, EngineCall, JobId};
 use crate::bug::Bug;
 use crate::event::{AgentEvent, EngineEvent, Event};
@@ -22,7 +22,7 @@ pub(crate) struct Container {
     pub(crate) state: FoundState,
     status: i64,
     /// Whether the container has stopped answering health checks.
-    pub(crate) is_sick: bool,
+    pub(crate) is_unhealthy: bool,
     /// Number of the current run. Exits scheduled for an earlier run are ignored.
     run: u64,
 }
@@ -38,7 +38,7 @@ impl Container {
 
     /// Whether the container answers health checks.
     pub(crate) fn answers(&self) -> bool {
-        self.is_running() && !self.is_sick
+        self.is_running() && !self.is_unhealthy
     }
 }
 
@@ -98,7 +98,7 @@ impl World {
                     self.answer_job(machine, incarnation, job, answer);
                 }
             }
-            EngineEvent::GivenUp { number } => self.give_up(machine, number),
+            EngineEvent::TimedOut { number } => self.time_out_call(machine, number),
             EngineEvent::Exit { name, run, status, by_itself } => {
                 if !(by_itself && self.faults.is_over) {
                     self.container_exits(machine, &name, run, status);
@@ -130,7 +130,7 @@ impl World {
                 self.create(machine, *spec);
                 EngineAnswer::Done
             }
-            EngineCall::Start(name) => self.start(machine, &name, job == NOBODY),
+            EngineCall::Start(name) => self.start(machine, &name, job == NO_CALLER),
             EngineCall::Inspect(name) => match engine.containers.get(&name) {
                 Some(_) => EngineAnswer::Inspected(Inspection {
                     json: "[]".to_owned(),
@@ -173,40 +173,40 @@ impl World {
         }
         let task = spec.labels.get("ekiden.task").cloned().unwrap_or_default();
         self.trace.note(self.now, || format!("engine {machine}: creates {} for {task}", spec.name));
-        let found = self.check.started.created(&TaskId::new(task), &spec.name);
+        let violation = self.check.started.created(&TaskId::new(task), &spec.name);
         let container =
-            Container { state: FoundState::Created, status: 0, is_sick: false, run: 0, spec };
+            Container { state: FoundState::Created, status: 0, is_unhealthy: false, run: 0, spec };
         containers.insert(container.spec.name.clone(), container);
-        self.fail_if(found);
+        self.fail_if(violation);
     }
 
-    /// Starts a container. If the caller has timed out (`is_given_up`), the task may already have been reported as
+    /// Starts a container. If the caller has timed out (`has_timed_out`), the task may already have been reported as
     /// failed. That is not a violation, because a call to remove the container is then queued behind this one.
-    fn start(&mut self, machine: usize, name: &str, is_given_up: bool) -> EngineAnswer {
+    fn start(&mut self, machine: usize, name: &str, has_timed_out: bool) -> EngineAnswer {
         let Some(container) = self.machines[machine].engine.containers.get_mut(name) else {
             return EngineAnswer::Unknown;
         };
         // The real agent inspects a container first, and does not start it if it has already exited. The simulation
         // performs the inspection and the start as one atomic step.
-        let is_ordered_once = self.options.bug != Some(Bug::EngineRestarts);
-        if container.is_running() || (is_ordered_once && container.state == FoundState::Exited) {
+        let starts_only_once = self.options.bug != Some(Bug::EngineRestarts);
+        if container.is_running() || (starts_only_once && container.state == FoundState::Exited) {
             return EngineAnswer::Done;
         }
         container.state = FoundState::Running;
         container.run += 1;
         let (task, run) = (container.task(), container.run);
         self.trace.note(self.now, || format!("engine {machine}: starts {name} of {task}"));
-        let twice = self.check.started.started(&task);
-        self.fail_if(twice);
-        if !is_given_up {
-            let dead = self.check.terminal.started(&task);
-            self.fail_if(dead);
+        let started_twice = self.check.started.started(&task);
+        self.fail_if(started_twice);
+        if !has_timed_out {
+            let started_after_end = self.check.terminal.started(&task);
+            self.fail_if(started_after_end);
         }
         self.check_resources(machine);
-        if !self.faults.is_over && self.random.percent(self.faults.short_lives) {
-            let life = self.random.millis(200, 30_000);
+        if !self.faults.is_over && self.random.percent(self.faults.short_lived_percent) {
+            let lifetime = self.random.millis(200, 30_000);
             let status = if self.random.percent(50) { 0 } else { 1 };
-            self.exit_later(machine, name, run, life, (status, true));
+            self.exit_later(machine, name, run, lifetime, (status, true));
         }
         EngineAnswer::Done
     }
@@ -236,10 +236,10 @@ impl World {
             Some(container) if container.is_running() => container.run,
             Some(_) | None => return Some(EngineAnswer::Done),
         };
-        let most = u64::try_from(grace.as_millis()).unwrap_or(0);
+        let grace_millis = u64::try_from(grace.as_millis()).unwrap_or(0);
         let (after, status) = match self.random.below(4) {
             0 => (grace, 137),
-            _ => (self.random.millis(0, most.min(800)), 143),
+            _ => (self.random.millis(0, grace_millis.min(800)), 143),
         };
         self.exit_later(machine, &name, run, after, (status, false));
         let waiter = Waiter { name, incarnation, job, wants_exit: false };

@@ -16,10 +16,10 @@ use super::jobs::{EngineAnswer, EngineCall, JobId};
 ///
 /// Shorter than the production time-out (`call_timeout` in `server/containerizer/src/docker.rs`), so that the
 /// simulation often exercises late answers.
-const PATIENCE: Duration = Duration::from_secs(10);
+const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Job id for calls whose caller has given up; their answers are dropped.
-pub(super) const NOBODY: JobId = 0;
+pub(super) const NO_CALLER: JobId = 0;
 
 /// Calls and answers that a hanging engine holds back.
 #[derive(Debug, Default)]
@@ -28,7 +28,7 @@ pub(crate) struct Hang {
     kind: Option<Kind>,
     calls: Vec<Held<EngineCall>>,
     answers: Vec<Held<EngineAnswer>>,
-    taken: u64,
+    last_number: u64,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -63,16 +63,16 @@ impl World {
         }
         engine.hang.kind = Some(kind);
         self.trace.note(self.now, || format!("engine {machine}: hangs ({kind:?})"));
-        self.schedule(self.now + length, Event::EngineWell(machine));
+        self.schedule(self.now + length, Event::EngineRecovers(machine));
     }
 
     /// Ends a hang: carries out the calls and sends the answers that were held back.
-    pub(crate) fn engine_is_well(&mut self, machine: usize) {
+    pub(crate) fn end_hang(&mut self, machine: usize) {
         let hang = std::mem::take(&mut self.machines[machine].engine.hang);
         if hang.kind.is_none() {
             return;
         }
-        self.machines[machine].engine.hang.taken = hang.taken;
+        self.machines[machine].engine.hang.last_number = hang.last_number;
         self.trace.note(self.now, || format!("engine {machine}: responds again"));
         for Held { incarnation, job, what, .. } in hang.answers {
             self.answer_job(machine, incarnation, job, what);
@@ -94,11 +94,11 @@ impl World {
             return false;
         }
         let hang = &mut self.machines[machine].engine.hang;
-        hang.taken += 1;
-        let number = hang.taken;
+        hang.last_number += 1;
+        let number = hang.last_number;
         hang.calls.push(Held { number, incarnation, job, what: call.clone() });
         if !matches!(call, EngineCall::Wait(_)) {
-            self.give_up_later(machine, number);
+            self.schedule_call_timeout(machine, number);
         }
         true
     }
@@ -115,30 +115,30 @@ impl World {
             return false;
         }
         let hang = &mut self.machines[machine].engine.hang;
-        hang.taken += 1;
-        let number = hang.taken;
+        hang.last_number += 1;
+        let number = hang.last_number;
         hang.answers.push(Held { number, incarnation, job, what: answer.clone() });
         if !matches!(answer, EngineAnswer::Ended(_)) {
-            self.give_up_later(machine, number);
+            self.schedule_call_timeout(machine, number);
         }
         true
     }
 
-    fn give_up_later(&mut self, machine: usize, number: u64) {
+    fn schedule_call_timeout(&mut self, machine: usize, number: u64) {
         let boot = self.machines[machine].boot;
-        let what = EngineEvent::GivenUp { number };
-        self.schedule(self.now + PATIENCE, Event::Engine { machine, boot, what });
+        let what = EngineEvent::TimedOut { number };
+        self.schedule(self.now + CALL_TIMEOUT, Event::Engine { machine, boot, what });
     }
 
     /// Gives up waiting for an answer; the call is still carried out.
-    pub(crate) fn give_up(&mut self, machine: usize, number: u64) {
+    pub(crate) fn time_out_call(&mut self, machine: usize, number: u64) {
         let hang = &mut self.machines[machine].engine.hang;
         let calls = hang.calls.iter_mut().filter(|held| held.number == number);
         let calls = calls.map(|held| (held.incarnation, &mut held.job));
         let answers = hang.answers.iter_mut().filter(|held| held.number == number);
         let mut held = calls.chain(answers.map(|held| (held.incarnation, &mut held.job)));
         let Some((incarnation, job)) = held.next() else { return };
-        let job = std::mem::replace(job, NOBODY);
+        let job = std::mem::replace(job, NO_CALLER);
         let failed = EngineAnswer::Silent("the engine did not answer in time");
         let what = AgentEvent::Engine(job, failed);
         self.schedule(self.now, Event::Agent { machine, incarnation, what });
@@ -167,22 +167,22 @@ mod tests {
     }
 
     #[test]
-    fn a_call_is_held_given_up_and_carried_out_for_nobody() {
+    fn a_held_call_times_out_and_is_still_executed_when_the_hang_ends() {
         let mut world = world();
         world.machines[0].engine.hang.kind = Some(Kind::Calls);
         list(&mut world, 77);
         let held = &world.machines[0].engine.hang.calls;
         let (number, job) = (held[0].number, held[0].job);
         assert_eq!(job, 77);
-        world.give_up(0, number);
-        assert_eq!(world.machines[0].engine.hang.calls[0].job, NOBODY);
-        world.engine_is_well(0);
+        world.time_out_call(0, number);
+        assert_eq!(world.machines[0].engine.hang.calls[0].job, NO_CALLER);
+        world.end_hang(0);
         assert!(world.machines[0].engine.hang.calls.is_empty());
         assert_eq!(world.machines[0].engine.hang.kind, None);
     }
 
     #[test]
-    fn answers_come_late_in_the_other_kind() {
+    fn a_hang_on_answers_executes_calls_and_holds_their_answers() {
         let mut world = world();
         world.machines[0].engine.hang.kind = Some(Kind::Answers);
         list(&mut world, 78);

@@ -1,4 +1,4 @@
-//! Task health. A "sick" container no longer answers health checks, and stays sick until it is replaced.
+//! Task health. An unhealthy container no longer answers health checks, and stays unhealthy until replaced.
 
 use agent_core::check::{Outcome, Probe};
 use marathon_core::health::{self, ProbeOrder};
@@ -8,13 +8,13 @@ use crate::world::World;
 
 impl World {
     /// Makes a running container stop answering health checks.
-    pub(crate) fn sicken(&mut self, machine: usize) {
+    pub(crate) fn make_unhealthy(&mut self, machine: usize) {
         let containers = &self.machines[machine].engine.containers;
         let running = containers.iter().filter(|(_, container)| container.is_running());
         let names: Vec<String> = running.map(|(name, _)| name.clone()).collect();
         let Some(name) = self.random.pick(&names) else { return };
         if let Some(container) = self.machines[machine].engine.containers.get_mut(&name) {
-            container.is_sick = true;
+            container.is_unhealthy = true;
             self.trace.note(self.now, || format!("engine {machine}: {name} is unhealthy"));
         }
     }
@@ -31,11 +31,11 @@ impl World {
     /// Answers a health check that Marathon makes at an address.
     pub(crate) fn answer_marathon(&self, order: &ProbeOrder) -> health::Outcome {
         let machines = self.machines.iter().enumerate();
-        let mut asked = machines.filter(|(number, _)| order.host == format!("host{number}"));
+        let mut targets = machines.filter(|(number, _)| order.host == format!("host{number}"));
         let publishes = |container: &&Container| {
             container.spec.ports.iter().any(|port| port.host_port == order.port)
         };
-        let answers = asked.any(|(_, machine)| {
+        let answers = targets.any(|(_, machine)| {
             let mut containers = machine.engine.containers.values();
             machine.is_reachable && containers.any(|it| publishes(&it) && it.answers())
         });

@@ -9,14 +9,14 @@ use agent_core::{Command, Launch, LaunchFailure, TaskKey, Watched};
 use model::ContainerId;
 
 use crate::bug::Bug;
-use crate::event::{AgentEvent, EngineEvent, Event, Place};
+use crate::event::{AgentEvent, EngineEvent, Event, ProcessId};
 use crate::world::World;
 
 /// Identifies a job within a process.
 pub(crate) type JobId = u64;
 
 /// Delay before retrying a call that the engine did not answer.
-const RETRY: Duration = Duration::from_secs(2);
+const RETRY_DELAY: Duration = Duration::from_secs(2);
 
 /// A call to the engine.
 #[derive(Debug, Clone)]
@@ -105,20 +105,20 @@ impl Job {
 impl World {
     pub(crate) fn begin_job(&mut self, machine: usize, job: Job) {
         let Some(agent) = &mut self.machines[machine].agent else { return };
-        agent.jobs_begun += 1;
-        let id = agent.jobs_begun;
+        agent.last_job_id += 1;
+        let id = agent.last_job_id;
         agent.jobs.insert(id, job);
-        self.ask_engine(machine, id);
+        self.send_engine_call(machine, id);
     }
 
     /// Sends the job's next call, which arrives at the engine after a delay.
-    pub(crate) fn ask_engine(&mut self, machine: usize, id: JobId) {
-        if !self.burn(Place::Agent(machine)) {
+    pub(crate) fn send_engine_call(&mut self, machine: usize, id: JobId) {
+        if !self.survives_step(ProcessId::Agent(machine)) {
             return;
         }
-        let known = &self.machines[machine];
-        let (boot, incarnation) = (known.boot, known.incarnation);
-        let Some(job) = known.agent.as_ref().and_then(|agent| agent.jobs.get(&id)) else { return };
+        let state = &self.machines[machine];
+        let (boot, incarnation) = (state.boot, state.incarnation);
+        let Some(job) = state.agent.as_ref().and_then(|agent| agent.jobs.get(&id)) else { return };
         let mut call = job.call();
         if self.options.bug == Some(Bug::ContainerRenamed) && matches!(job, Job::Launch { .. }) {
             call.rename(incarnation);
@@ -145,7 +145,7 @@ impl World {
         if let Some((id, task)) = found {
             agent.jobs.remove(&id);
             let failed = Command::LaunchFailed(task, container.clone(), LaunchFailure::Cancelled);
-            self.tell_agent(machine, failed);
+            self.enqueue_for_agent(machine, failed);
         }
     }
 
@@ -154,12 +154,12 @@ impl World {
         let Some(job) = agent.jobs.remove(&id) else { return };
         match job {
             Job::Launch { launch, stage, is_cancelled } => {
-                self.launch_goes_on(machine, id, launch, stage, is_cancelled, answer);
+                self.advance_launch(machine, id, launch, stage, is_cancelled, answer);
             }
             Job::Describe(watched) => match answer {
                 EngineAnswer::Inspected(inspection) => {
                     let Watched { task, container, .. } = watched;
-                    self.tell_agent(
+                    self.enqueue_for_agent(
                         machine,
                         Command::ContainerLaunched(task, container, inspection),
                     );
@@ -167,25 +167,28 @@ impl World {
                 EngineAnswer::Unknown => {
                     let Watched { task, container, .. } = watched;
                     let ended = Command::ContainerEnded(task, container, Exit::Vanished);
-                    self.tell_agent(machine, ended);
+                    self.enqueue_for_agent(machine, ended);
                 }
                 _ => self.try_again(machine, id, Job::Describe(watched)),
             },
             Job::Watch(watched) => match answer {
                 EngineAnswer::Ended(exit) => {
                     let ended = Command::ContainerEnded(watched.task, watched.container, exit);
-                    self.tell_agent(machine, ended);
+                    self.enqueue_for_agent(machine, ended);
                 }
                 _ => self.try_again(machine, id, Job::Watch(watched)),
             },
             // The core retries a failed stop only for a container that belongs to a task. For any other container, the
             // job retries by itself.
             Job::Stop { task, name, grace } => match (answer, task) {
-                (EngineAnswer::Failed(why), Some((task, container))) => {
-                    self.tell_agent(machine, Command::StopFailed(task, container, why));
+                (EngineAnswer::Failed(reason), Some((task, container))) => {
+                    self.enqueue_for_agent(machine, Command::StopFailed(task, container, reason));
                 }
-                (EngineAnswer::Silent(why), Some((task, container))) => {
-                    self.tell_agent(machine, Command::StopFailed(task, container, why.to_owned()));
+                (EngineAnswer::Silent(reason), Some((task, container))) => {
+                    self.enqueue_for_agent(
+                        machine,
+                        Command::StopFailed(task, container, reason.to_owned()),
+                    );
                 }
                 (EngineAnswer::Failed(_) | EngineAnswer::Silent(_), None) => {
                     self.try_again(machine, id, Job::Stop { task: None, name, grace });
@@ -200,15 +203,15 @@ impl World {
             Job::Discard { task, container, name } => {
                 if matches!(answer, EngineAnswer::Failed(_) | EngineAnswer::Silent(_)) {
                     let delayed = Command::DiscardDelayed(task.clone(), container.clone());
-                    self.tell_agent(machine, delayed);
+                    self.enqueue_for_agent(machine, delayed);
                     self.try_again(machine, id, Job::Discard { task, container, name });
                 } else {
-                    self.tell_agent(machine, Command::ContainerDiscarded(task, container));
+                    self.enqueue_for_agent(machine, Command::ContainerDiscarded(task, container));
                 }
             }
             Job::Find => match answer {
                 EngineAnswer::Listed(found) => {
-                    self.tell_agent(machine, Command::ContainersFound(found));
+                    self.enqueue_for_agent(machine, Command::ContainersFound(found));
                 }
                 _ => self.try_again(machine, id, Job::Find),
             },
@@ -220,11 +223,11 @@ impl World {
         if let Some(agent) = &mut self.machines[machine].agent {
             agent.jobs.insert(id, job);
             let what = AgentEvent::Retry(id);
-            self.schedule(self.now + RETRY, Event::Agent { machine, incarnation, what });
+            self.schedule(self.now + RETRY_DELAY, Event::Agent { machine, incarnation, what });
         }
     }
 
-    fn launch_goes_on(
+    fn advance_launch(
         &mut self,
         machine: usize,
         id: JobId,
@@ -234,42 +237,42 @@ impl World {
         answer: EngineAnswer,
     ) {
         let (task, container) = (launch.task.clone(), launch.container.clone());
-        let failed = |why| Command::LaunchFailed(task.clone(), container.clone(), why);
+        let failed = |reason| Command::LaunchFailed(task.clone(), container.clone(), reason);
         let next = match (stage, answer) {
             // The container is already running, so the launch must not fail just because the engine does not answer
             // now.
             (Stage::Inspect, EngineAnswer::Failed(_) | EngineAnswer::Silent(_)) => {
                 return self.try_again(machine, id, Job::Launch { launch, stage, is_cancelled });
             }
-            (_, EngineAnswer::Failed(why)) => {
-                return self.tell_agent(machine, failed(LaunchFailure::Failed(why)));
+            (_, EngineAnswer::Failed(reason)) => {
+                return self.enqueue_for_agent(machine, failed(LaunchFailure::Failed(reason)));
             }
-            (_, EngineAnswer::Silent(why)) => {
-                let why = LaunchFailure::NoAnswer(why.to_owned());
-                return self.tell_agent(machine, failed(why));
+            (_, EngineAnswer::Silent(reason)) => {
+                let reason = LaunchFailure::NoAnswer(reason.to_owned());
+                return self.enqueue_for_agent(machine, failed(reason));
             }
             (_, EngineAnswer::Unknown) => {
-                let why = LaunchFailure::Failed("no such container".to_owned());
-                return self.tell_agent(machine, failed(why));
+                let reason = LaunchFailure::Failed("no such container".to_owned());
+                return self.enqueue_for_agent(machine, failed(reason));
             }
             (Stage::Inspect, EngineAnswer::Inspected(inspection)) => {
                 let launched = Command::ContainerLaunched(task, container, inspection);
-                return self.tell_agent(machine, launched);
+                return self.enqueue_for_agent(machine, launched);
             }
             (Stage::Pull, _) => {
                 let ready = Command::ImageReady(task.clone(), container.clone());
-                self.tell_agent(machine, ready);
+                self.enqueue_for_agent(machine, ready);
                 Stage::Create
             }
             (Stage::Create, _) => Stage::Start,
             (Stage::Start | Stage::Inspect, _) => Stage::Inspect,
         };
         if is_cancelled && matches!(next, Stage::Create | Stage::Start) {
-            return self.tell_agent(machine, failed(LaunchFailure::Cancelled));
+            return self.enqueue_for_agent(machine, failed(LaunchFailure::Cancelled));
         }
         if let Some(agent) = &mut self.machines[machine].agent {
             agent.jobs.insert(id, Job::Launch { launch, stage: next, is_cancelled });
-            self.ask_engine(machine, id);
+            self.send_engine_call(machine, id);
         }
     }
 }

@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn synced_records_survive_the_machine_and_others_may_not() {
+    fn synced_records_survive_a_power_loss_and_unsynced_ones_may_not() {
         let mut losses = 0;
         for seed in 0..50 {
             let mut random = Random::new(seed);

@@ -6,20 +6,20 @@ use agent_core::{Command, ConnectionId};
 use wire::link::{AgentFrame, agent_frame};
 
 use crate::bug::Bug;
-use crate::event::{AgentEvent, Event, Message, Place, Side};
+use crate::event::{AgentEvent, Event, Message, ProcessId, Side};
 use crate::world::World;
 
-const FIRST_RETRY: Duration = Duration::from_millis(100);
-const LAST_RETRY: Duration = Duration::from_secs(2);
+const FIRST_RETRY_DELAY: Duration = Duration::from_millis(100);
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(2);
 
 /// State of the agent's link task.
 #[derive(Debug, Default)]
 pub(crate) struct LinkClient {
     /// The two ids of the current connection: the agent's own number, and the simulated network's id.
-    present: Option<(u64, u64)>,
+    current: Option<(u64, u64)>,
     last: u64,
     failures: u32,
-    heard: u64,
+    frames_received: u64,
 }
 
 impl World {
@@ -29,11 +29,11 @@ impl World {
         // The agent may not know the current leader yet.
         let node = leader.filter(|_| self.random.percent(50)).unwrap_or(any);
         let Some(agent) = &self.machines[machine].agent else { return };
-        if agent.link.present.is_some() {
+        if agent.link.current.is_some() {
             return;
         }
         let number = agent.link.last + 1;
-        let answers = self.is_responsive(Place::Node(node));
+        let answers = self.is_responsive(ProcessId::Node(node));
         let is_reachable = self.machines[machine].is_reachable;
         let connection =
             if answers && is_reachable { self.open_link(node, machine, number) } else { None };
@@ -41,9 +41,9 @@ impl World {
         match connection {
             Some(connection) => {
                 agent.link.last = number;
-                agent.link.present = Some((number, connection));
-                agent.link.heard = 0;
-                self.tell_agent(machine, Command::LinkOpened(ConnectionId(number)));
+                agent.link.current = Some((number, connection));
+                agent.link.frames_received = 0;
+                self.enqueue_for_agent(machine, Command::LinkOpened(ConnectionId(number)));
             }
             None => {
                 agent.link.failures = agent.link.failures.saturating_add(1);
@@ -58,7 +58,9 @@ impl World {
             (Some(pause), _) => pause,
             (None, 0) => Duration::ZERO,
             (None, _) => {
-                let full = FIRST_RETRY.saturating_mul(1 << (failures - 1).min(10)).min(LAST_RETRY);
+                let full = FIRST_RETRY_DELAY
+                    .saturating_mul(1 << (failures - 1).min(10))
+                    .min(MAX_RETRY_DELAY);
                 let full = u64::try_from(full.as_micros()).unwrap_or(u64::MAX);
                 self.random.micros(full / 2, full)
             }
@@ -66,30 +68,30 @@ impl World {
         let incarnation = self.machines[machine].incarnation;
         let what = AgentEvent::Connect;
         // Time for the round trip to the master.
-        let travel = self.random.micros(100, 2_000);
-        self.schedule(self.now + pause + travel, Event::Agent { machine, incarnation, what });
+        let round_trip = self.random.micros(100, 2_000);
+        self.schedule(self.now + pause + round_trip, Event::Agent { machine, incarnation, what });
     }
 
     /// Handles a frame, or the end of the connection.
-    pub(crate) fn link_heard(&mut self, machine: usize, number: u64, message: Message) {
+    pub(crate) fn link_receives(&mut self, machine: usize, number: u64, message: Message) {
         let Some(agent) = &mut self.machines[machine].agent else { return };
-        if agent.link.present.is_none_or(|(present, _)| present != number) {
+        if agent.link.current.is_none_or(|(current, _)| current != number) {
             return;
         }
         if let Message::Master(mut frame) = message {
-            agent.link.heard += 1;
+            agent.link.frames_received += 1;
             if self.options.bug == Some(Bug::EpochNotChecked) {
                 frame.epoch = 1;
             }
-            self.tell_agent(machine, Command::FrameArrived(ConnectionId(number), frame));
+            self.enqueue_for_agent(machine, Command::FrameArrived(ConnectionId(number), frame));
             return;
         }
-        agent.link.present = None;
+        agent.link.current = None;
         // A master that rejects the agent sends exactly one frame, so the link has worked only if more than one frame
         // arrived.
-        let has_worked = agent.link.heard > 1;
+        let has_worked = agent.link.frames_received > 1;
         agent.link.failures = if has_worked { 0 } else { agent.link.failures.saturating_add(1) };
-        self.tell_agent(machine, Command::LinkClosed(ConnectionId(number)));
+        self.enqueue_for_agent(machine, Command::LinkClosed(ConnectionId(number)));
         self.connect_later(machine, None);
     }
 
@@ -100,11 +102,11 @@ impl World {
         mut frame: Box<AgentFrame>,
     ) {
         let Some(agent) = &mut self.machines[machine].agent else { return };
-        let Some((_, connection)) = agent.link.present.filter(|(number, _)| *number == to.0) else {
+        let Some((_, connection)) = agent.link.current.filter(|(number, _)| *number == to.0) else {
             return;
         };
         if self.options.bug == Some(Bug::EpochNotChecked) {
-            frame.epoch = self.epoch_behind(connection, &frame);
+            frame.epoch = self.expected_epoch(connection, &frame);
         }
         if self.options.bug == Some(Bug::IncompleteReregistration)
             && let Some(agent_frame::Body::Reregister(reported)) = &mut frame.body
@@ -116,13 +118,13 @@ impl World {
         {
             reported.tasks.iter_mut().for_each(|held| held.task.resources.clear());
         }
-        self.trace.note(self.now, || format!("agent {machine}: sends {}", brief(&frame)));
+        self.trace.note(self.now, || format!("agent {machine}: sends {}", summarize(&frame)));
         self.send(connection, Side::Master, Message::Agent(frame));
     }
 
     /// Injected bug: returns the epoch that the connected master expects in `frame`, so that its epoch check passes
     /// even if the agent follows a different master.
-    fn epoch_behind(&self, connection: u64, frame: &AgentFrame) -> u64 {
+    fn expected_epoch(&self, connection: u64, frame: &AgentFrame) -> u64 {
         match frame.body {
             Some(
                 agent_frame::Body::Register(_)
@@ -145,23 +147,23 @@ impl World {
         retry_after: Option<Duration>,
     ) {
         let Some(agent) = &mut self.machines[machine].agent else { return };
-        let present = agent.link.present.filter(|(number, _)| *number == connection.0);
-        let Some((_, wire)) = present else { return };
-        agent.link.present = None;
+        let current = agent.link.current.filter(|(number, _)| *number == connection.0);
+        let Some((_, wire)) = current else { return };
+        agent.link.current = None;
         agent.link.failures = agent.link.failures.saturating_add(1);
         self.send(wire, Side::Master, Message::Fin);
-        self.tell_agent(machine, Command::LinkClosed(connection));
+        self.enqueue_for_agent(machine, Command::LinkClosed(connection));
         self.connect_later(machine, retry_after);
     }
 
     /// Returns the connection of a machine's agent.
     pub(crate) fn link_of(&self, machine: usize) -> Option<u64> {
-        let (_, connection) = self.machines[machine].agent.as_ref()?.link.present?;
+        let (_, connection) = self.machines[machine].agent.as_ref()?.link.current?;
         Some(connection)
     }
 }
 
-fn brief(frame: &AgentFrame) -> String {
+fn summarize(frame: &AgentFrame) -> String {
     match &frame.body {
         Some(agent_frame::Body::Register(_)) => "a registration".to_owned(),
         Some(agent_frame::Body::Reregister(reported)) => {

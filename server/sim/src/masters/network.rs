@@ -23,7 +23,7 @@ pub(crate) struct Network {
     /// The time until which traffic from one host to another is blocked.
     cuts: BTreeMap<(usize, usize), Instant>,
     sent: (Sender<Packet>, Receiver<Packet>),
-    travelling: Vec<(Instant, Packet)>,
+    in_flight: Vec<(Instant, Packet)>,
 }
 
 #[derive(Debug)]
@@ -48,7 +48,7 @@ impl Default for Network {
             lossy_until: Instant::ZERO,
             cuts: BTreeMap::new(),
             sent: channel(),
-            travelling: Vec::new(),
+            in_flight: Vec::new(),
         }
     }
 }
@@ -76,19 +76,19 @@ impl Network {
             let late = now + longest_delay / random.pick(&[1, 3, 10, 50]).unwrap_or(1);
             match (now < self.lossy_until).then(|| random.below(10)) {
                 Some(0 | 1) => {}
-                Some(2 | 3) => self.travelling.push((late, packet)),
+                Some(2 | 3) => self.in_flight.push((late, packet)),
                 Some(4) => {
                     let copy = Packet {
                         body: packet.body.clone(),
                         caller: oneshot::channel().0,
                         ..packet
                     };
-                    self.travelling.extend([(now, packet), (late, copy)]);
+                    self.in_flight.extend([(now, packet), (late, copy)]);
                 }
-                Some(_) | None => self.travelling.push((now, packet)),
+                Some(_) | None => self.in_flight.push((now, packet)),
             }
         }
-        self.travelling.extract_if(.., |(at, _)| *at <= now).map(|(_, packet)| packet).collect()
+        self.in_flight.extract_if(.., |(at, _)| *at <= now).map(|(_, packet)| packet).collect()
     }
 }
 
@@ -115,7 +115,7 @@ impl coordination::Network for Port {
         &self,
         address: &str,
         body: Bytes,
-        patience: Duration,
+        timeout: Duration,
     ) -> BoxFuture<'static, io::Result<Bytes>> {
         let (caller, reply) = oneshot::channel();
         let to = address.parse().unwrap_or(usize::MAX);
@@ -125,7 +125,7 @@ impl coordination::Network for Port {
                 biased;
                 // A dropped packet causes no error; the caller just times out.
                 Ok(reply) = reply => reply,
-                () = tokio::time::sleep(patience) => Err(io::ErrorKind::TimedOut.into()),
+                () = tokio::time::sleep(timeout) => Err(io::ErrorKind::TimedOut.into()),
             }
         })
     }

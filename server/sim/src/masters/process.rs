@@ -71,7 +71,7 @@ impl Process {
         let runtime = builder.build().expect("a runtime without I/O always starts");
         let (boot_clock, disk) =
             (Arc::new(AtomicU64::new(host.clock.as_nanos())), Arc::new(Notify::new()));
-        let (clock, turn, forgets) =
+        let (clock, disk_signal, forgets) =
             (Arc::clone(&boot_clock), Arc::clone(&disk), AtomicBool::new(host.forgets_lease));
         let config = Config {
             network: Some(Arc::clone(&port) as _),
@@ -83,7 +83,7 @@ impl Process {
             }),
             execution: Execution::Stepped(Stepped {
                 seed,
-                disk_step: Arc::new(move || Arc::clone(&turn).notified_owned().boxed()),
+                disk_step: Arc::new(move || Arc::clone(&disk_signal).notified_owned().boxed()),
             }),
             ..host.config.clone()
         };
@@ -181,10 +181,10 @@ impl Process {
             self.runtime.spawn(Arc::clone(&clients).run());
             clients
         }));
-        let (near, far) = duplex(SOCKET_BYTES);
+        let (client_end, server_end) = duplex(SOCKET_BYTES);
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
-        self.runtime.spawn(async move { clients.serve(far, address).await });
-        Some(near)
+        self.runtime.spawn(async move { clients.serve(server_end, address).await });
+        Some(client_end)
     }
 
     pub(super) fn endpoint(&self) -> (&Runtime, &Port) {

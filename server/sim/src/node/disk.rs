@@ -16,7 +16,7 @@ pub(crate) struct Disk {
 
 impl Disk {
     /// Takes space for a batch; returns false if the batch has to wait.
-    pub(super) fn takes(&mut self, bytes: usize) -> bool {
+    pub(super) fn try_reserve(&mut self, bytes: usize) -> bool {
         !self.is_full || self.left.checked_sub(bytes).inspect(|rest| self.left = *rest).is_some()
     }
 }
@@ -42,7 +42,7 @@ impl World {
     /// After a short delay, notifies the node's process that its disk has become full or has free space again.
     pub(crate) fn disk_changed(&mut self, node: usize) {
         let delay = self.random.micros(1, 2_000);
-        self.later_node(node, delay, NodeEvent::Storage);
+        self.schedule_node_event(node, delay, NodeEvent::Storage);
     }
 }
 
@@ -55,20 +55,25 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_full_disk_gives_what_is_left_and_no_more() {
+    fn a_full_disk_accepts_only_writes_that_fit_the_remaining_space() {
         let mut disk = Disk { is_full: true, left: 10 };
-        assert!(disk.takes(7) && !disk.takes(4) && disk.takes(3) && !disk.takes(1));
-        assert!(Disk::default().takes(1 << 20));
+        assert!(
+            disk.try_reserve(7)
+                && !disk.try_reserve(4)
+                && disk.try_reserve(3)
+                && !disk.try_reserve(1)
+        );
+        assert!(Disk::default().try_reserve(1 << 20));
     }
 
     #[test]
-    fn a_batch_without_room_is_held_back_and_its_leader_stays() {
+    fn a_batch_waits_for_disk_space_without_a_leader_change() {
         let mut world = World::with_one_node();
         while world.nodes[0].marathon.is_none() {
             world.run_until(world.now + Duration::from_millis(10));
         }
         world.nodes[0].disk = Disk { is_full: true, left: 0 };
-        let lead = world.lead_of(0, Election::Marathon).unwrap();
+        let leadership = world.leadership_of(0, Election::Marathon).unwrap();
         let pending = world.client_creates(0, "/held");
         world.run_until(world.now + Duration::from_millis(600));
         assert!(world.client.is_waiting(&pending));
@@ -76,6 +81,6 @@ mod tests {
         world.free_disk(0);
         world.run_until(world.now + Duration::from_millis(600));
         assert!(!world.client.is_waiting(&pending));
-        assert_eq!(world.lead_of(0, Election::Marathon), Some(lead));
+        assert_eq!(world.leadership_of(0, Election::Marathon), Some(leadership));
     }
 }

@@ -11,20 +11,20 @@ use runtime::Released;
 use super::scheduler::Scheduler;
 use crate::bug::Bug;
 use crate::driver::Driver;
-use crate::event::{NodeEvent, Place};
+use crate::event::{NodeEvent, ProcessId};
 use crate::world::World;
 
 /// The state of Marathon during one term as leader.
 #[derive(Debug)]
-pub(crate) struct MarathonLead {
-    pub(crate) lead: u64,
+pub(crate) struct LeadingMarathon {
+    pub(crate) leadership: u64,
     pub(super) driver: Driver<Marathon>,
     pub(crate) scheduler: Scheduler,
     /// Latest committed state.
     pub(crate) published: Snapshot,
 }
 
-impl MarathonLead {
+impl LeadingMarathon {
     pub(crate) fn kills_under_way(&self) -> usize {
         self.driver.pipeline.core().kills_under_way()
     }
@@ -32,8 +32,8 @@ impl MarathonLead {
 
 impl World {
     pub(crate) fn lead_marathon(&mut self, node: usize, state: &Loaded) {
-        self.minted += 1;
-        let lead = self.minted;
+        self.last_id += 1;
+        let leadership = self.last_id;
         let seed = u128::from(self.random.next()) << 64 | u128::from(self.random.next());
         let settings = Settings::default();
         let start = Start { settings, seed, now: self.now, wall: self.wall() };
@@ -46,8 +46,8 @@ impl World {
             Err(error) => return self.fail("records", format!("Marathon cannot recover: {error}")),
         };
         let published = core.snapshot();
-        self.nodes[node].marathon = Some(MarathonLead {
-            lead,
+        self.nodes[node].marathon = Some(LeadingMarathon {
+            leadership,
             driver: Driver::new(core, Vec::new()),
             scheduler: Scheduler::default(),
             published,
@@ -55,11 +55,11 @@ impl World {
         if self.nodes[node].seat(Election::Marathon).holds_lease() {
             self.check_apps(node);
         }
-        self.tell_marathon(node, Command::WallClockRead(self.wall()));
-        self.later_node(node, Duration::ZERO, NodeEvent::Subscribe { lead });
+        self.enqueue_for_marathon(node, Command::WallClockRead(self.wall()));
+        self.schedule_node_event(node, Duration::ZERO, NodeEvent::Subscribe { leadership });
     }
 
-    pub(crate) fn tell_marathon(&mut self, node: usize, command: Command) {
+    pub(crate) fn enqueue_for_marathon(&mut self, node: usize, command: Command) {
         let Some(marathon) = &mut self.nodes[node].marathon else { return };
         marathon.driver.pipeline.push([command]);
         self.wake(node, Election::Marathon);
@@ -69,13 +69,14 @@ impl World {
         let now = self.clocks();
         if let Some(marathon) = &mut self.nodes[node].marathon {
             marathon.driver.turn(now);
-            self.go_on(node, Election::Marathon);
+            self.advance_leader(node, Election::Marathon);
         }
     }
 
-    pub(super) fn release_marathon_batches(&mut self, node: usize, lead: u64) {
+    pub(super) fn release_marathon_batches(&mut self, node: usize, leadership: u64) {
         while self.holds_lease(node, Election::Marathon) {
-            let Some(marathon) = self.nodes[node].marathon.as_mut().filter(|m| m.lead == lead)
+            let Some(marathon) =
+                self.nodes[node].marathon.as_mut().filter(|m| m.leadership == leadership)
             else {
                 return;
             };
@@ -85,8 +86,8 @@ impl World {
             let before = std::mem::replace(&mut marathon.published, snapshot);
             self.check_marathon(node, &before);
             for effect in effects {
-                if !self.burn(Place::Node(node))
-                    || self.lead_of(node, Election::Marathon) != Some(lead)
+                if !self.survives_step(ProcessId::Node(node))
+                    || self.leadership_of(node, Election::Marathon) != Some(leadership)
                 {
                     return;
                 }
@@ -104,7 +105,7 @@ impl World {
             Effect::Reply { to, reply } => self.reply_to_client(node, to, &reply),
             Effect::Probe(order) => {
                 let outcome = self.answer_marathon(&order);
-                self.tell_marathon(node, Command::Probed { probe: order.id, outcome });
+                self.enqueue_for_marathon(node, Command::Probed { probe: order.id, outcome });
             }
             Effect::Call(call) => {
                 let is_terminal = |world: &Self| match &call {

@@ -12,14 +12,14 @@ use wire::mesos::v1::MasterInfo;
 use wire::mesos::v1::scheduler::Call;
 
 use crate::driver::Driver;
-use crate::event::{Caller, Event, Message, NodeEvent, Place, Side};
+use crate::event::{Caller, Event, Message, NodeEvent, ProcessId, Side};
 use crate::network::Kind;
 use crate::world::World;
 
 /// The state of the Mesos master during one term as leader.
 #[derive(Debug)]
-pub(crate) struct MasterLead {
-    pub(crate) lead: u64,
+pub(crate) struct LeadingMaster {
+    pub(crate) leadership: u64,
     pub(crate) fence: Fence,
     pub(super) driver: Driver<Master>,
     pub(crate) links: BTreeMap<LinkId, u64>,
@@ -35,9 +35,9 @@ pub(crate) struct MasterLead {
 
 impl World {
     pub(crate) fn lead_mesos(&mut self, node: usize, fence: Fence, state: &Loaded) {
-        self.minted += 1;
-        let lead = self.minted;
-        let id = MasterId::new(format!("M{lead}"));
+        self.last_id += 1;
+        let leadership = self.last_id;
+        let id = MasterId::new(format!("M{leadership}"));
         self.check.epochs.elected(id.as_str(), fence.epoch);
         let info = MasterInfo { id: id.to_string(), port: 5_050, ..MasterInfo::default() };
         let config = Config::new(info, fence.epoch);
@@ -51,8 +51,8 @@ impl World {
             }
         };
         let published = recovery.master.snapshot();
-        self.nodes[node].master = Some(MasterLead {
-            lead,
+        self.nodes[node].master = Some(LeadingMaster {
+            leadership,
             fence,
             driver: Driver::new(recovery.master, recovery.effects),
             links: BTreeMap::new(),
@@ -67,16 +67,16 @@ impl World {
     }
 
     /// Notifies the master when its disk becomes full or has free space again.
-    pub(crate) fn tell_storage(&mut self, node: usize) {
+    pub(crate) fn report_storage_state(&mut self, node: usize) {
         let is_full = self.nodes[node].disk.is_full;
         let Some(master) = &mut self.nodes[node].master else { return };
         if std::mem::replace(&mut master.was_full, is_full) != is_full {
-            self.tell_master(node, Command::Storage { is_full });
+            self.enqueue_for_master(node, Command::Storage { is_full });
         }
     }
 
     /// Queues a command for the leading master of a node; the driver applies it in its next turn.
-    pub(crate) fn tell_master(&mut self, node: usize, command: Command) {
+    pub(crate) fn enqueue_for_master(&mut self, node: usize, command: Command) {
         let Some(master) = &mut self.nodes[node].master else { return };
         master.driver.pipeline.push([command]);
         self.wake(node, Election::Mesos);
@@ -89,25 +89,29 @@ impl World {
             let snapshot = master.driver.pipeline.core().snapshot();
             self.check_accounting(&snapshot);
         }
-        self.go_on(node, Election::Mesos);
+        self.advance_leader(node, Election::Mesos);
     }
 
-    pub(super) fn release_master_batches(&mut self, node: usize, lead: u64) {
+    pub(super) fn release_master_batches(&mut self, node: usize, leadership: u64) {
         while self.holds_lease(node, Election::Mesos) {
-            let Some(master) = self.nodes[node].master.as_mut().filter(|m| m.lead == lead) else {
+            let Some(master) =
+                self.nodes[node].master.as_mut().filter(|m| m.leadership == leadership)
+            else {
                 return;
             };
             let Some(Released { snapshot, effects }) = master.driver.pipeline.release() else {
                 return;
             };
             master.published = snapshot;
-            self.release_master(node, lead, effects);
+            self.release_master(node, leadership, effects);
         }
     }
 
-    fn release_master(&mut self, node: usize, lead: u64, effects: Vec<Effect>) {
+    fn release_master(&mut self, node: usize, leadership: u64, effects: Vec<Effect>) {
         for effect in effects {
-            if !self.burn(Place::Node(node)) || self.lead_of(node, Election::Mesos) != Some(lead) {
+            if !self.survives_step(ProcessId::Node(node))
+                || self.leadership_of(node, Election::Mesos) != Some(leadership)
+            {
                 return;
             }
             self.perform_master(node, effect);
@@ -126,27 +130,27 @@ impl World {
             }
             Effect::SendEvent { stream, event } => match master.streams.get(&stream).copied() {
                 Some(connection) => self.send(connection, Side::Remote, Message::Event(event)),
-                None => self.tell_master(node, Command::StreamClosed { stream }),
+                None => self.enqueue_for_master(node, Command::StreamClosed { stream }),
             },
             Effect::CloseStream { stream } => {
                 if let Some(connection) = master.streams.remove(&stream) {
                     self.send(connection, Side::Remote, Message::Fin);
-                    self.tell_master(node, Command::StreamClosed { stream });
+                    self.enqueue_for_master(node, Command::StreamClosed { stream });
                 }
             }
             Effect::SendFrame { link, frame } => match master.links.get(&link).copied() {
                 Some(connection) => {
                     self.trace.note(self.now, || {
-                        format!("node {node}: to link {}: {}", link.0, brief_frame(&frame))
+                        format!("node {node}: to link {}: {}", link.0, summarize_frame(&frame))
                     });
                     self.send(connection, Side::Remote, Message::Master(frame));
                 }
-                None => self.tell_master(node, Command::LinkClosed { link }),
+                None => self.enqueue_for_master(node, Command::LinkClosed { link }),
             },
             Effect::CloseLink { link } => {
                 if let Some(connection) = master.links.remove(&link) {
                     self.send(connection, Side::Remote, Message::Fin);
-                    self.tell_master(node, Command::LinkClosed { link });
+                    self.enqueue_for_master(node, Command::LinkClosed { link });
                 }
             }
         }
@@ -157,9 +161,9 @@ impl World {
         let incarnation = self.machines[machine].incarnation;
         let master = self.nodes[node].master.as_mut()?;
         master.opened_links += 1;
-        let (link, lead) = (LinkId(master.opened_links), master.lead);
+        let (link, leadership) = (LinkId(master.opened_links), master.leadership);
         let kind = Kind::Link { machine, link, connection: number };
-        let connection = self.connect(kind, node, lead, incarnation);
+        let connection = self.connect(kind, node, leadership, incarnation);
         self.nodes[node].master.as_mut()?.links.insert(link, connection);
         Some(connection)
     }
@@ -183,26 +187,27 @@ impl World {
         let request = RequestId(master.requests);
         master.requests += 1;
         master.replies.insert(request, caller);
-        self.trace
-            .note(self.now, || format!("node {node}: call {:?} {}", call.r#type(), brief(&call)));
+        self.trace.note(self.now, || {
+            format!("node {node}: call {:?} {}", call.r#type(), summarize_call(&call))
+        });
         let command = Command::Call {
             request,
             stream: Some(stream),
             call: Box::new(call),
             allowed_users: None,
         };
-        self.tell_master(node, command);
+        self.enqueue_for_master(node, command);
     }
 
     fn answer_call(&mut self, caller: Caller, is_ok: bool) {
-        let Caller { node, incarnation, lead, number } = caller;
-        let what = NodeEvent::CallAnswered { lead, number, is_ok };
+        let Caller { node, incarnation, leadership, number } = caller;
+        let what = NodeEvent::CallAnswered { leadership, number, is_ok };
         let delay = self.random.micros(30, 2_000);
         self.schedule(self.now + delay, Event::Node { node, incarnation, what });
     }
 
     /// Closes all connections of a master that is no longer the leader.
-    pub(crate) fn close_all_of_master(&mut self, node: usize) {
+    pub(crate) fn close_master_connections(&mut self, node: usize) {
         let Some(master) = &self.nodes[node].master else { return };
         let connections: Vec<u64> =
             master.links.values().chain(master.streams.values()).copied().collect();
@@ -212,12 +217,12 @@ impl World {
     }
 }
 
-fn brief_frame(frame: &MasterFrame) -> String {
+fn summarize_frame(frame: &MasterFrame) -> String {
     match &frame.body {
-        Some(Body::RunTask(order)) => format!("run {}", order.task.task_id.value),
-        Some(Body::KillTask(order)) => format!("kill {}", order.task_id.value),
-        Some(Body::AcknowledgeUpdate(seen)) => {
-            format!("acknowledged {} {:?}", seen.task_id.value, seen.uuid.first())
+        Some(Body::RunTask(message)) => format!("run {}", message.task.task_id.value),
+        Some(Body::KillTask(message)) => format!("kill {}", message.task_id.value),
+        Some(Body::AcknowledgeUpdate(ack)) => {
+            format!("acknowledged {} {:?}", ack.task_id.value, ack.uuid.first())
         }
         Some(Body::Registered(answer)) => format!("registered as {}", answer.agent_id.value),
         Some(Body::Reregistered(answer)) => format!("re-registered as {}", answer.agent_id.value),
@@ -232,15 +237,15 @@ fn brief_frame(frame: &MasterFrame) -> String {
 }
 
 /// Summarizes a call for the trace.
-fn brief(call: &Call) -> String {
-    let mut words = Vec::new();
+fn summarize_call(call: &Call) -> String {
+    let mut parts = Vec::new();
     if let Some(accept) = &call.accept {
         let launches = accept.operations.iter().filter_map(|operation| operation.launch.as_ref());
         let tasks = launches.flat_map(|launch| &launch.task_infos);
-        words.extend(tasks.map(|task| task.task_id.value.clone()));
+        parts.extend(tasks.map(|task| task.task_id.value.clone()));
     }
-    words.extend(call.kill.iter().map(|kill| kill.task_id.value.clone()));
-    words.extend(call.acknowledge.iter().map(|seen| seen.task_id.value.clone()));
-    words.extend(call.reconcile.iter().map(|asked| format!("{} tasks", asked.tasks.len())));
-    words.join(" ")
+    parts.extend(call.kill.iter().map(|kill| kill.task_id.value.clone()));
+    parts.extend(call.acknowledge.iter().map(|ack| ack.task_id.value.clone()));
+    parts.extend(call.reconcile.iter().map(|reconcile| format!("{} tasks", reconcile.tasks.len())));
+    parts.join(" ")
 }

@@ -20,7 +20,7 @@ use wire::mesos::v1::framework_info::capability::Type as Kind;
 use wire::mesos::v1::scheduler::call::Subscribe;
 use wire::mesos::v1::scheduler::event::Type;
 
-use crate::event::{Caller, Event, Message, NodeEvent, Place, Side};
+use crate::event::{Caller, Event, Message, NodeEvent, ProcessId, Side};
 use crate::network;
 use crate::world::World;
 
@@ -39,7 +39,7 @@ pub(crate) struct Scheduler {
     subscription: Option<Subscription>,
     pause: Option<Duration>,
     waits_for_master: bool,
-    numbers: u64,
+    last_call_number: u64,
 }
 
 #[derive(Debug)]
@@ -50,14 +50,16 @@ struct Subscription {
     stream: StreamId,
     framework: Option<FrameworkId>,
     /// Number of the call in flight.
-    calling: Option<u64>,
+    call_in_flight: Option<u64>,
 }
 
 impl World {
     /// Subscribes to the leading master, or waits until there is one.
-    pub(crate) fn subscribe(&mut self, node: usize, lead: u64) {
+    pub(crate) fn subscribe(&mut self, node: usize, leadership: u64) {
         let leader = self.nodes[node].known_master;
-        let Some(marathon) = self.nodes[node].marathon.as_mut().filter(|m| m.lead == lead) else {
+        let Some(marathon) =
+            self.nodes[node].marathon.as_mut().filter(|m| m.leadership == leadership)
+        else {
             return;
         };
         if marathon.scheduler.subscription.is_some() {
@@ -69,16 +71,18 @@ impl World {
         };
         marathon.scheduler.waits_for_master = false;
         let framework = marathon.published.framework.clone();
-        let is_open = self.is_responsive(Place::Node(master));
+        let is_open = self.is_responsive(ProcessId::Node(master));
         // The master must store a subscription before it responds, so subscribing fails on a full disk.
         let is_open = is_open && !self.nodes[master].disk.is_full;
-        let Some(master_lead) = self.lead_of(master, Election::Mesos).filter(|_| is_open) else {
-            return self.subscription_failed(node, lead);
+        let Some(master_leadership) =
+            self.leadership_of(master, Election::Mesos).filter(|_| is_open)
+        else {
+            return self.subscription_failed(node, leadership);
         };
         let stream = StreamId::new(format!("stream-{}", self.random.next()));
         let incarnation = self.nodes[node].incarnation;
-        let kind = network::Kind::Stream { marathon: node, lead, stream: stream.clone() };
-        let connection = self.connect(kind, master, master_lead, incarnation);
+        let kind = network::Kind::Stream { marathon: node, leadership, stream: stream.clone() };
+        let connection = self.connect(kind, master, master_leadership, incarnation);
         if let Some(master) = &mut self.nodes[master].master {
             master.streams.insert(stream.clone(), connection);
         }
@@ -88,25 +92,25 @@ impl World {
                 connection,
                 stream: stream.clone(),
                 framework: None,
-                calling: None,
+                call_in_flight: None,
             });
         }
         let subscribe = Box::new(subscribe_call(framework.as_ref()));
-        self.tell_master(master, master_core::Command::Subscribe { stream, subscribe });
+        self.enqueue_for_master(master, master_core::Command::Subscribe { stream, subscribe });
     }
 
-    fn subscription_failed(&mut self, node: usize, lead: u64) {
-        self.tell_marathon(node, Command::Disconnected);
+    fn subscription_failed(&mut self, node: usize, leadership: u64) {
+        self.enqueue_for_marathon(node, Command::Disconnected);
         let Some(marathon) = &mut self.nodes[node].marathon else { return };
         let pause = marathon.scheduler.pause.unwrap_or(FIRST_PAUSE);
         marathon.scheduler.pause = Some((pause * 2).min(LONGEST_PAUSE));
-        self.later_node(node, pause, NodeEvent::Subscribe { lead });
+        self.schedule_node_event(node, pause, NodeEvent::Subscribe { leadership });
     }
 
     /// Ends the subscription and opens another one if `is_resumed` is set.
     pub(crate) fn end_subscription(&mut self, node: usize, is_resumed: bool) {
         let Some(marathon) = &mut self.nodes[node].marathon else { return };
-        let lead = marathon.lead;
+        let leadership = marathon.leadership;
         let Some(subscription) = marathon.scheduler.subscription.take() else { return };
         if subscription.framework.is_some() {
             marathon.scheduler.pause = None;
@@ -114,7 +118,7 @@ impl World {
         self.trace.note(self.now, || format!("node {node}: Marathon's subscription ended"));
         self.send(subscription.connection, Side::Master, Message::Fin);
         if is_resumed {
-            self.subscription_failed(node, lead);
+            self.subscription_failed(node, leadership);
         }
     }
 
@@ -122,7 +126,7 @@ impl World {
     pub(crate) fn master_may_have_changed(&mut self, node: usize) {
         let leader = self.nodes[node].known_master;
         let Some(marathon) = &self.nodes[node].marathon else { return };
-        let lead = marathon.lead;
+        let leadership = marathon.leadership;
         match &marathon.scheduler.subscription {
             // Masters are compared only by address, so Marathon does not resubscribe here if the same master is
             // re-elected.
@@ -132,20 +136,22 @@ impl World {
                     self.end_subscription(node, true);
                 }
             }
-            None if marathon.scheduler.waits_for_master => self.subscribe(node, lead),
+            None if marathon.scheduler.waits_for_master => self.subscribe(node, leadership),
             None => {}
         }
     }
 
     /// Handles an event on the stream, or the end of the stream.
-    pub(crate) fn stream_heard(
+    pub(crate) fn stream_receives(
         &mut self,
         node: usize,
-        lead: u64,
+        leadership: u64,
         connection: u64,
         message: Message,
     ) {
-        let Some(marathon) = self.nodes[node].marathon.as_mut().filter(|m| m.lead == lead) else {
+        let Some(marathon) =
+            self.nodes[node].marathon.as_mut().filter(|m| m.leadership == leadership)
+        else {
             return;
         };
         let current = marathon.scheduler.subscription.as_mut();
@@ -156,7 +162,7 @@ impl World {
             Ok(None) => return,
             Err(message) => {
                 if message == REMOVED {
-                    self.tell_marathon(node, Command::FrameworkRemoved);
+                    self.enqueue_for_marathon(node, Command::FrameworkRemoved);
                 }
                 return self.end_subscription(node, true);
             }
@@ -172,8 +178,8 @@ impl World {
                 )
             });
         }
-        self.framework_hears(&command);
-        self.tell_marathon(node, command);
+        self.framework_receives(&command);
+        self.enqueue_for_marathon(node, command);
         self.send_next_call(node);
     }
 
@@ -181,37 +187,43 @@ impl World {
     pub(crate) fn send_next_call(&mut self, node: usize) {
         let incarnation = self.nodes[node].incarnation;
         let Some(marathon) = &mut self.nodes[node].marathon else { return };
-        let lead = marathon.lead;
+        let leadership = marathon.leadership;
         let scheduler = &mut marathon.scheduler;
         let Some(subscription) = &mut scheduler.subscription else { return };
         let Some(framework) = subscription.framework.clone() else { return };
-        if subscription.calling.is_some() {
+        if subscription.call_in_flight.is_some() {
             return;
         }
         let Some(call) = scheduler.calls.pop_front() else { return };
-        scheduler.numbers += 1;
-        let number = scheduler.numbers;
-        subscription.calling = Some(number);
+        scheduler.last_call_number += 1;
+        let number = scheduler.last_call_number;
+        subscription.call_in_flight = Some(number);
         let (master, stream) = (subscription.node, subscription.stream.clone());
-        let caller = Caller { node, incarnation, lead, number };
+        let caller = Caller { node, incarnation, leadership, number };
         let call = Box::new(call_to_v1(&call, &framework));
         let delay = self.random.micros(30, 3_000);
         if !self.faults.loses_calls || !self.random.percent(10) {
             let what = Event::CallArrives { node: master, caller, stream, call };
             self.schedule(self.now + delay, what);
         }
-        self.later_node(node, ANSWER_TIMEOUT, NodeEvent::CallOverdue { lead, number });
+        self.schedule_node_event(
+            node,
+            ANSWER_TIMEOUT,
+            NodeEvent::CallOverdue { leadership, number },
+        );
     }
 
-    pub(crate) fn call_answered(&mut self, node: usize, lead: u64, number: u64, is_ok: bool) {
-        let Some(marathon) = self.nodes[node].marathon.as_mut().filter(|m| m.lead == lead) else {
+    pub(crate) fn call_answered(&mut self, node: usize, leadership: u64, number: u64, is_ok: bool) {
+        let Some(marathon) =
+            self.nodes[node].marathon.as_mut().filter(|m| m.leadership == leadership)
+        else {
             return;
         };
         let Some(subscription) = &mut marathon.scheduler.subscription else { return };
-        if subscription.calling != Some(number) {
-            return; // It belongs to an earlier subscription, or the call was answered before its time-out.
+        if subscription.call_in_flight != Some(number) {
+            return; // The call belongs to an earlier subscription, or was answered before its time-out.
         }
-        subscription.calling = None;
+        subscription.call_in_flight = None;
         if is_ok {
             self.send_next_call(node);
         } else {

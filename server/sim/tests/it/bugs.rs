@@ -8,7 +8,7 @@ use sim::{Bug, Options, run};
 const SEEDS: u64 = 200;
 
 /// Returns the first invariant that the bug violates.
-fn found(bug: Bug) -> &'static str {
+fn first_violation(bug: Bug) -> &'static str {
     let options = Options { bug: Some(bug), ..Options::default() };
     let failure = (0..SEEDS).find_map(|seed| run(seed, options).err());
     failure
@@ -18,75 +18,75 @@ fn found(bug: Bug) -> &'static str {
 }
 
 /// Whether the bug violates `invariant` for at least one seed. Other seeds may fail on a different invariant.
-fn shows(bug: Bug, invariant: &str) -> bool {
+fn violates(bug: Bug, invariant: &str) -> bool {
     let options = Options { bug: Some(bug), ..Options::default() };
     let mut failures = (0..SEEDS).filter_map(|seed| run(seed, options).err());
     failures.any(|failure| failure.violation.invariant == invariant)
 }
 
 #[test]
-fn effects_released_before_their_write_are_found() {
-    found(Bug::ReleaseBeforeDurable);
+fn releasing_effects_before_their_write_is_durable_is_detected() {
+    first_violation(Bug::ReleaseBeforeDurable);
 }
 
 #[test]
-fn a_journal_written_after_the_engine_was_called_is_found() {
-    assert_eq!(found(Bug::JournalAfterEngine), "updates");
+fn writing_the_journal_after_calling_the_engine_is_detected() {
+    assert_eq!(first_violation(Bug::JournalAfterEngine), "updates");
 }
 
 #[test]
-fn acknowledgements_that_never_leave_are_found() {
-    assert_eq!(found(Bug::AcknowledgementDropped), "convergence");
+fn dropped_acknowledgements_are_detected() {
+    assert_eq!(first_violation(Bug::AcknowledgementDropped), "convergence");
 }
 
 #[test]
-fn epochs_that_nobody_compares_are_found() {
+fn skipped_epoch_checks_are_detected() {
     // The effects of an old master's commands may violate another invariant first.
-    assert!(shows(Bug::EpochNotChecked, "epochs"));
+    assert!(violates(Bug::EpochNotChecked, "epochs"));
 }
 
 #[test]
-fn an_incomplete_list_of_a_returning_agent_is_found() {
-    assert!(shows(Bug::IncompleteReregistration, "terminal"));
+fn an_incomplete_reregistration_is_detected() {
+    assert!(violates(Bug::IncompleteReregistration, "terminal"));
 }
 
 #[test]
-fn writes_without_a_fence_are_found() {
-    found(Bug::FenceNotChecked);
+fn unfenced_writes_are_detected() {
+    first_violation(Bug::FenceNotChecked);
 }
 
 #[test]
-fn tasks_of_a_returning_agent_that_seem_to_use_nothing_are_found() {
-    assert_eq!(found(Bug::ResourcesNotReported), "resources");
+fn tasks_reported_without_their_resources_are_detected() {
+    assert_eq!(first_violation(Bug::ResourcesNotReported), "resources");
 }
 
 #[test]
-fn a_container_that_its_engine_starts_again_is_found() {
-    assert_eq!(found(Bug::EngineRestarts), "started");
+fn a_container_restarted_by_its_engine_is_detected() {
+    assert_eq!(first_violation(Bug::EngineRestarts), "started");
 }
 
 #[test]
-fn containers_that_the_journal_does_not_name_are_found() {
-    found(Bug::ContainerRenamed);
+fn container_names_that_differ_from_the_journal_are_detected() {
+    first_violation(Bug::ContainerRenamed);
 }
 
 #[test]
-fn a_leader_that_loads_too_early_is_found() {
-    found(Bug::LoadsTooEarly);
+fn a_leader_that_loads_its_state_too_early_is_detected() {
+    first_violation(Bug::LoadsTooEarly);
 }
 
 #[test]
-fn kills_that_never_leave_are_found() {
-    assert_eq!(found(Bug::KillDropped), "convergence");
+fn dropped_kills_are_detected() {
+    assert_eq!(first_violation(Bug::KillDropped), "convergence");
 }
 
 #[test]
-fn a_process_that_does_not_ask_for_its_lease_is_found() {
+fn skipped_lease_checks_are_detected() {
     // The bug may first show up as a convergence failure, but at least one seed must also produce a stale read.
-    assert!(shows(Bug::LeaseNotChecked, "definitions"));
+    assert!(violates(Bug::LeaseNotChecked, "definitions"));
 }
 
 #[test]
-fn frames_that_overtake_one_another_are_found() {
-    found(Bug::LinkReorders);
+fn reordered_frames_are_detected() {
+    first_violation(Bug::LinkReorders);
 }

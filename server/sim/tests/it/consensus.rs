@@ -5,7 +5,7 @@ use std::ops::Range;
 use sim::consensus::run;
 use sim::{Bug, Options};
 
-fn hold(seeds: Range<u64>) {
+fn assert_seeds_pass(seeds: Range<u64>) {
     for seed in seeds {
         if let Err(failure) = run(seed, Options::default()) {
             panic!("{failure} (cargo xtask sim consensus --seed {seed})");
@@ -14,24 +14,24 @@ fn hold(seeds: Range<u64>) {
 }
 
 #[test]
-fn seeds_0_to_99_hold() {
-    hold(0..100);
+fn seeds_0_to_99_pass() {
+    assert_seeds_pass(0..100);
 }
 
 #[test]
-fn seeds_100_to_199_hold() {
-    hold(100..200);
+fn seeds_100_to_199_pass() {
+    assert_seeds_pass(100..200);
 }
 
 #[test]
-fn a_seed_decides_everything() {
+fn the_same_seed_gives_the_same_run() {
     for seed in 0..4 {
         assert_eq!(run(seed, Options::default()), run(seed, Options::default()));
     }
 }
 
 #[test]
-fn a_stale_read_a_lost_write_and_a_skipped_fence_are_each_found_by_their_invariant() {
+fn stale_reads_lost_writes_and_skipped_fences_violate_their_own_invariants() {
     for (bug, invariant) in [
         (Bug::LeaseNotChecked, "reads"),
         (Bug::ReleaseBeforeDurable, "writes"),

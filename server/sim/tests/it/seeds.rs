@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use sim::{Options, Report, run, run_with_drains};
 
-fn hold(seeds: Range<u64>) -> Vec<Report> {
+fn assert_seeds_pass(seeds: Range<u64>) -> Vec<Report> {
     let mut failures = Vec::new();
     let mut reports = Vec::new();
     for seed in seeds {
@@ -18,27 +18,27 @@ fn hold(seeds: Range<u64>) -> Vec<Report> {
 }
 
 #[test]
-fn seeds_0_to_49_hold() {
-    hold(0..50);
+fn seeds_0_to_49_pass() {
+    assert_seeds_pass(0..50);
 }
 
 #[test]
-fn seeds_50_to_99_hold() {
-    hold(50..100);
+fn seeds_50_to_99_pass() {
+    assert_seeds_pass(50..100);
 }
 
 #[test]
-fn seeds_100_to_149_hold() {
-    hold(100..150);
+fn seeds_100_to_149_pass() {
+    assert_seeds_pass(100..150);
 }
 
 #[test]
-fn seeds_150_to_199_hold() {
-    hold(150..200);
+fn seeds_150_to_199_pass() {
+    assert_seeds_pass(150..200);
 }
 
 #[test]
-fn a_seed_decides_everything() {
+fn the_same_seed_gives_the_same_run() {
     for seed in [3, 37] {
         assert_eq!(run(seed, Options::default()), run(seed, Options::default()));
     }
@@ -47,7 +47,7 @@ fn a_seed_decides_everything() {
 }
 
 #[test]
-fn seeds_hold_while_an_operator_drains_agents() {
+fn seeds_pass_while_an_operator_drains_agents() {
     let options = Options { traces: true, ..Options::default() };
     let finished = (0..8).map(|seed| {
         run_with_drains(seed, options)

@@ -50,7 +50,7 @@ impl Client {
     }
 
     /// Queues the first requests of a connection.
-    pub(super) fn settle_in(&mut self, session: SessionId) {
+    pub(super) fn queue_initial_requests(&mut self, session: SessionId) {
         let owner = self.index;
         self.queue(Request::SetWatches { zxid: self.order.zxid, paths: self.watches.paths() });
         if self.bug == Some(Bug::WriteRepeated) && self.order.sent > self.order.stored {
@@ -64,7 +64,7 @@ impl Client {
     }
 
     /// Sometimes queues a burst of requests, and returns whether it did.
-    pub(super) fn ask(&mut self, shared: &Shared, random: &mut Random) -> bool {
+    pub(super) fn maybe_queue_requests(&mut self, shared: &Shared, random: &mut Random) -> bool {
         let has_capacity = self.connection.as_ref().is_some_and(|it| it.waiting.len() < IN_FLIGHT);
         if !(has_capacity && self.order.is_certain && random.percent(5)) {
             return false;
@@ -90,7 +90,7 @@ impl Client {
     }
 
     /// Sometimes interrupts the client's work, and returns a description if it did.
-    pub(super) fn stray(
+    pub(super) fn maybe_disrupt(
         &mut self,
         shared: &mut Shared,
         now: Instant,

@@ -13,7 +13,7 @@ use crate::Bug;
 pub(super) struct Connection {
     pub(super) host: usize,
     pub(super) opened_at: Instant,
-    pub(super) heard_at: Instant,
+    pub(super) last_received_at: Instant,
     /// Whether the server has accepted the handshake.
     pub(super) is_attached: bool,
     pub(super) has_ended: bool,
@@ -37,7 +37,7 @@ impl Connection {
         Self {
             host,
             opened_at: now,
-            heard_at: now,
+            last_received_at: now,
             is_attached: false,
             has_ended: false,
             waiting: VecDeque::new(),
@@ -70,7 +70,7 @@ impl Connection {
         while !self.has_ended {
             match self.stream.read_buf(&mut self.input).now_or_never() {
                 Some(Ok(0) | Err(_)) => self.has_ended = true,
-                Some(Ok(_)) => self.heard_at = now,
+                Some(Ok(_)) => self.last_received_at = now,
                 None => break,
             }
         }

@@ -39,7 +39,7 @@ impl Client {
         for packet in packets {
             self.handle(Reader(&packet), shared, now, trace)?;
         }
-        self.connection.take_if(|it| it.has_ended || now >= it.heard_at + TIMEOUT * 2 / 3);
+        self.connection.take_if(|it| it.has_ended || now >= it.last_received_at + TIMEOUT * 2 / 3);
         Ok(())
     }
 
@@ -53,15 +53,16 @@ impl Client {
         let Some(connection) = &mut self.connection else { return Ok(()) };
         let (index, host, opened_at) = (self.index, connection.host, connection.opened_at);
         if !std::mem::replace(&mut connection.is_attached, true) {
-            let session = whole(handshake(body, host))?;
+            let session = required(handshake(body, host))?;
             trace.note(now, || {
                 format!("client {index} gets session {} from host {host}", session.id)
             });
             return self.attach(session, opened_at, shared, now);
         }
-        let (xid, zxid, code) = (whole(body.int())?, whole(body.long())?, whole(body.int())?);
+        let (xid, zxid, code) =
+            (required(body.int())?, required(body.long())?, required(body.int())?);
         if xid == EVENT_XID {
-            let (_kind, _state, path) = (body.int(), body.int(), whole(body.string())?);
+            let (_kind, _state, path) = (body.int(), body.int(), required(body.string())?);
             trace.note(now, || format!("client {index} gets an event for {path}"));
             let was_missed =
                 matches!(connection.waiting.front(), Some((_, Request::SetWatches { .. })));
@@ -83,7 +84,7 @@ impl Client {
     fn attach(
         &mut self,
         new: Session,
-        asked_at: Instant,
+        requested_at: Instant,
         shared: &mut Shared,
         now: Instant,
     ) -> Outcome {
@@ -95,13 +96,13 @@ impl Client {
             (Some(old), id) if id == old.id => {
                 shared.tally.moves += u64::from(old.host != new.host)
             }
-            (None, SessionId(1..)) => shared.expiry.opened(new.id, asked_at),
+            (None, SessionId(1..)) => shared.expiry.opened(new.id, requested_at),
             (_, id) => {
                 return Err(unexpected(format!("the handshake returned the wrong session, {id}")));
             }
         }
         self.session = Some(new);
-        self.settle_in(new.id);
+        self.queue_initial_requests(new.id);
         Ok(())
     }
 
@@ -118,7 +119,7 @@ impl Client {
             (_, EXPIRED | MOVED) => self.connection = None,
             (&Request::Join(session), OK | NODE_EXISTS) => shared.ephemerals.created(session, zxid),
             (&Request::Set { owner, count }, OK) => {
-                self.order.written(count, whole(stat(body))?.1)?;
+                self.order.written(count, required(stat(body))?.1)?;
                 shared.counts[owner] = shared.counts[owner].max(count);
                 shared.changes.note(&counter_path(owner), zxid);
                 if let Some(session) = self.session {
@@ -126,8 +127,8 @@ impl Client {
                 }
             }
             (&Request::Get { owner, watch }, OK) => {
-                let count = whole(body.buffer().and_then(|data| Reader(data).int()))?;
-                let (path, (mzxid, version)) = (counter_path(owner), whole(stat(body))?);
+                let count = required(body.buffer().and_then(|data| Reader(data).int()))?;
+                let (path, (mzxid, version)) = (counter_path(owner), required(stat(body))?);
                 self.read(owner, count, version, shared)?;
                 shared.changes.note(&path, mzxid);
                 if watch {
@@ -136,7 +137,9 @@ impl Client {
             }
             (&Request::Get { owner, .. }, NO_NODE) => self.read(owner, 0, 0, shared)?,
             (Request::List, OK) => {
-                shared.ephemerals.check_listing(whole(body.list(Reader::string))?.iter(), zxid)?;
+                shared
+                    .ephemerals
+                    .check_listing(required(body.list(Reader::string))?.iter(), zxid)?;
                 self.watches.set(MEMBERS, zxid);
             }
             (&Request::Sync { owner, known }, OK) => self.order.synced(owner, known),
@@ -168,7 +171,7 @@ fn stat(mut body: Reader<'_>) -> Option<(u64, i32)> {
     Some((mzxid, body.int()?))
 }
 
-fn whole<T>(field: Option<T>) -> Result<T, Violation> {
+fn required<T>(field: Option<T>) -> Result<T, Violation> {
     field.ok_or_else(|| unexpected("a packet is too short for the expected reply".to_owned()))
 }
 
