@@ -54,12 +54,12 @@ pub struct Agent {
     /// Ended tasks whose updates are all acknowledged, oldest first.
     completed: BTreeMap<FrameworkId, VecDeque<TaskId>>,
     /// Frameworks that have been shut down, oldest first: status updates of their tasks are no longer sent.
-    over: Vec<FrameworkId>,
+    ended_frameworks: Vec<FrameworkId>,
     checks: checking::Checks,
     /// Ended containers whose removal is already scheduled.
     removals: BTreeSet<String>,
     /// The shutdown reason, if the agent is shutting down. The agent exits once its last container has ended.
-    leaving: Option<String>,
+    shutdown_reason: Option<String>,
     /// The latest drain settings received from the master.
     drain: wire::link::UpdateDrain,
     /// Whether the disk has too little free space for another task.
@@ -113,12 +113,12 @@ impl Agent {
     /// Deterministic: equal state, times and command give equal state and effects.
     pub fn apply(&mut self, now: Instant, wall: Timestamp, command: Command) -> Vec<Effect> {
         self.wall = wall;
-        let mut effects = self.apply_alone(now, command);
+        let mut effects = self.dispatch(now, command);
         effects.extend(self.register_if_recovered(now));
         effects
     }
 
-    fn apply_alone(&mut self, now: Instant, command: Command) -> Vec<Effect> {
+    fn dispatch(&mut self, now: Instant, command: Command) -> Vec<Effect> {
         match command {
             Command::LinkOpened(connection) => self.link_opened(now, connection),
             Command::LinkClosed(connection) => self.link_closed(connection),
@@ -177,8 +177,8 @@ impl Agent {
 
     fn timer_fired(&mut self, now: Instant, timer: Timer) -> Vec<Effect> {
         match timer {
-            Timer::ResendUpdate(key, uuid, sending) => {
-                self.resend_update(now, &key, &uuid, sending)
+            Timer::ResendUpdate(key, uuid, attempt) => {
+                self.resend_update(now, &key, &uuid, attempt)
             }
             Timer::AwaitAdmission(connection) => self.admission_overdue(connection),
             Timer::AwaitPing(connection) => self.ping_overdue(now, connection),
@@ -200,7 +200,11 @@ impl Agent {
     }
 
     /// Looks up a task; `None` if the task is unknown or `container` is not its current container.
-    fn run_mut(&mut self, key: &TaskKey, container: &model::ContainerId) -> Option<&mut Task> {
+    fn current_task_mut(
+        &mut self,
+        key: &TaskKey,
+        container: &model::ContainerId,
+    ) -> Option<&mut Task> {
         let task = self.tasks.get_mut(key)?;
         (task.container == *container).then(|| Arc::make_mut(task))
     }

@@ -92,7 +92,7 @@ pub(crate) struct Plan {
     pub(crate) interval: Duration,
     pub(crate) timeout: Option<Duration>,
     pub(crate) grace: Duration,
-    pub(crate) most_failures: u32,
+    pub(crate) max_failures: u32,
 }
 
 impl Plan {
@@ -131,7 +131,7 @@ impl Plan {
             interval: interval(check.interval_seconds())?,
             timeout: Some(seconds(check.timeout_seconds())?).filter(|limit| !limit.is_zero()),
             grace: seconds(check.grace_period_seconds())?,
-            most_failures: check.consecutive_failures(),
+            max_failures: check.consecutive_failures(),
         })
     }
 
@@ -140,8 +140,8 @@ impl Plan {
         use v1::check_info::Type;
         let question = match check.r#type() {
             Type::Command => {
-                let of_command = check.command.as_ref().map(|check| &check.command);
-                command(of_command)?
+                let command_info = check.command.as_ref().map(|check| &check.command);
+                command(command_info)?
             }
             Type::Http => {
                 let http = check.http.as_ref().ok_or("the HTTP check has no `http`")?;
@@ -160,7 +160,7 @@ impl Plan {
             interval: interval(check.interval_seconds())?,
             timeout: Some(seconds(check.timeout_seconds())?).filter(|limit| !limit.is_zero()),
             grace: Duration::ZERO,
-            most_failures: 0,
+            max_failures: 0,
         })
     }
 }
@@ -189,15 +189,16 @@ fn ignored(task: &v1::TaskInfo) -> Vec<&'static str> {
     let has_user =
         |command: &v1::CommandInfo| command.user.as_ref().is_some_and(|it| !it.is_empty());
     let has_uris = |command: &v1::CommandInfo| !command.uris.is_empty();
-    let of_health = health.and_then(|check| check.command.as_ref());
-    let of_status = status.and_then(|check| check.command.as_ref()).map(|check| &check.command);
+    let health_command = health.and_then(|check| check.command.as_ref());
+    let status_command =
+        status.and_then(|check| check.command.as_ref()).map(|check| &check.command);
     let http = health.and_then(|check| check.http.as_ref());
     let given = [
         ("health_check.http.statuses", http.is_some_and(|http| !http.statuses.is_empty())),
-        ("health_check.command.user", of_health.is_some_and(has_user)),
-        ("health_check.command.uris", of_health.is_some_and(has_uris)),
-        ("check.command.user", of_status.is_some_and(has_user)),
-        ("check.command.uris", of_status.is_some_and(has_uris)),
+        ("health_check.command.user", health_command.is_some_and(has_user)),
+        ("health_check.command.uris", health_command.is_some_and(has_uris)),
+        ("check.command.user", status_command.is_some_and(has_user)),
+        ("check.command.uris", status_command.is_some_and(has_uris)),
     ];
     given.into_iter().filter(|(_, is_given)| *is_given).map(|(field, _)| field).collect()
 }
@@ -253,8 +254,8 @@ fn seconds(number: f64) -> Result<Duration, String> {
 
 /// Compat: Mesos probes without any pause if the interval is 0; here the minimum is 100 ms.
 fn interval(number: f64) -> Result<Duration, String> {
-    const LEAST: Duration = Duration::from_millis(100);
-    Ok(seconds(number)?.max(LEAST))
+    const MIN_INTERVAL: Duration = Duration::from_millis(100);
+    Ok(seconds(number)?.max(MIN_INTERVAL))
 }
 
 /// Counts the consecutive failures of a health check during one launch of a task.
@@ -294,22 +295,22 @@ impl HealthCount {
         if is_change { Verdict::Healthy } else { Verdict::Silence }
     }
 
-    /// Counts a failure; `passed` is the time since the checks began.
+    /// Counts a failure; `elapsed` is the time since the checks began.
     ///
     /// Source: apache/mesos: src/checks/health_checker.cpp (`HealthCheckerProcess::failure`): failures are ignored
     /// only before the first success, up to and including the last moment of the grace period.
-    pub(crate) fn failure(&mut self, plan: &Plan, passed: Duration) -> Verdict {
-        if self.is_initial && !plan.grace.is_zero() && passed <= plan.grace {
+    pub(crate) fn failure(&mut self, plan: &Plan, elapsed: Duration) -> Verdict {
+        if self.is_initial && !plan.grace.is_zero() && elapsed <= plan.grace {
             return Verdict::Silence;
         }
         self.failures = self.failures.saturating_add(1);
-        Verdict::Unhealthy { kills: self.failures >= plan.most_failures }
+        Verdict::Unhealthy { kills: self.failures >= plan.max_failures }
     }
 }
 
 impl Outcome {
     /// Interprets the outcome for a health check: success, or failure with a reason. `None` if it is inconclusive.
-    pub(crate) fn judged(&self) -> Option<Result<(), String>> {
+    pub(crate) fn health_result(&self) -> Option<Result<(), String>> {
         Some(match self {
             Outcome::Exited(0) | Outcome::Connected => Ok(()),
             Outcome::Exited(code) => Err(format!("Command returned {code}")),

@@ -21,7 +21,7 @@ use crate::network_dns::{self, NetworkDns};
 use crate::secrets;
 
 /// Names of the `docker run` options that a task may give as parameters.
-pub use parameters::CARRIED_OUT as PARAMETERS;
+pub use parameters::SUPPORTED as PARAMETERS;
 pub(crate) use parameters::is_auto_removed;
 
 /// Why a task cannot run here.
@@ -101,8 +101,8 @@ pub fn container_spec(
     network_dns::add(context.dns, &spec.network, &mut spec.options);
     // Add the agent's own labels last so that the task cannot override them: the agent identifies its containers by
     // these labels.
-    let ours = context.labels.iter();
-    spec.labels.extend(ours.map(|(key, value)| ((*key).to_owned(), (*value).to_owned())));
+    let agent_labels = context.labels.iter();
+    spec.labels.extend(agent_labels.map(|(key, value)| ((*key).to_owned(), (*value).to_owned())));
     spec.ports.extend(published_ports(task, docker, &spec.network, context.address)?);
     Ok(spec)
 }
@@ -130,14 +130,14 @@ fn docker_container(task: &TaskInfo) -> Result<(&ContainerInfo, &DockerInfo), Re
 }
 
 fn refuse_unsupported(task: &TaskInfo, container: &ContainerInfo) -> Result<(), Refusal> {
-    let asked = [
+    let fields = [
         ("container.linux_info", container.linux_info.is_some()),
         ("container.rlimit_info", container.rlimit_info.is_some()),
         ("container.tty_info", container.tty_info.is_some()),
         ("container.mesos", container.mesos.is_some()),
         ("check", task.check.is_some()),
     ];
-    match asked.into_iter().find(|(_, is_set)| *is_set) {
+    match fields.into_iter().find(|(_, is_set)| *is_set) {
         Some((field, _)) => unsupported(format!("`{field}` of a Docker task is not supported yet")),
         None => Ok(()),
     }
@@ -146,18 +146,18 @@ fn refuse_unsupported(task: &TaskInfo, container: &ContainerInfo) -> Result<(), 
 /// The network mode, unless a parameter overrides it.
 fn network(container: &ContainerInfo, docker: &DockerInfo) -> Result<Network, Refusal> {
     let number = docker.network.unwrap_or(DockerNetwork::Host as i32);
-    let wrong = |text: &str| Err(Refusal::Options(text.to_owned()));
+    let invalid = |text: &str| Err(Refusal::Options(text.to_owned()));
     match DockerNetwork::try_from(number) {
         Ok(DockerNetwork::Host) => Ok(Network::Host),
         Ok(DockerNetwork::Bridge) => Ok(Network::Bridge),
         Ok(DockerNetwork::None) => Ok(Network::None),
         Ok(DockerNetwork::User) => match container.network_infos.as_slice() {
-            [] => wrong("No network info found in container info"),
+            [] => invalid("No network info found in container info"),
             [info] => match info.name.as_deref().and_then(Network::from_name) {
                 Some(network) => Ok(network),
-                None => wrong("No network name found in network info"),
+                None => invalid("No network name found in network info"),
             },
-            _ => wrong("Only a single network can be defined in Docker run"),
+            _ => invalid("Only a single network can be defined in Docker run"),
         },
         Err(_) => unsupported(format!("unknown network mode {number} of a Docker task")),
     }
@@ -223,27 +223,33 @@ fn published_ports(
         let text = "Port mappings are only supported for bridge and user-defined networks";
         return Err(Refusal::Options(text.to_owned()));
     }
-    let held: Vec<&value::Range> = task
+    let port_ranges: Vec<&value::Range> = task
         .resources
         .iter()
         .filter(|resource| resource.name == "ports")
         .filter_map(|resource| resource.ranges.as_ref())
         .flat_map(|ranges| &ranges.range)
         .collect();
-    if held.is_empty() {
+    if port_ranges.is_empty() {
         return Err(Refusal::Options("Port mappings require port resources".to_owned()));
     }
-    docker.port_mappings.iter().map(|mapping| published_port(mapping, &held, address)).collect()
+    docker
+        .port_mappings
+        .iter()
+        .map(|mapping| published_port(mapping, &port_ranges, address))
+        .collect()
 }
 
 fn published_port(
     mapping: &docker_info::PortMapping,
-    held: &[&value::Range],
+    port_ranges: &[&value::Range],
     address: &str,
 ) -> Result<PublishedPort, Refusal> {
-    let wanted = u64::from(mapping.host_port);
-    if !held.iter().any(|range| (range.begin..=range.end).contains(&wanted)) {
-        return Err(Refusal::Options(format!("Port [{wanted}] not included in resources")));
+    let host_port_number = u64::from(mapping.host_port);
+    if !port_ranges.iter().any(|range| (range.begin..=range.end).contains(&host_port_number)) {
+        return Err(Refusal::Options(format!(
+            "Port [{host_port_number}] not included in resources"
+        )));
     }
     let port = |number: u32| {
         u16::try_from(number)
@@ -253,7 +259,9 @@ fn published_port(
     };
     let name = mapping.protocol.as_deref().unwrap_or_default();
     let protocol = Protocol::from_name(name).ok_or_else(|| {
-        Refusal::Options(format!("protocol '{name}' of port {wanted} is neither tcp nor udp"))
+        Refusal::Options(format!(
+            "protocol '{name}' of port {host_port_number} is neither tcp nor udp"
+        ))
     })?;
     Ok(PublishedPort {
         host_ip: address.to_owned(),

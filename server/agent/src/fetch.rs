@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_said_has_the_originals_defaults() {
+    fn unset_fields_get_the_mesos_defaults() {
         let item = read(uri("http://files/app.tar.gz")).unwrap();
         assert_eq!(
             item,
@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn an_output_file_may_stand_in_a_folder_of_the_sandbox() {
+    fn an_output_file_may_be_anywhere_inside_the_sandbox() {
         for inside in ["a", "a/b.txt", ".hidden", "./a", "a..b", "..."] {
             let named = Uri { output_file: Some(inside.to_owned()), ..uri("/x") };
             assert_eq!(read(named).unwrap().output_file.as_deref(), Some(inside));
@@ -133,10 +133,10 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_named_is_refused() {
+    fn empty_uris_and_forbidden_characters_are_refused() {
         assert_eq!(read(uri("  ")), Err(Invalid::Empty));
-        for wrong in ["http://a/b\nc", "/a'b", "/a\\b"] {
-            assert!(matches!(read(uri(wrong)), Err(Invalid::Character(_))), "{wrong:?}");
+        for invalid in ["http://a/b\nc", "/a'b", "/a\\b"] {
+            assert!(matches!(read(uri(invalid)), Err(Invalid::Character(_))), "{invalid:?}");
         }
     }
 }

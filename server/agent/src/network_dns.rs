@@ -30,16 +30,16 @@ pub enum DnsNetwork {
 }
 
 /// Prepends the name servers configured for the container's network to those that the task specifies.
-pub(crate) fn add(known: &[NetworkDns], network: &Network, options: &mut EngineOptions) {
-    let of = |wanted: &DnsNetwork| known.iter().find(|dns| dns.network == *wanted);
+pub(crate) fn add(configured: &[NetworkDns], network: &Network, options: &mut EngineOptions) {
+    let lookup = |wanted: &DnsNetwork| configured.iter().find(|dns| dns.network == *wanted);
     let found = match network {
-        Network::Host => of(&DnsNetwork::Host),
-        Network::Bridge => of(&DnsNetwork::Bridge),
+        Network::Host => lookup(&DnsNetwork::Host),
+        Network::Bridge => lookup(&DnsNetwork::Bridge),
         Network::None => None,
         // A container that shares another container's network also uses that container's name servers.
         Network::Named(name) if name.starts_with("container:") => None,
         Network::Named(name) => {
-            of(&DnsNetwork::Named(name.clone())).or_else(|| of(&DnsNetwork::AnyNamed))
+            lookup(&DnsNetwork::Named(name.clone())).or_else(|| lookup(&DnsNetwork::AnyNamed))
         }
     };
     let Some(NetworkDns { servers, search, options: resolver, .. }) = found else { return };

@@ -60,7 +60,7 @@ pub struct LaunchContext<'a> {
 /// Whether the task is a plain command: it has no custom executor, and its container, if any, is of type MESOS and has
 /// no image.
 #[must_use]
-pub fn is_one(task: &TaskInfo) -> bool {
+pub fn is_command(task: &TaskInfo) -> bool {
     let is_plain = |container: &ContainerInfo| {
         let mesos = container.mesos.as_ref();
         container.r#type == ContainerType::Mesos as i32
@@ -82,11 +82,11 @@ pub fn process_spec(task: &TaskInfo, context: LaunchContext<'_>) -> Result<Proce
     let environment = environment(task, command, context)?;
     let limits = task.container.as_ref().and_then(|container| container.rlimit_info.as_ref());
     let limits = limits.into_iter().flat_map(|info| &info.rlimits).map(limit);
-    let memory = mebibytes(thousandths(task, "mem", ALLOWANCE_MEM_THOUSANDTHS));
+    let memory = mib_to_bytes(thousandths(task, "mem", ALLOWANCE_MEM_THOUSANDTHS));
     let memory_bytes = match bound(task, "mem", ALLOWANCE_MEM_THOUSANDTHS)? {
         None => Some(memory),
-        Some(Bound::Most(most)) => Some(mebibytes(most)),
-        Some(Bound::None) => None,
+        Some(Bound::AtMost(max_amount)) => Some(mib_to_bytes(max_amount)),
+        Some(Bound::Unlimited) => None,
     };
     let spec = ProcessSpec {
         name: context.name.to_owned(),
@@ -112,9 +112,9 @@ fn unsupported<T>(text: impl Into<String>) -> Result<T, Refusal> {
 }
 
 fn refuse_unsupported(task: &TaskInfo) -> Result<(), Refusal> {
-    let nothing = ContainerInfo::default();
-    let container = task.container.as_ref().unwrap_or(&nothing);
-    let asked = [
+    let empty = ContainerInfo::default();
+    let container = task.container.as_ref().unwrap_or(&empty);
+    let fields = [
         ("container.hostname", container.hostname.as_ref().is_some_and(|name| !name.is_empty())),
         ("container.docker", container.docker.is_some()),
         (
@@ -124,7 +124,7 @@ fn refuse_unsupported(task: &TaskInfo) -> Result<(), Refusal> {
         ("container.linux_info", container.linux_info.is_some()),
         ("container.tty_info", container.tty_info.is_some()),
     ];
-    match asked.into_iter().find(|(_, is_set)| *is_set) {
+    match fields.into_iter().find(|(_, is_set)| *is_set) {
         Some((field, _)) => unsupported(format!("`{field}` of a command is not supported yet")),
         None => Ok(()),
     }
@@ -160,8 +160,8 @@ fn program(command: &CommandInfo) -> Result<(String, Vec<String>), Refusal> {
 }
 
 fn user(command: &CommandInfo, context: LaunchContext<'_>) -> Option<String> {
-    let of_framework = || context.framework.map(|framework| framework.user.clone());
-    let user = command.user.clone().filter(|user| !user.is_empty()).or_else(of_framework);
+    let framework_user = || context.framework.map(|framework| framework.user.clone());
+    let user = command.user.clone().filter(|user| !user.is_empty()).or_else(framework_user);
     user.filter(|user| context.settings.switches_user && !user.is_empty())
 }
 
@@ -262,9 +262,9 @@ fn limit(given: &RLimit) -> Result<ProcessLimit, Refusal> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Bound {
     /// The limit in thousandths of the unit, including the executor's allowance.
-    Most(u64),
-    /// Unlimited.
-    None,
+    AtMost(u64),
+    /// No limit.
+    Unlimited,
 }
 
 /// The limit that the task sets for a resource, if it sets one.
@@ -279,12 +279,12 @@ fn bound(task: &TaskInfo, name: &str, allowance: i64) -> Result<Option<Bound>, R
     }
     let Some(limit) = task.limits.get(name) else { return Ok(None) };
     if limit.value.is_infinite() && limit.value.is_sign_positive() {
-        return Ok(Some(Bound::None));
+        return Ok(Some(Bound::Unlimited));
     }
     match Scalar::from_f64(limit.value).map(Scalar::thousandths) {
         Ok(amount) if amount >= thousandths_of(task, name) => {
-            let most = amount.saturating_add(allowance);
-            Ok(Some(Bound::Most(u64::try_from(most).unwrap_or_default())))
+            let max_amount = amount.saturating_add(allowance);
+            Ok(Some(Bound::AtMost(u64::try_from(max_amount).unwrap_or_default())))
         }
         Ok(_) | Err(_) => {
             let value = limit.value;
@@ -294,16 +294,16 @@ fn bound(task: &TaskInfo, name: &str, allowance: i64) -> Result<Option<Bound>, R
 }
 
 fn cpu_quota(task: &TaskInfo, bounds_cpu: bool) -> Result<Option<u64>, Refusal> {
-    let most = match bound(task, "cpus", ALLOWANCE_CPUS_THOUSANDTHS)? {
+    let max_amount = match bound(task, "cpus", ALLOWANCE_CPUS_THOUSANDTHS)? {
         None => bounds_cpu.then(|| cpus(task)),
-        Some(Bound::Most(most)) => Some(most),
-        Some(Bound::None) => None,
+        Some(Bound::AtMost(max_amount)) => Some(max_amount),
+        Some(Bound::Unlimited) => None,
     };
-    Ok(most.map(|most| (most * 100).max(MIN_CPU_QUOTA)))
+    Ok(max_amount.map(|max_amount| (max_amount * 100).max(MIN_CPU_QUOTA)))
 }
 
 /// Converts thousandths of a mebibyte to bytes; the result is at least [`MIN_MEMORY`].
-fn mebibytes(thousandths: u64) -> u64 {
+fn mib_to_bytes(thousandths: u64) -> u64 {
     (thousandths.saturating_mul(1_048_576) / 1_000).max(MIN_MEMORY)
 }
 

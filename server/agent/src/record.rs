@@ -164,10 +164,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn records_of_the_first_form_stay_readable() {
+    fn v1_records_stay_readable() {
         let (framework, task) = (FrameworkId::from("f"), TaskId::from("t"));
         let proto = || Proto(vec![10, 1, 97]);
-        let forms: [(Entry, &[u8]); 11] = [
+        let encodings: [(Entry, &[u8]); 11] = [
             (Entry::Admitted { agent: "S0".into() }, &[0, 2, b'S', b'0']),
             (Entry::Follows { epoch: Epoch(300) }, &[1, 172, 2]),
             (Entry::Framework { info: proto() }, &[2, 3, 10, 1, 97]),
@@ -209,7 +209,7 @@ mod tests {
             (Entry::Left, &[8]),
             (Entry::Booted { boot: "b".to_owned() }, &[9, 1, b'b']),
         ];
-        for (entry, bytes) in forms {
+        for (entry, bytes) in encodings {
             let record = Record::V1(entry);
             let is_synced = matches!(record, Record::V1(Entry::Admitted { .. } | Entry::Left));
             assert_eq!(record.to_bytes(), [&[0], bytes].concat(), "{record:?}");
@@ -219,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_of_another_form_are_refused() {
+    fn bytes_in_an_unknown_format_are_refused() {
         assert!(Record::from_bytes(&[9, 9, 9]).is_err());
         assert!(Record::from_bytes(&[]).is_err());
     }

@@ -66,10 +66,10 @@ impl Settings {
     ///
     /// Compat: as in Mesos, a command task gets three seconds, regardless of the agent's flags.
     pub(crate) fn kill_grace_of(&self, kind: Kind) -> Duration {
-        const OF_COMMANDS: Duration = Duration::from_secs(3);
+        const COMMAND_GRACE: Duration = Duration::from_secs(3);
         match kind {
             Kind::Docker => self.kill_grace.max(self.docker_stop_timeout),
-            Kind::Process => OF_COMMANDS,
+            Kind::Process => COMMAND_GRACE,
         }
     }
 
@@ -79,13 +79,13 @@ impl Settings {
     /// Compat: if the executor's period is two seconds or less, Mesos gives the task no time at all. Here the task
     /// still gets up to one second.
     pub(crate) fn shutdown_grace_of(&self, kind: Kind) -> Duration {
-        const OF_EXECUTOR: Duration = Duration::from_secs(2);
-        const LEAST: Duration = Duration::from_secs(1);
+        const EXECUTOR_RESERVE: Duration = Duration::from_secs(2);
+        const MIN_GRACE: Duration = Duration::from_secs(1);
         let period = match kind {
             Kind::Docker => self.kill_grace.max(self.docker_stop_timeout),
             Kind::Process => self.kill_grace,
         };
-        period.saturating_sub(OF_EXECUTOR).max(period.min(LEAST))
+        period.saturating_sub(EXECUTOR_RESERVE).max(period.min(MIN_GRACE))
     }
 }
 
@@ -95,7 +95,7 @@ mod tests {
     use crate::fixtures::settings;
 
     #[test]
-    fn who_says_nothing_has_the_executors_time_less_what_it_needs_itself() {
+    fn default_grace_periods_follow_from_the_agents_settings() {
         for (period, stop_timeout, killed, shut_down) in [
             (5_000, 0, [5_000, 3_000], [3_000, 3_000]),
             (30_000, 0, [30_000, 3_000], [28_000, 28_000]),
@@ -109,8 +109,8 @@ mod tests {
                 (Duration::from_millis(period), Duration::from_millis(stop_timeout));
             let settings = Settings { kill_grace, docker_stop_timeout, ..settings() };
             let kinds = [Kind::Docker, Kind::Process];
-            let graces = |of: fn(&Settings, Kind) -> Duration| {
-                kinds.map(|kind| u64::try_from(of(&settings, kind).as_millis()).unwrap())
+            let graces = |grace_of: fn(&Settings, Kind) -> Duration| {
+                kinds.map(|kind| u64::try_from(grace_of(&settings, kind).as_millis()).unwrap())
             };
             let found = (graces(Settings::kill_grace_of), graces(Settings::shutdown_grace_of));
             assert_eq!(found, (killed, shut_down), "{period} ms, {stop_timeout} ms");

@@ -70,7 +70,7 @@ pub struct Task {
     pub is_recovering: bool,
     /// Whether the machine has rebooted since the task was accepted. If so, the task must not be started again: the
     /// tail of the journal may be lost, including a record that the task has ended.
-    pub is_of_earlier_boot: bool,
+    pub is_from_earlier_boot: bool,
     /// Whether the engine may hold a container for the task.
     pub may_exist: bool,
     /// Why the launch failed; kept while the partly created container is being removed.
@@ -95,11 +95,11 @@ impl Task {
     pub fn failed_to_launch(&self) -> bool {
         use v1::task_status::Reason;
         let reason = self.statuses.last().and_then(|status| status.reason);
-        let is_of_launch = |reason| {
+        let is_launch_reason = |reason| {
             reason == Reason::ContainerLaunchFailed as i32
                 || reason == Reason::TaskKilledDuringLaunch as i32
         };
-        self.phase == Phase::Ended && reason.is_some_and(is_of_launch)
+        self.phase == Phase::Ended && reason.is_some_and(is_launch_reason)
     }
 
     /// Records an update as the latest one.
@@ -121,7 +121,7 @@ impl Task {
             | TaskState::Gone
             | TaskState::GoneByOperator => Phase::Ended,
         };
-        self.is_of_earlier_boot &= self.phase != Phase::Ended;
+        self.is_from_earlier_boot &= self.phase != Phase::Ended;
         let kept = v1::TaskStatus { data: None, ..status.clone() };
         match self.statuses.last_mut() {
             Some(last) if last.state == kept.state => *last = kept,

@@ -10,17 +10,17 @@ use bytes::Bytes;
 use wire::mesos::v1::TaskStatus;
 
 /// Delay before an unacknowledged update is resent for the first time.
-const FIRST_RESEND: Duration = Duration::from_secs(10);
+const FIRST_RESEND_DELAY: Duration = Duration::from_secs(10);
 
 /// Longest delay between two attempts to send the same update.
-const LAST_RESEND: Duration = Duration::from_secs(600);
+const MAX_RESEND_DELAY: Duration = Duration::from_secs(600);
 
 /// Updates that await acknowledgement.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct UpdateStream {
     pending: VecDeque<TaskStatus>,
     /// How many times the oldest update has been sent on the current connection to the master.
-    sendings: u32,
+    attempts: u32,
 }
 
 impl UpdateStream {
@@ -55,7 +55,7 @@ impl UpdateStream {
             .is_some_and(|head: &Bytes| head == uuid);
         if is_head {
             self.pending.pop_front();
-            self.sendings = 0;
+            self.attempts = 0;
         }
         is_head
     }
@@ -63,9 +63,9 @@ impl UpdateStream {
     /// Records that the head is being sent. Returns how long to wait for the acknowledgement, and the number of send
     /// attempts so far.
     pub(crate) fn sent(&mut self) -> (Duration, u32) {
-        let doublings = self.sendings.min(16);
-        self.sendings += 1;
-        (FIRST_RESEND.saturating_mul(1 << doublings).min(LAST_RESEND), self.sendings)
+        let doublings = self.attempts.min(16);
+        self.attempts += 1;
+        (FIRST_RESEND_DELAY.saturating_mul(1 << doublings).min(MAX_RESEND_DELAY), self.attempts)
     }
 
     /// Drops all updates, because nobody waits for them any more.
@@ -75,12 +75,12 @@ impl UpdateStream {
 
     /// Resets the resend back-off after reconnecting to a master.
     pub(crate) fn restart(&mut self) {
-        self.sendings = 0;
+        self.attempts = 0;
     }
 
-    /// Whether the update `uuid` is still the head and has been sent exactly `sending` times.
-    pub(crate) fn waits(&self, uuid: &[u8], sending: u32) -> bool {
-        self.sendings == sending
+    /// Whether the update `uuid` is still the head and has been sent exactly `attempt` times.
+    pub(crate) fn is_in_flight(&self, uuid: &[u8], attempt: u32) -> bool {
+        self.attempts == attempt
             && self.head().and_then(|head| head.uuid.as_ref()).is_some_and(|head| head == uuid)
     }
 }
@@ -105,23 +105,23 @@ mod tests {
     }
 
     #[test]
-    fn waits_double_from_ten_seconds_to_ten_minutes() {
+    fn the_resend_delay_doubles_from_ten_seconds_to_ten_minutes() {
         let mut stream = UpdateStream::default();
         stream.push(update(1));
         let waits: Vec<u64> = (0..9).map(|_| stream.sent().0.as_secs()).collect();
         assert_eq!(waits, [10, 20, 40, 80, 160, 320, 600, 600, 600]);
         stream.restart();
-        assert_eq!(stream.sent(), (FIRST_RESEND, 1));
+        assert_eq!(stream.sent(), (FIRST_RESEND_DELAY, 1));
     }
 
     #[test]
-    fn the_next_update_starts_with_the_first_wait() {
+    fn an_acknowledgement_resets_the_resend_delay() {
         let mut stream = UpdateStream::default();
         stream.push(update(1));
         stream.push(update(2));
         stream.sent();
         stream.sent();
         stream.acknowledge(&[1; 16]);
-        assert_eq!(stream.sent().0, FIRST_RESEND);
+        assert_eq!(stream.sent().0, FIRST_RESEND_DELAY);
     }
 }

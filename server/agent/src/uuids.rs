@@ -58,7 +58,7 @@ mod tests {
     }
 
     #[test]
-    fn equal_seeds_mint_equal_uuids() {
+    fn equal_seeds_generate_equal_uuids() {
         assert_eq!(Uuids::new([1, 2]).next(), Uuids::new([1, 2]).next());
         assert_ne!(Uuids::new([1, 2]).next(), Uuids::new([1, 3]).next());
     }

@@ -22,7 +22,8 @@ use crate::task::{Phase, StatusChange, Task, TaskKey};
 #[derive(Debug, Default)]
 pub(super) struct Checks {
     running: BTreeMap<(TaskKey, CheckKind), Check>,
-    asked: u64,
+    /// Number of probes started so far; also the sequence number of the latest one.
+    probes_started: u64,
 }
 
 /// The state of one check for one launch of a task.
@@ -30,10 +31,10 @@ pub(super) struct Checks {
 struct Check {
     container: ContainerId,
     plan: Arc<Plan>,
-    began: Instant,
+    started_at: Instant,
     count: HealthCount,
     /// Sequence number of the probe whose result is pending, if any.
-    asked: Option<u64>,
+    pending_probe: Option<u64>,
     /// When the next probe is due; `None` while one is outstanding.
     due: Option<Instant>,
 }
@@ -67,7 +68,7 @@ impl Agent {
             effects.push(Effect::ArmTimer { at, timer });
             let (plan, container) = (Arc::new(plan), container.clone());
             let (count, due) = (HealthCount::resumed(last_reported), Some(at));
-            let check = Check { container, plan, began: now, count, asked: None, due };
+            let check = Check { container, plan, started_at: now, count, pending_probe: None, due };
             self.checks.running.insert((key.clone(), kind), check);
         }
         effects
@@ -81,21 +82,21 @@ impl Agent {
         container: &ContainerId,
         kind: CheckKind,
     ) -> Vec<Effect> {
-        let at = (key.clone(), kind);
-        let Some(check) = self.checks.running.get_mut(&at) else { return Vec::new() };
+        let check_key = (key.clone(), kind);
+        let Some(check) = self.checks.running.get_mut(&check_key) else { return Vec::new() };
         // Timers cannot be cancelled, so ignore a stale timer, such as one from an earlier launch of the task.
         if check.container != *container || check.due.is_none_or(|due| now < due) {
             return Vec::new();
         }
         let task = self.tasks.get(key).filter(|task| is_checked(task, container));
         let Some(name) = task.map(|task| task.container_name.clone()) else {
-            self.checks.running.remove(&at);
+            self.checks.running.remove(&check_key);
             return Vec::new();
         };
-        self.checks.asked += 1;
-        let number = self.checks.asked;
+        self.checks.probes_started += 1;
+        let number = self.checks.probes_started;
         let (question, timeout) = (check.plan.question.clone(), check.plan.timeout);
-        (check.asked, check.due) = (Some(number), None);
+        (check.pending_probe, check.due) = (Some(number), None);
         let (task, container) = (key.clone(), container.clone());
         let probe = Probe { task, container, name, kind, number, question, timeout };
         vec![Effect::Probe(Box::new(probe))]
@@ -113,11 +114,11 @@ impl Agent {
         let Some(check) = self.checks.running.get_mut(&(key.clone(), kind)) else {
             return Vec::new();
         };
-        if check.asked != Some(number) {
+        if check.pending_probe != Some(number) {
             return Vec::new(); // The probe belongs to an earlier run.
         }
         let due = now + check.plan.interval;
-        (check.asked, check.due) = (None, Some(due));
+        (check.pending_probe, check.due) = (None, Some(due));
         let plan = Arc::clone(&check.plan);
         let container = check.container.clone();
         if self.tasks.get(key).is_none_or(|task| !is_checked(task, &container)) {
@@ -127,21 +128,26 @@ impl Agent {
         let timer = Timer::Check(key.clone(), container, kind);
         let mut effects = vec![Effect::ArmTimer { at: due, timer }];
         effects.extend(match kind {
-            CheckKind::Health => self.health_found(now, key, outcome),
-            CheckKind::Status => self.status_found(now, key, &plan, outcome),
+            CheckKind::Health => self.handle_health_outcome(now, key, outcome),
+            CheckKind::Status => self.handle_status_outcome(now, key, &plan, outcome),
         });
         effects
     }
 
-    fn health_found(&mut self, now: Instant, key: &TaskKey, outcome: &Outcome) -> Vec<Effect> {
+    fn handle_health_outcome(
+        &mut self,
+        now: Instant,
+        key: &TaskKey,
+        outcome: &Outcome,
+    ) -> Vec<Effect> {
         let Some(check) = self.checks.running.get_mut(&(key.clone(), CheckKind::Health)) else {
             return Vec::new();
         };
-        let passed = now.duration_since(check.began);
-        let (verdict, cause) = match outcome.judged() {
+        let elapsed = now.duration_since(check.started_at);
+        let (verdict, cause) = match outcome.health_result() {
             None => return Vec::new(),
             Some(Ok(())) => (check.count.success(), None),
-            Some(Err(cause)) => (check.count.failure(&check.plan, passed), Some(cause)),
+            Some(Err(cause)) => (check.count.failure(&check.plan, elapsed), Some(cause)),
         };
         let change = still_running(Reason::TaskHealthCheckStatusUpdated);
         match verdict {
@@ -163,7 +169,7 @@ impl Agent {
     }
 
     /// Sends a status update if the result of `TaskInfo.check` differs from the last reported result.
-    fn status_found(
+    fn handle_status_outcome(
         &mut self,
         now: Instant,
         key: &TaskKey,
@@ -219,6 +225,6 @@ fn last_reported_health(task: &Task) -> Option<bool> {
 }
 
 /// The most recent value of a field across the task's statuses.
-fn last_reported<T>(task: &Task, of: impl Fn(&v1::TaskStatus) -> Option<T>) -> Option<T> {
-    task.statuses.iter().rev().find_map(of)
+fn last_reported<T>(task: &Task, field: impl Fn(&v1::TaskStatus) -> Option<T>) -> Option<T> {
+    task.statuses.iter().rev().find_map(field)
 }

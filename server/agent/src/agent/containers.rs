@@ -27,7 +27,7 @@ impl Agent {
         container: &ContainerId,
         exit: &Exit,
     ) -> Vec<Effect> {
-        let Some(task) = self.run_mut(key, container) else {
+        let Some(task) = self.current_task_mut(key, container) else {
             return Vec::new();
         };
         if task.phase == Phase::Ended {
@@ -37,7 +37,7 @@ impl Agent {
         let name = task.container_name.clone();
         let is_auto_removed = is_auto_removed(&task.info);
         let has_secrets = task.info.has_secrets();
-        let change = ending(exit, task.kill.is_some(), &task.info);
+        let change = terminal_change(exit, task.kill.is_some(), &task.info);
         let change = if task.is_out_of_time { change.out_of_time() } else { change };
         let change = StatusChange { healthy: self.end_checks(key), ..change };
         let mut effects = self.update_status(now, key, change);
@@ -121,7 +121,7 @@ impl Agent {
                 let watch = Effect::Watch(watched(task));
                 let stop = if is_killed { self.stop_running(now, key) } else { Vec::new() };
                 let checks = self.begin_checks(now, key);
-                let deadline = self.await_deadline(now, key);
+                let deadline = self.arm_deadline(now, key);
                 [watch].into_iter().chain(stop).chain(checks).chain(deadline).collect()
             }
             // The previous agent process did not journal the start. Inspect the container to complete the launch.
@@ -132,13 +132,13 @@ impl Agent {
                 self.launch_failed(now, key, &container, LaunchFailure::Cancelled)
             }
             (Some(FoundState::Created) | None, Phase::Pulling | Phase::Starting)
-                if task.is_of_earlier_boot =>
+                if task.is_from_earlier_boot =>
             {
                 let failure = "The machine was rebooted before the container started".to_owned();
                 self.launch_failed(now, key, &container, LaunchFailure::Failed(failure))
             }
             (Some(FoundState::Created) | None, Phase::Pulling | Phase::Starting) => {
-                self.launch_anew(now, key)
+                self.relaunch(now, key)
             }
             (Some(FoundState::Created) | None, Phase::Running) => {
                 self.container_ended(now, key, &container, &Exit::Vanished)
@@ -146,20 +146,21 @@ impl Agent {
         }
     }
 
-    fn launch_anew(&mut self, now: Instant, key: &TaskKey) -> Vec<Effect> {
+    fn relaunch(&mut self, now: Instant, key: &TaskKey) -> Vec<Effect> {
         let Some(task) = self.tasks.get(key).map(Arc::clone) else {
             return Vec::new();
         };
         if task.info.has_secrets() {
-            let why = "The agent restarted before the task started, and it does not store secrets";
+            let message =
+                "The agent restarted before the task started, and it does not store secrets";
             return self.launch_failed(
                 now,
                 key,
                 &task.container,
-                LaunchFailure::Failed(why.to_owned()),
+                LaunchFailure::Failed(message.to_owned()),
             );
         }
-        match self.order_launch(&task, v1::TaskInfo::clone(&task.info)) {
+        match self.launch_effect(&task, v1::TaskInfo::clone(&task.info)) {
             Ok(launch) => vec![launch],
             Err(refusal) => self.update_status(now, key, refused(&refusal)),
         }
@@ -168,21 +169,21 @@ impl Agent {
     /// Stops running containers that have no live task, and schedules the removal of exited containers. Containers that
     /// were never started, leftovers of failed launches, and containers of tasks with `--rm` are removed immediately.
     fn tidy_up(&mut self, now: Instant, found: &BTreeMap<String, FoundState>) -> Vec<Effect> {
-        let held: BTreeMap<String, Arc<Task>> = self
+        let tasks_by_name: BTreeMap<String, Arc<Task>> = self
             .tasks
             .values()
             .map(|task| (task.container_name.clone(), Arc::clone(task)))
             .collect();
         let mut effects = Vec::new();
         for (name, state) in found {
-            let task = held.get(name);
+            let task = tasks_by_name.get(name);
             if task.is_some_and(|task| task.phase != Phase::Ended) {
                 continue;
             }
-            let was_made_only = task.is_none() && *state == FoundState::Created;
-            let is_wanted =
+            let was_never_started = task.is_none() && *state == FoundState::Created;
+            let should_keep =
                 |task: &Arc<Task>| !task.failed_to_launch() && !is_auto_removed(&task.info);
-            if was_made_only || task.is_some_and(|task| !is_wanted(task)) {
+            if was_never_started || task.is_some_and(|task| !should_keep(task)) {
                 effects.push(Effect::Remove(name.clone()));
                 continue;
             }
@@ -214,7 +215,7 @@ fn is_auto_removed(task: &v1::TaskInfo) -> bool {
 }
 
 /// Builds the terminal status update for a task whose container has ended.
-fn ending(exit: &Exit, is_killed: bool, info: &v1::TaskInfo) -> StatusChange {
+fn terminal_change(exit: &Exit, is_killed: bool, info: &v1::TaskInfo) -> StatusChange {
     match exit {
         // Compat: for Docker tasks, Mesos does not report a memory limit reason, only an ordinary exit with status 137.
         Exit::Exited { status, out_of_memory: true } if *status != 0 && !is_killed => {

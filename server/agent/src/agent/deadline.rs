@@ -15,12 +15,12 @@ use crate::task::{Phase, TaskKey};
 
 impl Agent {
     /// Arms the timer for a running task's time limit, if it has one.
-    pub(super) fn await_deadline(&self, now: Instant, key: &TaskKey) -> Option<Effect> {
+    pub(super) fn arm_deadline(&self, now: Instant, key: &TaskKey) -> Option<Effect> {
         let task = self.tasks.get(key).filter(|task| task.kill.is_none())?;
-        let most = task.max_completion_time()?;
-        let taken = task.started_at().map_or(Duration::ZERO, |at| self.passed_since(at));
+        let limit = task.max_completion_time()?;
+        let elapsed = task.started_at().map_or(Duration::ZERO, |at| self.elapsed_since(at));
         let timer = Timer::Deadline(key.clone(), task.container.clone());
-        Some(Effect::ArmTimer { at: now + most.saturating_sub(taken), timer })
+        Some(Effect::ArmTimer { at: now + limit.saturating_sub(elapsed), timer })
     }
 
     /// Kills a task that has reached its time limit, unless it is already being killed.
@@ -30,7 +30,7 @@ impl Agent {
         key: &TaskKey,
         container: &ContainerId,
     ) -> Vec<Effect> {
-        match self.run_mut(key, container) {
+        match self.current_task_mut(key, container) {
             Some(task) if task.phase == Phase::Running && task.kill.is_none() => {
                 task.is_out_of_time = true;
             }
@@ -45,7 +45,7 @@ impl Agent {
     }
 
     /// Time elapsed since `at`, which is in seconds since the Unix epoch; zero if `at` is in the future.
-    pub(super) fn passed_since(&self, at: f64) -> Duration {
+    pub(super) fn elapsed_since(&self, at: f64) -> Duration {
         Duration::try_from_secs_f64(self.wall.as_secs_f64() - at).unwrap_or_default()
     }
 }

@@ -18,13 +18,13 @@ use crate::record::Entry;
 use crate::task::{Phase, StatusChange, Task, TaskKey, grace};
 
 /// Pause before retrying when the engine failed to stop a container.
-const STOP_AGAIN: Duration = Duration::from_secs(5);
+const STOP_RETRY_DELAY: Duration = Duration::from_secs(5);
 
 impl Agent {
-    pub(super) fn kill_task(&mut self, now: Instant, order: &KillTask) -> Vec<Effect> {
+    pub(super) fn kill_task(&mut self, now: Instant, request: &KillTask) -> Vec<Effect> {
         let key = TaskKey {
-            framework: FrameworkId::new(order.framework_id.value.as_str()),
-            task: TaskId::new(order.task_id.value.as_str()),
+            framework: FrameworkId::new(request.framework_id.value.as_str()),
+            task: TaskId::new(request.task_id.value.as_str()),
         };
         let Some(task) = self.tasks.get(&key) else {
             let text = "The agent does not know this task";
@@ -40,8 +40,8 @@ impl Agent {
         if task.phase == Phase::Ended {
             return self.send_head(now, &key);
         }
-        let asked = order.kill_policy.as_ref().and_then(grace);
-        let grace = asked.unwrap_or_else(|| self.kill_grace(task));
+        let requested = request.kill_policy.as_ref().and_then(grace);
+        let grace = requested.unwrap_or_else(|| self.kill_grace(task));
         self.end_task(now, &key, grace)
     }
 
@@ -75,7 +75,7 @@ impl Agent {
         let Some(task) = self.task_mut(key) else {
             return Vec::new();
         };
-        if task.phase == Phase::Ended || task.kill.is_some_and(|before| before <= grace) {
+        if task.phase == Phase::Ended || task.kill.is_some_and(|current| current <= grace) {
             return Vec::new();
         }
         task.kill = Some(grace);
@@ -111,9 +111,9 @@ impl Agent {
             grace,
         };
         // Compat: no TASK_KILLING when the time limit is reached, because nobody requested that kill.
-        let is_told = task.state == TaskState::Killing || task.is_out_of_time;
+        let skips_update = task.state == TaskState::Killing || task.is_out_of_time;
         let mut effects = Vec::new();
-        if !is_told && self.has_capability(&key.framework, Capability::TaskKillingState) {
+        if !skips_update && self.has_capability(&key.framework, Capability::TaskKillingState) {
             effects.extend(self.update_status(
                 now,
                 key,
@@ -131,11 +131,11 @@ impl Agent {
         container: &ContainerId,
         message: &str,
     ) -> Vec<Effect> {
-        match self.run_mut(key, container) {
+        match self.current_task_mut(key, container) {
             Some(task) if task.phase != Phase::Ended => {
                 tracing::warn!(task.id = %key.task, "could not stop task {key}, will retry: {message}");
                 let timer = Timer::StopAgain(key.clone(), container.clone());
-                vec![Effect::ArmTimer { at: now + STOP_AGAIN, timer }]
+                vec![Effect::ArmTimer { at: now + STOP_RETRY_DELAY, timer }]
             }
             Some(_) | None => Vec::new(),
         }
@@ -147,7 +147,7 @@ impl Agent {
         key: &TaskKey,
         container: &ContainerId,
     ) -> Vec<Effect> {
-        match self.run_mut(key, container) {
+        match self.current_task_mut(key, container) {
             Some(task) if task.phase == Phase::Running => self.stop_running(now, key),
             Some(_) | None => Vec::new(),
         }
@@ -169,16 +169,16 @@ impl Agent {
 
     /// Marks the framework as shut down and drops the pending updates of its tasks.
     pub(super) fn forget_updates(&mut self, framework: &FrameworkId) {
-        if !self.over.contains(framework) {
-            self.over.push(framework.clone());
+        if !self.ended_frameworks.contains(framework) {
+            self.ended_frameworks.push(framework.clone());
         }
-        let told: Vec<TaskKey> = self
+        let with_updates: Vec<TaskKey> = self
             .tasks
             .iter()
             .filter(|(key, task)| key.framework == *framework && !task.updates.is_empty())
             .map(|(key, _)| key.clone())
             .collect();
-        for key in told {
+        for key in with_updates {
             let is_complete = self.task_mut(&key).is_some_and(|task| {
                 task.updates.clear();
                 task.is_complete()
@@ -191,7 +191,7 @@ impl Agent {
 
     /// Kills all tasks and then exits the agent.
     pub(super) fn leave(&mut self, now: Instant, message: &str) -> Vec<Effect> {
-        self.leaving.get_or_insert_with(|| message.to_owned());
+        self.shutdown_reason.get_or_insert_with(|| message.to_owned());
         let mut effects = self.shut_down(now, |_| true);
         effects.extend(self.exit_if_empty());
         effects
@@ -199,7 +199,7 @@ impl Agent {
 
     /// During shutdown, exits the agent once its last container has ended.
     pub(super) fn exit_if_empty(&mut self) -> Vec<Effect> {
-        match &self.leaving {
+        match &self.shutdown_reason {
             Some(message) if self.tasks.values().all(|task| task.phase == Phase::Ended) => {
                 vec![Self::journal(Entry::Left), Effect::Exit(message.clone())]
             }
@@ -258,9 +258,9 @@ impl Agent {
     }
 
     fn removal(&self, now: Instant, name: String, ended: Option<f64>) -> Effect {
-        let passed = ended.map_or(Duration::ZERO, |ended| self.passed_since(ended));
+        let elapsed = ended.map_or(Duration::ZERO, |ended| self.elapsed_since(ended));
         Effect::ArmTimer {
-            at: now + self.settings.remove_delay.saturating_sub(passed),
+            at: now + self.settings.remove_delay.saturating_sub(elapsed),
             timer: Timer::RemoveContainer(name),
         }
     }

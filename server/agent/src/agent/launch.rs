@@ -22,18 +22,19 @@ use crate::task::{Phase, StatusChange, Task, TaskKey};
 use crate::update_stream::UpdateStream;
 
 impl Agent {
-    pub(super) fn run_task(&mut self, now: Instant, order: RunTask) -> Vec<Effect> {
+    pub(super) fn run_task(&mut self, now: Instant, request: RunTask) -> Vec<Effect> {
         let Some(agent) = self.id.clone() else {
-            return Vec::new(); // Only a registered agent receives orders.
+            return Vec::new(); // Only a registered agent receives launch requests.
         };
-        let framework = order.framework.id.as_ref().map(|id| id.value.as_str()).unwrap_or_default();
+        let framework =
+            request.framework.id.as_ref().map(|id| id.value.as_str()).unwrap_or_default();
         let (framework, task) =
-            match (FrameworkId::parse(framework), TaskId::parse(&order.task.task_id.value)) {
+            match (FrameworkId::parse(framework), TaskId::parse(&request.task.task_id.value)) {
                 (Ok(framework), Ok(task)) => (framework, task),
                 (Err(invalid), _) | (_, Err(invalid)) => {
                     let key = TaskKey {
                         framework: framework.into(),
-                        task: order.task.task_id.value.as_str().into(),
+                        task: request.task.task_id.value.as_str().into(),
                     };
                     let change = StatusChange::from_agent(
                         TaskState::Error,
@@ -45,11 +46,11 @@ impl Agent {
             };
         let key = TaskKey { framework, task };
         if let Some(known) = self.tasks.get(&key)
-            && (!known.is_complete() || known.launch_id == order.launch_id)
+            && (!known.is_complete() || known.launch_id == request.launch_id)
         {
             return self.repeat_status(now, &key);
         }
-        if self.leaving.is_some() {
+        if self.shutdown_reason.is_some() {
             let change = StatusChange::from_agent(
                 TaskState::Dropped,
                 Reason::AgentRestarted,
@@ -68,34 +69,41 @@ impl Agent {
                 StatusChange::from_agent(TaskState::Failed, Reason::ContainerLaunchFailed, text);
             return self.update_unknown_task(&key, change);
         }
-        self.take(now, &agent, key, order)
+        self.accept_task(now, &agent, key, request)
     }
 
-    fn take(&mut self, now: Instant, agent: &AgentId, key: TaskKey, order: RunTask) -> Vec<Effect> {
+    fn accept_task(
+        &mut self,
+        now: Instant,
+        agent: &AgentId,
+        key: TaskKey,
+        request: RunTask,
+    ) -> Vec<Effect> {
         let mut effects = Vec::new();
         // Compat: a newly elected master does not know that a framework was shut down, so that framework may launch
         // tasks again.
-        let is_back = self.over.contains(&key.framework);
-        self.over.retain(|over| *over != key.framework);
+        let was_shut_down = self.ended_frameworks.contains(&key.framework);
+        self.ended_frameworks.retain(|ended| *ended != key.framework);
         let is_known =
-            self.frameworks.get(&key.framework).is_some_and(|known| **known == order.framework);
-        if is_back || !is_known {
-            effects.push(Self::journal(Entry::framework(&order.framework)));
-            self.frameworks.insert(key.framework.clone(), Arc::new(order.framework));
+            self.frameworks.get(&key.framework).is_some_and(|known| **known == request.framework);
+        if was_shut_down || !is_known {
+            effects.push(Self::journal(Entry::framework(&request.framework)));
+            self.frameworks.insert(key.framework.clone(), Arc::new(request.framework));
         }
         if let Some(ended) = self.completed.get_mut(&key.framework) {
             ended.retain(|task| *task != key.task);
         }
         let container = ContainerId::new(self.uuids.next_text());
-        let kept = order.task.without_secret_values();
+        let stored_info = request.task.without_secret_values();
         effects.push(Self::journal(Entry::Taken {
             framework: key.framework.clone(),
-            launch_id: order.launch_id.clone(),
-            info: Proto::of(&kept),
+            launch_id: request.launch_id.clone(),
+            info: Proto::of(&stored_info),
             container: container.clone(),
         }));
-        let task = self.new_task(agent, key.clone(), order.launch_id, Arc::new(kept), container);
-        let launch = self.order_launch(&task, order.task);
+        let task =
+            self.new_task(agent, key.clone(), request.launch_id, Arc::new(stored_info), container);
+        let launch = self.launch_effect(&task, request.task);
         self.tasks.insert(key.clone(), Arc::new(task));
         match launch {
             Ok(launch) => effects.push(launch),
@@ -112,7 +120,7 @@ impl Agent {
         info: Arc<TaskInfo>,
         container: ContainerId,
     ) -> Task {
-        let kind = if process_task::is_one(&info) { Kind::Process } else { Kind::Docker };
+        let kind = if process_task::is_command(&info) { Kind::Process } else { Kind::Docker };
         let container_name = format!("{}{agent}.{container}", kind.prefix());
         let sandbox = format!(
             "{}/slaves/{agent}/frameworks/{}/executors/{}/runs/{container}",
@@ -132,7 +140,7 @@ impl Agent {
             kill: None,
             is_out_of_time: false,
             is_recovering: false,
-            is_of_earlier_boot: false,
+            is_from_earlier_boot: false,
             may_exist: false,
             launch_failure: None,
         }
@@ -140,13 +148,13 @@ impl Agent {
 
     /// Returns the effect that launches a task's container from scratch. `info` includes the secret values, which
     /// `task` does not store.
-    pub(super) fn order_launch(&self, task: &Task, mut info: TaskInfo) -> Result<Effect, Refusal> {
+    pub(super) fn launch_effect(&self, task: &Task, mut info: TaskInfo) -> Result<Effect, Refusal> {
         check::validate(&task.info).map_err(Refusal::Unsupported)?;
         let folder =
             format!("{}/{}/{}", self.settings.work_dir, secrets::FOLDER, task.container_name);
         let secret_files = secrets::take_files(&mut info, &folder)?;
         if task.kind() == Kind::Process {
-            return self.order_process(task, &info, secret_files);
+            return self.process_launch_effect(task, &info, secret_files);
         }
         if !self.settings.runs_docker {
             let text = "the task has a DOCKER container, and this agent was started without the docker \
@@ -173,14 +181,14 @@ impl Agent {
         Ok(Effect::Launch(Box::new(Launch {
             task: task.key.clone(),
             container: task.container.clone(),
-            fetch: fetched(task)?,
+            fetch: fetch_items(task)?,
             secret_files,
             spec,
         })))
     }
 
     /// Returns the effect that launches a task without a container image.
-    fn order_process(
+    fn process_launch_effect(
         &self,
         task: &Task,
         info: &TaskInfo,
@@ -203,7 +211,7 @@ impl Agent {
         Ok(Effect::LaunchProcess(Box::new(Launch {
             task: task.key.clone(),
             container: task.container.clone(),
-            fetch: fetched(task)?,
+            fetch: fetch_items(task)?,
             secret_files,
             spec,
         })))
@@ -240,7 +248,7 @@ impl Agent {
         container: &ContainerId,
         text: String,
     ) -> Vec<Effect> {
-        match self.run_mut(key, container) {
+        match self.current_task_mut(key, container) {
             Some(task)
                 if task.phase == Phase::Pulling
                     && task.kill.is_none()
@@ -263,7 +271,7 @@ impl Agent {
         key: &TaskKey,
         container: &ContainerId,
     ) -> Vec<Effect> {
-        match self.run_mut(key, container) {
+        match self.current_task_mut(key, container) {
             Some(task) if task.phase == Phase::Pulling => {
                 task.phase = Phase::Starting;
                 // From now on the container may exist in the engine, even if the launch is being cancelled.
@@ -288,7 +296,7 @@ impl Agent {
         container: &ContainerId,
         inspection: Inspection,
     ) -> Vec<Effect> {
-        let Some(task) = self.run_mut(key, container) else {
+        let Some(task) = self.current_task_mut(key, container) else {
             return Vec::new();
         };
         if task.phase == Phase::Ended {
@@ -309,7 +317,7 @@ impl Agent {
             };
             effects.extend(self.update_status(now, key, change));
             effects.extend(self.begin_checks(now, key));
-            effects.extend(self.await_deadline(now, key));
+            effects.extend(self.arm_deadline(now, key));
         }
         effects
     }
@@ -321,7 +329,7 @@ impl Agent {
         container: &ContainerId,
         failure: LaunchFailure,
     ) -> Vec<Effect> {
-        let Some(task) = self.run_mut(key, container) else {
+        let Some(task) = self.current_task_mut(key, container) else {
             return Vec::new();
         };
         if task.phase == Phase::Ended {
@@ -379,8 +387,10 @@ impl Agent {
         key: &TaskKey,
         container: &ContainerId,
     ) -> Vec<Effect> {
-        match self.run_mut(key, container).and_then(|task| task.launch_failure.take()) {
-            Some(why) => self.launch_failed(now, key, container, LaunchFailure::NoAnswer(why)),
+        match self.current_task_mut(key, container).and_then(|task| task.launch_failure.take()) {
+            Some(message) => {
+                self.launch_failed(now, key, container, LaunchFailure::NoAnswer(message))
+            }
             None => Vec::new(),
         }
     }
@@ -393,7 +403,7 @@ impl Agent {
         key: &TaskKey,
         container: &ContainerId,
     ) -> Vec<Effect> {
-        let Some(task) = self.run_mut(key, container) else {
+        let Some(task) = self.current_task_mut(key, container) else {
             return Vec::new();
         };
         task.may_exist = false;
@@ -404,9 +414,9 @@ impl Agent {
 }
 
 /// The files to fetch into the sandbox before the task starts.
-fn fetched(task: &Task) -> Result<Vec<FetchItem>, Refusal> {
-    let fetched = FetchItem::all_of(task.info.command.as_ref());
-    fetched.map_err(|invalid| Refusal::Unsupported(invalid.to_string()))
+fn fetch_items(task: &Task) -> Result<Vec<FetchItem>, Refusal> {
+    let items = FetchItem::all_of(task.info.command.as_ref());
+    items.map_err(|invalid| Refusal::Unsupported(invalid.to_string()))
 }
 
 pub(super) fn watched(task: &Task) -> Watched {

@@ -41,9 +41,11 @@ pub(crate) enum Link {
     Admitted {
         connection: ConnectionId,
         epoch: Epoch,
+        /// The master's number for this link, which every frame carries.
         number: u64,
-        patience: Duration,
-        heard: Instant,
+        /// How long the master may stay silent before the agent closes the link.
+        timeout: Duration,
+        last_frame_at: Instant,
     },
 }
 
@@ -66,12 +68,12 @@ impl Agent {
     /// Registers on a new connection. After an agent restart, first waits for the engine to list the existing
     /// containers; otherwise tasks that ended while the agent was down would be reported as running.
     pub(super) fn link_opened(&mut self, now: Instant, connection: ConnectionId) -> Vec<Effect> {
-        let overdue = *self.recovery.overdue.get_or_insert(now + RECOVERY_TIMEOUT);
-        if self.id.is_none() || self.is_recovered() || now >= overdue {
+        let deadline = *self.recovery.deadline.get_or_insert(now + RECOVERY_TIMEOUT);
+        if self.id.is_none() || self.is_recovered() || now >= deadline {
             return self.register(now, connection);
         }
         self.link = Link::Held(connection);
-        vec![Effect::ArmTimer { at: overdue, timer: Timer::AwaitRecovery(connection) }]
+        vec![Effect::ArmTimer { at: deadline, timer: Timer::AwaitRecovery(connection) }]
     }
 
     pub(super) fn register_if_recovered(&mut self, now: Instant) -> Vec<Effect> {
@@ -81,15 +83,19 @@ impl Agent {
         }
     }
 
-    pub(super) fn recovery_overdue(&mut self, now: Instant, timed: ConnectionId) -> Vec<Effect> {
-        if self.link != Link::Held(timed) {
+    pub(super) fn recovery_overdue(
+        &mut self,
+        now: Instant,
+        timer_connection: ConnectionId,
+    ) -> Vec<Effect> {
+        if self.link != Link::Held(timer_connection) {
             return Vec::new();
         }
         tracing::warn!(
             "the container engine has not reported all containers within {} s; registering with the last known task states",
             RECOVERY_TIMEOUT.as_secs()
         );
-        self.register(now, timed)
+        self.register(now, timer_connection)
     }
 
     fn register(&mut self, now: Instant, connection: ConnectionId) -> Vec<Effect> {
@@ -113,11 +119,11 @@ impl Agent {
             }),
         };
         let tasks = u32::try_from(self.tasks.len()).unwrap_or(u32::MAX);
-        let patience = ADMISSION_TIMEOUT + ADMISSION_TIME_PER_TASK.saturating_mul(tasks);
+        let timeout = ADMISSION_TIMEOUT + ADMISSION_TIME_PER_TASK.saturating_mul(tasks);
         let frame = AgentFrame { epoch: self.epoch.0, link: 0, body: Some(body) };
         vec![
             Effect::Send(connection, Box::new(frame)),
-            Effect::ArmTimer { at: now + patience, timer: Timer::AwaitAdmission(connection) },
+            Effect::ArmTimer { at: now + timeout, timer: Timer::AwaitAdmission(connection) },
         ]
     }
 
@@ -147,10 +153,10 @@ impl Agent {
                     );
                     return self.close(connection, reason, None);
                 }
-                if let Link::Admitted { heard, .. } = &mut self.link {
-                    *heard = now;
+                if let Link::Admitted { last_frame_at, .. } = &mut self.link {
+                    *last_frame_at = now;
                 }
-                self.order_arrived(now, frame.body)
+                self.handle_request(now, frame.body)
             }
             // The frame arrived before the agent registered, or on a link that has been replaced.
             Link::Held(_) | Link::Opened(_) | Link::Admitted { .. } => Vec::new(),
@@ -165,22 +171,26 @@ impl Agent {
         Vec::new()
     }
 
-    pub(super) fn ping_overdue(&mut self, now: Instant, timed: ConnectionId) -> Vec<Effect> {
-        let Link::Admitted { connection, patience, heard, .. } = self.link else {
+    pub(super) fn ping_overdue(
+        &mut self,
+        now: Instant,
+        timer_connection: ConnectionId,
+    ) -> Vec<Effect> {
+        let Link::Admitted { connection, timeout, last_frame_at, .. } = self.link else {
             return Vec::new();
         };
-        if connection != timed {
+        if connection != timer_connection {
             return Vec::new();
         }
-        let silence = now.duration_since(heard);
-        if silence >= patience {
+        let silence = now.duration_since(last_frame_at);
+        if silence >= timeout {
             return self.close(
                 connection,
                 format!("the master was silent for {} s", silence.as_secs()),
                 None,
             );
         }
-        vec![Effect::ArmTimer { at: heard + patience, timer: Timer::AwaitPing(connection) }]
+        vec![Effect::ArmTimer { at: last_frame_at + timeout, timer: Timer::AwaitPing(connection) }]
     }
 
     /// Sends a frame to the master, or drops it if the agent is not registered. Dropping is safe, because the agent
@@ -238,8 +248,8 @@ impl Agent {
         }
         match frame.body {
             Some(master_frame::Body::Refused(refused)) => self.refused(now, connection, refused),
-            Some(master_frame::Body::Registered(answer)) => {
-                let id = AgentId::new(answer.agent_id.value);
+            Some(master_frame::Body::Registered(response)) => {
+                let id = AgentId::new(response.agent_id.value);
                 if self.id.is_some() {
                     return self.close(
                         connection,
@@ -249,20 +259,20 @@ impl Agent {
                 }
                 let mut effects = vec![Self::journal(Entry::Admitted { agent: id.clone() })];
                 self.id = Some(id);
-                self.note_master(answer.master);
-                effects.extend(self.admitted(now, connection, epoch, frame.link, answer.terms));
+                self.note_master(response.master);
+                effects.extend(self.admitted(now, connection, epoch, frame.link, response.terms));
                 effects
             }
-            Some(master_frame::Body::Reregistered(answer)) => {
-                if self.id.as_ref().is_none_or(|id| id.as_str() != answer.agent_id.value) {
+            Some(master_frame::Body::Reregistered(response)) => {
+                if self.id.as_ref().is_none_or(|id| id.as_str() != response.agent_id.value) {
                     let reason = format!(
                         "the master re-registered this agent under the wrong id `{}`",
-                        answer.agent_id.value
+                        response.agent_id.value
                     );
                     return self.close(connection, reason, None);
                 }
-                self.note_master(answer.master);
-                self.admitted(now, connection, epoch, frame.link, answer.terms)
+                self.note_master(response.master);
+                self.admitted(now, connection, epoch, frame.link, response.terms)
             }
             Some(_) | None => self.close(
                 connection,
@@ -286,9 +296,9 @@ impl Agent {
         number: u64,
         terms: Terms,
     ) -> Vec<Effect> {
-        let patience =
+        let timeout =
             Duration::from_millis(terms.ping_timeout_ms).saturating_mul(terms.max_pings.max(1));
-        self.link = Link::Admitted { connection, epoch, number, patience, heard: now };
+        self.link = Link::Admitted { connection, epoch, number, timeout, last_frame_at: now };
         self.drain = wire::link::UpdateDrain::default(); // The master resends any active drain.
         if let Some(id) = &self.id {
             tracing::info!(agent.id = %id, "agent `{id}` registered with the leading master (leadership epoch {})", epoch.0);
@@ -298,7 +308,7 @@ impl Agent {
             self.epoch = epoch;
             effects.push(Self::journal(Entry::Follows { epoch }));
         }
-        effects.push(Effect::ArmTimer { at: now + patience, timer: Timer::AwaitPing(connection) });
+        effects.push(Effect::ArmTimer { at: now + timeout, timer: Timer::AwaitPing(connection) });
         effects.extend(self.send_all_heads(now));
         effects
     }
@@ -324,26 +334,24 @@ impl Agent {
         effects
     }
 
-    fn order_arrived(&mut self, now: Instant, body: Option<master_frame::Body>) -> Vec<Effect> {
+    fn handle_request(&mut self, now: Instant, body: Option<master_frame::Body>) -> Vec<Effect> {
         match body {
             Some(master_frame::Body::Ping(ping)) => self
                 .send(agent_frame::Body::Pong(Pong { sequence: ping.sequence }))
                 .into_iter()
                 .collect(),
-            Some(master_frame::Body::RunTask(order)) => self.run_task(now, *order),
-            Some(master_frame::Body::KillTask(order)) => self.kill_task(now, &order),
-            Some(master_frame::Body::AcknowledgeUpdate(seen)) => {
-                self.acknowledge_update(now, &seen)
-            }
+            Some(master_frame::Body::RunTask(request)) => self.run_task(now, *request),
+            Some(master_frame::Body::KillTask(request)) => self.kill_task(now, &request),
+            Some(master_frame::Body::AcknowledgeUpdate(ack)) => self.acknowledge_update(now, &ack),
             Some(master_frame::Body::UpdateFramework(update)) => {
                 self.update_framework(update.framework)
             }
-            Some(master_frame::Body::ShutdownFramework(over)) => {
-                self.shut_down_framework(now, &over.framework_id.value.into())
+            Some(master_frame::Body::ShutdownFramework(request)) => {
+                self.shut_down_framework(now, &request.framework_id.value.into())
             }
             Some(master_frame::Body::UpdateDrain(update)) => self.update_drain(now, update),
-            Some(master_frame::Body::Shutdown(order)) => {
-                self.leave(now, order.message.as_deref().unwrap_or("shut down by the master"))
+            Some(master_frame::Body::Shutdown(request)) => {
+                self.leave(now, request.message.as_deref().unwrap_or("shut down by the master"))
             }
             Some(
                 master_frame::Body::Registered(_)

@@ -23,7 +23,7 @@ pub(super) struct Recovery {
     pub(super) listed: BTreeSet<Kind>,
     /// Deadline after which the agent registers without waiting for the engine. Set when the first connection to a
     /// master opens.
-    pub(super) overdue: Option<Instant>,
+    pub(super) deadline: Option<Instant>,
 }
 
 impl Agent {
@@ -44,16 +44,16 @@ impl Agent {
             id: None,
             boot: None,
             link: Link::Down,
-            recovery: Recovery { listed: BTreeSet::new(), overdue: None },
+            recovery: Recovery { listed: BTreeSet::new(), deadline: None },
             epoch: Epoch::default(),
             master: None,
             frameworks: OrdMap::new(),
             tasks: OrdMap::new(),
             completed: BTreeMap::new(),
-            over: Vec::new(),
+            ended_frameworks: Vec::new(),
             checks: Default::default(),
             removals: BTreeSet::new(),
-            leaving: None,
+            shutdown_reason: None,
             drain: wire::link::UpdateDrain::default(),
             is_disk_full: false,
             ended: BTreeMap::new(),
@@ -115,19 +115,19 @@ impl Agent {
             entries.push(Entry::Follows { epoch: self.epoch });
         }
         entries.extend(self.frameworks.values().map(|info| Entry::framework(info)));
-        let of_earlier_boots = self.tasks.values().filter(|task| task.is_of_earlier_boot);
-        entries.extend(of_earlier_boots.flat_map(|task| checkpoint_of(task)));
+        let from_earlier_boots = self.tasks.values().filter(|task| task.is_from_earlier_boot);
+        entries.extend(from_earlier_boots.flat_map(|task| checkpoint_of(task)));
         entries.extend(self.boot_record().map(|Record::V1(booted)| booted));
         let ended = self.completed.iter().flat_map(|(framework, tasks)| {
             tasks.iter().map(|task| TaskKey { framework: framework.clone(), task: task.clone() })
         });
         let ended = ended.filter_map(|key| self.tasks.get(&key));
         let live = self.tasks.values().filter(|task| !task.is_complete());
-        for task in ended.chain(live).filter(|task| !task.is_of_earlier_boot) {
+        for task in ended.chain(live).filter(|task| !task.is_from_earlier_boot) {
             entries.extend(checkpoint_of(task));
         }
         entries.extend(
-            self.over
+            self.ended_frameworks
                 .iter()
                 .map(|framework| Entry::FrameworkEnded { framework: framework.clone() }),
         );
@@ -139,7 +139,7 @@ impl Agent {
         self.frameworks.clear();
         self.tasks.clear();
         self.completed.clear();
-        self.over.clear();
+        self.ended_frameworks.clear();
     }
 
     fn replay(&mut self, entry: Entry) -> Result<(), UnreadableRecord> {
@@ -151,7 +151,7 @@ impl Agent {
                 let id = info.id.as_ref().map(|id| FrameworkId::new(id.value.as_str()));
                 if let Some(id) = id {
                     // A framework record after a shutdown record means that the framework is active again.
-                    self.over.retain(|over| *over != id);
+                    self.ended_frameworks.retain(|ended| *ended != id);
                     self.frameworks.insert(id, Arc::new(info));
                 }
             }
@@ -184,10 +184,10 @@ impl Agent {
 
     /// Replays an update. Updates of a framework that has been shut down need no acknowledgement.
     fn replay_updated(&mut self, key: &TaskKey, status: v1::TaskStatus) {
-        let is_over = self.over.contains(&key.framework);
+        let is_shut_down = self.ended_frameworks.contains(&key.framework);
         let Some(task) = self.task_mut(key) else { return };
         task.record(&status);
-        if !is_over {
+        if !is_shut_down {
             task.updates.push(status);
         } else if task.is_complete() {
             self.complete(key);
@@ -203,7 +203,7 @@ impl Agent {
         self.boot = Some(boot);
         for key in self.tasks.keys().cloned().collect::<Vec<_>>() {
             if let Some(task) = self.task_mut(&key).filter(|task| task.phase != Phase::Ended) {
-                task.is_of_earlier_boot = true;
+                task.is_from_earlier_boot = true;
             }
         }
     }

@@ -38,7 +38,7 @@ impl Agent {
             if change.addresses.is_empty() { task.addresses() } else { change.addresses };
         let change = self.repeat_checks(key, StatusChange { addresses, ..change });
         let new_state = change.state;
-        let is_over = self.over.contains(&key.framework);
+        let is_shut_down = self.ended_frameworks.contains(&key.framework);
         let status = self.status(key, Some(container), change);
         let journal = Self::journal(Entry::updated(key, &status));
         if new_state.is_terminal() {
@@ -52,7 +52,7 @@ impl Agent {
         };
         task.record(&status);
         tracing::info!(task.id = %key.task, "task `{}` is {new_state}", key.task);
-        if is_over {
+        if is_shut_down {
             let is_complete = task.is_complete();
             if is_complete {
                 self.complete(key);
@@ -113,23 +113,23 @@ impl Agent {
     pub(super) fn acknowledge_update(
         &mut self,
         now: Instant,
-        seen: &AcknowledgeUpdate,
+        ack: &AcknowledgeUpdate,
     ) -> Vec<Effect> {
         let key = TaskKey {
-            framework: FrameworkId::new(seen.framework_id.value.as_str()),
-            task: seen.task_id.value.as_str().into(),
+            framework: FrameworkId::new(ack.framework_id.value.as_str()),
+            task: ack.task_id.value.as_str().into(),
         };
         let Some(task) = self.task_mut(&key) else {
             return Vec::new();
         };
-        if !task.updates.acknowledge(&seen.uuid) {
-            return Vec::new(); // The update was sent twice, or by another agent.
+        if !task.updates.acknowledge(&ack.uuid) {
+            return Vec::new(); // A duplicate acknowledgement, or one for an unknown update.
         }
         let is_complete = task.is_complete();
         let mut effects = vec![Self::journal(Entry::Acknowledged {
             framework: key.framework.clone(),
             task: key.task.clone(),
-            uuid: seen.uuid.to_vec(),
+            uuid: ack.uuid.to_vec(),
         })];
         if is_complete {
             self.complete(&key);
@@ -144,10 +144,11 @@ impl Agent {
         now: Instant,
         key: &TaskKey,
         uuid: &[u8],
-        sending: u32,
+        attempt: u32,
     ) -> Vec<Effect> {
-        let waits = self.tasks.get(key).is_some_and(|task| task.updates.waits(uuid, sending));
-        if waits { self.send_head(now, key) } else { Vec::new() }
+        let is_pending =
+            self.tasks.get(key).is_some_and(|task| task.updates.is_in_flight(uuid, attempt));
+        if is_pending { self.send_head(now, key) } else { Vec::new() }
     }
 
     /// Sends the oldest pending update of a task if the agent is registered.
@@ -163,13 +164,13 @@ impl Agent {
             return Vec::new();
         };
         let uuid = head.uuid.as_ref().map(|uuid| uuid.to_vec()).unwrap_or_default();
-        let (wait, sending) = task.updates.sent();
+        let (wait, attempt) = task.updates.sent();
         let body = UpdateStatus { framework_id: framework_id(key), status: head, latest_state };
         self.send(agent_frame::Body::UpdateStatus(body))
             .into_iter()
             .chain([Effect::ArmTimer {
                 at: now + wait,
-                timer: Timer::ResendUpdate(key.clone(), uuid, sending),
+                timer: Timer::ResendUpdate(key.clone(), uuid, attempt),
             }])
             .collect()
     }
@@ -203,7 +204,7 @@ impl Agent {
         for task in forgotten {
             self.tasks.remove(&TaskKey { framework: key.framework.clone(), task });
         }
-        if self.over.contains(&key.framework) {
+        if self.ended_frameworks.contains(&key.framework) {
             self.forget_frameworks();
         }
     }
@@ -216,10 +217,10 @@ impl Agent {
             .filter(|task| !task.is_complete())
             .map(|task| task.key.framework.clone())
             .collect();
-        let idle = self.over.iter().filter(|framework| !busy.contains(*framework));
+        let idle = self.ended_frameworks.iter().filter(|framework| !busy.contains(*framework));
         let idle: Vec<FrameworkId> = idle.cloned().collect();
         for framework in idle.iter().take(idle.len().saturating_sub(MAX_COMPLETED_FRAMEWORKS)) {
-            self.over.retain(|over| over != framework);
+            self.ended_frameworks.retain(|ended| ended != framework);
             self.frameworks.remove(framework);
             for task in self.completed.remove(framework).unwrap_or_default() {
                 self.tasks.remove(&TaskKey { framework: framework.clone(), task });
@@ -233,7 +234,7 @@ impl Agent {
         };
         match self.frameworks.get(&id) {
             Some(known) if **known != info => {
-                self.over.retain(|over| *over != id);
+                self.ended_frameworks.retain(|ended| *ended != id);
                 let journal = Self::journal(Entry::framework(&info));
                 self.frameworks.insert(id, Arc::new(info));
                 vec![journal]

@@ -4,22 +4,22 @@ use proptest::prelude::*;
 
 use super::*;
 
-fn plan(grace: u64, most_failures: u32) -> Plan {
+fn plan(grace: u64, max_failures: u32) -> Plan {
     Plan {
         question: Question::Tcp { port: 80, is_v6: false },
         delay: Duration::ZERO,
         interval: Duration::from_secs(1),
         timeout: None,
         grace: Duration::from_secs(grace),
-        most_failures,
+        max_failures,
     }
 }
 
 /// Feeds results `(second, good)` and returns the verdicts: `.` nothing to report, `h` healthy, `u` unhealthy, `k`
 /// unhealthy and the task is killed.
-fn fate(plan: &Plan, told: Option<bool>, results: &[(u64, bool)]) -> String {
-    let mut count = HealthCount::resumed(told);
-    let fate = results.iter().map(|(second, good)| {
+fn verdicts(plan: &Plan, last_reported: Option<bool>, results: &[(u64, bool)]) -> String {
+    let mut count = HealthCount::resumed(last_reported);
+    let verdicts = results.iter().map(|(second, good)| {
         let verdict =
             if *good { count.success() } else { count.failure(plan, Duration::from_secs(*second)) };
         match verdict {
@@ -29,13 +29,13 @@ fn fate(plan: &Plan, told: Option<bool>, results: &[(u64, bool)]) -> String {
             Verdict::Unhealthy { kills: true } => 'k',
         }
     });
-    fate.collect()
+    verdicts.collect()
 }
 
 #[test]
-fn failures_are_counted_as_the_reference_does() {
+fn failures_are_counted_as_in_mesos() {
     let (good, bad) = (true, false);
-    for (grace, most, told, results, expected) in [
+    for (grace, limit, last_reported, results, expected) in [
         // Only the first success is reported.
         (10, 3, None, vec![(1, good), (2, good), (3, good)], "h.."),
         // Each failure that counts is reported; the third one kills the task.
@@ -55,25 +55,25 @@ fn failures_are_counted_as_the_reference_does() {
         (10, 2, Some(false), vec![(1, good), (2, bad)], "hu"),
     ] {
         assert_eq!(
-            fate(&plan(grace, most), told, &results),
+            verdicts(&plan(grace, limit), last_reported, &results),
             expected,
-            "{grace} {most} {results:?}"
+            "{grace} {limit} {results:?}"
         );
     }
 }
 
 proptest! {
     #[test]
-    fn no_task_ends_without_enough_failures_in_a_row_after_its_grace_period(
+    fn a_kill_needs_enough_consecutive_failures_after_the_grace_period(
         grace in 0..10_u64,
-        most in 0..4_u32,
+        limit in 0..4_u32,
         results in prop::collection::vec((0..4_u64, any::<bool>()), 0..30),
     ) {
         let mut second = 0;
         let results: Vec<(u64, bool)> =
-            results.into_iter().map(|(more, good)| { second += more; (second, good) }).collect();
-        let fate = fate(&plan(grace, most), None, &results);
-        for (index, what) in fate.char_indices() {
+            results.into_iter().map(|(step, good)| { second += step; (second, good) }).collect();
+        let verdicts = verdicts(&plan(grace, limit), None, &results);
+        for (index, verdict_char) in verdicts.char_indices() {
             let before = &results[..=index];
             let in_a_row = before.iter().rev().take_while(|(_, good)| !good).count();
             let had_success = before.iter().any(|(_, good)| *good);
@@ -81,14 +81,14 @@ proptest! {
                 .iter()
                 .filter(|(second, _)| had_success || grace == 0 || *second > grace)
                 .count();
-            let must_end = counted > 0 && counted >= most as usize;
-            prop_assert_eq!(what == 'k', must_end, "{} at {} of {:?}", fate, index, results);
+            let must_kill = counted > 0 && counted >= limit as usize;
+            prop_assert_eq!(verdict_char == 'k', must_kill, "{} at {} of {:?}", verdicts, index, results);
         }
     }
 }
 
 #[test]
-fn a_health_check_is_read_with_the_defaults_of_the_reference() {
+fn a_health_check_is_parsed_with_the_mesos_defaults() {
     let http = v1::health_check::HttpCheckInfo { port: 80, ..Default::default() };
     let check = v1::HealthCheck {
         r#type: Some(v1::health_check::Type::Http.into()),
@@ -101,7 +101,7 @@ fn a_health_check_is_read_with_the_defaults_of_the_reference() {
     let seconds = |time: Duration| time.as_secs();
     assert_eq!((seconds(plan.delay), seconds(plan.interval)), (15, 10));
     assert_eq!((plan.timeout.map(seconds), seconds(plan.grace)), (Some(20), 10));
-    assert_eq!(plan.most_failures, 3);
+    assert_eq!(plan.max_failures, 3);
     let forever = v1::HealthCheck { timeout_seconds: Some(0.0), ..check.clone() };
     assert_eq!(Plan::of_health(&forever).unwrap().timeout, None, "0 means no limit");
     for (bad, error) in [
@@ -120,7 +120,7 @@ fn a_health_check_is_read_with_the_defaults_of_the_reference() {
 }
 
 #[test]
-fn commands_are_run_by_a_shell_or_as_they_are() {
+fn commands_are_run_by_a_shell_or_directly() {
     let line = |shell, value: &str, arguments: &[&str]| {
         let command = v1::CommandInfo {
             shell,
@@ -138,7 +138,7 @@ fn commands_are_run_by_a_shell_or_as_they_are() {
 }
 
 #[test]
-fn what_a_command_of_a_check_cannot_have_is_refused_by_name() {
+fn secrets_invalid_names_and_nuls_in_a_check_command_are_rejected() {
     let refusal = |change: fn(&mut v1::CommandInfo)| {
         let mut given = v1::CommandInfo { value: Some("true".into()), ..Default::default() };
         change(&mut given);
@@ -162,21 +162,21 @@ fn what_a_command_of_a_check_cannot_have_is_refused_by_name() {
 }
 
 #[test]
-fn what_the_original_ignores_is_ignored_and_named() {
+fn fields_that_mesos_ignores_are_accepted_and_listed_as_ignored() {
     let command = v1::CommandInfo {
         value: Some("true".into()),
         user: Some("nobody".into()),
         uris: vec![Default::default()],
         ..Default::default()
     };
-    let of_command = v1::HealthCheck {
+    let command_check = v1::HealthCheck {
         r#type: Some(v1::health_check::Type::Command.into()),
         command: Some(command.clone()),
         ..Default::default()
     };
     let statuses =
         v1::health_check::HttpCheckInfo { port: 80, statuses: vec![200], ..Default::default() };
-    let of_http = v1::HealthCheck {
+    let http_check = v1::HealthCheck {
         r#type: Some(v1::health_check::Type::Http.into()),
         http: Some(statuses),
         ..Default::default()
@@ -189,8 +189,8 @@ fn what_the_original_ignores_is_ignored_and_named() {
     let health = |check| v1::TaskInfo { health_check: Some(Box::new(check)), ..Default::default() };
     let status = v1::TaskInfo { check: Some(Box::new(plain)), ..Default::default() };
     for (task, expected) in [
-        (health(of_command), &["health_check.command.user", "health_check.command.uris"][..]),
-        (health(of_http), &["health_check.http.statuses"]),
+        (health(command_check), &["health_check.command.user", "health_check.command.uris"][..]),
+        (health(http_check), &["health_check.http.statuses"]),
         (status, &["check.command.user", "check.command.uris"]),
         (v1::TaskInfo::default(), &[]),
     ] {
@@ -200,7 +200,7 @@ fn what_the_original_ignores_is_ignored_and_named() {
 }
 
 #[test]
-fn a_plain_check_tells_its_result_and_none_where_there_is_no_answer() {
+fn a_report_only_check_reports_its_result_or_leaves_it_unset() {
     let json = |outcome: Outcome, question: &Question| {
         serde_json::to_value(outcome.status(question)).unwrap()
     };
@@ -222,7 +222,7 @@ fn a_plain_check_tells_its_result_and_none_where_there_is_no_answer() {
 }
 
 #[test]
-fn http_answers_from_200_to_399_are_good() {
+fn http_statuses_from_200_to_399_are_healthy() {
     for (status, is_good) in [
         (199, false),
         (200, true),
@@ -233,8 +233,8 @@ fn http_answers_from_200_to_399_are_good() {
         (400, false),
         (503, false),
     ] {
-        let judged = Outcome::Answered(status).judged().unwrap();
+        let result = Outcome::Answered(status).health_result().unwrap();
         let wanted = format!("Unexpected HTTP response code: {status}");
-        assert_eq!(judged, if is_good { Ok(()) } else { Err(wanted) }, "{status}");
+        assert_eq!(result, if is_good { Ok(()) } else { Err(wanted) }, "{status}");
     }
 }

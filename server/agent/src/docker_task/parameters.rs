@@ -12,7 +12,7 @@ mod ports;
 
 use wire::mesos::v1::{Parameter, TaskInfo};
 
-pub use self::known::CARRIED_OUT;
+pub use self::known::SUPPORTED;
 use self::known::{PARTLY_SUPPORTED, REFUSED, WITHOUT_EFFECT};
 use super::{LaunchContext, Refusal};
 use crate::container::{ContainerSpec, Network};
@@ -30,7 +30,7 @@ pub(super) fn apply(
             network.get_or_insert(value.as_str());
             continue;
         }
-        let is_carried_out = own(spec, key, value)?
+        let is_applied = spec_option(spec, key, value)?
             || text(&mut spec.options, key, value)
             || list(&mut spec.options, key, value)
             || pair(&mut spec.options, key, value)?
@@ -41,7 +41,7 @@ pub(super) fn apply(
             || network_option(spec, context, key, value)?
             || file(spec, key, value)?
             || special(spec, key, value)?;
-        if !is_carried_out && !WITHOUT_EFFECT.contains(&key.as_str()) {
+        if !is_applied && !WITHOUT_EFFECT.contains(&key.as_str()) {
             refuse(key, value)?;
         }
     }
@@ -56,8 +56,8 @@ pub(super) fn apply(
 pub(crate) fn is_auto_removed(task: &TaskInfo) -> bool {
     let docker = task.container.as_ref().and_then(|container| container.docker.as_ref());
     let parameters = docker.map(|docker| docker.parameters.as_slice()).unwrap_or_default();
-    let asked = parameters.iter().rfind(|parameter| parameter.key == "rm");
-    asked.is_some_and(|parameter| truth(&parameter.value) == Some(true))
+    let last = parameters.iter().rfind(|parameter| parameter.key == "rm");
+    last.is_some_and(|parameter| parse_bool(&parameter.value) == Some(true))
 }
 
 fn refuse(key: &str, value: &str) -> Result<(), Refusal> {
@@ -83,16 +83,16 @@ fn invalid(key: &str, value: &str, reason: &str) -> Refusal {
 /// Returns an absolute path on the host. A path that begins with a dot is relative to the sandbox, because that is
 /// where Mesos runs `docker`.
 fn host_path(path: &str, sandbox: &str) -> Option<String> {
-    let below = |path: &str| format!("{sandbox}/{path}");
+    let in_sandbox = |path: &str| format!("{sandbox}/{path}");
     match path {
         _ if path.starts_with('/') => Some(path.to_owned()),
         "." => Some(sandbox.to_owned()),
-        _ => path.strip_prefix("./").map(below),
+        _ => path.strip_prefix("./").map(in_sandbox),
     }
 }
 
 /// Applies an option that maps to a field of `ContainerSpec` itself, such as `hostname` or `env`.
-fn own(spec: &mut ContainerSpec, key: &str, value: &str) -> Result<bool, Refusal> {
+fn spec_option(spec: &mut ContainerSpec, key: &str, value: &str) -> Result<bool, Refusal> {
     match key {
         "hostname" => spec.hostname = Some(value.to_owned()).filter(|name| !name.is_empty()),
         "entrypoint" => spec.entrypoint = Some(vec![value.to_owned()]),
@@ -175,16 +175,17 @@ fn pair(options: &mut EngineOptions, key: &str, value: &str) -> Result<bool, Ref
 }
 
 fn number(spec: &mut ContainerSpec, key: &str, value: &str) -> Result<bool, Refusal> {
-    let plain = || value.parse::<i64>().map_err(|_| invalid(key, value, "expected a whole number"));
+    let integer =
+        || value.parse::<i64>().map_err(|_| invalid(key, value, "expected a whole number"));
     let size =
         || grammar::bytes(value).ok_or_else(|| invalid(key, value, "expected a size such as 512m"));
     let options = &mut spec.options;
     match key {
-        "cpu-shares" => spec.cpu_shares = plain()?,
-        "cpu-quota" => spec.cpu_quota = Some(plain()?),
-        "cpu-period" => options.cpu_period = Some(plain()?),
-        "cpu-rt-period" => options.realtime_period = Some(plain()?),
-        "cpu-rt-runtime" => options.realtime_runtime = Some(plain()?),
+        "cpu-shares" => spec.cpu_shares = integer()?,
+        "cpu-quota" => spec.cpu_quota = Some(integer()?),
+        "cpu-period" => options.cpu_period = Some(integer()?),
+        "cpu-rt-period" => options.realtime_period = Some(integer()?),
+        "cpu-rt-runtime" => options.realtime_runtime = Some(integer()?),
         "cpus" => {
             let amount =
                 value.parse::<f64>().ok().and_then(|cpus| model::Scalar::from_f64(cpus).ok());
@@ -198,10 +199,10 @@ fn number(spec: &mut ContainerSpec, key: &str, value: &str) -> Result<bool, Refu
         "memory-swap" if value == "-1" => options.memory_swap_bytes = Some(-1),
         "memory-swap" => options.memory_swap_bytes = Some(size()?),
         "shm-size" => options.shm_bytes = Some(size()?),
-        "memory-swappiness" => options.memory_swappiness = Some(plain()?),
-        "pids-limit" => options.pids_limit = Some(plain()?),
-        "oom-score-adj" => options.oom_score_adjustment = Some(plain()?),
-        "stop-timeout" => options.stop_timeout = Some(plain()?),
+        "memory-swappiness" => options.memory_swappiness = Some(integer()?),
+        "pids-limit" => options.pids_limit = Some(integer()?),
+        "oom-score-adj" => options.oom_score_adjustment = Some(integer()?),
+        "stop-timeout" => options.stop_timeout = Some(integer()?),
         "blkio-weight" => {
             let weight = value.parse().map_err(|_| invalid(key, value, "expected a weight"))?;
             options.block_io_weight = Some(weight);
@@ -212,7 +213,7 @@ fn number(spec: &mut ContainerSpec, key: &str, value: &str) -> Result<bool, Refu
 }
 
 /// Parses a boolean as Go does.
-fn truth(value: &str) -> Option<bool> {
+fn parse_bool(value: &str) -> Option<bool> {
     match value {
         "1" | "t" | "T" | "true" | "TRUE" | "True" => Some(true),
         "0" | "f" | "F" | "false" | "FALSE" | "False" => Some(false),
@@ -221,7 +222,7 @@ fn truth(value: &str) -> Option<bool> {
 }
 
 fn switch(spec: &mut ContainerSpec, key: &str, value: &str) -> Result<bool, Refusal> {
-    let is_on = || truth(value).ok_or_else(|| invalid(key, value, "expected true or false"));
+    let is_on = || parse_bool(value).ok_or_else(|| invalid(key, value, "expected true or false"));
     let options = &mut spec.options;
     match key {
         "privileged" => spec.privileged = is_on()?,
@@ -261,8 +262,8 @@ fn health(options: &mut EngineOptions, key: &str, value: &str) -> Result<bool, R
         "health-start-interval" => &mut health.start_interval,
         _ => return Ok(false),
     };
-    let length = grammar::nanoseconds(value);
-    *time = Some(length.ok_or_else(|| invalid(key, value, "expected a duration such as 1m30s"))?);
+    let duration = grammar::nanoseconds(value);
+    *time = Some(duration.ok_or_else(|| invalid(key, value, "expected a duration such as 1m30s"))?);
     Ok(true)
 }
 
@@ -276,8 +277,8 @@ fn rate(options: &mut EngineOptions, key: &str, value: &str) -> Result<bool, Ref
         "device-write-iops" => &mut options.write_operations,
         _ => return Ok(false),
     };
-    let read = if key.ends_with("-bps") { grammar::bytes } else { |text: &str| text.parse().ok() };
-    let rate = grammar::device_rate(value, read).map_err(|why| invalid(key, value, why))?;
+    let parse = if key.ends_with("-bps") { grammar::bytes } else { |text: &str| text.parse().ok() };
+    let rate = grammar::device_rate(value, parse).map_err(|reason| invalid(key, value, reason))?;
     option.push(rate);
     Ok(true)
 }
@@ -289,16 +290,18 @@ fn network_option(
     key: &str,
     value: &str,
 ) -> Result<bool, Refusal> {
-    let wrong = |reason: &str| invalid(key, value, reason);
+    let bad_value = |reason: &str| invalid(key, value, reason);
     match key {
-        "publish" => spec.ports.extend(ports::published(value, context.address).map_err(wrong)?),
+        "publish" => {
+            spec.ports.extend(ports::published(value, context.address).map_err(bad_value)?)
+        }
         "expose" => {
-            spec.options.exposed_ports.extend(ports::exposed(value).map_err(wrong)?);
+            spec.options.exposed_ports.extend(ports::exposed(value).map_err(bad_value)?);
         }
         "add-host" => {
             let pair = value.split_once(['=', ':']);
             let pair = pair.filter(|(name, ip)| !name.is_empty() && !ip.is_empty());
-            let (name, ip) = pair.ok_or_else(|| wrong("expected NAME:ADDRESS"))?;
+            let (name, ip) = pair.ok_or_else(|| bad_value("expected NAME:ADDRESS"))?;
             spec.options.extra_hosts.push(format!("{name}:{ip}"));
         }
         _ => return Ok(false),
@@ -308,7 +311,7 @@ fn network_option(
 
 /// Applies an option that refers to a host file or device, including environment files and label files.
 fn file(spec: &mut ContainerSpec, key: &str, value: &str) -> Result<bool, Refusal> {
-    let wrong = |reason: &str| invalid(key, value, reason);
+    let bad_value = |reason: &str| invalid(key, value, reason);
     let sandbox = spec.sandbox.as_str();
     // Mesos runs `docker` in the sandbox, so relative paths start there.
     let path = || host_path(value, sandbox).unwrap_or_else(|| format!("{sandbox}/{value}"));
@@ -316,18 +319,18 @@ fn file(spec: &mut ContainerSpec, key: &str, value: &str) -> Result<bool, Refusa
     match key {
         "env-file" => options.environment_files.push(path()),
         "label-file" => options.label_files.push(path()),
-        "volume" => volume(options, value, sandbox).map_err(wrong)?,
+        "volume" => volume(options, value, sandbox).map_err(bad_value)?,
         "mount" => {
-            options.mounts.push(mount::mount(value, sandbox).map_err(|reason| wrong(&reason))?);
+            options.mounts.push(mount::mount(value, sandbox).map_err(|reason| bad_value(&reason))?);
         }
         "tmpfs" => {
             let (path, mount_options) = value.split_once(':').unwrap_or((value, ""));
             if !path.starts_with('/') {
-                return Err(wrong("the path must be absolute"));
+                return Err(bad_value("the path must be absolute"));
             }
             options.tmpfs.insert(path.to_owned(), mount_options.to_owned());
         }
-        "device" => options.devices.push(grammar::device(value).map_err(wrong)?),
+        "device" => options.devices.push(grammar::device(value).map_err(bad_value)?),
         _ => return Ok(false),
     }
     Ok(true)
@@ -335,28 +338,28 @@ fn file(spec: &mut ContainerSpec, key: &str, value: &str) -> Result<bool, Refusa
 
 /// Applies an option whose value needs a dedicated parser.
 fn special(spec: &mut ContainerSpec, key: &str, value: &str) -> Result<bool, Refusal> {
-    let wrong = |reason: &str| invalid(key, value, reason);
+    let bad_value = |reason: &str| invalid(key, value, reason);
     let options = &mut spec.options;
     match key {
-        "ulimit" => options.ulimits.push(grammar::ulimit(value).map_err(wrong)?),
-        "gpus" => options.gpus = Some(grammar::gpus(value).map_err(wrong)?),
+        "ulimit" => options.ulimits.push(grammar::ulimit(value).map_err(bad_value)?),
+        "gpus" => options.gpus = Some(grammar::gpus(value).map_err(bad_value)?),
         "pull" => match value {
             "always" => spec.force_pull = true,
             "missing" => {}
             "never" => options.never_pulls = true,
-            _ => return Err(wrong("expected always, missing or never")),
+            _ => return Err(bad_value("expected always, missing or never")),
         },
         // The restart policy is validated but never applied. Restarting is the framework's job, and if the engine
         // restarted the container, the framework would not learn that the task had exited.
         "restart" => {
             let policy = value.split(':').next().unwrap_or_default();
             if !["no", "always", "on-failure", "unless-stopped", ""].contains(&policy) {
-                return Err(wrong("unknown restart policy"));
+                return Err(bad_value("unknown restart policy"));
             }
         }
         "cgroupns" => match value {
             "host" | "private" | "" => options.cgroup_namespace = Some(value.to_owned()),
-            _ => return Err(wrong("expected host or private")),
+            _ => return Err(bad_value("expected host or private")),
         },
         "security-opt" => {
             let profile = value.strip_prefix("seccomp=").or_else(|| value.strip_prefix("seccomp:"));

@@ -31,7 +31,7 @@ fn refused(task: &TaskInfo) -> String {
 }
 
 #[test]
-fn the_guides_nginx_becomes_a_bridge_container() {
+fn an_nginx_task_becomes_a_bridge_container() {
     let spec = spec(&nginx_task("nginx.1", 31_782)).unwrap();
     assert_eq!(spec.image, "docker.io/nginx");
     assert_eq!(spec.network, Network::Bridge);
@@ -58,7 +58,7 @@ fn a_small_task_gets_at_least_32_mebibytes_and_two_shares() {
 }
 
 #[test]
-fn the_sandboxs_variables_override_the_tasks_own() {
+fn the_agents_variables_override_the_tasks_own() {
     let mut task = nginx_task("nginx.1", 31_782);
     let variable = |name: &str, value: &str| Variable {
         name: name.to_owned(),
@@ -110,7 +110,7 @@ fn arguments_without_a_shell_keep_the_entry_point() {
 }
 
 #[test]
-fn a_port_outside_the_tasks_resources_is_refused_as_the_original_does() {
+fn a_port_outside_the_tasks_resources_is_refused_as_in_mesos() {
     let mut task = nginx_task("nginx.1", 31_782);
     docker(&mut task).port_mappings[0].host_port = 8_080;
     assert_eq!(
@@ -136,7 +136,7 @@ fn tasks_that_are_not_docker_containers_are_refused_clearly() {
 }
 
 #[test]
-fn an_option_that_is_not_carried_out_is_named() {
+fn unsupported_or_incomplete_fields_are_named_in_the_refusal() {
     let mut task = nginx_task("nginx.1", 31_782);
     task.check = Some(Default::default());
     assert!(refused(&task).contains("`check` of a Docker task"));
@@ -146,7 +146,7 @@ fn an_option_that_is_not_carried_out_is_named() {
 }
 
 #[test]
-fn limits_are_bounds_and_requests_are_reservations() {
+fn limits_become_hard_limits_and_requests_become_reservations() {
     let mut task = nginx_task("nginx.1", 31_782);
     let numbers = |task: &TaskInfo| {
         let spec = spec(task).unwrap();
@@ -165,7 +165,7 @@ fn limits_are_bounds_and_requests_are_reservations() {
 }
 
 #[test]
-fn volumes_are_folders_of_the_host_or_of_the_sandbox() {
+fn volume_paths_are_absolute_or_relative_to_the_sandbox() {
     let volume = |host: &str, container: &str, mode: Mode| Volume {
         host_path: Some(host.to_owned()),
         container_path: container.to_owned(),
@@ -201,7 +201,7 @@ fn volumes_are_folders_of_the_host_or_of_the_sandbox() {
 }
 
 #[test]
-fn of_the_sources_of_volumes_docker_has_its_own_and_the_others_are_skipped() {
+fn volume_sources_other_than_docker_volume_are_skipped() {
     use wire::mesos::v1::volume::{Source, source};
     let volume = |kind: source::Type, docker_volume| Volume {
         source: Some(Box::new(Source {
@@ -230,16 +230,16 @@ fn of_the_sources_of_volumes_docker_has_its_own_and_the_others_are_skipped() {
 #[test]
 fn name_servers_of_a_network_come_before_those_of_the_task() {
     use crate::network_dns::{DnsNetwork, NetworkDns};
-    let of = |network, server: &str| NetworkDns {
+    let dns_for = |network, server: &str| NetworkDns {
         network,
         servers: vec![server.to_owned()],
         search: vec!["cluster".to_owned()],
         options: vec!["ndots:2".to_owned()],
     };
     let known = [
-        of(DnsNetwork::Bridge, "10.0.0.1"),
-        of(DnsNetwork::AnyNamed, "10.0.0.2"),
-        of(DnsNetwork::Named("blue".to_owned()), "10.0.0.3"),
+        dns_for(DnsNetwork::Bridge, "10.0.0.1"),
+        dns_for(DnsNetwork::AnyNamed, "10.0.0.2"),
+        dns_for(DnsNetwork::Named("blue".to_owned()), "10.0.0.3"),
     ];
     for (network, expected) in [
         (None, &["10.0.0.1", "9.9.9.9"][..]),
@@ -265,7 +265,7 @@ fn name_servers_of_a_network_come_before_those_of_the_task() {
 }
 
 #[test]
-fn labels_are_taken_from_parameters_but_never_ours() {
+fn label_parameters_cannot_override_the_agents_labels() {
     let parameter = |key: &str, value: &str| Parameter { key: key.into(), value: value.into() };
     let mut task = nginx_task("nginx.1", 31_782);
     docker(&mut task).parameters = vec![

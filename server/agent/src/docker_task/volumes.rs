@@ -21,37 +21,37 @@ pub(super) fn bound(
         let source = match (&volume.host_path, &volume.source) {
             (Some(path), _) => host_path(path, volume, driver.is_some(), context)?,
             (None, Some(source)) => {
-                let Some((name, of_volume)) = named(source)? else {
+                let Some((name, own_driver)) = named(source)? else {
                     let (target, container) = (&volume.container_path, context.container_name);
                     tracing::warn!(container.name = %container, "skipping the volume at `{target}` of container `{container}`: \
                         the only volume source that Docker supports is DOCKER_VOLUME");
                     continue;
                 };
-                match (&driver, of_volume) {
+                match (&driver, own_driver) {
                     (Some(known), Some(other)) if *known != other => {
-                        return wrong("Only one volume driver is supported");
+                        return invalid("Only one volume driver is supported");
                     }
                     (_, Some(other)) => driver = Some(other),
                     (_, None) => {}
                 }
                 name
             }
-            (None, None) => return wrong("Host path or volume source is required"),
+            (None, None) => return invalid("Host path or volume source is required"),
         };
-        let target = inside(&volume.container_path, context.sandbox_mount)?;
+        let target = resolve(&volume.container_path, context.sandbox_mount)?;
         bound.push(BoundVolume { source, target, is_writable: volume.mode == Mode::Rw as i32 });
     }
     Ok((bound, driver))
 }
 
-fn wrong<T>(text: impl Into<String>) -> Result<T, Refusal> {
+fn invalid<T>(text: impl Into<String>) -> Result<T, Refusal> {
     Err(Refusal::Options(text.into()))
 }
 
 /// Returns `path` unchanged if it is absolute, and otherwise resolves it relative to `root`.
-fn inside(path: &str, root: &str) -> Result<String, Refusal> {
+fn resolve(path: &str, root: &str) -> Result<String, Refusal> {
     if path.is_empty() {
-        return wrong("a volume has an empty path");
+        return invalid("a volume has an empty path");
     }
     Ok(if path.starts_with('/') { path.to_owned() } else { format!("{root}/{path}") })
 }
@@ -65,12 +65,12 @@ fn host_path(
     let is_relative = !path.starts_with('/');
     if is_relative && !volume.container_path.starts_with('/') {
         let target = &volume.container_path;
-        return wrong(format!(
+        return invalid(format!(
             "Both host_path '{path}' and container_path '{target}' of a volume are relative"
         ));
     }
     // With a volume driver, a relative path is the name of a volume.
-    if is_relative && has_driver { Ok(path.to_owned()) } else { inside(path, context.sandbox) }
+    if is_relative && has_driver { Ok(path.to_owned()) } else { resolve(path, context.sandbox) }
 }
 
 /// Name and driver of an engine volume; `None` for a source of another type, which is skipped as in Mesos.

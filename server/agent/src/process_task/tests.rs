@@ -46,7 +46,7 @@ fn value<'a>(spec: &'a ProcessSpec, name: &str) -> Option<&'a str> {
 }
 
 #[test]
-fn the_guides_command_runs_in_a_shell() {
+fn a_shell_command_runs_in_a_shell_with_the_executors_allowance() {
     let spec = spec(&shell_task("basic-0.1"));
     assert_eq!(spec.program, "/bin/sh");
     assert_eq!(spec.arguments[..2], ["sh", "-c"]);
@@ -57,13 +57,13 @@ fn the_guides_command_runs_in_a_shell() {
 }
 
 #[test]
-fn a_bound_on_the_cpu_is_given_on_demand() {
+fn a_cpu_quota_is_set_if_the_agent_enforces_one() {
     let bound = Settings { bounds_cpu: true, ..settings() };
     assert_eq!(spec_with(&shell_task("t"), &bound).unwrap().cpu_quota, Some(20_000));
 }
 
 #[test]
-fn arguments_are_handed_over_as_they_are() {
+fn arguments_are_passed_unchanged() {
     let task = command(|command| {
         command.shell = Some(false);
         command.value = Some("sleep".into());
@@ -79,7 +79,7 @@ fn arguments_are_handed_over_as_they_are() {
 }
 
 #[test]
-fn the_environment_is_the_originals_and_the_frameworks_wins() {
+fn the_environment_has_the_variables_and_precedence_of_mesos() {
     let mut task = command(|command| {
         let variables = vec![
             variable("MESOS_TASK_ID", "basic-0.1"),
@@ -97,7 +97,7 @@ fn the_environment_is_the_originals_and_the_frameworks_wins() {
         ..settings()
     };
     let spec = spec_with(&task, &settings).unwrap();
-    for (name, wanted) in [
+    for (name, expected) in [
         ("LIBPROCESS_IP", Some("127.0.0.11")),
         ("LIBPROCESS_PORT", Some("0")),
         ("MESOS_FRAMEWORK_ID", Some("F")),
@@ -118,21 +118,21 @@ fn the_environment_is_the_originals_and_the_frameworks_wins() {
         ("LANG", Some("C")),
         ("EMPTY", Some("")),
     ] {
-        assert_eq!(value(&spec, name), wanted, "{name}");
+        assert_eq!(value(&spec, name), expected, "{name}");
     }
     assert_eq!(value(&self::spec(&shell_task("t")), "PATH"), Some(PATH));
 }
 
 #[test]
-fn the_commands_own_user_comes_before_the_frameworks() {
+fn the_commands_user_overrides_the_frameworks_user() {
     let task = command(|command| command.user = Some("nobody".into()));
     assert_eq!(spec(&task).user.as_deref(), Some("nobody"));
-    let stays = Settings { switches_user: false, ..settings() };
-    assert_eq!(spec_with(&task, &stays).unwrap().user, None);
+    let no_switching = Settings { switches_user: false, ..settings() };
+    assert_eq!(spec_with(&task, &no_switching).unwrap().user, None);
 }
 
 #[test]
-fn limits_are_carried_out_and_half_a_limit_is_refused() {
+fn rlimits_are_applied_and_incomplete_ones_are_refused() {
     let limited = |limit: RLimit| {
         let mut task = shell_task("t");
         task.container = Some(ContainerInfo {
@@ -144,8 +144,8 @@ fn limits_are_carried_out_and_half_a_limit_is_refused() {
     };
     let kind = Some(r_limit::Type::RlmtNofile as i32);
     let limit = RLimit { r#type: kind, soft: Some(64), hard: Some(128) };
-    let wanted = ProcessLimit { name: "NOFILE".into(), soft: Some(64), hard: Some(128) };
-    assert_eq!(spec(&limited(limit)).limits, [wanted]);
+    let expected = ProcessLimit { name: "NOFILE".into(), soft: Some(64), hard: Some(128) };
+    assert_eq!(spec(&limited(limit)).limits, [expected]);
     assert!(refusal(&limited(RLimit { soft: None, ..limit })).contains("`NOFILE`"));
     assert!(
         refusal(&limited(RLimit { r#type: Some(0), ..limit })).contains("unknown type of limit")
@@ -153,7 +153,7 @@ fn limits_are_carried_out_and_half_a_limit_is_refused() {
 }
 
 #[test]
-fn what_is_not_supported_is_refused_by_name() {
+fn unsupported_fields_are_named_in_the_refusal() {
     let with = |change: fn(&mut TaskInfo)| {
         let mut task = shell_task("t");
         change(&mut task);
@@ -170,41 +170,44 @@ fn what_is_not_supported_is_refused_by_name() {
 
 #[test]
 fn commands_and_containers_are_told_apart() {
-    assert!(is_one(&shell_task("t")));
-    assert!(!is_one(&nginx_task("t", 31_000)));
+    assert!(is_command(&shell_task("t")));
+    assert!(!is_command(&nginx_task("t", 31_000)));
     let mut task = shell_task("t");
     let container = ContainerInfo { r#type: ContainerType::Mesos as i32, ..Default::default() };
     task.container = Some(container.clone());
-    assert!(is_one(&task));
+    assert!(is_command(&task));
     let image = Some(Image::default());
     task.container =
         Some(ContainerInfo { mesos: Some(container_info::MesosInfo { image }), ..container });
-    assert!(!is_one(&task));
+    assert!(!is_command(&task));
 }
 
 #[test]
-fn an_end_is_told_in_the_originals_words() {
-    let told = |exit: ProcessExit, is_killed| {
+fn exits_are_reported_with_the_messages_of_mesos() {
+    let report = |exit: ProcessExit, is_killed| {
         let change = ending(&exit, is_killed);
         (change.state, change.message.unwrap())
     };
     let exited = |status| ProcessExit::Exited(status);
     assert_eq!(
-        told(exited(0), false),
+        report(exited(0), false),
         (TaskState::Finished, "Command exited with status 0".into())
     );
-    assert_eq!(told(exited(3), false), (TaskState::Failed, "Command exited with status 3".into()));
-    assert_eq!(told(exited(0), true).0, TaskState::Killed);
+    assert_eq!(
+        report(exited(3), false),
+        (TaskState::Failed, "Command exited with status 3".into())
+    );
+    assert_eq!(report(exited(0), true).0, TaskState::Killed);
     let killed = (TaskState::Killed, "Command terminated with signal Killed".into());
-    assert_eq!(told(ProcessExit::Signaled(9), true), killed);
+    assert_eq!(report(ProcessExit::Signaled(9), true), killed);
     let failed = (TaskState::Failed, "Command terminated with signal Segmentation fault".into());
-    assert_eq!(told(ProcessExit::Signaled(11), false), failed);
+    assert_eq!(report(ProcessExit::Signaled(11), false), failed);
     assert_eq!(signal_name(35), "Real-time signal 1");
     assert_eq!(signal_name(0), "Unknown signal 0");
 }
 
 #[test]
-fn too_much_memory_is_told_as_a_limitation() {
+fn exceeding_the_memory_limit_is_reported_as_a_limitation() {
     let exit = ProcessExit::OutOfMemory {
         limit: 42 << 20,
         used: (42 << 20) - 4_096,
@@ -231,7 +234,7 @@ fn limited(limits: &[(&str, f64)]) -> TaskInfo {
 }
 
 #[test]
-fn limits_bound_a_command_above_what_it_asks_for() {
+fn limits_cap_a_command_and_must_not_be_below_its_requests() {
     let bounds = |task: &TaskInfo| {
         let spec = spec(task);
         (spec.cpu_quota, spec.memory_bytes, spec.memory_reservation_bytes)
@@ -243,11 +246,11 @@ fn limits_bound_a_command_above_what_it_asks_for() {
         bounds(&limited(&[("cpus", 0.5), ("mem", 100.0)])),
         (Some(60_000), mib(132), mib(42))
     );
-    let endless = limited(&[("cpus", f64::INFINITY), ("mem", f64::INFINITY)]);
-    assert_eq!(bounds(&endless), (None, None, mib(42)));
+    let unlimited = limited(&[("cpus", f64::INFINITY), ("mem", f64::INFINITY)]);
+    assert_eq!(bounds(&unlimited), (None, None, mib(42)));
     let settings = Settings { bounds_cpu: true, ..settings() };
     assert_eq!(
-        spec_with(&endless, &settings).unwrap().cpu_quota,
+        spec_with(&unlimited, &settings).unwrap().cpu_quota,
         None,
         "the task's own limit takes precedence"
     );
@@ -258,7 +261,7 @@ fn limits_bound_a_command_above_what_it_asks_for() {
 }
 
 #[test]
-fn the_number_of_processes_is_bounded_and_the_bound_told() {
+fn the_process_limit_is_set_and_reported_when_it_is_hit() {
     assert_eq!(spec(&shell_task("t")).max_processes, Some(Settings::MAX_PROCESSES));
     let end = Box::new(ProcessExit::Exited(2));
     let change = ending(&ProcessExit::ShortOfProcesses { end, limit: 64, refused: 3 }, false);

@@ -48,7 +48,11 @@ fn path(text: &str) -> Result<String, Refusal> {
 mod tests {
     use super::*;
 
-    fn one(source: Option<&str>, target: &str, mode: Mode) -> Result<Vec<BoundVolume>, Refusal> {
+    fn bind_one(
+        source: Option<&str>,
+        target: &str,
+        mode: Mode,
+    ) -> Result<Vec<BoundVolume>, Refusal> {
         let volume = Volume {
             mode: mode as i32,
             container_path: target.to_owned(),
@@ -59,19 +63,19 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_of_the_host_and_one_of_the_sandbox_may_be_seen_elsewhere() {
+    fn host_and_sandbox_paths_can_be_mounted() {
         assert_eq!(bound(None), Ok(Vec::new()));
         let text = str::to_owned;
-        let wanted =
+        let expected =
             BoundVolume { source: text("/srv"), target: text("data/x"), is_writable: false };
-        assert_eq!(one(Some("/srv"), "data/x", Mode::Ro), Ok(vec![wanted]));
-        let wanted = BoundVolume { source: text("own"), target: text("/opt"), is_writable: true };
-        assert_eq!(one(Some("own"), "/opt", Mode::Rw), Ok(vec![wanted]));
+        assert_eq!(bind_one(Some("/srv"), "data/x", Mode::Ro), Ok(vec![expected]));
+        let expected = BoundVolume { source: text("own"), target: text("/opt"), is_writable: true };
+        assert_eq!(bind_one(Some("own"), "/opt", Mode::Rw), Ok(vec![expected]));
     }
 
     #[test]
-    fn what_cannot_be_is_refused_with_the_reason() {
-        let refusal = |source, target| one(source, target, Mode::Rw).unwrap_err().to_string();
+    fn invalid_volumes_are_refused_with_the_reason() {
+        let refusal = |source, target| bind_one(source, target, Mode::Rw).unwrap_err().to_string();
         assert!(refusal(None, "x").contains("no `host_path`"));
         assert!(refusal(Some("a"), "b").contains("are relative"));
         assert!(refusal(Some("/a"), "../b").contains("`..`"));

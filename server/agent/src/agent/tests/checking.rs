@@ -65,7 +65,7 @@ fn answer(harness: &mut Harness, probe: &Probe, outcome: Outcome) -> Vec<Effect>
 }
 
 #[test]
-fn a_task_is_asked_in_its_time_and_its_health_is_told() {
+fn a_task_is_probed_on_schedule_and_its_health_is_reported() {
     let (mut harness, container) = running(checked("t"));
     assert_eq!(probe(&pass(&mut harness, 14)), None);
     let first = probe(&pass(&mut harness, 1)).unwrap();
@@ -73,10 +73,10 @@ fn a_task_is_asked_in_its_time_and_its_health_is_told() {
     assert_eq!(first.question, Question::Http { is_tls: false, port: 80, path, is_v6: false });
     assert_eq!((&first.container, first.kind), (&container, CheckKind::Health));
     assert_eq!(first.name, format!("mesos-S5.{container}"));
-    let told = update(&answer(&mut harness, &first, Outcome::Answered(200))).status;
-    assert_eq!((told.state(), told.healthy), (v1::TaskState::TaskRunning, Some(true)));
-    assert_eq!(told.reason(), Reason::TaskHealthCheckStatusUpdated);
-    let network = &told.container_status.unwrap().network_infos[0];
+    let reported = update(&answer(&mut harness, &first, Outcome::Answered(200))).status;
+    assert_eq!((reported.state(), reported.healthy), (v1::TaskState::TaskRunning, Some(true)));
+    assert_eq!(reported.reason(), Reason::TaskHealthCheckStatusUpdated);
+    let network = &reported.container_status.unwrap().network_infos[0];
     assert_eq!(network.ip_addresses[0].ip_address(), "172.17.0.2", "the container's own address");
     harness.acknowledge_head("t");
     // The next probe starts after the interval. The first probe's stale timer has no effect.
@@ -90,15 +90,15 @@ fn a_task_is_asked_in_its_time_and_its_health_is_told() {
 }
 
 #[test]
-fn every_counted_failure_is_told_and_the_last_one_ends_the_task() {
+fn every_counted_failure_is_reported_and_the_last_one_kills_the_task() {
     let (mut harness, container) = running(checked("t"));
     let mut failures = Vec::new();
     let mut probed = probe(&pass(&mut harness, 15)).unwrap();
     for _ in 0..2 {
         failures = answer(&mut harness, &probed, Outcome::Answered(503));
-        let told = update(&failures).status;
-        assert_eq!((told.state(), told.healthy), (v1::TaskState::TaskRunning, Some(false)));
-        assert_eq!(told.message(), "Unexpected HTTP response code: 503");
+        let reported = update(&failures).status;
+        assert_eq!((reported.state(), reported.healthy), (v1::TaskState::TaskRunning, Some(false)));
+        assert_eq!(reported.message(), "Unexpected HTTP response code: 503");
         harness.acknowledge_head("t");
         if let Some(next) = probe(&pass(&mut harness, 10)) {
             probed = next;
@@ -111,16 +111,20 @@ fn every_counted_failure_is_told_and_the_last_one_ends_the_task() {
         None,
         "a task that is being killed is not probed any more"
     );
-    let told = harness.ended("t", &container, 137);
+    let reported = harness.ended("t", &container, 137);
     harness.acknowledge_head("t");
     let last = harness.agent.snapshot().tasks[&key("t")].statuses.last().unwrap().clone();
-    assert_eq!((last.state(), last.healthy), (v1::TaskState::TaskKilled, Some(false)), "{told:?}");
+    assert_eq!(
+        (last.state(), last.healthy),
+        (v1::TaskState::TaskKilled, Some(false)),
+        "{reported:?}"
+    );
 }
 
 /// Launches a task that reuses the id of an earlier task.
 fn run_again(harness: &mut Harness, info: v1::TaskInfo) -> Launch {
-    let order = RunTask { framework: marathon(), task: info, launch_id: "another".to_owned() };
-    let launch = launch(&harness.answer(master_frame::Body::RunTask(Box::new(order))));
+    let request = RunTask { framework: marathon(), task: info, launch_id: "another".to_owned() };
+    let launch = launch(&harness.answer(master_frame::Body::RunTask(Box::new(request))));
     harness.apply(Command::ImageReady(launch.task.clone(), launch.container.clone()));
     harness.apply(Command::ContainerLaunched(
         launch.task.clone(),
@@ -131,7 +135,7 @@ fn run_again(harness: &mut Harness, info: v1::TaskInfo) -> Launch {
 }
 
 #[test]
-fn an_answer_that_had_to_wait_for_its_turn_counts_and_nothing_is_asked_meanwhile() {
+fn a_delayed_probe_result_counts_and_no_other_probe_starts_meanwhile() {
     let (mut harness, _) = running(checked("t"));
     let first = probe(&pass(&mut harness, 15)).unwrap();
     assert_eq!(probe(&pass(&mut harness, 600)), None, "a probe is outstanding");
@@ -143,7 +147,7 @@ fn an_answer_that_had_to_wait_for_its_turn_counts_and_nothing_is_asked_meanwhile
 }
 
 #[test]
-fn a_task_whose_id_was_used_before_is_checked_in_its_own_time() {
+fn a_task_with_a_reused_id_is_checked_on_its_own_schedule() {
     let (mut harness, container) = running(checked("t"));
     pass(&mut harness, 5);
     harness.ended("t", &container, 0);
@@ -156,7 +160,7 @@ fn a_task_whose_id_was_used_before_is_checked_in_its_own_time() {
 }
 
 #[test]
-fn the_answer_of_an_earlier_run_counts_for_nothing() {
+fn a_probe_result_from_an_earlier_launch_is_ignored() {
     let (mut harness, container) = running(checked("t"));
     let late = probe(&pass(&mut harness, 15)).unwrap();
     harness.ended("t", &container, 0);
@@ -171,17 +175,17 @@ fn the_answer_of_an_earlier_run_counts_for_nothing() {
 }
 
 #[test]
-fn a_task_that_ends_by_itself_is_asked_no_more() {
+fn a_task_that_exits_is_no_longer_probed() {
     let (mut harness, container) = running(checked("t"));
-    let out = probe(&pass(&mut harness, 15)).unwrap();
+    let pending = probe(&pass(&mut harness, 15)).unwrap();
     let ended = harness.ended("t", &container, 0);
     assert_eq!(update(&ended).status.healthy, None);
-    assert!(answer(&mut harness, &out, Outcome::Answered(200)).is_empty());
+    assert!(answer(&mut harness, &pending, Outcome::Answered(200)).is_empty());
     assert_eq!(probe(&pass(&mut harness, 60)), None);
 }
 
 #[test]
-fn a_new_process_goes_on_checking_with_what_was_told() {
+fn a_restarted_agent_resumes_checks_from_the_last_reported_result() {
     let (mut harness, container) = running(checked("t"));
     let first = probe(&pass(&mut harness, 15)).unwrap();
     answer(&mut harness, &first, Outcome::Answered(200));
@@ -199,16 +203,16 @@ fn a_new_process_goes_on_checking_with_what_was_told() {
         "already reported as healthy"
     );
     let third = probe(&pass(&mut harness, 10)).unwrap();
-    let told = update(&answer(&mut harness, &third, Outcome::Answered(500)));
-    assert_eq!((state_of(&told), told.status.healthy), (TaskState::Running, Some(false)));
+    let reported = update(&answer(&mut harness, &third, Outcome::Answered(500)));
+    assert_eq!((state_of(&reported), reported.status.healthy), (TaskState::Running, Some(false)));
 }
 
 #[test]
-fn checks_that_make_no_sense_are_refused_at_launch() {
+fn invalid_checks_are_refused_at_launch() {
     let mut harness = Harness::admitted();
     let mut info = checked("t");
     info.health_check.as_mut().unwrap().http.as_mut().unwrap().port = 70_000;
-    let told = update(&harness.run_info(info));
-    assert_eq!(state_of(&told), TaskState::Error);
-    assert_eq!(told.status.message(), "70000 is not a valid port number");
+    let reported = update(&harness.run_info(info));
+    assert_eq!(state_of(&reported), TaskState::Error);
+    assert_eq!(reported.status.message(), "70000 is not a valid port number");
 }

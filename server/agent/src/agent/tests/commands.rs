@@ -24,7 +24,7 @@ pub(super) fn launched(task: TaskKey, container: ContainerId) -> Command {
 }
 
 #[test]
-fn a_command_runs_as_a_process_and_its_end_is_told_in_the_originals_words() {
+fn a_command_runs_as_a_process_and_its_exit_is_reported_as_in_mesos() {
     let mut harness = Harness::admitted();
     let Launch { task, container, spec, .. } = process(&harness.run_info(shell_task("basic-0.1")));
     assert_eq!(spec.name, format!("process-S5.{container}"));
@@ -45,7 +45,7 @@ fn a_command_runs_as_a_process_and_its_end_is_told_in_the_originals_words() {
 }
 
 #[test]
-fn a_command_that_is_killed_has_the_executors_grace_period() {
+fn a_killed_command_gets_the_executors_grace_period() {
     let mut harness = Harness::admitted();
     let Launch { task, container, .. } = process(&harness.run_info(shell_task("t")));
     harness.apply(Command::ImageReady(task.clone(), container.clone()));

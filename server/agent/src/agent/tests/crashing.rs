@@ -46,7 +46,7 @@ enum Source {
 
 /// The parameters of one crash scenario.
 #[derive(Debug, Clone)]
-struct Course {
+struct Scenario {
     /// Whether the tasks are Docker containers or plain commands.
     kind: Kind,
     order: [Source; 3],
@@ -82,7 +82,7 @@ struct Engine {
 
 impl Engine {
     /// Executes a call and returns whether it succeeded.
-    fn take(&mut self, call: &Call) -> bool {
+    fn execute(&mut self, call: &Call) -> bool {
         match call {
             Call::Create(name) => {
                 self.containers.entry(name.clone()).or_insert(State::Created);
@@ -112,13 +112,13 @@ impl Engine {
         }
     }
 
-    fn take_late(&mut self) {
+    fn execute_late_calls(&mut self) {
         for call in std::mem::take(&mut self.late) {
             // If the container has been started in the meantime, the engine ignores the older call.
             let has_run = matches!(&call, Call::Start(name)
                 if !matches!(self.containers.get(name), None | Some(State::Created)));
             if !has_run {
-                self.take(&call);
+                self.execute(&call);
             }
         }
     }
@@ -156,12 +156,12 @@ struct Process {
 
 /// What the master knows about a task.
 #[derive(Default)]
-struct Ordered {
+struct MasterTask {
     is_killed: bool,
     updates: Vec<UpdateStatus>,
 }
 
-impl Ordered {
+impl MasterTask {
     fn state(&self) -> TaskState {
         let last = self.updates.last().map_or(0, |update| update.status.state);
         self.updates.last().map_or(TaskState::Staging, |_| TaskState::from_number(last).unwrap())
@@ -169,48 +169,48 @@ impl Ordered {
 }
 
 struct World {
-    course: Course,
+    scenario: Scenario,
     step: u32,
     now: Instant,
     engine: Engine,
     journal: Vec<Record>,
     names: BTreeMap<String, BTreeSet<String>>,
-    ordered: BTreeMap<String, Ordered>,
+    master_tasks: BTreeMap<String, MasterTask>,
     process: Option<Process>,
     processes: u64,
     connections: u64,
-    under_way: Option<Call>,
+    in_flight: Option<Call>,
 }
 
 impl World {
-    fn new(course: Course) -> Self {
+    fn new(scenario: Scenario) -> Self {
         Self {
-            course,
+            scenario,
             step: 0,
             now: Instant::from_secs(100),
             engine: Engine::default(),
             journal: Vec::new(),
             names: BTreeMap::new(),
-            ordered: BTreeMap::new(),
+            master_tasks: BTreeMap::new(),
             process: None,
             processes: 0,
             connections: 0,
-            under_way: None,
+            in_flight: None,
         }
     }
 
     /// Advances the step counter, and crashes the agent or kills the second task if the scenario says so for this step.
     fn tick(&mut self) -> Result<(), Crashed> {
         self.step += 1;
-        if self.step >= self.course.kill_at
-            && self.ordered.get("b").is_some_and(|task| !task.is_killed)
+        if self.step >= self.scenario.kill_at
+            && self.master_tasks.get("b").is_some_and(|task| !task.is_killed)
         {
-            self.ordered.get_mut("b").unwrap().is_killed = true;
+            self.master_tasks.get_mut("b").unwrap().is_killed = true;
             if let Some(process) = self.process.as_mut().filter(|process| process.is_admitted) {
                 process.frames.push_back(kill("b"));
             }
         }
-        if self.course.crashes.contains(&self.step) { Err(Crashed) } else { Ok(()) }
+        if self.scenario.crashes.contains(&self.step) { Err(Crashed) } else { Ok(()) }
     }
 
     fn live(&mut self) -> &mut Process {
@@ -224,7 +224,7 @@ impl World {
                 Ok(()) => return,
                 Err(Crashed) => {
                     self.process = None;
-                    match (self.under_way.take(), self.course.fate) {
+                    match (self.in_flight.take(), self.scenario.fate) {
                         (None, _) | (Some(_), Fate::Lost) => {}
                         (Some(call), Fate::Late | Fate::VeryLate) => self.engine.late.push(call),
                     }
@@ -239,7 +239,7 @@ impl World {
         }
         loop {
             let mut is_busy = false;
-            for source in self.course.order {
+            for source in self.scenario.order {
                 is_busy = match source {
                     Source::Report => self.next_report()?,
                     Source::Work => self.next_work()?,
@@ -300,7 +300,7 @@ impl World {
             self.tick()?;
             match effect {
                 Effect::Journal(_) => unreachable!("records were handled above"),
-                Effect::Send(_, frame) => self.heard(*frame),
+                Effect::Send(_, frame) => self.receive_frame(*frame),
                 Effect::CloseLink { reason, .. } => panic!("the agent closed the link: {reason}"),
                 Effect::Launch(launch) => {
                     self.begin_launch(launch.task, launch.container, launch.spec.name);
@@ -332,7 +332,7 @@ impl World {
     }
 
     fn begin_launch(&mut self, task: TaskKey, container: ContainerId, name: String) {
-        assert_eq!(Kind::of_name(&name), self.course.kind);
+        assert_eq!(Kind::of_name(&name), self.scenario.kind);
         self.names.entry(task.task.to_string()).or_default().insert(name.clone());
         if task.task.as_str() == "c" {
             self.engine.refused.insert(name.clone());
@@ -342,29 +342,29 @@ impl World {
     }
 
     /// Handles a frame as the master does.
-    fn heard(&mut self, frame: AgentFrame) {
+    fn receive_frame(&mut self, frame: AgentFrame) {
         let agent_id = v1::AgentId { value: "S5".to_owned() };
         match frame.body.unwrap() {
             agent_frame::Body::Register(_) => {
                 let body = Registered { agent_id, terms: terms(), master: None };
                 self.live().frames.push_back(master_frame::Body::Registered(body));
                 self.live().is_admitted = true;
-                self.order_again(&[]);
+                self.resend_requests(&[]);
             }
-            agent_frame::Body::Reregister(told) => {
+            agent_frame::Body::Reregister(reregister) => {
                 let body = Reregistered { agent_id, terms: terms(), master: None };
                 self.live().frames.push_back(master_frame::Body::Reregistered(body));
                 self.live().is_admitted = true;
                 let held: Vec<String> =
-                    told.tasks.iter().map(|held| held.task.task_id.value.clone()).collect();
-                for held in &told.tasks {
+                    reregister.tasks.iter().map(|held| held.task.task_id.value.clone()).collect();
+                for held in &reregister.tasks {
                     assert!(
-                        self.tells_the_truth(held.task.state, &held.task.task_id.value),
+                        self.is_report_accurate(held.task.state, &held.task.task_id.value),
                         "{:?} was reported, but its container is not running",
                         held.task
                     );
                 }
-                self.order_again(&held);
+                self.resend_requests(&held);
             }
             agent_frame::Body::UpdateStatus(update) => self.updated(update),
             other => panic!("{other:?}"),
@@ -373,24 +373,24 @@ impl World {
 
     /// Checks that a task reported as running has either a running container or an exit event that the agent has not
     /// handled yet.
-    fn tells_the_truth(&self, state: i32, task: &str) -> bool {
+    fn is_report_accurate(&self, state: i32, task: &str) -> bool {
         let runs = |name: &String| self.engine.containers.get(name) == Some(&State::Running);
         state != TaskState::Running.number()
             || self.names[task].iter().any(runs)
             || self.process.as_ref().is_some_and(|process| !process.reports.is_empty())
     }
 
-    fn order_again(&mut self, held: &[String]) {
-        let open: Vec<(String, bool)> = self
-            .ordered
+    fn resend_requests(&mut self, held: &[String]) {
+        let active: Vec<(String, bool)> = self
+            .master_tasks
             .iter()
             .filter(|(_, task)| !task.state().is_terminal())
             .map(|(name, task)| (name.clone(), task.is_killed))
             .collect();
-        for (task, is_killed) in open {
+        for (task, is_killed) in active {
             if !held.contains(&task) {
-                let order = run(self.course.kind, &task);
-                self.live().frames.push_back(order);
+                let request = run(self.scenario.kind, &task);
+                self.live().frames.push_back(request);
             }
             if is_killed {
                 self.live().frames.push_back(kill(&task));
@@ -401,19 +401,19 @@ impl World {
     fn updated(&mut self, update: UpdateStatus) {
         let task = update.status.task_id.value.clone();
         let uuid = update.status.uuid.clone().unwrap();
-        let known = self.ordered.get_mut(&task).unwrap();
+        let known = self.master_tasks.get_mut(&task).unwrap();
         if !known.updates.iter().any(|earlier| earlier.status.uuid == update.status.uuid) {
             assert!(!known.state().is_terminal(), "an update after the terminal one: {update:?}");
             let state = TaskState::from_number(update.status.state).unwrap();
             assert_ne!(known.state(), state, "reported twice: {update:?}");
             known.updates.push(update);
         }
-        let seen = AcknowledgeUpdate {
+        let ack = AcknowledgeUpdate {
             framework_id: framework(),
             task_id: v1::TaskId { value: task },
             uuid,
         };
-        self.live().frames.push_back(master_frame::Body::AcknowledgeUpdate(seen));
+        self.live().frames.push_back(master_frame::Body::AcknowledgeUpdate(ack));
     }
 
     fn next_report(&mut self) -> Result<bool, Crashed> {
@@ -471,8 +471,8 @@ impl World {
                 }
                 Job::Find(kind) => {
                     let found = self.list(kind);
-                    if self.course.fate == Fate::Late {
-                        self.engine.take_late();
+                    if self.scenario.fate == Fate::Late {
+                        self.engine.execute_late_calls();
                     }
                     self.report(match kind {
                         Kind::Docker => Command::ContainersFound(found),
@@ -487,7 +487,7 @@ impl World {
     }
 
     fn exit(&self, status: i64) -> Exit {
-        match (self.course.kind, status) {
+        match (self.scenario.kind, status) {
             (Kind::Docker, _) => Exit::Exited { status, out_of_memory: false },
             (Kind::Process, 143) => Exit::Process(ProcessExit::Signaled(15)),
             (Kind::Process, _) => Exit::Process(ProcessExit::Exited(0)),
@@ -523,12 +523,12 @@ impl World {
     }
 
     fn call(&mut self, call: Call) -> Result<bool, Crashed> {
-        self.under_way = Some(call.clone());
+        self.in_flight = Some(call.clone());
         self.tick()?;
-        self.under_way = None;
-        let done = self.engine.take(&call);
+        self.in_flight = None;
+        let succeeded = self.engine.execute(&call);
         self.tick()?;
-        Ok(done)
+        Ok(succeeded)
     }
 
     fn report(&mut self, command: Command) -> Result<(), Crashed> {
@@ -552,11 +552,11 @@ impl World {
     }
 
     /// Makes the simulated master launch `tasks`. The agent receives the requests only while it is registered.
-    fn order(&mut self, tasks: &[&str]) {
+    fn launch_tasks(&mut self, tasks: &[&str]) {
         for task in tasks {
-            self.ordered.insert((*task).to_owned(), Ordered::default());
+            self.master_tasks.insert((*task).to_owned(), MasterTask::default());
             if let Some(process) = self.process.as_mut().filter(|process| process.is_admitted) {
-                process.frames.push_back(run(self.course.kind, task));
+                process.frames.push_back(run(self.scenario.kind, task));
             }
         }
     }
@@ -596,23 +596,23 @@ fn kill(task: &str) -> master_frame::Body {
 }
 
 /// Plays a scenario to its end, checks the outcome and returns how many steps it took.
-fn play(course: &Course) -> u32 {
-    let mut world = World::new(course.clone());
+fn play(scenario: &Scenario) -> u32 {
+    let mut world = World::new(scenario.clone());
     world.settle();
-    world.order(&["a", "b", "c"]);
+    world.launch_tasks(&["a", "b", "c"]);
     world.settle();
-    world.course.kill_at = world.course.kill_at.min(world.step);
+    world.scenario.kill_at = world.scenario.kill_at.min(world.step);
     // Kill the second task now if that has not happened yet.
     if world.tick().is_err() {
         world.process = None;
     }
     world.settle();
     let first = world.names["a"].iter().next().unwrap().clone();
-    assert_eq!(world.engine.containers.get(&first), Some(&State::Running), "{course:?}");
+    assert_eq!(world.engine.containers.get(&first), Some(&State::Running), "{scenario:?}");
     world.engine.containers.insert(first.clone(), State::Exited(0));
     world.settle();
-    world.engine.take_late();
-    let moments = world.step;
+    world.engine.execute_late_calls();
+    let steps = world.step;
     world.pass(61); // Lists the containers again.
     world.pass(61); // Removes the ended ones.
     world.pass(61);
@@ -620,13 +620,13 @@ fn play(course: &Course) -> u32 {
     for (task, end) in
         [("a", TaskState::Finished), ("b", TaskState::Killed), ("c", TaskState::Failed)]
     {
-        assert_eq!(world.ordered[task].state(), end, "`{task}` in {course:?}");
-        assert_eq!(world.names[task].len(), 1, "two containers for `{task}` in {course:?}");
+        assert_eq!(world.master_tasks[task].state(), end, "`{task}` in {scenario:?}");
+        assert_eq!(world.names[task].len(), 1, "two containers for `{task}` in {scenario:?}");
     }
-    assert_eq!(world.engine.starts[&first], 1, "{course:?}");
-    assert!(world.engine.starts.values().all(|starts| *starts == 1), "{course:?}");
-    assert_eq!(world.engine.containers.len(), 0, "left in the engine by {course:?}");
-    moments
+    assert_eq!(world.engine.starts[&first], 1, "{scenario:?}");
+    assert!(world.engine.starts.values().all(|starts| *starts == 1), "{scenario:?}");
+    assert_eq!(world.engine.containers.len(), 0, "left in the engine by {scenario:?}");
+    steps
 }
 
 const KINDS: [Kind; 2] = [Kind::Docker, Kind::Process];
@@ -639,45 +639,44 @@ const ORDERS: [[Source; 3]; 4] = [
 ];
 
 #[test]
-fn whatever_the_moment_of_a_crash_and_of_a_kill_the_end_is_the_same() {
+fn the_outcome_is_the_same_whenever_the_crash_and_the_kill_happen() {
     for (kind, order) in KINDS.into_iter().flat_map(|kind| ORDERS.map(|order| (kind, order))) {
-        let undisturbed =
-            Course { kind, order, crashes: Vec::new(), fate: Fate::Lost, kill_at: u32::MAX };
-        let moments = play(&undisturbed);
-        assert!(moments > 40, "{moments}");
-        for kill_at in (1..=moments).step_by(9) {
-            for crash in 1..=moments + 10 {
-                play(&Course { crashes: vec![crash], kill_at, ..undisturbed.clone() });
+        let baseline =
+            Scenario { kind, order, crashes: Vec::new(), fate: Fate::Lost, kill_at: u32::MAX };
+        let steps = play(&baseline);
+        assert!(steps > 40, "{steps}");
+        for kill_at in (1..=steps).step_by(9) {
+            for crash in 1..=steps + 10 {
+                play(&Scenario { crashes: vec![crash], kill_at, ..baseline.clone() });
             }
         }
     }
 }
 
 #[test]
-fn a_call_that_outlives_the_process_starts_nothing_twice_and_leaves_nothing() {
+fn an_engine_call_that_outlives_a_crash_causes_no_double_start_or_leak() {
     let fates = |order| [(order, Fate::Late), (order, Fate::VeryLate)];
-    let courses = ORDERS.into_iter().flat_map(fates);
-    for (kind, (order, fate)) in courses.flat_map(|course| KINDS.map(|kind| (kind, course))) {
-        let undisturbed = Course { kind, order, crashes: Vec::new(), fate, kill_at: u32::MAX };
-        let moments = play(&undisturbed);
-        for kill_at in (1..=moments).step_by(20) {
-            for crash in 1..=moments + 10 {
-                play(&Course { crashes: vec![crash], kill_at, ..undisturbed.clone() });
+    let scenarios = ORDERS.into_iter().flat_map(fates);
+    for (kind, (order, fate)) in scenarios.flat_map(|scenario| KINDS.map(|kind| (kind, scenario))) {
+        let baseline = Scenario { kind, order, crashes: Vec::new(), fate, kill_at: u32::MAX };
+        let steps = play(&baseline);
+        for kill_at in (1..=steps).step_by(20) {
+            for crash in 1..=steps + 10 {
+                play(&Scenario { crashes: vec![crash], kill_at, ..baseline.clone() });
             }
         }
     }
 }
 
 #[test]
-fn two_crashes_in_a_row_change_nothing_either() {
+fn the_outcome_is_the_same_after_two_crashes_in_a_row() {
     for kind in KINDS {
         let order = ORDERS[1];
-        let undisturbed =
-            Course { kind, order, crashes: Vec::new(), fate: Fate::Late, kill_at: 60 };
-        let moments = play(&undisturbed);
-        for first in (1..moments).step_by(2) {
+        let baseline = Scenario { kind, order, crashes: Vec::new(), fate: Fate::Late, kill_at: 60 };
+        let steps = play(&baseline);
+        for first in (1..steps).step_by(2) {
             for second in first + 1..first + 25 {
-                play(&Course { crashes: vec![first, second], ..undisturbed.clone() });
+                play(&Scenario { crashes: vec![first, second], ..baseline.clone() });
             }
         }
     }

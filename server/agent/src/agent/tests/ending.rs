@@ -49,12 +49,12 @@ fn graces(effects: &[Effect]) -> Vec<u64> {
 }
 
 fn tear_down(harness: &mut Harness) -> Vec<Effect> {
-    let over = wire::link::ShutdownFramework { framework_id: framework() };
-    harness.answer(master_frame::Body::ShutdownFramework(over))
+    let request = wire::link::ShutdownFramework { framework_id: framework() };
+    harness.answer(master_frame::Body::ShutdownFramework(request))
 }
 
 #[test]
-fn a_task_ends_in_its_own_time_however_it_is_ended() {
+fn kills_and_shutdowns_use_the_kill_policy_or_their_default_grace() {
     for (task, policy, killed, shut_down) in [
         (nginx_task("t", 31_000), None, 5, 3),
         (shell_task("t"), None, 3, 3),
@@ -68,13 +68,13 @@ fn a_task_ends_in_its_own_time_however_it_is_ended() {
         };
         assert_eq!(graces(&started().kill("t", None)), [killed], "{policy:?}");
         assert_eq!(graces(&tear_down(&mut started())), [shut_down], "{policy:?}");
-        let leave = master_frame::Body::Shutdown(wire::link::Shutdown { message: None });
-        assert_eq!(graces(&started().answer(leave)), [shut_down], "{policy:?}");
+        let shutdown = master_frame::Body::Shutdown(wire::link::Shutdown { message: None });
+        assert_eq!(graces(&started().answer(shutdown)), [shut_down], "{policy:?}");
     }
 }
 
 #[test]
-fn a_teardown_leaves_a_kill_in_the_tasks_own_time_alone() {
+fn a_teardown_does_not_shorten_a_kill_that_uses_the_kill_policy() {
     let mut harness = Harness::admitted();
     start(&mut harness, with_policy(nginx_task("t", 31_000), Some(60)));
     assert_eq!(graces(&harness.kill("t", None)), [60]);
@@ -82,7 +82,7 @@ fn a_teardown_leaves_a_kill_in_the_tasks_own_time_alone() {
 }
 
 #[test]
-fn a_task_that_is_ended_for_its_health_has_the_time_of_a_kill() {
+fn an_unhealthy_task_is_killed_with_the_normal_grace_period() {
     for (task, policy, expected) in [
         (nginx_task("t", 31_000), None, 5),
         (shell_task("t"), None, 3),
@@ -100,8 +100,8 @@ fn a_task_that_is_ended_for_its_health_has_the_time_of_a_kill() {
         let task = v1::TaskInfo { health_check: Some(Box::new(check)), ..task };
         let mut harness = Harness::admitted();
         start(&mut harness, with_policy(task, policy));
-        let asked = harness.pass(0);
-        let Some(Effect::Probe(probe)) = asked.last() else { panic!("{asked:?}") };
+        let fired = harness.pass(0);
+        let Some(Effect::Probe(probe)) = fired.last() else { panic!("{fired:?}") };
         let (task, kind, number) = (probe.task.clone(), probe.kind, probe.number);
         let outcome = Outcome::Failed("refused".to_owned());
         let effects = harness.apply(Command::Probed { task, kind, number, outcome });
@@ -109,8 +109,8 @@ fn a_task_that_is_ended_for_its_health_has_the_time_of_a_kill() {
     }
 }
 
-fn limited(task: v1::TaskInfo, most: i64) -> v1::TaskInfo {
-    v1::TaskInfo { max_completion_time: Some(seconds(most)), ..task }
+fn with_time_limit(task: v1::TaskInfo, limit: i64) -> v1::TaskInfo {
+    v1::TaskInfo { max_completion_time: Some(seconds(limit)), ..task }
 }
 
 /// Lets time pass, while the master pings every second, and returns all effects.
@@ -128,7 +128,7 @@ fn last_status(harness: &Harness) -> v1::TaskStatus {
 }
 
 #[test]
-fn a_task_that_takes_longer_than_it_may_is_ended_at_once_and_has_failed_for_that() {
+fn a_task_over_its_time_limit_is_killed_immediately_and_fails() {
     for (task, exit, message) in [
         (
             nginx_task("t", 31_000),
@@ -144,7 +144,7 @@ fn a_task_that_takes_longer_than_it_may_is_ended_at_once_and_has_failed_for_that
         (shell_task("t"), Exit::Process(ProcessExit::Exited(0)), "Command exited with status 0"),
     ] {
         let mut harness = Harness::admitted();
-        let container = start(&mut harness, limited(with_policy(task, Some(60)), 100));
+        let container = start(&mut harness, with_time_limit(with_policy(task, Some(60)), 100));
         assert!(graces(&pass(&mut harness, 99)).is_empty());
         assert_eq!(graces(&pass(&mut harness, 1)), [0]);
         assert_eq!(harness.state("t"), TaskState::Running, "nobody requested a kill");
@@ -157,9 +157,9 @@ fn a_task_that_takes_longer_than_it_may_is_ended_at_once_and_has_failed_for_that
 }
 
 #[test]
-fn a_task_that_has_to_end_already_does_not_run_out_of_time() {
+fn the_time_limit_does_not_apply_to_a_task_that_is_being_killed() {
     let mut harness = Harness::admitted();
-    let container = start(&mut harness, limited(nginx_task("t", 31_000), 100));
+    let container = start(&mut harness, with_time_limit(nginx_task("t", 31_000), 100));
     pass(&mut harness, 90);
     assert_eq!(graces(&harness.kill("t", Some(60))), [60]);
     assert!(graces(&pass(&mut harness, 30)).is_empty());
@@ -178,9 +178,9 @@ fn restart(harness: &mut Harness, container: &ContainerId, state: FoundState) ->
 }
 
 #[test]
-fn a_new_process_of_the_agent_gives_a_task_no_more_time() {
+fn an_agent_restart_does_not_extend_the_time_limit() {
     let mut harness = Harness::admitted();
-    let container = start(&mut harness, limited(nginx_task("t", 31_000), 100));
+    let container = start(&mut harness, with_time_limit(nginx_task("t", 31_000), 100));
     for _ in 0..3 {
         pass(&mut harness, 30);
         restart(&mut harness, &container, FoundState::Running);
@@ -195,8 +195,13 @@ fn a_new_process_of_the_agent_gives_a_task_no_more_time() {
     assert_eq!(last_status(&harness).reason(), Reason::MaxCompletionTimeReached);
 }
 
-/// Seconds from the restart until the container is removed, capped at `most`.
-fn stays(harness: &mut Harness, container: &str, ended: Option<Timestamp>, most: u64) -> u64 {
+/// Seconds from the restart until the container is removed, capped at `limit`.
+fn seconds_until_removal(
+    harness: &mut Harness,
+    container: &str,
+    ended: Option<Timestamp>,
+    limit: u64,
+) -> u64 {
     harness.restart();
     harness.reconnect();
     let name = format!("mesos-S5.{container}");
@@ -211,29 +216,29 @@ fn stays(harness: &mut Harness, container: &str, ended: Option<Timestamp>, most:
         harness.apply(Command::EndFound(name.clone(), ended));
     }
     let removal = Effect::Remove(name);
-    (0..most).find(|_| pass(harness, 1).contains(&removal)).map_or(most, |passed| passed + 1)
+    (0..limit).find(|_| pass(harness, 1).contains(&removal)).map_or(limit, |passed| passed + 1)
 }
 
 #[test]
-fn an_ended_container_stays_for_its_time_however_often_the_agent_starts() {
+fn agent_restarts_do_not_extend_the_container_removal_delay() {
     let mut harness =
         Harness::with(Settings { remove_delay: Duration::from_secs(100), ..settings() });
     let container = harness.running("nginx.1");
     harness.ended("nginx.1", &container, 0);
     let known = container.as_str();
     for expected in [30, 30, 30, 10] {
-        assert_eq!(stays(&mut harness, known, None, 30), expected);
+        assert_eq!(seconds_until_removal(&mut harness, known, None, 30), expected);
     }
     // If the task has been forgotten, only the engine knows when its container ended.
-    for (since, expected) in [(95_000, 5), (1_000_000_000, 1), (-86_400_000, 100)] {
-        let ended = Timestamp::from_millis(harness.wall().as_millis() - since);
-        assert_eq!(stays(&mut harness, "stranger", Some(ended), 101), expected);
+    for (age_ms, expected) in [(95_000, 5), (1_000_000_000, 1), (-86_400_000, 100)] {
+        let ended = Timestamp::from_millis(harness.wall().as_millis() - age_ms);
+        assert_eq!(seconds_until_removal(&mut harness, "stranger", Some(ended), 101), expected);
     }
-    assert_eq!(stays(&mut harness, "stranger", None, 101), 100);
+    assert_eq!(seconds_until_removal(&mut harness, "stranger", None, 101), 100);
 }
 
 #[test]
-fn a_container_that_is_not_to_stay_goes_as_soon_as_it_has_ended() {
+fn a_container_with_rm_is_removed_as_soon_as_it_exits() {
     for (value, expected) in [("true", true), ("false", false)] {
         let mut task = nginx_task("t", 31_000);
         let docker = task.container.as_mut().and_then(|container| container.docker.as_mut());

@@ -54,9 +54,9 @@ impl Harness {
         }));
     }
 
-    /// A registered agent that keeps at most `ended` completed tasks per framework.
-    pub(super) fn remembering(ended: usize) -> Self {
-        Self::with(Settings { max_completed_tasks: ended, ..settings() })
+    /// A registered agent that keeps at most `limit` completed tasks per framework.
+    pub(super) fn with_completed_limit(limit: usize) -> Self {
+        Self::with(Settings { max_completed_tasks: limit, ..settings() })
     }
 
     /// A registered agent with these settings.
@@ -100,8 +100,8 @@ impl Harness {
 
     /// The wall clock of the machine.
     pub(super) fn wall(&self) -> Timestamp {
-        let passed = i64::try_from(self.now.as_millis()).unwrap();
-        Timestamp::from_millis(1_700_000_000_000 + passed)
+        let elapsed = i64::try_from(self.now.as_millis()).unwrap();
+        Timestamp::from_millis(1_700_000_000_000 + elapsed)
     }
 
     pub(super) fn open(&mut self) -> Vec<Effect> {
@@ -129,7 +129,7 @@ impl Harness {
         if frames(&opened).is_empty() {
             opened = self.pass(5); // The engine does not answer within that time.
         }
-        let Some(agent_frame::Body::Reregister(told)) = frames(&opened).pop() else {
+        let Some(agent_frame::Body::Reregister(reregister)) = frames(&opened).pop() else {
             panic!("no re-registration in {opened:?}")
         };
         let effects = self.answer(master_frame::Body::Reregistered(Reregistered {
@@ -137,7 +137,7 @@ impl Harness {
             terms: terms(),
             master: None,
         }));
-        (told, effects)
+        (reregister, effects)
     }
 
     pub(super) fn run(&mut self, task: &str) -> Vec<Effect> {
@@ -171,12 +171,12 @@ impl Harness {
         let kill_policy = grace_seconds.map(|seconds| v1::KillPolicy {
             grace_period: Some(v1::DurationInfo { nanoseconds: seconds * 1_000_000_000 }),
         });
-        let order = KillTask {
+        let request = KillTask {
             framework_id: framework(),
             task_id: v1::TaskId { value: task.to_owned() },
             kill_policy,
         };
-        self.answer(master_frame::Body::KillTask(order))
+        self.answer(master_frame::Body::KillTask(request))
     }
 
     pub(super) fn ended(

@@ -12,15 +12,15 @@ use crate::{Command, Effect, Entry, LaunchFailure, Record};
 use model::TaskState;
 
 #[test]
-fn a_task_is_journalled_before_its_container_is_ordered() {
+fn a_task_is_journalled_before_its_container_is_launched() {
     let mut harness = Harness::admitted();
     let effects = harness.run("nginx.1");
-    let taken = effects
+    let journalled = effects
         .iter()
         .position(|e| matches!(e, Effect::Journal(Record::V1(Entry::Taken { .. }))))
         .unwrap();
-    let ordered = effects.iter().position(|e| matches!(e, Effect::Launch(_))).unwrap();
-    assert!(taken < ordered);
+    let launched = effects.iter().position(|e| matches!(e, Effect::Launch(_))).unwrap();
+    assert!(journalled < launched);
     let launch = launch(&effects);
     assert_eq!(launch.spec.name, format!("mesos-S5.{}", launch.container));
     assert_eq!(
@@ -36,7 +36,7 @@ fn a_task_is_journalled_before_its_container_is_ordered() {
 }
 
 #[test]
-fn starting_and_running_are_told_one_after_the_other() {
+fn starting_and_running_are_reported_in_order() {
     let mut harness = Harness::admitted();
     let launch = launch(&harness.run("nginx.1"));
     let (task, container) = (launch.task, launch.container);
@@ -47,7 +47,7 @@ fn starting_and_running_are_told_one_after_the_other() {
     assert_eq!(
         addresses[0].ip_address.as_deref(),
         Some("127.0.0.11"),
-        "the agent's address, as long as there is no other"
+        "the agent's address is used until the container has its own"
     );
 
     let effects = harness.apply(Command::ContainerLaunched(task, container.clone(), inspection()));
@@ -97,7 +97,7 @@ fn a_container_removed_by_hand_fails_its_task() {
 }
 
 #[test]
-fn a_failed_launch_fails_the_task_in_the_engines_words() {
+fn a_failed_launch_fails_the_task_with_the_engines_message() {
     let mut harness = Harness::admitted();
     let launch = launch(&harness.run("nginx.1"));
     let failure = LaunchFailure::Failed("failed to pull image `x`: no such host".to_owned());
@@ -114,7 +114,7 @@ fn a_failed_launch_fails_the_task_in_the_engines_words() {
 
 #[test]
 fn a_failed_launch_stays_counted_when_its_task_is_forgotten() {
-    let mut harness = Harness::remembering(1);
+    let mut harness = Harness::with_completed_limit(1);
     for task in ["a", "b", "c"] {
         let launch = launch(&harness.run(task));
         let failure = LaunchFailure::Failed("no such host".to_owned());
@@ -126,7 +126,7 @@ fn a_failed_launch_stays_counted_when_its_task_is_forgotten() {
 }
 
 #[test]
-fn a_task_that_is_nothing_is_an_error_with_a_clear_text() {
+fn a_task_without_a_command_or_container_is_an_error() {
     let mut harness = Harness::admitted();
     let mut task = nginx_task("shell.1", 31_000);
     (task.container, task.command) = (None, None);
@@ -136,11 +136,14 @@ fn a_task_that_is_nothing_is_an_error_with_a_clear_text() {
     assert_eq!(state_of(&update), TaskState::Error);
     assert!(update.status.message.unwrap().contains("neither a command nor a container"));
     harness.acknowledge_head("shell.1");
-    assert!(harness.reconnect().0.tasks.is_empty(), "an acknowledged end is not reported again");
+    assert!(
+        harness.reconnect().0.tasks.is_empty(),
+        "an acknowledged terminal state is not reported again"
+    );
 }
 
 #[test]
-fn a_kill_is_told_stops_the_container_and_ends_in_killed() {
+fn a_kill_reports_killing_stops_the_container_and_reports_killed() {
     let mut harness = Harness::admitted();
     let container = harness.running("nginx.1");
     let effects = harness.kill("nginx.1", None);
@@ -170,7 +173,7 @@ fn a_second_kill_may_only_shorten_the_grace() {
 }
 
 #[test]
-fn the_tasks_own_grace_counts_where_the_kill_names_none() {
+fn the_tasks_grace_period_applies_if_the_kill_specifies_none() {
     let mut harness = Harness::admitted();
     let mut task = nginx_task("nginx.1", 31_000);
     task.kill_policy = Some(v1::KillPolicy {
@@ -187,7 +190,7 @@ fn the_tasks_own_grace_counts_where_the_kill_names_none() {
 }
 
 #[test]
-fn a_kill_during_the_pull_calls_the_launch_off() {
+fn a_kill_during_the_pull_cancels_the_launch() {
     let mut harness = Harness::admitted();
     let launch = launch(&harness.run("nginx.1"));
     let effects = harness.kill("nginx.1", None);
@@ -203,7 +206,7 @@ fn a_kill_during_the_pull_calls_the_launch_off() {
 }
 
 #[test]
-fn a_container_that_started_while_its_launch_was_called_off_is_stopped() {
+fn a_container_that_starts_despite_a_cancelled_launch_is_stopped() {
     let mut harness = Harness::admitted();
     let launch = launch(&harness.run("nginx.1"));
     harness.kill("nginx.1", None);
@@ -219,7 +222,7 @@ fn a_container_that_started_while_its_launch_was_called_off_is_stopped() {
 }
 
 #[test]
-fn an_engine_that_does_not_stop_a_container_is_asked_again() {
+fn a_failed_container_stop_is_retried() {
     let mut harness = Harness::admitted();
     let container = harness.running("nginx.1");
     harness.kill("nginx.1", None);
@@ -237,7 +240,7 @@ fn a_kill_of_an_unknown_task_is_answered_with_dropped() {
 }
 
 #[test]
-fn a_second_order_to_run_a_task_is_answered_with_its_state() {
+fn a_repeated_launch_request_is_answered_with_the_tasks_state() {
     let mut harness = Harness::admitted();
     let container = harness.running("nginx.1");
     let effects = harness.run("nginx.1");
@@ -269,11 +272,11 @@ fn a_container_keeps_its_address_in_every_later_update() {
 }
 
 #[test]
-fn a_framework_that_is_over_has_its_tasks_ended_without_a_word() {
+fn a_framework_shutdown_kills_its_tasks_without_status_updates() {
     let mut harness = Harness::admitted();
     let container = harness.running("nginx.1");
-    let over = wire::link::ShutdownFramework { framework_id: framework() };
-    let effects = harness.answer(wire::link::master_frame::Body::ShutdownFramework(over));
+    let shutdown = wire::link::ShutdownFramework { framework_id: framework() };
+    let effects = harness.answer(wire::link::master_frame::Body::ShutdownFramework(shutdown));
     assert!(updates(&effects).is_empty());
     assert!(
         effects
@@ -286,12 +289,12 @@ fn a_framework_that_is_over_has_its_tasks_ended_without_a_word() {
 
 /// Simulates a failover after a framework teardown: the new master does not know about the teardown.
 #[test]
-fn a_framework_that_was_over_and_comes_back_hears_of_its_tasks() {
+fn a_framework_that_returns_after_a_shutdown_gets_updates_again() {
     for restarts in [false, true] {
         let mut harness = Harness::admitted();
         let container = harness.running("nginx.1");
-        let over = wire::link::ShutdownFramework { framework_id: framework() };
-        harness.answer(wire::link::master_frame::Body::ShutdownFramework(over));
+        let shutdown = wire::link::ShutdownFramework { framework_id: framework() };
+        harness.answer(wire::link::master_frame::Body::ShutdownFramework(shutdown));
         harness.ended("nginx.1", &container, 0);
         if restarts {
             harness.restart();
@@ -310,25 +313,25 @@ fn a_framework_that_was_over_and_comes_back_hears_of_its_tasks() {
 }
 
 #[test]
-fn the_end_of_a_task_whose_framework_is_over_is_told_to_nobody_after_a_restart() {
+fn tasks_of_a_shut_down_framework_are_not_reported_after_a_restart() {
     let mut harness = Harness::admitted();
     let container = harness.running("nginx.1");
-    let over = wire::link::ShutdownFramework { framework_id: framework() };
-    harness.answer(wire::link::master_frame::Body::ShutdownFramework(over));
+    let shutdown = wire::link::ShutdownFramework { framework_id: framework() };
+    harness.answer(wire::link::master_frame::Body::ShutdownFramework(shutdown));
     harness.ended("nginx.1", &container, 0);
     harness.restart();
     harness.apply(Command::ContainersFound(Vec::new()));
-    let (told, effects) = harness.reconnect();
-    assert!(told.tasks.is_empty(), "{told:?}");
+    let (reregister, effects) = harness.reconnect();
+    assert!(reregister.tasks.is_empty(), "{reregister:?}");
     assert!(updates(&effects).is_empty(), "{effects:?}");
 }
 
 #[test]
-fn an_agent_told_to_end_waits_for_its_containers() {
+fn an_agent_that_is_shutting_down_waits_for_its_containers() {
     let mut harness = Harness::admitted();
     let container = harness.running("nginx.1");
-    let order = wire::link::Shutdown { message: Some("drained".to_owned()) };
-    let effects = harness.answer(wire::link::master_frame::Body::Shutdown(order));
+    let request = wire::link::Shutdown { message: Some("drained".to_owned()) };
+    let effects = harness.answer(wire::link::master_frame::Body::Shutdown(request));
     assert!(!effects.iter().any(|e| matches!(e, Effect::Exit(_))));
     let effects = harness.ended("nginx.1", &container, 0);
     assert!(effects.contains(&Effect::Exit("drained".to_owned())));
@@ -348,7 +351,7 @@ fn ended_tasks_are_remembered_up_to_a_limit() {
 }
 
 #[test]
-fn an_ended_container_is_removed_in_time() {
+fn an_exited_container_is_removed_after_the_delay() {
     let mut harness = Harness::admitted();
     let container = harness.running("nginx.1");
     harness.ended("nginx.1", &container, 0);
@@ -358,7 +361,7 @@ fn an_ended_container_is_removed_in_time() {
 }
 
 #[test]
-fn a_container_made_while_its_launch_is_called_off_is_removed_before_its_end_is_told() {
+fn a_cancelled_launch_is_reported_only_after_its_container_is_removed() {
     let mut harness = Harness::admitted();
     let launch = launch(&harness.run("nginx.1"));
     // The kill arrives before the image-ready report, so container creation may already be under way.
@@ -380,7 +383,7 @@ fn a_container_made_while_its_launch_is_called_off_is_removed_before_its_end_is_
 }
 
 #[test]
-fn what_a_refused_launch_has_left_goes_before_its_failure_is_told() {
+fn a_failed_launch_is_reported_only_after_its_container_is_removed() {
     let mut harness = Harness::admitted();
     let launch = launch(&harness.run("nginx.1"));
     // The engine may still be processing a start request from before the agent restarted.
@@ -392,36 +395,36 @@ fn what_a_refused_launch_has_left_goes_before_its_failure_is_told() {
     assert_eq!(harness.state("nginx.1"), TaskState::Starting, "the failure is not reported yet");
     harness.acknowledge_head("nginx.1");
     let effects = harness.apply(Command::ContainerDiscarded(task, container));
-    let told = update(&effects);
-    assert_eq!(state_of(&told), TaskState::Failed);
-    assert!(told.status.message().contains("no such image"), "{told:?}");
+    let reported = update(&effects);
+    assert_eq!(state_of(&reported), TaskState::Failed);
+    assert!(reported.status.message().contains("no such image"), "{reported:?}");
 }
 
 #[test]
-fn a_refusal_is_told_when_what_it_has_left_cannot_be_removed() {
-    for is_called_off in [false, true] {
+fn a_delayed_removal_holds_back_a_cancellation_but_not_a_launch_failure() {
+    for is_cancelled in [false, true] {
         let mut harness = Harness::admitted();
         let launch = launch(&harness.run("nginx.1"));
         harness.apply(Command::ImageReady(launch.task.clone(), launch.container.clone()));
         harness.acknowledge_head("nginx.1");
         let (task, container) = (launch.task, launch.container);
-        let failure = if is_called_off {
+        let failure = if is_cancelled {
             LaunchFailure::Cancelled
         } else {
             LaunchFailure::Failed("the engine is shutting down".to_owned())
         };
         harness.apply(Command::LaunchFailed(task.clone(), container.clone(), failure));
         let effects = harness.apply(Command::DiscardDelayed(task.clone(), container.clone()));
-        let told = updates(&effects);
-        let state = if is_called_off { TaskState::Starting } else { TaskState::Failed };
-        assert_eq!((told.len(), harness.state("nginx.1")), (usize::from(!is_called_off), state));
+        let reported = updates(&effects);
+        let state = if is_cancelled { TaskState::Starting } else { TaskState::Failed };
+        assert_eq!((reported.len(), harness.state("nginx.1")), (usize::from(!is_cancelled), state));
         let effects = harness.apply(Command::ContainerDiscarded(task, container));
-        assert_eq!(updates(&effects).len(), usize::from(is_called_off));
+        assert_eq!(updates(&effects).len(), usize::from(is_cancelled));
     }
 }
 
 #[test]
-fn a_start_that_failed_may_have_succeeded_all_the_same_and_is_removed_at_once() {
+fn an_unanswered_start_fails_the_task_and_then_removes_the_container() {
     let mut harness = Harness::admitted();
     let launch = launch(&harness.run("nginx.1"));
     harness.apply(Command::ImageReady(launch.task.clone(), launch.container.clone()));
@@ -429,45 +432,45 @@ fn a_start_that_failed_may_have_succeeded_all_the_same_and_is_removed_at_once() 
     let effects =
         harness.apply(Command::LaunchFailed(launch.task, launch.container.clone(), failure));
     let name = format!("mesos-S5.{}", launch.container);
-    let told = effects.iter().position(|e| matches!(e, Effect::Journal(_))).unwrap();
+    let journalled = effects.iter().position(|e| matches!(e, Effect::Journal(_))).unwrap();
     let removed = effects.iter().position(|e| *e == Effect::Remove(name.clone())).unwrap();
-    assert!(told < removed, "{effects:?}");
+    assert!(journalled < removed, "{effects:?}");
     assert!(!effects.iter().any(|e| matches!(e, Effect::Stop { .. })), "{effects:?}");
 }
 
 /// Launches a task that the agent rejects, then shuts down the task's framework.
-fn come_and_go(harness: &mut Harness, framework: &str) {
+fn launch_and_shut_down(harness: &mut Harness, framework: &str) {
     let id = v1::FrameworkId { value: framework.to_owned() };
     let framework = v1::FrameworkInfo { id: Some(id.clone()), ..marathon() };
     let mut task = nginx_task("refused", 31_000);
     task.container = None;
-    let order = wire::link::RunTask { framework, task, launch_id: "l".to_owned() };
-    harness.answer(wire::link::master_frame::Body::RunTask(Box::new(order)));
-    let over = wire::link::ShutdownFramework { framework_id: id };
-    harness.answer(wire::link::master_frame::Body::ShutdownFramework(over));
+    let request = wire::link::RunTask { framework, task, launch_id: "l".to_owned() };
+    harness.answer(wire::link::master_frame::Body::RunTask(Box::new(request)));
+    let shutdown = wire::link::ShutdownFramework { framework_id: id };
+    harness.answer(wire::link::master_frame::Body::ShutdownFramework(shutdown));
 }
 
 #[test]
-fn the_framework_that_was_shut_down_first_is_forgotten_first_whatever_its_id() {
+fn shut_down_frameworks_are_forgotten_oldest_first_regardless_of_id() {
     let mut harness = Harness::admitted();
     // Framework ids start with the issuing master's random id, so their sort order says nothing about their age.
-    come_and_go(&mut harness, "f00d-0000");
+    launch_and_shut_down(&mut harness, "f00d-0000");
     for number in 0..49 {
-        come_and_go(&mut harness, &format!("beef-{number:04}"));
+        launch_and_shut_down(&mut harness, &format!("beef-{number:04}"));
     }
     harness.journal = harness.agent.checkpoint();
     harness.restart();
     harness.reconnect();
-    come_and_go(&mut harness, "cafe-0000");
+    launch_and_shut_down(&mut harness, "cafe-0000");
     let frameworks = harness.agent.snapshot().frameworks;
     assert_eq!((frameworks.len(), frameworks.contains_key("f00d-0000")), (50, false));
 }
 
 #[test]
-fn frameworks_that_are_over_are_remembered_up_to_a_limit() {
+fn shut_down_frameworks_are_remembered_up_to_a_limit() {
     let mut harness = Harness::admitted();
     for number in 0..60 {
-        come_and_go(&mut harness, &format!("F-{number:04}"));
+        launch_and_shut_down(&mut harness, &format!("F-{number:04}"));
     }
     let snapshot = harness.agent.snapshot();
     assert_eq!((snapshot.frameworks.len(), snapshot.tasks.len()), (50, 50));
@@ -482,7 +485,7 @@ fn frameworks_that_are_over_are_remembered_up_to_a_limit() {
 }
 
 #[test]
-fn a_pull_is_told_while_it_lasts_and_never_piles_up() {
+fn pull_progress_is_reported_without_queueing_up_updates() {
     let mut harness = Harness::admitted();
     let launch = launch(&harness.run("nginx.1"));
     let (task, container) = (launch.task, launch.container);
@@ -490,10 +493,10 @@ fn a_pull_is_told_while_it_lasts_and_never_piles_up() {
         let change = Command::ImageProgress(task.clone(), container.clone(), text.to_owned());
         updates(&harness.apply(change))
     };
-    let told = progress(&mut harness, "1 of 3 layers");
-    assert_eq!(told.len(), 1);
-    assert_eq!(state_of(&told[0]), TaskState::Staging);
-    assert_eq!(told[0].status.message.as_deref(), Some("1 of 3 layers"));
+    let reported = progress(&mut harness, "1 of 3 layers");
+    assert_eq!(reported.len(), 1);
+    assert_eq!(state_of(&reported[0]), TaskState::Staging);
+    assert_eq!(reported[0].status.message.as_deref(), Some("1 of 3 layers"));
     assert!(
         progress(&mut harness, "2 of 3 layers").is_empty(),
         "the previous update is still in flight"
@@ -507,7 +510,7 @@ fn a_pull_is_told_while_it_lasts_and_never_piles_up() {
 }
 
 #[test]
-fn a_container_that_needed_too_much_memory_fails_for_that_reason() {
+fn an_oom_killed_container_fails_with_the_memory_limit_reason() {
     let mut harness = Harness::admitted();
     let container = harness.running("nginx.1");
     let exit = Exit::Exited { status: 137, out_of_memory: true };
@@ -521,7 +524,7 @@ fn a_container_that_needed_too_much_memory_fails_for_that_reason() {
 }
 
 #[test]
-fn on_a_full_disk_new_tasks_fail_without_a_record_and_those_here_go_on() {
+fn a_full_disk_fails_new_tasks_unjournalled_and_spares_existing_ones() {
     let mut harness = Harness::admitted();
     let container = harness.running("here");
     harness.apply(Command::DiskChanged { is_full: true });

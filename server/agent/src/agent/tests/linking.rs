@@ -29,13 +29,15 @@ fn a_new_agent_registers_with_its_nonce_and_keeps_its_id() {
     assert_eq!(effects[0], Effect::Journal(Record::V1(Entry::Admitted { agent: "S5".into() })));
     harness.restart();
     let opened = harness.open();
-    let [agent_frame::Body::Reregister(again)] = &frames(&opened)[..] else { panic!("{opened:?}") };
-    assert_eq!(again.agent_id.value, "S5");
-    assert_eq!(again.agent.info.id.as_ref().unwrap().value, "S5");
+    let [agent_frame::Body::Reregister(reregister)] = &frames(&opened)[..] else {
+        panic!("{opened:?}")
+    };
+    assert_eq!(reregister.agent_id.value, "S5");
+    assert_eq!(reregister.agent.info.id.as_ref().unwrap().value, "S5");
 }
 
 #[test]
-fn a_ping_is_answered_with_its_number() {
+fn a_pong_echoes_the_pings_sequence_number() {
     let mut harness = Harness::admitted();
     let effects = harness.answer(master_frame::Body::Ping(Ping { sequence: 42 }));
     let [agent_frame::Body::Pong(pong)] = &frames(&effects)[..] else { panic!("{effects:?}") };
@@ -43,23 +45,23 @@ fn a_ping_is_answered_with_its_number() {
 }
 
 #[test]
-fn a_silent_master_is_left_after_all_pings_are_missed() {
+fn the_link_is_closed_after_too_many_missed_pings() {
     let mut harness = Harness::admitted();
     harness.now = harness.now + std::time::Duration::from_secs(10);
     harness.answer(master_frame::Body::Ping(Ping { sequence: 1 }));
-    assert_eq!(closed(&harness.pass(5)), None, "the master was heard 5 s ago");
+    assert_eq!(closed(&harness.pass(5)), None, "the last ping was 5 s ago");
     assert!(closed(&harness.pass(10)).unwrap().contains("silent for 15 s"));
 }
 
 #[test]
-fn a_master_that_does_not_answer_the_registration_is_left() {
+fn the_link_is_closed_if_the_registration_times_out() {
     let mut harness = Harness::new();
     harness.open();
     assert!(closed(&harness.pass(15)).is_some());
 }
 
 #[test]
-fn a_master_of_the_past_is_refused() {
+fn a_master_with_an_older_epoch_is_rejected() {
     let mut harness = Harness::admitted();
     harness.close();
     harness.open();
@@ -70,11 +72,11 @@ fn a_master_of_the_past_is_refused() {
     });
     let effects = harness.answer_as(EPOCH - 1, answer);
     assert!(closed(&effects).unwrap().contains("epoch 6"));
-    assert!(harness.run("nginx.1").is_empty(), "its orders are ignored");
+    assert!(harness.run("nginx.1").is_empty(), "its requests are ignored");
 }
 
 #[test]
-fn the_highest_epoch_is_remembered_over_a_restart() {
+fn the_highest_epoch_survives_a_restart() {
     let mut harness = Harness::admitted();
     harness.restart();
     let opened = harness.open();
@@ -83,7 +85,7 @@ fn the_highest_epoch_is_remembered_over_a_restart() {
 }
 
 #[test]
-fn an_agent_that_begins_anew_still_remembers_the_highest_epoch() {
+fn the_highest_epoch_survives_registering_as_a_new_agent() {
     let mut harness = Harness::admitted();
     disown(&mut harness);
     harness.journal = harness.agent.checkpoint();
@@ -95,7 +97,7 @@ fn an_agent_that_begins_anew_still_remembers_the_highest_epoch() {
 }
 
 #[test]
-fn frames_of_an_older_connection_mean_nothing() {
+fn frames_from_an_older_connection_are_ignored() {
     let mut harness = Harness::admitted();
     harness.reconnect();
     let frame = wire::link::MasterFrame {
@@ -107,7 +109,7 @@ fn frames_of_an_older_connection_mean_nothing() {
 }
 
 #[test]
-fn a_refusal_says_when_to_come_again() {
+fn a_refusal_sets_the_retry_delay() {
     let mut harness = Harness::admitted();
     harness.close();
     harness.open();
@@ -134,7 +136,7 @@ fn disown(harness: &mut Harness) -> Vec<Effect> {
 }
 
 #[test]
-fn an_agent_that_the_master_never_admitted_begins_anew() {
+fn an_agent_unknown_to_the_master_registers_as_a_new_agent() {
     let mut harness = Harness::admitted();
     harness.running("nginx.1");
     let effects = disown(&mut harness);
@@ -150,23 +152,23 @@ fn an_update_is_sent_again_until_it_is_acknowledged() {
     let mut harness = Harness::admitted();
     let launch = launch(&harness.run("nginx.1"));
     let first = update(&harness.apply(Command::ImageReady(launch.task, launch.container)));
-    let again = |seconds: u64, harness: &mut Harness| {
+    let resent_after = |seconds: u64, harness: &mut Harness| {
         // Pings keep the link alive.
         harness.answer(master_frame::Body::Ping(Ping { sequence: 1 }));
         updates(&harness.pass(seconds))
     };
-    assert_eq!(again(9, &mut harness), []);
-    assert_eq!(again(1, &mut harness), std::slice::from_ref(&first));
-    assert_eq!(again(10, &mut harness), []);
-    assert_eq!(again(10, &mut harness), std::slice::from_ref(&first));
+    assert_eq!(resent_after(9, &mut harness), []);
+    assert_eq!(resent_after(1, &mut harness), std::slice::from_ref(&first));
+    assert_eq!(resent_after(10, &mut harness), []);
+    assert_eq!(resent_after(10, &mut harness), std::slice::from_ref(&first));
     harness.acknowledge_head("nginx.1");
-    assert_eq!(again(14, &mut harness), []);
-    assert_eq!(again(14, &mut harness), []);
+    assert_eq!(resent_after(14, &mut harness), []);
+    assert_eq!(resent_after(14, &mut harness), []);
     assert_eq!(state_of(&first), TaskState::Starting);
 }
 
 #[test]
-fn a_new_link_carries_every_task_and_the_oldest_updates_at_once() {
+fn reregistering_reports_every_task_and_resends_its_oldest_update() {
     let mut harness = Harness::admitted();
     harness.running("a");
     let launch = launch(&harness.run("b"));
@@ -174,14 +176,14 @@ fn a_new_link_carries_every_task_and_the_oldest_updates_at_once() {
     harness.close();
     let container = harness.agent.snapshot().tasks[&key("a")].container.clone();
     assert!(updates(&harness.ended("a", &container, 1)).is_empty(), "there is no link");
-    let (told, effects) = harness.reconnect();
-    let tasks: Vec<_> = told
+    let (reregister, effects) = harness.reconnect();
+    let tasks: Vec<_> = reregister
         .tasks
         .iter()
         .map(|held| (held.task.task_id.value.as_str(), held.unacknowledged.len()))
         .collect();
     assert_eq!(tasks, [("a", 1), ("b", 1)]);
-    assert_eq!(told.frameworks.len(), 1);
+    assert_eq!(reregister.frameworks.len(), 1);
     let states: Vec<_> = updates(&effects).iter().map(state_of).collect();
     assert_eq!(states, [TaskState::Failed, TaskState::Starting]);
 }
@@ -199,15 +201,15 @@ fn an_acknowledgement_for_another_update_changes_nothing() {
 }
 
 #[test]
-fn a_re_registration_carries_no_data_and_the_updates_that_follow_it_do() {
+fn status_data_is_omitted_from_a_reregistration_but_not_from_updates() {
     let mut harness = Harness::admitted();
     let launch = launch(&harness.run("nginx.1"));
     harness.apply(Command::ImageReady(launch.task.clone(), launch.container.clone()));
     harness.acknowledge_head("nginx.1");
     harness.apply(Command::ContainerLaunched(launch.task, launch.container, inspection()));
     harness.close();
-    let (told, effects) = harness.reconnect();
-    let [waiting] = &told.tasks[0].unacknowledged[..] else { panic!("{told:?}") };
+    let (reregister, effects) = harness.reconnect();
+    let [waiting] = &reregister.tasks[0].unacknowledged[..] else { panic!("{reregister:?}") };
     let sent = update(&effects).status;
     assert_eq!((&waiting.data, &waiting.uuid), (&None, &sent.uuid));
     assert!(sent.data.is_some());

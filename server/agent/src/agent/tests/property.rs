@@ -48,13 +48,13 @@ fn step() -> impl Strategy<Value = Step> {
 struct World {
     /// Containers by task, with their state in the engine.
     containers: BTreeMap<String, (model::ContainerId, FoundState)>,
-    ordered: BTreeSet<String>,
+    launched_tasks: BTreeSet<String>,
     /// Updates in the order in which the framework first received them.
     seen: BTreeMap<String, Vec<UpdateStatus>>,
 }
 
 impl World {
-    fn take_in(&mut self, effects: &[Effect]) {
+    fn observe(&mut self, effects: &[Effect]) {
         for effect in effects {
             if let Effect::Launch(launch) = effect {
                 let task = launch.task.task.to_string();
@@ -64,7 +64,7 @@ impl World {
                     .or_insert((launch.container.clone(), FoundState::Created));
                 assert_eq!(known.0, launch.container, "a second container for `{task}`");
                 assert_eq!(known.1, FoundState::Created, "`{task}` has already run");
-                self.ordered.insert(task);
+                self.launched_tasks.insert(task);
             }
         }
         for update in updates(effects) {
@@ -94,7 +94,7 @@ impl World {
     }
 }
 
-fn take(harness: &mut Harness, world: &mut World, step: &Step) -> Vec<Effect> {
+fn run_step(harness: &mut Harness, world: &mut World, step: &Step) -> Vec<Effect> {
     let name = |task: &u8| format!("t{task}");
     let launched = |world: &World, task: &u8| world.containers.get(&name(task)).cloned();
     match step {
@@ -167,30 +167,30 @@ proptest! {
 
     #[test]
     fn updates_arrive_in_order_and_containers_start_once(steps in prop::collection::vec(step(), 1..60)) {
-        let mut harness = Harness::remembering(10);
+        let mut harness = Harness::with_completed_limit(10);
         // The agent's limit on completed tasks is high enough that it forgets none, so a task number always identifies
         // the same task.
         let mut world = World::default();
         for step in &steps {
-            let effects = take(&mut harness, &mut world, step);
-            world.take_in(&effects);
+            let effects = run_step(&mut harness, &mut world, step);
+            world.observe(&effects);
         }
         // Finish all tasks and acknowledge every update. After that, no updates may be pending.
         for task in ["t0", "t1", "t2"] {
             let container = world.containers.get(task).cloned();
             if let Some((container, _)) = container {
                 let effects = harness.ended(task, &container, 0);
-                world.take_in(&effects);
+                world.observe(&effects);
             }
             for _ in 0..50 {
                 let Some(head) = harness.agent.snapshot().tasks.get(&key(task)).and_then(|task| task.updates.head().cloned())
                 else { break };
                 let effects = harness.acknowledge(task, &head.uuid.unwrap());
-                world.take_in(&effects);
+                world.observe(&effects);
             }
         }
         for (task, seen) in &world.seen {
-            if world.ordered.contains(task) {
+            if world.launched_tasks.contains(task) {
                 prop_assert!(state_of(seen.last().unwrap()).is_terminal(), "{task}: {:?}", state_of(seen.last().unwrap()));
             }
         }

@@ -12,12 +12,12 @@ fn found(container: &model::ContainerId, state: FoundState) -> FoundContainer {
 }
 
 #[test]
-fn a_running_container_is_watched_again_and_nothing_is_told_twice() {
+fn a_running_container_is_watched_again_without_duplicate_updates() {
     let mut harness = Harness::admitted();
     let container = harness.running("nginx.1");
     assert_eq!(harness.restart(), [Effect::FindProcesses, Effect::FindContainers]);
-    let (told, effects) = harness.reconnect();
-    assert_eq!(told.tasks[0].task.state, TaskState::Running.number());
+    let (reregistration, effects) = harness.reconnect();
+    assert_eq!(reregistration.tasks[0].task.state, TaskState::Running.number());
     assert!(updates(&effects).is_empty());
     let effects =
         harness.apply(Command::ContainersFound(vec![found(&container, FoundState::Running)]));
@@ -28,7 +28,7 @@ fn a_running_container_is_watched_again_and_nothing_is_told_twice() {
 }
 
 #[test]
-fn a_container_that_ended_meanwhile_is_watched_to_its_end() {
+fn a_container_that_exited_while_the_agent_was_down_is_reported() {
     let mut harness = Harness::admitted();
     let container = harness.running("nginx.1");
     harness.restart();
@@ -50,7 +50,7 @@ fn a_container_that_is_gone_fails_its_task() {
 }
 
 #[test]
-fn a_launch_cut_off_before_the_container_was_started_is_taken_up_again() {
+fn a_launch_interrupted_before_the_container_started_is_resumed() {
     for state in [None, Some(FoundState::Created)] {
         let mut harness = Harness::admitted();
         let before = launch(&harness.run("nginx.1"));
@@ -63,7 +63,7 @@ fn a_launch_cut_off_before_the_container_was_started_is_taken_up_again() {
 }
 
 #[test]
-fn a_container_started_just_before_the_cut_is_not_started_again() {
+fn a_container_started_just_before_a_restart_is_not_started_again() {
     let mut harness = Harness::admitted();
     let before = launch(&harness.run("nginx.1"));
     harness.restart();
@@ -82,7 +82,7 @@ fn a_container_started_just_before_the_cut_is_not_started_again() {
 }
 
 #[test]
-fn a_kill_outlives_the_process() {
+fn a_kill_survives_a_restart() {
     let mut harness = Harness::admitted();
     let container = harness.running("nginx.1");
     harness.kill("nginx.1", None);
@@ -95,7 +95,7 @@ fn a_kill_outlives_the_process() {
 }
 
 #[test]
-fn a_kill_that_arrives_before_the_engine_answers_is_carried_out_then() {
+fn a_kill_during_recovery_is_deferred_until_containers_are_listed() {
     let mut harness = Harness::admitted();
     let container = harness.running("a");
     let before = launch(&harness.run("b"));
@@ -126,7 +126,7 @@ fn discarded(effects: &[Effect]) -> Option<&model::ContainerId> {
 }
 
 #[test]
-fn a_kill_is_told_only_once_a_start_of_the_process_before_can_have_no_effect_any_more() {
+fn a_kill_is_reported_only_once_a_pre_restart_start_cannot_take_effect() {
     let mut harness = Harness::admitted();
     let before = launch(&harness.run("nginx.1"));
     harness.apply(Command::ImageReady(before.task.clone(), before.container.clone()));
@@ -149,7 +149,7 @@ fn a_kill_is_told_only_once_a_start_of_the_process_before_can_have_no_effect_any
 }
 
 #[test]
-fn containers_without_a_task_are_stopped_and_removed_in_time() {
+fn orphaned_containers_are_stopped_and_removed_after_the_delay() {
     let mut harness = Harness::admitted();
     harness.restart();
     let orphan = found(&"orphan".into(), FoundState::Running);
@@ -172,7 +172,7 @@ fn an_unacknowledged_update_is_the_same_update_after_a_restart() {
 }
 
 #[test]
-fn a_shortened_journal_tells_the_same() {
+fn a_compacted_journal_restores_the_same_state() {
     let mut harness = Harness::admitted();
     let container = harness.running("a");
     harness.ended("a", &container, 0);
@@ -187,19 +187,19 @@ fn a_shortened_journal_tells_the_same() {
     let after = harness.agent.snapshot();
     assert_eq!(after.id, before.id);
     for (key, task) in &before.tasks {
-        let mut again = crate::Task::clone(&after.tasks[key]);
-        (again.is_recovering, again.may_exist) = (false, task.may_exist);
+        let mut restored = crate::Task::clone(&after.tasks[key]);
+        (restored.is_recovering, restored.may_exist) = (false, task.may_exist);
         // Compare the pending updates, but not the stream's send count, which is per link and does not survive a
         // restart.
         let pending: Vec<_> = task.updates.iter().collect();
-        assert_eq!(again.updates.iter().collect::<Vec<_>>(), pending);
-        assert_eq!(crate::Task { updates: task.updates.clone(), ..again }, **task);
+        assert_eq!(restored.updates.iter().collect::<Vec<_>>(), pending);
+        assert_eq!(crate::Task { updates: task.updates.clone(), ..restored }, **task);
     }
     assert_eq!(harness.agent.checkpoint(), harness.journal);
 }
 
 #[test]
-fn a_launch_that_a_power_loss_cut_off_is_not_taken_up_again() {
+fn a_launch_interrupted_by_a_power_loss_is_not_resumed() {
     for restarts in 0..2 {
         let mut harness = Harness::admitted();
         harness.boot("first", usize::MAX);
@@ -229,45 +229,45 @@ fn a_launch_that_a_power_loss_cut_off_is_not_taken_up_again() {
         assert_eq!(harness.state("nginx.1"), TaskState::Failed);
         // A task accepted after the reboot is launched again if only the agent process restarts.
         harness.reconnect();
-        let taken = launch(&harness.run("nginx.2"));
+        let accepted = launch(&harness.run("nginx.2"));
         harness.boot("second", usize::MAX);
         let effects = harness.apply(Command::ContainersFound(Vec::new()));
-        assert_eq!(launch(&effects), taken);
+        assert_eq!(launch(&effects), accepted);
     }
 }
 
 #[test]
-fn the_boot_that_an_agent_was_admitted_in_is_remembered() {
+fn the_boot_id_from_before_the_first_registration_is_remembered() {
     let mut harness = Harness::new();
     harness.boot("first", usize::MAX);
     harness.admit();
-    let taken = launch(&harness.run("nginx.1"));
+    let accepted = launch(&harness.run("nginx.1"));
     harness.boot("first", usize::MAX);
     let effects = harness.apply(Command::ContainersFound(Vec::new()));
-    assert_eq!(launch(&effects), taken);
+    assert_eq!(launch(&effects), accepted);
 }
 
 /// Extracts the `Reregister` message from the effects.
-fn told(effects: &[Effect]) -> Option<wire::link::Reregister> {
+fn reregistration(effects: &[Effect]) -> Option<wire::link::Reregister> {
     frames(effects).into_iter().find_map(|body| match body {
-        agent_frame::Body::Reregister(told) => Some(told),
+        agent_frame::Body::Reregister(reregistration) => Some(reregistration),
         _ => None,
     })
 }
 
 #[test]
-fn what_ended_unwatched_is_not_called_running_when_the_agent_comes_back() {
+fn tasks_that_ended_while_the_agent_was_down_are_not_reported_running() {
     let mut harness = Harness::admitted();
     let ran = harness.running("ran");
     harness.running("removed");
     let runs = harness.running("runs");
     harness.restart();
-    assert_eq!(told(&harness.open()), None, "the engine has not answered yet");
+    assert_eq!(reregistration(&harness.open()), None, "the engine has not answered yet");
     let list = vec![found(&ran, FoundState::Exited), found(&runs, FoundState::Running)];
     let effects = harness.apply(Command::ContainersFound(list));
-    assert_eq!(told(&effects), None, "how `ran` ended is not known yet");
-    let told = told(&harness.ended("ran", &ran, 137)).unwrap();
-    let states: Vec<_> = told
+    assert_eq!(reregistration(&effects), None, "how `ran` ended is not known yet");
+    let reregistration = reregistration(&harness.ended("ran", &ran, 137)).unwrap();
+    let states: Vec<_> = reregistration
         .tasks
         .iter()
         .map(|held| {
@@ -281,16 +281,19 @@ fn what_ended_unwatched_is_not_called_running_when_the_agent_comes_back() {
 }
 
 #[test]
-fn an_engine_that_does_not_answer_keeps_a_master_waiting_for_five_seconds_only() {
+fn an_unresponsive_engine_delays_registration_by_only_five_seconds() {
     let mut harness = Harness::admitted();
     harness.running("nginx.1");
     harness.restart();
-    assert_eq!(told(&harness.open()), None);
-    assert_eq!(told(&harness.pass(4)), None);
-    let late = told(&harness.pass(1)).unwrap();
+    assert_eq!(reregistration(&harness.open()), None);
+    assert_eq!(reregistration(&harness.pass(4)), None);
+    let late = reregistration(&harness.pass(1)).unwrap();
     assert_eq!(late.tasks[0].task.state, TaskState::Running.number());
     harness.close();
-    assert!(told(&harness.open()).is_some(), "the next master does not have to wait again");
+    assert!(
+        reregistration(&harness.open()).is_some(),
+        "the next master does not have to wait again"
+    );
     // The agent still processes the engine's container listing when it arrives late.
     let effects = harness.apply(Command::ContainersFound(Vec::new()));
     assert!(effects.iter().any(|e| matches!(e, Effect::Journal(_))));
@@ -298,18 +301,18 @@ fn an_engine_that_does_not_answer_keeps_a_master_waiting_for_five_seconds_only()
 }
 
 #[test]
-fn a_link_that_closes_before_the_engine_has_answered_is_not_registered_on() {
+fn no_registration_is_sent_on_a_link_that_closed_during_recovery() {
     let mut harness = Harness::admitted();
     harness.running("nginx.1");
     harness.restart();
     harness.open();
     harness.close();
-    assert_eq!(told(&harness.apply(Command::ContainersFound(Vec::new()))), None);
-    assert!(told(&harness.open()).is_some());
+    assert_eq!(reregistration(&harness.apply(Command::ContainersFound(Vec::new()))), None);
+    assert!(reregistration(&harness.open()).is_some());
 }
 
 #[test]
-fn what_runs_without_a_task_is_found_from_time_to_time() {
+fn periodic_listings_find_orphaned_containers() {
     let mut harness = Harness::admitted();
     harness.restart();
     harness.apply(Command::ContainersFound(Vec::new()));
@@ -335,7 +338,7 @@ fn what_runs_without_a_task_is_found_from_time_to_time() {
 }
 
 #[test]
-fn a_task_that_a_listing_does_not_show_goes_on() {
+fn a_task_missing_from_a_later_listing_keeps_running() {
     let mut harness = Harness::admitted();
     harness.restart();
     harness.apply(Command::ContainersFound(Vec::new()));
@@ -348,7 +351,7 @@ fn a_task_that_a_listing_does_not_show_goes_on() {
 }
 
 #[test]
-fn what_a_failed_launch_has_left_in_the_engine_goes_at_once_also_after_a_restart() {
+fn leftovers_of_a_failed_launch_are_removed_right_after_a_restart() {
     for state in [FoundState::Created, FoundState::Running, FoundState::Exited] {
         let mut harness = Harness::admitted();
         let ran = harness.running("ran");

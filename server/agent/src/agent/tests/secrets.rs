@@ -43,7 +43,7 @@ fn containers_and_commands_get_the_value_as_variable_and_file() {
 }
 
 #[test]
-fn the_value_is_not_kept_and_the_container_goes_with_the_task() {
+fn the_value_is_not_stored_and_the_container_is_removed_on_exit() {
     let mut harness = Harness::admitted();
     let launch = launch(&harness.run_info(docker_task()));
     let json = json!([{"Config": {"Env": [format!("DB={VALUE}"), "DB2=x"]}}]).to_string();

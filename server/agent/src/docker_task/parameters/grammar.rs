@@ -34,7 +34,7 @@ pub(super) fn nanoseconds(text: &str) -> Option<i64> {
         let (number, after) = rest.split_at(digits);
         let letters = after.find(|c: char| c.is_ascii_digit() || c == '.').unwrap_or(after.len());
         let (unit, next) = after.split_at(letters);
-        let length: i64 = match unit {
+        let unit_nanos: i64 = match unit {
             "ns" => 1,
             "us" | "µs" => 1_000,
             "ms" => 1_000_000,
@@ -44,7 +44,7 @@ pub(super) fn nanoseconds(text: &str) -> Option<i64> {
             _ => return None,
         };
         let amount = model::Scalar::from_f64(number.parse().ok()?).ok()?.thousandths();
-        sum = sum.checked_add(amount.checked_mul(length)? / 1_000)?;
+        sum = sum.checked_add(amount.checked_mul(unit_nanos)? / 1_000)?;
         rest = next;
     }
     (!text.is_empty()).then_some(sum)
@@ -72,8 +72,8 @@ pub(super) fn fields(value: &str) -> Option<Vec<String>> {
 
 pub(super) fn device(value: &str) -> Result<Device, &'static str> {
     let is_mode = |text: &str| !text.is_empty() && text.chars().all(|c| "rwm".contains(c));
-    let words: Vec<&str> = value.split(':').collect();
-    let (host, container, permissions) = match words.as_slice() {
+    let parts: Vec<&str> = value.split(':').collect();
+    let (host, container, permissions) = match parts.as_slice() {
         [host] => (*host, *host, "rwm"),
         [host, mode] if is_mode(mode) => (*host, *host, *mode),
         [host, container] => (*host, *container, "rwm"),
@@ -95,8 +95,8 @@ pub(super) fn device_rate(
     value: &str,
     rate: impl FnOnce(&str) -> Option<i64>,
 ) -> Result<DeviceRate, &'static str> {
-    let read = value.split_once(':').and_then(|(path, text)| Some((path, rate(text)?)));
-    match read {
+    let parsed = value.split_once(':').and_then(|(path, text)| Some((path, rate(text)?)));
+    match parsed {
         Some((path, rate)) if path.starts_with("/dev/") && rate >= 0 => {
             Ok(DeviceRate { path: path.to_owned(), rate })
         }
@@ -171,7 +171,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_time_is_written_as_go_writes_it() {
+    fn durations_are_parsed_as_in_go() {
         for (text, expected) in [
             ("1m30s", Some(90_000_000_000)),
             ("1.5s", Some(1_500_000_000)),
@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn a_comma_in_quotes_separates_nothing() {
+    fn a_quoted_comma_is_not_a_separator() {
         assert_eq!(fields(r#""device=0,1",driver=x"#).unwrap(), ["device=0,1", "driver=x"]);
         assert_eq!(fields(r#"a="b",c"#).unwrap(), [r#"a="b""#, "c"]);
         assert_eq!(fields(r#""a""b""#).unwrap(), [r#"a"b"#]);

@@ -1,7 +1,7 @@
 //! The options of `docker run`, and how each of them is handled.
 
 /// The `docker run` options that the agent supports and applies.
-pub const CARRIED_OUT: &[&str] = &[
+pub const SUPPORTED: &[&str] = &[
     // Identity.
     "user",
     "group-add",

@@ -61,25 +61,28 @@ fn range(text: &str) -> Result<(u16, u16), &'static str> {
 mod tests {
     use super::*;
 
-    fn of(value: &str) -> Vec<(String, u16, u16, Protocol)> {
+    fn parse_published(value: &str) -> Vec<(String, u16, u16, Protocol)> {
         let ports = published(value, "127.0.0.11").expect(value);
-        let told = |port: PublishedPort| {
+        let as_tuple = |port: PublishedPort| {
             (port.host_ip, port.host_port, port.container_port, port.protocol)
         };
-        ports.into_iter().map(told).collect()
+        ports.into_iter().map(as_tuple).collect()
     }
 
     #[test]
-    fn ports_are_published_as_the_command_line_writes_them() {
-        let ours = || "127.0.0.11".to_owned();
-        assert_eq!(of("80"), [(ours(), 0, 80, Protocol::Tcp)]);
-        assert_eq!(of("8080:80"), [(ours(), 8080, 80, Protocol::Tcp)]);
-        assert_eq!(of("127.0.0.12::53/udp"), [("127.0.0.12".to_owned(), 0, 53, Protocol::Udp)]);
-        assert_eq!(of("[::1]:81:80"), [("::1".to_owned(), 81, 80, Protocol::Tcp)]);
-        let both = [(ours(), 8000, 80, Protocol::Tcp), (ours(), 8001, 81, Protocol::Tcp)];
-        assert_eq!(of("8000-8001:80-81"), both);
-        for wrong in ["", "x", "0:80", "80:0", "1-2:3", "a:1:2", "2-1", "80/sctp", "70000"] {
-            assert!(published(wrong, "127.0.0.11").is_err(), "{wrong}");
+    fn publish_accepts_the_docker_run_syntax() {
+        let agent_ip = || "127.0.0.11".to_owned();
+        assert_eq!(parse_published("80"), [(agent_ip(), 0, 80, Protocol::Tcp)]);
+        assert_eq!(parse_published("8080:80"), [(agent_ip(), 8080, 80, Protocol::Tcp)]);
+        assert_eq!(
+            parse_published("127.0.0.12::53/udp"),
+            [("127.0.0.12".to_owned(), 0, 53, Protocol::Udp)]
+        );
+        assert_eq!(parse_published("[::1]:81:80"), [("::1".to_owned(), 81, 80, Protocol::Tcp)]);
+        let both = [(agent_ip(), 8000, 80, Protocol::Tcp), (agent_ip(), 8001, 81, Protocol::Tcp)];
+        assert_eq!(parse_published("8000-8001:80-81"), both);
+        for invalid in ["", "x", "0:80", "80:0", "1-2:3", "a:1:2", "2-1", "80/sctp", "70000"] {
+            assert!(published(invalid, "127.0.0.11").is_err(), "{invalid}");
         }
     }
 

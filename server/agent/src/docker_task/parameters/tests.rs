@@ -19,7 +19,7 @@ fn refused(key: &str, value: &str) -> String {
 }
 
 /// All options of `docker run` in version 28.2, including hidden ones.
-const OF_DOCKER_RUN: &str = "add-host annotation attach blkio-weight blkio-weight-device cap-add \
+const DOCKER_RUN_OPTIONS: &str = "add-host annotation attach blkio-weight blkio-weight-device cap-add \
     cap-drop cgroup-parent cgroupns cidfile cpu-count cpu-percent cpu-period cpu-quota cpu-rt-period cpu-rt-runtime cpu-shares cpus \
     cpuset-cpus cpuset-mems detach detach-keys device device-cgroup-rule device-read-bps device-read-iops device-write-bps \
     device-write-iops disable-content-trust dns dns-opt dns-option dns-search domainname entrypoint env env-file expose gpus \
@@ -31,15 +31,15 @@ const OF_DOCKER_RUN: &str = "add-host annotation attach blkio-weight blkio-weigh
     user userns uts volume volume-driver volumes-from workdir";
 
 #[test]
-fn every_option_of_docker_run_is_decided_once() {
-    let one_kind = PARTLY_SUPPORTED.iter().map(|(key, ..)| *key);
+fn every_docker_run_option_is_in_exactly_one_list() {
+    let partly_supported = PARTLY_SUPPORTED.iter().map(|(key, ..)| *key);
     let refused = REFUSED.iter().map(|(key, _)| *key);
-    let carried_out = CARRIED_OUT.iter().copied();
-    let mut decided: Vec<&str> =
-        carried_out.chain(WITHOUT_EFFECT).chain(one_kind).chain(refused).collect();
-    decided.sort_unstable();
-    assert_eq!(decided, OF_DOCKER_RUN.split_whitespace().collect::<Vec<_>>());
-    for key in CARRIED_OUT {
+    let supported = SUPPORTED.iter().copied();
+    let mut listed: Vec<&str> =
+        supported.chain(WITHOUT_EFFECT).chain(partly_supported).chain(refused).collect();
+    listed.sort_unstable();
+    assert_eq!(listed, DOCKER_RUN_OPTIONS.split_whitespace().collect::<Vec<_>>());
+    for key in SUPPORTED {
         // An empty value may be invalid, but the option must be known.
         let refusal = with(&[(key, "")]).err().map(|refusal| refusal.to_string());
         let is_unknown = refusal.as_ref().is_some_and(|text| text.contains("unknown flag"));
@@ -48,7 +48,7 @@ fn every_option_of_docker_run_is_decided_once() {
 }
 
 #[test]
-fn what_tells_the_command_line_how_to_behave_changes_nothing() {
+fn ignored_and_partly_supported_options_do_not_change_the_spec() {
     let plain = with(&[]).unwrap();
     for key in WITHOUT_EFFECT {
         assert_eq!(with(&[(key, "true")]).unwrap(), plain, "--{key}");
@@ -62,7 +62,7 @@ fn what_tells_the_command_line_how_to_behave_changes_nothing() {
 }
 
 #[test]
-fn files_are_looked_for_where_the_original_runs_docker() {
+fn relative_paths_are_resolved_against_the_sandbox() {
     let spec = with(&[
         ("env-file", "app.env"),
         ("env-file", "/etc/app.env"),
@@ -84,7 +84,7 @@ fn files_are_looked_for_where_the_original_runs_docker() {
 }
 
 #[test]
-fn an_option_becomes_what_the_engine_takes() {
+fn options_are_translated_for_the_engines_api() {
     let spec = with(&[
         ("user", "nobody:nogroup"),
         ("env", "A=1=2"),
@@ -129,7 +129,7 @@ fn an_option_becomes_what_the_engine_takes() {
 }
 
 #[test]
-fn the_first_network_given_counts_and_ports_need_one_of_their_own() {
+fn the_first_network_wins_and_port_mappings_exclude_host_and_none() {
     let spec = with(&[("network", "blue"), ("net", "green"), ("net-alias", "web")]).unwrap();
     assert_eq!(spec.network, Network::Named("blue".to_owned()));
     assert_eq!(spec.options.network_aliases, ["web"]);
@@ -140,7 +140,7 @@ fn the_first_network_given_counts_and_ports_need_one_of_their_own() {
 }
 
 #[test]
-fn what_is_wrong_is_told_with_option_and_value() {
+fn errors_name_the_option_and_its_value() {
     for (key, value, reason) in [
         ("volumes", "/a", "unknown flag: --volumes"),
         ("v", "/a", "unknown flag: --v"),
@@ -174,7 +174,7 @@ fn what_is_wrong_is_told_with_option_and_value() {
 }
 
 #[test]
-fn what_would_work_against_the_agent_is_refused_with_the_reason() {
+fn disallowed_options_are_refused_with_the_reason() {
     for (key, reason) in REFUSED {
         let text = refused(key, "1");
         assert_eq!(text, format!("parameter `{key}` of a Docker task is not allowed: {reason}"));
