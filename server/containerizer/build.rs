@@ -9,7 +9,7 @@ use std::process::Command;
 use std::{env, fs, io};
 
 /// Environment variables that cargo or clippy sets for this build, and that the nested cargo run must not inherit.
-const FOREIGN: [&str; 7] = [
+const NOT_INHERITED: [&str; 7] = [
     "CARGO_ENCODED_RUSTFLAGS",
     "CARGO_BUILD_TARGET",
     "CARGO_TARGET_DIR",
@@ -20,23 +20,24 @@ const FOREIGN: [&str; 7] = [
 ];
 
 fn main() -> io::Result<()> {
-    let needed = |name| env::var_os(name).ok_or_else(|| io::Error::other(format!("no {name}")));
-    let out = PathBuf::from(needed("OUT_DIR")?);
-    let package = Path::new(&needed("CARGO_MANIFEST_DIR")?).join("../executor");
+    let required_var =
+        |name| env::var_os(name).ok_or_else(|| io::Error::other(format!("no {name}")));
+    let out = PathBuf::from(required_var("OUT_DIR")?);
+    let package = Path::new(&required_var("CARGO_MANIFEST_DIR")?).join("../executor");
     for path in ["src", "Cargo.toml", "../../Cargo.lock"] {
         println!("cargo::rerun-if-changed={}", package.join(path).display());
     }
     println!("cargo::rerun-if-changed=build.rs");
 
-    let target = needed("TARGET")?;
+    let target = required_var("TARGET")?;
     let folder = out.join("executor");
-    let cargo = needed("CARGO")?;
-    let build = |more: &[&str]| {
+    let cargo = required_var("CARGO")?;
+    let build = |extra_args: &[&str]| {
         let mut build = Command::new(&cargo);
         build.args(["build", "--locked", "--profile", "executor", "--bin", "ekiden-executor"]);
         build.arg("--manifest-path").arg(package.join("Cargo.toml")).arg("--target").arg(&target);
-        build.arg("--target-dir").arg(&folder).args(more);
-        for name in FOREIGN {
+        build.arg("--target-dir").arg(&folder).args(extra_args);
+        for name in NOT_INHERITED {
             build.env_remove(name);
         }
         // An empty value overrides the rustflags in the workspace's configuration.

@@ -12,7 +12,7 @@ use tokio::process::Command;
 use tokio::time::timeout;
 
 /// How long `getent` or `id` may take.
-const PATIENCE: Duration = Duration::from_secs(10);
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Maximum output read from `getent` or `id`; enough for a user in ten thousand groups.
 const MAX_OUTPUT_BYTES: u64 = 128 << 10;
@@ -34,18 +34,20 @@ pub struct Account {
 /// When the file cannot be read, or a look-up fails or takes too long.
 pub async fn find(name: &str) -> io::Result<Option<Account>> {
     let users = tokio::fs::read_to_string("/etc/passwd").await?;
-    if let Some((user, group)) = numbers(&users, name) {
+    if let Some((user, group)) = ids(&users, name) {
         return Ok(Some(Account { user, group, groups: vec![group] }));
     }
-    let Some((user, group)) = ask("getent", &["passwd", "--", name]).await?.and_then(|users| {
-        // A directory service may return a different spelling of the name, so use the first line without comparing
-        // names.
-        let line = users.lines().next()?;
-        numbers(line, line.split(':').next()?)
-    }) else {
+    let Some((user, group)) =
+        run_lookup("getent", &["passwd", "--", name]).await?.and_then(|users| {
+            // A directory service may return a different spelling of the name, so use the first line without comparing
+            // names.
+            let line = users.lines().next()?;
+            ids(line, line.split(':').next()?)
+        })
+    else {
         return Ok(None);
     };
-    let groups = ask("id", &["-G", "--", name]).await?.unwrap_or_default();
+    let groups = run_lookup("id", &["-G", "--", name]).await?.unwrap_or_default();
     let mut all = vec![group];
     for other in groups.split_ascii_whitespace().filter_map(|number| number.parse().ok()) {
         if !all.contains(&other) {
@@ -61,7 +63,7 @@ pub(crate) fn is_local(users: &str, name: &str) -> bool {
 }
 
 /// Looks up a user name or uid in the contents of a password file, and returns the uid and gid.
-fn numbers(users: &str, name: &str) -> Option<(u32, u32)> {
+fn ids(users: &str, name: &str) -> Option<(u32, u32)> {
     users.lines().find_map(|line| {
         let fields: Vec<&str> = line.split(':').collect();
         let (user, group) = (fields.get(2)?.parse().ok()?, fields.get(3)?.parse().ok()?);
@@ -70,7 +72,7 @@ fn numbers(users: &str, name: &str) -> Option<(u32, u32)> {
 }
 
 /// Runs a system program and returns its output; `None` if it finds nothing or is not installed.
-async fn ask(program: &str, arguments: &[&str]) -> io::Result<Option<String>> {
+async fn run_lookup(program: &str, arguments: &[&str]) -> io::Result<Option<String>> {
     let failed = |error: io::Error| {
         io::Error::new(error.kind(), format!("could not look up a user with `{program}`: {error}"))
     };
@@ -89,18 +91,18 @@ async fn ask(program: &str, arguments: &[&str]) -> io::Result<Option<String>> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         Err(error) => return Err(failed(error)),
     };
-    let mut said = String::new();
-    let answered = async {
+    let mut stdout_text = String::new();
+    let finished = async {
         if let Some(output) = child.stdout.take() {
-            output.take(MAX_OUTPUT_BYTES).read_to_string(&mut said).await?;
+            output.take(MAX_OUTPUT_BYTES).read_to_string(&mut stdout_text).await?;
         }
         child.wait().await
     };
-    match timeout(PATIENCE, answered).await {
-        Ok(Ok(status)) => Ok(status.success().then_some(said)),
+    match timeout(LOOKUP_TIMEOUT, finished).await {
+        Ok(Ok(status)) => Ok(status.success().then_some(stdout_text)),
         Ok(Err(error)) => Err(failed(error)),
         Err(_elapsed) => {
-            let text = format!("no answer within {} s", PATIENCE.as_secs());
+            let text = format!("no answer within {} s", LOOKUP_TIMEOUT.as_secs());
             Err(failed(io::Error::new(io::ErrorKind::TimedOut, text)))
         }
     }
@@ -113,14 +115,14 @@ mod tests {
     #[test]
     fn a_user_is_found_by_name_or_number() {
         let users = "root:x:0:0::/root:/bin/sh\nweb:x:33:34:a b:/:/bin/false\nbroken\n";
-        assert_eq!(numbers(users, "web"), Some((33, 34)));
-        assert_eq!(numbers(users, "33"), Some((33, 34)));
-        assert_eq!(numbers(users, "nobody"), None);
+        assert_eq!(ids(users, "web"), Some((33, 34)));
+        assert_eq!(ids(users, "33"), Some((33, 34)));
+        assert_eq!(ids(users, "nobody"), None);
         assert!(is_local(users, "web") && !is_local(users, "33"));
     }
 
     #[tokio::test]
-    async fn a_user_of_the_files_is_found_and_one_of_nowhere_is_not() {
+    async fn a_local_user_is_found_and_an_unknown_one_is_not() {
         let root = find("root").await.unwrap().unwrap();
         assert_eq!((root.user, root.group), (0, 0));
         assert_eq!(find("no-such-user").await.unwrap(), None);
@@ -128,10 +130,13 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_system_is_asked_and_may_say_nothing() {
-        let said = ask("getent", &["passwd", "--", "root"]).await.unwrap();
-        assert!(said.is_some_and(|said| said.starts_with("root:")), "`getent` must be installed");
-        assert_eq!(ask("getent", &["passwd", "--", "no-such-user"]).await.unwrap(), None);
-        assert_eq!(ask("no-such-program", &[]).await.unwrap(), None);
+    async fn a_lookup_returns_none_for_an_unknown_user_or_a_missing_program() {
+        let stdout_text = run_lookup("getent", &["passwd", "--", "root"]).await.unwrap();
+        assert!(
+            stdout_text.is_some_and(|stdout_text| stdout_text.starts_with("root:")),
+            "`getent` must be installed"
+        );
+        assert_eq!(run_lookup("getent", &["passwd", "--", "no-such-user"]).await.unwrap(), None);
+        assert_eq!(run_lookup("no-such-program", &[]).await.unwrap(), None);
     }
 }

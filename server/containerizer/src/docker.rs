@@ -40,7 +40,7 @@ use tokio::sync::OnceCell;
 
 pub use self::credentials::CredentialFiles;
 pub use self::images::{HeldImage, Removal};
-use self::inspect::Made;
+use self::inspect::CreatedContainer;
 use self::live::Live;
 pub use self::rotation::OutputLimit;
 use self::start::Facts;
@@ -92,7 +92,7 @@ pub struct Docker {
     /// The API version negotiated with the engine.
     api: Arc<Mutex<Option<ApiVersion>>>,
     /// Containers that this process has created but not started.
-    made: Arc<Mutex<BTreeMap<String, Made>>>,
+    created: Arc<Mutex<BTreeMap<String, CreatedContainer>>>,
     /// Attached output streams of newly started containers, kept here until copying to the sandbox begins.
     live: Arc<Mutex<BTreeMap<String, Live>>>,
 }
@@ -105,7 +105,7 @@ impl Docker {
             config,
             facts: Arc::default(),
             api: Arc::default(),
-            made: Arc::default(),
+            created: Arc::default(),
             live: Arc::default(),
         }
     }
@@ -125,7 +125,7 @@ impl Docker {
             .await;
         match killed {
             Err(Error::Refused { status: 409, .. }) => Ok(()),
-            other => unless_unknown(other),
+            other => ignore_unknown(other),
         }
     }
 
@@ -141,11 +141,14 @@ impl Docker {
     ) -> Result<bollard::Docker, Error> {
         let version = self.api(operation, self.config.call_timeout.min(header_timeout)).await?;
         let path = self.config.socket.to_string_lossy();
-        let known =
+        let client_version =
             ClientVersion { major_version: version.0.into(), minor_version: version.1.into() };
-        let client =
-            bollard::Docker::connect_with_unix(&path, header_timeout.as_secs().max(1), &known)
-                .map_err(|source| self.error(operation, header_timeout, source))?;
+        let client = bollard::Docker::connect_with_unix(
+            &path,
+            header_timeout.as_secs().max(1),
+            &client_version,
+        )
+        .map_err(|source| self.error(operation, header_timeout, source))?;
         // This version of bollard accepts an API version but does not put it into the request.
         Ok(client.with_request_modifier(move |mut request| {
             if let Ok(uri) = version.prefixed(request.uri()) {
@@ -242,7 +245,7 @@ fn is_about_container(message: &str) -> bool {
 }
 
 /// Treats an unknown container as success.
-fn unless_unknown(result: Result<(), Error>) -> Result<(), Error> {
+fn ignore_unknown(result: Result<(), Error>) -> Result<(), Error> {
     match result {
         Err(Error::Refused { status: 404, .. } | Error::UnknownContainer { .. }) => Ok(()),
         other => other,
@@ -272,9 +275,9 @@ fn found(summary: ContainerSummary) -> Option<FoundContainer> {
 impl Docker {
     async fn wait_for_exit(&self, name: &str) -> Exit {
         let operation = format!("wait for container `{name}`");
-        let mut pauses = Pauses::up_to(self.config.retry_pause);
+        let mut backoff = Backoff::up_to(self.config.retry_pause);
         loop {
-            let began = tokio::time::Instant::now();
+            let attempt_start = tokio::time::Instant::now();
             if let Ok(client) = self.client(&operation, self.config.call_timeout).await {
                 let options = WaitContainerOptionsBuilder::new().condition("not-running").build();
                 // Ignore the result of the wait request. The exit is read from the container's state below, which also
@@ -289,31 +292,31 @@ impl Docker {
                     tracing::debug!(container.name = %name, "cannot tell whether `{name}` is still running: {error}")
                 }
             }
-            pauses.next(began.elapsed()).await;
+            backoff.next(attempt_start.elapsed()).await;
         }
     }
 }
 
 /// Back-off for polling the engine. Delays start short, since the engine usually updates its state within moments.
-struct Pauses {
+struct Backoff {
     next: Duration,
-    longest: Duration,
+    max_delay: Duration,
 }
 
-impl Pauses {
+impl Backoff {
     const FIRST: Duration = Duration::from_millis(20);
 
-    fn up_to(longest: Duration) -> Self {
-        Self { next: Self::FIRST.min(longest), longest }
+    fn up_to(max_delay: Duration) -> Self {
+        Self { next: Self::FIRST.min(max_delay), max_delay }
     }
 
     /// Backs off after an attempt. The delay grows while attempts fail quickly, and resets after a long attempt.
     async fn next(&mut self, attempt: Duration) {
-        if attempt > self.longest {
-            *self = Self::up_to(self.longest);
+        if attempt > self.max_delay {
+            *self = Self::up_to(self.max_delay);
         }
         tokio::time::sleep(self.next).await;
-        self.next = self.next.saturating_mul(2).min(self.longest);
+        self.next = self.next.saturating_mul(2).min(self.max_delay);
     }
 }
 
@@ -322,8 +325,8 @@ impl Containerizer for Docker {
         self.identify(self.config.call_timeout.min(Duration::from_secs(10))).boxed()
     }
 
-    fn pull<'a>(&'a self, order: &'a Pull<'a>) -> BoxFuture<'a, Result<Pulled, Error>> {
-        self.pull_image(order).boxed()
+    fn pull<'a>(&'a self, request: &'a Pull<'a>) -> BoxFuture<'a, Result<Pulled, Error>> {
+        self.pull_image(request).boxed()
     }
 
     fn create<'a>(&'a self, spec: &'a ContainerSpec) -> BoxFuture<'a, Result<(), Error>> {
@@ -349,7 +352,7 @@ impl Containerizer for Docker {
                     client.stop_container(name, Some(options)).await
                 })
                 .await;
-            unless_unknown(stopped)
+            ignore_unknown(stopped)
         }
         .boxed()
     }
@@ -368,7 +371,7 @@ impl Containerizer for Docker {
                 })
                 .await;
             self.forget(name);
-            unless_unknown(removed)
+            ignore_unknown(removed)
         }
         .boxed()
     }

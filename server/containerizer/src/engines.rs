@@ -34,7 +34,7 @@ impl Engines {
         }
     }
 
-    fn of(&self, name: &str) -> Option<&dyn Containerizer> {
+    fn engine_for(&self, name: &str) -> Option<&dyn Containerizer> {
         match Kind::of_name(name) {
             Kind::Docker => self.docker.as_deref(),
             Kind::Process => self.process.as_deref(),
@@ -45,8 +45,8 @@ impl Engines {
         self.docker.as_deref().ok_or(Error::Unsupported { what: "Docker containers" })
     }
 
-    fn known(&self, name: &str) -> Result<&dyn Containerizer, Error> {
-        self.of(name).ok_or_else(|| Error::UnknownContainer { name: name.to_owned() })
+    fn require_engine(&self, name: &str) -> Result<&dyn Containerizer, Error> {
+        self.engine_for(name).ok_or_else(|| Error::UnknownContainer { name: name.to_owned() })
     }
 }
 
@@ -55,8 +55,8 @@ impl Containerizer for Engines {
         async { self.docker()?.probe().await }.boxed()
     }
 
-    fn pull<'a>(&'a self, order: &'a Pull<'a>) -> BoxFuture<'a, Result<Pulled, Error>> {
-        async move { self.docker()?.pull(order).await }.boxed()
+    fn pull<'a>(&'a self, request: &'a Pull<'a>) -> BoxFuture<'a, Result<Pulled, Error>> {
+        async move { self.docker()?.pull(request).await }.boxed()
     }
 
     fn create<'a>(&'a self, spec: &'a ContainerSpec) -> BoxFuture<'a, Result<(), Error>> {
@@ -73,16 +73,16 @@ impl Containerizer for Engines {
     }
 
     fn start<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<(), Error>> {
-        async move { self.known(name)?.start(name).await }.boxed()
+        async move { self.require_engine(name)?.start(name).await }.boxed()
     }
 
     fn inspect<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<Inspection, Error>> {
-        async move { self.known(name)?.inspect(name).await }.boxed()
+        async move { self.require_engine(name)?.inspect(name).await }.boxed()
     }
 
     fn stop<'a>(&'a self, name: &'a str, grace: Duration) -> BoxFuture<'a, Result<(), Error>> {
         async move {
-            match self.of(name) {
+            match self.engine_for(name) {
                 Some(engine) => engine.stop(name, grace).await,
                 None => Ok(()),
             }
@@ -92,7 +92,7 @@ impl Containerizer for Engines {
 
     fn wait<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Exit> {
         async move {
-            match self.of(name) {
+            match self.engine_for(name) {
                 Some(engine) => engine.wait(name).await,
                 None => Exit::Vanished,
             }
@@ -102,7 +102,7 @@ impl Containerizer for Engines {
 
     fn remove<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<(), Error>> {
         async move {
-            match self.of(name) {
+            match self.engine_for(name) {
                 Some(engine) => engine.remove(name).await,
                 None => Ok(()),
             }
@@ -127,7 +127,7 @@ impl Containerizer for Engines {
     }
 
     fn ended<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<Option<Timestamp>, Error>> {
-        async move { self.known(name)?.ended(name).await }.boxed()
+        async move { self.require_engine(name)?.ended(name).await }.boxed()
     }
 
     fn copy_output<'a>(
@@ -136,7 +136,7 @@ impl Containerizer for Engines {
         sandbox: &'a Path,
     ) -> BoxFuture<'a, Result<(), Error>> {
         async move {
-            match self.of(name) {
+            match self.engine_for(name) {
                 Some(engine) => engine.copy_output(name, sandbox).await,
                 None => Ok(()),
             }

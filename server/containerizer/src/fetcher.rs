@@ -161,7 +161,7 @@ impl Fetcher {
         }
         // Change the owner last, so that the task's user cannot modify files while they are being written.
         match (owner, last) {
-            (Some(owner), Some(source)) => place::give(sandbox, owner, &source).await,
+            (Some(owner), Some(source)) => place::chown_all(sandbox, owner, &source).await,
             _ => Ok(()),
         }
     }

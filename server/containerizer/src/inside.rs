@@ -47,7 +47,7 @@ pub struct ByKind {
 }
 
 impl ByKind {
-    fn of(&self, name: &str) -> Result<&dyn Inside, Error> {
+    fn engine_for(&self, name: &str) -> Result<&dyn Inside, Error> {
         let engine = match Kind::of_name(name) {
             Kind::Docker => self.docker.as_deref(),
             Kind::Process => self.process.as_deref(),
@@ -63,10 +63,10 @@ impl Inside for ByKind {
         line: &'a [String],
         environment: &'a [(String, String)],
     ) -> BoxFuture<'a, Result<i64, Error>> {
-        Box::pin(async move { self.of(name)?.run(name, line, environment).await })
+        Box::pin(async move { self.engine_for(name)?.run(name, line, environment).await })
     }
 
     fn network<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<TaskNetwork, Error>> {
-        Box::pin(async move { self.of(name)?.network(name).await })
+        Box::pin(async move { self.engine_for(name)?.network(name).await })
     }
 }

@@ -93,8 +93,8 @@ pub trait Containerizer: std::fmt::Debug + Send + Sync + 'static {
     /// Asks the engine for its version; fails if no engine answers.
     fn probe(&self) -> BoxFuture<'_, Result<EngineInfo, Error>>;
 
-    /// Makes sure that the image is present: pulls it if it is missing or if `order` forces a pull.
-    fn pull<'a>(&'a self, order: &'a Pull<'a>) -> BoxFuture<'a, Result<Pulled, Error>>;
+    /// Makes sure that the image is present: pulls it if it is missing or if `request` forces a pull.
+    fn pull<'a>(&'a self, request: &'a Pull<'a>) -> BoxFuture<'a, Result<Pulled, Error>>;
 
     /// Creates the container without starting it; does nothing if this agent has already created it.
     fn create<'a>(&'a self, spec: &'a ContainerSpec) -> BoxFuture<'a, Result<(), Error>>;

@@ -40,7 +40,7 @@ impl NoOp {
         self.containers.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn change(&self, name: &str, state: FoundState) -> Result<(), Error> {
+    fn set_state(&self, name: &str, state: FoundState) -> Result<(), Error> {
         match self.lock().get(name) {
             Some(entry) => {
                 entry.state.send_replace(state);
@@ -79,7 +79,7 @@ impl Containerizer for NoOp {
             .boxed()
     }
 
-    fn pull<'a>(&'a self, _order: &'a Pull<'a>) -> BoxFuture<'a, Result<Pulled, Error>> {
+    fn pull<'a>(&'a self, _request: &'a Pull<'a>) -> BoxFuture<'a, Result<Pulled, Error>> {
         async { Ok(Pulled::Nothing) }.boxed()
     }
 
@@ -106,7 +106,7 @@ impl Containerizer for NoOp {
     }
 
     fn start<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<(), Error>> {
-        async move { self.change(name, FoundState::Running) }.boxed()
+        async move { self.set_state(name, FoundState::Running) }.boxed()
     }
 
     fn inspect<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<Inspection, Error>> {
@@ -122,7 +122,7 @@ impl Containerizer for NoOp {
 
     fn stop<'a>(&'a self, name: &'a str, _grace: Duration) -> BoxFuture<'a, Result<(), Error>> {
         async move {
-            match self.change(name, FoundState::Exited) {
+            match self.set_state(name, FoundState::Exited) {
                 Ok(()) | Err(_) => Ok(()),
             }
         }
@@ -148,10 +148,10 @@ impl Containerizer for NoOp {
     ) -> BoxFuture<'a, Result<Vec<FoundContainer>, Error>> {
         async move {
             let containers = self.lock();
-            let own = containers
+            let matching = containers
                 .iter()
                 .filter(|(_, entry)| entry.labels.get(label).is_some_and(|found| found == value));
-            Ok(own
+            Ok(matching
                 .map(|(name, entry)| FoundContainer {
                     name: name.clone(),
                     labels: entry.labels.clone(),

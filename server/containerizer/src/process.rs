@@ -36,7 +36,7 @@ use crate::usage::Location;
 use crate::{Containerizer, EngineInfo, Error, Pull, Pulled, account};
 
 /// How long an executor may take to start its command.
-const START: Duration = Duration::from_secs(60);
+const START_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// How long processes may take to end after they were killed.
 const KILL_TIMEOUT: Duration = Duration::from_secs(60);
@@ -45,7 +45,7 @@ const KILL_TIMEOUT: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// How many times we try to remove a folder or cgroup that is still in use.
-const REMOVALS: u32 = 50;
+const MAX_REMOVE_ATTEMPTS: u32 = 50;
 
 /// The open-file limit from before this process raised it. Commands run with this original limit.
 static OPEN_FILES: OnceLock<Rlimit> = OnceLock::new();
@@ -82,9 +82,9 @@ impl Process {
         let programs = config.folder.join("programs");
         let program =
             program::unpack(&programs).map_err(Error::io("unpack the executor to", &programs))?;
-        let before = OPEN_FILES.get_or_init(|| getrlimit(Resource::Nofile));
+        let original = OPEN_FILES.get_or_init(|| getrlimit(Resource::Nofile));
         // If this fails the old limit stays, which matters only with very many commands.
-        let _ = setrlimit(Resource::Nofile, Rlimit { current: before.maximum, ..*before });
+        let _ = setrlimit(Resource::Nofile, Rlimit { current: original.maximum, ..*original });
         let cgroups = Cgroups::find(&config.cgroup);
         Ok(Self(Arc::new(Inner { tasks, program, cgroups })))
     }
@@ -103,14 +103,14 @@ impl Process {
     /// When a command does not end.
     pub async fn kill_all(&self) -> Result<usize, Error> {
         let found = self.list().await?;
-        let ends = found.iter().map(|found| self.stop_command(&found.name, Duration::ZERO));
-        futures_util::future::try_join_all(ends).await?;
+        let stops = found.iter().map(|found| self.stop_command(&found.name, Duration::ZERO));
+        futures_util::future::try_join_all(stops).await?;
         Ok(found.iter().filter(|found| found.state == FoundState::Running).count())
     }
 
     /// The process and cgroups from which to read a command's usage; `None` unless it is running. May block.
     pub(crate) fn locate(&self, name: &str) -> Option<Location> {
-        let State::Runs(root) = self.0.folder(name).state().ok()? else { return None };
+        let State::Running(root) = self.0.folder(name).state().ok()? else { return None };
         Some(Location { root, cgroups: self.0.cgroups.of(name), has_own_network: false })
     }
 
@@ -122,7 +122,7 @@ impl Process {
         let inner = Arc::clone(&self.0);
         match tokio::task::spawn_blocking(move || work(&inner)).await {
             Ok(done) => done,
-            Err(broken) => Err(Error::Launch { message: broken.to_string() }),
+            Err(join_error) => Err(Error::Launch { message: join_error.to_string() }),
         }
     }
 
@@ -146,21 +146,23 @@ impl Process {
             .stderr(Stdio::null())
             .spawn()
             .map_err(Error::io("start", &self.0.program))?;
-        let mut said = String::new();
+        let mut reply = String::new();
         if let Some(mut output) = executor.stdout.take() {
-            match timeout(START, output.read_to_string(&mut said)).await {
+            match timeout(START_TIMEOUT, output.read_to_string(&mut reply)).await {
                 Ok(Ok(_)) => {}
-                Ok(Err(error)) => said = format!("no answer from the executor: {error}"),
-                Err(_) => said = format!("the executor did not answer in {} s", START.as_secs()),
+                Ok(Err(error)) => reply = format!("no answer from the executor: {error}"),
+                Err(_) => {
+                    reply = format!("the executor did not answer in {} s", START_TIMEOUT.as_secs())
+                }
             }
         }
         // Do not wait for the executor, which may outlive the agent. If it exits first, tokio reaps it.
         drop(executor);
-        match said.as_str() {
+        match reply.as_str() {
             executor::STARTED => Ok(()),
             executor::CLAIMED => match self.state(name).await? {
-                State::Runs(_) | State::Ended(_) => Ok(()),
-                State::Unknown | State::Made | State::Abandoned => {
+                State::Running(_) | State::Ended(_) => Ok(()),
+                State::Unknown | State::Created | State::Abandoned => {
                     Err(Error::UnknownContainer { name: name.to_owned() })
                 }
             },
@@ -172,18 +174,19 @@ impl Process {
     }
 
     async fn stop_command(&self, name: &str, grace: Duration) -> Result<(), Error> {
-        let stopped = timeout(grace.saturating_add(KILL_TIMEOUT), self.end(name, grace)).await;
+        let stopped =
+            timeout(grace.saturating_add(KILL_TIMEOUT), self.stop_and_wait(name, grace)).await;
         stopped
             .unwrap_or_else(|_| Err(Error::Undying { name: name.to_owned(), after: KILL_TIMEOUT }))
     }
 
-    async fn end(&self, name: &str, grace: Duration) -> Result<(), Error> {
+    async fn stop_and_wait(&self, name: &str, grace: Duration) -> Result<(), Error> {
         let grace_ms = u64::try_from(grace.as_millis()).unwrap_or(u64::MAX);
-        let mut is_told = false;
+        let mut is_requested = false;
         loop {
             match self.state(name).await? {
                 State::Unknown | State::Ended(_) => return Ok(()),
-                State::Made => {
+                State::Created => {
                     let folder = self.0.folder(name);
                     self.blocking(move |_| {
                         folder.fence().map_err(Error::io("cancel", folder.path()))
@@ -191,18 +194,18 @@ impl Process {
                     .await?;
                 }
                 State::Abandoned => return self.clean_up(name).await,
-                State::Runs(_) if !is_told => {
+                State::Running(_) if !is_requested => {
                     let folder = self.0.folder(name);
-                    is_told = self
+                    is_requested = self
                         .blocking(move |_| {
-                            folder.order_stop(grace_ms).map_err(Error::io("stop", folder.path()))
+                            folder.request_stop(grace_ms).map_err(Error::io("stop", folder.path()))
                         })
                         .await?;
-                    if !is_told {
+                    if !is_requested {
                         sleep(POLL_INTERVAL).await;
                     }
                 }
-                State::Runs(executor) => ended(&executor).await,
+                State::Running(executor) => wait_for_process(&executor).await,
             }
         }
     }
@@ -225,8 +228,8 @@ impl Process {
             match self.state(name).await {
                 Ok(State::Unknown) => return Exit::Vanished,
                 Ok(State::Ended(exit)) => return Exit::Process(exit),
-                Ok(State::Runs(executor)) => ended(&executor).await,
-                Ok(State::Made) => sleep(POLL_INTERVAL * 10).await,
+                Ok(State::Running(executor)) => wait_for_process(&executor).await,
+                Ok(State::Created) => sleep(POLL_INTERVAL * 10).await,
                 Ok(State::Abandoned) => {
                     if let Err(error) = self.clean_up(name).await {
                         tracing::warn!(
@@ -248,14 +251,16 @@ impl Process {
         let mut attempts = 0;
         loop {
             attempts += 1;
-            let (folder, of_cgroup) = (self.0.folder(name), name.to_owned());
+            let (folder, cgroup_name) = (self.0.folder(name), name.to_owned());
             let removed = self.blocking(move |inner| {
-                inner.cgroups.remove(&of_cgroup)?;
+                inner.cgroups.remove(&cgroup_name)?;
                 folder.remove().map_err(Error::io("remove", folder.path()))
             });
             match removed.await {
                 // It may take the kernel a moment to release the last process.
-                Err(Error::Io { .. }) if attempts < REMOVALS => sleep(POLL_INTERVAL).await,
+                Err(Error::Io { .. }) if attempts < MAX_REMOVE_ATTEMPTS => {
+                    sleep(POLL_INTERVAL).await
+                }
                 removed => return removed,
             }
         }
@@ -274,18 +279,18 @@ impl Inner {
     ) -> Result<(), Error> {
         let folder = self.folder(&spec.name);
         let state = folder.state().map_err(Error::io("read the state of", folder.path()))?;
-        if !matches!(state, State::Unknown | State::Made) {
+        if !matches!(state, State::Unknown | State::Created) {
             return Ok(());
         }
-        let made = self.cgroups.make(spec)?;
+        let task_cgroups = self.cgroups.make(spec)?;
         let mut limits: Vec<Limit> = spec
             .limits
             .iter()
             .map(|limit| Limit { name: limit.name.clone(), soft: limit.soft, hard: limit.hard })
             .collect();
         let has_own = limits.iter().any(|limit| limit.name == "NOFILE");
-        if let Some(before) = OPEN_FILES.get().filter(|_| !has_own) {
-            let Rlimit { current, maximum } = *before;
+        if let Some(original) = OPEN_FILES.get().filter(|_| !has_own) {
+            let Rlimit { current, maximum } = *original;
             limits.push(Limit { name: "NOFILE".to_owned(), soft: current, hard: maximum });
         }
         let oom_score_adj = spec.memory_reservation_bytes.and_then(memory::oom_score_adj);
@@ -297,9 +302,9 @@ impl Inner {
             user: spec.user.clone(),
             account,
             limits,
-            cgroups: made.folders,
-            memory: made.memory,
-            pids: made.pids,
+            cgroups: task_cgroups.folders,
+            memory: task_cgroups.memory,
+            pids: task_cgroups.pids,
             volumes: spec.volumes.iter().map(volume).collect(),
             oom_score_adj,
         };
@@ -347,7 +352,7 @@ fn volume(given: &BoundVolume) -> Volume {
 }
 
 /// Waits until a process has ended.
-async fn ended(process: &Identity) {
+async fn wait_for_process(process: &Identity) {
     let pid = i32::try_from(process.pid).ok().and_then(Pid::from_raw);
     let handle = pid.and_then(|pid| pidfd_open(pid, PidfdFlags::empty()).ok());
     // The pid may have been reused before the pidfd was opened. If the original process is still alive now, the pidfd
@@ -376,7 +381,7 @@ impl Containerizer for Process {
             .boxed()
     }
 
-    fn pull<'a>(&'a self, _order: &'a Pull<'a>) -> BoxFuture<'a, Result<Pulled, Error>> {
+    fn pull<'a>(&'a self, _request: &'a Pull<'a>) -> BoxFuture<'a, Result<Pulled, Error>> {
         async { Err(Error::Unsupported { what: "images without Docker" }) }.boxed()
     }
 
@@ -400,10 +405,10 @@ impl Containerizer for Process {
     fn inspect<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<Inspection, Error>> {
         async move {
             match self.state(name).await? {
-                State::Unknown | State::Made => {
+                State::Unknown | State::Created => {
                     Err(Error::UnknownContainer { name: name.to_owned() })
                 }
-                State::Runs(_) | State::Ended(_) | State::Abandoned => {
+                State::Running(_) | State::Ended(_) | State::Abandoned => {
                     Ok(Inspection { json: String::new(), addresses: Vec::new() })
                 }
             }

@@ -24,10 +24,10 @@ use wire::mesos::v1::ResourceStatistics;
 use crate::{Docker, Process};
 
 /// How long one measurement waits for the engine to report the pids of new containers.
-const PATIENCE: Duration = Duration::from_secs(1);
+const LOCATE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Maximum number of concurrent requests to the engine.
-const REQUESTS_AT_ONCE: usize = 16;
+const MAX_CONCURRENT_REQUESTS: usize = 16;
 
 /// The unit of CPU times in `/proc` and in cgroups of version 1 (`USER_HZ`).
 const TICKS_PER_SECOND: f64 = 100.0;
@@ -125,16 +125,20 @@ impl Meter {
                 requests.push((docker.clone(), name.clone()));
             }
         }
-        let mut answers =
-            stream::iter(requests).map(ask).buffer_unordered(REQUESTS_AT_ONCE).boxed();
-        let deadline = Instant::now() + PATIENCE;
+        let mut answers = stream::iter(requests)
+            .map(locate_container)
+            .buffer_unordered(MAX_CONCURRENT_REQUESTS)
+            .boxed();
+        let deadline = Instant::now() + LOCATE_TIMEOUT;
         while let Ok(Some(answer)) = timeout_at(deadline, answers.next()).await {
             self.located.extend(answer);
         }
     }
 }
 
-fn ask((docker, name): (Docker, String)) -> BoxFuture<'static, Option<(String, Location)>> {
+fn locate_container(
+    (docker, name): (Docker, String),
+) -> BoxFuture<'static, Option<(String, Location)>> {
     async move {
         let located = docker.locate(&name).await;
         let located = located.inspect_err(|error| debug!("cannot measure `{name}`: {error}"));

@@ -15,13 +15,13 @@ use bollard::models::{
 };
 use serde_json::Value;
 
-use self::files::Given;
+use self::files::FileOptions;
 use super::start::Facts;
 use super::version::ApiVersion;
 use crate::Error;
 
 /// The first API version that sets the MAC address per network instead of per container.
-const ADDRESSES_IN_NETWORKS: ApiVersion = ApiVersion(1, 44);
+const MAC_ADDRESS_PER_NETWORK: ApiVersion = ApiVersion(1, 44);
 
 /// Builds the body of the create-container request. If a cgroup is given, it becomes the container's parent cgroup.
 pub(super) async fn body(
@@ -36,16 +36,16 @@ pub(super) async fn body(
         );
         return Err(Error::Launch { message });
     }
-    let given = Given::read(&spec.options).await?;
+    let file_options = FileOptions::read(&spec.options).await?;
     let cgroup_parent = spec.options.cgroup_parent.clone().or_else(|| {
         let driver = facts.cgroup_driver;
         cgroup.and_then(|name| cgroup_parent(name, driver))
     });
-    let container = container(spec, &given, facts, cgroup_parent);
+    let container = container(spec, &file_options, facts, cgroup_parent);
     if let Some(message) = length::problem(&container) {
         return Err(Error::Launch { message });
     }
-    written(&container, spec, version).map_err(|error| Error::Malformed {
+    serialize(&container, spec, version).map_err(|error| Error::Malformed {
         operation: format!("create container `{}`", spec.name),
         message: error.to_string(),
     })
@@ -55,27 +55,27 @@ pub(super) async fn body(
 ///
 /// Source: moby/moby: api/docs/CHANGELOG.md.
 fn too_new(options: &EngineOptions, version: ApiVersion) -> Option<(&'static str, ApiVersion)> {
-    let is_mounted = |is_so: fn(&Mount) -> bool| options.mounts.iter().any(is_so);
+    let any_mount = |predicate: fn(&Mount) -> bool| options.mounts.iter().any(predicate);
     let used = [
         ("platform", options.platform.is_some(), ApiVersion(1, 41)),
         ("cgroupns", options.cgroup_namespace.is_some(), ApiVersion(1, 41)),
         ("gpus", options.gpus.is_some(), ApiVersion(1, 40)),
         ("annotation", !options.annotations.is_empty(), ApiVersion(1, 43)),
         ("health-start-interval", options.health.start_interval.is_some(), ApiVersion(1, 44)),
-        ("mount volume-subpath", is_mounted(|mount| mount.subpath.is_some()), ApiVersion(1, 45)),
-        ("mount type=image", is_mounted(|mount| mount.kind == MountKind::Image), ApiVersion(1, 48)),
+        ("mount volume-subpath", any_mount(|mount| mount.subpath.is_some()), ApiVersion(1, 45)),
+        ("mount type=image", any_mount(|mount| mount.kind == MountKind::Image), ApiVersion(1, 48)),
     ];
     let newer = used.into_iter().find(|(_, is_used, needed)| *is_used && version < *needed);
     newer.map(|(option, _, needed)| (option, needed))
 }
 
-fn written(
+fn serialize(
     container: &ContainerCreateBody,
     spec: &ContainerSpec,
     version: ApiVersion,
 ) -> serde_json::Result<Vec<u8>> {
     let mut body = serde_json::to_value(container)?;
-    if let (Some(address), true) = (&spec.options.mac_address, version < ADDRESSES_IN_NETWORKS) {
+    if let (Some(address), true) = (&spec.options.mac_address, version < MAC_ADDRESS_PER_NETWORK) {
         body["MacAddress"] = Value::from(address.as_str());
     }
     serde_json::to_vec(&body)
@@ -83,7 +83,7 @@ fn written(
 
 fn container(
     spec: &ContainerSpec,
-    given: &Given,
+    file_options: &FileOptions,
     facts: &Facts,
     cgroup_parent: Option<String>,
 ) -> ContainerCreateBody {
@@ -102,10 +102,10 @@ fn container(
         entrypoint: spec.entrypoint.clone(),
         cmd: (!spec.arguments.is_empty()).then(|| spec.arguments.clone()),
         // If a variable is set twice, the last value wins.
-        env: Some(given.environment.iter().cloned().chain(environment).collect()),
-        labels: Some(given.labels.clone().into_iter().chain(spec.labels.clone()).collect()),
+        env: Some(file_options.environment.iter().cloned().chain(environment).collect()),
+        labels: Some(file_options.labels.clone().into_iter().chain(spec.labels.clone()).collect()),
         exposed_ports: Some(published.chain(options.exposed_ports.iter().cloned()).collect()),
-        volumes: some(&options.anonymous_volumes),
+        volumes: non_empty(&options.anonymous_volumes),
         attach_stdin: Some(false),
         open_stdin: Some(options.has_stdin),
         tty: Some(options.has_terminal),
@@ -113,7 +113,7 @@ fn container(
         host_config: Some(HostConfig {
             cgroup_parent,
             log_config: Some(log_config),
-            security_opt: some(&given.security_options),
+            security_opt: non_empty(&file_options.security_options),
             ..host_config::of(spec)
         }),
         networking_config: networking_config(spec),
@@ -140,7 +140,7 @@ fn health_config(options: &EngineOptions) -> Option<HealthConfig> {
 }
 
 /// The list, or `None` if it is empty.
-fn some<T: Clone>(list: &[T]) -> Option<Vec<T>> {
+fn non_empty<T: Clone>(list: &[T]) -> Option<Vec<T>> {
     (!list.is_empty()).then(|| list.to_vec())
 }
 
@@ -155,10 +155,10 @@ fn networking_config(spec: &ContainerSpec) -> Option<NetworkingConfig> {
     let address = EndpointIpamConfig {
         ipv4_address: options.ip.clone(),
         ipv6_address: options.ip6.clone(),
-        link_local_ips: some(&options.link_local_ips),
+        link_local_ips: non_empty(&options.link_local_ips),
     };
     let endpoint = EndpointSettings {
-        aliases: some(&options.network_aliases),
+        aliases: non_empty(&options.network_aliases),
         mac_address: options.mac_address.clone(),
         ipam_config: has_address.then_some(address),
         ..EndpointSettings::default()
@@ -192,7 +192,7 @@ mod tests {
 
     fn body(spec: &ContainerSpec) -> ContainerCreateBody {
         let facts = Facts { cgroup_driver: None, log_driver: String::new() };
-        container(spec, &Given::default(), &facts, None)
+        container(spec, &FileOptions::default(), &facts, None)
     }
 
     fn nginx() -> ContainerSpec {
@@ -237,7 +237,7 @@ mod tests {
     /// These options are covered by a unit test because few real engines support them: I/O weights need kernel support,
     /// and storage options need a storage driver with quotas.
     #[test]
-    fn weight_and_storage_options_are_asked_for() {
+    fn weight_and_storage_options_are_passed_to_the_engine() {
         let mut spec = nginx();
         assert_eq!(body(&spec).host_config.unwrap().storage_opt, None);
         spec.options.block_io_weight = Some(300);
@@ -255,7 +255,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cgroup_is_named_as_the_engines_driver_wants_it() {
+    fn the_parent_cgroup_uses_the_notation_of_the_cgroup_driver() {
         use SystemInfoCgroupDriverEnum as Driver;
         let parent = |driver| cgroup_parent("agent-1f", Some(driver));
         assert_eq!(parent(Driver::CGROUPFS).as_deref(), Some("/ekiden/agent-1f"));
@@ -265,20 +265,20 @@ mod tests {
     }
 
     #[test]
-    fn a_mac_address_stands_where_the_engine_looks_for_it() {
+    fn the_mac_address_field_depends_on_the_api_version() {
         let mut spec = nginx();
         spec.options.mac_address = Some("02:42:ac:11:00:09".to_owned());
         for (version, is_old) in [(ApiVersion(1, 43), true), (ApiVersion(1, 44), false)] {
-            let written = written(&body(&spec), &spec, version).unwrap();
-            let written: Value = serde_json::from_slice(&written).unwrap();
-            assert_eq!(written["MacAddress"] == "02:42:ac:11:00:09", is_old);
-            let endpoint = &written["NetworkingConfig"]["EndpointsConfig"]["bridge"];
+            let bytes = serialize(&body(&spec), &spec, version).unwrap();
+            let json: Value = serde_json::from_slice(&bytes).unwrap();
+            assert_eq!(json["MacAddress"] == "02:42:ac:11:00:09", is_old);
+            let endpoint = &json["NetworkingConfig"]["EndpointsConfig"]["bridge"];
             assert_eq!(endpoint["MacAddress"], "02:42:ac:11:00:09");
         }
     }
 
     #[test]
-    fn without_arguments_the_images_own_command_stays() {
+    fn without_arguments_the_images_command_is_kept() {
         assert_eq!(body(&nginx()).cmd, None);
         assert_eq!(body(&nginx()).entrypoint, None);
     }

@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 const DOCKER_HUB: &str = "index.docker.io";
 
 /// Maximum size of a configuration in bytes.
-const LONGEST: u64 = 1 << 20;
+const MAX_CONFIG_BYTES: u64 = 1 << 20;
 
 /// The agent's own credentials.
 #[derive(Clone, Default)]
@@ -47,7 +47,7 @@ pub(super) struct Found {
 }
 
 /// Where a configuration comes from.
-enum Place<'a> {
+enum ConfigSource<'a> {
     /// A file that the task has fetched. Symlinks in its path are not followed.
     Sandbox(&'a Path, &'static str),
     /// The value of `--docker_config`.
@@ -100,14 +100,14 @@ pub(super) async fn find(
 ) -> Result<Found, String> {
     let registry = registry(image);
     let mut notes = Vec::new();
-    let places = [
-        Some(Place::Sandbox(sandbox, ".docker/config.json")),
-        Some(Place::Sandbox(sandbox, ".dockercfg")),
-        files.given.as_deref().map(Place::Flag),
-        files.own.as_deref().map(Place::Own),
+    let sources = [
+        Some(ConfigSource::Sandbox(sandbox, ".docker/config.json")),
+        Some(ConfigSource::Sandbox(sandbox, ".dockercfg")),
+        files.given.as_deref().map(ConfigSource::Flag),
+        files.own.as_deref().map(ConfigSource::Own),
     ];
-    for place in places.into_iter().flatten() {
-        let Some(config) = place.read().await? else { continue };
+    for config_source in sources.into_iter().flatten() {
+        let Some(config) = config_source.read().await? else { continue };
         if let Some(header) = config.find(registry, &mut notes).await? {
             return Ok(Found { header: Some(header), note: None });
         }
@@ -115,22 +115,22 @@ pub(super) async fn find(
     Ok(Found { header: None, note: (!notes.is_empty()).then(|| notes.join("; ")) })
 }
 
-impl Place<'_> {
+impl ConfigSource<'_> {
     async fn read(&self) -> Result<Option<Config>, String> {
         let (source, bytes) = match *self {
             Self::Flag(text) => {
                 let source = "--docker_config".to_owned();
                 return Ok(Some(Config { source, text: text.to_owned(), is_own: true }));
             }
-            Self::Sandbox(sandbox, below) => {
-                let (folder, below) = (sandbox.to_owned(), PathBuf::from(below));
-                let source = folder.join(&below).display().to_string();
-                let read = move || executor::sandbox::read(&folder, &below, LONGEST);
+            Self::Sandbox(sandbox, relative) => {
+                let (folder, relative) = (sandbox.to_owned(), PathBuf::from(relative));
+                let source = folder.join(&relative).display().to_string();
+                let read = move || executor::sandbox::read(&folder, &relative, MAX_CONFIG_BYTES);
                 (source, tokio::task::spawn_blocking(read).await)
             }
             Self::Own(path) => {
                 let (source, path) = (path.display().to_string(), path.to_owned());
-                (source, tokio::task::spawn_blocking(move || own(&path)).await)
+                (source, tokio::task::spawn_blocking(move || read_own_config(&path)).await)
             }
         };
         let failed = |why: String| format!("could not read the credentials in `{source}`: {why}");
@@ -146,10 +146,12 @@ impl Place<'_> {
 }
 
 /// Reads the Docker configuration file of the user that the agent runs as. Symlinks are followed.
-fn own(path: &Path) -> std::io::Result<Option<Vec<u8>>> {
+fn read_own_config(path: &Path) -> std::io::Result<Option<Vec<u8>>> {
     match std::fs::canonicalize(path) {
         Ok(path) => match (path.parent(), path.file_name()) {
-            (Some(folder), Some(name)) => executor::sandbox::read(folder, Path::new(name), LONGEST),
+            (Some(folder), Some(name)) => {
+                executor::sandbox::read(folder, Path::new(name), MAX_CONFIG_BYTES)
+            }
             _ => Ok(None),
         },
         Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => {
@@ -172,9 +174,9 @@ impl Config {
             || format!("the credentials in `{}` are not a valid Docker configuration", self.source);
         let all: BTreeMap<String, serde_json::Value> =
             serde_json::from_str(&self.text).map_err(|_| malformed())?;
-        if let Some(name) = program_of(&all, registry) {
+        if let Some(name) = helper_for(&all, registry) {
             if self.is_own {
-                match ask(name, registry).await {
+                match query_helper(name, registry).await {
                     Ok(Some(header)) => return Ok(Some(header)),
                     Ok(None) => {}
                     Err(why) => notes.push(format!(
@@ -203,21 +205,26 @@ impl Config {
 }
 
 /// The credential helper for a registry.
-fn program_of<'a>(all: &'a BTreeMap<String, serde_json::Value>, registry: &str) -> Option<&'a str> {
-    let own = all.get("credHelpers").and_then(serde_json::Value::as_object);
-    let own = own.and_then(|own| own.iter().find(|(name, _)| host(name) == registry));
-    let named = own.map(|(_, program)| program).or_else(|| all.get("credsStore"));
+fn helper_for<'a>(all: &'a BTreeMap<String, serde_json::Value>, registry: &str) -> Option<&'a str> {
+    let helpers = all.get("credHelpers").and_then(serde_json::Value::as_object);
+    let helpers =
+        helpers.and_then(|helpers| helpers.iter().find(|(name, _)| host(name) == registry));
+    let named = helpers.map(|(_, program)| program).or_else(|| all.get("credsStore"));
     named?.as_str().filter(|name| !name.is_empty())
 }
 
-async fn ask(name: &str, registry: &str) -> Result<Option<String>, String> {
+async fn query_helper(name: &str, registry: &str) -> Result<Option<String>, String> {
     // Docker stores Docker Hub credentials under the registry's legacy v1 URL.
     let server = if registry == DOCKER_HUB { "https://index.docker.io/v1/" } else { registry };
-    let Some(kept) = program::ask(name, server).await? else { return Ok(None) };
-    let entry = if kept.is_token() {
-        Entry { identitytoken: Some(kept.secret), ..Entry::default() }
+    let Some(credentials) = program::query_helper(name, server).await? else { return Ok(None) };
+    let entry = if credentials.is_token() {
+        Entry { identitytoken: Some(credentials.secret), ..Entry::default() }
     } else {
-        Entry { username: Some(kept.username), password: Some(kept.secret), ..Entry::default() }
+        Entry {
+            username: Some(credentials.username),
+            password: Some(credentials.secret),
+            ..Entry::default()
+        }
     };
     header(server, &entry).map_err(|()| format!("`docker-credential-{name}` returned no user name"))
 }
@@ -276,13 +283,13 @@ mod tests {
         serde_json::from_slice(&URL_SAFE.decode(header.unwrap()).unwrap()).unwrap()
     }
 
-    async fn in_text(text: &str, registry: &str) -> Result<Option<String>, String> {
+    async fn find_in_text(text: &str, registry: &str) -> Result<Option<String>, String> {
         let (source, text) = ("/x/config.json".to_owned(), text.to_owned());
         Config { source, text, is_own: true }.find(registry, &mut Vec::new()).await
     }
 
     #[test]
-    fn an_image_names_its_registry() {
+    fn the_registry_is_derived_from_the_image_name() {
         for (image, host) in [
             ("nginx", "index.docker.io"),
             ("docker.io/nginx", "index.docker.io"),
@@ -296,7 +303,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn entries_are_found_in_both_forms_under_every_name_of_the_registry() {
+    async fn entries_are_found_in_both_file_formats_under_any_registry_alias() {
         let auth = STANDARD.encode("me:se:cret?~");
         for (text, registry) in [
             (format!(r#"{{"auths": {{"quay.io": {{"auth": "{auth}"}}}}}}"#), "quay.io"),
@@ -308,7 +315,7 @@ mod tests {
                 DOCKER_HUB,
             ),
         ] {
-            let found = decoded(in_text(&text, registry).await.unwrap());
+            let found = decoded(find_in_text(&text, registry).await.unwrap());
             assert_eq!(
                 (&found["username"], &found["password"]),
                 (&"me".into(), &"se:cret?~".into())
@@ -316,22 +323,22 @@ mod tests {
         }
         let other =
             format!(r#"{{"auths": {{"quay.io": {{"auth": "{auth}"}}}}, "credsStore": "../x"}}"#);
-        assert_eq!(in_text(&other, "ghcr.io").await.unwrap(), None);
-        assert_eq!(in_text(r#"{"auths": {"quay.io": {}}}"#, "quay.io").await.unwrap(), None);
+        assert_eq!(find_in_text(&other, "ghcr.io").await.unwrap(), None);
+        assert_eq!(find_in_text(r#"{"auths": {"quay.io": {}}}"#, "quay.io").await.unwrap(), None);
     }
 
     #[tokio::test]
-    async fn what_is_broken_is_named_without_its_secrets() {
+    async fn errors_name_the_invalid_file_without_quoting_its_secrets() {
         for text in
             ["secret", r#"{"auths": {"a.b": {"auth": "secret"}}}"#, r#"{"auths": ["secret"]}"#]
         {
-            let error = in_text(text, "a.b").await.unwrap_err();
+            let error = find_in_text(text, "a.b").await.unwrap_err();
             assert!(error.contains("/x/config.json") && !error.contains("secret"), "{error}");
         }
     }
 
     #[tokio::test]
-    async fn the_sandboxs_file_counts_before_the_agents_own() {
+    async fn credentials_in_the_sandbox_take_precedence_over_the_agents() {
         let folder = tempfile::TempDir::new().unwrap();
         let text = |user: &str| {
             format!(r#"{{"auths": {{"a.b": {{"username": "{user}", "password": "p"}}}}}}"#)
@@ -348,7 +355,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_program_that_a_task_names_is_not_run_but_told() {
+    async fn a_credential_helper_named_by_a_task_is_reported_but_not_run() {
         let (folder, elsewhere) =
             (tempfile::TempDir::new().unwrap(), tempfile::TempDir::new().unwrap());
         let files = CredentialFiles::default();

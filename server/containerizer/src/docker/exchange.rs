@@ -15,16 +15,16 @@ use super::{Docker, chain};
 use crate::Error;
 
 /// A complete request, or the reason why it could not be built.
-type Asked = Result<Request<Full<Bytes>>, http::Error>;
+type BuiltRequest = Result<Request<Full<Bytes>>, http::Error>;
 
 impl Docker {
     /// Sends one request on its own connection and passes the response to `read`. The response must begin within
-    /// `patience`.
+    /// `header_timeout`.
     pub(super) async fn exchange<T, F>(
         &self,
         operation: &str,
-        patience: Duration,
-        request: Asked,
+        header_timeout: Duration,
+        request: BuiltRequest,
         read: impl FnOnce(Response<Incoming>) -> F,
     ) -> Result<T, Error>
     where
@@ -43,9 +43,9 @@ impl Docker {
             .await
             .map_err(|error| unreachable(&error))?;
         let exchange = async {
-            let answered = tokio::time::timeout(patience, sender.send_request(request)).await;
+            let answered = tokio::time::timeout(header_timeout, sender.send_request(request)).await;
             let response = answered
-                .map_err(|_| self.timed_out(operation, patience))?
+                .map_err(|_| self.timed_out(operation, header_timeout))?
                 .map_err(|error| unreachable(&error))?;
             read(response).await
         };
@@ -65,7 +65,7 @@ impl Docker {
         &self,
         operation: &str,
         limit: Duration,
-        request: Asked,
+        request: BuiltRequest,
     ) -> Result<(StatusCode, Bytes), Error> {
         let read = async |response: Response<Incoming>| {
             let status = response.status();
@@ -79,7 +79,7 @@ impl Docker {
     }
 
     /// Like [`Self::collect`], but with the negotiated API version.
-    pub(super) async fn ask(
+    pub(super) async fn send_versioned(
         &self,
         operation: &str,
         method: Method,
@@ -93,14 +93,19 @@ impl Docker {
 
     /// The error for a refused request, with the engine's message.
     pub(super) fn refused(&self, operation: &str, status: StatusCode, body: &[u8]) -> Error {
-        let (status, message) = (status.as_u16(), words(body));
+        let (status, message) = (status.as_u16(), error_message(body));
         self.handle_version_error(status, &message);
         Error::Refused { operation: operation.to_owned(), status, message }
     }
 }
 
 /// Builds a request whose body is JSON or empty.
-pub(super) fn request(version: ApiVersion, method: Method, path: &str, body: Bytes) -> Asked {
+pub(super) fn request(
+    version: ApiVersion,
+    method: Method,
+    path: &str,
+    body: Bytes,
+) -> BuiltRequest {
     Request::builder()
         .method(method)
         .uri(format!("/v{version}{path}"))
@@ -115,9 +120,10 @@ struct Refusal {
 }
 
 /// Extracts the engine's message from the body of a refusal.
-pub(super) fn words(body: &[u8]) -> String {
+pub(super) fn error_message(body: &[u8]) -> String {
     let refusal = serde_json::from_slice::<Refusal>(body);
-    refusal.map_or_else(|_| String::from_utf8_lossy(body).trim().to_owned(), |told| told.message)
+    refusal
+        .map_or_else(|_| String::from_utf8_lossy(body).trim().to_owned(), |parsed| parsed.message)
 }
 
 /// Percent-encodes a value for a URL's query string.
@@ -131,7 +137,7 @@ const UNRESERVED: &percent_encoding::AsciiSet =
 #[cfg(test)]
 mod tests {
     #[test]
-    fn a_name_stands_in_a_query_whatever_it_holds() {
+    fn names_are_percent_encoded_in_queries() {
         assert_eq!(super::encoded("127.0.0.1:5000/a b&c"), "127.0.0.1%3A5000%2Fa%20b%26c");
     }
 }

@@ -8,7 +8,7 @@
 use bytes::{Buf, Bytes, BytesMut};
 
 /// Length of a frame's header.
-const HEAD: usize = 8;
+const HEADER_LEN: usize = 8;
 
 /// A chunk of `stdout` or `stderr`, or an error from the engine.
 #[derive(Debug, PartialEq, Eq)]
@@ -45,15 +45,15 @@ impl Iterator for Frames {
             let all = self.received.split().freeze();
             return (!all.is_empty()).then_some(Piece::Stdout(all));
         }
-        let head: [u8; HEAD] = self.received.get(..HEAD)?.try_into().ok()?;
-        let length = u32::from_be_bytes([head[4], head[5], head[6], head[7]]);
+        let header: [u8; HEADER_LEN] = self.received.get(..HEADER_LEN)?.try_into().ok()?;
+        let length = u32::from_be_bytes([header[4], header[5], header[6], header[7]]);
         let length = usize::try_from(length).ok()?;
-        if self.received.len() - HEAD < length {
+        if self.received.len() - HEADER_LEN < length {
             return None;
         }
-        self.received.advance(HEAD);
+        self.received.advance(HEADER_LEN);
         let bytes = self.received.split_to(length).freeze();
-        Some(match head[0] {
+        Some(match header[0] {
             0 | 1 => Piece::Stdout(bytes),
             2 => Piece::Stderr(bytes),
             _ => Piece::Failure(bytes),
@@ -66,7 +66,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn frames_are_put_together_from_whatever_comes() {
+    fn frames_are_reassembled_from_chunks_of_any_size() {
         let stream = b"\x01\0\0\0\0\0\0\x03one\x02\0\0\0\0\0\0\x02no\x03\0\0\0\0\0\0\x04torn";
         for size in [1, 3, 7, stream.len()] {
             let mut frames = Frames::new(false);

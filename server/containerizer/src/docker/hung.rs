@@ -16,48 +16,48 @@ use rustix::process::{Pid, PidfdFlags, Signal, kill_process, pidfd_open, pidfd_s
 use tokio::runtime::Handle;
 use tokio::time::{Instant, timeout};
 
-use super::{Docker, Pauses};
+use super::{Backoff, Docker};
 use crate::Error;
 
 /// How long to keep trying to kill an exec command. The engine may be busy, or may not have started the command yet.
-const PATIENCE: Duration = Duration::from_secs(30);
+const KILL_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// How long the engine may take to start a command, if it has received the request at all.
-const START: Duration = Duration::from_secs(10);
+const START_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long the engine may take to answer one request.
-const ANSWER: Duration = Duration::from_secs(10);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Kills a command when dropped, unless the command is known to have ended.
-pub(super) struct Asked<'a> {
+pub(super) struct ExecGuard<'a> {
     docker: &'a Docker,
     container: &'a str,
     id: &'a str,
-    is_over: bool,
+    has_ended: bool,
 }
 
-impl<'a> Asked<'a> {
+impl<'a> ExecGuard<'a> {
     /// Creates a guard for the command with the Docker exec id `id`.
     pub(super) fn new(docker: &'a Docker, container: &'a str, id: &'a str) -> Self {
-        Self { docker, container, id, is_over: false }
+        Self { docker, container, id, has_ended: false }
     }
 
     /// Disarms the guard, since the command has ended.
-    pub(super) fn over(mut self) {
-        self.is_over = true;
+    pub(super) fn disarm(mut self) {
+        self.has_ended = true;
     }
 }
 
-impl Drop for Asked<'_> {
+impl Drop for ExecGuard<'_> {
     fn drop(&mut self) {
         let Ok(runtime) = Handle::try_current() else { return };
-        if self.is_over {
+        if self.has_ended {
             return;
         }
         let (docker, container) = (self.docker.clone(), self.container.to_owned());
         let id = self.id.to_owned();
         drop(runtime.spawn(async move {
-            if timeout(PATIENCE, docker.end_exec(&id)).await.is_err() {
+            if timeout(KILL_TIMEOUT, docker.kill_exec(&id)).await.is_err() {
                 tracing::warn!(container.name = %container, "could not kill a hung exec command in container `{container}`");
             }
         }));
@@ -66,13 +66,13 @@ impl Drop for Asked<'_> {
 
 impl Docker {
     /// Kills a command again and again until the engine reports that it has ended.
-    async fn end_exec(&self, id: &str) {
+    async fn kill_exec(&self, id: &str) {
         let operation = "inspect a hung exec command";
-        let mut pauses = Pauses::up_to(Duration::from_secs(1));
-        let given_up = Instant::now();
+        let mut backoff = Backoff::up_to(Duration::from_secs(1));
+        let abandoned_at = Instant::now();
         loop {
-            let began = Instant::now();
-            let limit = self.config.call_timeout.min(ANSWER);
+            let attempt_start = Instant::now();
+            let limit = self.config.call_timeout.min(REQUEST_TIMEOUT);
             match self.call(operation, limit, async |client| client.inspect_exec(id).await).await {
                 Ok(found) if found.exit_code.is_some() && found.running != Some(true) => return,
                 Ok(found) => {
@@ -83,7 +83,7 @@ impl Docker {
                             let _ = killed.await;
                         }
                         // The command has not been started yet, but may be at any moment.
-                        _ if given_up.elapsed() < START => {}
+                        _ if abandoned_at.elapsed() < START_TIMEOUT => {}
                         _ => return,
                     }
                 }
@@ -91,23 +91,23 @@ impl Docker {
                 Err(Error::Refused { status: 404, .. }) => return,
                 Err(error) => tracing::debug!("could not inspect a hung exec command: {error}"),
             }
-            pauses.next(began.elapsed()).await;
+            backoff.next(attempt_start.elapsed()).await;
         }
     }
 }
 
 /// Kills a process of a container and everything it has started. Blocks.
 fn kill(root: u32, container: &str) {
-    for pid in family(root, &processes()) {
+    for pid in process_tree(root, &processes()) {
         let Some(target) = i32::try_from(pid).ok().and_then(Pid::from_raw) else { continue };
         match pidfd_open(target, PidfdFlags::empty()) {
             // A pidfd keeps referring to the same process even if the pid is reused, so the signal goes to the process
             // we checked.
-            Ok(process) if is_in(pid, container) => {
+            Ok(process) if is_in_container(pid, container) => {
                 let _ = pidfd_send_signal(&process, Signal::KILL);
             }
             // Fallback for systems without pidfds. The race window between the check and the signal is short.
-            Err(Errno::NOSYS | Errno::PERM) if is_in(pid, container) => {
+            Err(Errno::NOSYS | Errno::PERM) if is_in_container(pid, container) => {
                 let _ = kill_process(target, Signal::KILL);
             }
             Ok(_) | Err(_) => {}
@@ -127,10 +127,10 @@ fn processes() -> BTreeMap<u32, (u32, u32)> {
 }
 
 /// The process `root`, the processes of its session, and the descendants of all of them.
-fn family(root: u32, processes: &BTreeMap<u32, (u32, u32)>) -> BTreeSet<u32> {
-    let is_first = |pid: u32, session: u32| pid == root || session == root;
-    let first = processes.iter().filter(|(pid, (_, session))| is_first(**pid, *session));
-    let mut found: BTreeSet<u32> = first.map(|(pid, _)| *pid).collect();
+fn process_tree(root: u32, processes: &BTreeMap<u32, (u32, u32)>) -> BTreeSet<u32> {
+    let is_seed = |pid: u32, session: u32| pid == root || session == root;
+    let seeds = processes.iter().filter(|(pid, (_, session))| is_seed(**pid, *session));
+    let mut found: BTreeSet<u32> = seeds.map(|(pid, _)| *pid).collect();
     loop {
         let before = found.len();
         for (pid, (parent, _)) in processes {
@@ -145,14 +145,14 @@ fn family(root: u32, processes: &BTreeMap<u32, (u32, u32)>) -> BTreeSet<u32> {
 }
 
 /// Whether a process belongs to the container with this id. Every cgroup path format includes the container id.
-fn is_in(pid: u32, container: &str) -> bool {
+fn is_in_container(pid: u32, container: &str) -> bool {
     let cgroups = std::fs::read_to_string(format!("/proc/{pid}/cgroup")).unwrap_or_default();
-    names(&cgroups, container)
+    mentions_container(&cgroups, container)
 }
 
 /// Source: Linux: Documentation/admin-guide/cgroup-v2.rst (`/proc/$PID/cgroup`); moby/moby: daemon/oci_linux.go
 /// (`WithCgroups`).
-fn names(cgroups: &str, container: &str) -> bool {
+fn mentions_container(cgroups: &str, container: &str) -> bool {
     let is_id = container.len() >= 32 && container.bytes().all(|byte| byte.is_ascii_hexdigit());
     is_id && cgroups.lines().any(|line| line.contains(container))
 }
@@ -162,7 +162,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_family_is_the_session_and_all_descendants() {
+    fn the_process_tree_is_the_session_and_all_descendants() {
         let processes = BTreeMap::from([
             (1, (0, 1)),
             (50, (1, 50)),
@@ -174,12 +174,12 @@ mod tests {
             (72, (1, 70)),
             (80, (50, 80)),
         ]);
-        assert_eq!(family(70, &processes), BTreeSet::from([60, 70, 71, 72]));
-        assert_eq!(family(99, &processes), BTreeSet::new());
+        assert_eq!(process_tree(70, &processes), BTreeSet::from([60, 70, 71, 72]));
+        assert_eq!(process_tree(99, &processes), BTreeSet::new());
     }
 
     #[test]
-    fn a_process_of_another_container_is_not_met() {
+    fn processes_outside_the_container_are_not_killed() {
         let id = "0123456789abcdef".repeat(4);
         let other = "f".repeat(64);
         for cgroups in [
@@ -187,9 +187,14 @@ mod tests {
             format!("0::/system.slice/docker-{id}.scope\n"),
             format!("0::/../ekiden-a/{id}/own\n"),
         ] {
-            assert!(names(&cgroups, &id) && !names(&cgroups, &other), "{cgroups}");
+            assert!(
+                mentions_container(&cgroups, &id) && !mentions_container(&cgroups, &other),
+                "{cgroups}"
+            );
         }
-        assert!(!names("0::/\n", "") && !names("0::/user.slice\n", "user"));
+        assert!(
+            !mentions_container("0::/\n", "") && !mentions_container("0::/user.slice\n", "user")
+        );
         kill(std::process::id(), &id);
         kill(std::process::id(), "");
     }

@@ -104,14 +104,14 @@ fn folder_of(info: &SystemInfo, containerd_config: &str) -> Option<PathBuf> {
     let address = info.containerd.as_ref().and_then(|containerd| containerd.address.as_deref());
     match address {
         Some(CONTAINERD) | None => {
-            Some(configured(containerd_config).unwrap_or_else(|| CONTAINERD_DATA.into()))
+            Some(configured_root(containerd_config).unwrap_or_else(|| CONTAINERD_DATA.into()))
         }
-        Some(_of_the_engine_itself) => Some(Path::new(root).join("containerd/daemon")),
+        Some(_managed_by_the_engine) => Some(Path::new(root).join("containerd/daemon")),
     }
 }
 
 /// Extracts the top-level `root` key from a containerd TOML configuration. Top-level keys come before the first table.
-fn configured(text: &str) -> Option<PathBuf> {
+fn configured_root(text: &str) -> Option<PathBuf> {
     let lines = text.lines().map(str::trim).take_while(|line| !line.starts_with('['));
     let value = lines.filter_map(|line| line.split_once('=')).find(|(key, _)| key.trim() == "root");
     let path = value?.1.trim();
@@ -125,19 +125,25 @@ mod tests {
 
     /// Responses of different engines, reduced to the relevant fields.
     #[test]
-    fn images_are_where_the_engine_keeps_them() {
-        let of = |info: &str, config: &str| {
+    fn the_image_folder_depends_on_the_engines_image_store() {
+        let folder = |info: &str, config: &str| {
             folder_of(&serde_json::from_str(info).unwrap(), config).unwrap().display().to_string()
         };
         let classic = r#"{"DockerRootDir":"/data/docker","DriverStatus":[["Backing Filesystem","extfs"]],
             "Containerd":{"Address":"/run/containerd/containerd.sock"}}"#;
-        assert_eq!(of(classic, "root = '/ssd/containerd'"), "/data/docker");
+        assert_eq!(folder(classic, "root = '/ssd/containerd'"), "/data/docker");
         let new = r#"{"DockerRootDir":"/data/docker","DriverStatus":[["driver-type","io.containerd.snapshotter.v1"]],
             "Containerd":{"Address":"/run/containerd/containerd.sock"}}"#;
-        assert_eq!(of(new, ""), "/var/lib/containerd");
-        assert_eq!(of(new, "version = 2\nroot = \"/ssd/containerd\" # fast\n"), "/ssd/containerd");
-        assert_eq!(of(new, "version = 2\n[plugins.x]\nroot = '/other'\n"), "/var/lib/containerd");
+        assert_eq!(folder(new, ""), "/var/lib/containerd");
+        assert_eq!(
+            folder(new, "version = 2\nroot = \"/ssd/containerd\" # fast\n"),
+            "/ssd/containerd"
+        );
+        assert_eq!(
+            folder(new, "version = 2\n[plugins.x]\nroot = '/other'\n"),
+            "/var/lib/containerd"
+        );
         let managed = new.replace("/run/containerd/", "/var/run/docker/containerd/");
-        assert_eq!(of(&managed, ""), "/data/docker/containerd/daemon");
+        assert_eq!(folder(&managed, ""), "/data/docker/containerd/daemon");
     }
 }

@@ -7,8 +7,8 @@ use bollard::models::ExecConfig;
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt};
 
-use super::hung::Asked;
-use super::{Docker, Pauses, unknown_container};
+use super::hung::ExecGuard;
+use super::{Backoff, Docker, unknown_container};
 use crate::inside::{Inside, TaskNetwork};
 use crate::{Containerizer, Error};
 
@@ -52,34 +52,34 @@ impl Docker {
             env: Some(environment.collect()),
             ..ExecConfig::default()
         };
-        let made = self
+        let created = self
             .call(&operation, limit, async |client| client.create_exec(name, config).await)
             .await
             .map_err(unknown_container(name))?;
         // From now on the command may be running.
-        let asked = Asked::new(self, name, &made.id);
+        let guard = ExecGuard::new(self, name, &created.id);
         let options = StartExecOptions::default();
         let started = self
             .call(&operation, limit, async |client| {
-                client.start_exec(&made.id, Some(options)).await
+                client.start_exec(&created.id, Some(options)).await
             })
             .await?;
         if let StartExecResults::Attached { mut output, input: _input } = started {
             while let Some(Ok(_line)) = output.next().await {}
         }
         // The stream may have ended before the command did, or the engine may not have recorded the exit code yet.
-        let mut pauses = Pauses::up_to(self.config.retry_pause);
+        let mut backoff = Backoff::up_to(self.config.retry_pause);
         let ended = loop {
-            let began = tokio::time::Instant::now();
+            let attempt_start = tokio::time::Instant::now();
             let found = self
-                .call(&operation, limit, async |client| client.inspect_exec(&made.id).await)
+                .call(&operation, limit, async |client| client.inspect_exec(&created.id).await)
                 .await?;
             if found.running != Some(true) {
                 break found;
             }
-            pauses.next(began.elapsed()).await;
+            backoff.next(attempt_start.elapsed()).await;
         };
-        asked.over();
+        guard.disarm();
         ended.exit_code.ok_or_else(|| Error::Malformed {
             operation,
             message: "the command ended without an exit code".to_owned(),

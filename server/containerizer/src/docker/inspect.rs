@@ -17,7 +17,7 @@ use crate::Error;
 use crate::usage::Location;
 
 /// The container state and settings that determine how its output is copied.
-pub(super) struct Recorded {
+pub(super) struct OutputState {
     pub(super) has_ended: bool,
     pub(super) has_terminal: bool,
     pub(super) log: log::Kept,
@@ -25,8 +25,8 @@ pub(super) struct Recorded {
 
 /// Details of a created container that are needed to start it.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Made {
-    pub(super) has_begun: bool,
+pub(super) struct CreatedContainer {
+    pub(super) has_started: bool,
     pub(super) has_terminal: bool,
     /// Number of published ports.
     pub(super) ports: u32,
@@ -154,21 +154,21 @@ impl Docker {
     }
 
     /// Reads the details needed to start a container that may have been created before the agent restarted.
-    pub(super) async fn made_before(&self, name: &str) -> Result<Made, Error> {
+    pub(super) async fn inspect_created(&self, name: &str) -> Result<CreatedContainer, Error> {
         let (_, Described { state, config, host_config, .. }) = self.describe(name).await?;
         let bindings = host_config.port_bindings.unwrap_or_default();
         let ports: usize = bindings.values().flatten().map(Vec::len).sum();
-        Ok(Made {
-            has_begun: state.status != "created",
+        Ok(CreatedContainer {
+            has_started: state.status != "created",
             has_terminal: config.tty,
             ports: u32::try_from(ports).unwrap_or(u32::MAX),
         })
     }
 
-    pub(super) async fn recorded(&self, name: &str) -> Result<Recorded, Error> {
+    pub(super) async fn output_state(&self, name: &str) -> Result<OutputState, Error> {
         let (_, Described { state, config, host_config, .. }) = self.describe(name).await?;
         let DescribedLog { driver, config: options } = host_config.log_config;
-        Ok(Recorded {
+        Ok(OutputState {
             has_ended: state.has_ended(),
             has_terminal: config.tty,
             log: log::kept(&driver, &options.unwrap_or_default()),
@@ -193,7 +193,8 @@ impl Docker {
     async fn describe(&self, name: &str) -> Result<(String, Described), Error> {
         let operation = format!("inspect container `{name}`");
         let path = format!("/containers/{name}/json");
-        let (status, body) = self.ask(&operation, Method::GET, &path, Bytes::new()).await?;
+        let (status, body) =
+            self.send_versioned(&operation, Method::GET, &path, Bytes::new()).await?;
         if status == StatusCode::NOT_FOUND {
             return Err(Error::UnknownContainer { name: name.to_owned() });
         }
@@ -214,7 +215,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_end_of_a_container_is_read_where_it_has_one() {
+    fn only_an_exited_container_has_an_end_time() {
         let end = |status: &str, finished_at: &str| {
             let text = format!(r#"{{"Status":"{status}","FinishedAt":"{finished_at}"}}"#);
             serde_json::from_str::<DescribedState>(&text).unwrap().end()
@@ -228,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn a_description_with_unknown_fields_is_understood() {
+    fn unknown_fields_in_a_description_are_ignored() {
         let text = r#"{"Id":"b35f","New":1,"State":{"Status":"exited","ExitCode":137,"OOMKilled":true,"X":null},
             "Config":{"Labels":null},"NetworkSettings":{"Networks":{"bridge":{"IPAddress":"172.17.0.2","GlobalIPv6Address":""}}}}"#;
         let described: Described = serde_json::from_str(text).unwrap();

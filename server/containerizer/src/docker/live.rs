@@ -19,7 +19,7 @@ use super::{Docker, chain, unknown_container};
 use crate::Error;
 
 /// How many bytes are read at once.
-const PIECE: usize = 64 << 10;
+const CHUNK_SIZE: usize = 64 << 10;
 
 /// The output of a container from the moment of attaching; dropping it disconnects.
 #[derive(Debug)]
@@ -32,7 +32,7 @@ impl Live {
     /// The output as it arrives; it ends when the connection breaks.
     pub(super) fn pieces(self) -> impl Stream<Item = Bytes> + Send {
         unfold(self.stream, async |mut stream| {
-            let mut piece = BytesMut::with_capacity(PIECE);
+            let mut piece = BytesMut::with_capacity(CHUNK_SIZE);
             match stream.read_buf(&mut piece).await {
                 Ok(1..) => Some((piece.freeze(), stream)),
                 Ok(0) | Err(_) => None,
@@ -69,15 +69,15 @@ impl Docker {
 
     /// Stores the output stream that was attached before the container started, until copying begins.
     pub(super) fn keep_live(&self, name: &str, live: Live) {
-        self.heard().insert(name.to_owned(), live);
+        self.live_streams().insert(name.to_owned(), live);
     }
 
     /// Takes the output stream stored by `keep_live`; `None` if there is none or it was already taken.
     pub(super) fn take_live(&self, name: &str) -> Option<Live> {
-        self.heard().remove(name)
+        self.live_streams().remove(name)
     }
 
-    fn heard(&self) -> MutexGuard<'_, std::collections::BTreeMap<String, Live>> {
+    fn live_streams(&self) -> MutexGuard<'_, std::collections::BTreeMap<String, Live>> {
         self.live.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -49,9 +49,10 @@ pub(super) fn config(options: &EngineOptions, default: &str) -> HostConfigLogCon
 
 /// How much of the output a log with this configuration keeps.
 pub(super) fn kept(driver: &str, options: &BTreeMap<String, String>) -> Kept {
-    let is = |name: &str, wanted: &str| options.get(name).is_some_and(|value| value == wanted);
+    let has_option =
+        |name: &str, wanted: &str| options.get(name).is_some_and(|value| value == wanted);
     match driver {
-        _ if !is("max-size", NO_LIMIT) || is("mode", "non-blocking") => Kept::Part,
+        _ if !has_option("max-size", NO_LIMIT) || has_option("mode", "non-blocking") => Kept::Part,
         BINARY_DRIVER => Kept::Bytes,
         TEXT_DRIVER => Kept::Text,
         _ => Kept::Part,
@@ -61,7 +62,7 @@ pub(super) fn kept(driver: &str, options: &BTreeMap<String, String>) -> Kept {
 /// How many extra bytes `output` takes in a text log, where each invalid UTF-8 byte becomes a three-byte U+FFFD.
 ///
 /// Source: moby/moby: daemon/logger/jsonfilelog/jsonlog/jsonlogbytes.go.
-pub(super) fn surplus(output: impl Read) -> io::Result<u64> {
+pub(super) fn extra_bytes(output: impl Read) -> io::Result<u64> {
     let mut output = BufReader::new(output);
     let (mut replaced, mut entry) = (0, Vec::with_capacity(LONGEST_ENTRY));
     loop {
@@ -90,26 +91,26 @@ mod tests {
             log_options: pairs.collect(),
             ..EngineOptions::default()
         };
-        let made = config(&options, "journald");
-        let (driver, options) = (made.typ.unwrap(), made.config.unwrap_or_default());
+        let log_config = config(&options, "journald");
+        let (driver, options) = (log_config.typ.unwrap(), log_config.config.unwrap_or_default());
         let kept = kept(&driver, &options.into_iter().collect());
         (driver, kept)
     }
 
     #[test]
-    fn a_log_on_this_machine_is_whole_unless_the_task_wants_less() {
-        let told = |driver: &str, kept| (driver.to_owned(), kept);
-        assert_eq!(of(None, &[]), told("journald", Kept::Part));
-        assert_eq!(of(Some("json-file"), &[("labels", "team")]), told("json-file", Kept::Text));
-        assert_eq!(of(Some("local"), &[]), told("local", Kept::Bytes));
-        assert_eq!(of(Some("local"), &[("max-size", "1m")]), told("local", Kept::Part));
+    fn a_local_log_is_complete_unless_the_task_limits_it() {
+        let expected = |driver: &str, kept| (driver.to_owned(), kept);
+        assert_eq!(of(None, &[]), expected("journald", Kept::Part));
+        assert_eq!(of(Some("json-file"), &[("labels", "team")]), expected("json-file", Kept::Text));
+        assert_eq!(of(Some("local"), &[]), expected("local", Kept::Bytes));
+        assert_eq!(of(Some("local"), &[("max-size", "1m")]), expected("local", Kept::Part));
         assert_eq!(of(Some("json-file"), &[("mode", "non-blocking")]).1, Kept::Part);
-        assert_eq!(of(Some("none"), &[]), told("none", Kept::Part));
+        assert_eq!(of(Some("none"), &[]), expected("none", Kept::Part));
     }
 
     #[test]
-    fn what_text_cannot_hold_is_longer_in_its_log() {
-        let of = |output: &[u8]| surplus(output).unwrap();
+    fn invalid_utf8_takes_extra_bytes_in_a_text_log() {
+        let of = |output: &[u8]| extra_bytes(output).unwrap();
         assert_eq!(of("日志\nplain\n".as_bytes()), 0);
         // "日志" in GBK; its last two bytes are also a valid character in UTF-8.
         assert_eq!(of(b"x\xc8\xd5\xd6\xbe\ny\xff\n"), 6);

@@ -21,22 +21,22 @@ use super::frames::{Frames, Piece};
 use super::live::Live;
 use super::log::{self, Kept, LONGEST_ENTRY};
 use super::rotation::{OutputFile, OutputLimit};
-use super::{Docker, Pauses, chain, exchange, unknown_container};
+use super::{Backoff, Docker, chain, exchange, unknown_container};
 use crate::Error;
 
 /// Maximum number of already received output chunks that are written together.
-const PIECES_AT_ONCE: usize = 256;
+const MAX_CHUNKS_PER_WRITE: usize = 256;
 
 /// The shortest time in which an engine can be replaced or restarted.
-const RESTART: Duration = Duration::from_millis(500);
+const MIN_RESTART_TIME: Duration = Duration::from_millis(500);
 
 /// The outcome of reading a log.
 #[derive(Debug, PartialEq, Eq)]
 enum Read {
     /// The log was read to its end.
-    Whole,
+    Complete,
     /// The engine could not read the rest of the log, for this reason.
-    Torn(String),
+    Truncated(String),
 }
 
 impl Docker {
@@ -47,9 +47,9 @@ impl Docker {
                 return Ok(());
             }
         }
-        let mut pauses = Pauses::up_to(self.config.retry_pause);
+        let mut backoff = Backoff::up_to(self.config.retry_pause);
         loop {
-            let began = Instant::now();
+            let attempt_start = Instant::now();
             match self.catch_up(name, sandbox).await {
                 Ok(true) | Err(Error::UnknownContainer { .. }) => return Ok(()),
                 Ok(false) => {}
@@ -58,49 +58,49 @@ impl Docker {
                     tracing::debug!(container.name = %name, "could not read the output of `{name}`, trying again: {error}");
                 }
             }
-            pauses.next(began.elapsed()).await;
+            backoff.next(attempt_start.elapsed()).await;
         }
     }
 
     /// Whether the stream closed because the container ended (so no output was missed) rather than because the engine
     /// restarted.
     async fn closed_by_exit(&self, name: &str) -> bool {
-        let hung_up = Instant::now();
-        let mut pauses = Pauses::up_to(RESTART);
+        let closed_at = Instant::now();
+        let mut backoff = Backoff::up_to(MIN_RESTART_TIME);
         loop {
-            let Ok(recorded) = self.recorded(name).await else { return false };
-            if recorded.has_ended || hung_up.elapsed() > RESTART {
-                return recorded.has_ended && hung_up.elapsed() <= RESTART;
+            let Ok(output_state) = self.output_state(name).await else { return false };
+            if output_state.has_ended || closed_at.elapsed() > MIN_RESTART_TIME {
+                return output_state.has_ended && closed_at.elapsed() <= MIN_RESTART_TIME;
             }
-            pauses.next(Duration::ZERO).await;
+            backoff.next(Duration::ZERO).await;
         }
     }
 
     /// Copies any missed output, then the live output. Returns whether the container has ended and everything is
     /// copied.
     async fn catch_up(&self, name: &str, sandbox: &Path) -> Result<bool, Error> {
-        let recorded = self.recorded(name).await?;
-        if recorded.log != Kept::Part {
+        let output_state = self.output_state(name).await?;
+        if output_state.log != Kept::Part {
             let mut copy = Copies::open(self, name, sandbox).await?;
-            let is_text = copy.skip_copied(recorded.log).await?;
+            let is_text = copy.skip_copied(output_state.log).await?;
             // Follow the log only if the output is text, because a text log corrupts binary output. For binary output,
             // attach to the container after reading the log; a line written between those two steps may be lost.
-            let follows = !recorded.has_ended && is_text;
-            match self.copy_log(name, copy, recorded.has_terminal, follows).await? {
+            let follows = !output_state.has_ended && is_text;
+            match self.copy_log(name, copy, output_state.has_terminal, follows).await? {
                 // The log stream has ended, but the container may have exited before its last lines were read. Return
                 // false, so that the caller reads the log again.
-                Read::Whole if follows => return Ok(false),
-                Read::Whole => {}
-                Read::Torn(why) => tracing::warn!(
+                Read::Complete if follows => return Ok(false),
+                Read::Complete => {}
+                Read::Truncated(why) => tracing::warn!(
                     container.name = %name,
                     "part of the output of `{name}` is missing from its sandbox, since the Docker engine cannot read the rest of its log: {why}"
                 ),
             }
         }
-        if recorded.has_ended {
+        if output_state.has_ended {
             return Ok(true);
         }
-        let live = self.attach(name, recorded.has_terminal).await?;
+        let live = self.attach(name, output_state.has_terminal).await?;
         self.copy_live(live, name, sandbox).await?;
         Ok(self.closed_by_exit(name).await)
     }
@@ -109,7 +109,7 @@ impl Docker {
     async fn copy_live(&self, live: Live, name: &str, sandbox: &Path) -> Result<(), Error> {
         let mut copy = Copies::open(self, name, sandbox).await?;
         let mut frames = Frames::new(live.has_terminal);
-        let mut pieces = pin!(live.pieces().ready_chunks(PIECES_AT_ONCE));
+        let mut pieces = pin!(live.pieces().ready_chunks(MAX_CHUNKS_PER_WRITE));
         while let Some(arrived) = pieces.next().await {
             arrived.iter().for_each(|piece| frames.feed(piece));
             for piece in frames.by_ref() {
@@ -182,7 +182,7 @@ impl<'a> Copies<'a> {
         has_terminal: bool,
     ) -> Result<Read, Error> {
         let mut frames = Frames::new(has_terminal);
-        let mut pieces = pin!(pieces.ready_chunks(PIECES_AT_ONCE));
+        let mut pieces = pin!(pieces.ready_chunks(MAX_CHUNKS_PER_WRITE));
         while let Some(arrived) = pieces.next().await {
             let mut broken = None;
             for piece in arrived {
@@ -191,26 +191,26 @@ impl<'a> Copies<'a> {
                     Err(error) => broken = Some(error),
                 }
             }
-            let mut torn = None;
+            let mut truncated = None;
             for piece in frames.by_ref() {
                 match piece {
                     Piece::Stdout(bytes) => self.stdout.take_logged(&bytes, has_terminal),
                     Piece::Stderr(bytes) => self.stderr.take_logged(&bytes, has_terminal),
                     Piece::Failure(why) => {
-                        torn = Some(why);
+                        truncated = Some(why);
                         break;
                     }
                 }
             }
             self.write().await?;
-            if let Some(why) = torn {
-                return Ok(Read::Torn(String::from_utf8_lossy(&why).trim().to_owned()));
+            if let Some(why) = truncated {
+                return Ok(Read::Truncated(String::from_utf8_lossy(&why).trim().to_owned()));
             }
             if let Some(error) = broken {
                 return Err(error);
             }
         }
-        Ok(Read::Whole)
+        Ok(Read::Complete)
     }
 }
 
@@ -249,14 +249,14 @@ impl<'a> Copy<'a> {
     }
 
     async fn skip_copied(&mut self, log: Kept) -> Result<bool, Error> {
-        let surplus = match log {
+        let extra_bytes = match log {
             Kept::Text => {
-                self.file.read(log::surplus).await.map_err(|source| self.failed(source))?
+                self.file.read(log::extra_bytes).await.map_err(|source| self.failed(source))?
             }
             Kept::Bytes | Kept::Part => 0,
         };
-        self.skip = self.file.position() + surplus;
-        Ok(surplus == 0)
+        self.skip = self.file.position() + extra_bytes;
+        Ok(extra_bytes == 0)
     }
 
     fn failed(&self, source: std::io::Error) -> Error {
@@ -313,26 +313,29 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn why_a_log_is_torn_is_no_output() {
+    async fn a_log_read_error_is_not_copied_as_output() {
         let folder = TempDir::new().unwrap();
-        let torn = [frame(1, b"said\n"), frame(3, b"Error grabbing logs: bad\n"), frame(1, b"x")];
+        let truncated =
+            [frame(1, b"said\n"), frame(3, b"Error grabbing logs: bad\n"), frame(1, b"x")];
         for _ in 0..2 {
             let outcome = read(folder.path(), vec![]).await;
-            assert!(matches!(outcome, Ok(Read::Whole)));
-            let again = torn.iter().map(|frame| Ok(frame.as_ref().unwrap().clone())).collect();
-            let Ok(Read::Torn(why)) = read(folder.path(), again).await else { panic!("whole") };
+            assert!(matches!(outcome, Ok(Read::Complete)));
+            let again = truncated.iter().map(|frame| Ok(frame.as_ref().unwrap().clone())).collect();
+            let Ok(Read::Truncated(why)) = read(folder.path(), again).await else {
+                panic!("the log was read to its end")
+            };
             assert_eq!(why, "Error grabbing logs: bad");
         }
         assert_eq!(std::fs::read(folder.path().join("stdout")).unwrap(), b"said\n");
     }
 
     #[tokio::test]
-    async fn the_newline_that_an_old_engine_leaves_out_is_put_back() {
+    async fn the_newline_that_old_engines_omit_is_restored() {
         let folder = TempDir::new().unwrap();
         let long = vec![b'a'; LONGEST_ENTRY];
         let frames =
             vec![frame(1, &long), frame(1, b"end"), frame(1, b"next\n"), frame(1, b"last")];
-        assert!(matches!(read(folder.path(), frames).await, Ok(Read::Whole)));
+        assert!(matches!(read(folder.path(), frames).await, Ok(Read::Complete)));
         let written = std::fs::read(folder.path().join("stdout")).unwrap();
         assert_eq!(&written[LONGEST_ENTRY..], b"end\nnext\nlast");
     }

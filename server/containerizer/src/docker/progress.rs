@@ -51,7 +51,7 @@ pub(super) struct Detail {
 struct Layer {
     current: u64,
     total: u64,
-    is_there: bool,
+    is_complete: bool,
 }
 
 /// The layers of an image that is being pulled.
@@ -63,11 +63,11 @@ pub(super) struct Progress {
 
 impl Progress {
     /// Updates the progress from one line of the engine's pull response.
-    pub(super) fn take(&mut self, step: &Step) {
+    pub(super) fn update(&mut self, step: &Step) {
         self.is_new |= step.status.starts_with(NEW_IMAGE);
-        let is_layer = ["Pulling fs layer", "Waiting", "Downloading", "Already exists"];
+        let layer_statuses = ["Pulling fs layer", "Waiting", "Downloading", "Already exists"];
         let is_known = self.layers.contains_key(&step.id);
-        if !is_known && !is_layer.contains(&step.status.as_str()) {
+        if !is_known && !layer_statuses.contains(&step.status.as_str()) {
             return;
         }
         let layer = self.layers.entry(step.id.clone()).or_default();
@@ -78,7 +78,7 @@ impl Progress {
             }
             "Download complete" | "Verifying Checksum" => layer.current = layer.total,
             "Pull complete" | "Already exists" => {
-                layer.is_there = true;
+                layer.is_complete = true;
                 layer.current = layer.total;
             }
             _ => {}
@@ -92,13 +92,13 @@ impl Progress {
 
     /// A one-line summary of the pull's progress.
     pub(super) fn text(&self, image: &str) -> String {
-        let there = self.layers.values().filter(|layer| layer.is_there).count();
+        let complete = self.layers.values().filter(|layer| layer.is_complete).count();
         let sum = |part: fn(&Layer) -> u64| self.layers.values().map(part).sum::<u64>();
         let (current, total) = (sum(|layer| layer.current), sum(|layer| layer.total));
         let mib = |bytes: u64| format!("{}.{} MiB", bytes >> 20, ((bytes % (1 << 20)) * 10) >> 20);
         let count = self.layers.len();
         format!(
-            "Pulling image `{image}`: {there} of {count} layers, {} of {} downloaded",
+            "Pulling image `{image}`: {complete} of {count} layers, {} of {} downloaded",
             mib(current),
             mib(total)
         )
@@ -120,22 +120,22 @@ mod tests {
             r#"{"status":"Downloading","progressDetail":{"current":1048576,"total":4194304},"id":"a"}"#,
             r#"{"status":"Downloading","progressDetail":{"current":524288,"total":1048576},"id":"b"}"#,
         ] {
-            progress.take(&serde_json::from_str(line).unwrap());
+            progress.update(&serde_json::from_str(line).unwrap());
         }
         assert_eq!(
             progress.text("nginx"),
             "Pulling image `nginx`: 1 of 3 layers, 1.5 MiB of 5.0 MiB downloaded"
         );
-        progress.take(&serde_json::from_str(r#"{"status":"Pull complete","id":"a"}"#).unwrap());
+        progress.update(&serde_json::from_str(r#"{"status":"Pull complete","id":"a"}"#).unwrap());
         assert!(progress.text("nginx").contains("2 of 3 layers, 4.5 MiB of 5.0 MiB"));
         assert_eq!(progress.outcome(), Pulled::Nothing);
         let last = r#"{"status":"Status: Downloaded newer image for nginx:latest"}"#;
-        progress.take(&serde_json::from_str(last).unwrap());
+        progress.update(&serde_json::from_str(last).unwrap());
         assert_eq!(progress.outcome(), Pulled::Image);
     }
 
     #[test]
-    fn a_failure_is_told_in_either_field() {
+    fn a_failure_is_read_from_either_error_field() {
         for (line, expected) in [
             (r#"{"error":"denied","errorDetail":{"message":"denied"}}"#, Some("denied")),
             (r#"{"errorDetail":{"message":"denied"}}"#, Some("denied")),

@@ -11,22 +11,22 @@ use http_body_util::BodyExt;
 use hyper::body::Incoming;
 
 use super::credentials;
-use super::exchange::{encoded, request, words};
+use super::exchange::{encoded, error_message, request};
 use super::progress::{Progress, Step};
 use super::{Docker, chain};
 use crate::{Error, Pull, Pulled};
 
 impl Docker {
-    pub(super) async fn pull_image(&self, order: &Pull<'_>) -> Result<Pulled, Error> {
-        let image = order.image;
-        if !order.force && self.has_image(image).await? {
+    pub(super) async fn pull_image(&self, pull: &Pull<'_>) -> Result<Pulled, Error> {
+        let image = pull.image;
+        if !pull.force && self.has_image(image).await? {
             return Ok(Pulled::Nothing);
         }
         tracing::info!(image, "pulling image `{image}`");
         let failed = |message: String| Error::Pull { image: image.to_owned(), message };
-        let found = credentials::find(image, order.sandbox, &self.config.credentials).await;
+        let found = credentials::find(image, pull.sandbox, &self.config.credentials).await;
         let found = found.map_err(failed)?;
-        let pulled = self.pull_with(order, found.header).await;
+        let pulled = self.pull_with(pull, found.header).await;
         match (pulled, found.note) {
             (Err(Error::Pull { image, message }), Some(note)) => {
                 Err(Error::Pull { image, message: format!("{message} ({note})") })
@@ -37,16 +37,16 @@ impl Docker {
 
     async fn pull_with(
         &self,
-        order: &Pull<'_>,
+        pull: &Pull<'_>,
         credentials: Option<String>,
     ) -> Result<Pulled, Error> {
-        let image = order.image;
+        let image = pull.image;
         let failed = |message: String| Error::Pull { image: image.to_owned(), message };
         let operation = format!("pull image `{image}`");
-        let silence = self.config.pull_stall_timeout;
+        let stall_timeout = self.config.pull_stall_timeout;
         let (name, tag) = with_tag(image);
         let version = self.api(&operation, self.config.call_timeout).await?;
-        let platform = order.platform.map(|platform| format!("&platform={}", encoded(platform)));
+        let platform = pull.platform.map(|platform| format!("&platform={}", encoded(platform)));
         let path = format!(
             "/images/create?fromImage={}&tag={}{}",
             encoded(name),
@@ -59,8 +59,8 @@ impl Docker {
             let credentials = credentials.map_err(|error| failed(error.to_string()))?;
             request.headers_mut().insert("X-Registry-Auth", credentials);
         }
-        let follow = async |response| follow(order, silence, response).await;
-        let pulled = self.exchange(&operation, silence, request, follow).await;
+        let follow = async |response| follow(pull, stall_timeout, response).await;
+        let pulled = self.exchange(&operation, stall_timeout, request, follow).await;
         if let Err(Error::Pull { message, .. }) = &pulled {
             self.handle_version_error(StatusCode::BAD_REQUEST.as_u16(), message);
         }
@@ -86,16 +86,16 @@ impl Docker {
 
 /// Reads the progress of a pull until it has finished.
 async fn follow(
-    order: &Pull<'_>,
-    silence: Duration,
+    pull: &Pull<'_>,
+    stall_timeout: Duration,
     response: http::Response<Incoming>,
 ) -> Result<Pulled, Error> {
-    let failed = |message: String| Error::Pull { image: order.image.to_owned(), message };
+    let failed = |message: String| Error::Pull { image: pull.image.to_owned(), message };
     let (is_success, mut body) = (response.status().is_success(), response.into_body());
     let (mut progress, mut received) = (Progress::default(), Vec::new());
     loop {
-        let frame = match tokio::time::timeout(silence, body.frame()).await {
-            Err(_) => return Err(failed(format!("no progress for {} s", silence.as_secs()))),
+        let frame = match tokio::time::timeout(stall_timeout, body.frame()).await {
+            Err(_) => return Err(failed(format!("no progress for {} s", stall_timeout.as_secs()))),
             Ok(None) => break,
             Ok(Some(Err(error))) => return Err(failed(chain(&error))),
             Ok(Some(Ok(frame))) => frame,
@@ -106,24 +106,24 @@ async fn follow(
         }
         while let Some(end) = received.iter().position(|byte| *byte == b'\n') {
             let line: Vec<u8> = received.drain(..=end).collect();
-            take(&line, order, &mut progress)?;
+            handle_line(&line, pull, &mut progress)?;
         }
     }
     if is_success {
-        take(&received, order, &mut progress)?;
+        handle_line(&received, pull, &mut progress)?;
         return Ok(progress.outcome());
     }
-    Err(failed(words(&received)))
+    Err(failed(error_message(&received)))
 }
 
 /// Updates `progress` from one line of the pull response. Lines that are not progress messages are ignored.
-fn take(line: &[u8], order: &Pull<'_>, progress: &mut Progress) -> Result<(), Error> {
+fn handle_line(line: &[u8], pull: &Pull<'_>, progress: &mut Progress) -> Result<(), Error> {
     let Ok(step) = serde_json::from_slice::<Step>(line) else { return Ok(()) };
     if let Some(message) = step.failure() {
-        return Err(Error::Pull { image: order.image.to_owned(), message });
+        return Err(Error::Pull { image: pull.image.to_owned(), message });
     }
-    progress.take(&step);
-    (order.progress)(progress.text(order.image));
+    progress.update(&step);
+    (pull.progress)(progress.text(pull.image));
     Ok(())
 }
 

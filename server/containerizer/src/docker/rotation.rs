@@ -38,7 +38,7 @@ pub(super) struct OutputFile {
 impl OutputFile {
     /// Opens the file for appending, creates it if necessary, and finishes an interrupted rotation.
     pub(super) async fn open(path: PathBuf, limit: Option<OutputLimit>) -> std::io::Result<Self> {
-        let (state, next) = (beside(&path, "logrotate.state"), beside(&path, "next"));
+        let (state, next) = (with_suffix(&path, "logrotate.state"), with_suffix(&path, "next"));
         let known = read_state(&state).await;
         let is_missing = fs::symlink_metadata(&path)
             .await
@@ -80,17 +80,17 @@ impl OutputFile {
             if bytes.len() <= free_bytes {
                 break;
             }
-            let (now, later) = bytes.split_at(free_bytes);
-            match now.iter().rposition(|byte| *byte == b'\n') {
+            let (head, tail) = bytes.split_at(free_bytes);
+            match head.iter().rposition(|byte| *byte == b'\n') {
                 Some(newline) => {
-                    let (now, later) = bytes.split_at(newline + 1);
-                    self.append(now).await?;
-                    bytes = later;
+                    let (head, tail) = bytes.split_at(newline + 1);
+                    self.append(head).await?;
+                    bytes = tail;
                 }
                 // A line that does not fit into an empty file is split.
                 None if self.length == 0 => {
-                    self.append(now).await?;
-                    bytes = later;
+                    self.append(head).await?;
+                    bytes = tail;
                 }
                 None => {}
             }
@@ -110,13 +110,13 @@ impl OutputFile {
     }
 
     async fn rotate(&mut self, kept: u32) -> std::io::Result<()> {
-        let next_path = beside(&self.path, "next");
-        unless_missing(fs::remove_file(&next_path).await)?;
+        let next_path = with_suffix(&self.path, "next");
+        ignore_missing(fs::remove_file(&next_path).await)?;
         let next = append(&next_path).await?;
         self.write_state(&next).await?;
-        let older = |number: u32| beside(&self.path, &number.to_string());
+        let older = |number: u32| with_suffix(&self.path, &number.to_string());
         for number in (1..kept).rev() {
-            unless_missing(fs::rename(older(number), older(number + 1)).await)?;
+            ignore_missing(fs::rename(older(number), older(number + 1)).await)?;
         }
         if kept > 0 {
             fs::rename(&self.path, older(1)).await?;
@@ -130,10 +130,10 @@ impl OutputFile {
 
     async fn write_state(&self, next: &File) -> std::io::Result<()> {
         let (state, new) =
-            (beside(&self.path, "logrotate.state"), beside(&self.path, "logrotate.tmp"));
+            (with_suffix(&self.path, "logrotate.state"), with_suffix(&self.path, "logrotate.tmp"));
         let (current, next) = (inode(&self.file.metadata().await?), inode(&next.metadata().await?));
         let text = format!("{current} {}\n{next} {}\n", self.base, self.position());
-        unless_missing(fs::remove_file(&new).await)?;
+        ignore_missing(fs::remove_file(&new).await)?;
         let mut file = append(&new).await?;
         file.write_all(text.as_bytes()).await?;
         file.flush().await?;
@@ -142,7 +142,7 @@ impl OutputFile {
 }
 
 /// Maximum number of bytes read from the state file. A valid one (two lines of two numbers) is far shorter.
-const LONGEST_STATE: u64 = 4_096;
+const MAX_STATE_BYTES: u64 = 4_096;
 
 /// Opens a file for appending.
 async fn append(path: &Path) -> std::io::Result<File> {
@@ -156,14 +156,14 @@ async fn blocking<T: Send + 'static>(
     tokio::task::spawn_blocking(work).await.map_err(std::io::Error::other)?
 }
 
-fn beside(path: &Path, ending: &str) -> PathBuf {
+fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
     name.push(".");
-    name.push(ending);
+    name.push(suffix);
     PathBuf::from(name)
 }
 
-fn unless_missing(result: std::io::Result<()>) -> std::io::Result<()> {
+fn ignore_missing(result: std::io::Result<()>) -> std::io::Result<()> {
     match result {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(()),
         other => other,
@@ -178,7 +178,7 @@ fn inode(metadata: &std::fs::Metadata) -> u64 {
 async fn read_state(path: &Path) -> Vec<(u64, u64)> {
     let (Some(folder), Some(name)) = (path.parent(), path.file_name()) else { return Vec::new() };
     let (folder, name) = (folder.to_owned(), PathBuf::from(name));
-    let read = blocking(move || sandbox::read(&folder, &name, LONGEST_STATE)).await;
+    let read = blocking(move || sandbox::read(&folder, &name, MAX_STATE_BYTES)).await;
     let bytes = read.unwrap_or_else(|error| {
         tracing::warn!("ignoring the log rotation state in `{}`: {error}", path.display());
         None
@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_file_is_followed_by_the_next_between_lines_and_the_oldest_goes() {
+    async fn files_are_rotated_between_lines_and_the_oldest_is_deleted() {
         let folder = TempDir::new().unwrap();
         let mut file = open(&folder).await;
         file.write(b"one\ntwo\nthree\nfour\n").await.unwrap();
@@ -255,7 +255,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_link_in_place_of_the_file_gives_way_and_is_not_followed() {
+    async fn a_symlink_in_place_of_the_file_is_replaced_and_not_followed() {
         let folder = TempDir::new().unwrap();
         std::fs::write(folder.path().join("precious"), "x").unwrap();
         std::os::unix::fs::symlink("precious", folder.path().join("stdout")).unwrap();
@@ -269,7 +269,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn nothing_that_the_task_puts_beside_it_makes_the_copy_wait_or_grow() {
+    async fn pipes_and_symlinks_planted_by_the_task_do_not_block_rotation() {
         use rustix::fs::{CWD, FileType, Mode, mknodat};
 
         let put: [fn(&Path); 2] = [

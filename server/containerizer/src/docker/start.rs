@@ -11,7 +11,7 @@ use http::{Method, StatusCode};
 use tokio::sync::OnceCell;
 
 use super::exchange::encoded;
-use super::inspect::Made;
+use super::inspect::CreatedContainer;
 use super::{Docker, create, unknown_container};
 use crate::Error;
 
@@ -38,12 +38,12 @@ impl Docker {
         loop {
             let refused = match self.try_to_create(spec).await {
                 Ok(()) => {
-                    let made = Made {
-                        has_begun: false,
+                    let created = CreatedContainer {
+                        has_started: false,
                         has_terminal: spec.options.has_terminal,
                         ports: u32::try_from(spec.ports.len()).unwrap_or(u32::MAX),
                     };
-                    self.made().insert(spec.name.clone(), made);
+                    self.created().insert(spec.name.clone(), created);
                     return Ok(());
                 }
                 Err(refused @ Error::Refused { status: 409, .. }) => refused,
@@ -78,12 +78,14 @@ impl Docker {
             encoded(&spec.name),
             platform.unwrap_or_default()
         );
-        let (status, answer) = self.ask(&operation, Method::POST, &path, body.into()).await?;
+        let (status, response_body) =
+            self.send_versioned(&operation, Method::POST, &path, body.into()).await?;
         if status != StatusCode::CREATED {
-            return Err(self.refused(&operation, status, &answer));
+            return Err(self.refused(&operation, status, &response_body));
         }
         // The container was created, so an unparsable response body is not an error.
-        let response: ContainerCreateResponse = serde_json::from_slice(&answer).unwrap_or_default();
+        let response: ContainerCreateResponse =
+            serde_json::from_slice(&response_body).unwrap_or_default();
         for warning in response.warnings {
             tracing::warn!(container.name = %spec.name, "warning from the Docker engine about container `{}`: {warning}", spec.name);
         }
@@ -92,7 +94,7 @@ impl Docker {
 
     async fn facts(&self) -> Result<Facts, Error> {
         let known = self.known_facts();
-        let asked = known.get_or_try_init(|| async {
+        let loading = known.get_or_try_init(|| async {
             let limit = self.config.call_timeout;
             let operation = "report its cgroup driver and log driver";
             let info = self.call(operation, limit, async |client| client.info().await).await?;
@@ -101,7 +103,7 @@ impl Docker {
                 log_driver: info.logging_driver.unwrap_or_default(),
             })
         });
-        asked.await.cloned()
+        loading.await.cloned()
     }
 
     fn known_facts(&self) -> Arc<OnceCell<Facts>> {
@@ -116,15 +118,15 @@ impl Docker {
     pub(super) async fn start_container(&self, name: &str) -> Result<(), Error> {
         // Starting an exited container would run it again, so first find out whether it has already been started. An
         // earlier agent process may have sent a start request and exited before the response arrived.
-        let known = self.made().remove(name);
-        let made = match known {
-            Some(made) => made,
-            None => self.made_before(name).await?,
+        let known = self.created().remove(name);
+        let created = match known {
+            Some(created) => created,
+            None => self.inspect_created(name).await?,
         };
-        if made.has_begun {
+        if created.has_started {
             return Ok(());
         }
-        match self.attach(name, made.has_terminal).await {
+        match self.attach(name, created.has_terminal).await {
             Ok(live) => self.keep_live(name, live),
             Err(error) if error.is_answer() => {
                 tracing::debug!(container.name = %name, "could not attach to `{name}`, its output will be read from its log: {error}");
@@ -133,12 +135,14 @@ impl Docker {
         }
         // A start requested before the agent restarted may have just taken effect. In that case we attached too late
         // for the first output, so all output is read from the engine's log.
-        if known.is_none() && self.made_before(name).await?.has_begun {
+        if known.is_none() && self.inspect_created(name).await?.has_started {
             self.take_live(name);
             return Ok(());
         }
-        let limit =
-            self.config.call_timeout.saturating_add(START_TIME_PER_PORT.saturating_mul(made.ports));
+        let limit = self
+            .config
+            .call_timeout
+            .saturating_add(START_TIME_PER_PORT.saturating_mul(created.ports));
         let operation = format!("start container `{name}`");
         let started = self
             .call(&operation, limit, async |client| {
@@ -153,12 +157,12 @@ impl Docker {
 
     /// Drops all cached state for a removed container.
     pub(super) fn forget(&self, name: &str) {
-        self.made().remove(name);
+        self.created().remove(name);
         self.take_live(name);
     }
 
-    fn made(&self) -> MutexGuard<'_, BTreeMap<String, Made>> {
-        self.made.lock().unwrap_or_else(PoisonError::into_inner)
+    fn created(&self) -> MutexGuard<'_, BTreeMap<String, CreatedContainer>> {
+        self.created.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -168,18 +172,18 @@ mod tests {
     use crate::DockerConfig;
 
     #[tokio::test]
-    async fn an_engine_that_may_be_another_one_is_asked_for_its_drivers_again() {
+    async fn cached_drivers_are_queried_again_after_an_engine_error() {
         let socket = "/nonexistent/docker.sock".into();
         let docker = Docker::new(DockerConfig { socket, ..DockerConfig::default() });
-        let told = |log_driver: &str| {
+        let cache_driver = |log_driver: &str| {
             let facts = Facts { cgroup_driver: None, log_driver: log_driver.to_owned() };
             docker.known_facts().set(facts).unwrap();
         };
-        told("json-file");
+        cache_driver("json-file");
         assert_eq!(docker.facts().await.unwrap().log_driver, "json-file");
         // There is no engine, so the next call fails.
         docker.kill("a").await.unwrap_err();
-        told("journald");
+        cache_driver("journald");
         assert_eq!(docker.facts().await.unwrap().log_driver, "journald");
         docker.handle_version_error(400, "client version 1.53 is too new");
         assert!(docker.known_facts().get().is_none());

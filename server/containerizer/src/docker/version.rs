@@ -37,12 +37,12 @@ impl ApiVersion {
         Some(Self(major.parse().ok()?, minor.parse().ok()?))
     }
 
-    /// The newest version that both sides support; the engine accepts versions `least` to `most`.
-    fn agreed(least: Self, most: Self) -> Result<Self, String> {
-        let version = most.min(NEWEST);
-        if version < least || version < OLDEST {
+    /// The newest version that both sides support; the engine accepts versions `oldest` to `newest`.
+    fn agreed(oldest: Self, newest: Self) -> Result<Self, String> {
+        let version = newest.min(NEWEST);
+        if version < oldest || version < OLDEST {
             return Err(format!(
-                "it supports API versions {least} to {most}, but this agent supports {OLDEST} to {NEWEST}"
+                "it supports API versions {oldest} to {newest}, but this agent supports {OLDEST} to {NEWEST}"
             ));
         }
         Ok(version)
@@ -74,17 +74,17 @@ impl Docker {
         let known = *self.agreed();
         match known {
             Some(version) => Ok(version),
-            None => Ok(self.agree(operation, limit).await?.1),
+            None => Ok(self.negotiate(operation, limit).await?.1),
         }
     }
 
     /// Asks the engine for its version.
     pub(super) async fn identify(&self, limit: Duration) -> Result<EngineInfo, Error> {
-        let (versions, _) = self.agree("report its version", limit).await?;
+        let (versions, _) = self.negotiate("report its version", limit).await?;
         Ok(EngineInfo { version: versions.version, api_version: versions.api_version })
     }
 
-    async fn agree(
+    async fn negotiate(
         &self,
         operation: &str,
         limit: Duration,
@@ -100,11 +100,11 @@ impl Docker {
         }
         let versions: Versions =
             serde_json::from_slice(&body).map_err(|error| malformed(error.to_string()))?;
-        let most = ApiVersion::parse(&versions.api_version).ok_or_else(|| {
+        let newest = ApiVersion::parse(&versions.api_version).ok_or_else(|| {
             malformed(format!("`{}` is not an API version", versions.api_version))
         })?;
-        let least = ApiVersion::parse(&versions.min_api_version).unwrap_or(OLDEST);
-        let version = ApiVersion::agreed(least, most).map_err(|message| Error::Refused {
+        let oldest = ApiVersion::parse(&versions.min_api_version).unwrap_or(OLDEST);
+        let version = ApiVersion::agreed(oldest, newest).map_err(|message| Error::Refused {
             operation: operation.to_owned(),
             status: StatusCode::BAD_REQUEST.as_u16(),
             message,
@@ -138,20 +138,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_newest_version_that_both_know_is_spoken() {
-        let agreed = |least, most| ApiVersion::agreed(ApiVersion(1, least), ApiVersion(1, most));
+    fn the_newest_version_that_both_sides_support_is_chosen() {
+        let agreed =
+            |oldest, newest| ApiVersion::agreed(ApiVersion(1, oldest), ApiVersion(1, newest));
         assert_eq!(agreed(12, 41), Ok(ApiVersion(1, 41)));
         assert_eq!(agreed(44, 60), Ok(NEWEST));
-        for (least, most) in [(54, 60), (12, 29)] {
-            let told = agreed(least, most).unwrap_err();
-            assert!(told.contains(&format!("1.{least} to 1.{most}")), "{told}");
+        for (oldest, newest) in [(54, 60), (12, 29)] {
+            let message = agreed(oldest, newest).unwrap_err();
+            assert!(message.contains(&format!("1.{oldest} to 1.{newest}")), "{message}");
         }
         // Versions compare as numbers, not as text: 1.9 is older than 1.41.
         assert!(ApiVersion::parse("1.9") < ApiVersion::parse("1.41"));
     }
 
     #[test]
-    fn the_version_stands_in_front_of_the_path() {
+    fn the_version_is_prepended_to_the_path() {
         let uri = "unix://2f72756e/containers/json?all=true".parse().unwrap();
         let prefixed = ApiVersion(1, 41).prefixed(&uri).unwrap();
         assert_eq!(prefixed.to_string(), "unix://2f72756e/v1.41/containers/json?all=true");

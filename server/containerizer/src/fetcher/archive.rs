@@ -20,10 +20,10 @@ use super::source::Source;
 use super::sparse::Sparse;
 
 /// Bytes deducted from the fetch budget for each archive entry, on top of its content. This limits the entry count.
-const ENTRY: u64 = 512;
+const ENTRY_COST: u64 = 512;
 
 /// How many bytes are unpacked at once.
-const PIECE: usize = 256 * 1_024;
+const CHUNK_SIZE: usize = 256 * 1_024;
 
 /// The format of an archive, detected by its file name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -62,7 +62,7 @@ impl Archive {
     /// The format of a file with this name; `None` if it is not an archive.
     pub(super) fn by_name(name: &str) -> Option<Self> {
         use Compression::{Bzip2, Gzip, None, Xz};
-        let endings = [
+        let suffixes = [
             (".tar", Archive::Tar(None)),
             (".tar.gz", Archive::Tar(Gzip)),
             (".tgz", Archive::Tar(Gzip)),
@@ -73,13 +73,13 @@ impl Archive {
             (".zip", Archive::Zip),
             (".gz", Archive::Gzip),
         ];
-        endings.into_iter().find(|(ending, _)| name.ends_with(ending)).map(|(_, kind)| kind)
+        suffixes.into_iter().find(|(suffix, _)| name.ends_with(suffix)).map(|(_, kind)| kind)
     }
 
     /// Unpacks the whole archive; blocks.
     pub(super) fn unpack(self, from: &Unpacking) -> Result<(), FetchError> {
-        let file = File::open(&from.file).map_err(|error| from.broken(error))?;
-        let file = BufReader::with_capacity(PIECE, file);
+        let file = File::open(&from.file).map_err(|error| from.archive_error(error))?;
+        let file = BufReader::with_capacity(CHUNK_SIZE, file);
         match self {
             Archive::Tar(Compression::None) => from.tar(file),
             Archive::Tar(Compression::Gzip) => from.tar(flate2::bufread::MultiGzDecoder::new(file)),
@@ -94,12 +94,12 @@ impl Archive {
 impl Unpacking {
     fn tar(&self, reader: impl Read) -> Result<(), FetchError> {
         let mut archive = tar::Archive::new(reader);
-        let mut closed = Vec::new();
-        for entry in archive.entries().map_err(|error| self.broken(error))? {
-            let mut entry = entry.map_err(|error| self.broken(error))?;
+        let mut restricted_folders = Vec::new();
+        for entry in archive.entries().map_err(|error| self.archive_error(error))? {
+            let mut entry = entry.map_err(|error| self.archive_error(error))?;
             let kind = entry.header().entry_type();
             let is_metadata = kind.is_pax_global_extensions() || kind.is_pax_local_extensions();
-            let is_written = kind.is_file()
+            let is_supported = kind.is_file()
                 || kind.is_dir()
                 || kind.is_symlink()
                 || kind.is_hard_link()
@@ -109,36 +109,39 @@ impl Unpacking {
             if is_metadata {
                 continue;
             }
-            if !is_written {
+            if !is_supported {
                 return self.refused(format!("`{name}` is a device or a pipe"));
             }
-            self.budget.take(ENTRY.saturating_add(entry.size()), &self.source)?;
+            self.budget.take(ENTRY_COST.saturating_add(entry.size()), &self.source)?;
             if kind.is_file()
-                && let Some(sparse) = sparse(&mut entry).map_err(|error| self.broken(error))?
+                && let Some(sparse) =
+                    sparse(&mut entry).map_err(|error| self.archive_error(error))?
             {
                 self.sparse(sparse, &name, entry)?;
                 continue;
             }
-            let below = normal(Path::new(OsStr::from_bytes(&entry.path_bytes())));
+            let relative = normalize(Path::new(OsStr::from_bytes(&entry.path_bytes())));
             if kind.is_hard_link() {
-                let target = entry.link_name().map_err(|error| self.broken(error))?;
+                let target = entry.link_name().map_err(|error| self.archive_error(error))?;
                 let target = target.unwrap_or_default().into_owned();
-                if self.is_linked(&below, &target).map_err(|error| self.broken(error))? {
+                if self.is_linked(&relative, &target).map_err(|error| self.archive_error(error))? {
                     continue;
                 }
             }
-            let is_inside = entry.unpack_in(&self.sandbox).map_err(|error| self.broken(error))?;
+            let is_inside =
+                entry.unpack_in(&self.sandbox).map_err(|error| self.archive_error(error))?;
             if !is_inside {
                 return self.refused(format!("`{name}` leads out of the sandbox"));
             }
             let mode = entry.header().mode().unwrap_or(0o755) & 0o777;
-            if kind.is_dir() && mode & 0o700 != 0o700 && !below.as_os_str().is_empty() {
-                let path = self.open_up(&below).map_err(|error| self.broken(error))?;
-                closed.push((path, mode));
+            if kind.is_dir() && mode & 0o700 != 0o700 && !relative.as_os_str().is_empty() {
+                let path =
+                    self.make_writable(&relative).map_err(|error| self.archive_error(error))?;
+                restricted_folders.push((path, mode));
             }
         }
-        for (path, mode) in closed.iter().rev() {
-            set_mode(path, *mode).map_err(|error| self.broken(error))?;
+        for (path, mode) in restricted_folders.iter().rev() {
+            set_mode(path, *mode).map_err(|error| self.archive_error(error))?;
         }
         Ok(())
     }
@@ -151,22 +154,22 @@ impl Unpacking {
     ) -> Result<(), FetchError> {
         // Deduct the sparse file's full size from the budget: holes take no disk space, but a copy may fill them.
         self.budget.take(sparse.size, &self.source)?;
-        let below = normal(sparse.name.as_deref().unwrap_or(Path::new(name)));
+        let relative = normalize(sparse.name.as_deref().unwrap_or(Path::new(name)));
         let mode = entry.header().mode().unwrap_or(0o644) & 0o777;
-        let written = self.path_of(&below).and_then(|path| {
+        let written = self.path_of(&relative).and_then(|path| {
             let mut file = File::options().write(true).create_new(true).open(path)?;
             sparse.write(entry, &mut file)?;
             file.set_permissions(fs::Permissions::from_mode(mode))
         });
-        written.map_err(|error| self.broken(error))
+        written.map_err(|error| self.archive_error(error))
     }
 
-    /// Returns true if `below` is already a hard link to `target`. Otherwise removes any file at `below`, as `tar`
-    /// does.
-    fn is_linked(&self, below: &Path, target: &Path) -> io::Result<bool> {
-        let path = confined::path_in(&self.sandbox, below)?;
+    /// Returns true if `relative` is already a hard link to `target`. Otherwise removes any file at `relative`, as
+    /// `tar` does.
+    fn is_linked(&self, relative: &Path, target: &Path) -> io::Result<bool> {
+        let path = confined::path_in(&self.sandbox, relative)?;
         let Ok(found) = fs::symlink_metadata(&path) else { return Ok(false) };
-        let is_target = fs::symlink_metadata(self.sandbox.join(normal(target)))
+        let is_target = fs::symlink_metadata(self.sandbox.join(normalize(target)))
             .is_ok_and(|target| (target.dev(), target.ino()) == (found.dev(), found.ino()));
         if !is_target && !found.is_dir() {
             fs::remove_file(path)?;
@@ -175,8 +178,8 @@ impl Unpacking {
     }
 
     /// Makes a folder writable by the agent for the duration of the unpacking. Returns its path with symlinks resolved.
-    fn open_up(&self, below: &Path) -> io::Result<PathBuf> {
-        let path = confined::path_in(&self.sandbox, below)?;
+    fn make_writable(&self, relative: &Path) -> io::Result<PathBuf> {
+        let path = confined::path_in(&self.sandbox, relative)?;
         // Set the mode by path, because even the folder's owner may lack the permission to open it. This does not
         // follow a symlink: the folder was created by this fetch, and nothing can replace it after the check below.
         if fs::symlink_metadata(&path)?.is_dir() {
@@ -186,46 +189,47 @@ impl Unpacking {
     }
 
     fn zip(&self, reader: BufReader<File>) -> Result<(), FetchError> {
-        let mut archive = zip::ZipArchive::new(reader).map_err(|error| self.broken(error))?;
+        let mut archive =
+            zip::ZipArchive::new(reader).map_err(|error| self.archive_error(error))?;
         // Links are created last, so that nothing is written through them.
         let mut links = Vec::new();
         for index in 0..archive.len() {
-            let mut entry = archive.by_index(index).map_err(|error| self.broken(error))?;
+            let mut entry = archive.by_index(index).map_err(|error| self.archive_error(error))?;
             let Some(name) = entry.enclosed_name() else {
                 let name = String::from_utf8_lossy(entry.name_raw());
                 return self.refused(format!("`{name}` leads out of the sandbox"));
             };
-            self.budget.take(ENTRY, &self.source)?;
+            self.budget.take(ENTRY_COST, &self.source)?;
             if entry.is_dir() {
-                self.folder(&name).map_err(|error| self.broken(error))?;
+                self.folder(&name).map_err(|error| self.archive_error(error))?;
             } else if entry.is_symlink() {
                 let mut target = String::new();
                 let length = entry.by_ref().take(4_096).read_to_string(&mut target);
-                length.map_err(|error| self.broken(error))?;
+                length.map_err(|error| self.archive_error(error))?;
                 links.push((name, target));
             } else {
                 let mode = entry.unix_mode().unwrap_or(0o644) & 0o777;
-                let path = self.path_of(&name).map_err(|error| self.broken(error))?;
+                let path = self.path_of(&name).map_err(|error| self.archive_error(error))?;
                 self.write(&path, &mut entry, mode)?;
             }
         }
         for (name, target) in links {
-            let path = self.path_of(&name).map_err(|error| self.broken(error))?;
-            symlink(target, path).map_err(|error| self.broken(error))?;
+            let path = self.path_of(&name).map_err(|error| self.archive_error(error))?;
+            symlink(target, path).map_err(|error| self.archive_error(error))?;
         }
         Ok(())
     }
 
     fn gzip(&self, mut reader: impl Read) -> Result<(), FetchError> {
         let name = self.name.strip_suffix(".gz").unwrap_or(&self.name);
-        let path = self.path_of(Path::new(name)).map_err(|error| self.broken(error))?;
+        let path = self.path_of(Path::new(name)).map_err(|error| self.archive_error(error))?;
         self.write(&path, &mut reader, 0o644)
     }
 
     fn folder(&self, name: &Path) -> io::Result<()> {
         match fs::create_dir(confined::path_in(&self.sandbox, name)?) {
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Ok(()),
-            made => made,
+            created => created,
         }
     }
 
@@ -241,32 +245,32 @@ impl Unpacking {
 
     fn write(&self, path: &Path, from: &mut impl Read, mode: u32) -> Result<(), FetchError> {
         let file = File::options().write(true).create_new(true).open(path);
-        let mut file = file.map_err(|error| self.broken(error))?;
-        let mut piece = vec![0; PIECE];
+        let mut file = file.map_err(|error| self.archive_error(error))?;
+        let mut chunk = vec![0; CHUNK_SIZE];
         loop {
-            let length = match from.read(&mut piece) {
+            let length = match from.read(&mut chunk) {
                 Ok(0) => break,
                 Ok(length) => length,
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
-                Err(error) => return Err(self.broken(error)),
+                Err(error) => return Err(self.archive_error(error)),
             };
             self.budget.take(length as u64, &self.source)?;
-            file.write_all(&piece[..length]).map_err(|error| self.broken(error))?;
+            file.write_all(&chunk[..length]).map_err(|error| self.archive_error(error))?;
         }
         let mode = fs::Permissions::from_mode(mode);
-        file.set_permissions(mode).map_err(|error| self.broken(error))
+        file.set_permissions(mode).map_err(|error| self.archive_error(error))
     }
 
     fn refused<T>(&self, why: String) -> Result<T, FetchError> {
-        Err(FetchError::Archive { uri: self.source.shown(), why })
+        Err(FetchError::Archive { uri: self.source.display_uri(), why })
     }
 
-    fn broken(&self, error: impl std::error::Error) -> FetchError {
+    fn archive_error(&self, error: impl std::error::Error) -> FetchError {
         let mut why = error.to_string();
         if let Some(cause) = error.source() {
             why = format!("{why}: {cause}");
         }
-        FetchError::Archive { uri: self.source.shown(), why }
+        FetchError::Archive { uri: self.source.display_uri(), why }
     }
 }
 
@@ -280,7 +284,7 @@ fn sparse(entry: &mut tar::Entry<'_, impl Read>) -> io::Result<Option<Sparse>> {
 
 /// Makes an entry's path relative to the sandbox by dropping a leading `/`. Paths that contain `..` are rejected later,
 /// when the entry is written.
-fn normal(path: &Path) -> PathBuf {
+fn normalize(path: &Path) -> PathBuf {
     path.components()
         .filter(|part| matches!(part, Component::Normal(_) | Component::ParentDir))
         .collect()
@@ -288,7 +292,7 @@ fn normal(path: &Path) -> PathBuf {
 
 /// Sets the mode of a folder; fails if the path is no longer a folder.
 fn set_mode(folder: &Path, mode: u32) -> io::Result<()> {
-    let how = OFlags::DIRECTORY | OFlags::NOFOLLOW;
-    let opened = File::options().read(true).custom_flags(how.bits().cast_signed()).open(folder);
+    let flags = OFlags::DIRECTORY | OFlags::NOFOLLOW;
+    let opened = File::options().read(true).custom_flags(flags.bits().cast_signed()).open(folder);
     opened?.set_permissions(fs::Permissions::from_mode(mode))
 }

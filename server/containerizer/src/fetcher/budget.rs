@@ -36,7 +36,7 @@ impl Budget {
     }
 
     /// Sets the remaining budget to zero, which aborts all writes in progress.
-    pub(super) fn void(&self) {
+    pub(super) fn exhaust(&self) {
         self.left.store(0, Ordering::Relaxed);
     }
 
@@ -52,7 +52,7 @@ impl Budget {
     }
 
     fn exceeded(&self, source: &Source) -> FetchError {
-        FetchError::TooLarge { uri: source.shown(), limit: self.limit }
+        FetchError::TooLarge { uri: source.display_uri(), limit: self.limit }
     }
 }
 

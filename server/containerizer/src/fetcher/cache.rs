@@ -51,17 +51,17 @@ type Name = String;
 
 #[derive(Debug, Default)]
 struct Contents {
-    files: BTreeMap<Name, Kept>,
+    files: BTreeMap<Name, CacheEntry>,
     /// Use counter for finding the least recently used file.
     uses: u64,
     /// Counts the fetches, so that each gets its own file name.
     fetches: u64,
     /// While a file is being fetched, other tasks that want it wait for this lock.
-    turns: BTreeMap<Name, Arc<tokio::sync::Mutex<()>>>,
+    fetch_locks: BTreeMap<Name, Arc<tokio::sync::Mutex<()>>>,
 }
 
 #[derive(Debug)]
-struct Kept {
+struct CacheEntry {
     path: Arc<PathBuf>,
     reservation: Reservation,
     last_use: u64,
@@ -107,13 +107,13 @@ impl Cache {
         client: &reqwest::Client,
     ) -> Result<Option<Cached>, FetchError> {
         let name = name(source, owner);
-        let turn = self.contents().turn(&name);
-        let _mine = turn.lock().await;
-        if let Some(kept) = self.contents().take(&name) {
-            return Ok(Some(kept));
+        let fetch_lock = self.contents().fetch_lock(&name);
+        let _guard = fetch_lock.lock().await;
+        if let Some(cached) = self.contents().take(&name) {
+            return Ok(Some(cached));
         }
-        let coming = self.fetch(&name, source, limit, client).await?;
-        Ok(coming.and_then(Unfinished::finish).map(|(path, reservation)| {
+        let pending = self.fetch(&name, source, limit, client).await?;
+        Ok(pending.and_then(Unfinished::finish).map(|(path, reservation)| {
             // Tasks that were waiting for the lock will find the file cached.
             self.contents().keep(name, path, reservation)
         }))
@@ -128,27 +128,27 @@ impl Cache {
         client: &reqwest::Client,
     ) -> Result<Option<Unfinished<Reservation>>, FetchError> {
         let path = self.folder.join(self.contents().file_name(name));
-        let (made, reservation) =
+        let (file_path, reservation) =
             (path.clone(), Reservation { used: Arc::clone(&self.used), bytes: 0 });
-        let made = tokio::task::spawn_blocking(move || Unfinished::make(made, reservation));
-        let made = made.await.map_err(io::Error::other).flatten();
-        let (file, coming) = made.map_err(failed("create", &path, source))?;
+        let created = tokio::task::spawn_blocking(move || Unfinished::make(file_path, reservation));
+        let created = created.await.map_err(io::Error::other).flatten();
+        let (file, pending) = created.map_err(failed("create", &path, source))?;
         let mut file = tokio::fs::File::from_std(file);
-        let mut coming = PendingFile {
+        let mut pending = PendingFile {
             cache: self,
-            file: coming,
+            file: pending,
             written: 0,
             budget: Budget::of(limit),
-            is_short: false,
+            is_out_of_space: false,
         };
-        match download::write_to(&mut file, &path, source, client, &mut coming).await {
+        match download::write_to(&mut file, &path, source, client, &mut pending).await {
             Ok(size) => {
-                coming.settle(size);
-                Ok(Some(coming.file))
+                pending.settle(size);
+                Ok(Some(pending.file))
             }
             Err(error) => {
-                coming.file.remove().await;
-                if coming.is_short { Ok(None) } else { Err(error) }
+                pending.file.remove().await;
+                if pending.is_out_of_space { Ok(None) } else { Err(error) }
             }
         }
     }
@@ -156,20 +156,21 @@ impl Cache {
     /// Reserves more space, removing unused files if necessary. Returns false if there is not enough.
     async fn reserve(&self, bytes: u64) -> bool {
         while !self.try_reserve(bytes) {
-            let turn = Arc::clone(&self.removing).lock_owned().await;
+            let removal_guard = Arc::clone(&self.removing).lock_owned().await;
             // Another fetch may have freed enough space while we waited for the lock.
             if self.try_reserve(bytes) {
                 break;
             }
             let used = self.used.load(Ordering::Relaxed);
             let missing = used.saturating_add(bytes).saturating_sub(self.capacity);
-            let Some(Kept { path, reservation, .. }) = self.contents().oldest(missing) else {
+            let Some(CacheEntry { path, reservation, .. }) = self.contents().evict_oldest(missing)
+            else {
                 return false;
             };
             // The removal continues even if this future is dropped, and releases the space at its end.
             let removal = tokio::task::spawn_blocking(move || {
                 unfinished::remove(&path, reservation);
-                drop(turn);
+                drop(removal_guard);
             });
             if removal.await.is_err() {
                 return false;
@@ -201,18 +202,18 @@ struct PendingFile<'a> {
     /// How much the task may still fetch.
     budget: Budget,
     /// Whether the fetch failed because the cache has no space.
-    is_short: bool,
+    is_out_of_space: bool,
 }
 
 impl PendingFile<'_> {
     /// Makes sure that `size` bytes are reserved for the file.
     async fn grow(&mut self, size: u64, source: &Source) -> Result<(), FetchError> {
-        let has = self.file.held_mut().map_or(0, |reservation| reservation.bytes);
-        let missing = size.saturating_sub(has);
+        let reserved = self.file.held_mut().map_or(0, |reservation| reservation.bytes);
+        let missing = size.saturating_sub(reserved);
         if missing > 0 && !self.cache.reserve(missing).await {
-            self.is_short = true;
+            self.is_out_of_space = true;
             let limit = self.cache.capacity;
-            return Err(FetchError::TooLarge { uri: source.shown(), limit });
+            return Err(FetchError::TooLarge { uri: source.display_uri(), limit });
         }
         if let Some(reservation) = self.file.held_mut() {
             reservation.bytes += missing;
@@ -243,9 +244,9 @@ impl Meter for PendingFile<'_> {
 }
 
 impl Contents {
-    fn turn(&mut self, name: &str) -> Arc<tokio::sync::Mutex<()>> {
-        self.turns.retain(|_, turn| Arc::strong_count(turn) > 1);
-        Arc::clone(self.turns.entry(name.to_owned()).or_default())
+    fn fetch_lock(&mut self, name: &str) -> Arc<tokio::sync::Mutex<()>> {
+        self.fetch_locks.retain(|_, lock| Arc::strong_count(lock) > 1);
+        Arc::clone(self.fetch_locks.entry(name.to_owned()).or_default())
     }
 
     fn file_name(&mut self, name: &str) -> String {
@@ -255,29 +256,31 @@ impl Contents {
 
     fn take(&mut self, name: &str) -> Option<Cached> {
         self.uses += 1;
-        let kept = self.files.get_mut(name)?;
-        kept.last_use = self.uses;
-        Some(Cached(Arc::clone(&kept.path)))
+        let cached = self.files.get_mut(name)?;
+        cached.last_use = self.uses;
+        Some(Cached(Arc::clone(&cached.path)))
     }
 
     fn keep(&mut self, name: Name, path: PathBuf, reservation: Reservation) -> Cached {
         self.uses += 1;
         let path = Arc::new(path);
-        let kept = Kept { path: Arc::clone(&path), reservation, last_use: self.uses };
-        self.files.insert(name, kept);
+        let cached = CacheEntry { path: Arc::clone(&path), reservation, last_use: self.uses };
+        self.files.insert(name, cached);
         Cached(path)
     }
 
     /// Removes the least recently used file from the index and returns it; `None` if evicting all unused files would
     /// not free `missing` bytes.
-    fn oldest(&mut self, missing: u64) -> Option<Kept> {
-        let unused = || self.files.iter().filter(|(_, kept)| Arc::strong_count(&kept.path) == 1);
-        let free =
-            unused().fold(0, |free: u64, (_, kept)| free.saturating_add(kept.reservation.bytes));
+    fn evict_oldest(&mut self, missing: u64) -> Option<CacheEntry> {
+        let unused =
+            || self.files.iter().filter(|(_, cached)| Arc::strong_count(&cached.path) == 1);
+        let free = unused()
+            .fold(0, |free: u64, (_, cached)| free.saturating_add(cached.reservation.bytes));
         if free < missing {
             return None;
         }
-        let name = unused().min_by_key(|(_, kept)| kept.last_use).map(|(name, _)| name.clone())?;
+        let name =
+            unused().min_by_key(|(_, cached)| cached.last_use).map(|(name, _)| name.clone())?;
         self.files.remove(&name)
     }
 }
@@ -293,7 +296,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_file_that_is_being_removed_makes_room_for_everybody() {
+    async fn one_eviction_frees_space_for_concurrent_reservations() {
         let folder = tempfile::tempdir().unwrap();
         let cache = Cache::empty(folder.path().join("cache"), 10).unwrap();
         for _ in 0..50 {

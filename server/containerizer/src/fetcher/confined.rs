@@ -45,7 +45,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn folders_are_made_and_the_file_is_not() {
+    fn parent_folders_are_created_but_the_file_is_not() {
         let root = tempfile::tempdir().unwrap();
         let root = root.path().canonicalize().unwrap();
         let path = path_in(&root, Path::new("./a/b/c.txt")).unwrap();

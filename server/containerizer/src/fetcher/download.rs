@@ -12,7 +12,7 @@ use super::budget::Meter;
 use super::source::Source;
 
 /// How many bytes of a local file are copied at once.
-const PIECE: usize = 256 * 1_024;
+const CHUNK_SIZE: usize = 256 * 1_024;
 
 /// Appears in the error of a failed connection when this machine does not know the certificate authority.
 const UNKNOWN_AUTHORITY: &str = "UnknownIssuer";
@@ -60,7 +60,7 @@ async fn from_web(
     let response = request.send().await.map_err(broken)?;
     if !response.status().is_success() {
         let why = format!("the server answered {}", response.status());
-        return Err(FetchError::Server { uri: source.shown(), why });
+        return Err(FetchError::Server { uri: source.display_uri(), why });
     }
     let expected = response.content_length();
     if let Some(expected) = expected {
@@ -68,15 +68,15 @@ async fn from_web(
     }
     let mut body = response.bytes_stream();
     let mut written = 0_u64;
-    while let Some(piece) = body.next().await {
-        let piece = piece.map_err(broken)?;
-        meter.count(piece.len() as u64, source).await?;
-        file.write_all(&piece).await.map_err(failed("write", path, source))?;
-        written += piece.len() as u64;
+    while let Some(chunk) = body.next().await {
+        let chunk = chunk.map_err(broken)?;
+        meter.count(chunk.len() as u64, source).await?;
+        file.write_all(&chunk).await.map_err(failed("write", path, source))?;
+        written += chunk.len() as u64;
     }
     if let Some(expected) = expected.filter(|expected| *expected != written) {
         let why = format!("the server announced {expected} bytes but sent {written}");
-        return Err(FetchError::Server { uri: source.shown(), why });
+        return Err(FetchError::Server { uri: source.display_uri(), why });
     }
     file.flush().await.map_err(failed("write", path, source))?;
     Ok(written)
@@ -89,24 +89,24 @@ async fn from_file(
     from: &Path,
     meter: &mut impl Meter,
 ) -> Result<u64, FetchError> {
-    let kind = tokio::fs::metadata(from).await.map_err(failed("find", from, source))?;
-    if !kind.is_file() {
+    let file_info = tokio::fs::metadata(from).await.map_err(failed("find", from, source))?;
+    if !file_info.is_file() {
         // Reading a pipe or a device might never end.
         let why = "it is not a regular file".to_owned();
-        return Err(FetchError::Unsupported { uri: source.shown(), why });
+        return Err(FetchError::Unsupported { uri: source.display_uri(), why });
     }
-    meter.expect(kind.len(), source).await?;
+    meter.expect(file_info.len(), source).await?;
     let mut original = File::open(from).await.map_err(failed("open", from, source))?;
-    let mut piece = vec![0; PIECE];
+    let mut chunk = vec![0; CHUNK_SIZE];
     let mut written = 0_u64;
     loop {
-        let length = original.read(&mut piece).await.map_err(failed("read", from, source))?;
+        let length = original.read(&mut chunk).await.map_err(failed("read", from, source))?;
         if length == 0 {
             file.flush().await.map_err(failed("write", path, source))?;
             return Ok(written);
         }
         meter.count(length as u64, source).await?;
-        file.write_all(&piece[..length]).await.map_err(failed("write", path, source))?;
+        file.write_all(&chunk[..length]).await.map_err(failed("write", path, source))?;
         written += length as u64;
     }
 }
@@ -121,7 +121,7 @@ fn refused(source: &Source, error: &reqwest::Error) -> FetchError {
              add that authority with `update-ca-certificates`, then restart the agent"
         );
     }
-    FetchError::Server { uri: source.shown(), why }
+    FetchError::Server { uri: source.display_uri(), why }
 }
 
 /// The innermost cause of an error; the outermost message only repeats the URL.
@@ -144,6 +144,6 @@ pub(super) fn failed(
     path: &Path,
     source: &Source,
 ) -> impl FnOnce(std::io::Error) -> FetchError {
-    let (uri, path) = (source.shown(), path.display().to_string());
+    let (uri, path) = (source.display_uri(), path.display().to_string());
     move |error| FetchError::File { uri, operation, path, source: error }
 }

@@ -41,19 +41,19 @@ pub(super) fn clear(sandbox: &Path) -> io::Result<()> {
 fn remove_folder(folder: &Path) -> io::Result<()> {
     match fs::remove_dir_all(folder) {
         Err(error) if error.kind() == ErrorKind::PermissionDenied => {
-            open_up(folder)?;
+            make_writable(folder)?;
             fs::remove_dir_all(folder)
         }
         removed => removed,
     }
 }
 
-fn open_up(folder: &Path) -> io::Result<()> {
+fn make_writable(folder: &Path) -> io::Result<()> {
     fs::set_permissions(folder, Permissions::from_mode(0o700))?;
     for entry in fs::read_dir(folder)? {
         let entry = entry?;
         if entry.file_type()?.is_dir() {
-            open_up(&entry.path())?;
+            make_writable(&entry.path())?;
         }
     }
     Ok(())

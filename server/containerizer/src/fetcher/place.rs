@@ -20,10 +20,10 @@ use super::unfinished::Unfinished;
 use super::{FetchError, Owner, archive, confined, leftovers};
 
 /// Counter that gives each temporary file a unique name.
-static NUMBER: AtomicU64 = AtomicU64::new(0);
+static NEXT_TEMP_NUMBER: AtomicU64 = AtomicU64::new(0);
 
 /// How many temporary file names to try. A name may already be taken by a file unpacked from an archive.
-const NAMES: u32 = 100;
+const MAX_NAME_ATTEMPTS: u32 = 100;
 
 /// A file in the sandbox that is being fetched.
 #[derive(Debug)]
@@ -75,9 +75,9 @@ impl<'a> Place<'a> {
         is_executable: bool,
     ) -> Result<(), FetchError> {
         let path = self.path.clone();
-        let made = blocking(move || make_beside(&path)).await;
+        let created = blocking(move || create_temp_file(&path)).await;
         let (file, partial) =
-            made.map_err(failed("create a temporary file for", &self.path, self.source))?;
+            created.map_err(failed("create a temporary file for", &self.path, self.source))?;
         let mut file = fs::File::from_std(file);
         match self.fill(&mut file, partial.path(), from, client, budget, is_executable).await {
             Ok(()) => {
@@ -105,8 +105,9 @@ impl<'a> Place<'a> {
             (true, _) => 0o755,
             (false, Source::Web(_)) => 0o644,
             (false, Source::File(original)) => {
-                let kind = fs::metadata(original).await;
-                kind.map_err(failed("find", original, self.source))?.permissions().mode() & 0o777
+                let file_info = fs::metadata(original).await;
+                file_info.map_err(failed("find", original, self.source))?.permissions().mode()
+                    & 0o777
             }
         };
         let changed = file.set_permissions(Permissions::from_mode(mode)).await;
@@ -134,11 +135,11 @@ impl<'a> Place<'a> {
             source: self.source.clone(),
             budget: budget.clone(),
         };
-        let ended = CancelOnDrop { budget, is_done: false };
+        let guard = CancelOnDrop { budget, is_done: false };
         let unpacked = tokio::task::spawn_blocking(move || archive.unpack(&unpacking)).await;
-        ended.disarm();
+        guard.disarm();
         unpacked.unwrap_or_else(|panic| {
-            Err(FetchError::Archive { uri: self.source.shown(), why: panic.to_string() })
+            Err(FetchError::Archive { uri: self.source.display_uri(), why: panic.to_string() })
         })
     }
 }
@@ -151,15 +152,19 @@ pub(super) async fn clear(sandbox: &Path, source: &Source) -> Result<(), FetchEr
 }
 
 /// Makes `owner` the owner of everything in the sandbox, without following symlinks.
-pub(super) async fn give(sandbox: &Path, owner: Owner, source: &Source) -> Result<(), FetchError> {
+pub(super) async fn chown_all(
+    sandbox: &Path,
+    owner: Owner,
+    source: &Source,
+) -> Result<(), FetchError> {
     let folder = sandbox.to_owned();
     let (user, group) = (Uid::from_raw(owner.uid), Gid::from_raw(owner.gid));
-    let given = blocking(move || {
-        let how = OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC;
-        let folder = Dir::new(openat(CWD, &folder, how, Mode::empty())?)?;
+    let changed_owner = blocking(move || {
+        let flags = OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC;
+        let folder = Dir::new(openat(CWD, &folder, flags, Mode::empty())?)?;
         Ok(chown_folder(folder, user, group)?)
     });
-    given.await.map_err(failed("change the owner of the files in", sandbox, source))
+    changed_owner.await.map_err(failed("change the owner of the files in", sandbox, source))
 }
 
 /// Changes a folder's owner recursively. The contents go first, because the folder's new owner could tamper with them.
@@ -170,15 +175,15 @@ fn chown_folder(mut folder: Dir, user: Uid, group: Gid) -> Result<(), Errno> {
         if matches!(name.to_bytes(), b"." | b"..") {
             continue;
         }
-        let below = match entry.file_type() {
+        let subfolder = match entry.file_type() {
             FileType::Directory | FileType::Unknown => {
-                let how = OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC;
-                openat(folder.fd()?, name, how, Mode::empty()).map(Some)
+                let flags = OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC;
+                openat(folder.fd()?, name, flags, Mode::empty()).map(Some)
             }
             _ => Ok(None),
         };
-        match below {
-            Ok(Some(below)) => chown_folder(Dir::new(below)?, user, group)?,
+        match subfolder {
+            Ok(Some(subfolder)) => chown_folder(Dir::new(subfolder)?, user, group)?,
             Ok(None) | Err(Errno::NOTDIR | Errno::LOOP) => {
                 chownat(folder.fd()?, name, Some(user), Some(group), AtFlags::SYMLINK_NOFOLLOW)?;
             }
@@ -189,14 +194,15 @@ fn chown_folder(mut folder: Dir, user: Uid, group: Gid) -> Result<(), Errno> {
 }
 
 /// Creates a temporary file next to `path`; blocks.
-fn make_beside(path: &Path) -> std::io::Result<(std::fs::File, Unfinished)> {
-    let mut tried = 0;
+fn create_temp_file(path: &Path) -> std::io::Result<(std::fs::File, Unfinished)> {
+    let mut attempts = 0;
     loop {
-        let number = NUMBER.fetch_add(1, Ordering::Relaxed);
-        tried += 1;
+        let number = NEXT_TEMP_NUMBER.fetch_add(1, Ordering::Relaxed);
+        attempts += 1;
         match Unfinished::make(path.with_file_name(format!(".fetching-{number}")), ()) {
-            Err(error) if error.kind() == ErrorKind::AlreadyExists && tried < NAMES => {}
-            made => return made,
+            Err(error)
+                if error.kind() == ErrorKind::AlreadyExists && attempts < MAX_NAME_ATTEMPTS => {}
+            created => return created,
         }
     }
 }
@@ -216,7 +222,7 @@ impl CancelOnDrop<'_> {
 impl Drop for CancelOnDrop<'_> {
     fn drop(&mut self) {
         if !self.is_done {
-            self.budget.void();
+            self.budget.exhaust();
         }
     }
 }

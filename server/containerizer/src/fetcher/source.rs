@@ -58,13 +58,13 @@ impl Source {
             !matches!(name.as_str(), "" | "." | "..") && !name.contains(['/', '\0'])
         };
         name.filter(is_plain).ok_or_else(|| FetchError::Unsupported {
-            uri: self.shown(),
+            uri: self.display_uri(),
             why: "the URI does not end with a file name; specify an output file".to_owned(),
         })
     }
 
     /// The URI for use in messages, without its password.
-    pub(super) fn shown(&self) -> String {
+    pub(super) fn display_uri(&self) -> String {
         match self {
             Source::Web(url) => without_password(url.as_str()),
             Source::File(path) => path.display().to_string(),
@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn paths_are_files_of_the_machine() {
+    fn paths_and_file_uris_are_local_files() {
         for (uri, path) in [
             ("/opt/a.tar", "/opt/a.tar"),
             ("file:///opt/a.tar", "/opt/a.tar"),
@@ -112,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_fetched_is_refused_by_name() {
+    fn unsupported_uris_are_refused_with_the_reason() {
         for (uri, word) in [
             ("ftp://a/b", "`ftp`"),
             ("hdfs://a/b", "`hdfs`"),
@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn the_name_is_the_last_part_without_query() {
+    fn the_file_name_is_the_last_path_segment_without_the_query() {
         for (uri, name) in [
             ("http://h/a/b.tar.gz?token=1#top", "b.tar.gz"),
             ("http://h/a%20b.txt", "a b.txt"),
@@ -144,7 +144,7 @@ mod tests {
     #[test]
     fn a_password_is_not_shown() {
         let source = read("http://me:secret@h/a").unwrap();
-        assert_eq!(source.shown(), "http://me:***@h/a");
+        assert_eq!(source.display_uri(), "http://me:***@h/a");
         let refused = read("ftp://me:secret@h/a").unwrap_err().to_string();
         assert!(!refused.contains("secret"), "{refused}");
     }

@@ -65,7 +65,7 @@ impl Sparse {
         file.set_len(self.size)?;
         for (offset, length) in map {
             if offset.checked_add(length).is_none_or(|end| end > self.size) {
-                return Err(broken("a data block lies beyond the end of the file"));
+                return Err(damaged("a data block lies beyond the end of the file"));
             }
             file.seek(SeekFrom::Start(offset))?;
             if io::copy(&mut content.by_ref().take(length), file)? < length {
@@ -89,18 +89,18 @@ fn map_in_front(content: &mut impl Read) -> io::Result<Vec<Piece>> {
                 digits.push(byte);
                 continue;
             }
-            let read = number(&std::mem::take(&mut digits))?;
+            let value = number(&std::mem::take(&mut digits))?;
             match count {
-                None if read > MAX_PIECES => return Err(broken("it has too many data blocks")),
-                None => count = Some(read),
-                Some(_) => numbers.push(read),
+                None if value > MAX_PIECES => return Err(damaged("it has too many data blocks")),
+                None => count = Some(value),
+                Some(_) => numbers.push(value),
             }
             if count.is_some_and(|count| numbers.len() as u64 == 2 * count) {
                 return pieces(&numbers);
             }
         }
         if digits.len() > BLOCK {
-            return Err(broken("its map is not a list of numbers"));
+            return Err(damaged("its map is not a list of numbers"));
         }
     }
 }
@@ -108,7 +108,7 @@ fn map_in_front(content: &mut impl Read) -> io::Result<Vec<Piece>> {
 fn pieces(numbers: &[u64]) -> io::Result<Vec<Piece>> {
     let (pairs, rest) = numbers.as_chunks::<2>();
     if !rest.is_empty() {
-        return Err(broken("its map has an offset without a length"));
+        return Err(damaged("its map has an offset without a length"));
     }
     Ok(pairs.iter().map(|[offset, length]| (*offset, *length)).collect())
 }
@@ -116,10 +116,10 @@ fn pieces(numbers: &[u64]) -> io::Result<Vec<Piece>> {
 fn number(text: &[u8]) -> io::Result<u64> {
     let text = std::str::from_utf8(text).ok();
     text.and_then(|text| text.parse().ok())
-        .ok_or_else(|| broken("its map is not a list of numbers"))
+        .ok_or_else(|| damaged("its map is not a list of numbers"))
 }
 
-fn broken(why: &str) -> io::Error {
+fn damaged(why: &str) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, format!("a sparse file is damaged: {why}"))
 }
 
@@ -157,14 +157,14 @@ mod tests {
     }
 
     #[test]
-    fn a_map_that_cannot_be_is_refused() {
-        let of = |map: &str, content: &[u8]| {
+    fn an_invalid_map_is_refused() {
+        let error_for = |map: &str, content: &[u8]| {
             written(&[("GNU.sparse.size", "4"), ("GNU.sparse.map", map)], content).unwrap_err()
         };
-        assert!(of("2,3", b"abc").to_string().contains("beyond the end"));
-        assert!(of("0,2,3", b"ab").to_string().contains("without a length"));
-        assert!(of("x", b"").to_string().contains("not a list of numbers"));
-        assert_eq!(of("0,4", b"ab").kind(), io::ErrorKind::UnexpectedEof);
+        assert!(error_for("2,3", b"abc").to_string().contains("beyond the end"));
+        assert!(error_for("0,2,3", b"ab").to_string().contains("without a length"));
+        assert!(error_for("x", b"").to_string().contains("not a list of numbers"));
+        assert_eq!(error_for("0,4", b"ab").kind(), io::ErrorKind::UnexpectedEof);
         assert!(Sparse::of([("path", &b"a"[..])].into_iter()).unwrap().is_none());
     }
 }

@@ -18,12 +18,12 @@ use self::web::Web;
 use super::*;
 
 /// A fetcher with its folders and a sandbox.
-pub(super) struct Bench {
+pub(super) struct Fixture {
     pub(super) fetcher: Fetcher,
     folder: TempDir,
 }
 
-impl Bench {
+impl Fixture {
     pub(super) fn new() -> Self {
         Self::with(|_| {})
     }
@@ -74,10 +74,10 @@ impl Bench {
     }
 }
 
-fn list(folder: &Path, above: &Path, found: &mut Vec<String>) {
+fn list(folder: &Path, prefix: &Path, found: &mut Vec<String>) {
     for entry in fs::read_dir(folder).unwrap() {
         let entry = entry.unwrap();
-        let name = above.join(entry.file_name());
+        let name = prefix.join(entry.file_name());
         if entry.file_type().unwrap().is_dir() {
             list(&entry.path(), &name, found);
         } else {
@@ -95,25 +95,25 @@ pub(super) fn path_item(path: &Path) -> FetchItem {
 }
 
 #[tokio::test]
-async fn a_file_of_a_server_lies_in_the_sandbox_under_its_name() {
-    let (bench, web) = (Bench::new(), Web::start().await);
-    bench.fetch(&[item(web.url("/file.txt?token=1"))]).await.unwrap();
-    assert_eq!(bench.listing(), ["file.txt"]);
-    assert_eq!(bench.text("file.txt"), web::FILE);
-    assert_eq!(bench.mode("file.txt"), 0o644);
+async fn a_download_is_saved_in_the_sandbox_under_its_file_name() {
+    let (fixture, web) = (Fixture::new(), Web::start().await);
+    fixture.fetch(&[item(web.url("/file.txt?token=1"))]).await.unwrap();
+    assert_eq!(fixture.listing(), ["file.txt"]);
+    assert_eq!(fixture.text("file.txt"), web::FILE);
+    assert_eq!(fixture.mode("file.txt"), 0o644);
 }
 
 #[tokio::test]
-async fn a_redirect_is_followed_and_keeps_the_name_that_was_asked_for() {
-    let (bench, web) = (Bench::new(), Web::start().await);
-    bench.fetch(&[item(web.url("/moved"))]).await.unwrap();
-    assert_eq!(bench.text("moved"), web::FILE);
+async fn a_redirect_is_followed_and_the_requested_name_is_kept() {
+    let (fixture, web) = (Fixture::new(), Web::start().await);
+    fixture.fetch(&[item(web.url("/moved"))]).await.unwrap();
+    assert_eq!(fixture.text("moved"), web::FILE);
 }
 
 #[tokio::test]
-async fn a_program_of_the_machine_keeps_its_mode_and_any_file_can_become_one() {
-    let bench = Bench::new();
-    let program = bench.file("run.sh", b"#!/bin/sh\n");
+async fn a_local_file_keeps_its_mode_unless_it_is_marked_executable() {
+    let fixture = Fixture::new();
+    let program = fixture.file("run.sh", b"#!/bin/sh\n");
     fs::set_permissions(&program, fs::Permissions::from_mode(0o4750)).unwrap();
     let as_program = FetchItem {
         executable: true,
@@ -121,116 +121,116 @@ async fn a_program_of_the_machine_keeps_its_mode_and_any_file_can_become_one() {
         ..path_item(&program)
     };
     let as_url = item(format!("file://{}", program.display()));
-    bench.fetch(&[as_url, as_program]).await.unwrap();
-    assert_eq!(bench.listing(), ["bin/start", "run.sh"]);
-    assert_eq!(bench.mode("run.sh"), 0o750, "a set-user-id bit is not carried over");
-    assert_eq!(bench.mode("bin/start"), 0o755);
+    fixture.fetch(&[as_url, as_program]).await.unwrap();
+    assert_eq!(fixture.listing(), ["bin/start", "run.sh"]);
+    assert_eq!(fixture.mode("run.sh"), 0o750, "a set-user-id bit is not carried over");
+    assert_eq!(fixture.mode("bin/start"), 0o755);
 }
 
 #[tokio::test]
 async fn a_relative_path_is_found_under_the_frameworks_home() {
     let home = tempfile::tempdir().unwrap();
     fs::write(home.path().join("a.conf"), "x").unwrap();
-    let bench = Bench::with(|config| config.frameworks_home = Some(home.path().to_owned()));
-    bench.fetch(&[item("a.conf")]).await.unwrap();
-    assert_eq!(bench.text("a.conf"), "x");
+    let fixture = Fixture::with(|config| config.frameworks_home = Some(home.path().to_owned()));
+    fixture.fetch(&[item("a.conf")]).await.unwrap();
+    assert_eq!(fixture.text("a.conf"), "x");
 }
 
 #[tokio::test]
-async fn what_is_fetched_belongs_to_the_tasks_user() {
+async fn fetched_files_are_owned_by_the_tasks_user() {
     use std::os::unix::fs::MetadataExt;
-    let bench = Bench::new();
-    let file = bench.file("a", b"x");
+    let fixture = Fixture::new();
+    let file = fixture.file("a", b"x");
     let named = FetchItem { output_file: Some("in/a".to_owned()), ..path_item(&file) };
     let owner = Owner { uid: 12_345, gid: 54_321 };
-    bench.fetcher.fetch(&[named], &bench.sandbox(), Some(owner)).await.unwrap();
+    fixture.fetcher.fetch(&[named], &fixture.sandbox(), Some(owner)).await.unwrap();
     for path in ["", "in", "in/a"] {
-        let found = fs::metadata(bench.sandbox().join(path)).unwrap();
+        let found = fs::metadata(fixture.sandbox().join(path)).unwrap();
         assert_eq!((found.uid(), found.gid()), (owner.uid, owner.gid), "{path}");
     }
 }
 
 #[tokio::test]
-async fn the_answer_of_a_server_that_has_no_such_file_is_the_reason() {
-    let (bench, web) = (Bench::new(), Web::start().await);
-    let failed = bench.fetch(&[item(web.url("/none"))]).await.unwrap_err().to_string();
+async fn an_http_error_status_is_reported_as_the_reason() {
+    let (fixture, web) = (Fixture::new(), Web::start().await);
+    let failed = fixture.fetch(&[item(web.url("/none"))]).await.unwrap_err().to_string();
     assert_eq!(
         failed,
         format!("Failed to fetch `{}`: the server answered 404 Not Found", web.url("/none"))
     );
-    assert!(bench.listing().is_empty());
+    assert!(fixture.listing().is_empty());
 }
 
 #[tokio::test]
-async fn a_server_that_is_not_there_is_named() {
-    let bench = Bench::new();
+async fn a_refused_connection_is_reported_with_the_url() {
+    let fixture = Fixture::new();
     // Bound, so that no other program uses the port, but not listening.
     let closed = tokio::net::TcpSocket::new_v4().unwrap();
     closed.bind("127.0.0.1:0".parse().unwrap()).unwrap();
     let url = format!("http://{}/x", closed.local_addr().unwrap());
-    let failed = bench.fetch(&[item(&url)]).await.unwrap_err().to_string();
+    let failed = fixture.fetch(&[item(&url)]).await.unwrap_err().to_string();
     assert!(failed.contains(&url) && failed.contains("refused"), "{failed}");
 }
 
 #[tokio::test]
-async fn a_download_without_end_stops_at_the_limit() {
-    let (bench, web) = (Bench::with(|config| config.limit = 300_000), Web::start().await);
-    let failed = bench.fetch(&[item(web.url("/endless"))]).await.unwrap_err();
+async fn an_endless_download_stops_at_the_size_limit() {
+    let (fixture, web) = (Fixture::with(|config| config.limit = 300_000), Web::start().await);
+    let failed = fixture.fetch(&[item(web.url("/endless"))]).await.unwrap_err();
     assert!(matches!(failed, FetchError::TooLarge { limit: 300_000, .. }), "{failed}");
     assert!(failed.to_string().contains("--fetcher_size_limit"), "{failed}");
-    assert!(bench.listing().is_empty(), "the incomplete file is removed");
+    assert!(fixture.listing().is_empty(), "the incomplete file is removed");
 }
 
 #[tokio::test]
-async fn the_limit_is_for_all_files_of_a_task_together() {
-    let bench = Bench::with(|config| config.limit = 100);
-    let (one, two) = (bench.file("one", &[b'x'; 60]), bench.file("two", &[b'x'; 60]));
-    let failed = bench.fetch(&[path_item(&one), path_item(&two)]).await.unwrap_err();
+async fn the_size_limit_covers_all_files_of_a_task() {
+    let fixture = Fixture::with(|config| config.limit = 100);
+    let (one, two) = (fixture.file("one", &[b'x'; 60]), fixture.file("two", &[b'x'; 60]));
+    let failed = fixture.fetch(&[path_item(&one), path_item(&two)]).await.unwrap_err();
     assert!(failed.to_string().contains("/two`"), "{failed}");
-    assert_eq!(bench.listing(), ["one"]);
+    assert_eq!(fixture.listing(), ["one"]);
 }
 
 #[tokio::test]
-async fn a_server_that_falls_silent_is_not_waited_for() {
+async fn a_stalled_download_times_out() {
     let web = Web::start().await;
-    let bench = Bench::with(|config| config.stall_timeout = Duration::from_millis(200));
+    let fixture = Fixture::with(|config| config.stall_timeout = Duration::from_millis(200));
     for path in ["/silent", "/stalls"] {
-        let failed = bench.fetch(&[item(web.url(path))]).await.unwrap_err().to_string();
+        let failed = fixture.fetch(&[item(web.url(path))]).await.unwrap_err().to_string();
         assert!(failed.contains("the download stalled"), "{failed}");
     }
-    assert!(bench.listing().is_empty());
+    assert!(fixture.listing().is_empty());
 }
 
 #[tokio::test]
-async fn half_of_a_file_is_no_file() {
-    let (bench, web) = (Bench::new(), Web::start().await);
-    let failed = bench.fetch(&[item(web.url("/half"))]).await;
+async fn a_truncated_download_fails_and_leaves_no_file() {
+    let (fixture, web) = (Fixture::new(), Web::start().await);
+    let failed = fixture.fetch(&[item(web.url("/half"))]).await;
     assert!(failed.is_err());
-    assert!(bench.listing().is_empty());
+    assert!(fixture.listing().is_empty());
 }
 
 #[tokio::test]
-async fn what_is_no_ordinary_file_is_refused() {
-    let bench = Bench::new();
-    let (pipe, folder) = (bench.folder.path().join("pipe"), bench.folder.path().join("folder"));
+async fn pipes_folders_and_missing_files_are_refused() {
+    let fixture = Fixture::new();
+    let (pipe, folder) = (fixture.folder.path().join("pipe"), fixture.folder.path().join("folder"));
     mkfifoat(CWD, &pipe, Mode::RUSR | Mode::WUSR).unwrap();
     fs::create_dir(&folder).unwrap();
     for path in [pipe, folder] {
-        let failed = bench.fetch(&[path_item(&path)]).await.unwrap_err().to_string();
+        let failed = fixture.fetch(&[path_item(&path)]).await.unwrap_err().to_string();
         assert!(failed.contains("it is not a regular file"), "{failed}");
     }
-    let failed = bench.fetch(&[item("/no/such/file")]).await.unwrap_err().to_string();
+    let failed = fixture.fetch(&[item("/no/such/file")]).await.unwrap_err().to_string();
     assert!(failed.contains("`/no/such/file`") && failed.contains("No such file"), "{failed}");
 }
 
 #[tokio::test]
-async fn later_items_do_not_write_through_links_that_earlier_ones_brought() {
-    let bench = Bench::new();
+async fn later_items_cannot_write_through_symlinks_from_earlier_items() {
+    let fixture = Fixture::new();
     let other = tempfile::tempdir().unwrap();
-    let trap = bench.file("trap.tar", &archives::tar_with_link("out", other.path()));
-    let file = bench.file("a", b"x");
+    let trap = fixture.file("trap.tar", &archives::tar_with_link("out", other.path()));
+    let file = fixture.file("a", b"x");
     let through = FetchItem { output_file: Some("out/a".to_owned()), ..path_item(&file) };
-    let failed = bench.fetch(&[path_item(&trap), through]).await.unwrap_err().to_string();
+    let failed = fixture.fetch(&[path_item(&trap), through]).await.unwrap_err().to_string();
     assert!(failed.contains("leads out of the sandbox"), "{failed}");
     assert_eq!(fs::read_dir(other.path()).unwrap().count(), 0);
 }

@@ -45,7 +45,7 @@ enum Hierarchy {
 
 /// The cgroups of one command.
 #[derive(Debug, Default)]
-pub(crate) struct Made {
+pub(crate) struct TaskCgroups {
     pub(crate) folders: Vec<PathBuf>,
     pub(crate) memory: Option<MemoryCgroup>,
     /// The pids cgroup, if the command has a process limit.
@@ -71,26 +71,26 @@ impl Cgroups {
     /// Finds the hierarchies in which cgroups can be created below `ekiden/<name>`.
     pub(crate) fn find(name: &str) -> Self {
         let mounts = fs::read_to_string("/proc/self/mounts").unwrap_or_default();
-        Self::among(&mounts, name)
+        Self::from_mounts(&mounts, name)
     }
 
-    fn among(mounts: &str, name: &str) -> Self {
+    fn from_mounts(mounts: &str, name: &str) -> Self {
         let parent = Path::new("ekiden").join(name);
         let mut found = Self { hierarchies: Vec::new(), parent };
         let mut reasons = Vec::new();
-        for hierarchy in hierarchies(mounts).into_iter().map(delegated::part) {
+        for hierarchy in hierarchies(mounts).into_iter().map(delegated::subtree) {
             match found.make_parent(&hierarchy) {
                 Ok(()) => found.hierarchies.push(hierarchy),
                 Err(error) => reasons.push(format!("{}: {error}", hierarchy.name())),
             }
         }
-        let lacking: Vec<_> =
+        let missing: Vec<_> =
             CONTROLLERS.into_iter().filter(|controller| !found.controls(controller)).collect();
         found.remove_parents();
-        if !lacking.is_empty() {
-            let lacking = lacking.join(", ");
+        if !missing.is_empty() {
+            let missing = missing.join(", ");
             warn!(
-                "command tasks will run without {lacking} limits: no writable cgroup is available ({})",
+                "command tasks will run without {missing} limits: no writable cgroup is available ({})",
                 if reasons.is_empty() { "none is mounted".to_owned() } else { reasons.join("; ") }
             );
         }
@@ -101,28 +101,28 @@ impl Cgroups {
         self.hierarchies.iter().any(|hierarchy| match hierarchy {
             Hierarchy::One { controller, .. } => *controller == wanted,
             Hierarchy::Two { mount } => {
-                let handed_down = mount.join(&self.parent).join("cgroup.subtree_control");
-                let text = fs::read_to_string(handed_down).unwrap_or_default();
+                let subtree_control = mount.join(&self.parent).join("cgroup.subtree_control");
+                let text = fs::read_to_string(subtree_control).unwrap_or_default();
                 text.split_ascii_whitespace().any(|it| it == wanted)
             }
         })
     }
 
     /// Creates the cgroups of a command and sets its limits.
-    pub(crate) fn make(&self, spec: &ProcessSpec) -> Result<Made, Error> {
+    pub(crate) fn make(&self, spec: &ProcessSpec) -> Result<TaskCgroups, Error> {
         let mut attempts = 0;
         loop {
             attempts += 1;
             match self.try_to_make(spec) {
                 Err(Error::Io { source, .. })
                     if source.kind() == ErrorKind::NotFound && attempts < ATTEMPTS => {}
-                made => return made,
+                created => return created,
             }
         }
     }
 
-    fn try_to_make(&self, spec: &ProcessSpec) -> Result<Made, Error> {
-        let mut made = Made::default();
+    fn try_to_make(&self, spec: &ProcessSpec) -> Result<TaskCgroups, Error> {
+        let mut created = TaskCgroups::default();
         for hierarchy in &self.hierarchies {
             let folder = self.folder(hierarchy, &spec.name);
             self.make_parent(hierarchy)
@@ -132,15 +132,15 @@ impl Cgroups {
                 Hierarchy::One { controller: "cpu", .. } => limit_cpu_v1(&folder, spec)?,
                 Hierarchy::One { controller: "memory", .. } => {
                     limit_memory_v1(&folder, spec)?;
-                    made.memory = Some(MemoryCgroup::V1(folder.clone()));
+                    created.memory = Some(MemoryCgroup::V1(folder.clone()));
                 }
-                Hierarchy::One { .. } => made.pids = limit_processes(&folder, spec)?,
-                Hierarchy::Two { .. } => limit_v2(&folder, spec, &mut made)?,
+                Hierarchy::One { .. } => created.pids = limit_processes(&folder, spec)?,
+                Hierarchy::Two { .. } => limit_v2(&folder, spec, &mut created)?,
             }
-            made.folders.push(folder);
+            created.folders.push(folder);
             self.protect(hierarchy);
         }
-        Ok(made)
+        Ok(created)
     }
 
     /// The folders of a command's cgroups.
@@ -185,9 +185,10 @@ impl Cgroups {
         let Hierarchy::Two { mount } = hierarchy else { return };
         let parent = mount.join(&self.parent);
         for folder in parent.ancestors().take_while(|folder| *folder != mount) {
-            let kept = folders(folder).iter().map(|below| kept(below)).fold(0, u64::saturating_add);
+            let sum =
+                folders(folder).iter().map(|child| memory_low(child)).fold(0, u64::saturating_add);
             // Ignore errors: the cgroup may have been removed with its last command, or may lack the memory controller.
-            let _ = fs::write(folder.join("memory.low"), kept.to_string());
+            let _ = fs::write(folder.join("memory.low"), sum.to_string());
         }
     }
 
@@ -200,11 +201,11 @@ impl Cgroups {
         if folder.join(&self.parent).exists() {
             return Ok(());
         }
-        for part in &self.parent {
+        for component in &self.parent {
             if let Hierarchy::Two { .. } = hierarchy {
                 enable_controllers(&folder);
             }
-            folder.push(part);
+            folder.push(component);
             make_folder(&folder)?;
         }
         if let Hierarchy::Two { .. } = hierarchy {
@@ -254,7 +255,7 @@ fn enable_controllers(folder: &Path) {
 fn make_folder(folder: &Path) -> io::Result<()> {
     match fs::create_dir(folder) {
         Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(()),
-        made => made,
+        created => created,
     }
 }
 
@@ -275,8 +276,8 @@ fn limit_cpu_v1(folder: &Path, spec: &ProcessSpec) -> Result<(), Error> {
 }
 
 fn limit_memory_v1(folder: &Path, spec: &ProcessSpec) -> Result<(), Error> {
-    let most = spec.memory_bytes.map_or("-1".to_owned(), |bytes| bytes.to_string());
-    write(folder, "memory.limit_in_bytes", most)?;
+    let max = spec.memory_bytes.map_or("-1".to_owned(), |bytes| bytes.to_string());
+    write(folder, "memory.limit_in_bytes", max)?;
     match spec.memory_reservation_bytes {
         Some(bytes) => write(folder, "memory.soft_limit_in_bytes", bytes),
         None => Ok(()),
@@ -285,12 +286,12 @@ fn limit_memory_v1(folder: &Path, spec: &ProcessSpec) -> Result<(), Error> {
 
 /// Sets the process limit, which works the same in cgroup v1 and v2. Returns the cgroup if a limit was set.
 fn limit_processes(folder: &Path, spec: &ProcessSpec) -> Result<Option<PathBuf>, Error> {
-    let Some(most) = spec.max_processes else { return Ok(None) };
-    write(folder, "pids.max", most)?;
+    let Some(max) = spec.max_processes else { return Ok(None) };
+    write(folder, "pids.max", max)?;
     Ok(Some(folder.to_owned()))
 }
 
-fn limit_v2(folder: &Path, spec: &ProcessSpec, made: &mut Made) -> Result<(), Error> {
+fn limit_v2(folder: &Path, spec: &ProcessSpec, created: &mut TaskCgroups) -> Result<(), Error> {
     let controllers = controllers_of(folder);
     let has = |wanted: &str| controllers.iter().any(|found| found == wanted);
     if has("cpu") {
@@ -300,24 +301,24 @@ fn limit_v2(folder: &Path, spec: &ProcessSpec, made: &mut Made) -> Result<(), Er
         }
     }
     if has("pids") {
-        made.pids = limit_processes(folder, spec)?;
+        created.pids = limit_processes(folder, spec)?;
     }
     if !has("memory") {
         return Ok(());
     }
-    let most = spec.memory_bytes.map_or("max".to_owned(), |bytes| bytes.to_string());
-    write(folder, "memory.max", most)?;
+    let max = spec.memory_bytes.map_or("max".to_owned(), |bytes| bytes.to_string());
+    write(folder, "memory.max", max)?;
     if let Some(bytes) = spec.memory_reservation_bytes {
         write(folder, "memory.low", bytes)?;
     }
     // Kernels before 4.19 lack this file and kill only one process.
     let _ = fs::write(folder.join("memory.oom.group"), "1");
-    made.memory = Some(MemoryCgroup::V2(folder.to_owned()));
+    created.memory = Some(MemoryCgroup::V2(folder.to_owned()));
     Ok(())
 }
 
 /// The cgroup's `memory.low`: the bytes protected from reclaim under memory pressure.
-fn kept(folder: &Path) -> u64 {
+fn memory_low(folder: &Path) -> u64 {
     let text = fs::read_to_string(folder.join("memory.low")).unwrap_or_default();
     if text.trim() == "max" { u64::MAX } else { text.trim().parse().unwrap_or(0) }
 }
@@ -344,8 +345,8 @@ fn weight(shares: u64) -> u64 {
 pub(crate) fn collect(folder: &Path, all: &mut Vec<u32>) {
     let text = fs::read_to_string(folder.join("cgroup.procs")).unwrap_or_default();
     all.extend(text.lines().filter_map(|line| line.parse::<u32>().ok()));
-    for below in folders(folder) {
-        collect(&below, all);
+    for child in folders(folder) {
+        collect(&child, all);
     }
 }
 
@@ -357,8 +358,8 @@ fn folders(folder: &Path) -> Vec<PathBuf> {
 
 /// Removes a cgroup recursively, since a command may have created child cgroups.
 fn remove_tree(folder: &Path) -> io::Result<()> {
-    for below in folders(folder) {
-        remove_tree(&below)?;
+    for child in folders(folder) {
+        remove_tree(&child)?;
     }
     match fs::remove_dir(folder) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),

@@ -26,14 +26,14 @@ impl Inside for Process {
         environment: &'a [(String, String)],
     ) -> BoxFuture<'a, Result<i64, Error>> {
         let question = Question { line: line.to_vec(), environment: environment.to_vec() };
-        self.ask(name, question).boxed()
+        self.run_alongside(name, question).boxed()
     }
 }
 
 impl Process {
     /// Runs an extra command alongside the command `name` and returns its exit code. The caller must set a time limit.
-    async fn ask(&self, name: &str, question: Question) -> Result<i64, Error> {
-        if !matches!(self.state(name).await?, State::Runs(_)) {
+    async fn run_alongside(&self, name: &str, question: Question) -> Result<i64, Error> {
+        if !matches!(self.state(name).await?, State::Running(_)) {
             return Err(Error::UnknownContainer { name: name.to_owned() });
         }
         let folder = self.0.folder(name);
@@ -47,20 +47,21 @@ impl Process {
             .stderr(Stdio::null())
             .spawn()
             .map_err(Error::io("start", &self.0.program))?;
-        let (Some(mut asked), Some(mut answer)) = (executor.stdin.take(), executor.stdout.take())
+        let (Some(mut request_pipe), Some(mut result_pipe)) =
+            (executor.stdin.take(), executor.stdout.take())
         else {
             return Err(Error::Launch {
                 message: "could not open pipes to the executor".to_owned(),
             });
         };
         let mut bytes = Vec::new();
-        let told = async {
-            asked.write_all(&question.to_bytes()).await?;
-            answer.read_to_end(&mut bytes).await
+        let exchange = async {
+            request_pipe.write_all(&question.to_bytes()).await?;
+            result_pipe.read_to_end(&mut bytes).await
         };
-        told.await.map_err(Error::io("communicate with", &self.0.program))?;
+        exchange.await.map_err(Error::io("communicate with", &self.0.program))?;
         // Keep the pipe open until here, because closing it kills the command.
-        drop(asked);
+        drop(request_pipe);
         let ending = Ending::from_bytes(&bytes).map_err(|error| Error::Launch {
             message: format!("unexpected answer from the executor: {error}"),
         })?;

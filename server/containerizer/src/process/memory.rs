@@ -28,7 +28,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_asked_for_less_goes_sooner() {
+    fn a_smaller_memory_request_gets_a_higher_oom_score() {
         assert_eq!(total("MemTotal:        8000000 kB\nMemFree: 1 kB\n"), Some(8_192_000_000));
         assert_eq!(score(0, 1 << 30), Some(1_000));
         assert_eq!(score(256 << 20, 1 << 30), Some(750));

@@ -45,7 +45,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_torn_program_is_unpacked_again_and_older_ones_go() {
+    fn a_truncated_executor_is_unpacked_again_and_old_versions_are_removed() {
         let folder = tempfile::tempdir().unwrap();
         let older = folder.path().join("ekiden-executor-0123");
         fs::write(&older, "old").unwrap();

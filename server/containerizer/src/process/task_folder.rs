@@ -31,9 +31,9 @@ pub(super) enum State {
     /// The folder does not exist.
     Unknown,
     /// No executor has claimed the command yet.
-    Made,
+    Created,
     /// The executor is running.
-    Runs(Identity),
+    Running(Identity),
     /// The command has ended, and its executor has recorded how.
     Ended(ProcessExit),
     /// The executor ended without recording an exit, or the agent wrote a placeholder claim to prevent the start.
@@ -44,8 +44,8 @@ impl State {
     pub(super) fn found(&self) -> Option<FoundState> {
         match self {
             State::Unknown => None,
-            State::Made => Some(FoundState::Created),
-            State::Runs(_) => Some(FoundState::Running),
+            State::Created => Some(FoundState::Created),
+            State::Running(_) => Some(FoundState::Running),
             State::Ended(_) | State::Abandoned => Some(FoundState::Exited),
         }
     }
@@ -66,10 +66,10 @@ impl TaskFolder {
             Err(error) if error.kind() != ErrorKind::AlreadyExists => return Err(error),
             Ok(()) | Err(_) => {}
         }
-        self.write_whole(file::SPEC, &spec.to_bytes())
+        self.write_atomically(file::SPEC, &spec.to_bytes())
     }
 
-    fn write_whole(&self, name: &str, content: &[u8]) -> io::Result<()> {
+    fn write_atomically(&self, name: &str, content: &[u8]) -> io::Result<()> {
         let new = self.path.join(format!("{name}.new"));
         fs::write(&new, content)?;
         fs::rename(&new, self.path.join(name))
@@ -82,24 +82,24 @@ impl TaskFolder {
         }
         match self.read(file::CLAIM)? {
             Some(claim) => {
-                let Some(executor) = self.understood(file::CLAIM, Identity::from_bytes(&claim))
+                let Some(executor) = self.ok_or_warn(file::CLAIM, Identity::from_bytes(&claim))
                 else {
                     return Ok(State::Abandoned);
                 };
                 if executor.is_alive() {
-                    return Ok(State::Runs(executor));
+                    return Ok(State::Running(executor));
                 }
                 // The executor may have recorded the exit just before it ended.
                 Ok(self.exit()?.map_or(State::Abandoned, State::Ended))
             }
-            None if self.path.exists() => Ok(State::Made),
+            None if self.path.exists() => Ok(State::Created),
             None => Ok(State::Unknown),
         }
     }
 
     fn exit(&self) -> io::Result<Option<ProcessExit>> {
         let Some(bytes) = self.read(file::EXIT)? else { return Ok(None) };
-        let Some(ending) = self.understood(file::EXIT, Ending::from_bytes(&bytes)) else {
+        let Some(ending) = self.ok_or_warn(file::EXIT, Ending::from_bytes(&bytes)) else {
             return Ok(Some(ProcessExit::Unknown));
         };
         let Ending { how, out_of_memory, out_of_processes } = ending;
@@ -127,9 +127,10 @@ impl TaskFolder {
     /// Returns a file's parsed content, or logs the parse error and returns `None`. A power failure can leave a file
     /// empty. Ignoring the file loses only this command's exit status, whereas returning an error would keep the agent
     /// from managing any of its command tasks.
-    fn understood<T>(&self, name: &str, read: Result<T, Malformed>) -> Option<T> {
-        let told = |error| warn!("could not parse `{}`: {error}", self.path.join(name).display());
-        read.map_err(told).ok()
+    fn ok_or_warn<T>(&self, name: &str, read: Result<T, Malformed>) -> Option<T> {
+        let log_error =
+            |error| warn!("could not parse `{}`: {error}", self.path.join(name).display());
+        read.map_err(log_error).ok()
     }
 
     fn read(&self, name: &str) -> io::Result<Option<Vec<u8>>> {
@@ -142,9 +143,9 @@ impl TaskFolder {
 
     /// Writes a placeholder claim so that no executor starts the command. Does nothing if it is already claimed.
     pub(super) fn fence(&self) -> io::Result<()> {
-        let nobody = Identity { pid: 0, start: 0, boot: boot_id() };
+        let placeholder = Identity { pid: 0, start: 0, boot: boot_id() };
         let new = self.path.join(format!("{}.fence", file::CLAIM));
-        let fenced = fs::write(&new, nobody.to_bytes())
+        let fenced = fs::write(&new, placeholder.to_bytes())
             .and_then(|()| fs::hard_link(&new, self.path.join(file::CLAIM)));
         match fenced {
             Err(error)
@@ -157,7 +158,7 @@ impl TaskFolder {
     }
 
     /// Tells the executor to end the command; returns false if the executor is not listening.
-    pub(super) fn order_stop(&self, grace_ms: u64) -> io::Result<bool> {
+    pub(super) fn request_stop(&self, grace_ms: u64) -> io::Result<bool> {
         let flags = OFlags::NONBLOCK.bits().cast_signed();
         let control =
             OpenOptions::new().write(true).custom_flags(flags).open(self.path.join(file::CONTROL));
@@ -178,12 +179,12 @@ impl TaskFolder {
 
     /// Sends SIGKILL to a command's remaining processes after its executor has ended. Returns how many there were.
     pub(super) fn kill_leftovers(&self, cgroups: &Cgroups) -> usize {
-        let mut left = cgroups.processes(&self.name);
-        left.extend(self.processes_of_session());
-        left.sort_unstable();
-        left.dedup();
+        let mut remaining = cgroups.processes(&self.name);
+        remaining.extend(self.processes_of_session());
+        remaining.sort_unstable();
+        remaining.dedup();
         let own = std::process::id();
-        let killed = left.into_iter().filter(|pid| {
+        let killed = remaining.into_iter().filter(|pid| {
             let ended = Status::of(*pid).ok().flatten().is_none_or(|status| status.has_ended());
             let target = i32::try_from(*pid).ok().and_then(Pid::from_raw);
             match target.filter(|_| !ended && *pid != own) {
@@ -203,7 +204,7 @@ impl TaskFolder {
         };
         let spec = self.read(file::SPEC).ok().flatten();
         let spec = spec.and_then(|bytes| Spec::from_bytes(&bytes).ok());
-        let mark = spec.map(|spec| format!("MESOS_SANDBOX={}", spec.sandbox.display()));
+        let marker = spec.map(|spec| format!("MESOS_SANDBOX={}", spec.sandbox.display()));
         // The id of the command's session is the command's pid, and the kernel does not reuse a pid while it is still
         // in use as a session id. So if that pid now belongs to another process, the command's session has ended, and
         // any session with that id is unrelated.
@@ -216,7 +217,7 @@ impl TaskFolder {
             // A process that started before the command cannot belong to it, whatever its session.
             status.start >= first.start
                 && (status.session == first.pid && !is_pid_reused
-                    || mark.as_ref().is_some_and(|mark| has_variable(*pid, mark)))
+                    || marker.as_ref().is_some_and(|marker| has_variable(*pid, marker)))
         };
         pids.filter(belongs).collect()
     }
@@ -243,7 +244,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_session_is_the_commands_only_as_long_as_its_number_is() {
+    fn a_session_is_not_the_commands_once_its_pid_has_been_reused() {
         let parent = tempfile::tempdir().unwrap();
         let folder = TaskFolder::new(parent.path(), "process-S0.c1");
         folder.make(&Spec::default()).unwrap();
@@ -257,7 +258,7 @@ mod tests {
         let before = Identity { start: own.start - 1, ..own.clone() };
         let mut found = Vec::new();
         for first in [own, before] {
-            folder.write_whole(file::TASK, &first.to_bytes()).unwrap();
+            folder.write_atomically(file::TASK, &first.to_bytes()).unwrap();
             found.push(folder.processes_of_session());
         }
         leader.kill().unwrap();

@@ -46,8 +46,8 @@ fn mounted(line: &str, controller: &str, cgroup: &Path) -> Option<PathBuf> {
     };
     let mut fields = mount.split(' ').skip(3);
     let (root, point) = (fields.next()?, fields.next()?);
-    let below = cgroup.strip_prefix(root).ok().filter(|_| has_controller)?;
-    Some(Path::new(point).join(below))
+    let relative = cgroup.strip_prefix(root).ok().filter(|_| has_controller)?;
+    Some(Path::new(point).join(relative))
 }
 
 /// The cgroups of one container.
@@ -92,7 +92,7 @@ pub(super) fn read(folders: &[PathBuf]) -> ResourceStatistics {
         let scaled = |key: &str, per_second: f64| Some(field(&cpu, key)? as f64 / per_second);
         scaled(v2, 1e6).or_else(|| scaled(v1, v1_per_second))
     };
-    let small =
+    let to_u32 =
         |number: Option<u64>| number.map(|number| u32::try_from(number).unwrap_or(u32::MAX));
     let memory = files.text("memory.stat");
     // In cgroup v1, read the `total_*` fields, because the other fields do not include child cgroups.
@@ -101,12 +101,12 @@ pub(super) fn read(folders: &[PathBuf]) -> ResourceStatistics {
     let limit = files.either("memory.max", "memory.limit_in_bytes");
     ResourceStatistics {
         processes: files.processes(),
-        threads: small(files.number("pids.current")),
+        threads: to_u32(files.number("pids.current")),
         cpus_user_time_secs: seconds("user_usec", "user", TICKS_PER_SECOND),
         cpus_system_time_secs: seconds("system_usec", "system", TICKS_PER_SECOND),
         cpus_limit: files.quota(),
-        cpus_nr_periods: small(field(&cpu, "nr_periods")),
-        cpus_nr_throttled: small(field(&cpu, "nr_throttled")),
+        cpus_nr_periods: to_u32(field(&cpu, "nr_periods")),
+        cpus_nr_throttled: to_u32(field(&cpu, "nr_throttled")),
         cpus_throttled_time_secs: seconds("throttled_usec", "throttled_time", 1e9),
         mem_total_bytes: files.either("memory.current", "memory.usage_in_bytes"),
         mem_limit_bytes: limit.filter(|limit| *limit < UNLIMITED),

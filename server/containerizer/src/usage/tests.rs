@@ -90,7 +90,7 @@ async fn known_containers_are_measured_while_the_engine_hangs() {
     meter.located.insert("mesos-7".to_owned(), known);
     let names = (0..500).map(|number| format!("mesos-{number}")).collect();
     let measuring = meter.measure(names, Timestamp::default);
-    let measured = tokio::time::timeout(PATIENCE * 10, measuring).await.unwrap();
+    let measured = tokio::time::timeout(LOCATE_TIMEOUT * 10, measuring).await.unwrap();
     assert_eq!(measured.len(), 1);
     assert!(measured["mesos-7"].statistics.mem_rss_bytes > Some(0));
 }

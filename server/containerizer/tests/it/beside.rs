@@ -9,7 +9,7 @@ use containerizer::{Containerizer, Error, Inside};
 use crate::commands::{NAME, World};
 
 /// Runs a shell script next to the task's command.
-async fn ask(world: &World, line: &str) -> Result<i64, Error> {
+async fn run_beside(world: &World, line: &str) -> Result<i64, Error> {
     let line = ["/bin/sh", "-c", line].map(str::to_owned);
     let environment = [("ASKED".to_owned(), "yes".to_owned())];
     world.process.run(NAME, &line, &environment).await
@@ -21,7 +21,7 @@ async fn running(change: impl FnOnce(&mut agent_core::container::ProcessSpec)) -
     change(&mut spec);
     world.process.create_process(&spec).await.expect("the command must be created");
     world.process.start(NAME).await.expect("the command must start");
-    world.prints("up").await;
+    world.wait_for_output("up").await;
     world
 }
 
@@ -45,7 +45,7 @@ fn is_alive(pid: &str) -> bool {
     status.is_some_and(|status| !status.has_ended())
 }
 
-async fn ends(pid: &str) {
+async fn wait_for_exit(pid: &str) {
     let waited = tokio::time::timeout(Duration::from_secs(30), async {
         while is_alive(pid) {
             tokio::time::sleep(Duration::from_millis(10)).await;
@@ -55,27 +55,27 @@ async fn ends(pid: &str) {
 }
 
 #[tokio::test]
-async fn a_command_beside_has_the_environment_the_sandbox_and_the_cgroups_of_the_task() {
+async fn an_extra_command_shares_the_tasks_environment_sandbox_and_cgroups() {
     let world = running(|_| {}).await;
-    assert_eq!(ask(&world, "exit 0").await.unwrap(), 0);
-    assert_eq!(ask(&world, "exit 7").await.unwrap(), 7);
-    assert_eq!(ask(&world, "kill -KILL $$").await.unwrap(), 137);
+    assert_eq!(run_beside(&world, "exit 0").await.unwrap(), 0);
+    assert_eq!(run_beside(&world, "exit 7").await.unwrap(), 7);
+    assert_eq!(run_beside(&world, "kill -KILL $$").await.unwrap(), 137);
     let line = "test \"$PWD\" = \"$MESOS_SANDBOX\" && test \"$ASKED\" = yes && cat /proc/self/cgroup > asked";
-    assert_eq!(ask(&world, line).await.unwrap(), 0);
+    assert_eq!(run_beside(&world, line).await.unwrap(), 0);
     let folder = world.folder.path().join("commands/tasks").join(NAME);
     let task = std::fs::read(folder.join("task")).unwrap();
     let task = executor::Identity::from_bytes(&task).unwrap();
-    let of_task = std::fs::read_to_string(format!("/proc/{}/cgroup", task.pid)).unwrap();
-    let asked = std::fs::read_to_string(world.sandbox().join("asked")).unwrap();
-    assert_eq!(asked, of_task);
-    assert!(asked.contains(NAME), "this test needs cgroups: {asked}");
+    let task_cgroups = std::fs::read_to_string(format!("/proc/{}/cgroup", task.pid)).unwrap();
+    let own_cgroups = std::fs::read_to_string(world.sandbox().join("asked")).unwrap();
+    assert_eq!(own_cgroups, task_cgroups);
+    assert!(own_cgroups.contains(NAME), "this test needs cgroups: {own_cgroups}");
     world.process.remove(NAME).await.unwrap();
-    let gone = ask(&world, "exit 0").await;
+    let gone = run_beside(&world, "exit 0").await;
     assert!(matches!(gone, Err(Error::UnknownContainer { .. })), "{gone:?}");
 }
 
 #[tokio::test]
-async fn a_command_beside_runs_as_the_tasks_user() {
+async fn an_extra_command_runs_as_the_tasks_user() {
     use std::os::unix::fs::PermissionsExt as _;
     let world = running(|_| {}).await;
     world.process.remove(NAME).await.unwrap();
@@ -86,13 +86,13 @@ async fn a_command_beside_runs_as_the_tasks_user() {
     spec.user = Some("nobody".to_owned());
     world.process.create_process(&spec).await.unwrap();
     world.process.start(NAME).await.unwrap();
-    world.prints("again").await;
-    assert_eq!(ask(&world, "test \"$(id -un)\" = nobody && touch made").await.unwrap(), 0);
+    world.wait_for_output("again").await;
+    assert_eq!(run_beside(&world, "test \"$(id -un)\" = nobody && touch made").await.unwrap(), 0);
     world.process.remove(NAME).await.unwrap();
 }
 
 #[tokio::test]
-async fn a_program_that_is_not_there_is_named() {
+async fn a_missing_program_is_named_in_the_error() {
     let world = running(|_| {}).await;
     let line = ["no-such-program".to_owned()];
     let error = world.process.run(NAME, &line, &[]).await.unwrap_err();
@@ -102,30 +102,34 @@ async fn a_program_that_is_not_there_is_named() {
 }
 
 #[tokio::test]
-async fn nobody_waits_any_more_so_all_of_it_ends() {
+async fn dropping_the_future_kills_the_extra_commands_process_tree() {
     let world = running(|_| {}).await;
     let script =
         "setsid sleep 1000 & echo $! > hidden; trap '' TERM; echo $$ > first; wait; sleep 1000";
-    let asked = tokio::time::timeout(Duration::from_secs(60), async {
-        let line_of_first = async {
+    let pids = tokio::time::timeout(Duration::from_secs(60), async {
+        let read_pids = async {
             let first = line(&world, "first").await;
             (first, line(&world, "hidden").await)
         };
-        // `select!` drops the unfinished `ask` future, as happens when a check times out.
+        // `select!` drops the unfinished `run_beside` future, as happens when a check times out.
         tokio::select! {
-            answer = ask(&world, script) => panic!("{answer:?}"),
-            lines = line_of_first => lines,
+            answer = run_beside(&world, script) => panic!("{answer:?}"),
+            lines = read_pids => lines,
         }
     });
-    let (first, hidden) = asked.await.unwrap();
-    ends(&first).await;
-    ends(&hidden).await;
-    assert_eq!(ask(&world, "exit 0").await.unwrap(), 0, "the task itself must still be running");
+    let (first, hidden) = pids.await.unwrap();
+    wait_for_exit(&first).await;
+    wait_for_exit(&hidden).await;
+    assert_eq!(
+        run_beside(&world, "exit 0").await.unwrap(),
+        0,
+        "the task itself must still be running"
+    );
     world.process.remove(NAME).await.unwrap();
 }
 
 #[tokio::test]
-async fn the_end_of_the_task_ends_what_runs_beside_it() {
+async fn stopping_the_task_kills_its_extra_commands() {
     let world = running(|_| {}).await;
     let stopped = async {
         let first = line(&world, "first").await;
@@ -133,7 +137,7 @@ async fn the_end_of_the_task_ends_what_runs_beside_it() {
         first
     };
     let script = "setsid sleep 1000 & echo $$ > first; sleep 1000";
-    let (answer, first) = tokio::join!(ask(&world, script), stopped);
+    let (answer, first) = tokio::join!(run_beside(&world, script), stopped);
     assert_eq!(answer.unwrap(), 137);
     assert!(!is_alive(&first));
     assert_eq!(world.process.wait(NAME).await, Exit::Process(ProcessExit::Signaled(9)));
@@ -141,15 +145,15 @@ async fn the_end_of_the_task_ends_what_runs_beside_it() {
 }
 
 #[tokio::test]
-async fn what_a_command_beside_leaves_behind_ends_with_it() {
+async fn processes_left_behind_by_an_extra_command_are_killed() {
     let world = running(|_| {}).await;
-    assert_eq!(ask(&world, "setsid sleep 1000 & echo $! > left; exit 3").await.unwrap(), 3);
+    assert_eq!(run_beside(&world, "setsid sleep 1000 & echo $! > left; exit 3").await.unwrap(), 3);
     assert!(!is_alive(&line(&world, "left").await));
     world.process.remove(NAME).await.unwrap();
 }
 
 #[tokio::test]
-async fn a_command_that_wants_too_many_processes_is_refused_them_and_says_so() {
+async fn hitting_the_process_limit_is_reported_in_the_exit() {
     let world = World::new();
     let script = "for i in 1 2 3 4 5 6 7 8 9; do sleep 1000 & done; exit 5";
     let mut spec = world.spec(script);

@@ -63,7 +63,7 @@ impl World {
         std::fs::read_to_string(self.sandbox().join("stdout")).unwrap_or_default()
     }
 
-    pub(crate) async fn prints(&self, text: &str) {
+    pub(crate) async fn wait_for_output(&self, text: &str) {
         let printed = tokio::time::timeout(Duration::from_secs(30), async {
             while !self.output().contains(text) {
                 tokio::time::sleep(Duration::from_millis(10)).await;
@@ -101,7 +101,7 @@ async fn a_command_that_is_started_many_times_at_once_runs_once() {
 }
 
 #[tokio::test]
-async fn a_command_that_was_given_up_is_not_started_any_more() {
+async fn a_command_stopped_before_its_start_can_no_longer_be_started() {
     let world = World::new();
     world.process.create_process(&world.spec("echo begun")).await.unwrap();
     world.process.stop(NAME, Duration::ZERO).await.unwrap();
@@ -118,29 +118,30 @@ async fn a_command_that_was_given_up_is_not_started_any_more() {
 }
 
 #[tokio::test]
-async fn a_later_order_shortens_the_grace_period() {
+async fn a_later_stop_request_shortens_the_grace_period() {
     let world = World::new();
     let script = "trap 'echo asked' TERM; echo up; while :; do sleep 0.05; done";
     world.process.create_process(&world.spec(script)).await.unwrap();
     world.process.start(NAME).await.unwrap();
-    world.prints("up").await;
-    let patient = world.process.clone();
-    let patient = tokio::spawn(async move { patient.stop(NAME, Duration::from_secs(1_000)).await });
-    world.prints("asked").await;
+    world.wait_for_output("up").await;
+    let slow_stop = world.process.clone();
+    let slow_stop =
+        tokio::spawn(async move { slow_stop.stop(NAME, Duration::from_secs(1_000)).await });
+    world.wait_for_output("asked").await;
     world.process.stop(NAME, Duration::from_millis(50)).await.unwrap();
-    patient.await.unwrap().unwrap();
+    slow_stop.await.unwrap().unwrap();
     assert_eq!(world.process.wait(NAME).await, Exit::Process(ProcessExit::Signaled(9)));
     world.process.remove(NAME).await.unwrap();
 }
 
 #[tokio::test]
-async fn a_command_that_forks_for_ever_ends_too() {
+async fn a_command_that_keeps_forking_can_be_stopped() {
     let world = World::new();
     let script =
         "f() { setsid sleep 1000 & sleep 0.01; f; }; for i in 1 2 3; do f & done; echo up; wait";
     world.process.create_process(&world.spec(script)).await.unwrap();
     world.process.start(NAME).await.unwrap();
-    world.prints("up").await;
+    world.wait_for_output("up").await;
     world.process.stop(NAME, Duration::ZERO).await.unwrap();
     assert!(matches!(world.process.wait(NAME).await, Exit::Process(_)));
     world.process.remove(NAME).await.unwrap();
@@ -162,19 +163,19 @@ async fn a_command_over_its_memory_ends_whole_and_says_so() {
 }
 
 #[tokio::test]
-async fn what_a_killed_executor_leaves_is_ended_by_whoever_looks_next() {
+async fn processes_left_by_a_killed_executor_are_killed_by_the_next_wait() {
     let world = World::new();
     let script = "setsid sleep 1000 & echo up; sleep 1000";
     world.process.create_process(&world.spec(script)).await.unwrap();
     world.process.start(NAME).await.unwrap();
-    world.prints("up").await;
+    world.wait_for_output("up").await;
     let folder = world.folder.path().join("commands/tasks").join(NAME);
     let identity = |file: &str| {
         executor::Identity::from_bytes(&std::fs::read(folder.join(file)).unwrap()).unwrap()
     };
     let (executor, task) = (identity("claim"), identity("task"));
-    let number = rustix::process::Pid::from_raw(executor.pid.try_into().unwrap()).unwrap();
-    rustix::process::kill_process(number, rustix::process::Signal::KILL).unwrap();
+    let pid = rustix::process::Pid::from_raw(executor.pid.try_into().unwrap()).unwrap();
+    rustix::process::kill_process(pid, rustix::process::Signal::KILL).unwrap();
     let next = World::open(world.folder.path());
     assert_eq!(next.wait(NAME).await, Exit::Process(ProcessExit::Unknown));
     assert!(!task.is_alive());
@@ -189,16 +190,16 @@ async fn a_command_leads_a_session_and_a_process_group_of_its_own() {
                   echo $$ $own $group $session end; sleep 1000";
     world.process.create_process(&world.spec(script)).await.unwrap();
     world.process.start(NAME).await.unwrap();
-    world.prints("end").await;
+    world.wait_for_output("end").await;
     let output = world.output();
     let numbers: Vec<&str> = output.split_whitespace().take(4).collect();
-    assert!(numbers.iter().all(|number| *number == numbers[0]), "{output}");
+    assert!(numbers.iter().all(|pid| *pid == numbers[0]), "{output}");
     world.process.remove(NAME).await.unwrap();
 }
 
 /// Does nothing on cgroups v2; the tests in `unified` cover that case.
 #[tokio::test]
-async fn processor_time_is_shared_and_bounded_in_cgroups_of_version_1() {
+async fn cpu_shares_and_quota_are_set_in_cgroup_v1() {
     let mounts = std::fs::read_to_string("/proc/self/mounts").unwrap();
     let mut lines = mounts.lines().map(|line| line.split(' ').collect::<Vec<_>>());
     let cpu =
@@ -207,20 +208,20 @@ async fn processor_time_is_shared_and_bounded_in_cgroups_of_version_1() {
     let world = World::new();
     world.process.create_process(&world.spec("echo up; sleep 1000")).await.unwrap();
     world.process.start(NAME).await.unwrap();
-    world.prints("up").await;
+    world.wait_for_output("up").await;
     let parent = world.folder.path().file_name().unwrap().to_string_lossy().into_owned();
     let folder = Path::new(cpu[1]).join("ekiden").join(format!("test-{parent}")).join(NAME);
     let read = |name: &str| std::fs::read_to_string(folder.join(name)).unwrap().trim().to_owned();
     let names = ["cpu.shares", "cpu.cfs_quota_us", "cpu.cfs_period_us"];
     assert_eq!(names.map(read), ["102", "50000", "100000"]);
     let count = || read("cgroup.procs").lines().count();
-    let are_both_there = tokio::time::timeout(Duration::from_secs(30), async {
+    let both_started = tokio::time::timeout(Duration::from_secs(30), async {
         while count() != 2 {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
     });
     assert!(
-        are_both_there.await.is_ok(),
+        both_started.await.is_ok(),
         "found {} processes instead of 2, the shell and its child",
         count()
     );
@@ -229,7 +230,7 @@ async fn processor_time_is_shared_and_bounded_in_cgroups_of_version_1() {
 }
 
 #[tokio::test]
-async fn files_without_their_content_cost_one_command_its_story_and_no_other() {
+async fn empty_state_files_lose_only_the_exit_status_of_their_own_command() {
     let world = World::new();
     world.process.create_process(&world.spec("sleep 1000")).await.unwrap();
     world.process.start(NAME).await.unwrap();

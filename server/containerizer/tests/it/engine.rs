@@ -14,14 +14,14 @@ use tempfile::TempDir;
 pub(crate) const LABEL: &str = "ekiden.agent-dir";
 
 /// The fixture of one test; dropping it removes the test's containers and image.
-pub(crate) struct Bench {
+pub(crate) struct Fixture {
     pub(crate) docker: Docker,
     pub(crate) id: String,
     pub(crate) image: String,
     pub(crate) sandbox: TempDir,
 }
 
-impl Bench {
+impl Fixture {
     pub(crate) fn new() -> Self {
         static COUNTER: AtomicU32 = AtomicU32::new(0);
         let id = format!("it-{}-{}", std::process::id(), COUNTER.fetch_add(1, Ordering::Relaxed));
@@ -67,7 +67,7 @@ impl Bench {
     }
 }
 
-impl Drop for Bench {
+impl Drop for Fixture {
     fn drop(&mut self) {
         let listed = docker(&["ps", "-aq", "--filter", &format!("label={LABEL}={}", self.id)]);
         for container in listed.split_whitespace() {

@@ -7,7 +7,7 @@ use std::time::Duration;
 use agent_core::container::{Exit, Network};
 use containerizer::{Containerizer, Error, Inside, Pull};
 
-use crate::played::{Answer, PATIENCE, Played, json};
+use crate::played::{Answer, MockEngine, TIMEOUT, json};
 
 fn spec() -> agent_core::container::ContainerSpec {
     agent_core::container::ContainerSpec {
@@ -35,10 +35,10 @@ fn spec() -> agent_core::container::ContainerSpec {
 }
 
 #[tokio::test]
-async fn every_call_gives_a_silent_engine_up_in_time_and_names_what_it_asked() {
-    let engine = Played::telling("", |_, _| Answer::Silence);
-    let soon = Duration::from_secs(1);
-    let docker = engine.docker_within(soon, soon);
+async fn every_call_to_a_silent_engine_times_out_and_names_the_operation() {
+    let engine = MockEngine::with_versions("", |_, _| Answer::Silence);
+    let short = Duration::from_secs(1);
+    let docker = engine.docker_with_timeouts(short, short);
     let spec = spec();
     let errors = [
         docker.probe().await.err(),
@@ -59,26 +59,26 @@ async fn every_call_gives_a_silent_engine_up_in_time_and_names_what_it_asked() {
 }
 
 #[tokio::test]
-async fn a_pull_without_progress_is_given_up_and_says_so() {
-    let engine = Played::start(|line, _| {
+async fn a_stalled_pull_times_out() {
+    let engine = MockEngine::start(|line, _| {
         if line.starts_with("GET") {
             return json("404 Not Found", r#"{"message":"No such image: busybox:latest"}"#);
         }
         let progress = "{\"status\":\"Pulling from library/busybox\"}\r\n";
-        Answer::Begin(format!(
+        Answer::KeepOpen(format!(
             "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nTransfer-Encoding: chunked\r\n\r\n{:x}\r\n{progress}\r\n",
             progress.len()
         ))
     });
     // The stall timeout also covers the wait for the pull's first response, so it must not be too short.
-    let docker = engine.docker_within(PATIENCE, Duration::from_secs(3));
+    let docker = engine.docker_with_timeouts(TIMEOUT, Duration::from_secs(3));
     let error = docker.pull(&Pull::quiet("busybox", false, Path::new("/none"))).await.unwrap_err();
     assert_eq!(error.to_string(), "failed to pull image `busybox`: no progress for 3 s");
 }
 
 #[tokio::test]
-async fn a_pull_tells_how_far_it_is_and_fails_in_the_registrys_words() {
-    let engine = Played::start(|line, _| {
+async fn a_pull_reports_progress_and_fails_with_the_registrys_message() {
+    let engine = MockEngine::start(|line, _| {
         if line.starts_with("GET") {
             return json("404 Not Found", r#"{"message":"No such image: busybox:latest"}"#);
         }
@@ -90,35 +90,35 @@ async fn a_pull_tells_how_far_it_is_and_fails_in_the_registrys_words() {
         ];
         json("200 OK", &lines.join("\r\n"))
     });
-    let told = std::sync::Mutex::new(Vec::new());
-    let progress = |text| told.lock().unwrap().push(text);
-    let order = Pull { progress: &progress, ..Pull::quiet("busybox", false, Path::new("/none")) };
-    let error = engine.docker().pull(&order).await.unwrap_err();
+    let reported = std::sync::Mutex::new(Vec::new());
+    let progress = |text| reported.lock().unwrap().push(text);
+    let request = Pull { progress: &progress, ..Pull::quiet("busybox", false, Path::new("/none")) };
+    let error = engine.docker().pull(&request).await.unwrap_err();
     assert_eq!(error.to_string(), "failed to pull image `busybox`: unauthorized: no access");
-    let last = told.lock().unwrap().last().cloned();
+    let last = reported.lock().unwrap().last().cloned();
     let expected = "Pulling image `busybox`: 0 of 1 layers, 1.0 MiB of 2.0 MiB downloaded";
     assert_eq!(last.as_deref(), Some(expected));
 }
 
 #[tokio::test]
-async fn waiting_outlives_an_engine_that_breaks_off_and_talks_nonsense() {
-    let engine = Played::start(|line, number| match number {
-        0..4 => Answer::BreakOff,
+async fn wait_survives_disconnects_and_malformed_responses() {
+    let engine = MockEngine::start(|line, number| match number {
+        0..4 => Answer::Disconnect,
         4 => json("500 Internal Server Error", r#"{"message":"the daemon is shutting down"}"#),
         5 => json("200 OK", "[1, 2"),
         6 if line.contains("/json") => json("200 OK", r#"{"State":{"Status":"running"}}"#),
         _ if line.contains("/json") => {
             json("200 OK", r#"{"State":{"Status":"exited","ExitCode":5}}"#)
         }
-        _ => Answer::BreakOff,
+        _ => Answer::Disconnect,
     });
-    let exit = tokio::time::timeout(PATIENCE, engine.docker().wait("mesos-S0.x")).await;
+    let exit = tokio::time::timeout(TIMEOUT, engine.docker().wait("mesos-S0.x")).await;
     assert_eq!(exit.unwrap(), Exit::Exited { status: 5, out_of_memory: false });
 }
 
 #[tokio::test]
-async fn a_refusal_is_told_in_the_engines_words() {
-    let engine = Played::start(|line, _| {
+async fn a_refusal_quotes_the_engines_message() {
+    let engine = MockEngine::start(|line, _| {
         if line.contains("/info") {
             return json("200 OK", "{}");
         }
@@ -132,25 +132,25 @@ async fn a_refusal_is_told_in_the_engines_words() {
 }
 
 #[tokio::test]
-async fn a_pull_that_fails_in_the_new_field_alone_has_failed() {
-    let engine = Played::start(|line, _| match line {
+async fn a_pull_fails_if_only_error_detail_is_set() {
+    let engine = MockEngine::start(|line, _| match line {
         _ if line.starts_with("GET") => json("404 Not Found", r#"{"message":"No such image"}"#),
         _ => json("200 OK", r#"{"errorDetail":{"message":"manifest unknown"}}"#),
     });
-    let order = Pull::quiet("busybox", false, Path::new("/none"));
-    let error = engine.docker().pull(&order).await.unwrap_err();
+    let request = Pull::quiet("busybox", false, Path::new("/none"));
+    let error = engine.docker().pull(&request).await.unwrap_err();
     assert_eq!(error.to_string(), "failed to pull image `busybox`: manifest unknown");
 }
 
 #[tokio::test]
-async fn every_request_carries_the_version_that_both_sides_know() {
+async fn every_request_carries_the_negotiated_version() {
     for (versions, expected) in [
         (r#"{"ApiVersion":"1.41","MinAPIVersion":"1.12"}"#, "/v1.41/"),
         (r#"{"ApiVersion":"1.99","MinAPIVersion":"1.44"}"#, "/v1.53/"),
     ] {
-        let (told, lines) = std::sync::mpsc::channel();
-        let engine = Played::telling(versions, move |line, _| {
-            told.send(line.to_owned()).unwrap();
+        let (sender, lines) = std::sync::mpsc::channel();
+        let engine = MockEngine::with_versions(versions, move |line, _| {
+            sender.send(line.to_owned()).unwrap();
             json("200 OK", "{}")
         });
         let docker = engine.docker();
@@ -171,8 +171,8 @@ async fn every_request_carries_the_version_that_both_sides_know() {
 }
 
 #[tokio::test]
-async fn an_engine_that_is_replaced_by_a_newer_one_is_asked_again() {
-    let engine = Played::telling("", |line, number| match number {
+async fn the_version_is_renegotiated_after_an_engine_upgrade() {
+    let engine = MockEngine::with_versions("", |line, number| match number {
         0 => json("200 OK", r#"{"ApiVersion":"1.41","MinAPIVersion":"1.24"}"#),
         1 => {
             let text = "client version 1.41 is too old. Minimum supported API version is 1.44";
@@ -194,19 +194,19 @@ async fn an_engine_that_is_replaced_by_a_newer_one_is_asked_again() {
 }
 
 #[tokio::test]
-async fn an_engine_that_is_too_new_or_too_old_is_told_from_one_that_is_silent() {
+async fn an_incompatible_engine_is_reported_with_both_version_ranges() {
     let versions = r#"{"ApiVersion":"2.4","MinAPIVersion":"2.0"}"#;
-    let engine = Played::telling(versions, |_, _| Answer::BreakOff);
+    let engine = MockEngine::with_versions(versions, |_, _| Answer::Disconnect);
     let error = engine.docker().inspect("x").await.unwrap_err().to_string();
-    let wanted = "it supports API versions 2.0 to 2.4, but this agent supports 1.30 to 1.53";
-    assert!(error.contains(wanted), "{error}");
+    let expected_text = "it supports API versions 2.0 to 2.4, but this agent supports 1.30 to 1.53";
+    assert!(error.contains(expected_text), "{error}");
 }
 
 #[tokio::test]
-async fn a_command_whose_exit_code_the_engine_has_not_recorded_yet_is_asked_for_again() {
-    let engine = Played::start(|line, number| match line {
+async fn an_exec_is_polled_until_the_engine_has_its_exit_code() {
+    let engine = MockEngine::start(|line, number| match line {
         _ if line.contains("/containers/x/exec") => json("201 Created", r#"{"Id":"e"}"#),
-        _ if line.contains("/exec/e/start") => Answer::Say(
+        _ if line.contains("/exec/e/start") => Answer::Respond(
             "HTTP/1.1 101 UPGRADED\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\n".to_owned(),
         ),
         _ if number < 5 => json("200 OK", r#"{"ID":"e","Running":true,"ExitCode":null}"#),
@@ -214,28 +214,28 @@ async fn a_command_whose_exit_code_the_engine_has_not_recorded_yet_is_asked_for_
     });
     let (docker, line) = (engine.docker(), ["true".to_owned()]);
     let answered = docker.run("x", &line, &[]);
-    assert_eq!(tokio::time::timeout(PATIENCE, answered).await.unwrap().unwrap(), 3);
+    assert_eq!(tokio::time::timeout(TIMEOUT, answered).await.unwrap().unwrap(), 3);
 }
 
 #[tokio::test]
-async fn a_start_may_take_longer_with_every_port_that_is_published() {
-    for (ports, is_awaited) in [(1, false), (40, true)] {
+async fn the_start_timeout_grows_with_the_number_of_published_ports() {
+    for (ports, should_succeed) in [(1, false), (40, true)] {
         let bindings: Vec<String> =
             (0..ports).map(|port| format!(r#""{port}/tcp":[{{"HostPort":"0"}}]"#)).collect();
-        let made = format!(
+        let description = format!(
             r#"{{"State":{{"Status":"created"}},"HostConfig":{{"PortBindings":{{{}}}}}}}"#,
             bindings.join(",")
         );
-        let engine = Played::start(move |line, _| match line {
+        let engine = MockEngine::start(move |line, _| match line {
             _ if line.contains("/start") => {
                 let done = "HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n";
-                Answer::Later(Duration::from_secs(5), done.to_owned())
+                Answer::Delayed(Duration::from_secs(5), done.to_owned())
             }
-            _ if line.contains("/json") => json("200 OK", &made),
+            _ if line.contains("/json") => json("200 OK", &description),
             _ => json("500 Internal Server Error", r#"{"message":"not now"}"#),
         });
-        let started = engine.docker_within(Duration::from_secs(1), PATIENCE).start("x").await;
-        assert_eq!(started.is_ok(), is_awaited, "{ports} ports: {started:?}");
+        let started = engine.docker_with_timeouts(Duration::from_secs(1), TIMEOUT).start("x").await;
+        assert_eq!(started.is_ok(), should_succeed, "{ports} ports: {started:?}");
     }
 }
 
@@ -248,21 +248,21 @@ fn frame(stream: char, text: &str) -> String {
 
 /// A full disk leaves an incomplete entry in the log, which the engine can never read past.
 #[tokio::test]
-async fn behind_a_tear_in_the_log_the_output_goes_on() {
-    let mut is_over = false;
-    let engine = Played::start(move |line, _| match line {
-        _ if line.contains("/logs") => Answer::Say(format!(
+async fn copying_continues_with_live_output_after_a_damaged_log_entry() {
+    let mut has_exited = false;
+    let engine = MockEngine::start(move |line, _| match line {
+        _ if line.contains("/logs") => Answer::Respond(format!(
             "HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n{}{}",
             frame('\x01', "first\n"),
             frame('\x03', "Error grabbing logs: unexpected EOF\n"),
         )),
         _ if line.contains("/attach") => {
-            is_over = true;
+            has_exited = true;
             let head = "HTTP/1.1 101 UPGRADED\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\n";
-            Answer::Say(format!("{head}{}{}", frame('\x01', "last\n"), frame('\x02', "no\n")))
+            Answer::Respond(format!("{head}{}{}", frame('\x01', "last\n"), frame('\x02', "no\n")))
         }
         _ => {
-            let status = if is_over { "exited" } else { "running" };
+            let status = if has_exited { "exited" } else { "running" };
             let log = r#"{"Type":"local","Config":{"max-size":"1000000t"}}"#;
             let host = format!(r#""HostConfig":{{"LogConfig":{log}}}"#);
             json("200 OK", &format!(r#"{{"State":{{"Status":"{status}"}},{host}}}"#))
@@ -271,7 +271,10 @@ async fn behind_a_tear_in_the_log_the_output_goes_on() {
     let sandbox = tempfile::TempDir::new().unwrap();
     let docker = engine.docker();
     let copied = docker.copy_output("x", sandbox.path());
-    tokio::time::timeout(PATIENCE, copied).await.unwrap().unwrap();
-    let said = |name: &str| std::fs::read_to_string(sandbox.path().join(name)).unwrap();
-    assert_eq!((said("stdout").as_str(), said("stderr").as_str()), ("first\nlast\n", "no\n"));
+    tokio::time::timeout(TIMEOUT, copied).await.unwrap().unwrap();
+    let contents = |name: &str| std::fs::read_to_string(sandbox.path().join(name)).unwrap();
+    assert_eq!(
+        (contents("stdout").as_str(), contents("stderr").as_str()),
+        ("first\nlast\n", "no\n")
+    );
 }

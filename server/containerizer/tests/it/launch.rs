@@ -8,12 +8,12 @@ use std::time::Duration;
 use agent_core::container::{Exit, Protocol, PublishedPort};
 use containerizer::{Containerizer, Docker, DockerConfig, Error, Pull};
 
-use crate::engine::{Bench, docker};
+use crate::engine::{Fixture, docker};
 
 #[tokio::test]
 async fn a_container_runs_to_its_end_and_stays_in_the_engine() {
-    let bench = Bench::new();
-    let spec = bench
+    let fixture = Fixture::new();
+    let spec = fixture
         .shell("ends", "echo \"$GREETING from $MESOS_SANDBOX\" > /mnt/mesos/sandbox/note; exit 3");
     let spec = agent_core::container::ContainerSpec {
         environment: vec![
@@ -22,15 +22,15 @@ async fn a_container_runs_to_its_end_and_stays_in_the_engine() {
         ],
         ..spec
     };
-    bench.docker.pull(&Pull::quiet(&bench.image, false, Path::new("/none"))).await.unwrap();
-    bench.docker.create(&spec).await.unwrap();
-    bench.docker.create(&spec).await.expect("creating a container twice must succeed");
-    bench.docker.start(&spec.name).await.unwrap();
+    fixture.docker.pull(&Pull::quiet(&fixture.image, false, Path::new("/none"))).await.unwrap();
+    fixture.docker.create(&spec).await.unwrap();
+    fixture.docker.create(&spec).await.expect("creating a container twice must succeed");
+    fixture.docker.start(&spec.name).await.unwrap();
     assert_eq!(
-        bench.docker.wait(&spec.name).await,
+        fixture.docker.wait(&spec.name).await,
         Exit::Exited { status: 3, out_of_memory: false }
     );
-    assert_eq!(bench.file("note"), "hello world from /mnt/mesos/sandbox\n");
+    assert_eq!(fixture.file("note"), "hello world from /mnt/mesos/sandbox\n");
     let status = docker(&[
         "ps",
         "-a",
@@ -44,9 +44,9 @@ async fn a_container_runs_to_its_end_and_stays_in_the_engine() {
 
 #[tokio::test]
 async fn a_port_is_published_on_the_agents_address_only() {
-    let bench = Bench::new();
-    std::fs::write(bench.sandbox.path().join("index.html"), "It works").unwrap();
-    let mut spec = bench.shell("serves", "httpd -f -p 80 -h /mnt/mesos/sandbox");
+    let fixture = Fixture::new();
+    std::fs::write(fixture.sandbox.path().join("index.html"), "It works").unwrap();
+    let mut spec = fixture.shell("serves", "httpd -f -p 80 -h /mnt/mesos/sandbox");
     let host_port = 31_500 + u16::try_from(std::process::id() % 400).unwrap();
     spec.ports = vec![PublishedPort {
         host_ip: "127.0.0.77".to_owned(),
@@ -54,10 +54,10 @@ async fn a_port_is_published_on_the_agents_address_only() {
         container_port: 80,
         protocol: Protocol::Tcp,
     }];
-    bench.docker.create(&spec).await.unwrap();
-    bench.docker.start(&spec.name).await.unwrap();
+    fixture.docker.create(&spec).await.unwrap();
+    fixture.docker.start(&spec.name).await.unwrap();
 
-    let inspection = bench.docker.inspect(&spec.name).await.unwrap();
+    let inspection = fixture.docker.inspect(&spec.name).await.unwrap();
     assert!(
         inspection.json.starts_with("[{") && inspection.json.contains("\"HostPort\""),
         "{}",
@@ -74,11 +74,11 @@ async fn a_port_is_published_on_the_agents_address_only() {
     assert!(TcpStream::connect(("127.0.0.78", host_port)).is_err(), "only on the given address");
 
     let ended = tokio::spawn({
-        let (docker, name) = (bench.docker.clone(), spec.name.clone());
+        let (docker, name) = (fixture.docker.clone(), spec.name.clone());
         async move { docker.wait(&name).await }
     });
-    bench.docker.stop(&spec.name, Duration::from_secs(1)).await.unwrap();
-    bench
+    fixture.docker.stop(&spec.name, Duration::from_secs(1)).await.unwrap();
+    fixture
         .docker
         .stop(&spec.name, Duration::from_secs(1))
         .await
@@ -95,35 +95,38 @@ fn fetch(address: &str, port: u16) -> Option<String> {
 }
 
 #[tokio::test]
-async fn a_port_already_taken_is_told_in_the_engines_words() {
-    let bench = Bench::new();
+async fn a_port_conflict_is_reported_with_the_engines_message() {
+    let fixture = Fixture::new();
     let held = std::net::TcpListener::bind("127.0.0.79:0").unwrap();
-    let mut spec = bench.shell("clashes", "sleep 60");
+    let mut spec = fixture.shell("clashes", "sleep 60");
     spec.ports = vec![PublishedPort {
         host_ip: "127.0.0.79".to_owned(),
         host_port: held.local_addr().unwrap().port(),
         container_port: 80,
         protocol: Protocol::Tcp,
     }];
-    bench.docker.create(&spec).await.unwrap();
-    let error = bench.docker.start(&spec.name).await.unwrap_err();
+    fixture.docker.create(&spec).await.unwrap();
+    let error = fixture.docker.start(&spec.name).await.unwrap_err();
     assert!(error.to_string().contains("address already in use"), "{error}");
 }
 
 #[tokio::test]
-async fn an_image_that_cannot_be_pulled_fails_in_the_engines_words() {
-    let bench = Bench::new();
+async fn a_failed_pull_is_reported_with_the_engines_message() {
+    let fixture = Fixture::new();
     // Bind the port so that no other program takes it, but do not listen, so that connections are refused.
     let registry = tokio::net::TcpSocket::new_v4().unwrap();
     registry.bind("127.0.0.1:0".parse().unwrap()).unwrap();
     let name = format!("{}/no-such/image", registry.local_addr().unwrap());
     let error =
-        bench.docker.pull(&Pull::quiet(&name, false, Path::new("/none"))).await.unwrap_err();
+        fixture.docker.pull(&Pull::quiet(&name, false, Path::new("/none"))).await.unwrap_err();
     assert!(matches!(&error, Error::Pull { image, .. } if *image == name), "{error:?}");
     assert!(error.to_string().contains("connection refused"), "{error}");
 
-    let error =
-        bench.docker.pull(&Pull::quiet("Not A Name", false, Path::new("/none"))).await.unwrap_err();
+    let error = fixture
+        .docker
+        .pull(&Pull::quiet("Not A Name", false, Path::new("/none")))
+        .await
+        .unwrap_err();
     assert!(matches!(error, Error::Pull { .. } | Error::Unreachable { .. }), "{error:?}");
 }
 
@@ -138,7 +141,7 @@ async fn without_an_engine_the_error_names_the_socket() {
 }
 
 #[tokio::test]
-async fn an_engine_that_never_answers_is_given_up() {
+async fn calls_to_an_engine_that_never_answers_time_out() {
     let folder = tempfile::TempDir::new().unwrap();
     let socket = folder.path().join("docker.sock");
     let _silent = std::os::unix::net::UnixListener::bind(&socket).unwrap();
@@ -150,7 +153,7 @@ async fn an_engine_that_never_answers_is_given_up() {
 }
 
 #[tokio::test]
-async fn the_engine_tells_its_version() {
-    let info = Bench::new().docker.probe().await.unwrap();
+async fn the_engine_reports_its_version() {
+    let info = Fixture::new().docker.probe().await.unwrap();
     assert!(!info.version.is_empty() && info.api_version.starts_with('1'), "{info:?}");
 }

@@ -9,13 +9,13 @@ use containerizer::Containerizer;
 use serde_json::{Value, json};
 use wire::mesos::v1::TaskInfo;
 
-use crate::engine::{Bench, LABEL, docker};
-use crate::played::{Played, json as json_answer};
+use crate::engine::{Fixture, LABEL, docker};
+use crate::played::{MockEngine, json as json_answer};
 
 /// Translates a task with this `container` and `command` into a container.
-fn spec(bench: &Bench, name: &str, container: Value, command: &Value) -> ContainerSpec {
+fn spec(fixture: &Fixture, name: &str, container: Value, command: &Value) -> ContainerSpec {
     let mut container = container;
-    container["docker"]["image"] = json!(bench.image);
+    container["docker"]["image"] = json!(fixture.image);
     container["type"] = json!("DOCKER");
     let task: TaskInfo = serde_json::from_value(json!({
         "name": name, "task_id": {"value": name}, "agent_id": {"value": "S0"},
@@ -27,9 +27,9 @@ fn spec(bench: &Bench, name: &str, container: Value, command: &Value) -> Contain
         ],
     }))
     .unwrap();
-    let labels = [(LABEL, bench.id.as_str())];
-    let name = format!("mesos-{}.{name}", bench.id);
-    let sandbox = bench.sandbox.path().display().to_string();
+    let labels = [(LABEL, fixture.id.as_str())];
+    let name = format!("mesos-{}.{name}", fixture.id);
+    let sandbox = fixture.sandbox.path().display().to_string();
     let context = LaunchContext {
         container_name: &name,
         address: "127.0.0.77",
@@ -43,8 +43,8 @@ fn spec(bench: &Bench, name: &str, container: Value, command: &Value) -> Contain
 }
 
 /// Creates the container and returns the engine's description of it.
-async fn made(bench: &Bench, spec: &ContainerSpec) -> Value {
-    bench.docker.create(spec).await.unwrap();
+async fn create_and_inspect(fixture: &Fixture, spec: &ContainerSpec) -> Value {
+    fixture.docker.create(spec).await.unwrap();
     inspected(spec)
 }
 
@@ -162,7 +162,7 @@ fn options() -> Vec<(&'static str, &'static str, &'static str, Value)> {
 }
 
 /// Options for joining a named network.
-const OF_NETWORK: [(&str, &str); 6] = [
+const NETWORK_OPTIONS: [(&str, &str); 6] = [
     ("mac-address", "02:42:0a:d5:4d:07"),
     ("link-local-ip", "169.254.77.7"),
     ("net-alias", "shop"),
@@ -172,11 +172,11 @@ const OF_NETWORK: [(&str, &str); 6] = [
 ];
 
 /// Options that refer to another container.
-const OF_OTHERS: [&str; 2] = ["link", "volumes-from"];
+const CONTAINER_REF_OPTIONS: [&str; 2] = ["link", "volumes-from"];
 
 /// Options that some kernels and storage drivers do not support, each with a word expected in the error message if it
 /// is unsupported.
-const OF_MACHINE: [(&str, &str, &str, &str); 9] = [
+const HOST_DEPENDENT_OPTIONS: [(&str, &str, &str, &str); 9] = [
     ("blkio-weight", "300", "/HostConfig/BlkioWeight", "blkio"),
     ("blkio-weight-device", "/dev/null:300", "/HostConfig/BlkioWeightDevice", "weight"),
     ("cpu-rt-period", "900000", "/HostConfig/CpuRealtimePeriod", "real-time"),
@@ -189,58 +189,58 @@ const OF_MACHINE: [(&str, &str, &str, &str); 9] = [
 ];
 
 /// Options that were introduced in engine versions 23.0 and 25.0.
-const OF_NEWER_ENGINES: [(&str, &str); 2] =
+const NEWER_ENGINE_OPTIONS: [(&str, &str); 2] =
     [("annotation", "team=blue"), ("health-start-interval", "1s")];
 
 /// Options that the agent implements instead of Docker. They are covered by the agent's tests and by the tests below.
-const OF_AGENT: [&str; 4] = ["platform", "pull", "restart", "rm"];
+const AGENT_OPTIONS: [&str; 4] = ["platform", "pull", "restart", "rm"];
 
 #[test]
-fn no_option_that_is_carried_out_is_missing_here() {
-    let mut shown: BTreeSet<&str> = options().into_iter().map(|(key, ..)| key).collect();
-    shown.extend(OF_NETWORK.map(|(key, _)| key));
-    shown.extend(OF_OTHERS);
-    shown.extend(OF_MACHINE.map(|(key, ..)| key));
-    shown.extend(OF_NEWER_ENGINES.map(|(key, _)| key));
-    shown.extend(OF_AGENT);
-    let carried_out: BTreeSet<&str> = docker_task::PARAMETERS.iter().copied().collect();
-    assert_eq!(shown, carried_out);
+fn every_supported_option_is_covered_by_these_tests() {
+    let mut covered: BTreeSet<&str> = options().into_iter().map(|(key, ..)| key).collect();
+    covered.extend(NETWORK_OPTIONS.map(|(key, _)| key));
+    covered.extend(CONTAINER_REF_OPTIONS);
+    covered.extend(HOST_DEPENDENT_OPTIONS.map(|(key, ..)| key));
+    covered.extend(NEWER_ENGINE_OPTIONS.map(|(key, _)| key));
+    covered.extend(AGENT_OPTIONS);
+    let supported: BTreeSet<&str> = docker_task::PARAMETERS.iter().copied().collect();
+    assert_eq!(covered, supported);
 }
 
 #[tokio::test]
 async fn options_that_name_another_container_reach_the_engine() {
-    let bench = Bench::new();
-    let other = bench.shell("other", "sleep 1");
-    bench.docker.create(&other).await.unwrap();
+    let fixture = Fixture::new();
+    let other = fixture.shell("other", "sleep 1");
+    fixture.docker.create(&other).await.unwrap();
     let link = format!("{}:db", other.name);
-    let values =
-        OF_OTHERS.map(|key| if key == "link" { link.as_str() } else { other.name.as_str() });
-    let parameters: Vec<Value> = OF_OTHERS
+    let values = CONTAINER_REF_OPTIONS
+        .map(|key| if key == "link" { link.as_str() } else { other.name.as_str() });
+    let parameters: Vec<Value> = CONTAINER_REF_OPTIONS
         .iter()
         .zip(values)
         .map(|(key, value)| json!({"key": key, "value": value}))
         .collect();
     let container = json!({"docker": {"network": "BRIDGE", "parameters": parameters}});
-    let spec = spec(&bench, "linked", container, &json!({"value": "true"}));
-    let shown = made(&bench, &spec).await;
+    let spec = spec(&fixture, "linked", container, &json!({"value": "true"}));
+    let description = create_and_inspect(&fixture, &spec).await;
     let linked = format!("/{}:/{}/db", other.name, spec.name);
-    assert_eq!(shown["HostConfig"]["Links"], json!([linked]));
-    assert_eq!(shown["HostConfig"]["VolumesFrom"], json!([other.name]));
+    assert_eq!(description["HostConfig"]["Links"], json!([linked]));
+    assert_eq!(description["HostConfig"]["VolumesFrom"], json!([other.name]));
 }
 
 #[tokio::test]
-async fn options_that_the_machine_may_lack_do_what_they_do_for_the_engines_own_client() {
-    let bench = Bench::new();
-    for (key, value, pointer, word) in OF_MACHINE {
+async fn host_dependent_options_behave_as_with_the_docker_cli() {
+    let fixture = Fixture::new();
+    for (key, value, pointer, word) in HOST_DEPENDENT_OPTIONS {
         let option = format!("--{key}={value}");
-        let label = format!("{LABEL}={}", bench.id);
-        let name = format!("mesos-{}.client-{key}", bench.id);
-        docker(&["create", "--name", &name, "--label", &label, &option, &bench.image, "/bin/sh"]);
+        let label = format!("{LABEL}={}", fixture.id);
+        let name = format!("mesos-{}.client-{key}", fixture.id);
+        docker(&["create", "--name", &name, "--label", &label, &option, &fixture.image, "/bin/sh"]);
         let by_client: Value = serde_json::from_str(&docker(&["inspect", &name])).unwrap();
         let parameters = json!([{"key": key, "value": value}]);
         let container = json!({"docker": {"network": "HOST", "parameters": parameters}});
-        let spec = spec(&bench, key, container, &json!({"value": "true"}));
-        match (by_client.pointer(&format!("/0{pointer}")), bench.docker.create(&spec).await) {
+        let spec = spec(&fixture, key, container, &json!({"value": "true"}));
+        match (by_client.pointer(&format!("/0{pointer}")), fixture.docker.create(&spec).await) {
             (Some(by_client), Ok(_)) => {
                 assert_eq!(inspected(&spec).pointer(pointer), Some(by_client), "{option}");
             }
@@ -251,67 +251,67 @@ async fn options_that_the_machine_may_lack_do_what_they_do_for_the_engines_own_c
 }
 
 #[tokio::test]
-async fn an_option_that_the_engine_does_not_know_yet_is_refused_and_not_passed_over() {
+async fn an_option_too_new_for_the_engine_is_refused_rather_than_ignored() {
     let versions = r#"{"ApiVersion":"1.41","MinAPIVersion":"1.12"}"#;
-    let engine = Played::telling(versions, |_, _| json_answer("200 OK", "{}"));
-    let bench = Bench::new();
-    for (key, value) in OF_NEWER_ENGINES {
+    let engine = MockEngine::with_versions(versions, |_, _| json_answer("200 OK", "{}"));
+    let fixture = Fixture::new();
+    for (key, value) in NEWER_ENGINE_OPTIONS {
         let parameters = json!([{"key": key, "value": value}]);
         let container = json!({"docker": {"network": "HOST", "parameters": parameters}});
-        let spec = spec(&bench, key, container, &json!({"value": "true"}));
-        let told = engine.docker().create(&spec).await.unwrap_err().to_string();
-        assert!(told.starts_with(&format!("--{key} needs version 1.4")), "{told}");
+        let spec = spec(&fixture, key, container, &json!({"value": "true"}));
+        let message = engine.docker().create(&spec).await.unwrap_err().to_string();
+        assert!(message.starts_with(&format!("--{key} needs version 1.4")), "{message}");
     }
 }
 
 #[tokio::test]
 async fn an_image_of_another_platform_is_refused() {
-    let bench = Bench::new();
+    let fixture = Fixture::new();
     let parameters = json!([{"key": "platform", "value": "linux/s390x"}]);
     let container = json!({"docker": {"network": "HOST", "parameters": parameters}});
-    let spec = spec(&bench, "platform", container, &json!({"value": "true"}));
-    let told = bench.docker.create(&spec).await.unwrap_err().to_string();
-    assert!(told.contains("platform"), "{told}");
+    let spec = spec(&fixture, "platform", container, &json!({"value": "true"}));
+    let message = fixture.docker.create(&spec).await.unwrap_err().to_string();
+    assert!(message.contains("platform"), "{message}");
 }
 
 #[tokio::test]
-async fn a_variable_that_is_too_long_is_told_before_the_container_fails() {
-    let bench = Bench::new();
-    let mut spec = bench.shell("long", "true");
+async fn an_overlong_variable_is_rejected_before_the_container_is_created() {
+    let fixture = Fixture::new();
+    let mut spec = fixture.shell("long", "true");
     spec.environment.push(("LONG".to_owned(), "x".repeat(200_000)));
-    let told = bench.docker.create(&spec).await.unwrap_err().to_string();
-    assert!(told.starts_with("the environment variable `LONG` is too long"), "{told}");
+    let message = fixture.docker.create(&spec).await.unwrap_err().to_string();
+    assert!(message.starts_with("the environment variable `LONG` is too long"), "{message}");
     // The longest allowed variable works.
     spec.environment = vec![("LONG".to_owned(), "x".repeat(32 * 4_096 - "LONG=".len() - 1))];
-    bench.docker.create(&spec).await.unwrap();
-    bench.docker.start(&spec.name).await.unwrap();
-    let exit = bench.docker.wait(&spec.name).await;
+    fixture.docker.create(&spec).await.unwrap();
+    fixture.docker.start(&spec.name).await.unwrap();
+    let exit = fixture.docker.wait(&spec.name).await;
     assert_eq!(exit, agent_core::container::Exit::Exited { status: 0, out_of_memory: false });
 }
 
 #[tokio::test]
 async fn every_option_reaches_the_engine() {
-    let bench = Bench::new();
-    std::fs::write(bench.sandbox.path().join("variables"), "B=by file\n").unwrap();
-    std::fs::write(bench.sandbox.path().join("labels"), "by=file\n").unwrap();
-    let mut wrong = Vec::new();
+    let fixture = Fixture::new();
+    std::fs::write(fixture.sandbox.path().join("variables"), "B=by file\n").unwrap();
+    std::fs::write(fixture.sandbox.path().join("labels"), "by=file\n").unwrap();
+    let mut mismatches = Vec::new();
     for (index, (key, value, pointer, expected)) in options().into_iter().enumerate() {
         let docker = json!({"network": "HOST", "parameters": [{"key": key, "value": value}]});
         let command = json!({"shell": false, "arguments": ["sleep", "1"]});
-        let spec = spec(&bench, &format!("option-{index}"), json!({"docker": docker}), &command);
-        let shown = made(&bench, &spec).await;
-        let found = shown.pointer(pointer).cloned().unwrap_or_default();
+        let spec = spec(&fixture, &format!("option-{index}"), json!({"docker": docker}), &command);
+        let description = create_and_inspect(&fixture, &spec).await;
+        let found = description.pointer(pointer).cloned().unwrap_or_default();
         let is_listed = found.as_array().is_some_and(|list| list.contains(&expected));
         if found != expected && !is_listed {
-            wrong.push(format!("--{key}={value}: {pointer} is {found}, not {expected}"));
+            mismatches.push(format!("--{key}={value}: {pointer} is {found}, not {expected}"));
         }
     }
-    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    assert!(mismatches.is_empty(), "{}", mismatches.join("\n"));
 }
 
 #[tokio::test]
-async fn what_a_task_says_without_parameters_reaches_the_engine() {
-    let bench = Bench::new();
+async fn task_fields_other_than_parameters_reach_the_engine() {
+    let fixture = Fixture::new();
     let container = json!({
         "hostname": "web",
         "docker": {
@@ -330,9 +330,9 @@ async fn what_a_task_says_without_parameters_reaches_the_engine() {
     });
     let command =
         json!({"value": "true", "environment": {"variables": [{"name": "A", "value": "1"}]}});
-    let spec = spec(&bench, "plain", container, &command);
-    let shown = made(&bench, &spec).await;
-    let sandbox = bench.sandbox.path().display().to_string();
+    let spec = spec(&fixture, "plain", container, &command);
+    let description = create_and_inspect(&fixture, &spec).await;
+    let sandbox = fixture.sandbox.path().display().to_string();
     let bound = |port: &str| json!([{"HostIp": "127.0.0.77", "HostPort": port}]);
     for (pointer, expected) in [
         ("/Config/Hostname", json!("web")),
@@ -358,9 +358,9 @@ async fn what_a_task_says_without_parameters_reaches_the_engine() {
         ("/HostConfig/Mounts/0/Source", json!(sandbox)),
         ("/HostConfig/Mounts/0/Target", json!("/mnt/mesos/sandbox")),
     ] {
-        assert_eq!(shown.pointer(pointer), Some(&expected), "{pointer}");
+        assert_eq!(description.pointer(pointer), Some(&expected), "{pointer}");
     }
-    let environment = shown["Config"]["Env"].as_array().unwrap();
+    let environment = description["Config"]["Env"].as_array().unwrap();
     let name = format!("MESOS_CONTAINER_NAME={}", spec.name);
     for variable in ["A=1", "MESOS_SANDBOX=/mnt/mesos/sandbox", "MESOS_ALLOCATION_ROLE=*", &name] {
         assert!(environment.contains(&json!(variable)), "{variable}: {environment:?}");
@@ -369,11 +369,11 @@ async fn what_a_task_says_without_parameters_reaches_the_engine() {
 
 #[tokio::test]
 async fn a_container_joins_a_network_by_its_name() {
-    let bench = Bench::new();
-    let network = format!("net-{}", bench.id);
+    let fixture = Fixture::new();
+    let network = format!("net-{}", fixture.id);
     let subnets = ["--ipv6", "--subnet", "10.213.77.0/24", "--subnet", "fd00:e:77::/64"];
     docker(&[&["network", "create"][..], &subnets, &[network.as_str()]].concat());
-    let parameters = OF_NETWORK.map(|(key, value)| json!({"key": key, "value": value}));
+    let parameters = NETWORK_OPTIONS.map(|(key, value)| json!({"key": key, "value": value}));
     let container = json!({
         "network_infos": [{"name": network}],
         "docker": {
@@ -382,14 +382,14 @@ async fn a_container_joins_a_network_by_its_name() {
             "parameters": parameters,
         },
     });
-    let spec = spec(&bench, "named", container, &json!({"value": "sleep 60"}));
-    let shown = made(&bench, &spec).await;
-    bench.docker.start(&spec.name).await.unwrap();
-    let inspection = bench.docker.inspect(&spec.name).await.unwrap();
+    let spec = spec(&fixture, "named", container, &json!({"value": "sleep 60"}));
+    let description = create_and_inspect(&fixture, &spec).await;
+    fixture.docker.start(&spec.name).await.unwrap();
+    let inspection = fixture.docker.inspect(&spec.name).await.unwrap();
     let running = inspected(&spec);
     docker(&["rm", "-f", &spec.name]);
     docker(&["network", "rm", &network]);
-    assert_eq!(shown["HostConfig"]["NetworkMode"], json!(network));
+    assert_eq!(description["HostConfig"]["NetworkMode"], json!(network));
     assert_eq!(inspection.addresses, ["10.213.77.7", "fd00:e:77::7"]);
     let endpoint = &running["NetworkSettings"]["Networks"][&network];
     assert_eq!(endpoint["MacAddress"], "02:42:0a:d5:4d:07");
@@ -402,9 +402,9 @@ async fn a_container_joins_a_network_by_its_name() {
 }
 
 #[tokio::test]
-async fn a_folder_of_the_host_that_is_missing_is_made() {
-    let bench = Bench::new();
-    let folder = bench.sandbox.path().join("elsewhere/www");
+async fn a_missing_host_folder_is_created() {
+    let fixture = Fixture::new();
+    let folder = fixture.sandbox.path().join("elsewhere/www");
     let container = json!({
         "docker": {"network": "NONE"},
         "volumes": [
@@ -414,26 +414,26 @@ async fn a_folder_of_the_host_that_is_missing_is_made() {
     });
     let script =
         "echo written > /www/page; echo x > /conf/page && exit 1; test -d /mnt/mesos/sandbox/conf";
-    let spec = spec(&bench, "folders", container, &json!({"value": script}));
-    bench.docker.create(&spec).await.unwrap();
-    bench.docker.start(&spec.name).await.unwrap();
-    let exit = bench.docker.wait(&spec.name).await;
+    let spec = spec(&fixture, "folders", container, &json!({"value": script}));
+    fixture.docker.create(&spec).await.unwrap();
+    fixture.docker.start(&spec.name).await.unwrap();
+    let exit = fixture.docker.wait(&spec.name).await;
     assert_eq!(exit, agent_core::container::Exit::Exited { status: 0, out_of_memory: false });
     assert_eq!(std::fs::read_to_string(folder.join("page")).unwrap(), "written\n");
 }
 
 #[tokio::test]
-async fn a_container_that_needs_too_much_memory_says_so() {
-    let bench = Bench::new();
+async fn an_oom_kill_is_reported_in_the_exit() {
+    let fixture = Fixture::new();
     // The engine watches for OOM kills only once the start has finished, so the script waits for the file `go` before
     // it uses up its memory.
     let script =
         "until [ -e /mnt/mesos/sandbox/go ]; do :; done; x=0123456789; while true; do x=$x$x; done";
-    let mut spec = bench.shell("greedy", script);
+    let mut spec = fixture.shell("greedy", script);
     spec.options.memory_swap_bytes = Some(spec.memory_bytes);
-    bench.docker.create(&spec).await.unwrap();
-    bench.docker.start(&spec.name).await.unwrap();
-    std::fs::write(bench.sandbox.path().join("go"), "").unwrap();
-    let exit = bench.docker.wait(&spec.name).await;
+    fixture.docker.create(&spec).await.unwrap();
+    fixture.docker.start(&spec.name).await.unwrap();
+    std::fs::write(fixture.sandbox.path().join("go"), "").unwrap();
+    let exit = fixture.docker.wait(&spec.name).await;
     assert_eq!(exit, agent_core::container::Exit::Exited { status: 137, out_of_memory: true });
 }

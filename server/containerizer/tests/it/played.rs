@@ -10,7 +10,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{UnixListener, UnixStream};
 
 /// How long a test waits for something that must happen.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(30);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The response of an engine of version 20.10 to `GET /version`.
 pub(crate) const VERSIONS: &str =
@@ -19,33 +19,33 @@ pub(crate) const VERSIONS: &str =
 /// How a simulated engine reacts to a request.
 pub(crate) enum Answer {
     /// Sends this response and disconnects.
-    Say(String),
+    Respond(String),
     /// Sends this response after the delay, and disconnects.
-    Later(Duration, String),
+    Delayed(Duration, String),
     /// Sends this text and keeps the connection open.
-    Begin(String),
+    KeepOpen(String),
     /// Disconnects without a response.
-    BreakOff,
+    Disconnect,
     /// Sends nothing and keeps the connection open.
     Silence,
 }
 
 /// An engine whose responses depend on the first line of the request and on the number of earlier requests.
-pub(crate) struct Played {
+pub(crate) struct MockEngine {
     socket: PathBuf,
     _folder: TempDir,
     serving: tokio::task::JoinHandle<()>,
 }
 
-impl Played {
+impl MockEngine {
     /// Starts an engine that reports its version; `answer` handles all other requests.
     pub(crate) fn start(answer: impl FnMut(&str, usize) -> Answer + Send + 'static) -> Self {
-        Self::telling(VERSIONS, answer)
+        Self::with_versions(VERSIONS, answer)
     }
 
     /// Starts a mock engine that answers `GET /version` with `versions`. If `versions` is empty, `answer` handles that
     /// request too.
-    pub(crate) fn telling(
+    pub(crate) fn with_versions(
         versions: &'static str,
         mut answer: impl FnMut(&str, usize) -> Answer + Send + 'static,
     ) -> Self {
@@ -53,7 +53,7 @@ impl Played {
         let socket = folder.path().join("docker.sock");
         let listener = UnixListener::bind(&socket).unwrap();
         let serving = tokio::spawn(async move {
-            let mut kept = Vec::new();
+            let mut open_streams = Vec::new();
             let mut number = 0;
             loop {
                 let (mut stream, _) = listener.accept().await.unwrap();
@@ -65,18 +65,18 @@ impl Played {
                     answer(&line, number - 1)
                 };
                 match answer {
-                    Answer::Say(text) => stream.write_all(text.as_bytes()).await.unwrap(),
-                    Answer::Later(time, text) => {
+                    Answer::Respond(text) => stream.write_all(text.as_bytes()).await.unwrap(),
+                    Answer::Delayed(time, text) => {
                         tokio::time::sleep(time).await;
                         // The client may have given up by now.
                         let _ = stream.write_all(text.as_bytes()).await;
                     }
-                    Answer::Begin(text) => {
+                    Answer::KeepOpen(text) => {
                         stream.write_all(text.as_bytes()).await.unwrap();
-                        kept.push(stream);
+                        open_streams.push(stream);
                     }
-                    Answer::BreakOff => {}
-                    Answer::Silence => kept.push(stream),
+                    Answer::Disconnect => {}
+                    Answer::Silence => open_streams.push(stream),
                 }
             }
         });
@@ -84,10 +84,10 @@ impl Played {
     }
 
     pub(crate) fn docker(&self) -> Docker {
-        self.docker_within(PATIENCE, PATIENCE)
+        self.docker_with_timeouts(TIMEOUT, TIMEOUT)
     }
 
-    pub(crate) fn docker_within(
+    pub(crate) fn docker_with_timeouts(
         &self,
         call_timeout: Duration,
         pull_stall_timeout: Duration,
@@ -102,7 +102,7 @@ impl Played {
     }
 }
 
-impl Drop for Played {
+impl Drop for MockEngine {
     fn drop(&mut self) {
         self.serving.abort();
     }
@@ -120,7 +120,7 @@ async fn first_line(stream: &mut UnixStream) -> String {
 }
 
 pub(crate) fn json(status: &str, body: &str) -> Answer {
-    Answer::Say(format!(
+    Answer::Respond(format!(
         "HTTP/1.1 {status}\r\nContent-Type: application/json\r\nContent-Length: {}\r\nConnection: close\r\n\r\n{body}",
         body.len()
     ))

@@ -5,24 +5,24 @@ use std::time::Duration;
 use agent_core::container::{Exit, FoundState};
 use containerizer::{Containerizer, Docker, DockerConfig};
 
-use crate::engine::{Bench, LABEL};
+use crate::engine::{Fixture, LABEL};
 
 #[tokio::test]
 async fn an_agent_finds_its_own_containers_again_and_no_others() {
-    let (bench, other) = (Bench::new(), Bench::new());
-    let runs = bench.shell("runs", "sleep 60");
-    let ended = bench.shell("ended", "exit 7");
-    let made = bench.shell("made", "sleep 60");
+    let (fixture, other) = (Fixture::new(), Fixture::new());
+    let running = fixture.shell("runs", "sleep 60");
+    let ended = fixture.shell("ended", "exit 7");
+    let created = fixture.shell("made", "sleep 60");
     let foreign = other.shell("foreign", "sleep 60");
-    for spec in [&runs, &ended, &made, &foreign] {
-        bench.docker.create(spec).await.unwrap();
+    for spec in [&running, &ended, &created, &foreign] {
+        fixture.docker.create(spec).await.unwrap();
     }
-    bench.docker.start(&runs.name).await.unwrap();
-    bench.docker.start(&ended.name).await.unwrap();
-    bench.docker.wait(&ended.name).await;
+    fixture.docker.start(&running.name).await.unwrap();
+    fixture.docker.start(&ended.name).await.unwrap();
+    fixture.docker.wait(&ended.name).await;
 
     let restarted = Docker::new(DockerConfig::default());
-    let mut found = restarted.containers(LABEL, &bench.id).await.unwrap();
+    let mut found = restarted.containers(LABEL, &fixture.id).await.unwrap();
     found.sort_by(|a, b| a.name.cmp(&b.name));
     let states: Vec<_> =
         found.iter().map(|container| (container.name.as_str(), container.state)).collect();
@@ -30,8 +30,8 @@ async fn an_agent_finds_its_own_containers_again_and_no_others() {
         states,
         [
             (ended.name.as_str(), FoundState::Exited),
-            (made.name.as_str(), FoundState::Created),
-            (runs.name.as_str(), FoundState::Running),
+            (created.name.as_str(), FoundState::Created),
+            (running.name.as_str(), FoundState::Running),
         ]
     );
     assert_eq!(found[0].labels["ekiden.task"], "ended");
@@ -40,28 +40,29 @@ async fn an_agent_finds_its_own_containers_again_and_no_others() {
 
 #[tokio::test]
 async fn a_container_that_has_run_is_not_started_again() {
-    let bench = Bench::new();
-    let spec = bench.shell("once", "echo run >> /mnt/mesos/sandbox/runs");
-    bench.docker.create(&spec).await.unwrap();
+    let fixture = Fixture::new();
+    let spec = fixture.shell("once", "echo run >> /mnt/mesos/sandbox/runs");
+    fixture.docker.create(&spec).await.unwrap();
     for _ in 0..3 {
-        bench.docker.start(&spec.name).await.unwrap();
-        bench.docker.wait(&spec.name).await;
+        fixture.docker.start(&spec.name).await.unwrap();
+        fixture.docker.wait(&spec.name).await;
     }
-    assert_eq!(bench.file("runs"), "run\n");
+    assert_eq!(fixture.file("runs"), "run\n");
 }
 
 #[tokio::test]
 async fn a_container_removed_by_hand_has_vanished() {
-    let bench = Bench::new();
-    let spec = bench.shell("removed", "sleep 60");
-    bench.docker.create(&spec).await.unwrap();
-    bench.docker.start(&spec.name).await.unwrap();
-    bench.docker.remove(&spec.name).await.unwrap();
-    bench.docker.remove(&spec.name).await.expect("removing a container twice must succeed");
-    let exit =
-        tokio::time::timeout(Duration::from_secs(20), bench.docker.wait(&spec.name)).await.unwrap();
+    let fixture = Fixture::new();
+    let spec = fixture.shell("removed", "sleep 60");
+    fixture.docker.create(&spec).await.unwrap();
+    fixture.docker.start(&spec.name).await.unwrap();
+    fixture.docker.remove(&spec.name).await.unwrap();
+    fixture.docker.remove(&spec.name).await.expect("removing a container twice must succeed");
+    let exit = tokio::time::timeout(Duration::from_secs(20), fixture.docker.wait(&spec.name))
+        .await
+        .unwrap();
     assert_eq!(exit, Exit::Vanished);
-    bench
+    fixture
         .docker
         .stop(&spec.name, Duration::ZERO)
         .await
@@ -69,25 +70,25 @@ async fn a_container_removed_by_hand_has_vanished() {
 }
 
 #[tokio::test]
-async fn a_killed_container_has_no_last_words() {
-    let bench = Bench::new();
-    let spec = bench.shell("killed", "trap 'exit 0' TERM; while true; do sleep 1; done");
-    bench.docker.create(&spec).await.unwrap();
-    bench.docker.start(&spec.name).await.unwrap();
-    bench.docker.kill(&spec.name).await.unwrap();
-    let exit = bench.docker.wait(&spec.name).await;
+async fn kill_skips_the_containers_sigterm_handler() {
+    let fixture = Fixture::new();
+    let spec = fixture.shell("killed", "trap 'exit 0' TERM; while true; do sleep 1; done");
+    fixture.docker.create(&spec).await.unwrap();
+    fixture.docker.start(&spec.name).await.unwrap();
+    fixture.docker.kill(&spec.name).await.unwrap();
+    let exit = fixture.docker.wait(&spec.name).await;
     assert_eq!(exit, Exit::Exited { status: 137, out_of_memory: false });
-    bench.docker.kill(&spec.name).await.expect("killing a container twice must succeed");
-    bench.docker.kill("mesos-no-such").await.expect("killing an unknown container must succeed");
+    fixture.docker.kill(&spec.name).await.expect("killing a container twice must succeed");
+    fixture.docker.kill("mesos-no-such").await.expect("killing an unknown container must succeed");
 }
 
 #[tokio::test]
 async fn the_containers_of_an_agent_have_a_cgroup_of_their_own() {
-    let bench = Bench::new();
-    let cgroup = format!("agent-{}", bench.id);
+    let fixture = Fixture::new();
+    let cgroup = format!("agent-{}", fixture.id);
     let docker =
         Docker::new(DockerConfig { cgroup: Some(cgroup.clone()), ..DockerConfig::default() });
-    let spec = bench.shell("in-a-cgroup", "cat /proc/self/cgroup > /mnt/mesos/sandbox/cgroup");
+    let spec = fixture.shell("in-a-cgroup", "cat /proc/self/cgroup > /mnt/mesos/sandbox/cgroup");
     docker.create(&spec).await.unwrap();
     docker.start(&spec.name).await.unwrap();
     assert_eq!(docker.wait(&spec.name).await, Exit::Exited { status: 0, out_of_memory: false });

@@ -29,19 +29,19 @@ poweroff -f
 const PASSWD: &str =
     "root:x:0:0:root:/root:/bin/sh\nnobody:x:65534:65534:nobody:/nonexistent:/bin/false\n";
 const GROUP: &str = "root:x:0:\nnogroup:x:65534:\n";
-const PATIENCE: Duration = Duration::from_secs(400);
+const TIMEOUT: Duration = Duration::from_secs(400);
 
 const FOLDER: u32 = 0o40_755;
 const PROGRAM: u32 = 0o100_755;
 const FILE: u32 = 0o100_644;
 
 #[tokio::test]
-async fn commands_are_bounded_and_ended_in_the_unified_hierarchy_too() {
+async fn the_command_tests_also_pass_under_cgroup_v2() {
     let kernel = env::var("EKIDEN_TEST_KERNEL")
         .expect("EKIDEN_TEST_KERNEL must name a Linux kernel; `cargo xtask test` provides one");
     let folder = TempDir::new().expect("a folder");
     let files = folder.path().join("files");
-    fs::write(&files, files_of_the_machine().await).expect("the files must be writable");
+    fs::write(&files, build_initramfs().await).expect("the files must be writable");
     let emulator = Command::new("qemu-system-x86_64")
         .args(["-accel", "tcg,thread=multi", "-cpu", "max", "-smp", "2", "-m", "1024"])
         .args(["-display", "none", "-monitor", "none", "-serial", "stdio", "-no-reboot"])
@@ -51,23 +51,23 @@ async fn commands_are_bounded_and_ended_in_the_unified_hierarchy_too() {
         .stdin(Stdio::null())
         .kill_on_drop(true)
         .output();
-    let said = tokio::time::timeout(PATIENCE, emulator)
+    let console = tokio::time::timeout(TIMEOUT, emulator)
         .await
         .expect("the emulated machine must stop in time");
-    let said = said.expect("Debian's package qemu-system-x86 must be installed");
-    let said = String::from_utf8_lossy(&said.stdout);
-    let controllers = said.lines().find_map(|line| line.split_once("controllers: "));
+    let console = console.expect("Debian's package qemu-system-x86 must be installed");
+    let console = String::from_utf8_lossy(&console.stdout);
+    let controllers = console.lines().find_map(|line| line.split_once("controllers: "));
     let controllers =
-        controllers.unwrap_or_else(|| panic!("the emulated machine did not boot:\n{said}")).1;
+        controllers.unwrap_or_else(|| panic!("the emulated machine did not boot:\n{console}")).1;
     for needed in ["cpu", "memory", "pids"] {
         assert!(controllers.split_whitespace().any(|name| name == needed), "{controllers}");
     }
-    assert!(said.contains("ended with 0"), "{said}");
-    assert!(said.contains("a_command_over_its_memory_ends_whole_and_says_so"), "{said}");
+    assert!(console.contains("ended with 0"), "{console}");
+    assert!(console.contains("a_command_over_its_memory_ends_whole_and_says_so"), "{console}");
 }
 
 /// Builds the initramfs of the emulated machine.
-async fn files_of_the_machine() -> Vec<u8> {
+async fn build_initramfs() -> Vec<u8> {
     let mut archive = Archive::default();
     let this = env::current_exe().expect("the path of this program must be known");
     for library in libraries(&this).await {
@@ -126,9 +126,9 @@ impl Archive {
 
     fn add_with_folders(&mut self, path: &Path, data: &[u8]) {
         let name = |path: &Path| path.display().to_string().trim_start_matches('/').to_owned();
-        let mut above: Vec<&Path> = path.ancestors().skip(1).collect();
-        above.reverse();
-        for folder in above.into_iter().filter(|folder| folder.parent().is_some()) {
+        let mut parents: Vec<&Path> = path.ancestors().skip(1).collect();
+        parents.reverse();
+        for folder in parents.into_iter().filter(|folder| folder.parent().is_some()) {
             self.add(&name(folder), FOLDER, b"");
         }
         self.add(&name(path), PROGRAM, data);

@@ -23,7 +23,7 @@ async fn run(world: &World, script: &str, volumes: Vec<BoundVolume>) -> Exit {
 }
 
 #[tokio::test]
-async fn a_command_sees_a_folder_of_the_host_and_the_host_sees_no_mount() {
+async fn volumes_are_visible_to_the_command_but_not_to_the_host() {
     let world = World::new();
     let host = world.folder.path().join("host");
     fs::create_dir(&host).unwrap();
@@ -53,7 +53,7 @@ async fn a_command_sees_a_folder_of_the_host_and_the_host_sees_no_mount() {
 }
 
 #[tokio::test]
-async fn a_command_beside_sees_the_volumes_too() {
+async fn an_extra_command_sees_the_tasks_volumes() {
     let world = World::new();
     let host = world.folder.path().join("host");
     fs::create_dir(&host).unwrap();
@@ -61,26 +61,26 @@ async fn a_command_beside_sees_the_volumes_too() {
     spec.volumes = vec![volume(host.display().to_string(), "data", true)];
     world.process.create_process(&spec).await.unwrap();
     world.process.start(NAME).await.unwrap();
-    world.prints("up").await;
+    world.wait_for_output("up").await;
     let line = ["/bin/sh", "-c", "grep -q up data/up && test \"$PWD\" = \"$MESOS_SANDBOX\""];
     assert_eq!(world.process.run(NAME, &line.map(str::to_owned), &[]).await.unwrap(), 0);
     world.process.remove(NAME).await.unwrap();
 }
 
 #[tokio::test]
-async fn a_volume_that_cannot_be_made_fails_the_start_with_the_reason() {
+async fn a_volume_that_cannot_be_mounted_fails_the_start_with_the_reason() {
     let world = World::new();
     std::os::unix::fs::symlink("/etc", world.sandbox().join("link")).unwrap();
-    for (given, wanted) in [
+    for (invalid, expected) in [
         (volume("/no/such/folder", "data", true), "volume data from /no/such/folder"),
         (volume("/tmp", "/no/such/place", true), "volume /no/such/place from /tmp"),
         (volume("/tmp", "link/data", true), "volume link/data from /tmp"),
     ] {
         let mut spec = world.spec("echo never");
-        spec.volumes = vec![given];
+        spec.volumes = vec![invalid];
         world.process.create_process(&spec).await.unwrap();
         let error = world.process.start(NAME).await.unwrap_err().to_string();
-        assert!(error.contains(wanted), "{error}");
+        assert!(error.contains(expected), "{error}");
         world.process.remove(NAME).await.unwrap();
     }
     assert_eq!(world.output(), "");

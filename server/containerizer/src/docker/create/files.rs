@@ -14,61 +14,61 @@ use rustix::fs::OFlags;
 use crate::Error;
 
 /// Maximum size of a file in bytes.
-const MOST: u64 = 1 << 20;
+const MAX_FILE_BYTES: u64 = 1 << 20;
 
 /// Variables and labels read from host files, and the security options with any seccomp profile inlined.
 #[derive(Debug, Default)]
-pub(super) struct Given {
+pub(super) struct FileOptions {
     /// Environment variables in the form `NAME=VALUE`.
     pub(super) environment: Vec<String>,
     pub(super) labels: BTreeMap<String, String>,
     pub(super) security_options: Vec<String>,
 }
 
-impl Given {
+impl FileOptions {
     pub(super) async fn read(options: &EngineOptions) -> Result<Self, Error> {
-        let mut given = Self::default();
+        let mut parsed = Self::default();
         for path in &options.environment_files {
             let lines = lines("env-file", path, text("env-file", path).await?)?;
             // Skip lines without `=`. `docker run` would take their values from its own environment, but the agent does
             // not expose its environment to tasks.
-            given.environment.extend(lines.into_iter().filter(|line| line.contains('=')));
+            parsed.environment.extend(lines.into_iter().filter(|line| line.contains('=')));
         }
         for path in &options.label_files {
             for line in lines("label-file", path, text("label-file", path).await?)? {
                 let (name, value) = line.split_once('=').unwrap_or((&line, ""));
-                given.labels.insert(name.to_owned(), value.to_owned());
+                parsed.labels.insert(name.to_owned(), value.to_owned());
             }
         }
         for option in &options.security_options {
-            given.security_options.push(match option.strip_prefix("seccomp=") {
+            parsed.security_options.push(match option.strip_prefix("seccomp=") {
                 None | Some("unconfined" | "builtin") => option.clone(),
                 Some(path) => format!("seccomp={}", text("security-opt", path).await?),
             });
         }
-        Ok(given)
+        Ok(parsed)
     }
 }
 
 async fn text(option: &str, path: &str) -> Result<String, Error> {
     let file = path.to_owned();
-    let read = tokio::task::spawn_blocking(move || regular(&file)).await;
+    let read = tokio::task::spawn_blocking(move || read_regular_file(&file)).await;
     let read = read.map_err(io::Error::other).and_then(|read| read);
-    read.map_err(|error| problem(option, path, &error))
+    read.map_err(|error| read_error(option, path, &error))
 }
 
 /// Reads a regular file of limited size. Pipes, devices and oversized files are rejected, because they could block the
 /// agent.
-fn regular(path: &str) -> io::Result<String> {
-    let careful = (OFlags::NONBLOCK | OFlags::NOCTTY).bits().cast_signed();
-    let file = File::options().read(true).custom_flags(careful).open(path)?;
+fn read_regular_file(path: &str) -> io::Result<String> {
+    let flags = (OFlags::NONBLOCK | OFlags::NOCTTY).bits().cast_signed();
+    let file = File::options().read(true).custom_flags(flags).open(path)?;
     if !file.metadata()?.is_file() {
         return Err(io::Error::other("it is not a regular file"));
     }
     let mut text = String::new();
-    file.take(MOST + 1).read_to_string(&mut text)?;
-    if text.len() as u64 > MOST {
-        return Err(io::Error::other(format!("it is larger than {MOST} bytes")));
+    file.take(MAX_FILE_BYTES + 1).read_to_string(&mut text)?;
+    if text.len() as u64 > MAX_FILE_BYTES {
+        return Err(io::Error::other(format!("it is larger than {MAX_FILE_BYTES} bytes")));
     }
     Ok(text)
 }
@@ -84,14 +84,14 @@ fn lines(option: &str, path: &str, text: String) -> Result<Vec<String>, Error> {
         let name = line.split('=').next().unwrap_or_default();
         if name.is_empty() || name.contains(char::is_whitespace) {
             let why = format!("`{name}` is not a valid name, in the line `{line}`");
-            return Err(problem(option, path, &io::Error::other(why)));
+            return Err(read_error(option, path, &io::Error::other(why)));
         }
         found.push(line.to_owned());
     }
     Ok(found)
 }
 
-fn problem(option: &str, path: &str, error: &io::Error) -> Error {
+fn read_error(option: &str, path: &str, error: &io::Error) -> Error {
     Error::Launch { message: format!("could not read `{path}` for --{option}: {error}") }
 }
 
@@ -118,21 +118,21 @@ mod tests {
             ],
             ..EngineOptions::default()
         };
-        let given = Given::read(&options).await.unwrap();
-        assert_eq!(given.environment, ["A=1 # 2", "B=x=y"]);
-        assert_eq!((given.labels["team"].as_str(), given.labels["bare"].as_str()), ("blue", ""));
-        assert_eq!(given.security_options, ["no-new-privileges", "seccomp={}"]);
+        let parsed = FileOptions::read(&options).await.unwrap();
+        assert_eq!(parsed.environment, ["A=1 # 2", "B=x=y"]);
+        assert_eq!((parsed.labels["team"].as_str(), parsed.labels["bare"].as_str()), ("blue", ""));
+        assert_eq!(parsed.security_options, ["no-new-privileges", "seccomp={}"]);
         options.environment_files = vec![file("bad", "a b=1")];
-        let told = Given::read(&options).await.unwrap_err().to_string();
+        let message = FileOptions::read(&options).await.unwrap_err().to_string();
         assert!(
-            told.ends_with("for --env-file: `a b` is not a valid name, in the line `a b=1`"),
-            "{told}"
+            message.ends_with("for --env-file: `a b` is not a valid name, in the line `a b=1`"),
+            "{message}"
         );
         // Nobody ever writes to this pipe.
         let pipe = folder.path().join("pipe");
         mkfifoat(CWD, &pipe, Mode::RUSR | Mode::WUSR).unwrap();
         options.environment_files = vec![pipe.display().to_string()];
-        let told = Given::read(&options).await.unwrap_err().to_string();
-        assert!(told.ends_with("/pipe` for --env-file: it is not a regular file"), "{told}");
+        let message = FileOptions::read(&options).await.unwrap_err().to_string();
+        assert!(message.ends_with("/pipe` for --env-file: it is not a regular file"), "{message}");
     }
 }

@@ -10,7 +10,7 @@ use bollard::models::{
     PortMap, ResourcesBlkioWeightDevice, ResourcesUlimits, ThrottleDevice,
 };
 
-use super::{key, some};
+use super::{key, non_empty};
 
 pub(super) fn of(spec: &ContainerSpec) -> HostConfig {
     let options = &spec.options;
@@ -18,10 +18,10 @@ pub(super) fn of(spec: &ContainerSpec) -> HostConfig {
         network_mode: Some(spec.network.mode().to_owned()),
         port_bindings: Some(port_bindings(spec)),
         privileged: Some(spec.privileged),
-        binds: some(&binds(spec)),
+        binds: non_empty(&binds(spec)),
         mounts: Some(mounts(spec)),
         publish_all_ports: options.publishes_all,
-        ..devices(options, limits(spec, rights(options)))
+        ..devices(options, limits(spec, privileges(options)))
     }
 }
 
@@ -32,7 +32,7 @@ fn devices(options: &EngineOptions, rest: HostConfig) -> HostConfig {
             path: Some(device.path.clone()),
             rate: Some(device.rate),
         };
-        some(&rates.iter().map(rate).collect::<Vec<_>>())
+        non_empty(&rates.iter().map(rate).collect::<Vec<_>>())
     };
     let weight = |device: &DeviceRate| ResourcesBlkioWeightDevice {
         path: Some(device.path.clone()),
@@ -40,12 +40,14 @@ fn devices(options: &EngineOptions, rest: HostConfig) -> HostConfig {
     };
     HostConfig {
         blkio_weight: options.block_io_weight,
-        blkio_weight_device: some(&options.block_io_weights.iter().map(weight).collect::<Vec<_>>()),
+        blkio_weight_device: non_empty(
+            &options.block_io_weights.iter().map(weight).collect::<Vec<_>>(),
+        ),
         blkio_device_read_bps: rates(&options.read_bytes),
         blkio_device_write_bps: rates(&options.write_bytes),
         blkio_device_read_iops: rates(&options.read_operations),
         blkio_device_write_iops: rates(&options.write_operations),
-        device_requests: options.gpus.as_ref().map(|wanted| vec![gpus(wanted)]),
+        device_requests: options.gpus.as_ref().map(|request| vec![gpus(request)]),
         ..rest
     }
 }
@@ -79,25 +81,25 @@ fn limits(spec: &ContainerSpec, rest: HostConfig) -> HostConfig {
         oom_score_adj: options.oom_score_adjustment,
         pids_limit: options.pids_limit,
         shm_size: options.shm_bytes,
-        ulimits: some(&ulimits),
+        ulimits: non_empty(&ulimits),
         ..rest
     }
 }
 
 /// The device request that `docker run --gpus` would make.
-fn gpus(wanted: &Gpus) -> DeviceRequest {
-    let capabilities = wanted.capabilities.iter().filter(|name| *name != "gpu").cloned();
+fn gpus(request: &Gpus) -> DeviceRequest {
+    let capabilities = request.capabilities.iter().filter(|name| *name != "gpu").cloned();
     DeviceRequest {
-        driver: wanted.driver.clone(),
-        count: wanted.count,
-        device_ids: some(&wanted.devices),
+        driver: request.driver.clone(),
+        count: request.count,
+        device_ids: non_empty(&request.devices),
         capabilities: Some(vec![["gpu".to_owned()].into_iter().chain(capabilities).collect()]),
         options: None,
     }
 }
 
-/// Builds the container's privilege and name resolution settings.
-fn rights(options: &EngineOptions) -> HostConfig {
+/// Builds the container's settings for privileges, namespaces, storage and name resolution.
+fn privileges(options: &EngineOptions) -> HostConfig {
     let devices: Vec<_> = options
         .devices
         .iter()
@@ -108,17 +110,17 @@ fn rights(options: &EngineOptions) -> HostConfig {
         })
         .collect();
     HostConfig {
-        cap_add: some(&options.added_capabilities),
-        cap_drop: some(&options.dropped_capabilities),
-        group_add: some(&options.groups),
-        devices: some(&devices),
-        device_cgroup_rules: some(&options.device_rules),
-        dns: some(&options.dns),
-        dns_search: some(&options.dns_search),
-        dns_options: some(&options.dns_options),
-        extra_hosts: some(&options.extra_hosts),
-        links: some(&options.links),
-        volumes_from: some(&options.volumes_from),
+        cap_add: non_empty(&options.added_capabilities),
+        cap_drop: non_empty(&options.dropped_capabilities),
+        group_add: non_empty(&options.groups),
+        devices: non_empty(&devices),
+        device_cgroup_rules: non_empty(&options.device_rules),
+        dns: non_empty(&options.dns),
+        dns_search: non_empty(&options.dns_search),
+        dns_options: non_empty(&options.dns_options),
+        extra_hosts: non_empty(&options.extra_hosts),
+        links: non_empty(&options.links),
+        volumes_from: non_empty(&options.volumes_from),
         volume_driver: options.volume_driver.clone(),
         sysctls: pairs(&options.sysctls),
         storage_opt: pairs(&options.storage_options),
@@ -171,12 +173,12 @@ fn mounts(spec: &ContainerSpec) -> Vec<Mount> {
         read_only: Some(!volume.is_writable),
         ..Mount::default()
     };
-    let asked = spec.options.mounts.iter().map(asked_mount);
-    [sandbox].into_iter().chain(others).map(mount).chain(asked).collect()
+    let requested = spec.options.mounts.iter().map(requested_mount);
+    [sandbox].into_iter().chain(others).map(mount).chain(requested).collect()
 }
 
 /// The mount that `docker run --mount` would request.
-fn asked_mount(mount: &engine_options::Mount) -> Mount {
+fn requested_mount(mount: &engine_options::Mount) -> Mount {
     let kind = mount.kind;
     let bind = || MountBindOptions {
         propagation: mount.propagation.as_deref().and_then(|mode| mode.parse().ok()),

@@ -9,36 +9,38 @@ const PAGE: usize = if cfg!(target_arch = "x86_64") { 4 << 10 } else { 64 << 10 
 /// The maximum length of one argument or variable in bytes, without the terminating zero.
 ///
 /// Source: Linux: include/uapi/linux/binfmts.h (`MAX_ARG_STRLEN`).
-const LONGEST: usize = 32 * PAGE - 1;
+const MAX_ARG_BYTES: usize = 32 * PAGE - 1;
 
 /// The maximum combined length of all arguments and variables. A small stack limit lowers it.
 ///
 /// Source: Linux: fs/exec.c (`bprm_stack_limits`).
-const MOST: usize = 6 << 20;
+const MAX_TOTAL_BYTES: usize = 6 << 20;
 
 /// Explains why the container's program could not be started; `None` if nothing is too long.
 pub(super) fn problem(container: &ContainerCreateBody) -> Option<String> {
     let all = |list: &Option<Vec<String>>| list.clone().unwrap_or_default();
     let (variables, arguments) =
         (all(&container.env), [all(&container.entrypoint), all(&container.cmd)].concat());
-    let too_long = |text: &&String| text.len() > LONGEST;
+    let too_long = |text: &&String| text.len() > MAX_ARG_BYTES;
     if let Some(variable) = variables.iter().find(too_long) {
         let name = variable.split('=').next().unwrap_or_default();
         let length = variable.len();
         return Some(format!(
-            "the environment variable `{name}` is too long: including its name, it has {length} bytes, but Linux allows at most {LONGEST}"
+            "the environment variable `{name}` is too long: including its name, it has {length} bytes, \
+             but Linux allows at most {MAX_ARG_BYTES}"
         ));
     }
     if let Some(argument) = arguments.iter().find(too_long) {
         let length = argument.len();
         return Some(format!(
-            "an argument of the command is too long: it has {length} bytes, but Linux allows at most {LONGEST}"
+            "an argument of the command is too long: it has {length} bytes, but Linux allows at most {MAX_ARG_BYTES}"
         ));
     }
     let sum: usize = variables.iter().chain(&arguments).map(|text| text.len() + 1).sum();
-    (sum > MOST).then(|| {
+    (sum > MAX_TOTAL_BYTES).then(|| {
         format!(
-            "the environment and the command are too long: together they have {sum} bytes, but Linux allows at most {MOST}"
+            "the environment and the command are too long: together they have {sum} bytes, \
+             but Linux allows at most {MAX_TOTAL_BYTES}"
         )
     })
 }
@@ -48,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_too_long_is_named() {
+    fn the_error_says_which_part_is_too_long() {
         let with = |env: Vec<String>, cmd: Vec<String>| {
             problem(&ContainerCreateBody {
                 env: Some(env),
@@ -56,13 +58,13 @@ mod tests {
                 ..ContainerCreateBody::default()
             })
         };
-        let long = "x".repeat(LONGEST + 1);
+        let long = "x".repeat(MAX_ARG_BYTES + 1);
         assert_eq!(with(vec![format!("A={}", &long[3..])], vec![long[1..].to_owned()]), None);
-        let told = with(vec![format!("A={long}")], Vec::new()).unwrap();
-        assert!(told.starts_with("the environment variable `A` is too long"), "{told}");
-        let told = with(Vec::new(), vec![long.clone()]).unwrap();
-        assert!(told.starts_with("an argument of the command is too long"), "{told}");
-        let many = vec![long[1..].to_owned(); MOST / long.len() + 1];
+        let message = with(vec![format!("A={long}")], Vec::new()).unwrap();
+        assert!(message.starts_with("the environment variable `A` is too long"), "{message}");
+        let message = with(Vec::new(), vec![long.clone()]).unwrap();
+        assert!(message.starts_with("an argument of the command is too long"), "{message}");
+        let many = vec![long[1..].to_owned(); MAX_TOTAL_BYTES / long.len() + 1];
         assert!(with(many, Vec::new()).unwrap().starts_with("the environment and the command"));
     }
 }

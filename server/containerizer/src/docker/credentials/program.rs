@@ -13,10 +13,10 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::process::Command;
 
 /// How long a credential helper may take.
-const PATIENCE: Duration = Duration::from_secs(30);
+const HELPER_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The longest output that is read, in bytes.
-const LONGEST: u64 = 64 << 10;
+const MAX_OUTPUT_BYTES: u64 = 64 << 10;
 
 /// What credential helpers print for a registry that they do not know.
 const NOT_FOUND: &str = "credentials not found in native keychain";
@@ -27,12 +27,12 @@ const TOKEN: &str = "<token>";
 /// The output of a credential helper.
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
-pub(super) struct Kept {
+pub(super) struct Credentials {
     pub(super) username: String,
     pub(super) secret: String,
 }
 
-impl Kept {
+impl Credentials {
     /// Whether the secret is an identity token.
     pub(super) fn is_token(&self) -> bool {
         self.username == TOKEN
@@ -44,7 +44,7 @@ impl Kept {
 /// # Errors
 /// When the helper does not exist, fails, or prints anything but credentials. The message does not quote its
 /// output.
-pub(super) async fn ask(name: &str, server: &str) -> Result<Option<Kept>, String> {
+pub(super) async fn query_helper(name: &str, server: &str) -> Result<Option<Credentials>, String> {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
     if name.is_empty() || !name.chars().all(is_plain) {
         return Err(format!(
@@ -53,16 +53,16 @@ pub(super) async fn ask(name: &str, server: &str) -> Result<Option<Kept>, String
         ));
     }
     let program = format!("docker-credential-{name}");
-    let answer = tokio::time::timeout(PATIENCE, run(&program, server)).await;
+    let answer = tokio::time::timeout(HELPER_TIMEOUT, run(&program, server)).await;
     let (is_success, output) = answer
-        .map_err(|_| format!("`{program}` did not answer within {} s", PATIENCE.as_secs()))?
+        .map_err(|_| format!("`{program}` did not answer within {} s", HELPER_TIMEOUT.as_secs()))?
         .map_err(|error| format!("`{program}` could not be run: {error}"))?;
     if !is_success {
         let is_unknown = String::from_utf8_lossy(&output).trim() == NOT_FOUND;
         return if is_unknown { Ok(None) } else { Err(format!("`{program}` failed")) };
     }
-    let kept = serde_json::from_slice(&output);
-    kept.map(Some).map_err(|_| format!("`{program}` did not return valid credentials"))
+    let parsed = serde_json::from_slice(&output);
+    parsed.map(Some).map_err(|_| format!("`{program}` did not return valid credentials"))
 }
 
 async fn run(program: &str, server: &str) -> std::io::Result<(bool, Vec<u8>)> {
@@ -80,7 +80,7 @@ async fn run(program: &str, server: &str) -> std::io::Result<(bool, Vec<u8>)> {
     }
     let mut output = Vec::new();
     if let Some(stdout) = stdout {
-        stdout.take(LONGEST).read_to_end(&mut output).await?;
+        stdout.take(MAX_OUTPUT_BYTES).read_to_end(&mut output).await?;
     }
     Ok((child.wait().await?.success(), output))
 }
@@ -90,14 +90,14 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_name_that_is_a_path_is_refused_and_a_missing_program_is_told() {
-        for (name, told) in [
+    async fn invalid_helper_names_and_missing_helpers_are_reported() {
+        for (name, expected) in [
             ("../../bin/sh", "is not a valid name"),
             ("", "is not a valid name"),
             ("ekiden-nobody", "`docker-credential-ekiden-nobody` could not be run"),
         ] {
-            let error = ask(name, "a.b").await.err().unwrap();
-            assert!(error.contains(told), "{error}");
+            let error = query_helper(name, "a.b").await.err().unwrap();
+            assert!(error.contains(expected), "{error}");
         }
     }
 }

@@ -114,7 +114,7 @@ pub(super) fn zip_with(entries: &[(&str, &[u8])]) -> Vec<u8> {
 }
 
 #[tokio::test]
-async fn a_tar_file_is_unpacked_beside_itself_whatever_its_compression() {
+async fn tar_files_are_unpacked_and_kept_for_every_compression() {
     let tar = tar_file();
     for (name, content) in [
         ("a.tar", tar.clone()),
@@ -125,21 +125,21 @@ async fn a_tar_file_is_unpacked_beside_itself_whatever_its_compression() {
         ("a.tar.xz", xz(&tar)),
         ("a.txz", xz(&tar)),
     ] {
-        let bench = Bench::new();
-        let file = bench.file(name, &content);
-        bench.fetch(&[path_item(&file)]).await.unwrap();
-        assert_eq!(bench.listing(), [name, "app/run.sh", "app/start"], "{name}");
-        assert_eq!(bench.text("app/start").as_bytes(), SCRIPT);
-        assert_eq!(bench.mode("app/run.sh"), 0o755, "{name}: without its set-user-id bit");
+        let fixture = Fixture::new();
+        let file = fixture.file(name, &content);
+        fixture.fetch(&[path_item(&file)]).await.unwrap();
+        assert_eq!(fixture.listing(), [name, "app/run.sh", "app/start"], "{name}");
+        assert_eq!(fixture.text("app/start").as_bytes(), SCRIPT);
+        assert_eq!(fixture.mode("app/run.sh"), 0o755, "{name}: without its set-user-id bit");
     }
 }
 
 /// Sparse entries must be supported, because `tar` on macOS stores ordinary programs that way.
 #[tokio::test]
-async fn a_file_with_holes_is_itself_again() {
+async fn sparse_files_are_unpacked_correctly() {
     let content = [&SCRIPT.repeat(100)[..], &[0; 100_000], b"end"].concat();
     for version in ["0.0", "0.1", "1.0"] {
-        let (bench, folder) = (Bench::new(), tempfile::tempdir().unwrap());
+        let (fixture, folder) = (Fixture::new(), tempfile::tempdir().unwrap());
         fs::create_dir(folder.path().join("app")).unwrap();
         let program = folder.path().join("app/run.sh");
         fs::write(&program, SCRIPT.repeat(100)).unwrap();
@@ -157,46 +157,46 @@ async fn a_file_with_holes_is_itself_again() {
             .unwrap();
         let is_sparse = packed.stdout.windows(10).any(|bytes| bytes == b"GNU.sparse");
         assert!(is_sparse && packed.stdout.len() < content.len(), "{version}");
-        let file = bench.file("a.tar", &packed.stdout);
-        bench.fetch(&[path_item(&file)]).await.unwrap();
-        assert_eq!(bench.listing(), ["a.tar", "app/run.sh"], "{version}");
-        assert!(fs::read(bench.sandbox().join("app/run.sh")).unwrap() == content, "{version}");
-        assert_eq!(bench.mode("app/run.sh"), 0o755);
+        let file = fixture.file("a.tar", &packed.stdout);
+        fixture.fetch(&[path_item(&file)]).await.unwrap();
+        assert_eq!(fixture.listing(), ["a.tar", "app/run.sh"], "{version}");
+        assert!(fs::read(fixture.sandbox().join("app/run.sh")).unwrap() == content, "{version}");
+        assert_eq!(fixture.mode("app/run.sh"), 0o755);
     }
 }
 
 #[tokio::test]
 async fn a_zip_file_and_a_single_gzipped_file_are_unpacked_too() {
-    let bench = Bench::new();
-    let zip = bench.file("a.zip", &zip_with(&[("app/run.sh", SCRIPT), ("b", b"y")]));
-    let gz = bench.file("notes.txt.gz", &gzip(b"notes"));
-    bench.fetch(&[path_item(&zip), path_item(&gz)]).await.unwrap();
-    assert_eq!(bench.listing(), ["a.zip", "app/run.sh", "b", "notes.txt", "notes.txt.gz"]);
-    assert_eq!(bench.mode("app/run.sh"), 0o755);
-    assert_eq!(bench.text("notes.txt"), "notes");
+    let fixture = Fixture::new();
+    let zip = fixture.file("a.zip", &zip_with(&[("app/run.sh", SCRIPT), ("b", b"y")]));
+    let gz = fixture.file("notes.txt.gz", &gzip(b"notes"));
+    fixture.fetch(&[path_item(&zip), path_item(&gz)]).await.unwrap();
+    assert_eq!(fixture.listing(), ["a.zip", "app/run.sh", "b", "notes.txt", "notes.txt.gz"]);
+    assert_eq!(fixture.mode("app/run.sh"), 0o755);
+    assert_eq!(fixture.text("notes.txt"), "notes");
 }
 
 #[tokio::test]
-async fn an_archive_stays_packed_when_that_is_wanted_or_it_is_a_program() {
+async fn an_archive_stays_packed_if_extract_is_off_or_it_is_executable_or_renamed() {
     for change in [
         (|item: &mut FetchItem| item.extract = false) as fn(&mut FetchItem),
         |item| item.executable = true,
         |item| item.output_file = Some("plain".to_owned()),
     ] {
-        let bench = Bench::new();
-        let file = bench.file("a.tar", &tar_file());
-        let mut wanted = path_item(&file);
-        change(&mut wanted);
-        bench.fetch(&[wanted]).await.unwrap();
-        assert_eq!(bench.listing().len(), 1);
+        let fixture = Fixture::new();
+        let file = fixture.file("a.tar", &tar_file());
+        let mut request = path_item(&file);
+        change(&mut request);
+        fixture.fetch(&[request]).await.unwrap();
+        assert_eq!(fixture.listing().len(), 1);
     }
 }
 
 #[tokio::test]
-async fn the_output_files_name_says_what_an_archive_is() {
-    let (bench, web) = (Bench::new(), Web::start().await);
+async fn the_output_file_name_determines_the_archive_format() {
+    let (fixture, web) = (Fixture::new(), Web::start().await);
     let named = FetchItem { output_file: Some("a.tar".to_owned()), ..item(web.url("/file.txt")) };
-    let failed = bench.fetch(&[named]).await.unwrap_err();
+    let failed = fixture.fetch(&[named]).await.unwrap_err();
     assert!(matches!(failed, FetchError::Archive { .. }), "{failed}");
 }
 
@@ -220,11 +220,11 @@ async fn entries_that_lead_out_of_the_sandbox_are_refused() {
         ("through.tar", through),
         ("up.zip", zip_with(&[("../x", b"x")])),
     ] {
-        let bench = Bench::new();
-        let file = bench.file(name, &content);
-        let failed = bench.fetch(&[path_item(&file)]).await.unwrap_err();
+        let fixture = Fixture::new();
+        let file = fixture.file(name, &content);
+        let failed = fixture.fetch(&[path_item(&file)]).await.unwrap_err();
         assert!(matches!(failed, FetchError::Archive { .. }), "{name}: {failed}");
-        assert!(!bench.sandbox().join("../x").exists(), "{name}");
+        assert!(!fixture.sandbox().join("../x").exists(), "{name}");
     }
     assert_eq!(fs::read_dir(outside.path()).unwrap().count(), 0);
 }
@@ -232,16 +232,16 @@ async fn entries_that_lead_out_of_the_sandbox_are_refused() {
 #[tokio::test]
 async fn devices_and_pipes_are_refused() {
     for kind in [tar::EntryType::Char, tar::EntryType::Block, tar::EntryType::Fifo] {
-        let bench = Bench::new();
-        let file = bench.file("a.tar", &tar_with_entry("node", kind));
-        let failed = bench.fetch(&[path_item(&file)]).await.unwrap_err().to_string();
+        let fixture = Fixture::new();
+        let file = fixture.file("a.tar", &tar_with_entry("node", kind));
+        let failed = fixture.fetch(&[path_item(&file)]).await.unwrap_err().to_string();
         assert!(failed.contains("`node` is a device or a pipe"), "{failed}");
-        assert_eq!(bench.listing(), ["a.tar"]);
+        assert_eq!(fixture.listing(), ["a.tar"]);
     }
 }
 
 #[tokio::test]
-async fn an_archive_that_grows_without_end_stops_at_the_limit() {
+async fn a_decompression_bomb_stops_at_the_size_limit() {
     let zeros = vec![0; 8 << 20];
     let mut tar = tar::Builder::new(Vec::new());
     let mut header = tar::Header::new_gnu();
@@ -254,32 +254,32 @@ async fn an_archive_that_grows_without_end_stops_at_the_limit() {
         ("a.gz", gzip(&zeros)),
         ("a.zip", zip_with(&[("zeros", &zeros)])),
     ] {
-        let bench = Bench::new();
-        let file = bench.file(name, &content);
-        let failed = bench.fetch(&[path_item(&file)]).await.unwrap_err();
+        let fixture = Fixture::new();
+        let file = fixture.file(name, &content);
+        let failed = fixture.fetch(&[path_item(&file)]).await.unwrap_err();
         assert!(matches!(failed, FetchError::TooLarge { .. }), "{name}: {failed}");
-        let size = |name: &String| fs::metadata(bench.sandbox().join(name)).unwrap().len();
-        let written: u64 = bench.listing().iter().map(size).sum();
+        let size = |name: &String| fs::metadata(fixture.sandbox().join(name)).unwrap().len();
+        let written: u64 = fixture.listing().iter().map(size).sum();
         assert!(written <= 1 << 20, "{name}: {written} bytes were written");
     }
 }
 
 #[tokio::test]
-async fn what_is_no_archive_although_it_says_so_is_the_tasks_failure() {
+async fn a_non_archive_with_an_archive_extension_fails_the_fetch() {
     for name in ["a.tar.gz", "a.tgz", "a.tbz2", "a.txz", "a.zip", "a.gz"] {
-        let bench = Bench::new();
-        let file = bench.file(name, b"<html>Not found</html>");
-        let failed = bench.fetch(&[path_item(&file)]).await.unwrap_err();
+        let fixture = Fixture::new();
+        let file = fixture.file(name, b"<html>Not found</html>");
+        let failed = fixture.fetch(&[path_item(&file)]).await.unwrap_err();
         assert!(matches!(failed, FetchError::Archive { .. }), "{name}: {failed}");
     }
 }
 
 #[tokio::test]
-async fn unpacking_ends_soon_after_nobody_wants_it_any_more() {
-    let bench = Bench::new();
-    let source = Source::File(bench.file("a", b"x"));
+async fn dropping_the_future_cancels_unpacking() {
+    let fixture = Fixture::new();
+    let source = Source::File(fixture.file("a", b"x"));
     let budget = Budget::of(10);
-    let place = Place::prepare(&path_item(Path::new("/a")), &source, &bench.sandbox()).await;
+    let place = Place::prepare(&path_item(Path::new("/a")), &source, &fixture.sandbox()).await;
     let place = place.unwrap();
     let unpacking = place.unpack(Archive::Gzip, Path::new("/nowhere"), &budget);
     drop(unpacking); // Never polled, so nothing has started and the budget is untouched.

@@ -94,42 +94,45 @@ async fn serve() -> u16 {
     port
 }
 
-async fn is_fetched_where_its_authority_is_known(is_known: bool) {
-    let (bench, web, port) = (Bench::new(), Web::start().await, serve().await);
+async fn fetch_over_tls(is_known: bool) {
+    let (fixture, web, port) = (Fixture::new(), Web::start().await, serve().await);
     // Plain HTTP must work regardless of which certificate authorities are trusted.
-    bench.fetch(&[item(web.url("/file.txt"))]).await.unwrap();
-    let fetched = bench.fetch(&[item(format!("https://127.0.0.1:{port}/greeting"))]).await;
+    fixture.fetch(&[item(web.url("/file.txt"))]).await.unwrap();
+    let fetched = fixture.fetch(&[item(format!("https://127.0.0.1:{port}/greeting"))]).await;
     if is_known {
         fetched.unwrap();
-        assert_eq!(bench.text("greeting"), "hello");
+        assert_eq!(fixture.text("greeting"), "hello");
         return;
     }
-    let told = fetched.unwrap_err().to_string();
-    let wanted = format!("Failed to fetch `https://127.0.0.1:{port}/greeting`: ");
-    assert!(told.starts_with(&wanted), "{told}");
-    assert!(told.contains("the server's certificate was signed by an unknown authority"), "{told}");
-    assert!(told.contains("update-ca-certificates"), "{told}");
+    let message = fetched.unwrap_err().to_string();
+    let expected = format!("Failed to fetch `https://127.0.0.1:{port}/greeting`: ");
+    assert!(message.starts_with(&expected), "{message}");
+    assert!(
+        message.contains("the server's certificate was signed by an unknown authority"),
+        "{message}"
+    );
+    assert!(message.contains("update-ca-certificates"), "{message}");
 }
 
 #[tokio::test]
 async fn a_server_is_believed_where_the_machine_knows_who_signed_for_it() {
     match std::env::var(CASE).as_deref() {
-        Ok("known") => return is_fetched_where_its_authority_is_known(true).await,
-        Ok(_) => return is_fetched_where_its_authority_is_known(false).await,
+        Ok("known") => return fetch_over_tls(true).await,
+        Ok(_) => return fetch_over_tls(false).await,
         Err(_) => {}
     }
     let folder = tempfile::tempdir().unwrap();
     for (case, authorities) in [("known", AUTHORITY), ("unknown", OTHER_AUTHORITY), ("none", "")] {
         let file = folder.path().join(case);
         fs::write(&file, authorities).unwrap();
-        let mut again = Command::new(std::env::current_exe().unwrap());
-        again.args(["--exact", "--nocapture"]).arg(
+        let mut child = Command::new(std::env::current_exe().unwrap());
+        child.args(["--exact", "--nocapture"]).arg(
             "fetcher::tests::tls::a_server_is_believed_where_the_machine_knows_who_signed_for_it",
         );
-        again.env(CASE, case).env("SSL_CERT_FILE", &file).env_remove("SSL_CERT_DIR");
-        let output = again.output().unwrap();
-        let said = String::from_utf8_lossy(&output.stdout).into_owned()
+        child.env(CASE, case).env("SSL_CERT_FILE", &file).env_remove("SSL_CERT_DIR");
+        let output = child.output().unwrap();
+        let printed = String::from_utf8_lossy(&output.stdout).into_owned()
             + &String::from_utf8_lossy(&output.stderr);
-        assert!(output.status.success() && said.contains("1 passed"), "{case}: {said}");
+        assert!(output.status.success() && printed.contains("1 passed"), "{case}: {printed}");
     }
 }

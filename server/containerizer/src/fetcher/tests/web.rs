@@ -52,11 +52,11 @@ async fn answer(mut stream: TcpStream) {
     let _ = match path {
         "/moved" => send(&mut stream, "302 Found\r\nlocation: /file.txt", "").await,
         "/endless" => endless(&mut stream).await,
-        "/silent" => wait_for_end(&mut stream).await,
+        "/silent" => wait_for_disconnect(&mut stream).await,
         "/stalls" => {
             let start = "HTTP/1.1 200 OK\r\ncontent-length: 1000\r\n\r\nabc";
             let sent = stream.write_all(start.as_bytes()).await;
-            let _ = wait_for_end(&mut stream).await;
+            let _ = wait_for_disconnect(&mut stream).await;
             sent
         }
         "/half" => stream.write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 100\r\n\r\nabc").await,
@@ -79,7 +79,7 @@ async fn endless(stream: &mut TcpStream) -> std::io::Result<()> {
     }
 }
 
-async fn wait_for_end(stream: &mut TcpStream) -> std::io::Result<()> {
+async fn wait_for_disconnect(stream: &mut TcpStream) -> std::io::Result<()> {
     while stream.read(&mut [0; 64]).await? > 0 {}
     Ok(())
 }

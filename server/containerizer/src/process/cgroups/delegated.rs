@@ -15,17 +15,17 @@ use tracing::warn;
 use super::{Hierarchy, make_folder};
 
 /// The attributes with which systemd marks a delegated cgroup, one readable by everybody and one by root.
-const NOTES: [&str; 2] = ["user.delegate", "trusted.delegate"];
+const DELEGATE_XATTRS: [&str; 2] = ["user.delegate", "trusted.delegate"];
 
 /// Name of the leaf cgroup to which the agent moves the processes of its own cgroup at startup.
 const LEAF: &str = "ekiden-agent";
 
 /// Narrows the unified hierarchy to the subtree delegated to the agent. Without delegation, returns it unchanged.
-pub(super) fn part(hierarchy: Hierarchy) -> Hierarchy {
+pub(super) fn subtree(hierarchy: Hierarchy) -> Hierarchy {
     let Hierarchy::Two { mount } = &hierarchy else { return hierarchy };
     let own = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
-    let Some(folder) = given(mount, &own, is_given) else { return hierarchy };
-    if let Err(error) = clear(&folder) {
+    let Some(folder) = delegated_cgroup(mount, &own, is_delegated) else { return hierarchy };
+    if let Err(error) = move_to_leaf(&folder) {
         warn!("cannot use the delegated cgroup `{}` to limit commands: {error}", folder.display());
         return hierarchy;
     }
@@ -33,20 +33,26 @@ pub(super) fn part(hierarchy: Hierarchy) -> Hierarchy {
 }
 
 /// The nearest delegated cgroup that contains this process.
-fn given(mount: &Path, own: &str, is_given: impl Fn(&Path) -> bool) -> Option<PathBuf> {
+fn delegated_cgroup(
+    mount: &Path,
+    own: &str,
+    is_delegated: impl Fn(&Path) -> bool,
+) -> Option<PathBuf> {
     let path = own.lines().find_map(|line| line.strip_prefix("0::/"))?;
     let folder = mount.join(path);
-    let around = folder.ancestors().take_while(|folder| *folder != mount);
-    around.into_iter().find(|folder| is_given(folder)).map(Path::to_owned)
+    let enclosing = folder.ancestors().take_while(|folder| *folder != mount);
+    enclosing.into_iter().find(|folder| is_delegated(folder)).map(Path::to_owned)
 }
 
-fn is_given(folder: &Path) -> bool {
+fn is_delegated(folder: &Path) -> bool {
     let mut value = [0_u8; 1];
-    NOTES.iter().any(|note| getxattr(folder, *note, &mut value).is_ok() && value == *b"1")
+    DELEGATE_XATTRS
+        .iter()
+        .any(|xattr| getxattr(folder, *xattr, &mut value).is_ok() && value == *b"1")
 }
 
 /// Moves the processes of a cgroup to a new leaf below it.
-fn clear(folder: &Path) -> std::io::Result<()> {
+fn move_to_leaf(folder: &Path) -> std::io::Result<()> {
     let processes = fs::read_to_string(folder.join("cgroup.procs"))?;
     if processes.trim().is_empty() {
         return Ok(());
@@ -68,26 +74,29 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_nearest_cgroup_that_was_given_away_is_the_agents() {
+    fn the_nearest_delegated_ancestor_cgroup_is_chosen() {
         let mount = Path::new("/sys/fs/cgroup");
         let unit = mount.join("system.slice/ekiden.service");
         let is_unit = |folder: &Path| folder == unit;
-        let of = |own: &str| given(mount, own, is_unit);
-        assert_eq!(of("0::/system.slice/ekiden.service\n").as_ref(), Some(&unit));
-        assert_eq!(of("1:cpu:/x\n0::/system.slice/ekiden.service/main\n").as_ref(), Some(&unit));
-        assert_eq!(of("0::/system.slice/other.service\n"), None);
-        assert_eq!(of("0::/\n"), None);
-        assert_eq!(of("1:cpu:/x\n"), None);
+        let find_for = |own: &str| delegated_cgroup(mount, own, is_unit);
+        assert_eq!(find_for("0::/system.slice/ekiden.service\n").as_ref(), Some(&unit));
+        assert_eq!(
+            find_for("1:cpu:/x\n0::/system.slice/ekiden.service/main\n").as_ref(),
+            Some(&unit)
+        );
+        assert_eq!(find_for("0::/system.slice/other.service\n"), None);
+        assert_eq!(find_for("0::/\n"), None);
+        assert_eq!(find_for("1:cpu:/x\n"), None);
     }
 
     #[test]
-    fn what_runs_in_the_cgroup_moves_to_a_leaf() {
+    fn processes_in_the_cgroup_are_moved_to_a_leaf() {
         let folder = tempfile::TempDir::new().unwrap();
         fs::write(folder.path().join("cgroup.procs"), "").unwrap();
-        clear(folder.path()).unwrap();
+        move_to_leaf(folder.path()).unwrap();
         assert!(!folder.path().join(LEAF).exists());
         fs::write(folder.path().join("cgroup.procs"), "17\n").unwrap();
-        clear(folder.path()).unwrap();
+        move_to_leaf(folder.path()).unwrap();
         let moved = fs::read_to_string(folder.path().join(LEAF).join("cgroup.procs")).unwrap();
         assert_eq!(moved, "17");
     }

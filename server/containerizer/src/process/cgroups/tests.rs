@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn each_controller_of_version_one_is_taken_once() {
+fn each_v1_controller_is_used_once() {
     let mounts = "cgroup /sys/fs/cgroup/cpu,cpuacct cgroup rw,nosuid,cpu,cpuacct 0 0\n\
                   cgroup /sys/fs/cgroup/memory cgroup rw,memory 0 0\n\
                   cgroup /elsewhere/memory cgroup rw,memory 0 0\n\
@@ -11,12 +11,13 @@ fn each_controller_of_version_one_is_taken_once() {
                   cgroup2 /nowhere/unified cgroup2 rw 0 0\n\
                   proc /proc proc rw 0 0\n";
     let one = |mount: &str, controller| Hierarchy::One { mount: mount.into(), controller };
-    let wanted = [one("/sys/fs/cgroup/cpu,cpuacct", "cpu"), one("/sys/fs/cgroup/memory", "memory")];
-    assert_eq!(hierarchies(mounts), wanted);
+    let expected =
+        [one("/sys/fs/cgroup/cpu,cpuacct", "cpu"), one("/sys/fs/cgroup/memory", "memory")];
+    assert_eq!(hierarchies(mounts), expected);
 }
 
 #[test]
-fn the_unified_hierarchy_is_taken_when_it_controls_memory() {
+fn the_unified_hierarchy_is_used_only_if_it_has_the_memory_controller() {
     let folder = tempfile::tempdir().unwrap();
     let mounts = format!("cgroup2 {} cgroup2 rw 0 0\n", folder.path().display());
     assert_eq!(hierarchies(&mounts), []);
@@ -34,7 +35,7 @@ fn unified() -> Hierarchy {
 }
 
 #[test]
-fn the_kernels_unified_hierarchy_takes_a_command_with_the_limits_that_it_has() {
+fn limits_are_set_for_the_controllers_that_the_unified_hierarchy_has() {
     let parent = PathBuf::from(format!("ekiden/test-unified-{}", std::process::id()));
     let cgroups = Cgroups { hierarchies: vec![unified()], parent };
     let spec = ProcessSpec {
@@ -52,10 +53,10 @@ fn the_kernels_unified_hierarchy_takes_a_command_with_the_limits_that_it_has() {
         volumes: Vec::new(),
         limits: Vec::new(),
     };
-    let made = cgroups.make(&spec).unwrap();
-    let folder = made.folders[0].clone();
+    let created = cgroups.make(&spec).unwrap();
+    let folder = created.folders[0].clone();
     let controllers = controllers_of(&folder);
-    for (controller, file, wanted) in [
+    for (controller, file, expected) in [
         ("cpu", "cpu.max", "50000 100000"),
         ("cpu", "cpu.weight", "100"),
         ("memory", "memory.max", "67108864"),
@@ -63,14 +64,14 @@ fn the_kernels_unified_hierarchy_takes_a_command_with_the_limits_that_it_has() {
         ("pids", "pids.max", "7"),
     ] {
         let text = fs::read_to_string(folder.join(file)).ok();
-        let wanted = controllers.iter().any(|it| it == controller).then_some(wanted);
-        assert_eq!(text.as_deref().map(str::trim), wanted, "{file}");
+        let expected = controllers.iter().any(|it| it == controller).then_some(expected);
+        assert_eq!(text.as_deref().map(str::trim), expected, "{file}");
     }
-    assert_eq!(made.memory.is_some(), controllers.iter().any(|it| it == "memory"));
+    assert_eq!(created.memory.is_some(), controllers.iter().any(|it| it == "memory"));
     // The command's memory protection has no effect unless its parent cgroups are protected too.
-    for above in folder.ancestors().skip(1).take(2) {
-        let kept = fs::read_to_string(above.join("memory.low")).ok();
-        assert_eq!(kept.is_some_and(|text| text.trim() != "0"), made.memory.is_some());
+    for ancestor in folder.ancestors().skip(1).take(2) {
+        let memory_low = fs::read_to_string(ancestor.join("memory.low")).ok();
+        assert_eq!(memory_low.is_some_and(|text| text.trim() != "0"), created.memory.is_some());
     }
     let mut command = std::process::Command::new("/bin/sleep").arg("1000").spawn().unwrap();
     fs::write(folder.join("cgroup.procs"), command.id().to_string()).unwrap();
@@ -89,9 +90,9 @@ fn shares_keep_their_proportions_as_weights() {
 }
 
 #[test]
-fn without_a_cgroup_that_can_be_written_there_are_no_limits() {
+fn without_a_writable_cgroup_there_are_no_limits() {
     let mounts = "cgroup /nowhere/memory cgroup rw,memory 0 0\n";
-    let cgroups = Cgroups::among(mounts, "agent");
+    let cgroups = Cgroups::from_mounts(mounts, "agent");
     assert_eq!(cgroups.hierarchies, []);
     assert!(cgroups.processes("x").is_empty());
 }
