@@ -30,11 +30,11 @@ impl Account {
         let read = |path| {
             fs::read_to_string(path).map_err(|error| format!("could not read {path}: {error}"))
         };
-        Self::among(name, &read("/etc/passwd")?, &read("/etc/group")?)
+        Self::find_in(name, &read("/etc/passwd")?, &read("/etc/group")?)
             .ok_or_else(|| format!("no user `{name}` in /etc/passwd"))
     }
 
-    fn among(name: &str, users: &str, groups: &str) -> Option<Self> {
+    fn find_in(name: &str, users: &str, groups: &str) -> Option<Self> {
         let fields = |line: &str| line.split(':').map(str::to_owned).collect::<Vec<_>>();
         let found = users.lines().map(fields).find(|fields| fields[0] == name)?;
         let (user, group) = (found.get(2)?.parse().ok()?, found.get(3)?.parse().ok()?);
@@ -54,18 +54,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_user_has_all_groups_that_name_it() {
+    fn a_user_gets_every_group_that_lists_it_as_a_member() {
         let users = "root:x:0:0:root:/root:/bin/bash\nann:x:1000:1001:Ann,,,:/srv/ann:/bin/sh\n";
         let groups =
             "ann:x:1001:\nadm:x:4:joe,ann\nroot:x:0:\nannes:x:7:annes\nstaff:x:50:ann\nbroken\n";
         let ann = Account { user: 1_000, group: 1_001, groups: vec![1_001, 4, 50] };
-        assert_eq!(Account::among("ann", users, groups), Some(ann));
-        assert_eq!(Account::among("an", users, groups), None);
-        assert_eq!(Account::among("", users, groups), None);
+        assert_eq!(Account::find_in("ann", users, groups), Some(ann));
+        assert_eq!(Account::find_in("an", users, groups), None);
+        assert_eq!(Account::find_in("", users, groups), None);
     }
 
     #[test]
-    fn a_user_that_does_not_exist_is_named() {
+    fn an_unknown_user_is_named_in_the_error() {
         let error = Account::find("no-such-user").unwrap_err();
         assert_eq!(error, "no user `no-such-user` in /etc/passwd");
     }

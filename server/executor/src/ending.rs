@@ -84,14 +84,14 @@ impl Ending {
         } else if pairs.get("signaled").is_some() {
             TaskExit::Signaled(pairs.number("signaled")?)
         } else {
-            TaskExit::Failed(pairs.need("failed")?.to_owned())
+            TaskExit::Failed(pairs.require("failed")?.to_owned())
         };
         let out_of_memory = match pairs.get("memory_limit") {
             None => None,
             Some(_) => Some(OutOfMemory {
                 limit: pairs.number("memory_limit")?,
                 used: pairs.number("memory_used")?,
-                statistics: pairs.need("memory_statistics")?.to_owned(),
+                statistics: pairs.require("memory_statistics")?.to_owned(),
             }),
         };
         let out_of_processes = match pairs.get("processes_limit") {
@@ -110,7 +110,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_ending_is_read_as_it_was_written() {
+    fn an_ending_round_trips() {
         let memory = OutOfMemory { limit: 5, used: 4, statistics: "cache 0\nrss 4\n".to_owned() };
         for how in
             [TaskExit::Exited(-1), TaskExit::Signaled(9), TaskExit::Failed("no `x`".to_owned())]
@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn the_form_of_the_first_version_stays_readable() {
+    fn the_first_format_version_stays_readable() {
         let ending = Ending::from(TaskExit::Exited(3));
         assert_eq!(Ending::from_bytes(b"exited\x003\0"), Ok(ending));
         assert!(Ending::from_bytes(b"exited\x003").is_err());
@@ -135,10 +135,10 @@ mod tests {
 
     /// The executor that writes these bytes and the agent that reads them may be of different versions.
     #[test]
-    fn an_ending_is_written_in_these_bytes() {
+    fn the_encoding_of_an_ending_is_stable() {
         let memory = OutOfMemory { limit: 5, used: 4, statistics: "cache 0\nrss 4\n".to_owned() };
         let processes = OutOfProcesses { limit: 3, refused: 2 };
-        let forms: [(Ending, &[u8]); 5] = [
+        let encodings: [(Ending, &[u8]); 5] = [
             (TaskExit::Exited(3).into(), b"exited\x003\0"),
             (TaskExit::Signaled(9).into(), b"signaled\x009\0"),
             (TaskExit::Failed("no `x`".to_owned()).into(), b"failed\0no `x`\0"),
@@ -151,7 +151,7 @@ mod tests {
                 b"exited\0-1\0processes_limit\x003\0processes_refused\x002\0",
             ),
         ];
-        for (ending, bytes) in forms {
+        for (ending, bytes) in encodings {
             assert_eq!(
                 ending.to_bytes().escape_ascii().to_string(),
                 bytes.escape_ascii().to_string()
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_later_version_says_more_is_passed_over() {
+    fn fields_added_by_later_versions_are_ignored() {
         let ending = Ending::from(TaskExit::Exited(3));
         assert_eq!(Ending::from_bytes(b"exited\x003\0weather\0fine\0"), Ok(ending));
     }

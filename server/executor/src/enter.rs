@@ -21,17 +21,17 @@ use rustix::stdio::{dup2_stderr, dup2_stdin, dup2_stdout, stdin, stdout};
 use rustix::thread::{set_thread_groups, set_thread_res_gid, set_thread_res_uid};
 
 use crate::account::Account;
-use crate::supervise::write_whole;
+use crate::supervise::write_atomically;
 use crate::{tree, volumes};
 
 /// Execs the task's program, and returns only on failure. The task's folder is the working directory.
 pub(crate) fn run() -> ExitCode {
-    report(stdin(), become_the_task)
+    report(stdin(), exec_task)
 }
 
 /// Execs a command alongside the task, and returns only on failure.
 pub(crate) fn run_beside() -> ExitCode {
-    report(stdout(), become_a_command)
+    report(stdout(), exec_check_command)
 }
 
 /// Calls `exec` to run a program in place of this process. If that fails, writes the error message to `pipe`.
@@ -71,13 +71,13 @@ fn read_report(mut report: impl Read) -> Result<(), String> {
     }
 }
 
-fn become_the_task() -> Result<Infallible, String> {
+fn exec_task() -> Result<Infallible, String> {
     let spec = read_spec()?;
     setsid().map_err(|error| format!("could not create a session: {error}"))?;
     // Record the identity before the program runs, so that an agent that later finds the task's folder can identify the
     // task's processes.
     let own = Identity::of(std::process::id()).map_err(|error| error.to_string())?;
-    write_whole(file::TASK, &own.to_bytes())
+    write_atomically(file::TASK, &own.to_bytes())
         .map_err(|error| format!("could not record the identity of the process: {error}"))?;
     let account = enter_limits(&spec)?;
     let [stdout, stderr] = streams(&spec.sandbox, account.as_ref())?;
@@ -89,7 +89,7 @@ fn become_the_task() -> Result<Infallible, String> {
 }
 
 /// Execs the command, with empty input and discarded output.
-fn become_a_command() -> Result<Infallible, String> {
+fn exec_check_command() -> Result<Infallible, String> {
     let question = Question::read(&mut std::io::stdin().lock())
         .map_err(|error| format!("could not read the check command: {error}"))?;
     let spec = read_spec()?;
@@ -97,9 +97,9 @@ fn become_a_command() -> Result<Infallible, String> {
     let account = enter_limits(&spec)?;
     volumes::join(&spec)?;
     enter_sandbox(&spec, account.as_ref())?;
-    let nothing = OpenOptions::new().write(true).open("/dev/null");
-    let nothing = nothing.map_err(|error| format!("could not open /dev/null: {error}"))?;
-    attach(&nothing, &nothing)?;
+    let dev_null = OpenOptions::new().write(true).open("/dev/null");
+    let dev_null = dev_null.map_err(|error| format!("could not open /dev/null: {error}"))?;
+    attach(&dev_null, &dev_null)?;
     let program = question.line.first().ok_or_else(|| "the check command is empty".to_owned())?;
     // The command's variables come last, so they override the task's.
     let environment: Vec<_> = spec.environment.iter().chain(&question.environment).collect();
@@ -181,9 +181,9 @@ fn streams(sandbox: &Path, account: Option<&Account>) -> Result<[File; 2], Strin
 
 fn attach(stdout: &File, stderr: &File) -> Result<(), String> {
     let attach = || {
-        let nothing = OpenOptions::new().read(true).open("/dev/null");
-        let nothing: OwnedFd = nothing.map_err(|_| rustix::io::Errno::NODEV)?.into();
-        dup2_stdin(&nothing)?;
+        let dev_null = OpenOptions::new().read(true).open("/dev/null");
+        let dev_null: OwnedFd = dev_null.map_err(|_| rustix::io::Errno::NODEV)?.into();
+        dup2_stdin(&dev_null)?;
         dup2_stdout(stdout)?;
         dup2_stderr(stderr)
     };
@@ -246,10 +246,10 @@ mod tests {
     }
 
     #[test]
-    fn a_report_that_cannot_be_read_gives_a_reason_too() {
+    fn an_unreadable_report_is_an_error_with_a_reason() {
         assert_eq!(read_report(&b""[..]), Ok(()));
         assert_eq!(read_report(&b"no user `x`"[..]), Err("no user `x`".to_owned()));
-        let unread = "could not read the report of the started process: torn";
-        assert_eq!(read_report(Broken), Err(unread.to_owned()));
+        let expected = "could not read the report of the started process: torn";
+        assert_eq!(read_report(Broken), Err(expected.to_owned()));
     }
 }

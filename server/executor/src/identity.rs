@@ -118,7 +118,7 @@ impl Identity {
         Ok(Self {
             pid: pairs.number("pid")?,
             start: pairs.number("start")?,
-            boot: pairs.need("boot")?.to_owned(),
+            boot: pairs.require("boot")?.to_owned(),
         })
     }
 }
@@ -128,14 +128,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_process_with_a_strange_name_is_read() {
+    fn a_process_name_with_parentheses_is_parsed() {
         let text = "77 (a) b (c) S 5 77 66 0 -1 4194560 1 2 3 4 5 6 7 8 20 0 1 0 4242 9 9";
-        let wanted = Status { state: 'S', parent: 5, session: 66, start: 4_242 };
-        assert_eq!(Status::parse(text), Some(wanted));
+        let expected = Status { state: 'S', parent: 5, session: 66, start: 4_242 };
+        assert_eq!(Status::parse(text), Some(expected));
     }
 
     #[test]
-    fn a_process_is_not_the_next_one_of_its_number() {
+    fn an_identity_does_not_match_another_process_with_the_same_pid() {
         let own = Identity::of(std::process::id()).unwrap();
         assert!(own.is_alive());
         assert!(!Identity { start: own.start + 1, ..own.clone() }.is_alive());
@@ -146,7 +146,7 @@ mod tests {
     /// Agents and executors of other versions read these bytes: if they changed, two executors could start the same
     /// task.
     #[test]
-    fn an_identity_is_written_in_these_bytes() {
+    fn the_encoding_of_an_identity_is_stable() {
         let identity = Identity { pid: 70, start: 4_242, boot: "b-1".to_owned() };
         let bytes = b"pid\x0070\0start\x004242\0boot\0b-1\0";
         assert_eq!(identity.to_bytes(), bytes);
@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn a_torn_identity_is_refused() {
+    fn a_truncated_or_invalid_identity_is_refused() {
         let whole = Identity { pid: 1, start: 2, boot: "b".to_owned() }.to_bytes();
         assert!(Identity::from_bytes(&whole[..whole.len() - 1]).is_err());
         assert!(Identity::from_bytes(b"").is_err());

@@ -66,15 +66,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_shortest_of_several_orders_counts() {
-        let orders = [stop_order(5_000), stop_order(0), stop_order(70)].concat();
-        assert_eq!(shortest_grace(&orders), Some(0));
+    fn the_shortest_grace_period_of_several_stop_requests_wins() {
+        let requests = [stop_order(5_000), stop_order(0), stop_order(70)].concat();
+        assert_eq!(shortest_grace(&requests), Some(0));
         assert_eq!(shortest_grace("nonsense\n"), None);
     }
 
     /// Running executors and later versions of the agent rely on these file names and messages.
     #[test]
-    fn the_words_stay_what_they_are() {
+    fn file_names_and_protocol_messages_are_stable() {
         let names = [file::SPEC, file::CLAIM, file::TASK, file::EXIT, file::CONTROL];
         assert_eq!(names, ["spec", "claim", "task", "exit", "control"]);
         assert_eq!((STARTED, CLAIMED), ("started", "claimed"));

@@ -24,10 +24,10 @@ use std::process::ExitCode;
 fn main() -> ExitCode {
     let arguments: Vec<OsString> = std::env::args_os().skip(1).collect();
     match arguments.as_slice() {
-        [order, folder] if order == "run" => supervise::run(Path::new(folder)),
-        [order, _folder] if order == "enter" => enter::run(),
-        [order, folder] if order == "ask" => ask::run(Path::new(folder)),
-        [order, _folder] if order == "enter-beside" => enter::run_beside(),
+        [subcommand, folder] if subcommand == "run" => supervise::run(Path::new(folder)),
+        [subcommand, _folder] if subcommand == "enter" => enter::run(),
+        [subcommand, folder] if subcommand == "ask" => ask::run(Path::new(folder)),
+        [subcommand, _folder] if subcommand == "enter-beside" => enter::run_beside(),
         _ => {
             // Unknown arguments mean that somebody started the executor by hand. Print the usage and ignore write
             // errors, because the exit status reports the failure anyway.

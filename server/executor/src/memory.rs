@@ -44,7 +44,7 @@ impl Memory {
             MemoryCgroup::V2(path) => (path, "memory.events", "memory.max", "memory.peak"),
         };
         let text = |name: &str| fs::read_to_string(path.join(name)).unwrap_or_default();
-        if !was_notified && counted(&text(events), "oom_kill") == 0 {
+        if !was_notified && counter(&text(events), "oom_kill") == 0 {
             return None;
         }
         let limit = text(limit).trim().parse().unwrap_or_default();
@@ -58,10 +58,10 @@ impl Memory {
 }
 
 /// The number that follows `name` in a file of names and numbers; 0 if it is missing.
-pub(crate) fn counted(text: &str, name: &str) -> u64 {
+pub(crate) fn counter(text: &str, name: &str) -> u64 {
     let numbers = text.lines().filter_map(|line| line.split_once(' '));
-    let mut of_name = numbers.filter(|(found, _)| *found == name);
-    of_name.find_map(|(_, number)| number.trim().parse().ok()).unwrap_or_default()
+    let mut matching = numbers.filter(|(found, _)| *found == name);
+    matching.find_map(|(_, number)| number.trim().parse().ok()).unwrap_or_default()
 }
 
 /// Registers for notifications that memory has run out.
@@ -70,8 +70,8 @@ pub(crate) fn counted(text: &str, name: &str) -> u64 {
 fn alarm(cgroup: &Path) -> Option<(OwnedFd, File)> {
     let alarm = eventfd(0, EventfdFlags::CLOEXEC | EventfdFlags::NONBLOCK).ok()?;
     let control = File::open(cgroup.join("memory.oom_control")).ok()?;
-    let order = format!("{} {}", alarm.as_raw_fd(), control.as_raw_fd());
-    fs::write(cgroup.join("cgroup.event_control"), order).ok()?;
+    let registration = format!("{} {}", alarm.as_raw_fd(), control.as_raw_fd());
+    fs::write(cgroup.join("cgroup.event_control"), registration).ok()?;
     Some((alarm, control))
 }
 
@@ -80,7 +80,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_shortage_is_read_from_the_unified_hierarchys_files() {
+    fn an_oom_event_is_read_from_the_cgroup_v2_files() {
         let folder = tempfile::tempdir().unwrap();
         let write = |name: &str, text: &str| fs::write(folder.path().join(name), text).unwrap();
         let memory = Memory::watch(MemoryCgroup::V2(folder.path().to_owned()));

@@ -55,12 +55,12 @@ impl Pairs {
         self.iter().find(|(found, _)| *found == name).map(|(_, value)| value)
     }
 
-    pub(crate) fn need(&self, name: &str) -> Result<&str, Malformed> {
+    pub(crate) fn require(&self, name: &str) -> Result<&str, Malformed> {
         self.get(name).ok_or_else(|| Malformed(format!("`{name}` is missing")))
     }
 
     pub(crate) fn number<N: std::str::FromStr>(&self, name: &str) -> Result<N, Malformed> {
-        let text = self.need(name)?;
+        let text = self.require(name)?;
         text.parse().map_err(|_| Malformed(format!("`{name}` should be a number, but is `{text}`")))
     }
 }

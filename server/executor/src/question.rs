@@ -68,7 +68,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_question_is_read_as_it_was_written_and_no_further() {
+    fn a_check_command_round_trips_without_reading_past_its_end() {
         let question = Question {
             line: vec!["/bin/sh".to_owned(), "-c".to_owned(), "a\nb = c".to_owned()],
             environment: vec![("A".to_owned(), "b=c".to_owned())],
@@ -81,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn a_question_is_written_in_these_bytes() {
+    fn the_encoding_of_a_check_command_is_stable() {
         let question = Question {
             line: vec!["sh".to_owned(), "-c".to_owned()],
             environment: vec![("A".to_owned(), "b=c".to_owned())],
@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn a_question_that_is_torn_or_too_long_is_refused() {
+    fn a_truncated_or_overlong_check_command_is_refused() {
         let whole = Question { line: vec!["x".to_owned()], ..Question::default() }.to_bytes();
         assert!(Question::read(&mut &whole[..whole.len() - 1]).is_err());
         assert!(Question::read(&mut u32::MAX.to_le_bytes().as_slice()).is_err());

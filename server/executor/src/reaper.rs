@@ -8,7 +8,7 @@ use rustix::process::{Pid, WaitOptions, WaitStatus};
 
 /// What happened to the child processes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Note {
+pub(crate) enum Event {
     /// The first process exited with this status.
     Exited(i32),
     /// The first process was killed by this signal.
@@ -27,24 +27,24 @@ const NONE_LEFT: u8 = b'n';
 impl Reaper {
     /// Starts the thread that reaps child processes. Only the exit status of `first` is reported.
     pub(crate) fn start(first: Pid) -> io::Result<Self> {
-        let (notes, teller) = io::pipe()?;
-        std::thread::Builder::new().stack_size(64 << 10).spawn(move || reap(first, teller))?;
-        Ok(Self(notes))
+        let (reader, writer) = io::pipe()?;
+        std::thread::Builder::new().stack_size(64 << 10).spawn(move || reap(first, writer))?;
+        Ok(Self(reader))
     }
 
     /// Returns the next notification; call this when the reaper's descriptor is readable.
-    pub(crate) fn note(&mut self) -> Note {
+    pub(crate) fn next_event(&mut self) -> Event {
         let mut message = [0; 5];
         if self.0.read_exact(&mut message).is_err() {
             // The thread has exited, so it has already sent its last notification.
-            return Note::NoneLeft;
+            return Event::NoneLeft;
         }
         let [kind, a, b, c, d] = message;
         let number = i32::from_le_bytes([a, b, c, d]);
         match kind {
-            EXITED => Note::Exited(number),
-            SIGNALED => Note::Signaled(number),
-            _ => Note::NoneLeft,
+            EXITED => Event::Exited(number),
+            SIGNALED => Event::Signaled(number),
+            _ => Event::NoneLeft,
         }
     }
 }
@@ -55,17 +55,17 @@ impl AsFd for Reaper {
     }
 }
 
-fn reap(first: Pid, mut teller: PipeWriter) {
+fn reap(first: Pid, mut writer: PipeWriter) {
     loop {
         let message = match rustix::process::wait(WaitOptions::empty()) {
             Ok(Some((pid, status))) if pid == first => encode_status(status),
             Ok(_) | Err(Errno::INTR) => continue,
             Err(_no_children) => {
-                let _ = teller.write_all(&[NONE_LEFT, 0, 0, 0, 0]);
+                let _ = writer.write_all(&[NONE_LEFT, 0, 0, 0, 0]);
                 return;
             }
         };
-        let _ = teller.write_all(&message);
+        let _ = writer.write_all(&message);
     }
 }
 

@@ -23,17 +23,17 @@ const ATTEMPTS: u32 = 16;
 /// # Errors
 /// If `path` is a folder, or a system call fails.
 pub fn append(path: &Path) -> io::Result<File> {
-    let mut how = OpenOptions::new();
-    how.create(true).append(true).custom_flags(SAFE_FLAGS.bits().cast_signed());
+    let mut options = OpenOptions::new();
+    options.create(true).append(true).custom_flags(SAFE_FLAGS.bits().cast_signed());
     for _ in 0..ATTEMPTS {
-        match how.open(path) {
+        match options.open(path) {
             Ok(file) if file.metadata()?.is_file() => {
                 // Programs that inherit the descriptor expect it to block.
                 fcntl_setfl(&file, fcntl_getfl(&file)? & !OFlags::NONBLOCK)?;
                 return Ok(file);
             }
             Ok(_pipe) => {}
-            Err(error) if is(&error, Errno::LOOP) || is(&error, Errno::NXIO) => {}
+            Err(error) if is_errno(&error, Errno::LOOP) || is_errno(&error, Errno::NXIO) => {}
             Err(error) => return Err(error),
         }
         match fs::remove_file(path) {
@@ -41,53 +41,53 @@ pub fn append(path: &Path) -> io::Result<File> {
             Ok(()) | Err(_) => {}
         }
     }
-    Err(no_file())
+    Err(not_a_regular_file())
 }
 
-/// Reads the file at the relative path `below` in a sandbox, without following symlinks; `None` if it does not exist.
+/// Reads the file at the path `relative` in a sandbox, without following symlinks; `None` if it does not exist.
 ///
 /// # Errors
-/// If it is not a regular file, has more than `most` bytes, or cannot be read.
-pub fn read(sandbox: &Path, below: &Path, most: u64) -> io::Result<Option<Vec<u8>>> {
-    let file = match open(sandbox, below) {
+/// If it is not a regular file, has more than `max_bytes` bytes, or cannot be read.
+pub fn read(sandbox: &Path, relative: &Path, max_bytes: u64) -> io::Result<Option<Vec<u8>>> {
+    let file = match open(sandbox, relative) {
         Ok(file) => file,
         Err(Errno::NOENT) => return Ok(None),
-        Err(Errno::LOOP | Errno::NOTDIR | Errno::NXIO) => return Err(no_file()),
+        Err(Errno::LOOP | Errno::NOTDIR | Errno::NXIO) => return Err(not_a_regular_file()),
         Err(error) => return Err(error.into()),
     };
     if !file.metadata()?.is_file() {
-        return Err(no_file());
+        return Err(not_a_regular_file());
     }
     let mut bytes = Vec::new();
-    file.take(most.saturating_add(1)).read_to_end(&mut bytes)?;
-    if bytes.len() as u64 > most {
-        let text = format!("it has more than {most} bytes");
+    file.take(max_bytes.saturating_add(1)).read_to_end(&mut bytes)?;
+    if bytes.len() as u64 > max_bytes {
+        let text = format!("it has more than {max_bytes} bytes");
         return Err(io::Error::new(ErrorKind::InvalidData, text));
     }
     Ok(Some(bytes))
 }
 
 /// Opens the file for reading, one path component at a time.
-fn open(sandbox: &Path, below: &Path) -> Result<File, Errno> {
-    let step = OFlags::PATH | OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC;
-    let mut here = openat(CWD, sandbox, step, Mode::empty())?;
-    let mut names = below.components().peekable();
+fn open(sandbox: &Path, relative: &Path) -> Result<File, Errno> {
+    let folder_flags = OFlags::PATH | OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC;
+    let mut folder_fd = openat(CWD, sandbox, folder_flags, Mode::empty())?;
+    let mut names = relative.components().peekable();
     while let Some(name) = names.next() {
         let Component::Normal(name) = name else { return Err(Errno::INVAL) };
         if names.peek().is_none() {
-            let how = OFlags::RDONLY | OFlags::CLOEXEC | SAFE_FLAGS;
-            return openat(&here, name, how, Mode::empty()).map(File::from);
+            let flags = OFlags::RDONLY | OFlags::CLOEXEC | SAFE_FLAGS;
+            return openat(&folder_fd, name, flags, Mode::empty()).map(File::from);
         }
-        here = openat(&here, name, step, Mode::empty())?;
+        folder_fd = openat(&folder_fd, name, folder_flags, Mode::empty())?;
     }
     Err(Errno::INVAL)
 }
 
-fn is(error: &io::Error, errno: Errno) -> bool {
+fn is_errno(error: &io::Error, errno: Errno) -> bool {
     error.raw_os_error() == Some(errno.raw_os_error())
 }
 
-fn no_file() -> io::Error {
+fn not_a_regular_file() -> io::Error {
     io::Error::new(ErrorKind::InvalidInput, "it is not a regular file")
 }
 
@@ -109,14 +109,14 @@ mod tests {
     }
 
     /// Runs work that must not block, on a separate thread so that blocking fails the test instead of hanging it.
-    fn at_once<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
+    fn without_blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
         let (sender, answer) = mpsc::channel();
         std::thread::spawn(move || sender.send(work()));
-        answer.recv_timeout(Duration::from_secs(20)).expect("the work does not block")
+        answer.recv_timeout(Duration::from_secs(20)).expect("the work must not block")
     }
 
     #[test]
-    fn what_is_no_file_gives_way_to_one_and_is_not_followed() {
+    fn symlinks_pipes_and_sockets_are_replaced_with_a_regular_file() {
         let folder = TempDir::new().unwrap();
         let (path, precious) = (folder.path().join("stdout"), folder.path().join("precious"));
         fs::write(&precious, "x").unwrap();
@@ -129,8 +129,8 @@ mod tests {
         ];
         for (number, put) in obstacles.iter().enumerate() {
             put(&path, &precious);
-            let wanted = path.clone();
-            let mut file = at_once(move || append(&wanted)).unwrap();
+            let target = path.clone();
+            let mut file = without_blocking(move || append(&target)).unwrap();
             file.write_all(b"said").unwrap();
             assert_eq!(fs::read(&path).unwrap(), b"said", "{number}");
             assert!(!fcntl_getfl(&file).unwrap().contains(OFlags::NONBLOCK));
@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pipe_that_somebody_reads_gives_way_too() {
+    fn a_pipe_with_a_reader_is_replaced_too() {
         let folder = TempDir::new().unwrap();
         let path = folder.path().join("stdout");
         fifo(&path);
@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_is_continued_and_a_folder_stays() {
+    fn a_file_is_appended_to_and_a_folder_is_left_alone() {
         let folder = TempDir::new().unwrap();
         let path = folder.path().join("stdout");
         fs::write(&path, "a").unwrap();
@@ -177,7 +177,7 @@ mod tests {
         fifo(&path("pipe"));
         let read = |name: &str| {
             let (sandbox, name) = (folder.path().to_owned(), PathBuf::from(name));
-            at_once(move || read(&sandbox, &name, 10))
+            without_blocking(move || read(&sandbox, &name, 10))
         };
         assert_eq!(read("in/small").unwrap().as_deref(), Some(&b"0123456789"[..]));
         for missing in ["none", "in/none", "none/small"] {

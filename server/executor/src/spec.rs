@@ -188,7 +188,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_spec_is_read_as_it_was_written() {
+    fn a_spec_round_trips() {
         let spec = Spec {
             program: "/bin/sh".to_owned(),
             arguments: vec!["sh".to_owned(), "-c".to_owned(), "echo 'a\nb' =".to_owned()],
@@ -212,7 +212,7 @@ mod tests {
     /// Executors of other versions read these bytes. If the field names or their order change, both formats must remain
     /// readable.
     #[test]
-    fn a_spec_is_written_in_these_bytes() {
+    fn the_encoding_of_a_spec_is_stable() {
         let spec = Spec {
             program: "/bin/sh".to_owned(),
             arguments: vec!["sh".to_owned(), "-c".to_owned()],
@@ -243,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn the_form_of_the_first_version_stays_readable() {
+    fn the_first_format_version_stays_readable() {
         let bytes = b"program\0/bin/sh\0argument\0sh\0variable\0A=b\0sandbox\0/s\0user\0nobody\0\
             limit\0NOFILE 7 -\0cgroup\0/c\0memory_v1\0/m\0";
         let spec = Spec {
@@ -261,13 +261,13 @@ mod tests {
     }
 
     #[test]
-    fn a_name_that_is_not_known_is_refused() {
+    fn an_unknown_field_is_refused() {
         let error = Spec::from_bytes(b"program\0x\0colour\0red\0").unwrap_err();
         assert!(error.to_string().contains("`colour`"));
     }
 
     #[test]
-    fn a_score_that_is_no_number_is_refused_by_name() {
+    fn a_non_numeric_oom_score_is_refused_with_the_field_name() {
         let error = Spec::from_bytes(b"oom_score_adj\0high\0").unwrap_err();
         assert_eq!(error.to_string(), "`oom_score_adj` should be a number, but is `high`");
     }

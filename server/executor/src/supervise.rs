@@ -22,12 +22,12 @@ use rustix::stdio::{dup2_stderr, dup2_stdin, dup2_stdout};
 use rustix::time::{ClockId, clock_gettime};
 
 use crate::memory::Memory;
-use crate::reaper::{Note, Reaper};
+use crate::reaper::{Event, Reaper};
 use crate::{enter, processes, tree};
 
 /// Initial and maximum delay between rounds of SIGKILL. The delay doubles each round.
 const FIRST_PAUSE: Duration = Duration::from_millis(5);
-const LONGEST_PAUSE: Duration = Duration::from_secs(1);
+const MAX_PAUSE: Duration = Duration::from_secs(1);
 
 /// Runs the task described in `folder` until it ends.
 pub(crate) fn run(folder: &Path) -> ExitCode {
@@ -43,40 +43,40 @@ pub(crate) fn run(folder: &Path) -> ExitCode {
     }
     match start() {
         Ok(started) => {
-            say(executor::STARTED);
+            tell_agent(executor::STARTED);
             detach();
             started.watch()
         }
         Err(message) => {
             let ending = Ending::from(TaskExit::Failed(message.clone()));
-            let _ = write_whole(file::EXIT, &ending.to_bytes());
+            let _ = write_atomically(file::EXIT, &ending.to_bytes());
             give_up(&message)
         }
     }
 }
 
 /// Writes a message to the agent, which may have exited in the meantime.
-fn say(message: &str) {
+fn tell_agent(message: &str) {
     let _ = io::stdout().write_all(message.as_bytes());
     let _ = io::stdout().flush();
 }
 
 fn give_up(message: &str) -> ExitCode {
-    say(message);
+    tell_agent(message);
     ExitCode::FAILURE
 }
 
 /// Closes the streams that connect the executor with the agent.
 fn detach() {
-    if let Ok(nothing) = OpenOptions::new().read(true).write(true).open("/dev/null") {
-        let _ = dup2_stdin(&nothing);
-        let _ = dup2_stdout(&nothing);
-        let _ = dup2_stderr(&nothing);
+    if let Ok(dev_null) = OpenOptions::new().read(true).write(true).open("/dev/null") {
+        let _ = dup2_stdin(&dev_null);
+        let _ = dup2_stdout(&dev_null);
+        let _ = dup2_stderr(&dev_null);
     }
 }
 
 /// Writes a file under another name and then renames it, so that readers see only complete files.
-pub(crate) fn write_whole(name: &str, content: &[u8]) -> io::Result<()> {
+pub(crate) fn write_atomically(name: &str, content: &[u8]) -> io::Result<()> {
     let new = format!("{name}.new");
     fs::write(&new, content)?;
     fs::rename(&new, name)
@@ -144,19 +144,20 @@ fn open_control(path: &Path) -> io::Result<File> {
 }
 
 /// Reads all pending stop requests from the fifo, and returns their shortest grace period.
-fn ordered_grace(control: &mut impl Read) -> Option<u64> {
-    let mut orders = Vec::new();
+fn requested_grace(control: &mut impl Read) -> Option<u64> {
+    let mut requests = Vec::new();
     // The read fails once the fifo is empty, but keeps the data read so far. Stop requests are written atomically, so
     // the last one is complete.
-    let _ = control.read_to_end(&mut orders);
-    executor::shortest_grace(&String::from_utf8_lossy(&orders))
+    let _ = control.read_to_end(&mut requests);
+    executor::shortest_grace(&String::from_utf8_lossy(&requests))
 }
 
 /// The current time on a clock that keeps running while the machine is suspended.
 fn now() -> Duration {
     let time = clock_gettime(ClockId::Boottime);
-    let part = u64::try_from(time.tv_nsec).unwrap_or_default();
-    Duration::from_secs(u64::try_from(time.tv_sec).unwrap_or_default()) + Duration::from_nanos(part)
+    let nanos = u64::try_from(time.tv_nsec).unwrap_or_default();
+    Duration::from_secs(u64::try_from(time.tv_sec).unwrap_or_default())
+        + Duration::from_nanos(nanos)
 }
 
 /// The progress of the task's shutdown.
@@ -164,11 +165,11 @@ fn now() -> Duration {
 struct Progress {
     ended: Option<TaskExit>,
     is_empty: bool,
-    is_asked: bool,
+    is_stopping: bool,
     /// When SIGKILL is sent next.
     kill_at: Option<Duration>,
     pause: Option<Duration>,
-    is_short_of_memory: bool,
+    is_out_of_memory: bool,
 }
 
 impl Progress {
@@ -178,12 +179,12 @@ impl Progress {
 
     /// Sends SIGTERM to all of the task's processes, unless it was already sent, and schedules SIGKILL.
     fn stop(&mut self, grace: Duration) {
-        if !self.is_asked && !grace.is_zero() {
+        if !self.is_stopping && !grace.is_zero() {
             tree::signal(Signal::TERM);
             // A stopped process handles the signal only after it has been continued.
             tree::signal(Signal::CONT);
         }
-        self.is_asked = true;
+        self.is_stopping = true;
         self.kill_by(now().saturating_add(grace));
     }
 
@@ -192,7 +193,7 @@ impl Progress {
         let moment = now();
         if !self.is_empty && self.kill_at.is_some_and(|at| at <= moment) {
             tree::signal(Signal::KILL);
-            let pause = self.pause.map_or(FIRST_PAUSE, |pause| (pause * 2).min(LONGEST_PAUSE));
+            let pause = self.pause.map_or(FIRST_PAUSE, |pause| (pause * 2).min(MAX_PAUSE));
             self.pause = Some(pause);
             self.kill_at = Some(moment + pause);
         }
@@ -212,7 +213,7 @@ impl Started {
             self.wait(&mut progress);
             progress.kill_if_due();
         }
-        let was_notified = progress.is_short_of_memory;
+        let was_notified = progress.is_out_of_memory;
         let memory = self.memory.as_ref();
         let how = progress.ended.unwrap_or(TaskExit::Exited(-1));
         let ending = Ending {
@@ -220,7 +221,7 @@ impl Started {
             out_of_memory: memory.and_then(|memory| memory.shortage(was_notified)),
             out_of_processes: self.pids.as_deref().and_then(processes::shortage),
         };
-        match write_whole(file::EXIT, &ending.to_bytes()) {
+        match write_atomically(file::EXIT, &ending.to_bytes()) {
             Ok(()) => ExitCode::SUCCESS,
             // The agent will find no `exit` and consider the task failed.
             Err(_) => ExitCode::FAILURE,
@@ -234,32 +235,32 @@ impl Started {
             PollFd::new(&self.reaper, PollFlags::IN),
             PollFd::new(&self.control, PollFlags::IN),
         ];
-        if let Some(alarm) = alarm.filter(|_| !progress.is_short_of_memory) {
+        if let Some(alarm) = alarm.filter(|_| !progress.is_out_of_memory) {
             watched.push(PollFd::from_borrowed_fd(alarm.as_fd(), PollFlags::IN));
         }
         if poll(&mut watched, progress.timeout().as_ref()).is_err() {
             return; // Interrupted; the caller will call again.
         }
-        let happened: Vec<bool> = watched.iter().map(|it| !it.revents().is_empty()).collect();
-        if happened.get(2) == Some(&true) {
-            progress.is_short_of_memory = true;
+        let ready: Vec<bool> = watched.iter().map(|it| !it.revents().is_empty()).collect();
+        if ready.get(2) == Some(&true) {
+            progress.is_out_of_memory = true;
             progress.kill_by(now());
         }
-        if happened[1]
-            && let Some(grace) = ordered_grace(&mut self.control)
+        if ready[1]
+            && let Some(grace) = requested_grace(&mut self.control)
         {
             progress.stop(Duration::from_millis(grace));
         }
-        if happened[0] {
-            self.take_note(progress);
+        if ready[0] {
+            self.handle_reaper_event(progress);
         }
     }
 
-    fn take_note(&mut self, progress: &mut Progress) {
-        match self.reaper.note() {
-            Note::Exited(status) => progress.ended = Some(TaskExit::Exited(status)),
-            Note::Signaled(signal) => progress.ended = Some(TaskExit::Signaled(signal)),
-            Note::NoneLeft => {
+    fn handle_reaper_event(&mut self, progress: &mut Progress) {
+        match self.reaper.next_event() {
+            Event::Exited(status) => progress.ended = Some(TaskExit::Exited(status)),
+            Event::Signaled(signal) => progress.ended = Some(TaskExit::Signaled(signal)),
+            Event::NoneLeft => {
                 progress.ended.get_or_insert(TaskExit::Exited(-1));
                 progress.is_empty = true;
                 return;
@@ -275,13 +276,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn however_many_orders_wait_none_is_cut() {
+    fn many_pending_stop_requests_are_read_without_truncation() {
         let folder = tempfile::tempdir().unwrap();
         let mut control = open_control(&folder.path().join(file::CONTROL)).unwrap();
         for _ in 0..1_000 {
             control.write_all(executor::stop_order(60_000).as_bytes()).unwrap();
         }
-        assert_eq!(ordered_grace(&mut control), Some(60_000));
-        assert_eq!(ordered_grace(&mut control), None);
+        assert_eq!(requested_grace(&mut control), Some(60_000));
+        assert_eq!(requested_grace(&mut control), None);
     }
 }

@@ -20,13 +20,13 @@ fn send(pid: u32, start: u64, signal: Signal) {
         return;
     };
     // If the process has ended, or the pid belongs to another one by now, there is nothing left to do.
-    let is_still = || Status::of(pid).ok().flatten().is_some_and(|now| now.start == start);
+    let is_same_process = || Status::of(pid).ok().flatten().is_some_and(|now| now.start == start);
     match pidfd_open(target, PidfdFlags::empty()) {
-        Ok(process) if is_still() => {
+        Ok(process) if is_same_process() => {
             let _ = pidfd_send_signal(&process, signal);
         }
         // Without pidfds, the pid could be reused between this check and the signal, but the window is small.
-        Err(Errno::NOSYS | Errno::PERM) if is_still() => {
+        Err(Errno::NOSYS | Errno::PERM) if is_same_process() => {
             let _ = kill_process(target, signal);
         }
         Ok(_) | Err(_) => {}
@@ -41,7 +41,8 @@ fn descendants(root: u32) -> Vec<(u32, u64)> {
     let mut seen = BTreeSet::from([root]);
     let mut next = vec![root];
     while let Some(parent) = next.pop() {
-        let children = if lists_children { children(parent) } else { of_parent(&all, parent) };
+        let children =
+            if lists_children { children(parent) } else { children_from_table(&all, parent) };
         for child in children.into_iter().filter(|child| seen.insert(*child)) {
             if let Ok(Some(status)) = Status::of(child) {
                 if !status.has_ended() {
@@ -73,8 +74,8 @@ fn parents() -> Vec<(u32, u32)> {
     pids.filter_map(|pid| Some((pid, Status::of(pid).ok().flatten()?.parent))).collect()
 }
 
-fn of_parent(all: &[(u32, u32)], parent: u32) -> Vec<u32> {
-    all.iter().filter(|(_, of)| *of == parent).map(|(pid, _)| *pid).collect()
+fn children_from_table(all: &[(u32, u32)], parent: u32) -> Vec<u32> {
+    all.iter().filter(|(_, its_parent)| *its_parent == parent).map(|(pid, _)| *pid).collect()
 }
 
 #[cfg(test)]
@@ -84,7 +85,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn grandchildren_are_found_either_way() {
+    fn descendants_are_found_with_and_without_the_children_file() {
         let mut shell = Command::new("/bin/sh")
             .args(["-c", "sleep 60 & echo up; wait"])
             .stdout(Stdio::piped())
@@ -93,9 +94,10 @@ mod tests {
         let mut line = String::new();
         let output = std::io::BufReader::new(shell.stdout.take().unwrap());
         std::io::BufRead::read_line(&mut { output }, &mut line).unwrap();
-        let below: Vec<u32> = descendants(shell.id()).into_iter().map(|(pid, _)| pid).collect();
-        assert_eq!(below.len(), 1, "the sleep");
-        assert_eq!(of_parent(&parents(), shell.id()), below);
+        let pids_below: Vec<u32> =
+            descendants(shell.id()).into_iter().map(|(pid, _)| pid).collect();
+        assert_eq!(pids_below.len(), 1, "the sleep");
+        assert_eq!(children_from_table(&parents(), shell.id()), pids_below);
         for (pid, start) in descendants(shell.id()) {
             send(pid, start + 1, Signal::KILL);
             assert_eq!(

@@ -31,7 +31,7 @@ pub(crate) fn mount(spec: &Spec, account: Option<&Account>) -> Result<(), String
     if spec.volumes.is_empty() {
         return Ok(());
     }
-    begin().map_err(|error| {
+    unshare_mounts().map_err(|error| {
         format!(
             "the agent needs permission to mount volumes for a command task (run it as root): {error}"
         )
@@ -72,7 +72,7 @@ pub(crate) fn join(spec: &Spec) -> Result<(), String> {
 }
 
 /// Enters a new mount namespace, from which no mount propagates to the host.
-fn begin() -> io::Result<()> {
+fn unshare_mounts() -> io::Result<()> {
     #[expect(
         deprecated,
         reason = "only unsharing the table of open files is unsafe, and this does not touch it"
@@ -92,36 +92,38 @@ fn mount_one(
     let source = if source.is_absolute() {
         open(source, OFlags::PATH | OFlags::CLOEXEC, Mode::empty())?
     } else {
-        within(sandbox, source, true, account)?
+        open_in_sandbox(sandbox, source, true, account)?
     };
     let is_folder = FileType::from_raw_mode(fstat(&source)?.st_mode) == FileType::Directory;
     let target = if target.is_absolute() {
         // Compat: an absolute mount point must already exist, because the task shares the host's file system.
         open(target, OFlags::PATH | OFlags::CLOEXEC, Mode::empty())?
     } else {
-        within(sandbox, target, is_folder, account)?
+        open_in_sandbox(sandbox, target, is_folder, account)?
     };
     if is_writable {
-        return Ok(mount_bind_recursive(by_number(&source), by_number(&target))?);
+        return Ok(mount_bind_recursive(fd_path(&source), fd_path(&target))?);
     }
     // Bind non-recursively, because submounts of a read-only volume would stay writable.
-    mount_bind(by_number(&source), by_number(&target))?;
+    mount_bind(fd_path(&source), fd_path(&target))?;
     // Keep the source mount's restrictions. The statvfs and mount flags use the same bit values.
-    let kept = StatVfsMountFlags::NOSUID | StatVfsMountFlags::NODEV | StatVfsMountFlags::NOEXEC;
-    let kept = u32::try_from((fstatvfs(&source)?.f_flag & kept).bits()).unwrap_or_default();
-    let flags = MountFlags::BIND | MountFlags::RDONLY | MountFlags::from_bits_retain(kept);
+    let restrictions =
+        StatVfsMountFlags::NOSUID | StatVfsMountFlags::NODEV | StatVfsMountFlags::NOEXEC;
+    let restrictions =
+        u32::try_from((fstatvfs(&source)?.f_flag & restrictions).bits()).unwrap_or_default();
+    let flags = MountFlags::BIND | MountFlags::RDONLY | MountFlags::from_bits_retain(restrictions);
     // The descriptor still refers to the folder hidden by the new mount, so use its path to reach the mount itself.
-    let path = fs::read_link(by_number(&target))?;
+    let path = fs::read_link(fd_path(&target))?;
     mount_remount(&path, flags, c"")?;
     Ok(())
 }
 
-fn by_number(handle: &OwnedFd) -> PathBuf {
+fn fd_path(handle: &OwnedFd) -> PathBuf {
     PathBuf::from(format!("/proc/self/fd/{}", handle.as_raw_fd()))
 }
 
 /// Opens `path` in the sandbox. Missing path components are created with the task's user as their owner.
-fn within(
+fn open_in_sandbox(
     sandbox: &Path,
     path: &Path,
     is_folder: bool,
@@ -135,14 +137,14 @@ fn within(
             return Err(io::Error::other("the path leads out of the sandbox"));
         };
         let is_last = parts.peek().is_none();
-        let made = if is_folder || !is_last {
+        let created = if is_folder || !is_last {
             mkdirat(&at, name, Mode::from_raw_mode(0o755))
         } else {
             let flags = OFlags::CREATE | OFlags::EXCL | OFlags::WRONLY | OFlags::CLOEXEC;
             openat(&at, name, flags, Mode::from_raw_mode(0o644)).map(drop)
         };
-        match made {
-            Ok(()) => give(&at, name, account)?,
+        match created {
+            Ok(()) => chown_to_task_user(&at, name, account)?,
             Err(Errno::EXIST) => {}
             Err(error) => return Err(error.into()),
         }
@@ -159,7 +161,11 @@ fn within(
     Ok(at)
 }
 
-fn give(folder: &OwnedFd, name: &std::ffi::OsStr, account: Option<&Account>) -> io::Result<()> {
+fn chown_to_task_user(
+    folder: &OwnedFd,
+    name: &std::ffi::OsStr,
+    account: Option<&Account>,
+) -> io::Result<()> {
     let Some(account) = account else { return Ok(()) };
     let (user, group) = (Uid::from_raw(account.user), Gid::from_raw(account.group));
     chownat(folder, name, Some(user), Some(group), AtFlags::SYMLINK_NOFOLLOW)?;
@@ -173,18 +179,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn places_in_the_sandbox_are_made_and_links_are_not_followed() {
+    fn missing_sandbox_paths_are_created_and_symlinks_are_not_followed() {
         let (sandbox, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-        within(sandbox.path(), Path::new("a/b"), true, None).unwrap();
-        within(sandbox.path(), Path::new("a/file"), false, None).unwrap();
+        open_in_sandbox(sandbox.path(), Path::new("a/b"), true, None).unwrap();
+        open_in_sandbox(sandbox.path(), Path::new("a/file"), false, None).unwrap();
         assert!(sandbox.path().join("a/b").is_dir());
         assert!(sandbox.path().join("a/file").is_file());
         symlink(other.path(), sandbox.path().join("out")).unwrap();
         for path in ["out", "out/x", "../x", "/x"] {
-            assert!(within(sandbox.path(), Path::new(path), true, None).is_err(), "{path}");
+            assert!(
+                open_in_sandbox(sandbox.path(), Path::new(path), true, None).is_err(),
+                "{path}"
+            );
         }
         symlink("a/file", sandbox.path().join("link")).unwrap();
-        assert!(within(sandbox.path(), Path::new("link"), false, None).is_err());
+        assert!(open_in_sandbox(sandbox.path(), Path::new("link"), false, None).is_err());
         assert_eq!(fs::read_dir(other.path()).unwrap().count(), 0);
     }
 }
