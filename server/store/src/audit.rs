@@ -118,17 +118,21 @@ pub(crate) async fn insert(
     Ok(())
 }
 
-/// Deletes up to `most` records of failed anonymous requests, if their number exceeds the cap derived from `max_bytes`.
+/// Deletes up to `max_rows` records of failed anonymous requests, if their number exceeds the cap derived from
+/// `max_bytes`.
 pub(crate) async fn trim(
     connection: &mut SqliteConnection,
     max_bytes: i64,
-    most: i64,
+    max_rows: i64,
 ) -> sqlx::Result<u64> {
     let query = sqlx::query(
         "DELETE FROM audit WHERE id IN (SELECT id FROM audit WHERE user IS NULL AND outcome != 'done' \
          ORDER BY recorded_ms DESC LIMIT $1 OFFSET $2)",
     );
-    let done =
-        query.bind(most).bind(max_bytes / BYTES_PER_ANONYMOUS_FAILURE).execute(connection).await?;
+    let done = query
+        .bind(max_rows)
+        .bind(max_bytes / BYTES_PER_ANONYMOUS_FAILURE)
+        .execute(connection)
+        .await?;
     Ok(done.rows_affected())
 }

@@ -15,7 +15,7 @@ use tracing::{info, warn};
 /// The migrations from an empty file to the current schema.
 static MIGRATIONS: sqlx::migrate::Migrator = sqlx::migrate!("../../migrations/sqlite");
 /// SQLite's sidecar files. They must never be carried over from an old database to a new one.
-const COMPANIONS: [&str; 2] = ["-wal", "-shm"];
+const SIDECAR_SUFFIXES: [&str; 2] = ["-wal", "-shm"];
 /// Suffix for a file that is set aside; a timestamp follows it.
 const DAMAGED: &str = ".damaged-";
 /// Maximum number of read connections.
@@ -117,27 +117,31 @@ pub(crate) const VFS: &str = "unix-excl";
 
 /// Opens the file at `path`. A damaged file is set aside, under a name that contains `now_ms`, and a new one is
 /// created.
-pub(crate) async fn open(path: &Path, busy: Duration, now_ms: i64) -> Result<Open, FileError> {
-    match try_open(path, busy).await {
+pub(crate) async fn open(
+    path: &Path,
+    busy_timeout: Duration,
+    now_ms: i64,
+) -> Result<Open, FileError> {
+    match try_open(path, busy_timeout).await {
         Err(error) if error.is_damage() => {
             set_aside(path, now_ms, &error.to_string()).await?;
-            try_open(path, busy).await
+            try_open(path, busy_timeout).await
         }
         opened => opened,
     }
 }
 
-async fn try_open(path: &Path, busy: Duration) -> Result<Open, FileError> {
+async fn try_open(path: &Path, busy_timeout: Duration) -> Result<Open, FileError> {
     if !tokio::fs::try_exists(path).await.unwrap_or(false) {
         // The database was deleted. Remove any leftover WAL files so that they are not applied to the new database.
-        for companion in companions(path) {
-            remove_if_there(&companion).await?;
+        for sidecar in sidecars(path) {
+            remove_if_exists(&sidecar).await?;
         }
     }
     let options = SqliteConnectOptions::new()
         .filename(path)
         .vfs(VFS)
-        .busy_timeout(busy)
+        .busy_timeout(busy_timeout)
         .disable_statement_logging();
     let writing = options
         .clone()
@@ -174,8 +178,8 @@ pub(crate) async fn set_aside(path: &Path, now_ms: i64, reason: &str) -> Result<
         }
         Err(error) => return Err(access(error)),
     }
-    for companion in companions(path) {
-        remove_if_there(&companion).await?;
+    for sidecar in sidecars(path) {
+        remove_if_exists(&sidecar).await?;
     }
     remove_older(path, &aside).await;
     Ok(())
@@ -192,7 +196,7 @@ async fn remove_older(path: &Path, newest: &Path) {
         let is_ours = name.as_encoded_bytes().starts_with(prefix.as_encoded_bytes());
         if is_ours
             && Some(name.as_os_str()) != newest.file_name()
-            && let Err(error) = remove_if_there(&entry.path()).await
+            && let Err(error) = remove_if_exists(&entry.path()).await
         {
             warn!("could not remove an older damaged history file: {error}");
         }
@@ -206,8 +210,8 @@ fn folder_of(path: &Path) -> &Path {
     folder.unwrap_or(Path::new("."))
 }
 
-fn companions(path: &Path) -> [PathBuf; 2] {
-    COMPANIONS.map(|suffix| suffixed(path, suffix))
+fn sidecars(path: &Path) -> [PathBuf; 2] {
+    SIDECAR_SUFFIXES.map(|suffix| suffixed(path, suffix))
 }
 
 fn suffixed(path: &Path, suffix: &str) -> PathBuf {
@@ -216,7 +220,7 @@ fn suffixed(path: &Path, suffix: &str) -> PathBuf {
     PathBuf::from(name)
 }
 
-async fn remove_if_there(path: &Path) -> Result<(), FileError> {
+async fn remove_if_exists(path: &Path) -> Result<(), FileError> {
     match tokio::fs::remove_file(path).await {
         Err(source) if source.kind() != std::io::ErrorKind::NotFound => {
             Err(FileError::Access { path: path.to_owned(), source })
@@ -230,7 +234,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn of_the_files_set_aside_for_a_bare_name_the_newest_stays() {
+    async fn only_the_newest_damaged_file_is_kept_even_for_a_bare_file_name() {
         // A bare name resolves against the working directory, which all tests in this process share.
         let bare = format!("history-{}.sqlite", std::process::id());
         let path = Path::new(&bare);
@@ -240,10 +244,10 @@ mod tests {
             set_aside(path, now_ms, "for a test").await.unwrap();
             aside.push(suffixed(path, &format!("{DAMAGED}{now_ms}")));
         }
-        let there: Vec<_> = aside.iter().map(|path| path.exists()).collect();
+        let existing: Vec<_> = aside.iter().map(|path| path.exists()).collect();
         for path in &aside {
-            remove_if_there(path).await.unwrap();
+            remove_if_exists(path).await.unwrap();
         }
-        assert_eq!(there, [false, true]);
+        assert_eq!(existing, [false, true]);
     }
 }

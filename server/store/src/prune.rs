@@ -7,7 +7,7 @@ use sqlx::{AssertSqlSafe, SqliteConnection};
 /// Maximum number of rows that one step deletes.
 const STEP: i64 = 256;
 /// Returns up to 64 free pages to the file system.
-const PAGES: &str = "PRAGMA incremental_vacuum(64)";
+const VACUUM_STEP: &str = "PRAGMA incremental_vacuum(64)";
 /// All tables of the history; each has an indexed column `recorded_ms`.
 const TABLES: [&str; 4] = ["completed_tasks", "app_versions", "deployments", "audit"];
 
@@ -38,7 +38,7 @@ pub(crate) async fn step(
         deleted = delete(connection, table, i64::MAX).await?;
     }
     if deleted > 0 {
-        sqlx::query(PAGES).execute(connection).await?;
+        sqlx::query(VACUUM_STEP).execute(connection).await?;
         return Ok(Step::Again);
     }
     Ok(Step::Done)

@@ -13,7 +13,7 @@ use super::*;
 use crate::record::Caller;
 
 /// Longest wait for anything in these tests.
-const PATIENCE: std::time::Duration = std::time::Duration::from_secs(20);
+const TIMEOUT: std::time::Duration = std::time::Duration::from_secs(20);
 
 struct Running {
     history: History,
@@ -44,7 +44,7 @@ impl Running {
     }
 
     /// Waits until exactly these tasks, newest first, can be read.
-    async fn shows(&self, wanted: &[&str]) {
+    async fn wait_for_tasks(&self, wanted: &[&str]) {
         self.until(async || {
             let page = self.history.tasks(&TaskFilter::default(), &PageQuery::default()).await;
             let rows = page.ok()?.rows;
@@ -62,13 +62,13 @@ impl Running {
                 tokio::time::sleep(std::time::Duration::from_millis(5)).await;
             }
         };
-        tokio::time::timeout(PATIENCE, found).await.expect("the value appears in time")
+        tokio::time::timeout(TIMEOUT, found).await.expect("the value must appear in time")
     }
 
     async fn status(&self, is_wanted: impl Fn(&Status) -> bool) -> Status {
         let mut status = self.history.status();
-        let wanted = tokio::time::timeout(PATIENCE, status.wait_for(|status| is_wanted(status)));
-        wanted.await.expect("the status is reached in time").unwrap().clone()
+        let wanted = tokio::time::timeout(TIMEOUT, status.wait_for(|status| is_wanted(status)));
+        wanted.await.expect("the status must be reached in time").unwrap().clone()
     }
 }
 
@@ -101,28 +101,28 @@ fn deployment(outcome: Outcome, ended_ms: Option<i64>) -> Record {
 }
 
 #[tokio::test]
-async fn what_is_recorded_survives_a_restart_and_is_never_doubled() {
+async fn records_survive_a_restart_and_are_never_duplicated() {
     let folder = tempfile::tempdir().unwrap();
     let first = start(settings(folder.path()));
     first.history.record(task(1, 0, "a"));
     first.history.record(task(1, 0, "a"));
     first.history.record(task(1, 1, "b"));
-    first.shows(&["b", "a"]).await;
+    first.wait_for_tasks(&["b", "a"]).await;
     first.stop().await;
     let second = start(settings(folder.path()));
     // A later leader sees the same terminal update, because the agent resends it until it is acknowledged.
     second.history.record(task(2, 0, "b"));
     second.history.record(task(2, 1, "c"));
-    second.shows(&["c", "b", "a"]).await;
+    second.wait_for_tasks(&["c", "b", "a"]).await;
     assert_eq!(*second.history.status().borrow(), Status::default());
     second.stop().await;
 }
 
 #[tokio::test]
-async fn a_task_is_read_as_it_was_recorded_and_found_by_each_of_its_marks() {
+async fn a_task_round_trips_and_is_found_by_each_filter() {
     let folder = tempfile::tempdir().unwrap();
     let running = start(settings(folder.path()));
-    let whole = TaskRecord {
+    let expected = TaskRecord {
         epoch: 7,
         sequence: 3,
         framework_id: "f".to_owned(),
@@ -142,8 +142,8 @@ async fn a_task_is_read_as_it_was_recorded_and_found_by_each_of_its_marks() {
         resources: "cpus:0.2; mem:32".to_owned(),
         recorded_ms: 900,
     };
-    running.history.record(Record::Task(Box::new(whole.clone())));
-    running.shows(&["web.1"]).await;
+    running.history.record(Record::Task(Box::new(expected.clone())));
+    running.wait_for_tasks(&["web.1"]).await;
     let found = async |filter: TaskFilter| {
         running.history.tasks(&filter, &PageQuery::default()).await.unwrap().rows
     };
@@ -173,14 +173,14 @@ async fn a_task_is_read_as_it_was_recorded_and_found_by_each_of_its_marks() {
             TaskFilter { before_epoch: Some(7), ..none() },
         ),
     ] {
-        assert_eq!(found(filter.clone()).await, std::slice::from_ref(&whole), "{filter:?}");
+        assert_eq!(found(filter.clone()).await, std::slice::from_ref(&expected), "{filter:?}");
         assert!(found(other.clone()).await.is_empty(), "{other:?}");
     }
     running.stop().await;
 }
 
 #[tokio::test]
-async fn a_deployment_gets_its_outcome_once() {
+async fn a_deployments_final_outcome_is_never_overwritten() {
     let folder = tempfile::tempdir().unwrap();
     let running = start(settings(folder.path()));
     let outcome = async |wanted: Outcome| {
@@ -202,13 +202,13 @@ async fn a_deployment_gets_its_outcome_once() {
     running.history.record(deployment(Outcome::Running, None));
     running.history.record(deployment(Outcome::Failed, Some(99)));
     running.history.record(task(1, 0, "barrier"));
-    running.shows(&["barrier"]).await;
+    running.wait_for_tasks(&["barrier"]).await;
     assert_eq!(outcome(Outcome::Succeeded).await.ended_ms, Some(18), "a final outcome is kept");
     running.stop().await;
 }
 
 #[tokio::test]
-async fn who_asked_for_a_version_is_added_when_it_becomes_known() {
+async fn a_versions_caller_is_filled_in_once_it_is_known() {
     let folder = tempfile::tempdir().unwrap();
     let running = start(settings(folder.path()));
     let version = |caller| {
@@ -220,36 +220,37 @@ async fn who_asked_for_a_version_is_added_when_it_becomes_known() {
             recorded_ms: 900,
         }))
     };
-    let who = Caller { client_ip: Some("10.0.0.9".to_owned()), uri: Some("/v2/apps".to_owned()) };
+    let requester =
+        Caller { client_ip: Some("10.0.0.9".to_owned()), uri: Some("/v2/apps".to_owned()) };
     running.history.record(version(Caller::default()));
-    running.history.record(version(who.clone()));
+    running.history.record(version(requester.clone()));
     running.history.record(version(Caller::default()));
     running.history.record(task(1, 0, "barrier"));
-    running.shows(&["barrier"]).await;
+    running.wait_for_tasks(&["barrier"]).await;
     let filter = VersionFilter { app: Some("/a".to_owned()), ..VersionFilter::default() };
     let page = running.history.versions(&filter, &PageQuery::default()).await.unwrap();
     assert_eq!(page.rows.len(), 1);
-    assert_eq!(page.rows[0].caller, who);
+    assert_eq!(page.rows[0].caller, requester);
     running.stop().await;
 }
 
 #[tokio::test]
-async fn a_damaged_file_is_set_aside_and_a_new_one_begun() {
+async fn a_damaged_file_is_set_aside_and_a_new_one_created() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("history.sqlite");
     std::fs::write(&path, "this is no database ".repeat(500)).unwrap();
-    let beside = |name: &str| folder.path().join(name);
+    let sibling = |name: &str| folder.path().join(name);
     for name in ["history.sqlite.damaged-7", "history.sqlite.damaged-999", "history.sqlite.mine"] {
-        std::fs::write(beside(name), "old").unwrap();
+        std::fs::write(sibling(name), "old").unwrap();
     }
     let running = start(settings(folder.path()));
     running.history.record(task(1, 0, "a"));
-    running.shows(&["a"]).await;
+    running.wait_for_tasks(&["a"]).await;
     running.stop().await;
     // Only the most recent of the damaged files is kept.
-    assert!(!beside("history.sqlite.damaged-7").exists());
-    assert!(!beside("history.sqlite.damaged-999").exists());
-    assert!(beside("history.sqlite.mine").exists());
+    assert!(!sibling("history.sqlite.damaged-7").exists());
+    assert!(!sibling("history.sqlite.damaged-999").exists());
+    assert!(sibling("history.sqlite.mine").exists());
     let aside = std::fs::read(folder.path().join("history.sqlite.damaged-1000")).unwrap();
     assert!(aside.starts_with(b"this is no database"));
 }
@@ -264,13 +265,13 @@ async fn a_file_of_another_program_is_set_aside() {
     foreign.close().await.unwrap();
     let running = start(settings(folder.path()));
     running.history.record(task(1, 0, "a"));
-    running.shows(&["a"]).await;
+    running.wait_for_tasks(&["a"]).await;
     running.stop().await;
     assert!(folder.path().join("history.sqlite.damaged-1000").exists());
 }
 
 #[tokio::test]
-async fn damage_in_the_middle_is_set_aside_once_it_is_met() {
+async fn a_file_damaged_after_its_first_page_is_set_aside() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("history.sqlite");
     let first = start(settings(folder.path()));
@@ -291,17 +292,17 @@ async fn damage_in_the_middle_is_set_aside_once_it_is_met() {
     std::fs::write(&path, bytes).unwrap();
     let second = start(settings(folder.path()));
     second.history.record(task(2, 0, "after"));
-    second.shows(&["after"]).await;
+    second.wait_for_tasks(&["after"]).await;
     second.stop().await;
     assert!(folder.path().join("history.sqlite.damaged-1000").exists());
 }
 
 #[tokio::test]
-async fn a_value_that_does_not_parse_costs_its_page_and_not_the_file() {
+async fn an_undecodable_value_fails_its_page_but_the_file_is_kept() {
     let folder = tempfile::tempdir().unwrap();
     let running = start(settings(folder.path()));
     running.history.record(task(1, 0, "a"));
-    running.shows(&["a"]).await;
+    running.wait_for_tasks(&["a"]).await;
     let path = folder.path().join("history.sqlite");
     let other = sqlx::sqlite::SqliteConnectOptions::new().filename(&path).vfs(file::VFS);
     let mut other = SqliteConnection::connect_with(&other).await.unwrap();
@@ -317,46 +318,46 @@ async fn a_value_that_does_not_parse_costs_its_page_and_not_the_file() {
         })
         .await;
     sqlx::query("UPDATE completed_tasks SET name = 'n'").execute(&mut other).await.unwrap();
-    running.shows(&["b", "a"]).await;
+    running.wait_for_tasks(&["b", "a"]).await;
     running.stop().await;
 }
 
 #[tokio::test]
-async fn nothing_is_mapped_from_a_disk_that_may_become_full() {
+async fn the_wal_index_is_not_a_memory_mapped_file() {
     let folder = tempfile::tempdir().unwrap();
     let running = start(settings(folder.path()));
     running.history.record(task(1, 0, "a"));
-    running.shows(&["a"]).await;
-    let beside = |end: &str| folder.path().join(format!("history.sqlite-{end}")).exists();
-    assert!(beside("wal") && !beside("shm"));
+    running.wait_for_tasks(&["a"]).await;
+    let sibling = |end: &str| folder.path().join(format!("history.sqlite-{end}")).exists();
+    assert!(sibling("wal") && !sibling("shm"));
     running.stop().await;
 }
 
 #[tokio::test]
-async fn a_file_deleted_while_running_is_begun_anew() {
+async fn a_file_deleted_while_running_is_recreated() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("history.sqlite");
     let running = start(settings(folder.path()));
     running.history.record(task(1, 0, "a"));
-    running.shows(&["a"]).await;
+    running.wait_for_tasks(&["a"]).await;
     std::fs::remove_file(&path).unwrap();
     running.history.record(task(1, 1, "b"));
-    running.shows(&["b"]).await;
+    running.wait_for_tasks(&["b"]).await;
     running.stop().await;
-    let again = start(settings(folder.path()));
-    again.shows(&["b"]).await;
-    again.stop().await;
+    let restarted = start(settings(folder.path()));
+    restarted.wait_for_tasks(&["b"]).await;
+    restarted.stop().await;
 }
 
 #[tokio::test]
-async fn a_log_without_its_file_is_not_applied_to_the_new_file() {
+async fn an_orphaned_wal_is_not_applied_to_a_new_file() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("history.sqlite");
     let (history, writer) = open(settings(folder.path()));
     let killed = tokio::spawn(writer.run(pending()));
     history.record(task(1, 0, "a"));
     let running = Running { history, stop: oneshot::channel().0, writer: tokio::spawn(async {}) };
-    running.shows(&["a"]).await;
+    running.wait_for_tasks(&["a"]).await;
     let log = std::fs::read(folder.path().join("history.sqlite-wal")).unwrap();
     killed.abort();
     let other = tempfile::tempdir().unwrap();
@@ -364,19 +365,19 @@ async fn a_log_without_its_file_is_not_applied_to_the_new_file() {
     assert!(path.exists());
     let later = start(settings(other.path()));
     later.history.record(task(2, 0, "b"));
-    later.shows(&["b"]).await;
+    later.wait_for_tasks(&["b"]).await;
     later.stop().await;
 }
 
 #[tokio::test]
-async fn a_slow_file_costs_records_and_no_time() {
+async fn a_locked_file_skips_records_instead_of_blocking() {
     let folder = tempfile::tempdir().unwrap();
     let mut settings = settings(folder.path());
     settings.queue = 8;
     let path = settings.path.clone();
     let running = start(settings);
     running.history.record(task(1, 0, "a"));
-    running.shows(&["a"]).await;
+    running.wait_for_tasks(&["a"]).await;
     let other = sqlx::sqlite::SqliteConnectOptions::new().filename(&path).vfs(file::VFS);
     let mut other = SqliteConnection::connect_with(&other).await.unwrap();
     sqlx::query("BEGIN IMMEDIATE").execute(&mut other).await.unwrap();
@@ -392,14 +393,14 @@ async fn a_slow_file_costs_records_and_no_time() {
     assert!(status.problem.unwrap().contains("8 records are already waiting for the disk"));
     sqlx::query("ROLLBACK").execute(&mut other).await.unwrap();
     running.history.record(task(1, 101, "b"));
-    running.shows(&["b", "a"]).await;
+    running.wait_for_tasks(&["b", "a"]).await;
     let status = running.status(|status| status.problem.is_none()).await;
     assert_eq!(status.skipped, 100);
     running.stop().await;
 }
 
 #[tokio::test]
-async fn whoever_waits_for_room_takes_none_of_it() {
+async fn waiting_for_capacity_reserves_no_queue_slots() {
     let folder = tempfile::tempdir().unwrap();
     let (history, writer) = open(Settings { queue: 8, ..settings(folder.path()) });
     for sequence in 0..6 {
@@ -407,8 +408,8 @@ async fn whoever_waits_for_room_takes_none_of_it() {
     }
     let waiter = history.clone();
     let mut waiting = Box::pin(async move { waiter.wait_for_capacity().await });
-    let is_early = tokio::time::timeout(std::time::Duration::ZERO, &mut waiting).await;
-    assert!(is_early.is_err(), "more than half of the queue is in use");
+    let timed_out = tokio::time::timeout(std::time::Duration::ZERO, &mut waiting).await;
+    assert!(timed_out.is_err(), "more than half of the queue is in use");
     for sequence in 6..8 {
         history.record(task(1, sequence, "urgent"));
     }
@@ -424,7 +425,7 @@ async fn whoever_waits_for_room_takes_none_of_it() {
 }
 
 #[tokio::test]
-async fn a_folder_that_is_not_there_costs_records_until_it_comes() {
+async fn records_are_skipped_until_a_missing_folder_appears() {
     let folder = tempfile::tempdir().unwrap();
     let missing = folder.path().join("later");
     let running = start(settings(&missing));
@@ -435,23 +436,26 @@ async fn a_folder_that_is_not_there_costs_records_until_it_comes() {
     assert!(matches!(page, Err(ReadError::Closed)));
     std::fs::create_dir(&missing).unwrap();
     running.history.record(task(1, 1, "b"));
-    running.shows(&["b"]).await;
+    running.wait_for_tasks(&["b"]).await;
     assert_eq!(running.status(|status| status.problem.is_none()).await.skipped, 1);
     running.stop().await;
 }
 
 #[tokio::test]
-async fn nobody_waits_for_a_file_that_the_writer_can_no_longer_open() {
+async fn waiting_for_the_file_to_open_ends_when_the_writer_stops() {
     let folder = tempfile::tempdir().unwrap();
     let running = start(settings(&folder.path().join("missing")));
     let history = running.history.clone();
     let waiting = tokio::spawn(async move { history.opened().await });
     running.stop().await;
-    tokio::time::timeout(PATIENCE, waiting).await.expect("the writer has ended").unwrap();
+    tokio::time::timeout(TIMEOUT, waiting)
+        .await
+        .expect("the wait must end with the writer")
+        .unwrap();
 }
 
 #[tokio::test]
-async fn what_is_too_old_is_deleted_while_nothing_is_recorded() {
+async fn expired_records_are_deleted_even_while_idle() {
     let folder = tempfile::tempdir().unwrap();
     let now = std::sync::Arc::new(AtomicI64::new(1_000));
     let mut settings = settings(folder.path());
@@ -461,9 +465,9 @@ async fn what_is_too_old_is_deleted_while_nothing_is_recorded() {
     let running = start(settings);
     running.history.record(task(1, 0, "a"));
     running.history.record(deployment(Outcome::Succeeded, Some(11)));
-    running.shows(&["a"]).await;
+    running.wait_for_tasks(&["a"]).await;
     now.store(1_901, std::sync::atomic::Ordering::Relaxed);
-    running.shows(&[]).await;
+    running.wait_for_tasks(&[]).await;
     running
         .until(async || {
             let filter = DeploymentFilter::default();
@@ -475,7 +479,7 @@ async fn what_is_too_old_is_deleted_while_nothing_is_recorded() {
 }
 
 #[tokio::test]
-async fn the_oldest_make_room_and_the_file_stays_small() {
+async fn the_oldest_records_are_pruned_to_keep_the_file_small() {
     let folder = tempfile::tempdir().unwrap();
     let mut settings = settings(folder.path());
     settings.max_bytes = 256 << 10;
@@ -512,7 +516,7 @@ async fn the_oldest_make_room_and_the_file_stays_small() {
 async fn a_reader_cannot_write() {
     let folder = tempfile::tempdir().unwrap();
     let running = start(settings(folder.path()));
-    running.shows(&[]).await;
+    running.wait_for_tasks(&[]).await;
     let readers = running.history.shared.readers().unwrap();
     let refused = sqlx::query("DELETE FROM completed_tasks").execute(&readers).await.unwrap_err();
     assert!(refused.to_string().contains("readonly"), "{refused}");
@@ -520,10 +524,10 @@ async fn a_reader_cannot_write() {
 }
 
 #[tokio::test]
-async fn a_cursor_that_no_page_gave_is_refused() {
+async fn a_malformed_cursor_is_refused() {
     let folder = tempfile::tempdir().unwrap();
     let running = start(settings(folder.path()));
-    running.shows(&[]).await;
+    running.wait_for_tasks(&[]).await;
     for cursor in ["", "x", "1", "1-x", "x-1"] {
         let page = PageQuery { limit: None, cursor: Some(cursor.to_owned()) };
         let refused = running.history.tasks(&TaskFilter::default(), &page).await;
@@ -607,7 +611,7 @@ async fn read_back(records: Vec<(i64, i64, u8)>, limit: u32) -> Result<(), TestC
 }
 
 #[tokio::test]
-async fn an_export_has_every_record_once_and_later_the_end_of_an_old_deployment() {
+async fn an_export_has_every_record_once_and_picks_up_later_deployment_ends() {
     let (folder, now) = (tempfile::tempdir().unwrap(), std::sync::Arc::new(AtomicI64::new(60_000)));
     let clock = std::sync::Arc::clone(&now);
     let now_ms = std::sync::Arc::new(move || clock.load(std::sync::atomic::Ordering::SeqCst));

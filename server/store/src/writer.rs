@@ -23,7 +23,7 @@ const BATCH: usize = 256;
 /// Number of pruning steps between two batches.
 const PRUNE_STEPS: usize = 4;
 /// Delay before trying again to open the file.
-const RETRY: Duration = Duration::from_secs(1);
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// The problem reported for records that arrive after the writer has ended.
 const ENDED: &str = "the history writer has ended";
 /// Starts a write transaction immediately, so that it never has to be upgraded from a read transaction.
@@ -112,7 +112,7 @@ impl Shared {
         });
     }
 
-    fn is_well(&self) {
+    fn clear_problem(&self) {
         self.status.send_if_modified(|status| {
             let had_problem = status.problem.take().is_some();
             if had_problem {
@@ -139,8 +139,9 @@ impl History {
         match self.queue.try_send(record) {
             Ok(()) => {}
             Err(mpsc::error::TrySendError::Full(_)) => {
-                let most = self.queue.max_capacity();
-                self.shared.skip(1, &format!("{most} records are already waiting for the disk"));
+                let capacity_limit = self.queue.max_capacity();
+                self.shared
+                    .skip(1, &format!("{capacity_limit} records are already waiting for the disk"));
             }
             Err(mpsc::error::TrySendError::Closed(_)) => self.shared.skip(1, ENDED),
         }
@@ -188,9 +189,9 @@ pub struct Writer {
     queue: mpsc::Receiver<Record>,
     shared: Arc<Shared>,
     open: Option<Open>,
-    next_try: Option<Instant>,
+    next_attempt: Option<Instant>,
     /// Whether storing the last batch failed. If so, the reported problem is cleared only after a batch succeeds.
-    is_refused: bool,
+    last_batch_failed: bool,
 }
 
 /// Creates the handle and the writer for one file. The file is not opened before [`Writer::run`].
@@ -204,15 +205,25 @@ pub fn open(settings: Settings) -> (History, Writer) {
         taken: Notify::new(),
     });
     let history = History { queue: sender, shared: Arc::clone(&shared) };
-    (history, Writer { settings, queue, shared, open: None, next_try: None, is_refused: false })
+    (
+        history,
+        Writer {
+            settings,
+            queue,
+            shared,
+            open: None,
+            next_attempt: None,
+            last_batch_failed: false,
+        },
+    )
 }
 
 impl Writer {
     /// Stores records until `stop` resolves, then flushes the queue and closes the file.
     pub async fn run(mut self, stop: impl Future<Output = ()> + Send) {
         let mut stop = pin!(stop);
-        let mut tend = tokio::time::interval(self.settings.tend_every);
-        tend.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut ticker = tokio::time::interval(self.settings.tend_every);
+        ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut batch = Vec::new();
         loop {
             tokio::select! {
@@ -225,7 +236,7 @@ impl Writer {
                     self.shared.taken.notify_waiters();
                     self.store(&mut batch).await;
                 }
-                _ = tend.tick() => self.tend().await,
+                _ = ticker.tick() => self.maintain().await,
             }
         }
         self.queue.close();
@@ -253,12 +264,12 @@ impl Writer {
                     caught_up_ms.filter(|ms| *ms != before).unwrap_or(before + 1),
                     Ordering::Release,
                 );
-                self.is_refused = false;
-                self.shared.is_well();
+                self.last_batch_failed = false;
+                self.shared.clear_problem();
                 self.prune().await;
             }
             Err(error) => {
-                self.is_refused = true;
+                self.last_batch_failed = true;
                 self.shared.skip(batch.len(), &error.to_string());
             }
         }
@@ -310,19 +321,19 @@ impl Writer {
     }
 
     /// Opens the file if necessary, and prunes it. Runs periodically, even while nothing is recorded.
-    async fn tend(&mut self) {
-        if self.open.is_none() && self.next_try.is_some_and(|at| Instant::now() < at) {
+    async fn maintain(&mut self) {
+        if self.open.is_none() && self.next_attempt.is_some_and(|at| Instant::now() < at) {
             return;
         }
         match self.opened().await {
             Ok(_) => {
-                if !self.is_refused {
-                    self.shared.is_well();
+                if !self.last_batch_failed {
+                    self.shared.clear_problem();
                 }
                 self.prune().await;
             }
             Err(error) => {
-                self.next_try = Some(Instant::now() + RETRY);
+                self.next_attempt = Some(Instant::now() + RETRY_DELAY);
                 self.shared.skip(0, &error.to_string());
             }
         }

@@ -25,7 +25,7 @@ async fn entries(running: &Running, newest: i64, count: usize) -> Vec<AuditRecor
 }
 
 #[tokio::test]
-async fn anonymous_failures_push_out_only_each_other() {
+async fn anonymous_failures_evict_only_each_other() {
     let folder = tempfile::tempdir().unwrap();
     let running = start(Settings { max_bytes: 256 << 10, ..settings(folder.path()) });
     running.history.record(entry(1, "done", false));
