@@ -88,20 +88,20 @@ impl Plain {
     }
 
     fn write(&mut self) -> Outcome<Duration> {
-        let begin = Instant::now();
+        let start = Instant::now();
         self.file.write_all_at(&[1; BYTES], self.offset)?;
         self.file.sync_data()?;
         self.offset += 304;
-        Ok(begin.elapsed())
+        Ok(start.elapsed())
     }
 }
 
 /// Starts a node in the folder and prints how long it took to become the leader.
-async fn started(folder: &Path, name: &str, snapshot_log_bytes: u64) -> Outcome<Node> {
+async fn start_timed(folder: &Path, name: &str, snapshot_log_bytes: u64) -> Outcome<Node> {
     let config = Config::new(NodeId(1), folder, || Timestamp::from_millis(0));
-    let begin = Instant::now();
+    let start = Instant::now();
     let node = Node::start(Config { snapshot_log_bytes, ..config }).await?;
-    row(name, &format!("{} ms", begin.elapsed().as_millis()), "");
+    row(name, &format!("{} ms", start.elapsed().as_millis()), "");
     Ok(node)
 }
 
@@ -112,7 +112,7 @@ fn record(index: usize) -> RecordWrite {
 async fn measure(folder: &Path, writes: usize, entries: usize) -> Outcome {
     println!("| commits | ours | floor, same run |\n|---|---|---|");
     let data = folder.join("node");
-    let node = started(&data, "first start, leading", SNAPSHOT_LOG_BYTES).await?;
+    let node = start_timed(&data, "first start, leading", SNAPSHOT_LOG_BYTES).await?;
     let session = node.session();
     let leadership = session.campaign(Election::Mesos, Bytes::new()).await?;
     one_proposer(folder, &session, &leadership, writes).await?;
@@ -138,14 +138,14 @@ async fn one_proposer(
     let (mut floor, mut commits, mut batches) = (Vec::new(), Vec::new(), Vec::new());
     for index in 0..writes {
         floor.push(plain.write()?);
-        let begin = Instant::now();
+        let start = Instant::now();
         session.write(&leadership.fence, vec![record(index)]).await?;
-        commits.push(begin.elapsed());
+        commits.push(start.elapsed());
         if index % 20 == 0 {
             let batch = (0..BATCH).map(record).collect();
-            let begin = Instant::now();
+            let start = Instant::now();
             session.write(&leadership.fence, batch).await?;
-            batches.push(begin.elapsed());
+            batches.push(start.elapsed());
         }
     }
     let (floor, commits, batches) =
@@ -199,9 +199,9 @@ async fn three_voters(folder: &Path, writes: usize) -> Outcome {
             // measurement.
             tokio::time::sleep(Duration::from_millis(1)).await;
             floor.push(plain.write()?);
-            let begin = Instant::now();
+            let start = Instant::now();
             session.write(&leadership.fence, vec![record(index)]).await?;
-            commits.push(begin.elapsed());
+            commits.push(start.elapsed());
         }
         let floor = Samples::of(floor);
         let goal = format!(
@@ -224,26 +224,35 @@ async fn many_proposers(
     proposers: usize,
     writes: usize,
 ) -> Outcome {
-    let begin = Instant::now();
-    let each = writes.div_ceil(proposers);
+    let start = Instant::now();
+    let per_proposer = writes.div_ceil(proposers);
     let tasks = (0..proposers).map(|proposer| async move {
-        let mut samples = Vec::with_capacity(each);
-        for index in 0..each {
-            let begin = Instant::now();
+        let mut samples = Vec::with_capacity(per_proposer);
+        for index in 0..per_proposer {
+            let start = Instant::now();
             session.write(&leadership.fence, vec![record(proposer + index)]).await?;
-            samples.push(begin.elapsed());
+            samples.push(start.elapsed());
         }
         Ok::<_, Box<dyn Error>>(samples)
     });
     let samples: Vec<_> = try_join_all(tasks).await?.concat();
-    let each = begin.elapsed().as_secs_f64() * 1e3 / samples.len() as f64;
+    let ms_per_write = start.elapsed().as_secs_f64() * 1e3 / samples.len() as f64;
     let text = Samples::of(samples).text();
-    row(&format!("commits, {proposers} proposers"), &format!("{each:.3} ms each, {text}"), "");
+    row(
+        &format!("commits, {proposers} proposers"),
+        &format!("{ms_per_write:.3} ms each, {text}"),
+        "",
+    );
     Ok(())
 }
 
 /// Fills a log, then restarts the node and measures how long that takes.
-async fn restarts(folder: &Path, how: &str, snapshot_log_bytes: u64, entries: usize) -> Outcome {
+async fn restarts(
+    folder: &Path,
+    variant: &str,
+    snapshot_log_bytes: u64,
+    entries: usize,
+) -> Outcome {
     let node = Node::start(Config {
         snapshot_log_bytes,
         ..Config::new(NodeId(1), folder, || Timestamp::from_millis(0))
@@ -265,7 +274,7 @@ async fn restarts(folder: &Path, how: &str, snapshot_log_bytes: u64, entries: us
     }
     drop(leadership);
     node.shutdown().await;
-    let name = format!("restart, {entries} entries, {how}");
-    started(folder, &name, snapshot_log_bytes).await?.shutdown().await;
+    let name = format!("restart, {entries} entries, {variant}");
+    start_timed(folder, &name, snapshot_log_bytes).await?.shutdown().await;
     Ok(())
 }

@@ -68,17 +68,18 @@ async fn write(folder: &Path, round: u32) -> Outcome {
     }
     // Wait until this round has written a snapshot and the beginning of the log is deleted.
     let snapshots = folder.join("snapshots");
-    while written(&snapshots)? <= round || folder.join("log/0000000001.segment").exists() {
+    while count_snapshots(&snapshots)? <= round || folder.join("log/0000000001.segment").exists() {
         tokio::time::sleep(PAUSE).await;
     }
     node.shutdown().await;
     Ok(())
 }
 
-fn written(snapshots: &Path) -> Outcome<u32> {
+fn count_snapshots(snapshots: &Path) -> Outcome<u32> {
     let mut count = 0;
     for file in fs::read_dir(snapshots)? {
-        count += u32::from(file?.path().extension().is_some_and(|ending| ending == "snapshot"));
+        count +=
+            u32::from(file?.path().extension().is_some_and(|extension| extension == "snapshot"));
     }
     Ok(count)
 }

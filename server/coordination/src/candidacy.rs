@@ -86,8 +86,8 @@ mod tests {
     use crate::storage::{LogSpace, NoSpace};
 
     #[tokio::test]
-    async fn a_withdrawal_that_finds_the_disk_full_is_made_once_there_is_room() {
-        let (proposer, mut asks) = Proposer::channel(LogSpace::new(1 << 20, 1 << 20, 0));
+    async fn withdrawal_on_a_full_disk_is_retried_once_there_is_space() {
+        let (proposer, mut inbox) = Proposer::channel(LogSpace::new(1 << 20, 1 << 20, 0));
         let (full, is_full) = watch::channel(Some(NoSpace::DiskFull));
         let (node, storage) = ("/mesos/json.info_0000000001".into(), Storage::new(is_full));
         let mut candidacy =
@@ -95,9 +95,9 @@ mod tests {
         assert!(candidacy.withdraw().is_some());
         drop(candidacy);
         let done = || Done { zxid: Zxid::default(), results: Vec::new() };
-        assert_eq!(asks.answer(Err(NoSpace::DiskFull.into())).await.unwrap().operations.len(), 1);
+        assert_eq!(inbox.answer(Err(NoSpace::DiskFull.into())).await.unwrap().operations.len(), 1);
         full.send_replace(None);
-        assert_eq!(asks.answer(Ok(done())).await.unwrap().operations.len(), 1);
-        assert!(asks.answer(Ok(done())).await.is_none(), "the node was deleted twice");
+        assert_eq!(inbox.answer(Ok(done())).await.unwrap().operations.len(), 1);
+        assert!(inbox.answer(Ok(done())).await.is_none(), "the node was deleted twice");
     }
 }

@@ -30,7 +30,7 @@ use crate::replica::Replica;
 use crate::submitter::Submitter;
 
 /// Minimum interval between warnings about clients, so that a client in a retry loop cannot flood the log.
-const WARNING_PAUSE: Duration = Duration::from_secs(10);
+const WARNING_INTERVAL: Duration = Duration::from_secs(10);
 /// How often soft quotas are checked.
 const QUOTA_INTERVAL: Duration = Duration::from_secs(10);
 const READ_BYTES: usize = 64 << 10;
@@ -150,11 +150,12 @@ impl Clients {
         loop {
             sleep(REPORT_INTERVAL).await;
             let Some(sessions) = self.with(|inner| inner.server.take_heard()) else { continue };
-            let (replica, heard, sent) =
+            let (replica, alive, sent) =
                 (Arc::clone(&self.replica), sessions.clone(), self.replica.now());
             let report = self.raft_runtime.spawn(async move {
+                let limit = replica.config.timing.stall_timeout();
                 tokio::select! {
-                    done = timeout(replica.config.timing.stall_timeout(), replica.report_sessions(heard)) => matches!(done, Ok(Ok(()))),
+                    done = timeout(limit, replica.report_sessions(alive)) => matches!(done, Ok(Ok(()))),
                     () = replica.leader_changed(replica.leader()) => false,
                 }
             });
@@ -174,7 +175,7 @@ impl Clients {
             if now >= quiet_until {
                 for warning in self.with(|inner| inner.server.take_warnings()) {
                     warn!("{warning}");
-                    quiet_until = now + WARNING_PAUSE;
+                    quiet_until = now + WARNING_INTERVAL;
                 }
             }
         }

@@ -81,10 +81,10 @@ impl Member {
     }
 }
 
-/// Whether the healthy voters still form a majority without the master `apart_from`.
-pub(crate) fn has_healthy_majority(members: &[Member], apart_from: NodeId) -> bool {
+/// Whether the healthy voters still form a majority without the master `excluded`.
+pub(crate) fn has_healthy_majority(members: &[Member], excluded: NodeId) -> bool {
     let voters = || members.iter().filter(|member| member.role.votes());
-    voters().filter(|member| member.node != apart_from && member.is_healthy()).count()
+    voters().filter(|member| member.node != excluded && member.is_healthy()).count()
         > voters().count() / 2
 }
 
@@ -146,16 +146,16 @@ impl Cluster {
 
     /// Like [`Self::members`], but includes a change that was just made, unless the raft leader is slow to answer.
     pub async fn current_members(&self) -> Vec<Member> {
-        let asked = self.run(|replica| async move {
-            let patience = replica.config.timing.renewal_interval();
+        let query = self.run(|replica| async move {
+            let timeout = replica.config.timing.renewal_interval();
             match replica.remote_leader()? {
                 None => replica.confirm().await.map(|_| replica.current_members()),
                 Some(leader) => {
-                    Ok(replica.peers.call_within(leader, Message::Members, patience).await?)
+                    Ok(replica.peers.call_within(leader, Message::Members, timeout).await?)
                 }
             }
         });
-        asked.await.unwrap_or_else(|_| self.members.borrow().clone())
+        query.await.unwrap_or_else(|_| self.members.borrow().clone())
     }
 
     /// The newest state on this master.

@@ -103,10 +103,10 @@ impl Config {
     }
 
     /// Tells the operator what startup is waiting for, without repeating the same message.
-    pub(crate) fn report_waiting(&self, sentence: &str) {
-        if self.waiting_for.borrow().as_deref() != Some(sentence) {
-            tracing::warn!("{sentence}");
-            self.waiting_for.send_replace(Some(sentence.to_owned()));
+    pub(crate) fn report_waiting(&self, message: &str) {
+        if self.waiting_for.borrow().as_deref() != Some(message) {
+            tracing::warn!("{message}");
+            self.waiting_for.send_replace(Some(message.to_owned()));
         }
     }
 }

@@ -85,14 +85,14 @@ impl Identity {
     /// Parses the identity file. Members that joined an existing cluster use format 2, so that older versions reject
     /// the folder instead of running it as a separate cluster.
     fn parse(text: &str) -> Result<Self, &'static str> {
-        let mut words = text.split_whitespace();
-        let is_founder = match (words.next(), words.next()) {
+        let mut fields = text.split_whitespace();
+        let is_founder = match (fields.next(), fields.next()) {
             (Some("ekiden-node"), Some("1")) => true,
             (Some("ekiden-node"), Some("2")) => false,
             _ => return Err("has a format that this version does not support"),
         };
-        let cluster = words.next().and_then(|word| u64::from_str_radix(word, 16).ok());
-        let id = words.next().and_then(|word| word.parse().ok());
+        let cluster = fields.next().and_then(|word| u64::from_str_radix(word, 16).ok());
+        let id = fields.next().and_then(|word| word.parse().ok());
         let (cluster, id) = cluster.zip(id).ok_or("does not name a cluster and a node")?;
         Ok(Self { cluster, id, is_founder })
     }
@@ -237,16 +237,15 @@ fn lock(folder: &Path) -> Result<File, DataDirError> {
         }
         Err(error) => return Err(failed("lock", &path)(error.into())),
     }
-    let note = || -> io::Result<()> {
+    let mut write_pid = || -> io::Result<()> {
         file.set_len(0)?;
         file.rewind()?;
         writeln!(file, "{}", std::process::id())
     };
-    let mut note = note;
-    match note() {
+    match write_pid() {
         // The process id is only informational, so a full disk must not keep the node from starting.
         Err(error) if error.kind() == io::ErrorKind::StorageFull => {}
-        noted => noted.map_err(failed("write", &path))?,
+        result => result.map_err(failed("write", &path))?,
     }
     Ok(file)
 }
@@ -256,7 +255,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_folder_serves_one_process_at_a_time() {
+    fn a_data_folder_is_locked_by_one_process_at_a_time() {
         let folder = tempfile::tempdir().unwrap();
         let held = DataDir::open(folder.path()).unwrap();
         let error = DataDir::open(folder.path()).unwrap_err().to_string();
@@ -266,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_keeps_its_cluster_and_refuses_another_node() {
+    fn a_data_folder_keeps_its_identity_and_rejects_another_node() {
         let folder = tempfile::tempdir().unwrap();
         let data_dir = DataDir::open(folder.path()).unwrap();
         assert_eq!(data_dir.identity(NodeId(1)).unwrap(), None);

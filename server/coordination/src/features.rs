@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn a_higher_level_and_a_newer_record_are_refused_in_one_sentence() {
+    fn a_higher_level_or_newer_record_is_rejected_with_a_clear_error() {
         let higher = level(&machine(vec![record(NEWEST_FORMAT + 1)])).unwrap_err();
         assert!(higher.contains(&format!("feature level {}", NEWEST_FORMAT + 1)), "{higher}");
         let newer = RecordWrite::put(CLUSTER_RECORD, vec![9]);

@@ -123,7 +123,7 @@ impl Replica {
             return Err(Unavailable::no_leader());
         }
         let session = report.session;
-        self.note_report(from, report);
+        self.record_report(from, report);
         let confirmed = self.confirm().await?;
         let mut grants = lock(&self.grants);
         let deadlines = self.deadlines_of(confirmed.leader_id, &mut grants)?;
@@ -143,7 +143,7 @@ impl Replica {
         })
     }
 
-    fn note_report(&self, from: RaftId, report: Report) {
+    fn record_report(&self, from: RaftId, report: Report) {
         let Report { applied, version, newest_format, is_disk_full, .. } = report;
         let lag = self.published.index().saturating_sub(applied);
         let (mut grants, now) = (lock(&self.grants), self.now());

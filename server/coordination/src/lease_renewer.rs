@@ -89,7 +89,7 @@ impl LeaseRenewer {
             if let Some(leader) = leader
                 && let Some(renewal) = self.renew(leader).await
             {
-                self.keep_session(&renewal).await;
+                self.ensure_session(&renewal).await;
                 self.publish_members(renewal.members);
                 self.follow(renewal.leaders.unwrap_or_default());
             } else if self.contact.is_some_and(|(_, at)| self.is_long_ago(at)) {
@@ -114,7 +114,7 @@ impl LeaseRenewer {
     async fn renew(&mut self, leader: LeaderId) -> Option<Renewal> {
         let (report, replica) = (self.report(), &self.replica);
         let (timing, sent) = (replica.config.timing, replica.now());
-        let (renewal, length) = if leader.node_id == replica.identity.id {
+        let (renewal, duration) = if leader.node_id == replica.identity.id {
             let renewal = replica.grant(leader.node_id, report).await.ok()?;
             replica.close_expired_sessions();
             (renewal, timing.quorum_lease())
@@ -126,7 +126,7 @@ impl LeaseRenewer {
             }
         };
         if renewal.is_granted {
-            self.lease.confirmed(sent, length);
+            self.lease.confirmed(sent, duration);
             self.session_lease.hold(&self.lease);
         }
         if self.contact.replace((leader, sent)).is_none_or(|(before, _)| before != leader) {
@@ -139,9 +139,9 @@ impl LeaseRenewer {
         let applied = self.replica.published.index();
         let is_stuck =
             self.target.is_some_and(|(index, since)| applied < index && self.is_long_ago(since));
-        let is_fit = !is_stuck && !self.should_step_down(&self.replica.members.borrow());
+        let can_lead = !is_stuck && !self.should_step_down(&self.replica.members.borrow());
         Report {
-            session: is_fit.then(|| self.session_lease.session()),
+            session: can_lead.then(|| self.session_lease.session()),
             applied,
             version: env!("CARGO_PKG_VERSION").to_owned(),
             newest_format: self.replica.config.newest_format,
@@ -161,7 +161,7 @@ impl LeaseRenewer {
     }
 
     /// Starts opening a session if this process has none and is healthy enough to lead.
-    async fn keep_session(&mut self, renewal: &Renewal) {
+    async fn ensure_session(&mut self, renewal: &Renewal) {
         let newest = (renewal.committed, self.replica.now());
         if self.replica.published.index() < self.target.get_or_insert(newest).0 {
             return;
@@ -221,15 +221,15 @@ impl LeaseRenewer {
     }
 
     fn publish_members(&self, members: Vec<Member>) {
-        crate::raft::replace_if_other(&self.replica.members, members);
+        crate::raft::send_if_changed(&self.replica.members, members);
     }
 
     /// Suspends this node's Mesos and Marathon leaders while it has no lease, and logs a warning if the lapse persists.
     fn check_lease(&self, lapse: &mut Lapse) {
         let now = self.session_lease.now();
         self.session_lease.notice_lapse();
-        match lapse.look(now, self.session_lease.is_held()) {
-            Some(LapseReport::Lasts(time)) => warn!(
+        match lapse.check(now, self.session_lease.is_held()) {
+            Some(LapseReport::Ongoing(time)) => warn!(
                 "this node has been unable to renew its lease for {time:?}; until it can, it launches nothing and \
                  answers no requests; check its CPU and disk, and whether it reaches the other masters"
             ),
@@ -251,12 +251,12 @@ struct Lapse {
 
 #[derive(Debug, PartialEq, Eq)]
 enum LapseReport {
-    Lasts(Duration),
+    Ongoing(Duration),
     Ended(Duration),
 }
 
 impl Lapse {
-    fn look(&mut self, now: Instant, is_held: bool) -> Option<LapseReport> {
+    fn check(&mut self, now: Instant, is_held: bool) -> Option<LapseReport> {
         let time = now.duration_since(*self.since.get_or_insert(now));
         let is_long = time >= LAPSE_WARNING_THRESHOLD;
         if is_held {
@@ -267,7 +267,7 @@ impl Lapse {
         }
         let is_due = is_long && !self.is_logged;
         self.is_logged |= is_due;
-        is_due.then_some(LapseReport::Lasts(time))
+        is_due.then_some(LapseReport::Ongoing(time))
     }
 }
 
@@ -276,28 +276,28 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_lapse_that_lasts_is_told_and_so_is_its_end() {
+    fn only_a_long_lapse_is_reported_once_at_its_start_and_once_at_its_end() {
         let at = Instant::from_millis;
         let mut lapse = Lapse::default();
         for (millis, is_held) in
             [(0, true), (100, false), (900, false), (950, true), (1_050, true), (1_200, false)]
         {
-            assert_eq!(lapse.look(at(millis), is_held), None, "{millis}");
+            assert_eq!(lapse.check(at(millis), is_held), None, "{millis}");
         }
         assert_eq!(
-            lapse.look(at(2_150), false),
-            Some(LapseReport::Lasts(Duration::from_millis(1_100)))
+            lapse.check(at(2_150), false),
+            Some(LapseReport::Ongoing(Duration::from_millis(1_100)))
         );
-        assert_eq!(lapse.look(at(2_400), false), None, "a lapse must be reported only once");
-        assert_eq!(lapse.look(at(3_050), true), Some(LapseReport::Ended(Duration::from_secs(2))));
-        assert_eq!(lapse.look(at(3_150), true), None);
+        assert_eq!(lapse.check(at(2_400), false), None, "a lapse must be reported only once");
+        assert_eq!(lapse.check(at(3_050), true), Some(LapseReport::Ended(Duration::from_secs(2))));
+        assert_eq!(lapse.check(at(3_150), true), None);
     }
 
     #[test]
-    fn a_process_that_stood_still_tells_it_when_it_goes_on() {
+    fn a_paused_process_reports_the_lapse_when_it_resumes() {
         let at = Instant::from_secs;
         let mut lapse = Lapse::default();
-        assert_eq!(lapse.look(at(1), true), None);
-        assert_eq!(lapse.look(at(18), true), Some(LapseReport::Ended(Duration::from_secs(17))));
+        assert_eq!(lapse.check(at(1), true), None);
+        assert_eq!(lapse.check(at(18), true), Some(LapseReport::Ended(Duration::from_secs(17))));
     }
 }

@@ -130,7 +130,7 @@ impl Replica {
         &self,
         edit: impl FnOnce(&mut Roster) -> T,
     ) -> Result<T, Unavailable> {
-        let _alone = self.roster_lock.lock().await;
+        let _guard = self.roster_lock.lock().await;
         let leader = self.confirm().await?.leader_id;
         let before = self.roster();
         let mut roster = before.clone();
@@ -153,7 +153,7 @@ impl Replica {
         }
         // Hold the roster lock, so that no master with an older version can join between choosing the new level and
         // writing it.
-        let _alone = self.roster_lock.lock().await;
+        let _guard = self.roster_lock.lock().await;
         let leader = self.confirm().await?.leader_id;
         if let Some(level) = higher() {
             self.write_as(leader, features::record(level)).await?;

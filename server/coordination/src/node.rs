@@ -38,9 +38,9 @@ const THREADS: usize = 1;
 /// Mesos and Marathon leaders. They use little CPU time.
 const NICE: i32 = -10;
 /// How long a shutdown waits for the session to close.
-const CLOSED_WITHIN: Duration = Duration::from_secs(2);
+const SESSION_CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a shutdown waits for raft and the log to stop, after closing the session.
-const LOG_CLOSED_WITHIN: Duration = Duration::from_secs(10);
+const LOG_CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Why a node did not start.
 #[derive(Debug, thiserror::Error)]
@@ -176,7 +176,7 @@ impl Node {
 
     async fn stop(&self) {
         self.session.session_lease.closing();
-        if timeout(CLOSED_WITHIN, self.close_session()).await.is_err() {
+        if timeout(SESSION_CLOSE_TIMEOUT, self.close_session()).await.is_err() {
             warn!("timed out closing the node session");
         } else if self.replica.is_leader()
             && let Err(reason) = self.replica.hand_over().await
@@ -197,7 +197,7 @@ async fn close(replica: &Replica) {
         replica.log.close().await;
     };
     // Acknowledged writes are durable already, so do not wait for a writer that is stuck on a full disk.
-    if timeout(LOG_CLOSED_WITHIN, close).await.is_err() {
+    if timeout(LOG_CLOSE_TIMEOUT, close).await.is_err() {
         warn!("timed out closing the log; writes that were not acknowledged may be lost");
     }
 }

@@ -34,13 +34,13 @@ pub type Handler = Arc<dyn Fn(Bytes) -> BoxFuture<'static, Bytes> + Send + Sync>
 
 /// Carries requests between masters. Its methods are called on the node's runtime.
 pub trait Network: Send + Sync + 'static {
-    /// Sends a request and returns the reply. Fails if no progress is made for the duration `patience`. A large request
+    /// Sends a request and returns the reply. Fails if no progress is made for the duration `timeout`. A large request
     /// must not delay a small one.
     fn call(
         &self,
         address: &str,
         request: Bytes,
-        patience: Duration,
+        timeout: Duration,
     ) -> BoxFuture<'static, io::Result<Bytes>>;
 
     /// Starts answering requests. The handler runs to completion even if the caller disconnects.
@@ -72,9 +72,9 @@ pub(crate) async fn request<T: DeserializeOwned>(
     network: &dyn Network,
     address: &str,
     request: &Request,
-    patience: Duration,
+    timeout: Duration,
 ) -> Result<T, CallError> {
-    let reply = network.call(address, message::encode(request), patience).await?;
+    let reply = network.call(address, message::encode(request), timeout).await?;
     match postcard::from_bytes(&reply).map_err(io::Error::other)? {
         Ok(value) => Ok(value),
         Err(message::Failure::Declined(reason)) => Err(CallError::Declined(reason)),
@@ -88,10 +88,10 @@ pub(crate) async fn survey(
     masters: &Masters,
     timing: Timing,
 ) -> BTreeMap<NodeId, Result<Status, CallError>> {
-    let asked = masters
+    let requests = masters
         .values()
         .map(|address| request(network, address, &Request::Status, timing.election_timeout * 2));
-    masters.keys().copied().zip(join_all(asked).await).collect()
+    masters.keys().copied().zip(join_all(requests).await).collect()
 }
 
 /// Sends messages to the other members of this node's cluster.
@@ -147,7 +147,7 @@ impl Peers {
         &self,
         to: RaftId,
         message: Message,
-        patience: Duration,
+        timeout: Duration,
     ) -> Result<T, CallError> {
         let (Some(network), Some(address)) = (&self.network, self.address_of(to)) else {
             return Err(CallError::Declined(format!(
@@ -157,7 +157,7 @@ impl Peers {
         };
         let election_timeout = self.timing.election_timeout;
         let envelope = Request::Member { from: self.identity, to, election_timeout, message };
-        let reply = request(&**network, &address, &envelope, patience).await;
+        let reply = request(&**network, &address, &envelope, timeout).await;
         self.log_change(to, &address, reply.as_ref().err());
         reply
     }

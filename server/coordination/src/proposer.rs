@@ -136,7 +136,7 @@ impl Changes {
 }
 
 #[derive(Debug)]
-struct Ask {
+struct WriteRequest {
     changes: Changes,
     /// Holds log space for the write until its outcome is known.
     reservation: Reservation,
@@ -146,15 +146,15 @@ struct Ask {
 /// Hands writes to the proposing task.
 #[derive(Debug, Clone)]
 pub(crate) struct Proposer {
-    queue: mpsc::Sender<Ask>,
+    queue: mpsc::Sender<WriteRequest>,
     space: LogSpace,
 }
 
 impl Proposer {
     /// Returns the handle and the proposing task's end of the queue.
     pub(crate) fn channel(space: LogSpace) -> (Self, Inbox) {
-        let (queue, asks) = mpsc::channel(QUEUE);
-        (Self { queue, space }, Inbox(asks))
+        let (queue, requests) = mpsc::channel(QUEUE);
+        (Self { queue, space }, Inbox(requests))
     }
 
     /// Queues changes for the proposing task. Their position in the order of writes is fixed when this returns.
@@ -163,7 +163,7 @@ impl Proposer {
         let reservation = self.space.reserve(changes.bytes());
         // If the task has ended, the request is dropped together with its reply channel, which the caller
         // sees as `Stopped`.
-        let _ = self.queue.send(Ask { changes, reservation, answer }).await;
+        let _ = self.queue.send(WriteRequest { changes, reservation, answer }).await;
         PendingWrite { answer: pending }
     }
 
@@ -175,16 +175,16 @@ impl Proposer {
 
 /// The proposing task's end of the queue.
 #[derive(Debug)]
-pub(crate) struct Inbox(mpsc::Receiver<Ask>);
+pub(crate) struct Inbox(mpsc::Receiver<WriteRequest>);
 
 #[cfg(test)]
 impl Inbox {
     /// Stands in for the proposing task: answers one write and returns its changes, or `None` once every
     /// [`Proposer`] is gone.
     pub(crate) async fn answer(&mut self, answer: Result<Done, WriteError>) -> Option<Changes> {
-        let ask = self.0.recv().await?;
-        let _ = ask.answer.send(answer);
-        Some(ask.changes)
+        let request = self.0.recv().await?;
+        let _ = request.answer.send(answer);
+        Some(request.changes)
     }
 }
 
@@ -293,8 +293,8 @@ impl Proposals {
             tokio::select! {
                 biased;
                 Some(()) = in_flight.next() => {}
-                ask = inbox.0.recv(), if in_flight.writes.len() < IN_FLIGHT => {
-                    let Some(Ask { changes, reservation, answer }) = ask else { break };
+                request = inbox.0.recv(), if in_flight.writes.len() < IN_FLIGHT => {
+                    let Some(WriteRequest { changes, reservation, answer }) = request else { break };
                     let leadership = changes.fence.as_ref().map(|fence| Arc::clone(&fence.node));
                     if !self.log.space().has_space(in_flight.bytes + reservation.bytes()) {
                         // The write may not fit. Wait for the writes in flight, whose sizes are only estimates, to find
@@ -310,12 +310,12 @@ impl Proposals {
                     // stored under that number.
                     let sequence = next_sequence;
                     next_sequence += 1;
-                    let number = Number {
+                    let sequencing = Sequencing {
                         sequence,
                         answered: in_flight.unanswered.first().copied().unwrap_or(sequence),
                     };
                     let proposed = match self.admit(&changes, reservation.bytes()).await {
-                        Ok(()) => self.propose(number, changes).await,
+                        Ok(()) => self.propose(sequencing, changes).await,
                         Err(refused) => Err(refused),
                     };
                     match proposed {
@@ -334,8 +334,8 @@ impl Proposals {
     }
 
     /// Waits until the log has room for the whole change, or rejects the change if it cannot be written in full.
-    async fn admit(&self, changes: &Changes, in_log: u64) -> Result<(), WriteError> {
-        compute(in_log > CHUNK_BYTES as u64, || {
+    async fn admit(&self, changes: &Changes, log_bytes: u64) -> Result<(), WriteError> {
+        compute(log_bytes > CHUNK_BYTES as u64, || {
             changes.records.iter().try_for_each(Records::check)
         })
         .map_err(|error| WriteError::Refused(Refusal::Record(error)))?;
@@ -343,22 +343,22 @@ impl Proposals {
         if bytes > MAX_CHANGE_BYTES {
             return Err(WriteError::TooLarge { bytes });
         }
-        Ok(self.log.make_space(in_log, changes.purpose).await?)
+        Ok(self.log.make_space(log_bytes, changes.purpose).await?)
     }
 
     /// Proposes one change, split into several entries if it is large.
     async fn propose(
         &self,
-        number: Number,
+        sequencing: Sequencing,
         changes: Changes,
     ) -> Result<impl Future<Output = Result<Done, WriteError>> + use<>, WriteError> {
         let Changes { fence, operations, records, .. } = changes;
         let level = features::level(&self.published.state()).unwrap_or(1);
         let limit = if level >= CHUNKS_SINCE { CHUNK_BYTES } else { MAX_CHANGE_BYTES };
-        let mut parts = cut(records, limit);
+        let mut parts = split_records(records, limit);
         let records = parts.pop().unwrap_or_default();
         let session = self.session_lease.session();
-        let Number { sequence, answered } = number;
+        let Sequencing { sequence, answered } = sequencing;
         let chunks = self.stage(session, sequence, parts).await?;
         let write = Write { session, sequence, answered, fence, operations, records };
         let command = match chunks {
@@ -406,7 +406,7 @@ impl Proposals {
 
 /// The sequence numbers that a write carries.
 #[derive(Debug, Clone, Copy)]
-struct Number {
+struct Sequencing {
     sequence: u64,
     answered: u64,
 }
@@ -417,7 +417,7 @@ fn size(record: &RecordWrite) -> usize {
 
 /// Splits records into parts of at most `limit` bytes; a larger record gets its own part. Usually there is at most one
 /// part.
-fn cut(records: Vec<RecordWrite>, limit: usize) -> Vec<Vec<RecordWrite>> {
+fn split_records(records: Vec<RecordWrite>, limit: usize) -> Vec<Vec<RecordWrite>> {
     let mut parts: Vec<Vec<RecordWrite>> = Vec::new();
     let mut space = 0;
     for record in records {

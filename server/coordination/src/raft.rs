@@ -14,7 +14,7 @@ use zookeeper_core::lease::Timing;
 use zookeeper_core::{Entry, NEWEST_FORMAT, NodeId, Outcome};
 
 pub(crate) use network::RaftNetwork;
-pub(crate) use state::{Image, Published, StateStore, replace_if_other};
+pub(crate) use state::{Image, Published, StateStore, send_if_changed};
 
 openraft::declare_raft_types!(
     /// The types used with openraft.
@@ -137,9 +137,9 @@ mod tests {
     }
 
     #[test]
-    fn an_entry_of_a_newer_format_is_refused_in_words() {
+    fn an_entry_of_a_newer_format_is_rejected_with_a_clear_error() {
         let proposal = Proposal { format: ENTRY_FORMAT + 1, body: Bytes::from_static(b"?") };
-        let sentence = proposal.entry().unwrap_err();
-        assert!(sentence.contains(&format!("format {}", ENTRY_FORMAT + 1)), "{sentence}");
+        let message = proposal.entry().unwrap_err();
+        assert!(message.contains(&format!("format {}", ENTRY_FORMAT + 1)), "{message}");
     }
 }

@@ -73,7 +73,9 @@ impl Session {
             // would be left behind and could win the election. The task always runs to completion. If nobody awaits it
             // any more, the `Candidacy` that it returns is dropped, which deletes the node.
             let (session, content) = (self.clone(), content.clone());
-            let created = self.runtime.spawn(async move { session.stand(election, content).await });
+            let created = self
+                .runtime
+                .spawn(async move { session.create_candidacy(election, content).await });
             let candidacy = created.await.map_err(|_| SessionError::Stopped)??;
             if let Some(candidacy) = candidacy
                 && let Some(leadership) = self.until_elected(election, candidacy).await?
@@ -92,14 +94,14 @@ impl Session {
     pub(crate) async fn open_session(&self) -> Result<(), SessionError> {
         let mut identity = self.session_lease.identity();
         loop {
-            let now = *identity.borrow_and_update();
+            let current = *identity.borrow_and_update();
             if self.session_lease.ended().is_cancelled() {
                 return Err(SessionError::Stopped);
             }
-            if now.is_superseded {
+            if current.is_superseded {
                 return Err(SessionError::Superseded);
             }
-            if self.published.state().session(now.session).is_some() {
+            if self.published.state().session(current.session).is_some() {
                 return Ok(());
             }
             tokio::select! {
@@ -154,7 +156,7 @@ impl Session {
     }
 
     /// Creates the candidate's election node and any missing parent znodes. Returns `None` if the session is closed.
-    async fn stand(
+    async fn create_candidacy(
         &self,
         election: Election,
         content: Bytes,

@@ -88,7 +88,7 @@ impl Snapshots {
         execution: Execution,
         guard: impl Send + Sync + 'static,
     ) -> Result<Self, LogError> {
-        let kept = match make(folder) {
+        let kept = match ensure_folder(folder) {
             // The folder is missing and the disk is too full to create it, so there are no snapshots to read. The
             // folder is created when the first snapshot is written.
             Err(error) if error.is_disk_full() => Vec::new(),
@@ -114,7 +114,7 @@ impl Snapshots {
         loop {
             let Some(newest) = self.files().kept.last().cloned() else { break };
             match self.read(&newest) {
-                Ok(image) => return self.joined(&newest, image, log, damage).map(Some),
+                Ok(image) => return self.check_continuity(&newest, image, log, damage).map(Some),
                 Err(error @ LogError::Damaged { .. }) => {
                     tracing::error!("cannot use the newest snapshot, trying an older one: {error}");
                     let mut files = self.files();
@@ -136,7 +136,7 @@ impl Snapshots {
     }
 
     /// Returns the snapshot's state, provided that the log continues from it without a gap.
-    fn joined(
+    fn check_continuity(
         &self,
         snapshot: &Kept,
         image: Image,
@@ -206,7 +206,7 @@ impl Snapshots {
         if self.files().kept.last().is_some_and(|newest| newest.index >= index) {
             return Ok(());
         }
-        make(&self.0.folder)?;
+        ensure_folder(&self.0.folder)?;
         let path = self.path_of(index);
         let temporary = path.with_extension("new");
         let written = self.write_file(image, &temporary).and_then(|bytes| {
@@ -231,11 +231,11 @@ impl Snapshots {
 
     fn write_file(&self, image: &Image, path: &Path) -> io::Result<u64> {
         let mut out = Synced { file: File::create(path)?, unsynced: 0 };
-        let go_on = || match self.0.stop.is_cancelled() {
+        let check_cancelled = || match self.0.stop.is_cancelled() {
             true => Err(io::Error::other("the node is stopping")),
             false => Ok(()),
         };
-        format::write(image, self.0.cluster, BufWriter::new(&mut out), go_on)?;
+        format::write(image, self.0.cluster, BufWriter::new(&mut out), check_cancelled)?;
         out.file.sync_all()?;
         Ok(out.file.metadata()?.len())
     }
@@ -244,19 +244,19 @@ impl Snapshots {
     ///
     /// The new snapshot is valid even if deleting an old one fails. The deletion is retried after the next snapshot.
     fn keep(&self, snapshot: Kept) {
-        let mut gone = Vec::new();
+        let mut to_delete = Vec::new();
         {
             let mut files = self.files();
-            gone.extend(files.surplus.drain(..).filter(|path| *path != snapshot.path));
+            to_delete.extend(files.surplus.drain(..).filter(|path| *path != snapshot.path));
             files.kept.push(snapshot);
             // A newer snapshot from the leader may have arrived while this node was still writing an older one.
             files.kept.sort_by_key(|kept| kept.index);
             files.kept.dedup_by_key(|kept| kept.index);
             let surplus = files.kept.len().saturating_sub(KEPT);
-            gone.extend(files.kept.drain(..surplus).map(|kept| kept.path));
+            to_delete.extend(files.kept.drain(..surplus).map(|kept| kept.path));
         }
         let mut is_any_deleted = false;
-        for path in gone {
+        for path in to_delete {
             match fs::remove_file(&path) {
                 Ok(()) => is_any_deleted = true,
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
@@ -271,8 +271,8 @@ impl Snapshots {
             }
         }
         if is_any_deleted && let Err(error) = sync_folder(&self.0.folder) {
-            let sentence = error.sentence();
-            tracing::warn!("{sentence}; deleted snapshots may reappear after a power failure");
+            let message = error.sentence();
+            tracing::warn!("{message}; deleted snapshots may reappear after a power failure");
         }
     }
 
@@ -318,7 +318,7 @@ impl Snapshots {
 }
 
 /// Creates the folder if it does not exist.
-fn make(folder: &Path) -> Result<(), LogError> {
+fn ensure_folder(folder: &Path) -> Result<(), LogError> {
     if folder.exists() {
         return Ok(());
     }

@@ -110,17 +110,17 @@ impl LogSpace {
     /// Applies `change` and publishes the resulting out-of-space reason, if any. Returns false if the reason is
     /// unchanged.
     fn change(&self, change: impl FnOnce(&mut State)) -> bool {
-        let mut is_change = false;
+        let mut is_changed = false;
         self.state.send_modify(|state| {
             change(state);
             // Publish the reason before waking the tasks that wait on `state`, so that `Storage` already shows the full
             // disk when they report it.
             let why = state.why().cloned();
-            is_change = self
+            is_changed = self
                 .no_space
                 .send_if_modified(|known| std::mem::replace(known, why.clone()) != why);
         });
-        is_change
+        is_changed
     }
 
     /// Reports that the log is closed, which releases all tasks that are waiting for space.
@@ -165,8 +165,8 @@ impl LogSpace {
     /// Bytes guaranteed to fit into this many spare log segments. The end of a segment is wasted if the next write
     /// group does not fit there.
     fn in_spares(&self, spares: u64) -> u64 {
-        let rests = spares.saturating_sub(1).saturating_mul(self.segment / 8);
-        spares.saturating_mul(self.segment).saturating_sub(rests)
+        let wasted = spares.saturating_sub(1).saturating_mul(self.segment / 8);
+        spares.saturating_mul(self.segment).saturating_sub(wasted)
     }
 
     /// Number of spare log segments needed for changes of this many bytes.
@@ -183,12 +183,12 @@ impl LogSpace {
     pub(crate) async fn make_space(
         &self,
         bytes: u64,
-        orders: &WriterHandle,
+        writer: &WriterHandle,
     ) -> Result<(), NoSpace> {
         if self.has_space(bytes) {
             return Ok(());
         }
-        orders.spares(self.spares_for(bytes));
+        writer.spares(self.spares_for(bytes));
         let decided =
             |state: &State| state.is_closed || bytes <= self.usable(state) || state.why().is_some();
         let mut states = self.state.subscribe();
@@ -198,7 +198,7 @@ impl LogSpace {
     }
 
     /// Waits until changes of this many bytes fit in addition to everything reserved, however long that takes.
-    async fn wait_for(&self, bytes: u64, orders: &Weak<WriterHandle>) {
+    async fn wait_for(&self, bytes: u64, writer: &Weak<WriterHandle>) {
         let fits = |state: &State| {
             state.is_closed || state.reserved.saturating_add(bytes) <= self.usable(state)
         };
@@ -209,11 +209,10 @@ impl LogSpace {
                 state => (state.reserved, state.spares),
             };
             // The reference to the log is dropped before waiting, so that a waiter does not keep the log open.
-            if let Some(orders) = orders.upgrade() {
-                orders.spares(self.spares_for(bytes));
+            if let Some(writer) = writer.upgrade() {
+                writer.spares(self.spares_for(bytes));
             }
             // Earlier writes may use up the new segments, so request segments again after each write.
-
             let _ = states
                 .wait_for(|state| fits(state) || (state.reserved, state.spares) != before)
                 .await;
@@ -269,8 +268,8 @@ impl Storage {
     }
 
     /// Creates a handle for a log whose remaining space is known.
-    pub(crate) fn of_log(space: LogSpace, orders: Weak<WriterHandle>) -> Self {
-        Self { no_space: Some(space.no_space.subscribe()), log: Some((space, orders)) }
+    pub(crate) fn of_log(space: LogSpace, writer: Weak<WriterHandle>) -> Self {
+        Self { no_space: Some(space.no_space.subscribe()), log: Some((space, writer)) }
     }
 
     /// A handle that always reports free space.
@@ -322,7 +321,7 @@ impl Storage {
         const FRAMES: u64 = 64 << 10;
         let wanted = u64::try_from(bytes).unwrap_or(u64::MAX).saturating_mul(2);
         match &self.log {
-            Some((space, orders)) => space.wait_for(wanted.saturating_add(FRAMES), orders).await,
+            Some((space, writer)) => space.wait_for(wanted.saturating_add(FRAMES), writer).await,
             None => self.wait_for_segment().await,
         }
     }
@@ -350,7 +349,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn on_a_full_disk_small_changes_go_into_what_is_left_and_large_ones_wait() {
+    async fn on_a_full_disk_small_changes_use_the_remaining_space_and_large_ones_wait() {
         let space = LogSpace::new(SEGMENT, 2 * RESERVE, 0);
         let storage = Storage::of_log(space.clone(), Weak::new());
         assert!(space.segment_failed(NoSpace::DiskFull) && storage.is_full());
@@ -358,7 +357,7 @@ mod tests {
         assert!(is_ready(storage.wait_for_space(1_000)).await);
         assert!(
             !is_ready(storage.wait_for_space(600_000)).await,
-            "there must be room for two of them"
+            "there must be room for twice the requested size"
         );
         assert!(!is_ready(storage.wait_for_segment()).await);
         space.set_left(RESERVE + 10_000);
@@ -386,7 +385,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_was_promised_to_others_is_not_promised_again() {
+    async fn reserved_space_does_not_count_as_free() {
         let space = LogSpace::new(SEGMENT, SEGMENT, 0);
         let storage = Storage::of_log(space.clone(), Weak::new());
         assert!(is_ready(storage.wait_for_space(1 << 20)).await);
@@ -400,15 +399,15 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_change_that_does_not_fit_orders_the_segments_that_it_needs() {
-        let (orders, ordered) = channel();
-        let orders = Arc::new(WriterHandle(orders));
+    async fn a_change_that_does_not_fit_requests_the_segments_it_needs() {
+        let (writer, requests) = channel();
+        let writer = Arc::new(WriterHandle(writer));
         let space = LogSpace::new(SEGMENT, SEGMENT, 0);
-        let storage = Storage::of_log(space.clone(), Arc::downgrade(&orders));
+        let storage = Storage::of_log(space.clone(), Arc::downgrade(&writer));
         for (bytes, spares) in [(2 << 20, 2), (1_600_000, 2), (5 << 20, 4)] {
             let mut waiting = std::pin::pin!(storage.wait_for_space(bytes));
             assert!(futures_util::poll!(waiting.as_mut()).is_pending());
-            let Ok(Request::Spares(count)) = ordered.try_recv() else { panic!("{bytes} bytes") };
+            let Ok(Request::Spares(count)) = requests.try_recv() else { panic!("{bytes} bytes") };
             assert_eq!(count, spares, "{bytes} bytes");
         }
         for _ in 0..4 {

@@ -92,9 +92,9 @@ impl Queue {
     }
 
     fn push(&self, zxid: Zxid, changes: &[Change]) {
-        let concerns =
+        let is_relevant =
             |change: &&Change| change.namespace == self.namespace && change.is_under(&self.prefix);
-        let changes: Vec<_> = changes.iter().filter(concerns).cloned().collect();
+        let changes: Vec<_> = changes.iter().filter(is_relevant).cloned().collect();
         if changes.is_empty() {
             return;
         }

@@ -16,7 +16,7 @@ use crate::peer::Message;
 use crate::replica::{Replica, Unavailable};
 
 /// Maximum number of container and TTL znodes deleted by one log entry.
-const REAPED_AT_ONCE: usize = 2_000;
+const MAX_REAPED_PER_ENTRY: usize = 2_000;
 
 /// Runs until the future is dropped.
 pub(crate) async fn upkeep(replica: Arc<Replica>) {
@@ -24,8 +24,8 @@ pub(crate) async fn upkeep(replica: Arc<Replica>) {
     let mut next_reaping = replica.now() + replica.config.reap_interval;
     loop {
         sleep(REPORT_INTERVAL).await;
-        let is_able = replica.supports_clients() && !replica.log.storage().is_full();
-        let Some(tenure) = replica.tenure().filter(|_| is_able) else { continue };
+        let can_write = replica.supports_clients() && !replica.log.storage().is_full();
+        let Some(tenure) = replica.tenure().filter(|_| can_write) else { continue };
         // After a leader change or a loss of quorum, restart all session time-outs, because clients could not renew
         // their sessions in the meantime.
         let gap = replica.config.timing.session_timeout() + REPORT_INTERVAL * 2;
@@ -55,10 +55,13 @@ impl Replica {
             work.push(Maintenance::Expire(expired));
         }
         if now >= *next_reaping {
-            let count =
-                state.client().expired((self.config.wall_clock)()).take(REAPED_AT_ONCE).count();
+            let count = state
+                .client()
+                .expired((self.config.wall_clock)())
+                .take(MAX_REAPED_PER_ENTRY)
+                .count();
             work.extend((count > 0).then_some(Maintenance::Reap(count)));
-            if count < REAPED_AT_ONCE {
+            if count < MAX_REAPED_PER_ENTRY {
                 *next_reaping = now + self.config.reap_interval;
             }
         }

@@ -33,7 +33,7 @@ pub(super) fn decide(own: &Newcomer, may_found: bool, answers: &Answers) -> Deci
     for (node, answer) in answers {
         let address = &own.masters[node];
         match answer {
-            Ok(Status::Empty(other)) if may_found => match contradiction(own, *node, other) {
+            Ok(Status::Empty(other)) if may_found => match config_conflict(own, *node, other) {
                 Some(reason) => return Decision::Conflict(reason),
                 None => drop(pledges.insert(*node, other.pledge)),
             },
@@ -49,12 +49,13 @@ pub(super) fn decide(own: &Newcomer, may_found: bool, answers: &Answers) -> Deci
     if !may_found {
         return Decision::Wait(format!(
             "waiting for a member of the cluster to answer: {}; to found a new cluster, start without --join",
-            listed(&own.masters)
+            format_masters(&own.masters)
         ));
     }
     pledges.insert(own.node, own.pledge);
     let majority = own.masters.len() / 2 + 1;
-    let supporters = pledges.keys().filter(|node| supported(&pledges, **node) == own.node).count();
+    let supporters =
+        pledges.keys().filter(|node| supported_founder(&pledges, **node) == own.node).count();
     let lowest = pledges.iter().find(|(_, pledge)| pledge.is_none()).map(|(node, _)| *node);
     match lowest {
         _ if supporters >= majority => Decision::Found,
@@ -63,17 +64,17 @@ pub(super) fn decide(own: &Newcomer, may_found: bool, answers: &Answers) -> Deci
         }
         _ if own.pledge.is_some() => Decision::Wait(format!(
             "waiting for master {} to found the cluster",
-            supported(&pledges, own.node)
+            supported_founder(&pledges, own.node)
         )),
         _ => Decision::Wait(format!(
             "waiting for more masters: {majority} of these must run to found the cluster: {}",
-            listed(&own.masters)
+            format_masters(&own.masters)
         )),
     }
 }
 
 /// Follows the chain of pledges from `node`, and returns the master that it ultimately supports as founder.
-fn supported(pledges: &BTreeMap<NodeId, Option<NodeId>>, mut node: NodeId) -> NodeId {
+fn supported_founder(pledges: &BTreeMap<NodeId, Option<NodeId>>, mut node: NodeId) -> NodeId {
     while let Some(next) = pledges.get(&node).copied().flatten().filter(|next| *next < node) {
         node = next;
     }
@@ -82,13 +83,13 @@ fn supported(pledges: &BTreeMap<NodeId, Option<NodeId>>, mut node: NodeId) -> No
 
 /// Describes the configuration conflict, if any, between this master and `other`, which answered at the address listed
 /// for master `expected`.
-fn contradiction(own: &Newcomer, expected: NodeId, other: &Newcomer) -> Option<String> {
+fn config_conflict(own: &Newcomer, expected: NodeId, other: &Newcomer) -> Option<String> {
     let address = &own.masters[&expected];
     if other.masters != own.masters {
         Some(format!(
             "the master at {address} lists the masters {}, but this master lists {}; give all of them the same list",
-            listed(&other.masters),
-            listed(&own.masters)
+            format_masters(&other.masters),
+            format_masters(&own.masters)
         ))
     } else if other.node != expected {
         Some(format!(
@@ -104,9 +105,10 @@ fn contradiction(own: &Newcomer, expected: NodeId, other: &Newcomer) -> Option<S
     }
 }
 
-fn listed(masters: &Masters) -> String {
-    let each: Vec<_> = masters.iter().map(|(node, address)| format!("{node}={address}")).collect();
-    each.join(", ")
+fn format_masters(masters: &Masters) -> String {
+    let entries: Vec<_> =
+        masters.iter().map(|(node, address)| format!("{node}={address}")).collect();
+    entries.join(", ")
 }
 
 #[cfg(test)]
@@ -139,7 +141,7 @@ mod tests {
     proptest! {
         /// The worst case for delayed answers: the other masters never learn that the cluster was founded.
         #[test]
-        fn exactly_one_master_founds_whoever_sees_whom(
+        fn exactly_one_master_founds_the_cluster_under_any_partition(
             count in 2..=5_u64,
             steps in prop::collection::vec((0..5_usize, any::<u8>()), 0..30),
         ) {
@@ -159,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn contradicting_configurations_are_named_with_the_cure() {
+    fn configuration_conflicts_are_reported_with_their_fix() {
         let conflict =
             |own: &Newcomer, all: &[Newcomer]| match decide(own, true, &answers(all, 0b111)) {
                 Decision::Conflict(reason) => reason,

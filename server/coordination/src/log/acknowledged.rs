@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 
 use super::LogError;
 use super::format::Seed;
-use super::segment::open_or_make;
+use super::segment::open_or_create;
 
 /// A slot is one sector, which the disk writes completely or not at all.
 const SLOT: usize = 512;
@@ -56,7 +56,7 @@ impl AcknowledgedFile {
     ) -> Result<(Self, Option<Acknowledged>), LogError> {
         let path = folder.join("acknowledged");
         let seed = Seed { cluster, segment: u64::MAX };
-        let file = match open_or_make(folder, "acknowledged", 2 * SLOT) {
+        let file = match open_or_create(folder, "acknowledged", 2 * SLOT) {
             Err(error) if error.is_disk_full() => {
                 tracing::warn!(
                     "{error}: the disk is full; the file will be created at the next start"
@@ -69,9 +69,9 @@ impl AcknowledgedFile {
         let damaged =
             |what: &str| LogError::Damaged { path: path.clone(), offset: 0, what: what.to_owned() };
         file.read_exact_at(&mut bytes, 0).map_err(|_| damaged("it is too short"))?;
-        let (one, other) = (read_slot(seed, &bytes[..SLOT]), read_slot(seed, &bytes[SLOT..]));
-        let found = match (one, other) {
-            (Slot::Valid(one), Slot::Valid(other)) => Some(one.max(other)),
+        let (first, second) = (read_slot(seed, &bytes[..SLOT]), read_slot(seed, &bytes[SLOT..]));
+        let found = match (first, second) {
+            (Slot::Valid(first), Slot::Valid(second)) => Some(first.max(second)),
             (Slot::Valid(found), Slot::Empty | Slot::Bad)
             | (Slot::Empty | Slot::Bad, Slot::Valid(found)) => Some(found),
             (Slot::Empty, Slot::Empty) => None,
@@ -95,7 +95,7 @@ impl AcknowledgedFile {
         match file.write_all_at(&slot, offset).map_err(LogError::io("write", &self.path)) {
             // A full disk is not an error here, because the stored sequence numbers are allowed to be out of date.
             Err(error) if error.is_disk_full() => Ok(()),
-            noted => noted,
+            result => result,
         }
     }
 }
@@ -109,8 +109,8 @@ fn read_slot(seed: Seed, slot: &[u8]) -> Slot {
         let segment_bytes = u64::from_le_bytes(*body.get(8..)?.first_chunk()?);
         let vote = u64::from_le_bytes(*body.get(16..)?.first_chunk()?);
         let crc = u32::from_le_bytes(*body.get(24..)?.first_chunk()?);
-        let is_whole = crc == seed.checksum(&[&body[..24]]) && rest.iter().all(|byte| *byte == 0);
-        is_whole.then_some(Acknowledged { sequence, segment_bytes, vote })
+        let is_valid = crc == seed.checksum(&[&body[..24]]) && rest.iter().all(|byte| *byte == 0);
+        is_valid.then_some(Acknowledged { sequence, segment_bytes, vote })
     });
     parsed.map_or(Slot::Bad, Slot::Valid)
 }

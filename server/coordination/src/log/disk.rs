@@ -57,21 +57,21 @@ pub(crate) trait Disk: Clone + Send + 'static {
 
     /// Ends the process with an error message. After a failed write or `fdatasync` nobody knows what is on
     /// the disk, so nothing more may be acknowledged.
-    fn halt(&mut self, sentence: &str);
+    fn halt(&mut self, message: &str);
 }
 
-/// Retries a write until the disk has space for it. Calls `is_full` after each attempt that fails on a full disk.
+/// Retries a write until the disk has space for it. Calls `on_full` after each attempt that fails on a full disk.
 ///
 /// Copy-on-write file systems (btrfs, ZFS) need new space even to overwrite existing data. The whole write is repeated,
 /// because it is not known what a failed sync has left on the disk.
 pub(super) fn retry_on_full_disk<D: Disk>(
     disk: &mut D,
     mut write: impl FnMut(&mut D) -> Result<(), LogError>,
-    mut is_full: impl FnMut(&LogError),
+    mut on_full: impl FnMut(&LogError),
 ) -> Result<(), LogError> {
     loop {
         match write(disk) {
-            Err(error) if error.is_disk_full() => is_full(&error),
+            Err(error) if error.is_disk_full() => on_full(&error),
             result => return result,
         }
         disk.wait_for_space();
@@ -103,7 +103,7 @@ impl FileDisk {
         Self { exits_after: Some(writes), ..Self::default() }
     }
 
-    fn stand_still(&self) {
+    fn stall_if_requested(&self) {
         while self.stall_file.as_ref().is_some_and(|file| file.exists()) {
             #[expect(
                 clippy::disallowed_methods,
@@ -131,12 +131,12 @@ impl Disk for FileDisk {
     }
 
     fn sync_new(&mut self, file: &File) -> io::Result<()> {
-        self.stand_still();
+        self.stall_if_requested();
         file.sync_all()
     }
 
     fn sync(&mut self, file: &File) -> io::Result<()> {
-        self.stand_still();
+        self.stall_if_requested();
         file.sync_data()
     }
 
@@ -149,8 +149,8 @@ impl Disk for FileDisk {
         }
     }
 
-    fn halt(&mut self, sentence: &str) {
-        tracing::error!("{sentence}");
+    fn halt(&mut self, message: &str) {
+        tracing::error!("{message}");
         std::process::exit(1);
     }
 }

@@ -178,7 +178,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_item_that_cannot_be_encoded_leaves_the_others_alone() {
+    fn an_encoding_failure_leaves_the_payload_unchanged() {
         /// A value whose serialization fails after writing one byte.
         struct Broken;
 

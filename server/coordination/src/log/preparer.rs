@@ -16,16 +16,16 @@ use crate::storage::{LogSpace, NoSpace};
 /// How long to wait before retrying a segment that could not be created.
 const RETRY: Duration = Duration::from_secs(1);
 
-enum Order {
+enum Job {
     /// Create the segments up to this number, in order.
-    Make(u64),
+    Create(u64),
     /// Delete these segments.
     Remove(Vec<u64>),
 }
 
 /// Creates segments ahead of time and deletes old ones, on a separate thread.
 pub(crate) struct Preparer {
-    orders: Option<Sender<Order>>,
+    jobs: Option<Sender<Job>>,
     ready: Receiver<Segment>,
     thread: Option<JoinHandle<()>>,
     /// In a simulation, does the thread's work inline. Called after each request.
@@ -41,7 +41,7 @@ impl Preparer {
         next: u64,
         space: LogSpace,
     ) -> io::Result<Self> {
-        let (orders, incoming) = channel();
+        let (jobs, incoming) = channel();
         let (finished, ready) = channel();
         let unused = VecDeque::new();
         let wanted = next.saturating_sub(1);
@@ -49,28 +49,28 @@ impl Preparer {
             Work { disk, folder, segment_bytes, next, wanted, space, incoming, finished, unused };
         if let Execution::Stepped(_) = work.disk.execution() {
             let step = Box::new(move || work.step());
-            return Ok(Self { orders: Some(orders), ready, thread: None, step: Some(step) });
+            return Ok(Self { jobs: Some(jobs), ready, thread: None, step: Some(step) });
         }
         let thread =
             std::thread::Builder::new().name("log-segments".into()).spawn(move || work.run())?;
-        Ok(Self { orders: Some(orders), ready, thread: Some(thread), step: None })
+        Ok(Self { jobs: Some(jobs), ready, thread: Some(thread), step: None })
     }
 
     /// Requests the segments up to this number.
     pub(crate) fn order(&mut self, number: u64) {
-        self.send(Order::Make(number));
+        self.send(Job::Create(number));
     }
 
     /// Requests the deletion of fully purged segments. The purge must already be durable.
     pub(crate) fn remove(&mut self, numbers: Vec<u64>) {
         if !numbers.is_empty() {
-            self.send(Order::Remove(numbers));
+            self.send(Job::Remove(numbers));
         }
     }
 
-    fn send(&mut self, order: Order) {
-        if let Some(orders) = &self.orders {
-            let _ = orders.send(order);
+    fn send(&mut self, job: Job) {
+        if let Some(jobs) = &self.jobs {
+            let _ = jobs.send(job);
         }
         if let Some(step) = &mut self.step {
             step();
@@ -85,7 +85,7 @@ impl Preparer {
 
 impl Drop for Preparer {
     fn drop(&mut self) {
-        self.orders = None;
+        self.jobs = None;
         if let Some(thread) = self.thread.take() {
             let _ = thread.join();
         }
@@ -102,15 +102,15 @@ struct Work<D> {
     /// Number of the last requested segment.
     wanted: u64,
     space: LogSpace,
-    incoming: Receiver<Order>,
+    incoming: Receiver<Job>,
     finished: Sender<Segment>,
     /// Segments to delete, oldest first.
     unused: VecDeque<u64>,
 }
 
 /// The result of trying to create a segment.
-enum Making {
-    Made,
+enum Creation {
+    Created,
     Failed,
     /// Nobody needs the segment any more, or the process is ending.
     Stop,
@@ -120,21 +120,21 @@ impl<D: Disk> Work<D> {
     fn run(&mut self) {
         let mut pause = Duration::ZERO;
         loop {
-            let order = if self.next > self.wanted {
+            let job = if self.next > self.wanted {
                 self.incoming.recv().map_err(|_| RecvTimeoutError::Disconnected)
             } else {
                 self.incoming.recv_timeout(pause)
             };
-            match order {
-                Ok(order) => self.take(order),
+            match job {
+                Ok(job) => self.handle(job),
                 Err(RecvTimeoutError::Timeout) => {}
                 Err(RecvTimeoutError::Disconnected) => return,
             }
             if self.next <= self.wanted {
-                pause = match self.make() {
-                    Making::Made => Duration::ZERO,
-                    Making::Failed => RETRY,
-                    Making::Stop => return,
+                pause = match self.create_next() {
+                    Creation::Created => Duration::ZERO,
+                    Creation::Failed => RETRY,
+                    Creation::Stop => return,
                 };
             }
         }
@@ -142,22 +142,22 @@ impl<D: Disk> Work<D> {
 
     /// Handles the pending requests without blocking.
     fn step(&mut self) {
-        while let Ok(order) = self.incoming.try_recv() {
-            self.take(order);
+        while let Ok(job) = self.incoming.try_recv() {
+            self.handle(job);
         }
-        while self.next <= self.wanted && matches!(self.make(), Making::Made) {}
+        while self.next <= self.wanted && matches!(self.create_next(), Creation::Created) {}
     }
 
-    fn take(&mut self, order: Order) {
-        match order {
-            Order::Make(number) => self.wanted = self.wanted.max(number),
+    fn handle(&mut self, job: Job) {
+        match job {
+            Job::Create(number) => self.wanted = self.wanted.max(number),
             // Deletions must run even on a full disk, because they free space.
-            Order::Remove(numbers) => self.remove(numbers),
+            Job::Remove(numbers) => self.remove(numbers),
         }
     }
 
     /// Creates the next segment, or reports why that is not possible at the moment.
-    fn make(&mut self) -> Making {
+    fn create_next(&mut self) -> Creation {
         let number = self.next;
         match create(&mut self.disk, &self.folder, number, self.segment_bytes) {
             Ok(segment) => {
@@ -165,30 +165,30 @@ impl<D: Disk> Work<D> {
                 if self.space.segment_created().is_some() {
                     tracing::info!("created log segment {number}; writes are accepted again");
                 }
-                if self.finished.send(segment).is_ok() { Making::Made } else { Making::Stop }
+                if self.finished.send(segment).is_ok() { Creation::Created } else { Creation::Stop }
             }
             // A failed sync is fatal unless the disk is merely full. In that case the new file can be discarded and
             // created again later, because nothing depends on it yet.
             Err(error @ LogError::Sync { .. }) if !error.is_disk_full() => {
-                let sentence = error.sentence();
+                let message = error.sentence();
                 self.disk.halt(&format!(
-                    "the raft log {sentence}; stopping, because nothing can be stored"
+                    "the raft log {message}; stopping, because nothing can be stored"
                 ));
-                Making::Stop
+                Creation::Stop
             }
             Err(error) => {
-                let why = if error.is_disk_full() {
+                let reason = if error.is_disk_full() {
                     NoSpace::DiskFull
                 } else {
                     NoSpace::Failed(error.sentence().into())
                 };
-                if self.space.segment_failed(why) {
-                    let sentence = error.sentence();
+                if self.space.segment_failed(reason) {
+                    let message = error.sentence();
                     tracing::error!(
-                        "cannot add log segment {number}: {sentence}; writes are refused until that succeeds"
+                        "cannot add log segment {number}: {message}; writes are refused until that succeeds"
                     );
                 }
-                Making::Failed
+                Creation::Failed
             }
         }
     }
@@ -205,9 +205,9 @@ impl<D: Disk> Work<D> {
                 removed => removed.map_err(LogError::io("remove", &path)),
             };
             if let Err(error) = deleted.and_then(|()| sync_folder(&self.folder)) {
-                let sentence = error.sentence();
+                let message = error.sentence();
                 tracing::warn!(
-                    "cannot delete old log segments: {sentence}; will try again after the next purge"
+                    "cannot delete old log segments: {message}; will try again after the next purge"
                 );
                 return;
             }

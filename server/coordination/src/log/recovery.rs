@@ -48,7 +48,7 @@ pub(crate) fn recover(
     let Some(first) = segments.first().map(|segment| segment.number) else { return Ok(None) };
     check_sizes(&segments, acknowledged)?;
     let mut recovered: Option<Recovered> = None;
-    let mut may_follow = true;
+    let mut data_may_follow = true;
     for segment in segments {
         if let Some(before) = &recovered {
             let last = before.spares.back().unwrap_or(&before.current);
@@ -73,11 +73,11 @@ pub(crate) fn recover(
             }
             continue;
         }
-        if !may_follow {
+        if !data_may_follow {
             let what = "it follows a segment whose end is damaged".to_owned();
             return Err(damaged(&scan.segment, 0, what));
         }
-        let cut = scan.groups(state)?;
+        let is_torn = scan.groups(state)?;
         if scan.position == 0 && scan.segment.number != state.current.number {
             // This segment's only write group was torn and discarded, so the previous segment remains current.
             state.spares.push_back(scan.segment.clone());
@@ -86,8 +86,8 @@ pub(crate) fn recover(
             state.current = scan.segment.clone();
             state.position = scan.position as u64;
         }
-        if cut {
-            may_follow = false;
+        if is_torn {
+            data_may_follow = false;
             scan.erase_tail(disk)?;
         }
     }
@@ -143,12 +143,12 @@ fn drop_purged(recovered: &mut Recovered, first_segment: u64) -> Result<(), LogE
         Some(purged) => index.purge_locations(purged, recovered.current.number),
         None => Vec::new(),
     };
-    let is_joined = match (purged, index.first_located()) {
+    let is_contiguous = match (purged, index.first_located()) {
         (None, _) => first_segment == 1,
         (Some(purged), Some(first)) => first.first <= purged + 1,
         (Some(_), None) => true,
     };
-    if !is_joined {
+    if !is_contiguous {
         let missing = match (purged, index.first_located()) {
             (Some(purged), Some(first)) => {
                 format!("entries {} to {} are missing", purged + 1, first.first - 1)
@@ -211,7 +211,7 @@ impl Scan {
         while self.position < self.used {
             let rest = &self.bytes[self.position..];
             let header = format::header(self.seed, rest);
-            let Some(header) = header else { return self.judge(state.sequence, None) };
+            let Some(header) = header else { return self.check_torn(state.sequence, None) };
             if header.format > FORMAT {
                 return Err(LogError::NewerFormat {
                     path: self.segment.path.clone(),
@@ -235,12 +235,12 @@ impl Scan {
                 return Err(damaged(&self.segment, self.position, what));
             }
             let Some(payload) = format::payload(self.seed, header, rest) else {
-                return self.judge(state.sequence, Some(header));
+                return self.check_torn(state.sequence, Some(header));
             };
             let items = format::decode_items(payload)
                 .map_err(|what| damaged(&self.segment, self.position, what))?;
             for item in items {
-                self.take_up(&mut state.index, item)?;
+                self.replay(&mut state.index, item)?;
             }
             state.sequence += 1;
             self.position += header.group_bytes();
@@ -248,7 +248,7 @@ impl Scan {
         Ok(false)
     }
 
-    fn take_up(&self, index: &mut LogIndex, item: Item) -> Result<(), LogError> {
+    fn replay(&self, index: &mut LogIndex, item: Item) -> Result<(), LogError> {
         match item {
             Item::Entries(entries) => {
                 let (Some(first), Some(last)) = (entries.first(), entries.last()) else {
@@ -277,7 +277,7 @@ impl Scan {
     }
 
     /// Decides whether the invalid write group at the current position is a torn write that may be discarded.
-    fn judge(&self, sequence: u64, header: Option<Header>) -> Result<bool, LogError> {
+    fn check_torn(&self, sequence: u64, header: Option<Header>) -> Result<bool, LogError> {
         if let Some(offset) = self.valid_group_after(self.position) {
             let what = format!("valid data follows at byte {offset}");
             return Err(damaged(&self.segment, self.position, what));
@@ -345,9 +345,9 @@ impl Scan {
         let mut is_logged = false;
         retry_on_full_disk(disk, erase, |error| {
             if !std::mem::replace(&mut is_logged, true) {
-                let sentence = error.sentence();
+                let message = error.sentence();
                 tracing::error!(
-                    "the disk is full: the raft log {sentence}; waiting for free space before starting"
+                    "the disk is full: the raft log {message}; waiting for free space before starting"
                 );
             }
         })

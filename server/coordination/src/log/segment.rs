@@ -25,17 +25,17 @@ pub(crate) fn sync_folder(folder: &Path) -> Result<(), LogError> {
 ///
 /// A new file gets its final name only once it is complete and durable, so a file that is too short must have been
 /// damaged later.
-pub(crate) fn open_or_make(folder: &Path, name: &str, bytes: usize) -> Result<File, LogError> {
+pub(crate) fn open_or_create(folder: &Path, name: &str, bytes: usize) -> Result<File, LogError> {
     let path = folder.join(name);
     if !path.exists() {
         let temporary = folder.join(format!("{name}.new"));
-        let make = || -> io::Result<()> {
+        let write_file = || -> io::Result<()> {
             let mut file = File::create(&temporary)?;
             file.write_all(&vec![0; bytes])?;
             file.sync_all()?;
             fs::rename(&temporary, &path)
         };
-        make().map_err(LogError::io("create", &path))?;
+        write_file().map_err(LogError::io("create", &path))?;
         sync_folder(folder)?;
     }
     let file = OpenOptions::new().read(true).write(true).open(&path);
@@ -73,7 +73,7 @@ pub(crate) fn create(
 ) -> Result<Segment, LogError> {
     let path = path_of(folder, number);
     let temporary = path.with_extension("new");
-    let mut make = || -> Result<File, LogError> {
+    let mut write_file = || -> Result<File, LogError> {
         let opened =
             OpenOptions::new().read(true).write(true).create(true).truncate(true).open(&temporary);
         let mut file = opened.map_err(LogError::io("create", &temporary))?;
@@ -82,7 +82,7 @@ pub(crate) fn create(
         fs::rename(&temporary, &path).map_err(LogError::io("create", &path))?;
         Ok(file)
     };
-    let file = make().inspect_err(|_| {
+    let file = write_file().inspect_err(|_| {
         // Free the space. The next attempt starts from scratch.
         let _ = fs::remove_file(&temporary);
     })?;

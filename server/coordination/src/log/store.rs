@@ -91,7 +91,7 @@ impl LogStore {
                 sync_folder(parent)?;
             }
         }
-        write_in_place(folder);
+        disable_copy_on_write(folder);
         let opened = read(&mut disk, folder, cluster, segment_bytes)?;
         Self::start(disk, folder, cluster, opened, guard)
     }
@@ -224,12 +224,12 @@ impl LogStore {
     /// Writes everything that is pending and closes the log.
     pub(crate) async fn close(&self) {
         let (closed, done) = oneshot::channel();
-        if self.ask(Request::Close(closed)).is_ok() {
+        if self.send_request(Request::Close(closed)).is_ok() {
             let _ = done.await;
         }
     }
 
-    fn ask(&self, request: Request) -> Result<(), io::Error> {
+    fn send_request(&self, request: Request) -> Result<(), io::Error> {
         let mut index = lock(&self.reader.index);
         let committed = std::mem::take(&mut index.is_commit_unsent)
             .then_some(Request::Committed(index.committed));
@@ -244,7 +244,7 @@ impl LogStore {
 
 /// Turns off copy-on-write for new files in the folder. With copy-on-write (btrfs), every overwrite needs new disk
 /// space, so filling a segment with zeros would not reserve space for its later contents.
-fn write_in_place(folder: &Path) {
+fn disable_copy_on_write(folder: &Path) {
     let set = || -> rustix::io::Result<()> {
         let folder = std::fs::File::open(folder).map_err(|_| rustix::io::Errno::NOENT)?;
         let flags = ioctl_getflags(&folder)?;
@@ -274,25 +274,33 @@ pub(super) fn read(
     cluster: u64,
     segment_bytes: u64,
 ) -> Result<Opened, LogError> {
-    let (acknowledged, bound) = AcknowledgedFile::open(folder, cluster)?;
-    let recovered = match recover(disk, cluster, list(folder)?, bound)? {
+    let (acknowledged, watermark) = AcknowledgedFile::open(folder, cluster)?;
+    let recovered = match recover(disk, cluster, list(folder)?, watermark)? {
         Some(recovered) => recovered,
-        None if bound.is_some_and(|bound| bound.sequence > 0) => {
+        None if watermark.is_some_and(|watermark| watermark.sequence > 0) => {
             let what =
                 "all segment files are missing, although writes were acknowledged".to_owned();
             return Err(LogError::Damaged { path: folder.to_owned(), offset: 0, what });
         }
-        None => begin(disk, folder, segment_bytes)?,
+        None => create_empty(disk, folder, segment_bytes)?,
     };
     // Only the entry that initialises a cluster precedes the first vote. Any other entry implies a stored vote.
     let implies_a_vote = |id: LogIdOf<TypeConfig>| id.leader_id.term > 0;
     let may_lack_vote = !recovered.index.state().last_log_id.is_some_and(implies_a_vote);
-    let (vote_file, vote) =
-        VoteFile::open(folder, cluster, may_lack_vote, bound.map_or(0, |bound| bound.vote))?;
+    let (vote_file, vote) = VoteFile::open(
+        folder,
+        cluster,
+        may_lack_vote,
+        watermark.map_or(0, |watermark| watermark.vote),
+    )?;
     Ok(Opened { recovered, acknowledged, vote_file, vote })
 }
 
-fn begin(disk: &mut impl Disk, folder: &Path, segment_bytes: u64) -> Result<Recovered, LogError> {
+fn create_empty(
+    disk: &mut impl Disk,
+    folder: &Path,
+    segment_bytes: u64,
+) -> Result<Recovered, LogError> {
     let current = create(disk, folder, 1, segment_bytes)?;
     let mut index = LogIndex::default();
     index.add_segment(1, Arc::clone(&current.file));
@@ -354,7 +362,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
 
     async fn save_vote(&mut self, vote: &VoteOf<TypeConfig>) -> Result<(), io::Error> {
         let (saved, done) = oneshot::channel();
-        self.ask(Request::Vote(*vote, saved))?;
+        self.send_request(Request::Vote(*vote, saved))?;
         done.await.map_err(|_| io::Error::other("the raft log is closed"))?;
         lock(&self.reader.index).vote = Some(*vote);
         Ok(())
@@ -384,20 +392,20 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     {
         let entries: Vec<_> = entries.into_iter().collect();
         lock(&self.reader.index).append(&entries);
-        self.ask(Request::Append(entries, callback))
+        self.send_request(Request::Append(entries, callback))
     }
 
     async fn truncate_after(&mut self, last: Option<LogIdOf<TypeConfig>>) -> Result<(), io::Error> {
         lock(&self.reader.index).truncate(last);
-        self.ask(Request::Truncate(last))?;
+        self.send_request(Request::Truncate(last))?;
         // Wait for the writer to catch up, or it would confuse new entries with truncated ones at the same indexes.
         let (flushed, done) = oneshot::channel();
-        self.ask(Request::Flush(flushed))?;
+        self.send_request(Request::Flush(flushed))?;
         done.await.map_err(|_| io::Error::other("the raft log is closed"))
     }
 
     async fn purge(&mut self, upto: LogIdOf<TypeConfig>) -> Result<(), io::Error> {
         lock(&self.reader.index).purge(upto);
-        self.ask(Request::Purge(upto))
+        self.send_request(Request::Purge(upto))
     }
 }

@@ -67,15 +67,15 @@ struct WatchedDisk {
     notes: Arc<Mutex<Vec<String>>>,
     is_broken: Arc<AtomicBool>,
     /// The error with which filling a new file fails.
-    refuses: Arc<Mutex<Option<io::ErrorKind>>>,
+    fill_error: Arc<Mutex<Option<io::ErrorKind>>>,
     /// The error with which syncing a new file fails.
-    breaks_new: Arc<Mutex<Option<io::ErrorKind>>>,
+    sync_new_error: Arc<Mutex<Option<io::ErrorKind>>>,
     /// While this is set, syncs block.
     hangs: Arc<AtomicBool>,
     /// The step at which overwriting existing data fails with a disk-full error.
     is_full: Arc<Mutex<Option<FullAt>>>,
     /// How many times a write was postponed because the disk was full.
-    put_off: Arc<AtomicUsize>,
+    retries: Arc<AtomicUsize>,
 }
 
 /// The step at which a copy-on-write file system reports a full disk.
@@ -94,14 +94,14 @@ impl WatchedDisk {
 
 impl Disk for WatchedDisk {
     fn fill(&mut self, file: &mut File, bytes: u64) -> io::Result<()> {
-        if let Some(kind) = *self.refuses.lock().unwrap() {
+        if let Some(kind) = *self.fill_error.lock().unwrap() {
             return Err(kind.into());
         }
         FileDisk::default().fill(file, bytes)
     }
 
     fn sync_new(&mut self, _: &File) -> io::Result<()> {
-        self.breaks_new.lock().unwrap().map_or(Ok(()), |kind| Err(kind.into()))
+        self.sync_new_error.lock().unwrap().map_or(Ok(()), |kind| Err(kind.into()))
     }
 
     fn write_at(&mut self, file: &File, bytes: &[u8], offset: u64) -> io::Result<()> {
@@ -113,7 +113,7 @@ impl Disk for WatchedDisk {
     }
 
     fn wait_for_space(&mut self) {
-        self.put_off.fetch_add(1, Ordering::SeqCst);
+        self.retries.fetch_add(1, Ordering::SeqCst);
         std::thread::yield_now();
     }
 
@@ -130,13 +130,13 @@ impl Disk for WatchedDisk {
         Ok(())
     }
 
-    fn halt(&mut self, sentence: &str) {
-        self.notes.lock().unwrap().push(format!("halted: {sentence}"));
+    fn halt(&mut self, message: &str) {
+        self.notes.lock().unwrap().push(format!("halted: {message}"));
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn every_acknowledgement_comes_after_a_sync_of_its_own_batch() {
+async fn every_append_is_synced_before_it_is_acknowledged() {
     let folder = tempfile::tempdir().unwrap();
     let disk = WatchedDisk::default();
     let mut log = LogStore::open(disk.clone(), folder.path(), CLUSTER, SEGMENT, ()).unwrap();
@@ -152,7 +152,7 @@ async fn every_acknowledgement_comes_after_a_sync_of_its_own_batch() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn appends_that_wait_together_share_one_sync() {
+async fn queued_appends_share_a_sync() {
     let folder = tempfile::tempdir().unwrap();
     let disk = WatchedDisk::default();
     let mut log = LogStore::open(disk.clone(), folder.path(), CLUSTER, SEGMENT, ()).unwrap();
@@ -170,7 +170,7 @@ async fn appends_that_wait_together_share_one_sync() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_failed_sync_halts_with_one_sentence_and_acknowledges_nothing() {
+async fn a_failed_sync_halts_with_one_error_and_acknowledges_nothing() {
     let folder = tempfile::tempdir().unwrap();
     let disk = WatchedDisk::default();
     let mut log = LogStore::open(disk.clone(), folder.path(), CLUSTER, SEGMENT, ()).unwrap();
@@ -179,11 +179,8 @@ async fn a_failed_sync_halts_with_one_sentence_and_acknowledges_nothing() {
     log.append([entry(1, 10)], IOFlushed::signal(acknowledge)).await.unwrap();
     assert!(acknowledged.await.is_err());
     let notes = disk.notes.lock().unwrap();
-    let [sentence] = &notes[..] else { panic!("{notes:?}") };
-    assert!(
-        sentence.contains("cannot sync") && sentence.contains("the cable fell out"),
-        "{sentence}"
-    );
+    let [message] = &notes[..] else { panic!("{notes:?}") };
+    assert!(message.contains("cannot sync") && message.contains("the cable fell out"), "{message}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -207,7 +204,7 @@ async fn a_reopened_log_has_its_entries_vote_and_commit() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_log_goes_on_over_many_segments_and_restarts() {
+async fn the_log_spans_many_segments_and_restarts() {
     let folder = tempfile::tempdir().unwrap();
     let mut next = 1;
     for _ in 0..4 {
@@ -225,7 +222,7 @@ async fn the_log_goes_on_over_many_segments_and_restarts() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_truncation_survives_a_restart_and_later_entries_replace_what_it_cut() {
+async fn a_truncation_and_the_replacement_entries_survive_a_restart() {
     let folder = tempfile::tempdir().unwrap();
     let mut log = open(folder.path()).unwrap();
     vote(&mut log, 1).await;
@@ -241,7 +238,7 @@ async fn a_truncation_survives_a_restart_and_later_entries_replace_what_it_cut()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn entries_that_memory_dropped_are_read_from_disk_also_across_a_truncation() {
+async fn evicted_entries_are_read_from_disk_even_across_a_truncation() {
     let folder = tempfile::tempdir().unwrap();
     let mut log = LogStore::open(FileDisk::default(), folder.path(), CLUSTER, 4 << 20, ()).unwrap();
     vote(&mut log, 1).await;

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use openraft::type_config::alias::VoteOf;
 
 use super::format::Seed;
-use super::segment::open_or_make;
+use super::segment::open_or_create;
 use super::{Disk, LogError};
 use crate::raft::TypeConfig;
 
@@ -47,7 +47,7 @@ impl VoteFile {
         acknowledged: u64,
     ) -> Result<(Self, Option<VoteOf<TypeConfig>>), LogError> {
         let path = folder.join("vote");
-        let file = open_or_make(folder, "vote", 2 * SLOT)?;
+        let file = open_or_create(folder, "vote", 2 * SLOT)?;
         let mut bytes = vec![0; 2 * SLOT];
         file.read_exact_at(&mut bytes, 0)
             .map_err(|_| damaged(path.clone(), "it is shorter than two slots"))?;

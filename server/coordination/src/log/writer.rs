@@ -68,7 +68,7 @@ impl WriterHandle {
 }
 
 /// An update to the in-memory log index, which is applied once the group is written.
-enum Noted {
+enum IndexUpdate {
     Located { first: u64, last: u64 },
     Truncated(Option<LogIdOf<TypeConfig>>),
     Purged(u64),
@@ -98,7 +98,7 @@ pub(crate) struct Writer<D> {
 #[derive(Default)]
 pub(crate) struct Group {
     payload: Vec<u8>,
-    noted: Vec<Noted>,
+    index_updates: Vec<IndexUpdate>,
     flushed: Vec<IOFlushed<TypeConfig>>,
     committed: Option<Option<LogIdOf<TypeConfig>>>,
     closed: Option<oneshot::Sender<()>>,
@@ -147,7 +147,7 @@ impl<D: Disk> Writer<D> {
     ) -> Result<(), Stop> {
         loop {
             match next {
-                Ok(request) => self.take(request)?,
+                Ok(request) => self.handle(request)?,
                 Err(TryRecvError::Empty) => return self.flush(),
                 Err(TryRecvError::Disconnected) => return self.finish().and(Err(Stop)),
             }
@@ -165,18 +165,18 @@ impl<D: Disk> Writer<D> {
         }
     }
 
-    fn take(&mut self, request: Request) -> Result<(), Stop> {
+    fn handle(&mut self, request: Request) -> Result<(), Stop> {
         match request {
             Request::Append(entries, flushed) => {
                 self.append(entries)?;
                 self.group.flushed.push(flushed);
             }
             Request::Truncate(after) => {
-                self.group.noted.push(Noted::Truncated(after));
+                self.group.index_updates.push(IndexUpdate::Truncated(after));
                 self.encode(&Item::Truncate(after))?;
             }
             Request::Purge(upto) => {
-                self.group.noted.push(Noted::Purged(upto.index()));
+                self.group.index_updates.push(IndexUpdate::Purged(upto.index()));
                 self.encode(&Item::Purge(upto))?;
             }
             Request::Committed(committed) => self.group.committed = Some(committed),
@@ -219,7 +219,9 @@ impl<D: Disk> Writer<D> {
                 part.push(entry);
             }
             if let (Some(first), Some(last)) = (part.first(), part.last()) {
-                self.group.noted.push(Noted::Located { first: first.index(), last: last.index() });
+                self.group
+                    .index_updates
+                    .push(IndexUpdate::Located { first: first.index(), last: last.index() });
             }
             self.encode(&Item::Entries(part))?;
         }
@@ -255,7 +257,7 @@ impl<D: Disk> Writer<D> {
     /// already been written, only the acknowledgement remains to be sent.
     fn flush(&mut self) -> Result<(), Stop> {
         if self.group.payload.is_empty() {
-            self.answer();
+            self.acknowledge_appends();
             return Ok(());
         }
         if let Some(committed) = self.group.committed.take() {
@@ -275,12 +277,12 @@ impl<D: Disk> Writer<D> {
         self.or_halt(written)?;
         self.disk.group_is_durable();
         self.note_acknowledged(self.sequence)?;
-        self.note();
+        self.update_index();
         self.sequence += 1;
         self.position += group.len() as u64;
         self.space.set_left(self.segment_bytes - self.position);
         self.growth.add(group.len() as u64);
-        self.answer();
+        self.acknowledge_appends();
         self.order_spare();
         Ok(())
     }
@@ -288,28 +290,28 @@ impl<D: Disk> Writer<D> {
     /// Records that all write groups up to `sequence` are durable. Called before they are acknowledged.
     fn note_acknowledged(&mut self, sequence: u64) -> Result<(), Stop> {
         let (segment_bytes, vote) = (self.segment_bytes, self.vote_file.sequence());
-        let noted = self.acknowledged.note(Acknowledged { sequence, segment_bytes, vote });
-        self.or_halt(noted)
+        let result = self.acknowledged.note(Acknowledged { sequence, segment_bytes, vote });
+        self.or_halt(result)
     }
 
-    fn answer(&mut self) {
+    fn acknowledge_appends(&mut self) {
         for flushed in self.group.flushed.drain(..) {
             flushed.io_completed(Ok(()));
         }
     }
 
-    fn note(&mut self) {
+    fn update_index(&mut self) {
         let (segment, offset) = (self.segment.number, self.position);
         let mut unused = Vec::new();
         let mut index = lock(&self.index);
-        for noted in self.group.noted.drain(..) {
-            match noted {
-                Noted::Located { first, last } => {
+        for update in self.group.index_updates.drain(..) {
+            match update {
+                IndexUpdate::Located { first, last } => {
                     index.located(Location { first, last, segment, offset });
                     index.written_through(last);
                 }
-                Noted::Truncated(after) => index.truncate_locations(after),
-                Noted::Purged(upto) => unused.extend(index.purge_locations(upto, segment)),
+                IndexUpdate::Truncated(after) => index.truncate_locations(after),
+                IndexUpdate::Purged(upto) => unused.extend(index.purge_locations(upto, segment)),
             }
         }
         drop(index);
@@ -359,9 +361,9 @@ impl<D: Disk> Writer<D> {
             tracing::info!("the disk has free space again; writes are accepted");
         }
         result.map_err(|error| {
-            let sentence = error.sentence();
+            let message = error.sentence();
             self.disk
-                .halt(&format!("the raft log {sentence}; stopping, because nothing can be stored"));
+                .halt(&format!("the raft log {message}; stopping, because nothing can be stored"));
             Stop
         })
     }
@@ -370,9 +372,9 @@ impl<D: Disk> Writer<D> {
 /// Reports that the log cannot be written, so that changes are refused until it can.
 fn report_full(space: &LogSpace, error: &LogError) {
     if space.set_write_error(Some(NoSpace::DiskFull)) {
-        let sentence = error.sentence();
+        let message = error.sentence();
         tracing::error!(
-            "the disk is full: the raft log {sentence}; changes are refused until space is freed"
+            "the disk is full: the raft log {message}; changes are refused until space is freed"
         );
     }
 }

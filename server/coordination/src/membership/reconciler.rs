@@ -14,7 +14,7 @@ use crate::raft::{RaftId, TypeConfig, node_of};
 use crate::replica::{Replica, Unavailable};
 
 /// Maximum lag, in log entries, at which a learner is promoted to voter.
-const CAUGHT_UP: u64 = 100;
+const MAX_PROMOTION_LAG: u64 = 100;
 
 type Metrics = RaftMetrics<TypeConfig>;
 
@@ -77,9 +77,9 @@ impl Replica {
     fn next_step(&self) -> Option<Step> {
         let roster = self.roster();
         let wanted: BTreeSet<_> = roster.joined().collect();
-        let is_unfit = self.log.storage().is_full()
+        let should_step_down = self.log.storage().is_full()
             && has_healthy_majority(&self.members.borrow(), self.config.node);
-        if is_unfit || !wanted.contains(&self.identity.id) {
+        if should_step_down || !wanted.contains(&self.identity.id) {
             return Some(Step::HandOver);
         }
         let metrics = self.raft.metrics().borrow_watched().clone();
@@ -91,7 +91,7 @@ impl Replica {
         let is_promotable = |id| {
             !roster.observes(node_of(id))
                 && self.is_healthy(id)
-                && lag(&metrics, id).is_some_and(|lag| lag <= CAUGHT_UP)
+                && lag(&metrics, id).is_some_and(|lag| lag <= MAX_PROMOTION_LAG)
         };
         let ready: BTreeSet<_> =
             wanted.iter().copied().filter(|id| voters.contains(id) || is_promotable(*id)).collect();

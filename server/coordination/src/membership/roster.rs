@@ -281,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn an_emptied_master_joins_only_after_it_was_replaced_and_gets_a_new_id() {
+    fn a_wiped_master_rejoins_only_after_replacement_and_gets_a_new_id() {
         let (mut roster, members) = cluster();
         assert_eq!(roster.admit(NodeId(3), 30), Ok(3));
         assert_eq!(roster.admit(NodeId(3), 31), Err(NotAdmitted::LostItsData));
@@ -304,9 +304,9 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_change_is_explained_and_changes_nothing() {
+    fn an_invalid_change_is_explained_and_changes_nothing() {
         let (mut roster, members) = cluster();
-        for (change, words) in [
+        for (change, expected) in [
             (MemberChange::Add(NodeId(0), "m4".into()), "from 1 to 255"),
             (MemberChange::Add(NodeId(256), "m4".into()), "from 1 to 255"),
             (MemberChange::Add(NodeId(2), "m4".into()), "already exists at m2"),
@@ -316,14 +316,14 @@ mod tests {
             (MemberChange::Remove(NodeId(2)), "only 1 of 2 masters"),
         ] {
             let reason = roster.change(&change, &members).unwrap_err();
-            assert!(reason.contains(words), "{change:?}: {reason}");
+            assert!(reason.contains(expected), "{change:?}: {reason}");
             assert_eq!(roster, cluster().0);
         }
         assert!(roster.change(&MemberChange::Remove(NodeId(1)), &members[..1]).is_err());
     }
 
     #[test]
-    fn the_stored_bytes_stay_what_they_were() {
+    fn the_stored_encoding_is_stable() {
         let value = cluster().0.into_record().value.unwrap();
         assert_eq!(
             &*value,

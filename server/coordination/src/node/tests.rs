@@ -12,7 +12,7 @@ use crate::storage::NoSpace;
 use crate::{Election, features};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_entry_of_a_newer_format_stops_the_node_and_every_start_after_it() {
+async fn an_entry_of_a_newer_format_stops_the_node_and_prevents_restarts() {
     let folder = tempfile::tempdir().unwrap();
     let wall_clock = || model::Timestamp::from_millis(0);
     let config =
@@ -37,7 +37,7 @@ async fn apply(node: &Node, command: Command) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_whose_session_another_process_has_replaced_stands_no_more() {
+async fn a_node_superseded_by_another_process_cannot_campaign_again() {
     let folder = tempfile::tempdir().unwrap();
     let node = started(&folder).await;
     let session = node.session();
@@ -71,7 +71,7 @@ async fn a_node_that_stops_leaves_no_session_behind() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_session_of_a_silent_node_is_closed_and_no_others() {
+async fn only_the_session_of_an_unresponsive_node_is_closed() {
     let folder = tempfile::tempdir().unwrap();
     let node = started(&folder).await;
     let session = node.session();
@@ -85,7 +85,7 @@ async fn the_session_of_a_silent_node_is_closed_and_no_others() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_cluster_of_a_higher_feature_level_does_not_start_here() {
+async fn a_node_refuses_to_start_at_an_unsupported_feature_level() {
     let folder = tempfile::tempdir().unwrap();
     let node = started(&folder).await;
     let session = node.session();
@@ -100,13 +100,13 @@ async fn a_cluster_of_a_higher_feature_level_does_not_start_here() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn on_a_disk_without_room_for_changes_leaders_are_still_elected_and_withdrawn() {
+async fn leaders_can_be_elected_and_resign_while_the_log_cannot_grow() {
     let folder = tempfile::tempdir().unwrap();
     let node = started(&folder).await;
     let session = node.session();
     // Block the creation of the next segment by putting a folder at its temporary path.
-    let taken = folder.path().join("log/0000000002.new");
-    std::fs::create_dir(&taken).unwrap();
+    let blocker = folder.path().join("log/0000000002.new");
+    std::fs::create_dir(&blocker).unwrap();
     let leadership = session.campaign(Election::Mesos, Bytes::new()).await.unwrap();
     let change = || vec![RecordWrite::put("/blob", vec![0; 20_000])];
     let refused = loop {
@@ -123,7 +123,7 @@ async fn on_a_disk_without_room_for_changes_leaders_are_still_elected_and_withdr
     let refused = session.write(&leadership.fence, change()).await;
     assert!(matches!(refused, Err(WriteError::NoSpace(_))), "{refused:?}");
     leadership.resign().await;
-    std::fs::remove_dir(&taken).unwrap();
+    std::fs::remove_dir(&blocker).unwrap();
     session.storage().wait_for_segment().await;
     let leadership = session.campaign(Election::Mesos, Bytes::new()).await.unwrap();
     session.write(&leadership.fence, change()).await.unwrap();

@@ -31,11 +31,11 @@ use crate::proposer::MAX_ENTRY_BYTES;
 /// Maximum size of a request or reply. It must fit a full batch of log entries that ends with a maximum-size entry.
 const MAX_FRAME: usize = 4 * MAX_ENTRY_BYTES;
 /// Maximum number of idle connections that are kept for each address.
-const KEPT: usize = 6;
+const MAX_IDLE_CONNECTIONS: usize = 6;
 /// How long an accepted connection may be idle before it is closed.
-const IDLE: Duration = Duration::from_secs(60);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 /// Maximum number of concurrent handshakes. When it is exceeded, the oldest one is closed.
-const HANDSHAKES: usize = 64;
+const MAX_HANDSHAKES: usize = 64;
 
 /// Connects masters by TCP. Both ends of a connection prove that they know the cluster's secret.
 pub struct Tcp {
@@ -46,7 +46,7 @@ pub struct Tcp {
 struct Pool {
     secret: Secret,
     encryption: Arc<dyn Encryption>,
-    unused: Mutex<BTreeMap<String, Vec<Box<dyn ByteStream>>>>,
+    idle: Mutex<BTreeMap<String, Vec<Box<dyn ByteStream>>>>,
 }
 
 impl Tcp {
@@ -61,7 +61,7 @@ impl Tcp {
         secret: Option<[u8; 32]>,
         encryption: Arc<dyn Encryption>,
     ) -> Self {
-        Self { listener, pool: Arc::new(Pool { secret, encryption, unused: Mutex::default() }) }
+        Self { listener, pool: Arc::new(Pool { secret, encryption, idle: Mutex::default() }) }
     }
 }
 
@@ -76,10 +76,10 @@ impl Network for Tcp {
         &self,
         address: &str,
         request: Bytes,
-        patience: Duration,
+        timeout: Duration,
     ) -> BoxFuture<'static, io::Result<Bytes>> {
         // A separate task finishes the exchange even if the caller gives up, which keeps the connection usable.
-        let call = tokio::spawn(Arc::clone(&self.pool).call(address.to_owned(), request, patience));
+        let call = tokio::spawn(Arc::clone(&self.pool).call(address.to_owned(), request, timeout));
         Box::pin(async move { call.await? })
     }
 
@@ -101,34 +101,34 @@ impl Pool {
         self: Arc<Self>,
         address: String,
         request: Bytes,
-        patience: Duration,
+        timeout: Duration,
     ) -> io::Result<Bytes> {
         let exchange = async {
             let mut stream = match self.take(&address) {
                 Some(stream) => stream,
-                None => within(patience, self.connect(&address)).await?,
+                None => within(timeout, self.connect(&address)).await?,
             };
-            write_frame(&mut stream, request, patience).await?;
-            io::Result::Ok((read_frame(&mut stream, patience).await?, stream))
+            write_frame(&mut stream, request, timeout).await?;
+            io::Result::Ok((read_frame(&mut stream, timeout).await?, stream))
         };
         let outcome = exchange.await;
-        let mut unused = lock(&self.unused);
-        let unused = unused.entry(address).or_default();
+        let mut idle = lock(&self.idle);
+        let idle = idle.entry(address).or_default();
         // On failure, also close the idle connections to this address, because they are probably broken too.
-        let (reply, stream) = outcome.inspect_err(|_| unused.clear())?;
-        if unused.len() < KEPT {
-            unused.push(stream);
+        let (reply, stream) = outcome.inspect_err(|_| idle.clear())?;
+        if idle.len() < MAX_IDLE_CONNECTIONS {
+            idle.push(stream);
         }
         Ok(reply)
     }
 
-    /// Takes an unused connection that the other end has not closed.
+    /// Takes an idle connection that the other end has not closed.
     fn take(&self, address: &str) -> Option<Box<dyn ByteStream>> {
-        let mut unused = lock(&self.unused);
-        let unused = unused.get_mut(address)?;
-        std::iter::from_fn(|| unused.pop()).find_map(|mut stream| {
-            let is_silent = stream.read_u8().now_or_never().is_none();
-            is_silent.then_some(stream)
+        let mut idle = lock(&self.idle);
+        let idle = idle.get_mut(address)?;
+        std::iter::from_fn(|| idle.pop()).find_map(|mut stream| {
+            let is_open = stream.read_u8().now_or_never().is_none();
+            is_open.then_some(stream)
         })
     }
 
@@ -154,7 +154,7 @@ async fn accept(
             }
         };
         handshakes.retain(|handshake| !handshake.is_finished());
-        if handshakes.len() >= HANDSHAKES
+        if handshakes.len() >= MAX_HANDSHAKES
             && let Some(oldest) = handshakes.pop_front()
         {
             oldest.abort();
@@ -165,7 +165,7 @@ async fn accept(
             handshake::perform(encryption.accept(stream).await?, Side::Listener, secret).await
         };
         handshakes.push_back(tokio::spawn(async move {
-            match within(IDLE, greeting).await {
+            match within(IDLE_TIMEOUT, greeting).await {
                 Ok(stream) => drop(tokio::spawn(answer(stream, handler))),
                 Err(error) => debug!("refused a connection from {peer} to the peer port: {error}"),
             }
@@ -175,36 +175,36 @@ async fn accept(
 
 async fn answer(mut stream: Box<dyn ByteStream>, handler: Handler) -> io::Result<()> {
     loop {
-        let request = read_frame(&mut stream, IDLE).await?;
-        write_frame(&mut stream, handler(request).await, IDLE).await?;
+        let request = read_frame(&mut stream, IDLE_TIMEOUT).await?;
+        write_frame(&mut stream, handler(request).await, IDLE_TIMEOUT).await?;
     }
 }
 
 async fn write_frame(
     stream: &mut impl ByteStream,
     body: Bytes,
-    patience: Duration,
+    timeout: Duration,
 ) -> io::Result<()> {
     let length = u32::try_from(body.len()).map_err(io::Error::other)?.to_be_bytes();
     let mut frame = bytes::Buf::chain(&length[..], body);
     while frame.has_remaining() {
-        within(patience, stream.write_buf(&mut frame)).await?;
+        within(timeout, stream.write_buf(&mut frame)).await?;
     }
-    within(patience, stream.flush()).await
+    within(timeout, stream.flush()).await
 }
 
 /// Reads one frame. The time-out applies per read, so a large frame can still arrive over a slow network.
-async fn read_frame(stream: &mut impl ByteStream, patience: Duration) -> io::Result<Bytes> {
+async fn read_frame(stream: &mut impl ByteStream, timeout: Duration) -> io::Result<Bytes> {
     // The peer sends nothing more until we reply, so reading ahead is safe, and a small frame takes only one read.
     let mut frame = BytesMut::with_capacity(1_000);
-    fill(stream, &mut frame, 4, patience).await?;
+    fill(stream, &mut frame, 4, timeout).await?;
     let length = frame.get_u32() as usize;
     if length > MAX_FRAME {
         return Err(io::Error::other(format!(
             "a peer message has {length} bytes; at most {MAX_FRAME} are allowed"
         )));
     }
-    fill(stream, &mut frame, length, patience).await?;
+    fill(stream, &mut frame, length, timeout).await?;
     if frame.len() > length {
         return Err(io::Error::other("a peer message exceeds its declared length"));
     }
@@ -216,11 +216,11 @@ async fn fill(
     stream: &mut impl ByteStream,
     buffer: &mut BytesMut,
     length: usize,
-    patience: Duration,
+    timeout: Duration,
 ) -> io::Result<()> {
     buffer.reserve(length.saturating_sub(buffer.len()));
     while buffer.len() < length {
-        if within(patience, stream.read_buf(buffer)).await? == 0 {
+        if within(timeout, stream.read_buf(buffer)).await? == 0 {
             return Err(io::ErrorKind::UnexpectedEof.into());
         }
     }

@@ -7,17 +7,17 @@ use crate::log::FileDisk;
 use crate::raft::{Image, StateStore};
 
 #[test]
-fn a_large_change_is_cut_into_parts_in_order() {
+fn a_large_change_is_split_into_parts_in_order() {
     let record = |index: usize| RecordWrite::put(format!("/{index}"), vec![0; 300 << 10]);
-    let parts = cut((0..7).map(record).collect(), CHUNK_BYTES);
+    let parts = split_records((0..7).map(record).collect(), CHUNK_BYTES);
     assert_eq!(parts.iter().map(Vec::len).collect::<Vec<_>>(), [3, 3, 1]);
     let paths: Vec<_> = parts.iter().flatten().map(|record| record.path.as_str()).collect();
     assert_eq!(paths, ["/0", "/1", "/2", "/3", "/4", "/5", "/6"]);
-    assert!(cut(Vec::new(), CHUNK_BYTES).is_empty());
+    assert!(split_records(Vec::new(), CHUNK_BYTES).is_empty());
 }
 
 #[test]
-fn the_bytes_of_entries_stay_what_they_were() {
+fn the_entry_encoding_is_stable() {
     let records = || vec![RecordWrite::put("/b", "y")];
     let create = Operation::Create {
         path: "/a".into(),
@@ -52,7 +52,7 @@ fn the_bytes_of_entries_stay_what_they_were() {
 }
 
 #[test]
-fn a_chunk_with_the_largest_record_fits_into_an_entry_and_a_change_into_what_may_be_staged() {
+fn size_limits_of_chunks_entries_and_staged_changes_are_consistent() {
     const { assert!(CHUNK_BYTES + MAX_RECORD_BYTES < MAX_ENTRY_BYTES) };
     assert_eq!(u64::try_from(MAX_CHANGE_BYTES), Ok(MAX_STAGED_BYTES));
 }
@@ -78,7 +78,7 @@ fn published(operations: Vec<Operation>) -> Arc<Published> {
 }
 
 /// Test fixture: the proposing task with a real log, which is used only to check for free space.
-struct Scene {
+struct Fixture {
     proposer: Proposer,
     proposed: mpsc::Receiver<crate::submitter::Submission>,
     log: LogStore,
@@ -87,7 +87,7 @@ struct Scene {
 
 const SEGMENT: u64 = 4 << 20;
 
-impl Scene {
+impl Fixture {
     fn new() -> Self {
         let folder = tempfile::tempdir().unwrap();
         let log = LogStore::open(FileDisk::default(), folder.path(), 1, SEGMENT, ()).unwrap();
@@ -108,7 +108,7 @@ impl Scene {
         Self { proposer, proposed, log, folder }
     }
 
-    async fn ask(&self, fence: Option<&str>, path: &str, bytes: usize) -> PendingWrite {
+    async fn enqueue(&self, fence: Option<&str>, path: &str, bytes: usize) -> PendingWrite {
         let fence = fence.map(|node| Fence {
             session: SessionId(1),
             node: node.into(),
@@ -134,7 +134,7 @@ impl Scene {
     }
 
     /// Lets the proposing task run until it has nothing left to do.
-    async fn rest(&self) {
+    async fn settle(&self) {
         for _ in 0..100 {
             tokio::task::yield_now().await;
         }
@@ -146,18 +146,18 @@ fn applied() -> Outcome {
 }
 
 #[tokio::test]
-async fn after_a_write_that_failed_the_leadership_writes_nothing_more() {
-    let mut scene = Scene::new();
-    let one = scene.ask(Some("/one"), "/a", 1).await;
-    let (path, lose) = scene.next().await;
+async fn a_failed_write_blocks_later_writes_of_the_same_leadership() {
+    let mut fixture = Fixture::new();
+    let one = fixture.enqueue(Some("/one"), "/a", 1).await;
+    let (path, decide_first) = fixture.next().await;
     assert_eq!(path, "/a/0");
     let refusal = Refusal::Incomplete { sequence: 0, chunks: 1 };
-    lose.send(Outcome::Refused(refusal.clone())).unwrap();
-    let next = scene.ask(Some("/one"), "/b", 1).await;
-    let other = scene.ask(Some("/two"), "/c", 1).await;
-    let unfenced = scene.ask(None, "/d", 1).await;
+    decide_first.send(Outcome::Refused(refusal.clone())).unwrap();
+    let next = fixture.enqueue(Some("/one"), "/b", 1).await;
+    let other = fixture.enqueue(Some("/two"), "/c", 1).await;
+    let unfenced = fixture.enqueue(None, "/d", 1).await;
     for expected in ["/c/0", "/d/0"] {
-        let (path, decide) = scene.next().await;
+        let (path, decide) = fixture.next().await;
         assert_eq!(path, expected, "the first leadership must propose nothing more");
         decide.send(applied()).unwrap();
     }
@@ -165,7 +165,7 @@ async fn after_a_write_that_failed_the_leadership_writes_nothing_more() {
     assert_eq!(next.await, Err(WriteError::AfterFailure));
     assert!(other.await.is_ok() && unfenced.await.is_ok());
     // Later writes of the first leadership are refused too.
-    assert_eq!(scene.ask(Some("/one"), "/e", 1).await.await, Err(WriteError::AfterFailure));
+    assert_eq!(fixture.enqueue(Some("/one"), "/e", 1).await.await, Err(WriteError::AfterFailure));
 }
 
 #[test]
@@ -183,33 +183,36 @@ fn a_leadership_that_failed_is_forgotten_once_its_election_node_is_gone() {
 }
 
 #[tokio::test]
-async fn an_operation_that_was_refused_ends_no_leadership_and_a_lost_chunk_does() {
-    let mut scene = Scene::new();
-    for (refusal, goes_on) in [
+async fn a_lost_chunk_blocks_later_writes_but_a_failed_operation_does_not() {
+    let mut fixture = Fixture::new();
+    for (refusal, continues) in [
         (Refusal::Failed { index: 0, code: zookeeper_core::ErrorCode::NoNode }, true),
         (Refusal::Incomplete { sequence: 1, chunks: 1 }, false),
     ] {
-        let refused = scene.ask(Some("/one"), "/a", 1).await;
-        let (_, decide) = scene.next().await;
+        let refused = fixture.enqueue(Some("/one"), "/a", 1).await;
+        let (_, decide) = fixture.next().await;
         decide.send(Outcome::Refused(refusal.clone())).unwrap();
-        let next = scene.ask(Some("/one"), "/b", 1).await;
+        let next = fixture.enqueue(Some("/one"), "/b", 1).await;
         assert_eq!(refused.await, Err(WriteError::Refused(refusal)));
-        if goes_on {
-            let (_, decide) = scene.next().await;
+        if continues {
+            let (_, decide) = fixture.next().await;
             decide.send(applied()).unwrap();
         }
-        assert_eq!(next.await.is_ok(), goes_on);
+        assert_eq!(next.await.is_ok(), continues);
     }
 }
 
 /// Applies every proposal until `pending` is done. Returns the number of proposals and the result.
-async fn apply_all(scene: &mut Scene, pending: PendingWrite) -> (usize, Result<Zxid, WriteError>) {
+async fn apply_all(
+    fixture: &mut Fixture,
+    pending: PendingWrite,
+) -> (usize, Result<Zxid, WriteError>) {
     let mut pending = std::pin::pin!(pending);
     let mut count = 0;
     loop {
         tokio::select! {
             result = &mut pending => return (count, result),
-            (_, decide) = scene.next() => {
+            (_, decide) = fixture.next() => {
                 count += 1;
                 // Nobody waits for the outcome of a chunk.
                 let _ = decide.send(applied());
@@ -219,39 +222,39 @@ async fn apply_all(scene: &mut Scene, pending: PendingWrite) -> (usize, Result<Z
 }
 
 #[tokio::test]
-async fn of_a_change_that_does_not_fit_on_a_full_disk_not_even_the_first_entry_is_proposed() {
-    let mut scene = Scene::new();
+async fn no_part_of_a_change_is_proposed_unless_all_of_it_fits() {
+    let mut fixture = Fixture::new();
     // Block the creation of the next segment by putting a folder at its temporary path. The log has not noticed this
     // yet.
-    let taken = scene.folder.path().join("0000000002.new");
-    std::fs::create_dir(&taken).unwrap();
-    let small = scene.ask(Some("/one"), "/small", 2 << 20).await;
-    let (count, small) = apply_all(&mut scene, small).await;
+    let blocker = fixture.folder.path().join("0000000002.new");
+    std::fs::create_dir(&blocker).unwrap();
+    let small = fixture.enqueue(Some("/one"), "/small", 2 << 20).await;
+    let (count, small) = apply_all(&mut fixture, small).await;
     assert!(small.is_ok() && count > 1, "{count} entries");
-    assert!(!scene.log.storage().is_full());
-    let large = scene.ask(Some("/one"), "/large", 7 << 19).await;
-    let (count, large) = apply_all(&mut scene, large).await;
+    assert!(!fixture.log.storage().is_full());
+    let large = fixture.enqueue(Some("/one"), "/large", 7 << 19).await;
+    let (count, large) = apply_all(&mut fixture, large).await;
     assert!(matches!(large, Err(WriteError::NoSpace(NoSpace::Failed(_)))), "{large:?}");
     assert_eq!(count, 0);
-    assert!(scene.log.storage().is_full(), "the failure must be known now");
-    std::fs::remove_dir(&taken).unwrap();
-    scene.log.storage().wait_for_segment().await;
-    let large = scene.ask(Some("/two"), "/large", 7 << 19).await;
-    let (count, large) = apply_all(&mut scene, large).await;
+    assert!(fixture.log.storage().is_full(), "the failure must be known now");
+    std::fs::remove_dir(&blocker).unwrap();
+    fixture.log.storage().wait_for_segment().await;
+    let large = fixture.enqueue(Some("/two"), "/large", 7 << 19).await;
+    let (count, large) = apply_all(&mut fixture, large).await;
     assert!(large.is_ok() && count > 3, "{count} entries");
 }
 
 #[tokio::test]
-async fn a_change_that_fits_only_when_those_before_it_are_written_waits_for_them() {
-    let mut scene = Scene::new();
-    std::fs::create_dir(scene.folder.path().join("0000000002.new")).unwrap();
-    let one = scene.ask(Some("/one"), "/one", 1 << 19).await;
-    let two = scene.ask(Some("/one"), "/two", 5 << 19).await;
-    let (path, decide) = scene.next().await;
+async fn a_change_that_may_not_fit_waits_for_the_writes_in_flight() {
+    let mut fixture = Fixture::new();
+    std::fs::create_dir(fixture.folder.path().join("0000000002.new")).unwrap();
+    let one = fixture.enqueue(Some("/one"), "/one", 1 << 19).await;
+    let two = fixture.enqueue(Some("/one"), "/two", 5 << 19).await;
+    let (path, decide) = fixture.next().await;
     assert_eq!(path, "/one/0");
-    scene.rest().await;
-    assert!(scene.proposed.try_recv().is_err());
+    fixture.settle().await;
+    assert!(fixture.proposed.try_recv().is_err());
     decide.send(applied()).unwrap();
     assert!(one.await.is_ok());
-    assert!(apply_all(&mut scene, two).await.1.is_ok());
+    assert!(apply_all(&mut fixture, two).await.1.is_ok());
 }

@@ -18,7 +18,7 @@ use crate::peer::{Appended, Ballot, CallError, Message, Peers, VoteKind};
 use crate::snapshot::Snapshots;
 
 /// How long a follower may take to check and install a snapshot after its last part.
-const INSTALLED_WITHIN: Duration = Duration::from_secs(120);
+const INSTALL_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Creates a [`Client`] for each member.
 #[derive(Clone)]
@@ -64,18 +64,18 @@ impl Client {
         loop {
             let part = outgoing.next().await?;
             let is_last = part.is_last;
-            let patience = match is_last {
+            let timeout = match is_last {
                 // Allow more time for the last part, after which the follower parses the whole file.
-                true => INSTALLED_WITHIN.min(self.peers.timing.stall_timeout() * outgoing.parts()),
+                true => INSTALL_TIMEOUT.min(self.peers.timing.stall_timeout() * outgoing.parts()),
                 false => self.peers.timing.stall_timeout(),
             };
             let message = Message::Snapshot { vote, part };
-            let theirs = self.peers.call_within(self.target, message, patience).await?;
-            if is_last || theirs != vote {
+            let follower_vote = self.peers.call_within(self.target, message, timeout).await?;
+            if is_last || follower_vote != vote {
                 // Close the file on another thread: if it was unlinked meanwhile, closing it frees its blocks, which
                 // can be slow.
                 free(outgoing);
-                return Ok(theirs);
+                return Ok(follower_vote);
             }
         }
     }

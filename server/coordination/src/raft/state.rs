@@ -133,19 +133,19 @@ impl ElectionStatus {
     pub(crate) fn publish(&self, leader: Option<Leader>) {
         // Publish `content` before `leader`, so that the new leader's address is already visible by the time the
         // winning candidate learns that it was elected.
-        replace_if_other(&self.content, leader.as_ref().map(|leader| leader.content.clone()));
-        replace_if_other(&self.leader, leader);
+        send_if_changed(&self.content, leader.as_ref().map(|leader| leader.content.clone()));
+        send_if_changed(&self.leader, leader);
     }
 }
 
 /// Publishes `value`, and wakes the readers only if it has changed.
-pub(crate) fn replace_if_other<T: PartialEq>(sender: &watch::Sender<T>, value: T) {
+pub(crate) fn send_if_changed<T: PartialEq>(sender: &watch::Sender<T>, value: T) {
     sender.send_if_modified(|current| {
-        let is_other = *current != value;
-        if is_other {
+        let is_changed = *current != value;
+        if is_changed {
             *current = value;
         }
-        is_other
+        is_changed
     });
 }
 

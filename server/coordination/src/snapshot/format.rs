@@ -62,12 +62,13 @@ fn encoded(kind: u8, value: &impl Serialize) -> io::Result<Vec<u8>> {
     postcard::to_extend(value, vec![kind]).map_err(io::Error::other)
 }
 
-/// Writes `image` in the snapshot format. `go_on` is called before each full frame and can abort by returning an error.
+/// Writes `image` in the snapshot format. `check_cancelled` is called before each full frame and can abort the write by
+/// returning an error.
 pub(crate) fn write(
     image: &Image,
     cluster: u64,
     mut out: impl Write,
-    mut go_on: impl FnMut() -> io::Result<()>,
+    mut check_cancelled: impl FnMut() -> io::Result<()>,
 ) -> io::Result<()> {
     let mut header = Vec::with_capacity(HEADER);
     header.extend(MAGIC);
@@ -84,7 +85,7 @@ pub(crate) fn write(
         payload = postcard::to_extend(&piece, payload).map_err(io::Error::other)?;
         count += 1;
         if payload.len() >= FRAME {
-            go_on()?;
+            check_cancelled()?;
             frames.put(&payload)?;
             payload.truncate(1);
         }
@@ -103,36 +104,36 @@ fn header_checksum(header: &[u8]) -> u32 {
 
 /// Reads an image that [`write`] wrote, and checks that nothing follows it.
 pub(crate) fn read(path: &Path, cluster: u64, input: impl Read) -> Result<Image, LogError> {
-    let mut reading = Reading { path, cluster, input, offset: 0, number: 0 };
-    reading.header()?;
-    let position: Position = match reading.frame()?.split_first() {
-        Some((&POSITION, body)) => reading.decode(body)?,
-        _ => return Err(reading.damaged("the first frame has no log position")),
+    let mut reader = Reader { path, cluster, input, offset: 0, number: 0 };
+    reader.header()?;
+    let position: Position = match reader.frame()?.split_first() {
+        Some((&POSITION, body)) => reader.decode(body)?,
+        _ => return Err(reader.damaged("the first frame has no log position")),
     };
     let mut restoring = Restoring::default();
     let mut count: u64 = 0;
     loop {
-        let payload = reading.frame()?;
+        let payload = reader.frame()?;
         match payload.split_first() {
             Some((&PIECES, mut body)) => {
                 while !body.is_empty() {
                     let (piece, rest) = postcard::take_from_bytes::<Stored>(body)
-                        .map_err(|error| reading.damaged(format!("invalid state data: {error}")))?;
-                    restoring.take(piece).map_err(|error| reading.damaged(error))?;
+                        .map_err(|error| reader.damaged(format!("invalid state data: {error}")))?;
+                    restoring.take(piece).map_err(|error| reader.damaged(error))?;
                     count += 1;
                     body = rest;
                 }
             }
-            Some((&END, body)) if reading.decode::<u64>(body)? == count => break,
-            _ => return Err(reading.damaged("unknown frame type, or missing state data")),
+            Some((&END, body)) if reader.decode::<u64>(body)? == count => break,
+            _ => return Err(reader.damaged("unknown frame type, or missing state data")),
         }
     }
-    reading.end()?;
-    let state = restoring.finish().map_err(|error| reading.damaged(error))?;
+    reader.end()?;
+    let state = restoring.finish().map_err(|error| reader.damaged(error))?;
     Ok(Image { state, applied: position.applied, membership: position.membership })
 }
 
-struct Reading<'a, R> {
+struct Reader<'a, R> {
     path: &'a Path,
     cluster: u64,
     input: R,
@@ -141,7 +142,7 @@ struct Reading<'a, R> {
     number: u64,
 }
 
-impl<R: Read> Reading<'_, R> {
+impl<R: Read> Reader<'_, R> {
     fn damaged(&self, what: impl std::fmt::Display) -> LogError {
         LogError::Damaged {
             path: self.path.to_owned(),
@@ -161,9 +162,9 @@ impl<R: Read> Reading<'_, R> {
         let mut header = [0; HEADER];
         self.fill(&mut header)?;
         let [magic @ .., f0, f1, f2, f3, c0, c1, c2, c3, c4, c5, c6, c7, s0, s1, s2, s3] = header;
-        let is_whole = magic == *MAGIC
+        let is_valid = magic == *MAGIC
             && u32::from_le_bytes([s0, s1, s2, s3]) == header_checksum(&header[..HEADER - 4]);
-        if !is_whole {
+        if !is_valid {
             return Err(self.damaged("there is no valid snapshot header here"));
         }
         let found = u32::from_le_bytes([f0, f1, f2, f3]);

@@ -13,7 +13,7 @@ use crate::raft::{Image, Raft, StateStore, TypeConfig};
 /// How long to wait before retrying a snapshot that could not be written.
 const RETRY: Duration = Duration::from_secs(5);
 /// How long raft may take to register a snapshot that is on disk.
-const NOTICED_WITHIN: Duration = Duration::from_secs(10);
+const REGISTER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Raft has stopped, so there is nothing left to do.
 struct Ended;
@@ -38,7 +38,7 @@ impl SnapshotScheduler {
         let _stop = self.snapshots.stop_when_dropped();
         tokio::select! {
             () = self.snapshots.closed() => {}
-            ended = self.keep() => {
+            ended = self.write_snapshots() => {
                 if ended.is_err() {
                     tracing::debug!("raft has stopped, so no more snapshots are written");
                 }
@@ -46,7 +46,7 @@ impl SnapshotScheduler {
         }
     }
 
-    async fn keep(&self) -> Result<(), Ended> {
+    async fn write_snapshots(&self) -> Result<(), Ended> {
         // An earlier process may have ended after writing a snapshot and before purging the log.
         self.purge().await?;
         // Growth is counted from the snapshot that this process started from.
@@ -67,8 +67,8 @@ impl SnapshotScheduler {
                     self.register_with_raft(image).await?;
                 }
                 Err(error) => {
-                    let sentence = error.sentence();
-                    error!("could not write a snapshot, so the log cannot be purged: {sentence}");
+                    let message = error.sentence();
+                    error!("could not write a snapshot, so the log cannot be purged: {message}");
                     tokio::time::sleep(RETRY).await;
                 }
             }
@@ -84,7 +84,7 @@ impl SnapshotScheduler {
         });
         set.await.map_err(|_| Ended)?;
         self.raft.trigger().snapshot().await.map_err(|_| Ended)?;
-        let wait = self.raft.wait(Some(NOTICED_WITHIN));
+        let wait = self.raft.wait(Some(REGISTER_TIMEOUT));
         let is_registered = |metrics: &RaftMetrics<TypeConfig>| metrics.snapshot >= applied;
         match wait.metrics(is_registered, "raft has registered the snapshot").await {
             Ok(_) => {}

@@ -80,7 +80,7 @@ async fn a_saved_state_is_restored_and_the_newest_three_are_kept() {
 }
 
 #[tokio::test]
-async fn a_snapshot_counts_also_when_an_old_one_cannot_be_deleted_which_goes_with_the_next() {
+async fn failing_to_delete_an_old_snapshot_is_harmless_and_retried_later() {
     let folder = tempfile::tempdir().unwrap();
     let snapshots = open(folder.path());
     for index in [10, 20, 30] {
@@ -105,7 +105,7 @@ async fn a_snapshot_counts_also_when_an_old_one_cannot_be_deleted_which_goes_wit
 }
 
 #[tokio::test]
-async fn what_was_being_written_is_removed_at_the_next_start() {
+async fn unfinished_snapshots_are_removed_at_start_and_on_cancellation() {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("00000000000000000009.new"), b"half").unwrap();
     let snapshots = open(folder.path());
@@ -117,7 +117,7 @@ async fn what_was_being_written_is_removed_at_the_next_start() {
 }
 
 #[tokio::test]
-async fn a_damaged_newest_one_is_passed_over_where_the_log_reaches_back() {
+async fn a_damaged_snapshot_is_skipped_if_the_log_reaches_an_older_one() {
     let folder = tempfile::tempdir().unwrap();
     let snapshots = open(folder.path());
     for index in [10, 20] {
@@ -159,11 +159,11 @@ async fn a_gap_between_snapshot_and_log_is_refused() {
 }
 
 #[tokio::test]
-async fn a_byte_that_is_flipped_zeroed_or_cut_anywhere_is_refused_with_file_and_offset() {
+async fn damage_at_any_byte_is_refused_with_file_and_offset() {
     let folder = tempfile::tempdir().unwrap();
     open(folder.path()).save(image(10, 3)).await.unwrap();
     let file = path(folder.path(), 10);
-    let whole = fs::read(&file).unwrap();
+    let intact = fs::read(&file).unwrap();
     let refused = |bytes: &[u8], at: usize| {
         fs::write(&file, bytes).unwrap();
         let error = open(folder.path()).restore(&bounds(Some(5), 35)).unwrap_err();
@@ -175,19 +175,19 @@ async fn a_byte_that_is_flipped_zeroed_or_cut_anywhere_is_refused_with_file_and_
             other => panic!("byte {at}: {other}"),
         }
     };
-    for at in 0..whole.len() {
-        let mut bytes = whole.clone();
+    for at in 0..intact.len() {
+        let mut bytes = intact.clone();
         bytes[at] ^= 0x10;
         refused(&bytes, at);
-        if whole[at] != 0 {
+        if intact[at] != 0 {
             bytes[at] = 0;
             refused(&bytes, at);
         }
-        refused(&whole[..at], at);
+        refused(&intact[..at], at);
     }
-    let longer = [&whole[..], b"x"].concat();
-    refused(&longer, whole.len());
-    fs::write(&file, &whole).unwrap();
+    let longer = [&intact[..], b"x"].concat();
+    refused(&longer, intact.len());
+    fs::write(&file, &intact).unwrap();
     assert!(open(folder.path()).restore(&bounds(Some(5), 35)).unwrap().is_some());
     let error = Snapshots::open(folder.path(), 1, Execution::Threads, ())
         .unwrap()
@@ -196,7 +196,7 @@ async fn a_byte_that_is_flipped_zeroed_or_cut_anywhere_is_refused_with_file_and_
 }
 
 #[test]
-fn a_newer_format_is_named() {
+fn the_error_for_a_newer_format_names_both_versions() {
     let mut bytes = Vec::new();
     format::write(&image(1, 0), CLUSTER, &mut bytes, || Ok(())).unwrap();
     bytes[8] = 9;

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use super::{Kept, Snapshots, Synced, make};
+use super::{Kept, Snapshots, Synced, ensure_folder};
 use crate::log::{LogError, lock, sync_folder};
 use crate::raft::Image;
 
@@ -88,7 +88,7 @@ impl Snapshots {
         let failed = || LogError::io("write", &path);
         let mut slot = lock(&self.0.incoming);
         if part.offset == 0 {
-            make(&self.0.folder)?;
+            ensure_folder(&self.0.folder)?;
             let file = Synced { file: File::create(&path).map_err(failed())?, unsynced: 0 };
             *slot = Some(Incoming { file, index: part.index, bytes: 0 });
         }

@@ -7,7 +7,7 @@ use model::RecordWrite;
 use crate::fresh_node;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_only_candidate_leads_and_is_seen_to_lead() {
+async fn the_only_candidate_is_elected_and_published_as_leader() {
     let (_folder, node) = fresh_node().await;
     let session = node.session();
     let mut leader = session.leader(Election::Mesos);
@@ -21,7 +21,7 @@ async fn the_only_candidate_leads_and_is_seen_to_lead() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn both_elections_are_held_apart() {
+async fn the_mesos_and_marathon_elections_are_independent() {
     let (_folder, node) = fresh_node().await;
     let session = node.session();
     let (mesos, marathon) = tokio::join!(

@@ -41,7 +41,7 @@ async fn the_writer_that_is_killed() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_kill_in_the_middle_of_writing_loses_nothing_acknowledged() {
     let folder = tempfile::tempdir().unwrap();
-    let mut least = 0;
+    let mut min_records = 0;
     for _ in 0..3 {
         let mut child = Command::new(std::env::current_exe().unwrap())
             .args(["--exact", "kill::the_writer_that_is_killed", "--nocapture"])
@@ -57,12 +57,12 @@ async fn a_kill_in_the_middle_of_writing_loses_nothing_acknowledged() {
         child.kill().unwrap();
         child.wait().unwrap();
         assert_eq!(last + 1, ACKNOWLEDGED);
-        least = least.max(last + 1);
+        min_records = min_records.max(last + 1);
 
         let node = node(folder.path()).await;
         let loaded = node.session().load("/killed");
         let found: Vec<_> = loaded.iter().map(|(path, _)| path.to_owned()).collect();
-        assert!(found.len() >= least, "{} of {least} are there", found.len());
+        assert!(found.len() >= min_records, "found only {} of {min_records} records", found.len());
         for (index, path) in found.iter().enumerate() {
             assert_eq!(*path, format!("/killed/{index:06}"), "there must be no gap");
         }

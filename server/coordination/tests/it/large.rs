@@ -20,12 +20,12 @@ fn change(round: u8) -> Vec<RecordWrite> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_change_of_many_entries_is_seen_at_once_and_in_its_place_in_the_order() {
+async fn a_multi_entry_change_is_applied_atomically_and_in_order() {
     let (_folder, node) = fresh_node().await;
     let session = node.session();
     let leadership = session.campaign(Election::Mesos, Bytes::new()).await.unwrap();
-    let mut follower = session.subscribe(Namespace::Platform, "/");
-    follower.next().await.unwrap();
+    let mut subscription = session.subscribe(Namespace::Platform, "/");
+    subscription.next().await.unwrap();
     let before = vec![RecordWrite::put("/large/0", "before")];
     let after = vec![RecordWrite::put("/large/1", "after")];
     let mut pending = Vec::new();
@@ -38,7 +38,7 @@ async fn a_change_of_many_entries_is_seen_at_once_and_in_its_place_in_the_order(
     }
     assert!(zxids.is_sorted());
     for (zxid, count) in zxids.into_iter().zip([1, RECORDS, 1]) {
-        let Some(Event::Changed { zxid: seen, changes }) = follower.next().await else {
+        let Some(Event::Changed { zxid: seen, changes }) = subscription.next().await else {
             panic!("the subscription must not skip a change")
         };
         assert_eq!((seen, changes.len()), (zxid, count));
@@ -78,14 +78,14 @@ async fn a_kill_between_the_entries_of_a_change_leaves_all_of_it_or_nothing() {
             .spawn()
             .unwrap();
         let output = BufReader::new(child.stdout.take().unwrap()).lines();
-        let told = output
+        let printed = output
             .map_while(Result::ok)
             .filter(|line| line.starts_with("proposing") || line.starts_with("acknowledged"));
-        let told: Vec<_> = told.take(lines).collect();
+        let printed: Vec<_> = printed.take(lines).collect();
         child.kill().unwrap();
         child.wait().unwrap();
         let number = |line: &String| line.split_once(' ').unwrap().1.parse::<u8>().unwrap();
-        let acknowledged = told.iter().rfind(|line| line.starts_with('a')).map_or(0, number);
+        let acknowledged = printed.iter().rfind(|line| line.starts_with('a')).map_or(0, number);
         let node = node(folder.path()).await;
         let loaded = node.session().load("/large");
         let found: Vec<_> = loaded.iter().map(|(_, value)| value.clone()).collect();

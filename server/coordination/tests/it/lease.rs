@@ -14,34 +14,35 @@ use crate::{config, fresh_node};
 #[derive(Debug, Default)]
 struct TestClock {
     millis: AtomicU64,
-    races: AtomicBool,
+    is_jumping: AtomicBool,
 }
 
 impl TestClock {
     fn read(&self) -> Instant {
-        let step = if self.races.load(Ordering::SeqCst) { 1_000 } else { 0 };
+        let step = if self.is_jumping.load(Ordering::SeqCst) { 1_000 } else { 0 };
         Instant::from_millis(self.millis.fetch_add(step, Ordering::SeqCst) + step)
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_leader_without_a_lease_is_suspended_and_goes_on_when_the_lease_is_back() {
+async fn a_leader_is_suspended_without_a_lease_and_resumes_after_renewal() {
     let folder = tempfile::tempdir().unwrap();
     let clock = Arc::new(TestClock::default());
-    let shown = Arc::clone(&clock);
-    let config = Config { boot_clock: Arc::new(move || shown.read()), ..config(folder.path()) };
+    let node_clock = Arc::clone(&clock);
+    let config =
+        Config { boot_clock: Arc::new(move || node_clock.read()), ..config(folder.path()) };
     let node = Node::start(config).await.unwrap();
     let session = node.session();
     let leadership = session.campaign(Election::Mesos, Bytes::new()).await.unwrap();
     let lease = leadership.lease();
     assert!(lease.is_held());
-    clock.races.store(true, Ordering::SeqCst);
+    clock.is_jumping.store(true, Ordering::SeqCst);
     assert!(!lease.is_held(), "the clock alone must show that the lease has expired");
     lease.lapsed().await;
     let mut held = Box::pin(lease.held());
     assert!(futures_util::poll!(&mut held).is_pending());
     assert!(futures_util::poll!(&mut Box::pin(leadership.lost())).is_pending());
-    clock.races.store(false, Ordering::SeqCst);
+    clock.is_jumping.store(false, Ordering::SeqCst);
     held.await;
     let write = vec![RecordWrite::put("/master/a", "x")];
     session.write(&leadership.fence, write).await.unwrap();
@@ -49,11 +50,10 @@ async fn a_leader_without_a_lease_is_suspended_and_goes_on_when_the_lease_is_bac
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn after_its_session_was_closed_a_process_stands_again_with_another_one() {
+async fn a_process_campaigns_with_a_new_session_after_its_session_is_closed() {
     let (_folder, node) = fresh_node().await;
     let session = node.session();
     let first = session.campaign(Election::Mesos, Bytes::from_static(b"1")).await.unwrap();
-    // A second candidate in this process is next in line. Closing the session deletes its election node too.
     let waiting = tokio::spawn({
         let session = session.clone();
         async move { session.campaign(Election::Marathon, Bytes::from_static(b"2")).await }
@@ -62,7 +62,8 @@ async fn after_its_session_was_closed_a_process_stands_again_with_another_one() 
     let mut marathon = session.leader(Election::Marathon);
     marathon.wait_for(Option::is_some).await.unwrap();
     let marathon = waiting.await.unwrap().unwrap();
-    let behind = tokio::spawn({
+    // A second candidate in this process is next in line. Closing the session deletes its election node too.
+    let next_in_line = tokio::spawn({
         let session = session.clone();
         async move { session.campaign(Election::Marathon, Bytes::from_static(b"3")).await }
     });
@@ -80,7 +81,7 @@ async fn after_its_session_was_closed_a_process_stands_again_with_another_one() 
     let refused = session.write(&fence, record()).await.unwrap_err();
     assert_eq!(refused, WriteError::Refused(Refusal::SessionClosed { session: id }));
     session.write(&second.fence, record()).await.unwrap();
-    let behind = behind.await.unwrap().unwrap();
-    assert!(behind.epoch > marathon.epoch);
+    let next_in_line = next_in_line.await.unwrap().unwrap();
+    assert!(next_in_line.epoch > marathon.epoch);
     assert_eq!(*session.leader(Election::Marathon).borrow(), Some(Bytes::from_static(b"3")));
 }

@@ -96,7 +96,7 @@ impl Drop for Paused {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_process_that_was_stopped_for_two_seconds_goes_on_and_loses_nothing() {
+async fn a_process_paused_for_two_seconds_resumes_and_loses_nothing() {
     let folder = tempfile::tempdir().unwrap();
     let mut paused = Paused::start(folder.path());
     paused.until_acknowledged(50);

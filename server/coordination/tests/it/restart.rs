@@ -63,7 +63,7 @@ async fn a_restart_finds_every_record_and_a_higher_epoch() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_that_was_dropped_without_a_stop_finds_its_records_too() {
+async fn records_survive_dropping_a_node_without_shutdown() {
     let folder = tempfile::tempdir().unwrap();
     let first = node(folder.path()).await;
     let session = first.session();
@@ -108,7 +108,7 @@ async fn pipelined_writes_apply_in_the_order_of_their_proposals() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_failed_write_is_undone_as_a_whole_and_nothing_of_its_leadership_follows() {
+async fn a_failed_write_changes_nothing_and_fails_the_leaders_later_writes() {
     let folder = tempfile::tempdir().unwrap();
     let node = node(folder.path()).await;
     let session = node.session();
@@ -133,7 +133,7 @@ async fn a_failed_write_is_undone_as_a_whole_and_nothing_of_its_leadership_follo
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_second_process_in_the_folder_is_told_who_holds_it() {
+async fn the_error_for_a_locked_folder_names_the_process_that_holds_it() {
     let folder = tempfile::tempdir().unwrap();
     let _node = node(folder.path()).await;
     let error = Node::start(config(folder.path())).await.unwrap_err();
@@ -142,7 +142,7 @@ async fn a_second_process_in_the_folder_is_told_who_holds_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn records_that_memory_has_dropped_are_replayed_from_disk() {
+async fn entries_evicted_from_memory_are_replayed_from_disk() {
     let folder = tempfile::tempdir().unwrap();
     let first = node(folder.path()).await;
     let session = first.session();

@@ -10,7 +10,7 @@ use model::RecordWrite;
 use crate::fresh_node;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn ephemeral_and_sequential_nodes_are_made_and_go_with_the_session() {
+async fn ephemeral_sequential_nodes_are_numbered_and_deleted_with_the_session() {
     let (folder, node) = fresh_node().await;
     let session = node.session();
     session.create("/q", "", CreateMode::Persistent).await.unwrap();
@@ -50,7 +50,7 @@ async fn a_multi_with_a_failing_check_changes_nothing_and_names_the_operation() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_fenced_multi_ends_with_the_leadership() {
+async fn a_fenced_multi_is_refused_after_the_leadership_ends() {
     let (_folder, node) = fresh_node().await;
     let session = node.session();
     let leadership = session.campaign(Election::Mesos, Bytes::new()).await.unwrap();
@@ -84,7 +84,7 @@ async fn put(session: &Session, fence: &coordination::Fence, paths: &[&str]) -> 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_follower_begins_with_everything_and_then_sees_each_entry_as_a_whole() {
+async fn a_subscriber_gets_a_resync_and_then_one_event_per_entry() {
     let (_folder, node) = fresh_node().await;
     let session = node.session();
     let leadership = session.campaign(Election::Mesos, Bytes::new()).await.unwrap();
@@ -107,8 +107,8 @@ async fn a_follower_begins_with_everything_and_then_sees_each_entry_as_a_whole()
     };
     let (seen, changed) = changes(&mut records).await;
     assert_eq!(seen, zxid);
-    let wanted = [("/master/a", ChangeKind::Set), ("/master/b", ChangeKind::Created)];
-    assert_eq!(kinds(changed), wanted.map(|(path, kind)| (path.to_owned(), kind)));
+    let expected = [("/master/a", ChangeKind::Set), ("/master/b", ChangeKind::Created)];
+    assert_eq!(kinds(changed), expected.map(|(path, kind)| (path.to_owned(), kind)));
 
     leadership.resign().await;
     let gone = ("/mesos/json.info_0000000000".to_owned(), ChangeKind::Deleted);
@@ -118,7 +118,7 @@ async fn a_follower_begins_with_everything_and_then_sees_each_entry_as_a_whole()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_reader_that_falls_behind_delays_nobody_and_reads_everything_again() {
+async fn a_slow_subscriber_does_not_block_writers_and_gets_a_resync() {
     let (_folder, node) = fresh_node().await;
     let session = node.session();
     let leadership = session.campaign(Election::Mesos, Bytes::new()).await.unwrap();

@@ -10,7 +10,7 @@ use model::{RecordWrite, Timestamp};
 
 const SEGMENT: u64 = 64 << 10;
 /// Longest wait for a snapshot.
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 fn config(folder: &Path) -> Config {
     let config = Config::new(NodeId(1), folder, || Timestamp::from_millis(1));
@@ -79,7 +79,7 @@ async fn twenty_segments_of_writes_stay_within_the_bound_and_survive_restarts() 
                     tokio::task::yield_now().await;
                 }
             };
-            tokio::time::timeout(PATIENCE, within)
+            tokio::time::timeout(TIMEOUT, within)
                 .await
                 .expect("the folder must stay below its limit");
         }
@@ -96,6 +96,6 @@ async fn twenty_segments_of_writes_stay_within_the_bound_and_survive_restarts() 
             tokio::task::yield_now().await;
         }
     };
-    tokio::time::timeout(PATIENCE, three).await.expect("exactly three snapshots must be kept");
+    tokio::time::timeout(TIMEOUT, three).await.expect("exactly three snapshots must be kept");
     assert!(written >= 20 * SEGMENT);
 }

@@ -22,7 +22,7 @@ fn config(folder: &Path) -> Config {
 }
 
 /// The size in bytes to which a fixture file must be padded with zeros, or 0 if it needs no padding.
-fn whole_size(name: &str) -> usize {
+fn full_size(name: &str) -> usize {
     match name {
         "vote" => 8 << 10,
         "acknowledged" => 1 << 10,
@@ -35,15 +35,16 @@ fn whole_size(name: &str) -> usize {
 fn unpacked(fixture: &str) -> tempfile::TempDir {
     let fixture = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures").join(fixture);
     let folder = tempfile::tempdir().unwrap();
-    for below in ["", "log", "snapshots"] {
-        std::fs::create_dir_all(folder.path().join(below)).unwrap();
-        for file in std::fs::read_dir(fixture.join(below)).into_iter().flatten() {
+    for subfolder in ["", "log", "snapshots"] {
+        std::fs::create_dir_all(folder.path().join(subfolder)).unwrap();
+        for file in std::fs::read_dir(fixture.join(subfolder)).into_iter().flatten() {
             let file = file.unwrap();
             if file.file_type().unwrap().is_file() {
                 let mut bytes = std::fs::read(file.path()).unwrap();
-                let whole = whole_size(file.file_name().to_str().unwrap());
-                bytes.resize(whole.max(bytes.len()), 0);
-                std::fs::write(folder.path().join(below).join(file.file_name()), bytes).unwrap();
+                let size = full_size(file.file_name().to_str().unwrap());
+                bytes.resize(size.max(bytes.len()), 0);
+                std::fs::write(folder.path().join(subfolder).join(file.file_name()), bytes)
+                    .unwrap();
             }
         }
     }
@@ -68,7 +69,7 @@ fn expected(prefix: &str, writes: u32, first_deleted: u32) -> BTreeMap<String, B
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_folder_of_the_first_format_starts_and_has_what_was_acknowledged() {
+async fn a_folder_of_the_first_format_starts_with_all_acknowledged_data() {
     let folder = unpacked("first");
     for _ in 0..2 {
         let node = Node::start(config(folder.path())).await.unwrap();
@@ -81,7 +82,7 @@ async fn a_folder_of_the_first_format_starts_and_has_what_was_acknowledged() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_folder_with_snapshots_starts_and_has_what_was_acknowledged() {
+async fn a_folder_with_snapshots_starts_with_all_acknowledged_data() {
     let folder = unpacked("second");
     for round in 0..2 {
         let node = Node::start(config(folder.path())).await.unwrap();
@@ -104,7 +105,7 @@ async fn a_folder_with_snapshots_starts_and_has_what_was_acknowledged() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_log_of_a_folder_with_snapshots_is_not_enough() {
+async fn a_purged_log_without_its_snapshots_is_refused() {
     let folder = unpacked("second");
     std::fs::remove_dir_all(folder.path().join("snapshots")).unwrap();
     let error = Node::start(config(folder.path())).await.unwrap_err();

@@ -27,13 +27,13 @@ impl Disk for FailingDisk {
         self.inner.sync(file)
     }
 
-    fn halt(&mut self, sentence: &str) {
-        eprintln!("{sentence}");
-        self.inner.halt(sentence);
+    fn halt(&mut self, message: &str) {
+        eprintln!("{message}");
+        self.inner.halt(message);
     }
 }
 
-async fn write_for_ever(disk: impl Disk, folder: &Path) {
+async fn write_forever(disk: impl Disk, folder: &Path) {
     let mut log = LogStore::open(disk, folder, CLUSTER, SEGMENT, ()).unwrap();
     for index in 1.. {
         append(&mut log, vec![entry(index, 100)]).await;
@@ -46,7 +46,7 @@ async fn write_for_ever(disk: impl Disk, folder: &Path) {
 async fn the_writer_that_exits() {
     let Some(folder) = std::env::var_os(FOLDER) else { return };
     let groups = std::env::var(GROUPS).unwrap().parse().unwrap();
-    write_for_ever(FileDisk::exiting_after(groups), folder.as_ref()).await;
+    write_forever(FileDisk::exiting_after(groups), folder.as_ref()).await;
 }
 
 /// The child process whose disk fails. Does nothing when it runs as an ordinary test.
@@ -54,7 +54,7 @@ async fn the_writer_that_exits() {
 async fn the_writer_whose_disk_fails() {
     let Some(folder) = std::env::var_os(FOLDER) else { return };
     let disk = FailingDisk { inner: FileDisk::default(), syncs_left: 5 };
-    write_for_ever(disk, folder.as_ref()).await;
+    write_forever(disk, folder.as_ref()).await;
 }
 
 fn child(name: &str, folder: &Path, groups: u64) -> Output {
@@ -73,7 +73,7 @@ fn acknowledged(output: &Output) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_process_that_exits_after_a_durable_write_has_told_nobody_of_it() {
+async fn exit_after_a_durable_write_leaves_it_stored_but_unacknowledged() {
     for groups in [1, 2, 7] {
         let folder = tempfile::tempdir().unwrap();
         let output = child("the_writer_that_exits", folder.path(), groups);
@@ -97,15 +97,15 @@ async fn a_process_that_exits_after_a_durable_write_has_told_nobody_of_it() {
 }
 
 #[test]
-fn a_failed_sync_ends_the_process_with_one_sentence() {
+fn a_failed_sync_ends_the_process_with_one_error_line() {
     let folder = tempfile::tempdir().unwrap();
     let output = child("the_writer_whose_disk_fails", folder.path(), 0);
     assert_eq!(output.status.code(), Some(1), "{output:?}");
     assert_eq!(acknowledged(&output), 5);
     let errors = String::from_utf8(output.stderr).unwrap();
-    let [sentence] = errors.lines().collect::<Vec<_>>()[..] else { panic!("{errors}") };
+    let [message] = errors.lines().collect::<Vec<_>>()[..] else { panic!("{errors}") };
     assert!(
-        sentence.contains("cannot sync") && sentence.contains("the disk is on fire"),
-        "{sentence}"
+        message.contains("cannot sync") && message.contains("the disk is on fire"),
+        "{message}"
     );
 }

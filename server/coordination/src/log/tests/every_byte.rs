@@ -17,9 +17,9 @@ const SMALL: u64 = 1 << 10;
 
 /// Does not sync, because nothing here has to survive a power failure.
 #[derive(Debug, Clone)]
-struct QuickDisk;
+struct NoSyncDisk;
 
-impl Disk for QuickDisk {
+impl Disk for NoSyncDisk {
     fn fill(&mut self, file: &mut File, bytes: u64) -> io::Result<()> {
         FileDisk::default().fill(file, bytes)
     }
@@ -28,8 +28,8 @@ impl Disk for QuickDisk {
         Ok(())
     }
 
-    fn halt(&mut self, sentence: &str) {
-        panic!("{sentence}");
+    fn halt(&mut self, message: &str) {
+        panic!("{message}");
     }
 }
 
@@ -42,21 +42,25 @@ struct Found {
 }
 
 fn start(folder: &Path) -> Result<Found, LogError> {
-    let Opened { recovered, vote, .. } = read(&mut QuickDisk, folder, CLUSTER, SMALL)?;
+    let Opened { recovered, vote, .. } = read(&mut NoSyncDisk, folder, CLUSTER, SMALL)?;
     let found = recovered.index.find(1..u64::MAX);
     assert!(found.disk_range.is_empty(), "a log this small is kept in memory");
     Ok(Found { entries: found.in_memory, state: recovered.index.state(), vote })
 }
 
-/// Like [`start`], but reads only the vote file and takes the rest of the result from `whole`. Use it when no other
+/// Like [`start`], but reads only the vote file and takes the rest of the result from `intact`. Use it when no other
 /// file can have changed.
-fn start_with(folder: &Path, whole: &Found, acknowledged: u64) -> Result<Found, LogError> {
+fn start_reading_only_vote(
+    folder: &Path,
+    intact: &Found,
+    acknowledged: u64,
+) -> Result<Found, LogError> {
     let (_, vote) = VoteFile::open(folder, CLUSTER, false, acknowledged)?;
-    Ok(Found { vote, ..whole.clone() })
+    Ok(Found { vote, ..intact.clone() })
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Harm {
+enum Damage {
     /// Truncates the file at the chosen offset.
     Cut,
     /// One bit is flipped.
@@ -67,11 +71,12 @@ enum Harm {
     Tear,
 }
 
-const HARMS: [Harm; 5] = [Harm::Cut, Harm::Flip, Harm::Zero(1), Harm::Zero(512), Harm::Tear];
+const DAMAGE_KINDS: [Damage; 5] =
+    [Damage::Cut, Damage::Flip, Damage::Zero(1), Damage::Zero(512), Damage::Tear];
 
-impl Harm {
-    fn done_to(self, whole: &[u8], at: usize) -> Vec<u8> {
-        let mut bytes = whole.to_vec();
+impl Damage {
+    fn apply(self, intact: &[u8], at: usize) -> Vec<u8> {
+        let mut bytes = intact.to_vec();
         match self {
             Self::Cut => bytes.truncate(at),
             Self::Flip => bytes[at] ^= 1 << (at % 8),
@@ -88,7 +93,7 @@ impl Harm {
 /// A small test log. `last` is set only if the final write group was not acknowledged.
 struct SmallLog {
     folder: tempfile::TempDir,
-    whole: Found,
+    intact: Found,
     last: Option<Last>,
 }
 
@@ -141,9 +146,9 @@ async fn acknowledged_log() -> SmallLog {
     append(&mut log, vec![entry(7, 30), entry(8, 30)]).await;
     append(&mut log, vec![entry(9, 500)]).await;
     log.close().await;
-    let whole = start(folder.path()).unwrap();
-    assert_eq!(whole.entries.len(), 6);
-    SmallLog { folder, whole, last: None }
+    let intact = start(folder.path()).unwrap();
+    assert_eq!(intact.entries.len(), 6);
+    SmallLog { folder, intact, last: None }
 }
 
 /// A log with entries of these sizes, the last of which is in a group of its own that was not acknowledged.
@@ -158,8 +163,8 @@ async fn torn_log(sizes: &[usize]) -> SmallLog {
     }
     log.close().await;
     fs::write(path, acknowledged).unwrap();
-    let whole = start(folder.path()).unwrap();
-    assert_eq!(whole.entries.len(), sizes.len());
+    let intact = start(folder.path()).unwrap();
+    assert_eq!(intact.entries.len(), sizes.len());
     let (file, end) = segments(folder.path()).pop().unwrap();
     // The last group begins at the last valid header.
     let bytes = fs::read(&file).unwrap();
@@ -167,54 +172,56 @@ async fn torn_log(sizes: &[usize]) -> SmallLog {
         .step_by(8)
         .rev()
         .find(|begin| {
-            let (cluster, segment) = (CLUSTER, segments_number(&file));
+            let (cluster, segment) = (CLUSTER, segment_number(&file));
             let seed = super::super::format::Seed { cluster, segment };
             super::super::format::header(seed, &bytes[*begin..]).is_some()
         })
         .unwrap();
-    fs::write(&file, Harm::Tear.done_to(&bytes, begin)).unwrap();
+    fs::write(&file, Damage::Tear.apply(&bytes, begin)).unwrap();
     let before = start(folder.path()).unwrap();
-    assert_eq!(before.entries, whole.entries[..sizes.len() - 1]);
+    assert_eq!(before.entries, intact.entries[..sizes.len() - 1]);
     fs::write(&file, bytes).unwrap();
-    SmallLog { folder, whole, last: Some(Last { file, begin, end, before }) }
+    SmallLog { folder, intact, last: Some(Last { file, begin, end, before }) }
 }
 
 /// The first byte that differs; `None` if all are equal.
-fn first_change(whole: &[u8], harmed: &[u8]) -> Option<usize> {
-    let differs = whole.iter().zip(harmed).position(|(one, other)| one != other);
-    differs.or((harmed.len() < whole.len()).then_some(harmed.len()))
+fn first_change(intact: &[u8], damaged: &[u8]) -> Option<usize> {
+    let differs = intact.iter().zip(damaged).position(|(one, other)| one != other);
+    differs.or((damaged.len() < intact.len()).then_some(damaged.len()))
 }
 
-fn segments_number(path: &Path) -> u64 {
+fn segment_number(path: &Path) -> u64 {
     path.file_stem().unwrap().to_str().unwrap().parse().unwrap()
 }
 
 impl SmallLog {
     /// Applies every kind of damage to every file at every offset. Returns how often recovery failed, and how often it
     /// dropped the last write group.
-    fn harm_everything(&self) -> (usize, usize) {
+    fn damage_every_byte(&self) -> (usize, usize) {
         let (mut refused, mut dropped) = (0, 0);
         let files: Vec<_> = fs::read_dir(self.folder.path()).unwrap().collect();
-        let (_, bound) = AcknowledgedFile::open(self.folder.path(), CLUSTER).unwrap();
-        let votes = bound.unwrap().vote;
+        let (_, watermark) = AcknowledgedFile::open(self.folder.path(), CLUSTER).unwrap();
+        let votes = watermark.unwrap().vote;
         for file in files {
             let path = file.unwrap().path();
             let start = |folder: &Path| match path.ends_with("vote") {
-                true => start_with(folder, &self.whole, votes),
+                true => start_reading_only_vote(folder, &self.intact, votes),
                 false => start(folder),
             };
-            let whole = fs::read(&path).unwrap();
-            for (at, harm) in (0..whole.len()).flat_map(|at| HARMS.map(|harm| (at, harm))) {
-                let bytes = harm.done_to(&whole, at);
-                let Some(changed) = first_change(&whole, &bytes) else { continue };
+            let intact = fs::read(&path).unwrap();
+            for (at, damage) in
+                (0..intact.len()).flat_map(|at| DAMAGE_KINDS.map(|damage| (at, damage)))
+            {
+                let bytes = damage.apply(&intact, at);
+                let Some(changed) = first_change(&intact, &bytes) else { continue };
                 fs::write(&path, &bytes).unwrap();
-                let case = || format!("{harm:?} at byte {at} of `{}`", path.display());
+                let case = || format!("{damage:?} at byte {at} of `{}`", path.display());
                 match start(self.folder.path()) {
-                    Ok(found) if found == self.whole => {}
+                    Ok(found) if found == self.intact => {}
                     Ok(found) => {
                         let last = self.last.as_ref().unwrap_or_else(|| panic!("{}", case()));
                         assert_eq!(found, last.before, "{}", case());
-                        assert!(last.may_go(&path, &whole, &bytes, harm), "{}", case());
+                        assert!(last.may_be_dropped(&path, &intact, &bytes, damage), "{}", case());
                         dropped += 1;
                     }
                     Err(LogError::Damaged { path: named, offset, .. }) => {
@@ -223,7 +230,8 @@ impl SmallLog {
                         assert_eq!(named.parent(), path.parent(), "{}", case());
                         assert!(named != path || offset <= changed as u64, "{}: {offset}", case());
                         let must_start = self.last.as_ref().is_some_and(|last| {
-                            harm == Harm::Tear && last.may_go(&path, &whole, &bytes, harm)
+                            damage == Damage::Tear
+                                && last.may_be_dropped(&path, &intact, &bytes, damage)
                         });
                         assert!(!must_start, "{}: a torn tail was refused", case());
                         refused += 1;
@@ -231,7 +239,7 @@ impl SmallLog {
                     Err(other) => panic!("{}: {other}", case()),
                 }
             }
-            fs::write(&path, &whole).unwrap();
+            fs::write(&path, &intact).unwrap();
         }
         (refused, dropped)
     }
@@ -240,35 +248,35 @@ impl SmallLog {
 impl Last {
     /// Whether recovery may drop this group, which requires that the damage is confined to it and looks like a torn
     /// write.
-    fn may_go(&self, path: &Path, whole: &[u8], harmed: &[u8], harm: Harm) -> bool {
-        let is_alone = path == self.file
-            && whole.len() == harmed.len()
-            && whole[..self.begin] == harmed[..self.begin];
-        let is_hit = whole[self.begin..self.end] != harmed[self.begin..self.end];
-        is_alone && is_hit && harm != Harm::Flip
+    fn may_be_dropped(&self, path: &Path, intact: &[u8], damaged: &[u8], damage: Damage) -> bool {
+        let is_confined = path == self.file
+            && intact.len() == damaged.len()
+            && intact[..self.begin] == damaged[..self.begin];
+        let is_hit = intact[self.begin..self.end] != damaged[self.begin..self.end];
+        is_confined && is_hit && damage != Damage::Flip
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn whatever_is_harmed_in_an_acknowledged_log_is_found_whole_or_refused() {
+async fn a_damaged_acknowledged_log_is_recovered_in_full_or_refused() {
     let log = acknowledged_log().await;
-    let (refused, dropped) = log.harm_everything();
+    let (refused, dropped) = log.damage_every_byte();
     assert!(refused > 5_000, "{refused}");
     assert_eq!(dropped, 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_last_group_that_nobody_was_told_of_goes_alone_and_only_when_it_is_torn() {
+async fn only_an_unacknowledged_last_group_is_dropped_and_only_if_torn() {
     let log = torn_log(&[40, 100, 600]).await;
-    let (refused, dropped) = log.harm_everything();
+    let (refused, dropped) = log.damage_every_byte();
     assert!(refused > 2_000 && dropped > 600, "{refused}, {dropped}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn so_it_goes_from_the_beginning_of_a_segment() {
+async fn a_torn_group_at_the_start_of_a_segment_is_dropped_too() {
     let log = torn_log(&[400, 300, 300]).await;
     let last = log.last.as_ref().unwrap();
-    assert!(last.begin == 0 && segments_number(&last.file) == 2);
-    let (refused, dropped) = log.harm_everything();
+    assert!(last.begin == 0 && segment_number(&last.file) == 2);
+    let (refused, dropped) = log.damage_every_byte();
     assert!(refused > 2_000 && dropped > 200, "{refused}, {dropped}");
 }

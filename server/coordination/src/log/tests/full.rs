@@ -4,12 +4,12 @@ use super::super::Purpose;
 use super::*;
 use crate::storage::NoSpace;
 
-async fn full_log(folder: &Path, why: io::ErrorKind) -> (LogStore, WatchedDisk) {
+async fn full_log(folder: &Path, kind: io::ErrorKind) -> (LogStore, WatchedDisk) {
     let disk = WatchedDisk::default();
     let mut log = LogStore::open(disk.clone(), folder, CLUSTER, SEGMENT, ()).unwrap();
     vote(&mut log, 1).await;
     assert!(!log.storage().is_full());
-    *disk.refuses.lock().unwrap() = Some(why);
+    *disk.fill_error.lock().unwrap() = Some(kind);
     (log, disk)
 }
 
@@ -28,7 +28,7 @@ async fn fill_half(log: &mut LogStore) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn without_room_for_the_next_segment_the_log_says_so_and_goes_on_once_there_is_room() {
+async fn a_full_disk_is_reported_and_writes_resume_once_space_is_freed() {
     let folder = tempfile::tempdir().unwrap();
     let (mut log, disk) = full_log(folder.path(), io::ErrorKind::StorageFull).await;
     fill_half(&mut log).await;
@@ -46,7 +46,7 @@ async fn without_room_for_the_next_segment_the_log_says_so_and_goes_on_once_ther
     append(&mut log, vec![entry(12, 5_000)]).await;
     assert_eq!(log.make_space(1, Purpose::Election).await, Err(NoSpace::DiskFull));
     assert_eq!(indexes(&log).await, (1..=12).collect::<Vec<_>>());
-    *disk.refuses.lock().unwrap() = None;
+    *disk.fill_error.lock().unwrap() = None;
     wait_for_full(&log, false).await;
     assert_eq!(log.make_space(10_000, Purpose::Change).await, Ok(()));
     for index in 13..=30 {
@@ -58,7 +58,7 @@ async fn without_room_for_the_next_segment_the_log_says_so_and_goes_on_once_ther
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn only_a_disk_without_space_or_quota_is_said_to_be_full() {
+async fn only_space_and_quota_errors_are_reported_as_a_full_disk() {
     use io::ErrorKind as Kind;
     for (kind, is_full) in [
         (Kind::StorageFull, true),
@@ -79,12 +79,12 @@ async fn only_a_disk_without_space_or_quota_is_said_to_be_full() {
             None => panic!("{kind}"),
         }
         // Creating the segment is retried, and the new error replaces the earlier one.
-        *disk.refuses.lock().unwrap() = Some(Kind::StorageFull);
+        *disk.fill_error.lock().unwrap() = Some(Kind::StorageFull);
         let mut storage = log.storage();
         while storage.no_space() != Some(NoSpace::DiskFull) {
             storage.changed().await;
         }
-        *disk.refuses.lock().unwrap() = None;
+        *disk.fill_error.lock().unwrap() = None;
         wait_for_full(&log, false).await;
         log.close().await;
     }
@@ -96,7 +96,7 @@ async fn a_new_segment_that_cannot_be_synced_ends_the_process_unless_the_disk_is
     let disk = WatchedDisk::default();
     let mut log = LogStore::open(disk.clone(), folder.path(), CLUSTER, SEGMENT, ()).unwrap();
     vote(&mut log, 1).await;
-    *disk.breaks_new.lock().unwrap() = Some(io::ErrorKind::StorageFull);
+    *disk.sync_new_error.lock().unwrap() = Some(io::ErrorKind::StorageFull);
     fill_half(&mut log).await;
     wait_for_full(&log, true).await;
     assert_eq!(log.storage().no_space(), Some(NoSpace::DiskFull));
@@ -105,17 +105,17 @@ async fn a_new_segment_that_cannot_be_synced_ends_the_process_unless_the_disk_is
         notes.iter().filter(|note| note.starts_with("halted")).cloned().collect::<Vec<_>>()
     };
     assert_eq!(halts(), [""; 0]);
-    *disk.breaks_new.lock().unwrap() = Some(io::ErrorKind::Other);
+    *disk.sync_new_error.lock().unwrap() = Some(io::ErrorKind::Other);
     while halts().is_empty() {
         tokio::task::yield_now().await;
     }
     let halts = halts();
-    let [sentence] = &halts[..] else { panic!("{halts:?}") };
-    assert!(sentence.contains("the raft log cannot sync `"), "{sentence}");
+    let [message] = &halts[..] else { panic!("{halts:?}") };
+    assert!(message.contains("the raft log cannot sync `"), "{message}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_change_larger_than_what_is_left_waits_for_the_segments_it_needs_or_is_refused() {
+async fn a_change_that_does_not_fit_waits_for_new_segments_or_is_refused() {
     let folder = tempfile::tempdir().unwrap();
     let (mut log, disk) = full_log(folder.path(), io::ErrorKind::StorageFull).await;
     // The segment is less than half full, so the log has not requested a spare segment or noticed the full disk yet.
@@ -124,7 +124,7 @@ async fn a_change_larger_than_what_is_left_waits_for_the_segments_it_needs_or_is
     assert_eq!(log.make_space(20_000, Purpose::Change).await, Ok(()));
     assert_eq!(log.make_space(40_000, Purpose::Change).await, Err(NoSpace::DiskFull));
     assert!(log.storage().is_full());
-    *disk.refuses.lock().unwrap() = None;
+    *disk.fill_error.lock().unwrap() = None;
     wait_for_full(&log, false).await;
     assert_eq!(log.make_space(40_000, Purpose::Change).await, Ok(()));
     // This write needs more than one segment.
@@ -137,7 +137,7 @@ async fn a_change_larger_than_what_is_left_waits_for_the_segments_it_needs_or_is
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_log_that_was_closed_while_the_disk_was_full_opens_and_is_full_still() {
+async fn a_log_reopens_on_a_full_disk_and_still_reports_it() {
     let folder = tempfile::tempdir().unwrap();
     let (mut log, disk) = full_log(folder.path(), io::ErrorKind::StorageFull).await;
     fill_half(&mut log).await;
@@ -150,7 +150,7 @@ async fn a_log_that_was_closed_while_the_disk_was_full_opens_and_is_full_still()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_write_into_space_that_was_taken_before_waits_for_room_where_there_is_none() {
+async fn overwriting_preallocated_space_on_a_full_disk_waits_for_space() {
     for at in [FullAt::Write, FullAt::Sync] {
         let folder = tempfile::tempdir().unwrap();
         let disk = WatchedDisk::default();
@@ -177,14 +177,14 @@ async fn a_write_into_space_that_was_taken_before_waits_for_room_where_there_is_
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_vote_that_finds_no_room_leaves_the_one_before_it_alone() {
+async fn retrying_a_vote_on_a_full_disk_keeps_the_previous_vote() {
     let folder = tempfile::tempdir().unwrap();
     let disk = WatchedDisk::default();
     let mut log = LogStore::open(disk.clone(), folder.path(), CLUSTER, SEGMENT, ()).unwrap();
     vote(&mut log, 1).await;
     *disk.is_full.lock().unwrap() = Some(FullAt::Write);
     let voting = tokio::spawn(async move { vote(&mut log, 2).await });
-    while disk.put_off.load(Ordering::SeqCst) < 5 {
+    while disk.retries.load(Ordering::SeqCst) < 5 {
         tokio::task::yield_now().await;
     }
     let slots = std::fs::read(folder.path().join("vote")).unwrap();

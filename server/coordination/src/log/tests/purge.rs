@@ -26,21 +26,21 @@ async fn filled(folder: &Path, last: u64) -> LogStore {
 }
 
 /// Waits until the oldest segment is the one with this number.
-async fn oldest_becomes(folder: &Path, number: u64) {
+async fn wait_for_oldest(folder: &Path, number: u64) {
     while segments(folder)[0] < number {
         tokio::task::yield_now().await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn segments_that_are_purged_as_a_whole_are_deleted_and_the_rest_stays() {
+async fn only_fully_purged_segments_are_deleted() {
     let folder = tempfile::tempdir().unwrap();
     let mut log = filled(folder.path(), 60).await;
     assert_eq!(segments(folder.path())[0], 1);
     // Twelve entries fit into a segment, so the third one holds entries 25 to 36.
     log.purge(id(1, 30)).await.unwrap();
     append(&mut log, vec![entry(61, 10)]).await;
-    oldest_becomes(folder.path(), 3).await;
+    wait_for_oldest(folder.path(), 3).await;
     assert_eq!(indexes(&log).await, (31..=61).collect::<Vec<_>>());
     log.close().await;
     assert_eq!(segments(folder.path())[0], 3);
@@ -51,7 +51,7 @@ async fn segments_that_are_purged_as_a_whole_are_deleted_and_the_rest_stays() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_segment_that_is_gone_already_does_not_keep_those_after_it() {
+async fn an_already_deleted_segment_does_not_block_deleting_later_ones() {
     let folder = tempfile::tempdir().unwrap();
     let mut log = filled(folder.path(), 60).await;
     fs::remove_file(folder.path().join("0000000001.segment")).unwrap();
@@ -67,7 +67,7 @@ async fn a_segment_that_is_gone_already_does_not_keep_those_after_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_a_crash_left_after_a_purge_is_deleted_at_the_next_start() {
+async fn purged_segments_left_by_a_crash_are_deleted_at_the_next_start() {
     let folder = tempfile::tempdir().unwrap();
     let mut log = filled(folder.path(), 40).await;
     log.purge(id(1, 30)).await.unwrap();
@@ -76,22 +76,22 @@ async fn what_a_crash_left_after_a_purge_is_deleted_at_the_next_start() {
     log.close().await;
     // Bring back the deleted segments, as if the process had crashed before deleting them.
     assert_eq!(segments(folder.path())[0], 3);
-    let whole = tempfile::tempdir().unwrap();
-    let log = filled(whole.path(), 40).await;
+    let unpurged = tempfile::tempdir().unwrap();
+    let log = filled(unpurged.path(), 40).await;
     log.close().await;
     for number in [1, 2] {
         let name = format!("{number:010}.segment");
-        fs::copy(whole.path().join(&name), folder.path().join(&name)).unwrap();
+        fs::copy(unpurged.path().join(&name), folder.path().join(&name)).unwrap();
     }
     let log = open(folder.path()).unwrap();
     assert_eq!(indexes(&log).await, (31..=41).collect::<Vec<_>>());
-    oldest_becomes(folder.path(), 3).await;
+    wait_for_oldest(folder.path(), 3).await;
     assert!(!first.exists());
     log.close().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn everything_may_be_purged_and_the_log_goes_on_after_it() {
+async fn a_fully_purged_log_accepts_new_entries() {
     let folder = tempfile::tempdir().unwrap();
     let mut log = filled(folder.path(), 30).await;
     log.purge(id(1, 30)).await.unwrap();
@@ -111,9 +111,9 @@ async fn a_segment_that_is_missing_at_the_beginning_or_at_the_end_is_refused() {
     log.purge(id(1, 30)).await.unwrap();
     append(&mut log, vec![entry(61, 10)]).await;
     log.close().await;
-    let there = segments(folder.path());
+    let existing = segments(folder.path());
     let path = |number: u64| folder.path().join(format!("{number:010}.segment"));
-    for number in there {
+    for number in existing {
         let is_blank = fs::read(path(number)).unwrap().iter().all(|byte| *byte == 0);
         let hidden = folder.path().join("hidden");
         fs::rename(path(number), &hidden).unwrap();
@@ -123,7 +123,7 @@ async fn a_segment_that_is_missing_at_the_beginning_or_at_the_end_is_refused() {
                 "{error}"
             ),
             Ok(log) => {
-                assert!(is_blank, "nobody noticed that segment {number} was missing");
+                assert!(is_blank, "the missing segment {number} was not detected");
                 log.close().await;
             }
         }
@@ -135,7 +135,7 @@ async fn a_segment_that_is_missing_at_the_beginning_or_at_the_end_is_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_log_that_does_not_lead_to_the_snapshot_starts_anew_after_it() {
+async fn a_log_that_lacks_the_snapshots_last_entry_restarts_after_it() {
     for (snapshot, kept) in [(id(1, 5), 10), (id(2, 5), 0), (id(2, 20), 0)] {
         let folder = tempfile::tempdir().unwrap();
         let mut log = filled(folder.path(), 10).await;

@@ -4,7 +4,7 @@ use tokio::net::TcpStream;
 
 use super::*;
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A master that echoes every request, except `hang`, which it never answers.
 fn echo(secret: Secret) -> (Tcp, String) {
@@ -20,27 +20,27 @@ fn echo(secret: Secret) -> (Tcp, String) {
 }
 
 #[tokio::test]
-async fn a_request_that_hangs_delays_no_other() {
+async fn a_hanging_request_does_not_delay_others() {
     let (tcp, address) = echo(Some([1; 32]));
-    let _hanging = tcp.call(&address, "hang".into(), PATIENCE * 2);
+    let _hanging = tcp.call(&address, "hang".into(), TIMEOUT * 2);
     for size in [0, 1, 5 << 20] {
         let request = Bytes::from(vec![7; size]);
-        assert_eq!(tcp.call(&address, request.clone(), PATIENCE).await.unwrap(), request);
+        assert_eq!(tcp.call(&address, request.clone(), TIMEOUT).await.unwrap(), request);
     }
-    assert_eq!(lock(&tcp.pool.unused)[&address].len(), 1, "the connection must be reused");
+    assert_eq!(lock(&tcp.pool.idle)[&address].len(), 1, "the connection must be reused");
 }
 
 #[tokio::test]
 async fn a_master_with_another_secret_or_none_is_refused() {
     let (_tcp, address) = echo(Some([1; 32]));
     for secret in [Some([2; 32]), None] {
-        let error = echo(secret).0.call(&address, "x".into(), PATIENCE).await.unwrap_err();
+        let error = echo(secret).0.call(&address, "x".into(), TIMEOUT).await.unwrap_err();
         assert!(error.to_string().contains("a different cluster secret"), "{error}");
     }
 }
 
 #[tokio::test]
-async fn a_proof_that_is_sent_back_does_not_count() {
+async fn a_reflected_handshake_proof_is_rejected() {
     let (_tcp, address) = echo(Some([1; 32]));
     let mut stream = TcpStream::connect(&address).await.unwrap();
     for size in [42, 32] {
@@ -48,17 +48,17 @@ async fn a_proof_that_is_sent_back_does_not_count() {
         stream.read_exact(&mut bytes).await.unwrap();
         stream.write_all(&bytes).await.unwrap();
     }
-    let _ = write_frame(&mut stream, "x".into(), PATIENCE).await;
-    assert!(read_frame(&mut stream, PATIENCE).await.is_err());
+    let _ = write_frame(&mut stream, "x".into(), TIMEOUT).await;
+    assert!(read_frame(&mut stream, TIMEOUT).await.is_err());
 }
 
 #[tokio::test]
 async fn silent_connections_do_not_keep_masters_out() {
     let (tcp, address) = echo(None);
     let mut silent = Vec::new();
-    for _ in 0..2 * HANDSHAKES {
+    for _ in 0..2 * MAX_HANDSHAKES {
         silent.push(TcpStream::connect(&address).await.unwrap());
     }
-    assert_eq!(tcp.call(&address, "x".into(), PATIENCE).await.unwrap(), "x");
-    within(PATIENCE, silent[0].read_to_end(&mut Vec::new())).await.unwrap();
+    assert_eq!(tcp.call(&address, "x".into(), TIMEOUT).await.unwrap(), "x");
+    within(TIMEOUT, silent[0].read_to_end(&mut Vec::new())).await.unwrap();
 }
