@@ -286,7 +286,7 @@ mod tests {
     }
 
     #[test]
-    fn digests_are_those_of_zookeeper() {
+    fn digests_match_those_of_zookeeper() {
         let (mut admin, digest) = (from("::1"), "super:xQJmxLMiHGwaqBvst5y6rkB6HQs=");
         admin.authenticate("digest", b"super:admin", Some(digest)).unwrap();
         let acl = readable_by("auth", "", &admin).unwrap();

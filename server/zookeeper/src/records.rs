@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn a_record_keeps_the_entry_that_created_it() {
+    fn overwriting_a_record_keeps_its_czxid() {
         let mut records = records(&["/a"]);
         let created = records.get("/a").unwrap().czxid;
         records.write(created.next(2), &RecordWrite::put("/a", Bytes::from_static(b"y")));

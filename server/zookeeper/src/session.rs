@@ -1,4 +1,5 @@
-//! The masters' own sessions: they own ephemeral nodes, fence the writes of leaders, and remember which writes were applied.
+//! The masters' own sessions: they own ephemeral nodes, fence the writes of leaders, and remember which writes were
+//! applied.
 
 use std::fmt;
 use std::sync::Arc;

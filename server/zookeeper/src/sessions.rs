@@ -38,7 +38,7 @@ use crate::{Batch, ConnectionId, NodeId, SessionId, StateMachine};
 /// Size in bytes at which a batch is full. A Mesos or Marathon write queues behind at most one batch per master.
 const BATCH_BYTES: usize = 256 << 10;
 /// Time limit for a client to complete its handshake, or to read the remaining output of a connection that is closing.
-const PATIENCE: Duration = Duration::from_secs(10);
+const IO_TIMEOUT: Duration = Duration::from_secs(10);
 /// Minimum time that connections stay open after this server loses contact with the raft leader; long enough for a
 /// failover.
 const MIN_ISOLATION: Duration = Duration::from_secs(2);
@@ -133,7 +133,7 @@ impl Server {
         } else {
             *self.per_address.entry(ip).or_default() += 1;
             let mut connection = Connection::new(arrival, now);
-            connection.set_deadline(&mut self.shared, Some(now + PATIENCE));
+            connection.set_deadline(&mut self.shared, Some(now + IO_TIMEOUT));
             self.connections.insert(arrival.id, Box::new(connection));
         }
     }

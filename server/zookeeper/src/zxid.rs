@@ -60,7 +60,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_counter_goes_on_without_going_back() {
+    fn zxids_keep_increasing_when_the_counter_overflows() {
         let last = Zxid(5 << 32 | u64::from(u32::MAX));
         assert!(last.next(5) > last);
         assert!(last.next(5).next(6) > last.next(5));

@@ -12,7 +12,7 @@ fn at(millis: u64) -> Instant {
 }
 
 #[test]
-fn a_lease_counts_from_the_question_and_not_from_its_answer() {
+fn a_lease_is_timed_from_the_request_and_not_from_the_response() {
     let mut lease = Holder::default();
     assert!(!lease.is_held(Instant::ZERO));
     lease.confirmed(at(1_000), Timing::default().quorum_lease());
@@ -27,7 +27,7 @@ fn a_lease_counts_from_the_question_and_not_from_its_answer() {
 }
 
 #[test]
-fn a_session_is_due_when_its_time_without_renewal_is_over() {
+fn a_session_is_due_once_it_has_not_been_renewed_for_the_timeout() {
     let mut deadlines = Deadlines::default();
     deadlines.observe([SESSION, OTHER], at(0));
     deadlines.renewed(SESSION, at(300));
@@ -37,7 +37,7 @@ fn a_session_is_due_when_its_time_without_renewal_is_over() {
 }
 
 #[test]
-fn seeing_a_session_again_gives_it_no_new_time_and_a_closed_one_is_forgotten() {
+fn observing_keeps_existing_deadlines_and_forgets_closed_sessions() {
     let mut deadlines = Deadlines::default();
     deadlines.observe([SESSION, OTHER], at(0));
     deadlines.observe([SESSION], at(500));
@@ -57,7 +57,7 @@ fn a_session_that_is_being_closed_cannot_be_renewed() {
 }
 
 #[test]
-fn a_close_that_was_proposed_is_not_proposed_again_before_it_is_given_up() {
+fn a_pending_close_is_not_proposed_again_until_it_times_out() {
     let mut deadlines = Deadlines::default();
     deadlines.observe([SESSION], at(0));
     deadlines.closing(SESSION, at(5_600));
@@ -80,7 +80,7 @@ fn the_former_leaders_session_is_timed_from_its_last_message() {
 #[derive(Debug, Clone)]
 struct Renewal {
     pause: u64,
-    there: u64,
+    delay: u64,
     is_lost: bool,
 }
 
@@ -88,15 +88,15 @@ fn renewal() -> impl Strategy<Value = Renewal> {
     // The holder may be paused (SIGSTOP, a sleeping machine), and messages may be slow or lost.
     let pause = prop_oneof![8 => 80..120_u64, 1 => 120..2_000_u64];
     let travel = prop_oneof![8 => 0..20_u64, 1 => 0..1_500_u64];
-    (pause, travel, prop::bool::weighted(0.1)).prop_map(|(pause, there, is_lost)| Renewal {
+    (pause, travel, prop::bool::weighted(0.1)).prop_map(|(pause, delay, is_lost)| Renewal {
         pause,
-        there,
+        delay,
         is_lost,
     })
 }
 
 /// The time that a drifting clock shows at real time `true_us`. A `rate` of 1,000 means no drift.
-fn shown(true_us: u64, rate: u64, offset: u64) -> Instant {
+fn clock_at(true_us: u64, rate: u64, offset: u64) -> Instant {
     Instant::from_nanos(true_us * rate + offset)
 }
 
@@ -109,25 +109,25 @@ proptest! {
         holder_rate in 900..=1_100_u64, leader_rate in 900..=1_100_u64,
         holder_offset in 0..1_u64 << 40, leader_offset in 0..1_u64 << 40,
     ) {
-        let mut receipts = Vec::new();
+        let mut arrivals = Vec::new();
         let mut now = 0;
         for renewal in &renewals {
             now += renewal.pause * 1_000;
             if !renewal.is_lost {
-                receipts.push(now + renewal.there * 1_000);
+                arrivals.push(now + renewal.delay * 1_000);
             }
         }
-        receipts.sort_unstable();
+        arrivals.sort_unstable();
         // The leader checks every 10 ms and closes the session once. From then on the holder must not act.
         let mut deadlines = Deadlines::default();
-        deadlines.observe([SESSION], shown(0, leader_rate, leader_offset));
+        deadlines.observe([SESSION], clock_at(0, leader_rate, leader_offset));
         let end = now + 4_000_000;
-        let mut receipts = receipts.into_iter().peekable();
-        let closed = (0..end).step_by(10_000).find(|look| {
-            while let Some(receipt) = receipts.next_if(|receipt| receipt <= look) {
-                deadlines.renewed(SESSION, shown(receipt, leader_rate, leader_offset));
+        let mut arrivals = arrivals.into_iter().peekable();
+        let closed = (0..end).step_by(10_000).find(|check_at| {
+            while let Some(arrival) = arrivals.next_if(|arrival| arrival <= check_at) {
+                deadlines.renewed(SESSION, clock_at(arrival, leader_rate, leader_offset));
             }
-            deadlines.due(shown(*look, leader_rate, leader_offset)).next().is_some()
+            deadlines.due(clock_at(*check_at, leader_rate, leader_offset)).next().is_some()
         });
         let closed = closed.expect("renewals stop, so the session must be closed");
         let held = replay(&renewals, closed, holder_rate, holder_offset);
@@ -135,28 +135,28 @@ proptest! {
     }
 
     #[test]
-    fn a_quorums_lease_ends_before_another_node_can_come_to_lead(
+    fn a_quorum_lease_expires_before_another_node_can_be_elected(
         acknowledged in 0..10_000_u64, travel in 0..1_000_u64,
         holder_rate in 900..=1_100_u64, other_rate in 900..=1_100_u64,
     ) {
         // A follower that acknowledges at `acknowledged + travel` does not vote for another candidate until 400 ms (the
         // leader lease) have passed on the follower's own clock.
         let received = (acknowledged + travel) * 1_000;
-        let stands = received + 400 * 1_000 * 1_000 / other_rate;
+        let earliest_vote = received + 400 * 1_000 * 1_000 / other_rate;
         let mut lease = Holder::default();
-        lease.confirmed(shown(acknowledged * 1_000, holder_rate, 0), Timing::default().quorum_lease());
-        prop_assert!(!lease.is_held(shown(stands, holder_rate, 0)));
+        lease.confirmed(clock_at(acknowledged * 1_000, holder_rate, 0), Timing::default().quorum_lease());
+        prop_assert!(!lease.is_held(clock_at(earliest_vote, holder_rate, 0)));
     }
 
     #[test]
-    fn a_lease_never_gets_shorter_by_an_answer(
+    fn a_response_never_shortens_a_lease(
         answers in prop::collection::vec((0..10_000_u64, any::<bool>()), 1..40)
     ) {
         let mut lease = Holder::default();
         for (sent, is_quorum) in answers {
             let before = lease.until();
-            let by = if is_quorum { Timing::default().quorum_lease() } else { Timing::default().renewal_lease() };
-            lease.confirmed(at(sent), by);
+            let length = if is_quorum { Timing::default().quorum_lease() } else { Timing::default().renewal_lease() };
+            lease.confirmed(at(sent), length);
             prop_assert!(lease.until() >= before && lease.is_held(at(sent)));
         }
     }
@@ -168,10 +168,10 @@ fn replay(renewals: &[Renewal], closed: u64, rate: u64, offset: u64) -> bool {
     let mut now = 0;
     for renewal in renewals {
         now += renewal.pause * 1_000;
-        if !renewal.is_lost && now + renewal.there * 1_000 <= closed {
+        if !renewal.is_lost && now + renewal.delay * 1_000 <= closed {
             // However late the response arrives, the lease counts from when the renewal was sent.
-            lease.confirmed(shown(now, rate, offset), Timing::default().renewal_lease());
+            lease.confirmed(clock_at(now, rate, offset), Timing::default().renewal_lease());
         }
     }
-    lease.is_held(shown(closed, rate, offset))
+    lease.is_held(clock_at(closed, rate, offset))
 }

@@ -32,7 +32,7 @@ impl StateMachine {
                 let before =
                     request.follows_read.then(|| Box::new((self.client.clone(), self.zxid)));
                 let receipt = self.transact(group.session, |machine| {
-                    machine.act(group, &request.action, batch.max_bytes)
+                    machine.apply_action(group, &request.action, batch.max_bytes)
                 });
                 self.report.receipts.push(Receipt {
                     connection: Some(group.connection),
@@ -76,7 +76,7 @@ impl StateMachine {
         Receipt { zxid: self.zxid, session, connection: None, before: None, changes, verdict }
     }
 
-    fn act(&mut self, group: &Group, action: &Action, max_bytes: u64) -> Verdict {
+    fn apply_action(&mut self, group: &Group, action: &Action, max_bytes: u64) -> Verdict {
         let id = group.session;
         match (action, self.client_sessions.get(&id)) {
             (Action::Open(_), _) if self.client_sessions.len() >= MAX_SESSIONS => {

@@ -109,7 +109,7 @@ fn a_create_sets_the_stats_of_the_node_and_of_its_parent() {
 }
 
 #[test]
-fn a_delete_counts_in_the_parents_cversion_and_never_in_its_creates() {
+fn a_delete_raises_the_parents_cversion_but_not_its_sequence_counter() {
     let mut fixture = fixture();
     fixture.created(ONE, "/a", CreateMode::Persistent);
     fixture.created(ONE, "/a/b", CreateMode::Persistent);
@@ -174,7 +174,7 @@ fn later_operations_of_a_multi_see_the_earlier_ones() {
 }
 
 #[test]
-fn the_end_of_a_session_takes_its_ephemerals_along_and_no_others() {
+fn closing_a_session_deletes_only_its_own_ephemeral_nodes() {
     let mut fixture = fixture();
     fixture.created(ONE, "/mine", CreateMode::Ephemeral);
     fixture.created(ONE, "/mine-too", CreateMode::Ephemeral);
@@ -189,7 +189,7 @@ fn the_end_of_a_session_takes_its_ephemerals_along_and_no_others() {
 }
 
 #[test]
-fn a_new_incarnation_closes_the_sessions_of_the_older_ones() {
+fn a_new_session_closes_the_older_sessions_of_the_same_node() {
     let mut fixture = fixture();
     fixture.created(ONE, "/old", CreateMode::Ephemeral);
     fixture.created(TWO, "/other-node", CreateMode::Ephemeral);
@@ -200,7 +200,7 @@ fn a_new_incarnation_closes_the_sessions_of_the_older_ones() {
 }
 
 #[test]
-fn a_repeated_write_is_answered_from_memory_and_not_applied_again() {
+fn a_retried_write_gets_the_stored_outcome_and_is_not_applied_again() {
     let mut fixture = fixture();
     let sequential = Write {
         operations: vec![create("/s-", CreateMode::PersistentSequential)],
@@ -230,8 +230,8 @@ fn a_fenced_write_applies_only_for_the_owner_of_the_election_node() {
     };
     assert!(matches!(fixture.write(fenced(fence.clone(), 10)), Outcome::Applied { .. }));
     let forged = Fence { epoch: Epoch(epoch.0 + 1), ..fence.clone() };
-    let others = Fence { session: TWO, ..fence.clone() };
-    for (sequence, fence) in [(11, forged), (12, others)] {
+    let wrong_session = Fence { session: TWO, ..fence.clone() };
+    for (sequence, fence) in [(11, forged), (12, wrong_session)] {
         let outcome = fixture.write(fenced(fence, sequence));
         assert!(matches!(outcome, Outcome::Refused(Refusal::Deposed { .. })), "{outcome:?}");
     }
@@ -351,7 +351,7 @@ fn check_tree(machine: &StateMachine) {
 
 proptest! {
     #[test]
-    fn the_tree_stays_whole_and_a_refused_multi_changes_nothing(
+    fn the_tree_stays_consistent_and_a_refused_multi_changes_nothing(
         steps in prop::collection::vec(step(), 1..60)
     ) {
         let mut fixture = fixture();
@@ -394,7 +394,7 @@ proptest! {
     }
 
     #[test]
-    fn versions_count_the_sets_and_sequential_names_the_creates(
+    fn sequential_names_and_counters_match_the_number_of_creates(
         steps in prop::collection::vec(step(), 1..60)
     ) {
         let mut fixture = fixture();

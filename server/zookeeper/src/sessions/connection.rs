@@ -7,14 +7,14 @@ use std::time::Duration;
 use model::{Instant, Timestamp};
 
 use super::statistics::Statistics;
-use super::{MIN_ISOLATION, PATIENCE, Shared};
+use super::{IO_TIMEOUT, MIN_ISOLATION, Shared};
 use crate::acl::Identity;
 use crate::batch::Logged;
 use crate::jute::request::{Read, ReplyForm};
 use crate::{ConnectionId, Password, SessionId, Zxid};
 
 /// Maximum capacity in bytes that an empty buffer retains.
-const KEPT_BYTES: usize = 4 << 10;
+const MAX_IDLE_CAPACITY: usize = 4 << 10;
 
 /// A new connection. The driver (the code that does the I/O) generates the id, the session id and the password
 /// randomly.
@@ -126,14 +126,14 @@ impl Connection {
 
     /// Whether the server has been out of contact with the raft leader for too long to keep serving this session.
     pub(super) fn is_isolated(&self, contact: Instant, now: Instant) -> bool {
-        let allowed = self.timeout.map(|timeout| (timeout / 2).clamp(MIN_ISOLATION, PATIENCE));
+        let allowed = self.timeout.map(|timeout| (timeout / 2).clamp(MIN_ISOLATION, IO_TIMEOUT));
         allowed.is_some_and(|allowed| now >= contact.max(self.since) + allowed)
     }
 
     /// Stops accepting requests. The connection closes once the pending requests have been answered.
     pub(super) fn finish(&mut self, shared: &mut Shared, now: Instant) {
         self.phase = Phase::Closing;
-        self.set_deadline(shared, Some(now + PATIENCE));
+        self.set_deadline(shared, Some(now + IO_TIMEOUT));
     }
 
     /// Drops the unanswered requests. The replies that are already in the output are still sent.
@@ -191,7 +191,7 @@ impl Buffer {
         if self.consumed >= self.pending().len() {
             self.bytes.drain(..std::mem::take(&mut self.consumed));
         }
-        if self.bytes.is_empty() && self.bytes.capacity() > KEPT_BYTES {
+        if self.bytes.is_empty() && self.bytes.capacity() > MAX_IDLE_CAPACITY {
             self.bytes = Vec::new();
         }
     }

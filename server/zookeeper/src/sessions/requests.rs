@@ -91,13 +91,13 @@ impl Connection {
         shared.statistics.received += 1;
         let mut input = std::mem::take(&mut self.input);
         let packet = Reader(&input.pending()[4..4 + length]);
-        let goes_on = match self.phase == Phase::New {
+        let stays_open = match self.phase == Phase::New {
             true => self.handshake(shared, packet, now),
             false => self.request(shared, packet, now),
         };
         input.consume(4 + length);
         self.input = input;
-        if !goes_on {
+        if !stays_open {
             self.finish(shared, now);
         }
     }

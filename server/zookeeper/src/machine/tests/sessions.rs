@@ -15,10 +15,10 @@ proptest! {
         let gone: BTreeSet<_> = before.client().ephemerals(session).map(str::to_owned).collect();
         fixture.command(Command::CloseSession { session });
         check_tree(&fixture.machine);
-        let now: BTreeSet<_> = fixture.paths().into_iter().map(str::to_owned).collect();
-        let was: BTreeSet<_> = before.client().iter().map(|(path, _)| path.to_owned()).collect();
-        prop_assert!(was.difference(&now).eq(&gone));
-        prop_assert!(now.is_subset(&was));
+        let new_paths: BTreeSet<_> = fixture.paths().into_iter().map(str::to_owned).collect();
+        let old_paths: BTreeSet<_> = before.client().iter().map(|(path, _)| path.to_owned()).collect();
+        prop_assert!(old_paths.difference(&new_paths).eq(&gone));
+        prop_assert!(new_paths.is_subset(&old_paths));
         // Every parent shows the zxid of the entry that deleted its children.
         for path in &gone {
             let parent = fixture.machine.client().get(crate::parent(path).unwrap()).unwrap();
@@ -27,10 +27,10 @@ proptest! {
     }
 
     #[test]
-    fn a_sequential_name_is_never_given_twice(steps in prop::collection::vec(step(), 1..80)) {
+    fn a_sequential_name_is_never_reused(steps in prop::collection::vec(step(), 1..80)) {
         let mut fixture = fixture();
         // Keyed by the parent's czxid too: a parent that is deleted and created again restarts its counter.
-        let mut given = BTreeSet::new();
+        let mut used = BTreeSet::new();
         for step in steps {
             let sequential: Vec<_> = match &step {
                 Step::Multi(_, operations) => operations.iter().map(is_sequential).collect(),
@@ -41,17 +41,17 @@ proptest! {
             for (result, is_sequential) in results.iter().zip(sequential) {
                 let OperationResult::Created { path, .. } = result else { continue };
                 let parent = crate::parent(path).unwrap();
-                let was = before.client().get(parent).map(|node| node.czxid);
-                let is = fixture.machine.client().get(parent).map(|node| node.czxid);
-                if is_sequential && was.is_some() && was == is {
-                    prop_assert!(given.insert((path.clone(), was)), "{path} was used before");
+                let old_czxid = before.client().get(parent).map(|node| node.czxid);
+                let new_czxid = fixture.machine.client().get(parent).map(|node| node.czxid);
+                if is_sequential && old_czxid.is_some() && old_czxid == new_czxid {
+                    prop_assert!(used.insert((path.clone(), old_czxid)), "{path} was used before");
                 }
             }
         }
     }
 
     #[test]
-    fn a_write_repeated_at_any_time_is_applied_once_and_answered_alike(
+    fn a_write_retried_at_any_time_is_applied_once_with_the_same_outcome(
         steps in prop::collection::vec(step(), 1..40), repeats in prop::collection::vec(0..40_usize, 1..40),
     ) {
         let mut fixture = fixture();
@@ -64,10 +64,10 @@ proptest! {
             let outcome = fixture.write(new.clone());
             sent.push((new, outcome));
             if let Some(index) = repeats.get(position)
-                && let Some((again, outcome)) = sent.get(index % sent.len())
+                && let Some((retry, outcome)) = sent.get(index % sent.len())
             {
                 let before = fixture.machine.clone();
-                prop_assert_eq!(&fixture.write(again.clone()), outcome);
+                prop_assert_eq!(&fixture.write(retry.clone()), outcome);
                 prop_assert!(fixture.machine.client().is_same(before.client()));
                 prop_assert!(fixture.machine.changes().is_empty());
             }
@@ -75,7 +75,7 @@ proptest! {
     }
 
     #[test]
-    fn what_is_said_to_be_answered_is_forgotten_and_never_applied_again(
+    fn acknowledged_outcomes_are_forgotten_and_their_writes_not_reapplied(
         count in 1..40_u64, answered in 0..40_u64,
     ) {
         let mut fixture = fixture();

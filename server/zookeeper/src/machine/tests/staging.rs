@@ -3,8 +3,8 @@
 use super::*;
 
 /// The entries of a change that is split into chunks. The last entry carries `fence`.
-fn entries(sequence: u64, cut: &[Vec<RecordWrite>], fence: Option<&Fence>) -> Vec<Command> {
-    let (last, chunks) = cut.split_last().unwrap();
+fn entries(sequence: u64, parts: &[Vec<RecordWrite>], fence: Option<&Fence>) -> Vec<Command> {
+    let (last, chunks) = parts.split_last().unwrap();
     let stages = (0..).zip(chunks).map(|(index, records)| {
         Command::Stage(Chunk { session: ONE, sequence, index, records: records.clone() })
     });
@@ -23,10 +23,10 @@ fn put(path: &str, value: &str) -> RecordWrite {
 }
 
 #[test]
-fn staged_records_are_invisible_until_the_last_entry_and_then_there_at_one_zxid() {
+fn staged_records_appear_only_with_the_last_entry_and_share_its_zxid() {
     let mut fixture = fixture();
-    let cut = [vec![put("/a", "1"), put("/b", "1")], vec![put("/a", "2")], vec![put("/c", "3")]];
-    let commands = entries(0, &cut, None);
+    let parts = [vec![put("/a", "1"), put("/b", "1")], vec![put("/a", "2")], vec![put("/c", "3")]];
+    let commands = entries(0, &parts, None);
     let (last, stages) = commands.split_last().unwrap();
     for stage in stages {
         assert!(matches!(fixture.command(stage.clone()), Outcome::Applied { .. }));
@@ -43,7 +43,7 @@ fn staged_records_are_invisible_until_the_last_entry_and_then_there_at_one_zxid(
 }
 
 #[test]
-fn a_change_whose_fence_is_gone_by_its_last_entry_leaves_nothing() {
+fn a_change_that_is_fenced_off_before_its_last_entry_leaves_nothing() {
     let mut fixture = fixture();
     let node: Arc<str> = fixture.created(ONE, "/l-", CreateMode::EphemeralSequential).into();
     let epoch = Epoch(fixture.machine.zxid().as_u64());
@@ -61,7 +61,7 @@ fn a_change_whose_fence_is_gone_by_its_last_entry_leaves_nothing() {
 }
 
 #[test]
-fn a_missing_chunk_refuses_the_whole() {
+fn a_write_with_a_missing_chunk_is_refused() {
     let mut fixture = fixture();
     let commands = entries(0, &[vec![put("/a", "1")], vec![put("/b", "1")], Vec::new()], None);
     fixture.command(commands[1].clone());
@@ -71,7 +71,7 @@ fn a_missing_chunk_refuses_the_whole() {
 }
 
 #[test]
-fn chunks_go_with_their_session_and_with_the_number_of_their_write() {
+fn chunks_are_dropped_when_their_write_is_skipped_or_the_session_ends() {
     let mut fixture = fixture();
     let stage = |sequence| entries(sequence, &[vec![put("/a", "1")], Vec::new()], None).remove(0);
     fixture.command(stage(3));
@@ -87,7 +87,7 @@ fn chunks_go_with_their_session_and_with_the_number_of_their_write() {
 }
 
 #[test]
-fn a_session_stages_so_much_and_no_more() {
+fn staged_bytes_per_session_are_limited() {
     let mut fixture = fixture();
     let large = Bytes::from(vec![0; crate::MAX_RECORD_BYTES]);
     let chunk = |index| Chunk {
@@ -116,24 +116,24 @@ fn change() -> impl Strategy<Value = Vec<RecordWrite>> {
 }
 
 /// Writes the same change in one entry.
-fn whole(fixture: &mut Fixture, sequence: u64, records: Vec<RecordWrite>) -> Outcome {
+fn write_unchunked(fixture: &mut Fixture, sequence: u64, records: Vec<RecordWrite>) -> Outcome {
     fixture.write(Write { records, ..write(ONE, sequence) })
 }
 
 proptest! {
     #[test]
-    fn wherever_the_log_is_cut_each_change_is_there_as_a_whole_or_not_at_all(
+    fn every_change_is_atomic_wherever_the_log_is_truncated(
         changes in prop::collection::vec((change(), 1..6_usize, any::<bool>()), 1..8),
     ) {
         // The expected state after each complete change, and a log with the entries of all changes in chunks.
-        let mut wanted = fixture();
+        let mut expected = fixture();
         let mut states = vec![BTreeMap::new()];
         let mut log = Vec::new();
         for (sequence, (change, size, is_repeated)) in (0..).zip(&changes) {
-            whole(&mut wanted, sequence, change.clone());
-            states.push(records(&wanted.machine));
-            let cut: Vec<_> = change.chunks(*size).map(<[_]>::to_vec).collect();
-            let commands = entries(sequence, &cut, None);
+            write_unchunked(&mut expected, sequence, change.clone());
+            states.push(records(&expected.machine));
+            let parts: Vec<_> = change.chunks(*size).map(<[_]>::to_vec).collect();
+            let commands = entries(sequence, &parts, None);
             for (position, command) in commands.iter().enumerate() {
                 let is_last = position + 1 == commands.len();
                 log.push((command.clone(), is_last));

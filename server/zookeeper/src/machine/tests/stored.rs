@@ -26,7 +26,7 @@ fn restored(machine: &StateMachine) -> Result<StateMachine, RestoreError> {
 
 proptest! {
     #[test]
-    fn a_restored_state_is_the_same_and_answers_what_follows_alike(
+    fn a_restored_state_equals_the_original_and_gives_the_same_outcomes(
         before in prop::collection::vec((step(), extra()), 1..30),
         after in prop::collection::vec((step(), extra()), 1..20),
     ) {

@@ -16,7 +16,7 @@ fn watched(machine: &StateMachine) -> Nodes {
 }
 
 #[test]
-fn a_closed_session_shows_each_of_its_nodes_as_deleted() {
+fn closing_a_session_reports_each_of_its_nodes_as_deleted() {
     let mut fixture = fixture();
     fixture.created(ONE, "/b", CreateMode::Ephemeral);
     fixture.created(ONE, "/a", CreateMode::Ephemeral);
@@ -57,7 +57,7 @@ fn record() -> impl Strategy<Value = RecordWrite> {
 
 proptest! {
     #[test]
-    fn the_changes_of_an_entry_lead_from_the_state_before_to_the_state_after(
+    fn reported_changes_turn_the_old_state_into_the_new_one(
         steps in prop::collection::vec((step(), prop::collection::vec(record(), 0..4)), 1..50),
     ) {
         let mut fixture = fixture();

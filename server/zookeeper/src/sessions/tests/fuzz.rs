@@ -60,7 +60,7 @@ fn the_codec_refuses_truncated_requests_and_survives_damaged_ones() {
 }
 
 #[test]
-fn damaged_conversations_harm_nobody_else_and_leave_nothing_behind() {
+fn corrupt_traffic_affects_no_other_client_and_leaks_nothing() {
     for_each_seed(300, |random| {
         let mut cluster = Cluster::new();
         platform::campaign(&mut cluster, 1);
@@ -68,10 +68,10 @@ fn damaged_conversations_harm_nobody_else_and_leave_nothing_behind() {
         cluster.hang_up(first);
         cluster.ok(bystander, &[create(BYSTANDER, EPHEMERAL)]);
         let elections = platform_nodes(&cluster);
-        let mut talks: Vec<_> =
+        let mut conversations: Vec<_> =
             (0..5).map(|_| Conversation::start(&mut cluster, random, shared)).collect();
-        while talks.iter().any(|talk| !talk.unsent.is_empty()) {
-            talks[random.below(5)].go_on(&mut cluster, random);
+        while conversations.iter().any(|conversation| !conversation.unsent.is_empty()) {
+            conversations[random.below(5)].send_more(&mut cluster, random);
             match random.below(12) {
                 0 => check_bystander(&mut cluster, bystander),
                 1 => cluster.lagging = random.pick(&[None, Some(1)]),
@@ -82,7 +82,7 @@ fn damaged_conversations_harm_nobody_else_and_leave_nothing_behind() {
             cluster.servers.iter().for_each(accounting::check_server);
         }
         cluster.lagging = None;
-        talks.iter().for_each(|talk| talk.finish(&mut cluster));
+        conversations.iter().for_each(|conversation| conversation.finish(&mut cluster));
         check_bystander(&mut cluster, bystander);
         accounting::check_tree(&cluster.machine);
         let sessions = cluster.machine.client_sessions().keys().copied().collect();
@@ -144,7 +144,7 @@ impl Conversation {
         Self { id, unsent, requests: is_framed.then_some(requests.len()) }
     }
 
-    fn go_on(&mut self, cluster: &mut Cluster, random: &mut Random) {
+    fn send_more(&mut self, cluster: &mut Cluster, random: &mut Random) {
         let longest = random.pick(&[4, 60, 600]);
         let count = self.unsent.len().min(1 + random.below(longest));
         cluster.send(self.id, self.unsent.drain(..count).as_slice());

@@ -60,14 +60,14 @@ fn a_session_outlives_the_process_that_it_was_opened_through() {
 #[test]
 fn a_silent_session_expires_and_a_new_leader_grants_a_full_timeout() {
     let (mut cluster, at) = (Cluster::new(), Instant::from_millis);
-    let (lively, silent) = (cluster.client(0), cluster.client(1));
+    let (active, silent) = (cluster.client(0), cluster.client(1));
     cluster.ok(silent, &[create("/e", EPHEMERAL)]);
     let (mut expiry, mut successor) = (Expiry::default(), Expiry::default());
     expiry.observe(&cluster.machine, at(0));
     successor.observe(&cluster.machine, at(9_000));
     assert_eq!(successor.due(&cluster.machine, at(19_000)), []);
 
-    cluster.ok(lively, &[watch(opcode::EXISTS, "/e")]);
+    cluster.ok(active, &[watch(opcode::EXISTS, "/e")]);
     let lost = cluster.servers[0].take_heard().unwrap();
     cluster.servers[0].report_failed(lost);
     for session in cluster.servers[0].take_heard().unwrap() {
@@ -76,10 +76,10 @@ fn a_silent_session_expires_and_a_new_leader_grants_a_full_timeout() {
     assert_eq!(expiry.due(&cluster.machine, at(10_000) + REPORT_INTERVAL), []);
     let due = expiry.due(&cluster.machine, at(11_000));
     cluster.commit(Command::Maintain(Maintenance::Expire(due)));
-    assert_eq!(cluster.replies(lively), [event(Event::Deleted, "/e")]);
+    assert_eq!(cluster.replies(active), [event(Event::Deleted, "/e")]);
     assert!(cluster.is_closed(silent));
     expiry.observe(&cluster.machine, at(11_000));
-    assert_eq!(expiry.due(&cluster.machine, at(16_000)), [SessionId(lively.0)]);
+    assert_eq!(expiry.due(&cluster.machine, at(16_000)), [SessionId(active.0)]);
 }
 
 #[test]
@@ -151,10 +151,10 @@ fn an_isolated_server_drops_its_clients_in_time_for_them_to_move() {
 }
 
 #[test]
-fn a_handshake_of_one_byte_a_second_is_cut_off() {
+fn a_handshake_sent_at_one_byte_per_second_times_out() {
     let mut cluster = Cluster::new();
     let client = cluster.connect(0);
-    for (second, byte) in (1..=PATIENCE.as_secs()).zip(Hello::NEW.encode(0)) {
+    for (second, byte) in (1..=IO_TIMEOUT.as_secs()).zip(Hello::NEW.encode(0)) {
         assert!(!cluster.is_closed(client));
         cluster.send(client, &[byte]);
         cluster.tick_at(second * 1_000);
@@ -163,7 +163,7 @@ fn a_handshake_of_one_byte_a_second_is_cut_off() {
 }
 
 #[test]
-fn a_handshake_that_was_stuck_does_not_take_the_session_back() {
+fn a_delayed_handshake_does_not_take_the_session_back() {
     let mut cluster = Cluster::new();
     let (_, hello) = cluster.open(0);
     let stuck = cluster.connect(0);
@@ -179,6 +179,6 @@ fn a_handshake_that_was_stuck_does_not_take_the_session_back() {
 fn a_server_that_was_paused_answers_nothing_from_its_old_state() {
     let mut cluster = Cluster::new();
     let client = cluster.client(0);
-    cluster.now = cluster.now + PATIENCE;
+    cluster.now = cluster.now + IO_TIMEOUT;
     assert!(cluster.pipeline(client, &[Request::new(opcode::PING)]).is_empty());
 }

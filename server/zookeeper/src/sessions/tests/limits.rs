@@ -44,7 +44,7 @@ fn a_slow_reader_is_throttled_and_loses_nothing() {
 }
 
 #[test]
-fn unread_events_cost_the_watcher_its_connection() {
+fn a_watcher_that_does_not_read_its_events_is_disconnected() {
     let mut cluster = Cluster::with(Settings { buffer_max_bytes: 100_000, ..Settings::default() });
     let (watcher, writer, path) = (cluster.client(0), cluster.client(0), format!("/{:01000}", 0));
     cluster.ok(watcher, &[create(&path, PERSISTENT), watch_recursively("/")]);
@@ -81,7 +81,7 @@ fn a_report_weighs_at_least_as_much_as_the_data_that_it_keeps_alive() {
 }
 
 #[test]
-fn a_full_tree_closes_writers_without_an_error_code_and_can_be_emptied() {
+fn a_full_tree_disconnects_writers_without_an_error_but_allows_deletes() {
     let mut cluster = Cluster::with(Settings { tree_max_bytes: 10_000, ..Settings::default() });
     let (client, hello) = cluster.open(0);
     cluster.ok(client, &[create("/a", PERSISTENT)]);
@@ -116,7 +116,7 @@ fn a_multi_cannot_hold_up_the_log_with_acl_checks() {
 }
 
 #[test]
-fn a_network_cannot_be_padded_to_make_its_checks_slow() {
+fn an_ip_acl_cannot_be_padded_to_slow_down_its_checks() {
     let mut cluster = Cluster::new();
     let client = cluster.client(0);
     cluster.fails(

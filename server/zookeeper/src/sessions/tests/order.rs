@@ -84,7 +84,7 @@ fn a_resent_batch_is_applied_and_answered_once() {
 }
 
 #[test]
-fn abandoned_batches_do_not_make_those_of_the_next_process_look_resent() {
+fn abandoned_batches_do_not_cause_false_duplicates_after_a_restart() {
     let mut cluster = Cluster::new();
     cluster.client(1);
     cluster.restart(0);

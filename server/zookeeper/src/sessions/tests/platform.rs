@@ -74,7 +74,7 @@ fn even_the_super_user_can_only_read_the_platforms_nodes() {
 }
 
 #[test]
-fn a_client_that_comes_first_cannot_block_the_elections() {
+fn a_client_that_connects_before_the_elections_cannot_block_them() {
     let mut cluster = Cluster::with(Settings { tree_max_bytes: 5_000, ..Settings::default() });
     let client = cluster.client(0);
     cluster.ok(client, &[log_in(SUPER), set_acl("/", &[(0, "world", "anyone")])]);
@@ -87,7 +87,7 @@ fn a_client_that_comes_first_cannot_block_the_elections() {
 }
 
 #[test]
-fn clients_reach_neither_the_records_nor_the_sessions_of_masters() {
+fn clients_cannot_access_the_records_or_sessions_of_masters() {
     let mut cluster = Cluster::new();
     let client = cluster.client(0);
     cluster.ok(client, &[watch_recursively("/record")]);

@@ -44,7 +44,7 @@ fn hex(text: &str) -> Vec<u8> {
 }
 
 #[test]
-fn a_captured_conversation_is_answered_byte_for_byte_however_it_is_cut() {
+fn captured_traffic_is_answered_byte_for_byte_at_any_segment_size() {
     for size in [1, 7, 1_000] {
         let mut cluster = Cluster::new();
         let client = cluster.connect(0);
@@ -70,7 +70,7 @@ fn a_captured_conversation_is_answered_byte_for_byte_however_it_is_cut() {
 }
 
 #[test]
-fn a_handshake_of_44_bytes_gets_36_bytes() {
+fn a_handshake_without_the_read_only_flag_gets_a_reply_without_it() {
     let mut cluster = Cluster::new();
     let client = cluster.connect(0);
     let reply = cluster.exchange(client, &[&[0, 0, 0, 44], &Hello::NEW.encode(0)[4..48]].concat());
@@ -165,7 +165,7 @@ fn a_recursive_watch_does_not_reveal_unreadable_nodes() {
 }
 
 #[test]
-fn a_malformed_body_costs_a_request_and_an_unknown_opcode_the_connection() {
+fn a_malformed_body_fails_the_request_and_an_unknown_opcode_disconnects() {
     let mut cluster = Cluster::new();
     let client = cluster.client(0);
     cluster.fails(client, Request::at(opcode::CREATE, "/a"), Marshalling);
@@ -174,7 +174,7 @@ fn a_malformed_body_costs_a_request_and_an_unknown_opcode_the_connection() {
 }
 
 #[test]
-fn all_words_work_unless_there_is_a_whitelist() {
+fn all_four_letter_words_work_unless_there_is_a_whitelist() {
     let mut open = Cluster::new();
     let mut strict = Cluster::with(Settings { words: vec!["ruok".into()], ..Settings::default() });
     for word in WORDS {

@@ -18,7 +18,7 @@ fn older_versions_can_read_snapshots_until_clients_are_served() {
 }
 
 #[test]
-fn a_state_that_is_restored_before_each_request_answers_alike_and_counts_exactly() {
+fn restoring_before_each_request_changes_no_reply_or_counter() {
     for_each_seed(30, |random| {
         let settings = Settings { tree_max_bytes: 4_000, ..Settings::default() };
         let mut clusters = [settings.clone(), settings].map(Cluster::with);
