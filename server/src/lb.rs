@@ -80,9 +80,9 @@ pub(crate) async fn run(flags: LbFlags) -> anyhow::Result<()> {
     };
     // If `::` is listed, bind only that address: unlike HAProxy's sockets, the admin socket then accepts IPv4
     // connections too.
-    let everywhere = [IpAddr::from(Ipv6Addr::UNSPECIFIED)];
+    let wildcard = [IpAddr::from(Ipv6Addr::UNSPECIFIED)];
     let ips: &[IpAddr] =
-        if settings.ips.contains(&everywhere[0]) { &everywhere } else { &settings.ips };
+        if settings.ips.contains(&wildcard[0]) { &wildcard } else { &settings.ips };
     for &ip in ips {
         // Test that HAProxy's ports can be bound. This gives a specific error, whereas HAProxy would only report that
         // it cannot start.

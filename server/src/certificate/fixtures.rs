@@ -5,8 +5,8 @@ use crate::cluster_secret::ClusterSecret;
 
 /// A new self-signed certificate and its key, as PEM.
 pub(crate) fn self_signed(host: &str) -> [String; 2] {
-    let made = rcgen::generate_simple_self_signed([host.to_owned()]).unwrap();
-    [made.cert.pem(), made.signing_key.serialize_pem()]
+    let generated = rcgen::generate_simple_self_signed([host.to_owned()]).unwrap();
+    [generated.cert.pem(), generated.signing_key.serialize_pem()]
 }
 
 /// An encryption key derived only from `cluster`.

@@ -20,15 +20,15 @@ pub(crate) fn fits_upload(name: &str) -> bool {
         && name.chars().all(is_plain)
 }
 
-fn is_plain(letter: char) -> bool {
-    letter.is_ascii_alphanumeric() || matches!(letter, '.' | '-' | '_')
+fn is_plain(c: char) -> bool {
+    c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_')
 }
 
 /// Record name for a certificate loaded from a file. It is derived from the certificate's host names, because file
 /// paths differ between machines.
 pub(crate) fn of_file(certificate: &Certificate) -> String {
     let first = certificate.hosts.first().map_or("", String::as_str);
-    let first = first.replace(|letter| !is_plain(letter), "_");
+    let first = first.replace(|c| !is_plain(c), "_");
     format!("{FILE}{first:.MAX_LENGTH$}:{:.8}", digest(certificate.hosts.join(" ").as_bytes()))
 }
 

@@ -169,7 +169,7 @@ mod tests {
     use crate::certificate::fixtures::self_signed;
 
     #[test]
-    fn line_ends_marks_and_comments_make_no_difference() {
+    fn line_endings_byte_order_marks_and_comments_are_ignored() {
         let [certificate, key] = self_signed("Shop.Example");
         let plain = format!("{certificate}{key}");
         for text in [
@@ -191,11 +191,11 @@ mod tests {
         for name in ["root", "intermediate", "shop.example"] {
             let (mut params, key) = (CertificateParams::default(), KeyPair::generate().unwrap());
             params.distinguished_name.push(DnType::CommonName, name);
-            let made = match &issuer {
+            let signed = match &issuer {
                 Some(issuer) => params.signed_by(&key, issuer),
                 None => params.self_signed(&key),
             };
-            blocks.push(made.unwrap().pem());
+            blocks.push(signed.unwrap().pem());
             last_key = key.serialize_pem();
             issuer = Some(Issuer::new(params, key));
         }

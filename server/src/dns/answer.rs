@@ -40,13 +40,13 @@ pub(super) struct Forward {
     pub(super) failure: Vec<u8>,
 }
 
-/// Decides how to handle a packet; `None` if it is not a query. `turn` selects the first record, for round-robin.
+/// Decides how to handle a packet; `None` if it is not a query. `rotation` selects the first record, for round-robin.
 pub(super) fn decide(
     zone: &Zone,
     settings: &Settings,
     packet: &[u8],
     transport: Transport,
-    turn: usize,
+    rotation: usize,
 ) -> Option<Decision> {
     // Answering a response could make two servers answer each other forever.
     let header =
@@ -60,9 +60,9 @@ pub(super) fn decide(
     };
     let query = &request.queries[0];
     response.add_query(query.clone());
-    response.edns = request.edns.as_ref().map(|theirs| {
+    response.edns = request.edns.as_ref().map(|requested| {
         let mut edns = Edns::new();
-        edns.set_max_payload(MAX_DATAGRAM).set_dnssec_ok(theirs.flags().dnssec_ok);
+        edns.set_max_payload(MAX_DATAGRAM).set_dnssec_ok(requested.flags().dnssec_ok);
         edns
     });
     let limit = match transport {
@@ -72,7 +72,7 @@ pub(super) fn decide(
     response.metadata.response_code = if let Some(code) = refusal(&request, query) {
         code
     } else if settings.domain.contains(&query.name) {
-        Lookup { zone, settings, limit, turn }.fill(query, &mut response)
+        Lookup { zone, settings, limit, rotation }.fill(query, &mut response)
     } else {
         let resolvers = settings.resolvers_for(&query.name);
         if request.recursion_desired && !resolvers.is_empty() {
@@ -115,7 +115,7 @@ struct Lookup<'a> {
     zone: &'a Zone,
     settings: &'a Settings,
     limit: u16,
-    turn: usize,
+    rotation: usize,
 }
 
 impl Lookup<'_> {
@@ -128,7 +128,7 @@ impl Lookup<'_> {
         let name = names::text(&query.name);
         let mut found = self.zone.find(&name);
         found.retain(|data| is_wanted(kind(data)));
-        let first = self.turn % found.len().max(1);
+        let first = self.rotation % found.len().max(1);
         found.rotate_left(first);
         found.truncate(usize::from(self.limit / SMALLEST_RECORD));
         let mut answers: Vec<_> = found.into_iter().filter_map(content).collect();

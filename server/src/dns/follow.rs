@@ -31,9 +31,9 @@ use crate::web::client;
 
 const RETRY: Duration = Duration::from_millis(250);
 /// Time limit for connecting, fetching the list of masters, or resolving a host.
-const PATIENCE: Duration = Duration::from_secs(3);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 /// A stream that is silent for this long is considered dead.
-const SILENCE: Duration = Duration::from_secs(10);
+const STREAM_IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How often hosts are looked up while the leader and the frameworks stay the same.
 const LOOKUP_INTERVAL: Duration = Duration::from_secs(30);
 /// Maximum size of one line of the master's stream, enough for about a million tasks.
@@ -81,7 +81,8 @@ impl Follower<'_> {
     async fn read(&mut self, master: &str) -> anyhow::Result<String> {
         let request = self.login.sign(Request::get(PATH).body(Bytes::new())?);
         let open = async { client::send(tls::connect(master).await?, request).await };
-        let (head, mut body) = timeout(PATIENCE, open).await.context("no answer")??.into_parts();
+        let (head, mut body) =
+            timeout(REQUEST_TIMEOUT, open).await.context("no answer")??.into_parts();
         if let Some(location) = head.headers.get(header::LOCATION) {
             let leader = location.to_str()?.split('/').nth(2);
             return Ok(leader.context("the redirect has no leader address")?.to_owned());
@@ -89,7 +90,8 @@ impl Follower<'_> {
         anyhow::ensure!(head.status == StatusCode::OK, "GET {PATH} returned {}", head.status);
         let mut line = Vec::new();
         loop {
-            let frame = timeout(SILENCE, body.frame()).await.context("the stream timed out")?;
+            let frame =
+                timeout(STREAM_IDLE_TIMEOUT, body.frame()).await.context("the stream timed out")?;
             let data = frame.context("it has closed the stream")??.into_data().unwrap_or_default();
             for piece in data.split_inclusive(|byte| *byte == b'\n') {
                 line.extend_from_slice(piece);
@@ -128,8 +130,8 @@ async fn look_up_hosts(server: &Server, login: &Login, mut leader: watch::Receiv
     let _ = leader.changed().await;
     loop {
         let address = leader.borrow_and_update().clone();
-        let listed = timeout(PATIENCE, list_masters(&address, login)).await.ok().flatten();
-        let pause = if listed.is_some() { LOOKUP_INTERVAL } else { PATIENCE };
+        let listed = timeout(REQUEST_TIMEOUT, list_masters(&address, login)).await.ok().flatten();
+        let pause = if listed.is_some() { LOOKUP_INTERVAL } else { REQUEST_TIMEOUT };
         masters = listed.unwrap_or(masters);
         let zone = server.zone.load_full();
         let mut hosts: BTreeSet<_> = zone.frameworks().map(|(.., host)| host.to_owned()).collect();
@@ -179,6 +181,6 @@ fn host_of(master: &Member) -> &str {
 }
 
 async fn look_up(host: String) -> Option<(String, Vec<IpAddr>)> {
-    let found = timeout(PATIENCE, lookup_host((host.clone(), 0))).await.ok()?.ok()?;
+    let found = timeout(REQUEST_TIMEOUT, lookup_host((host.clone(), 0))).await.ok()?.ok()?;
     Some((host, found.map(|address| address.ip()).collect()))
 }

@@ -19,18 +19,19 @@ use super::sockets::{read_message, write_message};
 pub(super) async fn forward(server: &Server, query: Box<Forward>, transport: Transport) -> Vec<u8> {
     let Forward { mut request, resolvers, failure } = *query;
     let Ok(_permit) = server.forwarded.try_acquire() else { return failure };
-    let clients_id = request.id.to_be_bytes();
+    let original_id = request.id.to_be_bytes();
     if let Some(edns) = &mut request.edns {
         edns.set_max_payload(edns.max_payload().min(MAX_DATAGRAM));
     }
     for resolver in resolvers {
         request.metadata.id = rand::random();
-        match timeout(server.settings.timeout, ask(resolver, &request, transport)).await {
+        match timeout(server.settings.timeout, query_resolver(resolver, &request, transport)).await
+        {
             Ok(Ok((code @ (ResponseCode::ServFail | ResponseCode::Refused), _))) => {
                 debug!("the resolver {resolver} returned {code}");
             }
             Ok(Ok((_, mut reply))) => {
-                reply[..2].copy_from_slice(&clients_id);
+                reply[..2].copy_from_slice(&original_id);
                 return reply;
             }
             Ok(Err(error)) => debug!("cannot query the resolver {resolver}: {error}"),
@@ -40,7 +41,7 @@ pub(super) async fn forward(server: &Server, query: Box<Forward>, transport: Tra
     failure
 }
 
-async fn ask(
+async fn query_resolver(
     resolver: SocketAddr,
     request: &Message,
     transport: Transport,

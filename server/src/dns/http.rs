@@ -30,7 +30,7 @@ pub(crate) fn router(server: Arc<Server>, flags: &DnsFlags) -> Router {
         .route("/v1/services/{service}", get(services))
         .route("/v1/enumerate", get(enumerate))
         .route("/v1/axfr", get(whole_zone))
-        .route_layer(from_fn_with_state(Arc::clone(&server), once_loaded))
+        .route_layer(from_fn_with_state(Arc::clone(&server), require_loaded_zone))
         .route("/v1/version", get(Json(version)))
         .route("/v1/config", get(Json(config(flags))))
         .fallback(unknown)
@@ -42,7 +42,11 @@ async fn unknown(uri: Uri) -> Response {
     (StatusCode::NOT_FOUND, Json(json!({ "message": message }))).into_response()
 }
 
-async fn once_loaded(State(server): State<Arc<Server>>, request: Request, next: Next) -> Response {
+async fn require_loaded_zone(
+    State(server): State<Arc<Server>>,
+    request: Request,
+    next: Next,
+) -> Response {
     if server.zone.load().is_loaded() {
         return next.run(request).await;
     }

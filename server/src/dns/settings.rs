@@ -25,11 +25,12 @@ pub(crate) struct Settings {
 impl Settings {
     /// The resolvers of the most specific domain that contains `name`.
     pub(super) fn resolvers_for(&self, name: &Name) -> Vec<SocketAddr> {
-        let fits = |it: &&Resolver| it.domain.as_ref().is_none_or(|domain| domain.contains(name));
+        let is_match =
+            |it: &&Resolver| it.domain.as_ref().is_none_or(|domain| domain.contains(name));
         let depth = |it: &Resolver| it.domain.as_ref().map(|domain| domain.name.num_labels());
-        let fitting = self.resolvers.iter().filter(fits);
-        let deepest = fitting.clone().map(depth).max().flatten();
-        fitting.filter(|it| depth(it) == deepest).map(|it| it.address).collect()
+        let matching = self.resolvers.iter().filter(is_match);
+        let deepest = matching.clone().map(depth).max().flatten();
+        matching.filter(|it| depth(it) == deepest).map(|it| it.address).collect()
     }
 }
 
@@ -49,12 +50,12 @@ impl Domain {
 impl FromStr for Domain {
     type Err = String;
 
-    fn from_str(given: &str) -> Result<Self, String> {
-        let text = given.strip_suffix('.').unwrap_or(given).to_ascii_lowercase();
+    fn from_str(input: &str) -> Result<Self, String> {
+        let text = input.strip_suffix('.').unwrap_or(input).to_ascii_lowercase();
         let name = names::parse(&text).filter(|_| text.len() <= 128 && names::is_valid(&text));
-        let wanted =
-            || format!("`{given}` is not a domain of up to 128 characters, such as `mesos`");
-        Ok(Self { name: name.ok_or_else(wanted)?, text })
+        let invalid =
+            || format!("`{input}` is not a domain of up to 128 characters, such as `mesos`");
+        Ok(Self { name: name.ok_or_else(invalid)?, text })
     }
 }
 
@@ -83,13 +84,15 @@ impl FromStr for Resolver {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let (domain, place) = match text.split_once('=') {
-            Some((domain, place)) => (Some(domain.parse()?), place),
+        let (domain, endpoint) = match text.split_once('=') {
+            Some((domain, endpoint)) => (Some(domain.parse()?), endpoint),
             None => (None, text),
         };
-        let address = place.parse().or_else(|_| place.parse().map(|ip| SocketAddr::new(ip, 53)));
-        let wanted = |_| format!("`{place}` is not an address such as 10.0.0.2 or [fd00::2]:53");
-        Ok(Self { domain, address: address.map_err(wanted)? })
+        let address =
+            endpoint.parse().or_else(|_| endpoint.parse().map(|ip| SocketAddr::new(ip, 53)));
+        let invalid =
+            |_| format!("`{endpoint}` is not an address such as 10.0.0.2 or [fd00::2]:53");
+        Ok(Self { domain, address: address.map_err(invalid)? })
     }
 }
 

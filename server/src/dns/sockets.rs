@@ -18,7 +18,7 @@ use super::forward::forward;
 /// Beyond this limit a new connection closes the oldest, so that idle clients cannot lock others out.
 const MAX_CONNECTIONS: usize = 512;
 /// How long a client may take to send its next query, or to accept an answer.
-const PATIENCE: Duration = Duration::from_secs(10);
+const CLIENT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Maximum query size. Longer packets are truncated and therefore treated as malformed.
 const MAX_QUERY: usize = 4_096;
 /// Pause after a socket error, so that the loop does not spin.
@@ -55,7 +55,7 @@ pub(crate) async fn serve_tcp(server: Arc<Server>, listener: TcpListener) {
     loop {
         match listener.accept().await {
             Ok((stream, _)) => {
-                let task = tokio::spawn(converse(Arc::clone(&server), stream));
+                let task = tokio::spawn(serve_connection(Arc::clone(&server), stream));
                 connections.push_front(AbortOnDropHandle::new(task));
                 connections.retain(|task| !task.is_finished());
                 connections.truncate(MAX_CONNECTIONS);
@@ -68,23 +68,23 @@ pub(crate) async fn serve_tcp(server: Arc<Server>, listener: TcpListener) {
     }
 }
 
-async fn converse(server: Arc<Server>, mut stream: TcpStream) -> io::Result<()> {
+async fn serve_connection(server: Arc<Server>, mut stream: TcpStream) -> io::Result<()> {
     stream.set_nodelay(true)?;
     loop {
-        let mut packet = timeout(PATIENCE, read_message(&mut stream)).await??;
+        let mut packet = timeout(CLIENT_TIMEOUT, read_message(&mut stream)).await??;
         packet.truncate(MAX_QUERY);
         let reply = match decide(&server, &packet, Transport::Tcp) {
             Some(Decision::Reply(reply)) => reply,
             Some(Decision::Forward(query)) => forward(&server, query, Transport::Tcp).await,
             None => return Ok(()),
         };
-        timeout(PATIENCE, write_message(&mut stream, &reply)).await??;
+        timeout(CLIENT_TIMEOUT, write_message(&mut stream, &reply)).await??;
     }
 }
 
 fn decide(server: &Server, packet: &[u8], transport: Transport) -> Option<Decision> {
-    let turn = usize::from(rand::random::<u16>());
-    answer::decide(&server.zone.load(), &server.settings, packet, transport, turn)
+    let rotation = usize::from(rand::random::<u16>());
+    answer::decide(&server.zone.load(), &server.settings, packet, transport, rotation)
 }
 
 pub(super) async fn read_message(stream: &mut TcpStream) -> io::Result<Vec<u8>> {

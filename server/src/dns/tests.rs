@@ -46,7 +46,7 @@ fn key(task: &Task) -> Key {
     Key::Task("f".into(), task.id.clone())
 }
 
-fn first(tasks: impl IntoIterator<Item = Task>) -> Update {
+fn first_update(tasks: impl IntoIterator<Item = Task>) -> Update {
     let mut changes = vec![(Key::Leader, Some(Entry::Leader(([10, 0, 0, 1], 5050).into())))];
     changes.extend(tasks.into_iter().map(|task| (key(&task), Some(Entry::Task(task.into())))));
     Update { is_first: true, changes, awaited_agents: Vec::new() }
@@ -58,7 +58,7 @@ fn empty() -> Zone {
 
 fn zone(tasks: impl IntoIterator<Item = Task>) -> Zone {
     let mut zone = empty();
-    zone.apply(&first(tasks), 100);
+    zone.apply(&first_update(tasks), 100);
     zone
 }
 
@@ -76,7 +76,7 @@ fn send(zone: &Zone, request: &Message, transport: Transport) -> (Message, usize
     }
 }
 
-fn ask(zone: &Zone, name: &str, kind: RecordType) -> Message {
+fn lookup(zone: &Zone, name: &str, kind: RecordType) -> Message {
     send(zone, &query(name, kind), Transport::Udp).0
 }
 
@@ -84,8 +84,8 @@ fn texts(records: &[Record]) -> Vec<String> {
     records.iter().map(|record| record.data.to_string()).collect()
 }
 
-fn short(zone: &Zone, name: &str, kind: RecordType) -> Vec<String> {
-    texts(&ask(zone, name, kind).answers)
+fn answer_texts(zone: &Zone, name: &str, kind: RecordType) -> Vec<String> {
+    texts(&lookup(zone, name, kind).answers)
 }
 
 #[test]
@@ -94,15 +94,15 @@ fn a_task_has_the_names_that_mesos_dns_gives_it() {
     let id = "liquor-store.b8db9f73-562f-11e4-a088-c20493233aa5".into();
     let zone = zone([Task { id, ..task(1) }]);
     for name in [WEB, "web.marathon.slave.mesos", "web-4dfjd-s1.marathon.mesos"] {
-        assert_eq!(short(&zone, name, A), ["10.0.1.1"], "{name}");
+        assert_eq!(answer_texts(&zone, name, A), ["10.0.1.1"], "{name}");
     }
     for name in [SERVICE, "_http._web._tcp.marathon.mesos"] {
-        assert_eq!(short(&zone, name, SRV), ["0 1 31000 web-4dfjd-s1.marathon.mesos."]);
-        assert_eq!(texts(&ask(&zone, name, SRV).additionals), ["10.0.1.1"]);
+        assert_eq!(answer_texts(&zone, name, SRV), ["0 1 31000 web-4dfjd-s1.marathon.mesos."]);
+        assert_eq!(texts(&lookup(&zone, name, SRV).additionals), ["10.0.1.1"]);
     }
-    let on_agent = short(&zone, "_web._udp.marathon.slave.mesos", SRV);
+    let on_agent = answer_texts(&zone, "_web._udp.marathon.slave.mesos", SRV);
     assert_eq!(on_agent, ["0 1 31000 web-4dfjd-s1.marathon.slave.mesos."]);
-    assert!(short(&zone, "_web._udp.marathon.mesos", SRV).is_empty());
+    assert!(answer_texts(&zone, "_web._udp.marathon.mesos", SRV).is_empty());
 }
 
 #[test]
@@ -112,7 +112,7 @@ fn the_name_shown_for_an_app_is_served() {
         let app = model::AppId::parse(id).unwrap();
         let discovery_name = Some(app.hostname());
         let zone = zone([Task { discovery_name, framework: framework.into(), ..task(1) }]);
-        assert_eq!(short(&zone, &app_name(&app, framework), A), ["10.0.1.1"], "{id}");
+        assert_eq!(answer_texts(&zone, &app_name(&app, framework), A), ["10.0.1.1"], "{id}");
     }
     let app = model::AppId::parse("/shop/web").unwrap();
     assert_eq!(app_name(&app, framework), "web-shop.my-marathon.prod.mesos");
@@ -122,24 +122,24 @@ fn the_name_shown_for_an_app_is_served() {
 fn a_task_without_discovery_info_is_named_after_itself() {
     let name = "-Über job_1!".into();
     let zone = zone([Task { name, discovery_name: None, discovery_ports: Vec::new(), ..task(1) }]);
-    let found = short(&zone, "_berjob-1._udp.marathon.mesos", SRV);
+    let found = answer_texts(&zone, "_berjob-1._udp.marathon.mesos", SRV);
     assert!(found[0].ends_with("-s1.marathon.slave.mesos."), "{found:?}");
 }
 
 #[test]
-fn each_port_comes_with_the_address_at_which_it_is_open() {
+fn each_srv_record_points_to_the_address_where_its_port_is_open() {
     let mut task = task(1);
     task.container_ips.push("fd00::2".parse().unwrap());
     task.discovery_ports.push(Port { number: 81, name: "inner".into(), protocol: String::new() });
     let zone = zone([task]);
-    assert_eq!(short(&zone, WEB, AAAA), ["fd00::2"]);
-    let addresses = |port| texts(&ask(&zone, &format!("_{port}.{SERVICE}"), SRV).additionals);
+    assert_eq!(answer_texts(&zone, WEB, AAAA), ["fd00::2"]);
+    let addresses = |port| texts(&lookup(&zone, &format!("_{port}.{SERVICE}"), SRV).additionals);
     assert_eq!(addresses("inner"), ["172.17.0.2", "fd00::2"]);
     assert_eq!(addresses("http"), ["10.0.1.1"]);
 }
 
 #[test]
-fn the_cluster_has_names_that_no_framework_can_take() {
+fn frameworks_cannot_take_over_reserved_names() {
     let (mut zone, domain) = (zone([]), settings(&[]).domain);
     let mut hosts = Records::new(&domain);
     hosts.master(1, &[[10, 0, 0, 2].into()]);
@@ -147,14 +147,17 @@ fn the_cluster_has_names_that_no_framework_can_take() {
         hosts.scheduler(name, &[[10, 0, 0, 9].into()]);
     }
     zone.set_hosts(hosts.all, 101);
-    assert_eq!(short(&zone, "leader.mesos", A), ["10.0.0.1"]);
-    assert_eq!(short(&zone, "master.mesos", A), ["10.0.0.1", "10.0.0.2"]);
-    assert_eq!(short(&zone, "master1.mesos", A), ["10.0.0.2"]);
-    assert_eq!(short(&zone, "marathon.mesos", A), ["10.0.0.9"]);
-    assert_eq!(short(&zone, "_leader._tcp.mesos", SRV), ["0 1 5050 leader.mesos."]);
-    assert_eq!(short(&zone, "MESOS", SOA).len(), 1);
-    assert_eq!(short(&zone, "mesos", SOA), ["ns1.mesos. root.ns1.mesos. 101 60 600 86400 5"]);
-    assert_eq!(texts(&ask(&zone, "mesos", NS).additionals), ["10.0.0.53"]);
+    assert_eq!(answer_texts(&zone, "leader.mesos", A), ["10.0.0.1"]);
+    assert_eq!(answer_texts(&zone, "master.mesos", A), ["10.0.0.1", "10.0.0.2"]);
+    assert_eq!(answer_texts(&zone, "master1.mesos", A), ["10.0.0.2"]);
+    assert_eq!(answer_texts(&zone, "marathon.mesos", A), ["10.0.0.9"]);
+    assert_eq!(answer_texts(&zone, "_leader._tcp.mesos", SRV), ["0 1 5050 leader.mesos."]);
+    assert_eq!(answer_texts(&zone, "MESOS", SOA).len(), 1);
+    assert_eq!(
+        answer_texts(&zone, "mesos", SOA),
+        ["ns1.mesos. root.ns1.mesos. 101 60 600 86400 5"]
+    );
+    assert_eq!(texts(&lookup(&zone, "mesos", NS).additionals), ["10.0.0.53"]);
 }
 
 #[test]
@@ -167,7 +170,7 @@ fn a_missing_name_differs_from_a_missing_type() {
         ("we.marathon.mesos", A, ResponseCode::NXDomain),
         ("a.web.marathon.mesos", A, ResponseCode::NXDomain),
     ] {
-        let reply = ask(&zone([task(1)]), name, kind);
+        let reply = lookup(&zone([task(1)]), name, kind);
         assert!(reply.authoritative && reply.answers.is_empty(), "{reply}");
         assert_eq!(
             (reply.response_code, reply.authorities[0].record_type()),
@@ -175,17 +178,17 @@ fn a_missing_name_differs_from_a_missing_type() {
             "{name}"
         );
     }
-    assert_eq!(ask(&empty(), WEB, A).response_code, ResponseCode::ServFail);
+    assert_eq!(lookup(&empty(), WEB, A).response_code, ResponseCode::ServFail);
 }
 
 #[test]
-fn case_is_ignored_and_kept() {
-    let reply = ask(&zone([task(1)]), "WeB.maraTHON.Mesos", A);
+fn lookups_ignore_case_and_answers_preserve_it() {
+    let reply = lookup(&zone([task(1)]), "WeB.maraTHON.Mesos", A);
     assert_eq!(reply.answers[0].name.to_ascii(), "WeB.maraTHON.Mesos.");
 }
 
 #[test]
-fn an_answer_is_cut_to_what_the_client_can_take() {
+fn answers_are_truncated_to_the_clients_size_limit() {
     let (many, mut request) = (zone((1..=200).map(task)), query(WEB, A));
     let (reply, size) = send(&many, &request, Transport::Udp);
     assert!(reply.truncation && reply.edns.is_none() && (490..=512).contains(&size), "{size}");
@@ -194,11 +197,11 @@ fn an_answer_is_cut_to_what_the_client_can_take() {
     assert!(reply.truncation && reply.edns.is_some() && (1_200..=1_232).contains(&size), "{size}");
     let sizes = |reply: Message| (reply.truncation, reply.answers.len(), reply.additionals.len());
     assert_eq!(sizes(send(&many, &query(SERVICE, SRV), Transport::Tcp).0), (false, 200, 200));
-    assert_eq!(sizes(ask(&zone((1..=9).map(task)), SERVICE, SRV)), (false, 9, 0));
+    assert_eq!(sizes(lookup(&zone((1..=9).map(task)), SERVICE, SRV)), (false, 9, 0));
 }
 
 #[test]
-fn what_is_not_a_plain_question_gets_the_fitting_code() {
+fn unsupported_or_malformed_queries_get_the_right_response_code() {
     let code = |change: fn(&mut Message)| {
         let mut request = query(WEB, A);
         change(&mut request);
@@ -238,7 +241,7 @@ fn a_record_stays_until_its_last_task_has_ended() {
     let tasks = [task(1), Task { id: "twin".into(), ..task(1) }];
     let mut shrinking = zone(tasks.clone());
     for task in &tasks {
-        assert_eq!(short(&shrinking, WEB, A), ["10.0.1.1"]);
+        assert_eq!(answer_texts(&shrinking, WEB, A), ["10.0.1.1"]);
         shrinking.apply(&Update { changes: vec![(key(task), None)], ..Update::default() }, 101);
     }
     assert!(shrinking.records().eq(zone([]).records()));
@@ -247,14 +250,17 @@ fn a_record_stays_until_its_last_task_has_ended() {
 #[test]
 fn names_stay_while_a_new_leader_waits_for_their_agents() {
     let mut zone = zone((1..=3).map(task));
-    zone.apply(&Update { awaited_agents: vec!["m-S1".into(), "m-S2".into()], ..first([]) }, 101);
-    assert_eq!(short(&zone, WEB, A), ["10.0.1.1", "10.0.1.2"]);
-    zone.apply(&Update { is_first: false, ..first([task(1)]) }, 102);
-    assert_eq!(short(&zone, WEB, A), ["10.0.1.1"]);
+    zone.apply(
+        &Update { awaited_agents: vec!["m-S1".into(), "m-S2".into()], ..first_update([]) },
+        101,
+    );
+    assert_eq!(answer_texts(&zone, WEB, A), ["10.0.1.1", "10.0.1.2"]);
+    zone.apply(&Update { is_first: false, ..first_update([task(1)]) }, 102);
+    assert_eq!(answer_texts(&zone, WEB, A), ["10.0.1.1"]);
 }
 
 #[test]
-fn only_foreign_names_are_forwarded_and_only_where_told() {
+fn only_external_names_are_forwarded_and_only_to_configured_resolvers() {
     let route = |resolvers: &[&str], name: &str| {
         let packet = query(name, A).to_vec().unwrap();
         match decide(&zone([]), &settings(resolvers), &packet, Transport::Udp, 0).unwrap() {
@@ -271,7 +277,7 @@ fn only_foreign_names_are_forwarded_and_only_where_told() {
 }
 
 #[tokio::test]
-async fn a_silent_resolver_is_passed_over() {
+async fn an_unresponsive_resolver_is_skipped() {
     let upstream = Arc::new(Server::new(settings(&[])));
     upstream.zone.store(Arc::new(zone([task(1)])));
     let udp = async || UdpSocket::bind("127.0.0.1:0").await.unwrap();

@@ -33,7 +33,7 @@ impl Zone {
         let own = own.all;
         let (entries, unconfirmed, hosts, records) = Default::default();
         let mut zone = Self { domain, entries, unconfirmed, hosts, records, serial: 0 };
-        zone.exchange(&BTreeSet::new(), &own, 0);
+        zone.replace_records(&BTreeSet::new(), &own, 0);
         zone
     }
 
@@ -62,7 +62,7 @@ impl Zone {
 
     /// Replaces the records of masters and schedulers.
     pub(super) fn set_hosts(&mut self, hosts: BTreeSet<(String, Data)>, now: u32) {
-        self.exchange(&Arc::clone(&self.hosts), &hosts, now);
+        self.replace_records(&Arc::clone(&self.hosts), &hosts, now);
         self.hosts = Arc::new(hosts);
     }
 
@@ -74,14 +74,14 @@ impl Zone {
         }
         let [before, after] = [old, new]
             .map(|entry| entry.map(|it| Records::of(it, &self.domain).all).unwrap_or_default());
-        self.exchange(&before, &after, now);
+        self.replace_records(&before, &after, now);
         match new {
             Some(entry) => self.entries.insert(key.clone(), Arc::new(entry.clone())),
             None => self.entries.remove(key),
         };
     }
 
-    fn exchange(
+    fn replace_records(
         &mut self,
         old: &BTreeSet<(String, Data)>,
         new: &BTreeSet<(String, Data)>,

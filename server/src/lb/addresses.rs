@@ -23,13 +23,13 @@ pub(crate) fn addresses(app: &App) -> Addresses {
         challenges: None,
     };
     let (mut plan, mut ports) = (Plan::default(), Vec::new());
-    plan.warn_of_stray_labels(app);
+    plan.warn_about_stray_labels(app);
     for (index, port) in app.ports.iter().enumerate() {
         let groups = plan::groups(app, index);
-        let service = plan.service(&settings, app, index).unwrap_or_else(|why| {
+        let service = plan.service(&settings, app, index).unwrap_or_else(|reason| {
             // An app without labels has not asked for load balancing, so do not warn about its UDP ports.
             if !app.labels.is_empty() {
-                plan.warn(&app.id, format!("port {index} is not served: {why}"));
+                plan.warn(&app.id, format!("port {index} is not served: {reason}"));
             }
             None
         });

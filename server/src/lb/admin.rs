@@ -57,8 +57,8 @@ impl Admin {
     }
 }
 
-fn unavailable(why: impl std::fmt::Display) -> (StatusCode, String) {
-    (StatusCode::SERVICE_UNAVAILABLE, format!("{why:#}\n"))
+fn unavailable(reason: impl std::fmt::Display) -> (StatusCode, String) {
+    (StatusCode::SERVICE_UNAVAILABLE, format!("{reason:#}\n"))
 }
 
 async fn status(State(admin): State<Admin>) -> Json<Value> {

@@ -205,9 +205,9 @@ async fn report_drained(
             Err(error) => debug!("could not count the connections: {error:#}"),
         }
     }
-    let is_all = drained.len() == draining.len();
+    let all_drained = drained.len() == draining.len();
     if report.borrow().drained != drained {
         report.send_replace(Report { drained });
     }
-    is_all
+    all_drained
 }

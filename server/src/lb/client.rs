@@ -37,7 +37,7 @@ impl Client {
         ensure!(!urls.is_empty(), "expected at least one URL such as http://10.0.0.1:8080");
         let masters = urls.iter().zip(1..).map(|(url, number)| {
             let port = if url.starts_with("https://") { 443 } else { 80 };
-let rest = url.strip_prefix("http://").or_else(|| url.strip_prefix("https://"));
+            let rest = url.strip_prefix("http://").or_else(|| url.strip_prefix("https://"));
             let server = rest.and_then(|rest| Server::parse(rest.trim_end_matches('/'), port).ok());
             // Keep the URL out of the error message, because it may contain a password.
             server.map(|server| server.to_string()).with_context(|| {
@@ -77,8 +77,8 @@ let rest = url.strip_prefix("http://").or_else(|| url.strip_prefix("https://"));
         let request = self.login.sign(request);
         let first = self.preferred.load(Ordering::Relaxed);
         let mut outcome = Err(anyhow!("no master is known"));
-        for at in (first..self.masters.len()).chain(0..first) {
-            let master = &self.masters[at];
+        for index in (first..self.masters.len()).chain(0..first) {
+            let master = &self.masters[index];
             let stream = match connect(master).await {
                 Ok(stream) => stream,
                 Err(error) => {
@@ -90,7 +90,7 @@ let rest = url.strip_prefix("http://").or_else(|| url.strip_prefix("https://"));
                 .await
                 .with_context(|| format!("Marathon at {master} did not answer"));
             if outcome.as_ref().is_ok_and(|(status, _)| !matches!(status.as_u16(), 502 | 503)) {
-                self.preferred.store(at, Ordering::Relaxed);
+                self.preferred.store(index, Ordering::Relaxed);
                 break;
             }
             if !request.method().is_idempotent() {

@@ -103,7 +103,7 @@ pub(super) fn server(service: &Service, Server { address, weight }: &Server) -> 
     // Marathon decides which tasks are healthy. This check just detects dead servers sooner, even while Marathon is
     // unreachable.
     let check = if service.is_checked { CHECK } else { "" };
-    let proxy = service.options.send_proxy.map(|word| format!(" {word}")).unwrap_or_default();
+    let proxy = service.options.send_proxy.map(|option| format!(" {option}")).unwrap_or_default();
     format!("{address} weight {weight}{check}{proxy}")
 }
 
@@ -166,9 +166,9 @@ fn service_port(f: &mut Formatter<'_>, service: &Service) -> fmt::Result {
         return Ok(());
     }
     let tls = options.certificate.iter().map(|file| format!(" ssl crt {file}"));
-    let words: String =
-        tls.chain(raw(service, "BIND_OPTIONS").map(|words| format!(" {words}"))).collect();
-    frontend(f, backend, binds, &words)?;
+    let bind_options: String =
+        tls.chain(raw(service, "BIND_OPTIONS").map(|extra| format!(" {extra}"))).collect();
+    frontend(f, backend, binds, &bind_options)?;
     if service.is_http {
         write!(f, "{CHOOSE} str({backend})\n{FORWARD}")
     } else {

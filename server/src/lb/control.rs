@@ -18,7 +18,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::UnixStream;
 use tokio::time::timeout;
 
-const PATIENCE: Duration = Duration::from_secs(10);
+const SOCKET_TIMEOUT: Duration = Duration::from_secs(10);
 /// Maximum number of commands per line, so that a line fits into HAProxy's 16 KiB buffer.
 const COMMANDS_PER_LINE: usize = 24;
 
@@ -95,9 +95,9 @@ impl Control {
         let mut busy = BTreeSet::new();
         for pid in self.processes().await?.workers() {
             let table = self.master(&format!("@!{pid} show stat -1 4 -1")).await?;
-            let is_whole =
+            let is_complete =
                 table.starts_with("# pxname,svname,qcur,qmax,scur,") && table.ends_with("\n\n");
-            ensure!(is_whole, "worker {pid} did not list its servers");
+            ensure!(is_complete, "worker {pid} did not list its servers");
             for line in table.lines().skip(1) {
                 if let [_, name, queued, _, open] = line.split(',').take(5).collect::<Vec<_>>()[..]
                     && (queued, open) != ("0", "0")
@@ -116,7 +116,7 @@ impl Control {
         let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
         // The task ends when the response has been read or dropped.
         tokio::spawn(connection);
-        Ok(timeout(PATIENCE, sender.send_request(request)).await??)
+        Ok(timeout(SOCKET_TIMEOUT, sender.send_request(request)).await??)
     }
 
     async fn connect(&self, socket: &str) -> std::io::Result<UnixStream> {
@@ -125,7 +125,7 @@ impl Control {
     }
 
     async fn exchange(&self, socket: &str, request: &str, half_closes: bool) -> Result<String> {
-        let answer = timeout(PATIENCE, async {
+        let answer = timeout(SOCKET_TIMEOUT, async {
             let mut stream = self.connect(socket).await?;
             stream.write_all(request.as_bytes()).await?;
             if half_closes {
@@ -134,7 +134,7 @@ impl Control {
             let mut answer = String::new();
             stream.read_to_string(&mut answer).await.map(|_| answer)
         });
-        let answer = answer.await.unwrap_or_else(|late| Err(late.into()));
+        let answer = answer.await.unwrap_or_else(|elapsed| Err(elapsed.into()));
         answer.with_context(|| format!("HAProxy does not answer on {socket}"))
     }
 }

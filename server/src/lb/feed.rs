@@ -61,7 +61,7 @@ impl Feed {
                 () = self.keep_reporting(reports) => {}
             }
             // If deregistering fails, Marathon expires this balancer shortly afterwards.
-            let _ = timeout(HEARTBEAT, self.ask(Method::DELETE, &self.own_path, None)).await;
+            let _ = timeout(HEARTBEAT, self.request(Method::DELETE, &self.own_path, None)).await;
         });
         (routes, drained)
     }
@@ -98,7 +98,7 @@ impl Feed {
             self.report(&Report::default()).await?;
         }
         let query = after.map(|revision| format!("?after={revision}")).unwrap_or_default();
-        let body = self.ask(Method::GET, &format!("{ROUTES_PATH}{query}"), None).await?;
+        let body = self.request(Method::GET, &format!("{ROUTES_PATH}{query}"), None).await?;
         if body.is_empty() && after.is_some() {
             *known = after;
             return Ok(());
@@ -130,10 +130,10 @@ impl Feed {
 
     async fn report(&self, report: &Report) -> Result<()> {
         let json = serde_json::to_vec(report)?;
-        self.ask(Method::PUT, &self.own_path, Some(json.into())).await.map(drop)
+        self.request(Method::PUT, &self.own_path, Some(json.into())).await.map(drop)
     }
 
-    async fn ask(&self, method: Method, path: &str, json: Option<Bytes>) -> Result<Bytes> {
+    async fn request(&self, method: Method, path: &str, json: Option<Bytes>) -> Result<Bytes> {
         let (status, body) =
             Box::pin(self.client.send(method, path, HeaderMap::new(), json)).await?;
         ensure!(

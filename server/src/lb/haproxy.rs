@@ -23,7 +23,7 @@ pub(super) const CERTIFICATES: &str = "haproxy.certs";
 const LOAD_TIMEOUT: Duration = Duration::from_secs(60);
 const POLL: Duration = Duration::from_millis(20);
 /// How long requests may take to finish when the balancer stops.
-const LAST_REQUESTS: Duration = Duration::from_secs(5);
+const SHUTDOWN_GRACE: Duration = Duration::from_secs(5);
 
 pub(super) struct Haproxy {
     program: PathBuf,
@@ -51,7 +51,7 @@ impl Haproxy {
     }
 
     /// Why HAProxy would refuse this plan; `None` if it accepts it.
-    pub(super) async fn objection(
+    pub(super) async fn rejection_reason(
         &self,
         settings: &Settings,
         plan: &Plan,
@@ -77,8 +77,9 @@ impl Haproxy {
             .lines()
             .find(|line| line.starts_with("[ALERT]"))
             .and_then(|line| line.split_once(" : "));
-        let why = alert.map_or_else(|| output.status.to_string(), |(_, why)| why.to_owned());
-        Ok((!output.status.success()).then_some(why))
+        let reason =
+            alert.map_or_else(|| output.status.to_string(), |(_, reason)| reason.to_owned());
+        Ok((!output.status.success()).then_some(reason))
     }
 
     /// Starts or reloads HAProxy, and waits until a new worker serves the plan.
@@ -144,7 +145,7 @@ impl Haproxy {
     /// Closes the ports, and gives running requests some time to finish.
     pub(super) async fn stop(&mut self) {
         let Some(mut master) = self.master.take() else { return };
-        let _ = timeout(LAST_REQUESTS, async {
+        let _ = timeout(SHUTDOWN_GRACE, async {
             // Tell the worker to keep serving requests itself, because there will be no newer worker to forward them
             // to.
             let _ = self

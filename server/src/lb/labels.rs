@@ -12,7 +12,7 @@ const RAW: [&str; 4] =
 const ALGORITHMS: [&str; 7] =
     ["roundrobin", "static-rr", "leastconn", "first", "source", "random", "uri"];
 const MAX_ITEMS: usize = 100;
-const LONGEST_WORD: usize = 253;
+const MAX_WORD_LENGTH: usize = 253;
 
 /// The options set by the labels of one port.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -55,7 +55,7 @@ impl Options {
         match name {
             // Nothing to do: the planner has already filtered the ports by group.
             "GROUP" => {}
-            "ENABLED" => self.is_disabled = !switch(text)?,
+            "ENABLED" => self.is_disabled = !boolean(text)?,
             "PORT" => {
                 let port = text.parse().ok().filter(|port| *port != 0);
                 self.port = Some(port.ok_or_else(|| expected("a port from 1 to 65535", text))?);
@@ -71,9 +71,9 @@ impl Options {
             "BACKEND_WEIGHT" => {
                 self.weight = Some(text.parse().map_err(|_| expected("a whole number", text))?)
             }
-            "STICKY" => self.is_sticky = switch(text)?,
-            "REDIRECT_TO_HTTPS" => self.redirects_to_https = switch(text)?,
-            "USE_HSTS" => self.uses_hsts = switch(text)?,
+            "STICKY" => self.is_sticky = boolean(text)?,
+            "REDIRECT_TO_HTTPS" => self.redirects_to_https = boolean(text)?,
+            "USE_HSTS" => self.uses_hsts = boolean(text)?,
             "SSL_CERT" => self.certificate = Some(path(text)?),
             "AUTH" => self.auth = Some(auth(text)?),
             "BACKEND_NETWORK_ALLOWED_ACL" => self.allowed_networks = list(text, network)?,
@@ -81,8 +81,8 @@ impl Options {
             "HTTP_BACKEND_REVPROXY_PATH" => self.location_path = Some(path(text)?),
             "HTTP_BACKEND_REDIR" => self.root_redirect = Some(path(text)?),
             "PROXY_PROTOCOL" => {
-                let is_first = one_of(&["v1", "v2"], text)? == "v1";
-                self.send_proxy = Some(if is_first { "send-proxy" } else { "send-proxy-v2" });
+                let is_v1 = one_of(&["v1", "v2"], text)? == "v1";
+                self.send_proxy = Some(if is_v1 { "send-proxy" } else { "send-proxy-v2" });
             }
             _ if !RAW.contains(&name) => return Ok(false),
             _ if allows_raw => {
@@ -126,7 +126,9 @@ impl Options {
                 self.raw.contains_key("BACKEND_STICKY_OPTIONS") && !self.is_sticky,
             ),
         ];
-        labels.into_iter().filter_map(|(name, other, lacks)| lacks.then_some((name, other)))
+        labels
+            .into_iter()
+            .filter_map(|(name, other, is_missing)| is_missing.then_some((name, other)))
     }
 }
 
@@ -141,12 +143,12 @@ fn expected(wanted: &str, text: &str) -> String {
     format!("must be {wanted}, not {:?}", text.chars().take(80).collect::<String>())
 }
 
-fn is_word(text: &str, signs: &str) -> bool {
-    (1..=LONGEST_WORD).contains(&text.len())
-        && text.chars().all(|c| c.is_ascii_alphanumeric() || signs.contains(c))
+fn is_word(text: &str, punctuation: &str) -> bool {
+    (1..=MAX_WORD_LENGTH).contains(&text.len())
+        && text.chars().all(|c| c.is_ascii_alphanumeric() || punctuation.contains(c))
 }
 
-fn switch(text: &str) -> Result<bool, String> {
+fn boolean(text: &str) -> Result<bool, String> {
     match text.to_ascii_lowercase().as_str() {
         "true" | "t" | "yes" | "y" => Ok(true),
         "false" | "f" | "no" | "n" => Ok(false),

@@ -80,11 +80,11 @@ impl Machine {
     pub(super) fn remove_refused(&self, plan: &mut Plan) {
         for service in std::mem::take(&mut plan.services) {
             match self.refused_services.get(&service.backend) {
-                Some((refused, why)) if *refused == service => {
+                Some((refused, reason)) if *refused == service => {
                     plan.warn(
                         &service.app,
                         format!(
-                            "{} is not served: HAProxy refuses its labels: {why}",
+                            "{} is not served: HAProxy refuses its labels: {reason}",
                             service.backend
                         ),
                     );
@@ -94,8 +94,8 @@ impl Machine {
         }
         for file in std::mem::take(&mut plan.certificates) {
             match self.refused_certificates.get(&file) {
-                Some(why) => {
-                    plan.warn("https", format!("HAProxy refuses the certificate {file}: {why}"))
+                Some(reason) => {
+                    plan.warn("https", format!("HAProxy refuses the certificate {file}: {reason}"))
                 }
                 None => plan.certificates.push(file),
             }
@@ -109,12 +109,12 @@ impl Machine {
         settings: &Settings,
         plan: &Plan,
     ) -> Result<()> {
-        if haproxy.objection(settings, plan).await?.is_none() {
+        if haproxy.rejection_reason(settings, plan).await?.is_none() {
             return Ok(());
         }
-        if let Some(why) = haproxy.objection(settings, &Plan::default()).await? {
+        if let Some(reason) = haproxy.rejection_reason(settings, &Plan::default()).await? {
             bail!(
-                "HAProxy refuses even a configuration without apps; version 2.6 or later is needed: {why}"
+                "HAProxy refuses even a configuration without apps; version 2.6 or later is needed: {reason}"
             );
         }
         let mut parts: Vec<(&[Service], &[String])> =
@@ -126,14 +126,15 @@ impl Machine {
                 servers: plan.servers.clone(),
                 ..Plan::default()
             };
-            let Some(why) = haproxy.objection(settings, &part).await? else { continue };
+            let Some(reason) = haproxy.rejection_reason(settings, &part).await? else { continue };
             match (services, certificates) {
-                ([], []) => bail!("HAProxy cannot check configurations: {why}"),
+                ([], []) => bail!("HAProxy cannot check configurations: {reason}"),
                 ([service], _) => {
-                    self.refused_services.insert(service.backend.clone(), (service.clone(), why));
+                    self.refused_services
+                        .insert(service.backend.clone(), (service.clone(), reason));
                 }
                 (_, [file]) => {
-                    self.refused_certificates.insert(file.clone(), why);
+                    self.refused_certificates.insert(file.clone(), reason);
                 }
                 _ => {
                     let services = services.split_at(services.len() / 2);
@@ -184,20 +185,20 @@ pub(super) async fn close_taken_ports(settings: &Settings, plan: &mut Plan, runn
     let held: BTreeSet<_> = running.services.iter().flat_map(|service| &service.binds).collect();
     for at in 0..plan.services.len() {
         let new = plan.services[at].binds.iter().copied().filter(|bind| !held.contains(bind));
-        if let Some(why) = obstacle(new.collect()).await {
-            plan.close_port(at, &why);
+        if let Some(reason) = bind_error(new.collect()).await {
+            plan.close_port(at, &reason);
         }
     }
     if running.certificates.is_empty()
         && !plan.certificates.is_empty()
-        && let Some(why) = obstacle(settings.addresses(settings.https_port)).await
+        && let Some(reason) = bind_error(settings.addresses(settings.https_port)).await
     {
         plan.certificates.clear();
-        plan.warn("https", why);
+        plan.warn("https", reason);
     }
 }
 
-async fn obstacle(addresses: Vec<SocketAddr>) -> Option<String> {
+async fn bind_error(addresses: Vec<SocketAddr>) -> Option<String> {
     for address in addresses {
         if let Err(error) = listen::bind(address).await {
             return Some(error.to_string());

@@ -113,18 +113,20 @@ impl Plan {
             let served: Vec<_> =
                 (0..app.ports.len()).filter(|index| settings.serves(app, *index)).collect();
             if !served.is_empty() {
-                plan.warn_of_stray_labels(app);
+                plan.warn_about_stray_labels(app);
             }
             for index in served {
                 match plan.service(settings, app, index) {
                     Ok(Some(service)) => plan.add(service, app, index, hosts),
                     Ok(None) => {}
-                    Err(why) => plan.warn(&app.id, format!("port {index} is not served: {why}")),
+                    Err(reason) => {
+                        plan.warn(&app.id, format!("port {index} is not served: {reason}"))
+                    }
                 }
             }
         }
         plan.assign_ports(settings);
-        plan.warn_of_hidden_rules();
+        plan.warn_about_shadowed_rules();
         plan
     }
 
@@ -133,10 +135,10 @@ impl Plan {
     }
 
     /// Closes the service port of the service at index `at`. Its virtual hosts keep working.
-    pub(super) fn close_port(&mut self, at: usize, why: &str) {
+    pub(super) fn close_port(&mut self, at: usize, reason: &str) {
         let service = &mut self.services[at];
         service.binds.clear();
-        let message = format!("service port {} is not open: {why}", service.port);
+        let message = format!("service port {} is not open: {reason}", service.port);
         self.warnings.insert(Warning { subject: service.app.clone(), message });
     }
 
@@ -167,9 +169,9 @@ impl Plan {
         backends
     }
 
-    pub(super) fn warn_of_stray_labels(&mut self, app: &App) {
+    pub(super) fn warn_about_stray_labels(&mut self, app: &App) {
         for label in app.labels.keys().filter(|label| *label != "HAPROXY_GROUP") {
-            let why = match labels::split(label) {
+            let reason = match labels::split(label) {
                 Some((index, _)) if index < app.ports.len() => continue,
                 Some((index, _)) => {
                     format!("the app has no port {index}; ports are counted from 0")
@@ -179,7 +181,7 @@ impl Plan {
                 }
                 None => "this label is not supported".to_owned(),
             };
-            self.warn(&app.id, format!("{} has no effect: {why}", label.escape_debug()));
+            self.warn(&app.id, format!("{} has no effect: {reason}", label.escape_debug()));
         }
     }
 
@@ -196,7 +198,7 @@ impl Plan {
                 continue;
             };
             let is_known = options.take(name, value, settings.allows_raw_labels);
-            if !is_known.map_err(|why| format!("{label} {why}"))? {
+            if !is_known.map_err(|reason| format!("{label} {reason}"))? {
                 self.warn(
                     &app.id,
                     format!("{} has no effect: this label is not supported", label.escape_debug()),
@@ -288,15 +290,15 @@ impl Plan {
             if own.contains(port) {
                 self.close_port(at, "the balancer itself uses it; choose another port");
             } else if let Some(&(_, owner)) = owners.iter().find(|(ip, _)| overlaps(*ip)) {
-                let why = format!("{} uses it; choose another port", self.services[owner].app);
-                self.close_port(at, &why);
+                let reason = format!("{} uses it; choose another port", self.services[owner].app);
+                self.close_port(at, &reason);
             } else {
                 owners.extend(binds.iter().map(|bind| (bind.ip(), at)));
             }
         }
     }
 
-    fn warn_of_hidden_rules(&mut self) {
+    fn warn_about_shadowed_rules(&mut self) {
         let (mut owners, mut warnings) = (BTreeMap::new(), Vec::new());
         for (host, path, service) in self.rules() {
             let owner = *owners.entry((host, path)).or_insert(service);

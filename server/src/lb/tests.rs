@@ -69,7 +69,7 @@ fn warnings(plan: &Plan) -> Vec<String> {
 }
 
 #[test]
-fn groups_choose_the_ports_and_backends_have_marathon_lbs_names() {
+fn groups_select_ports_and_backends_are_named_as_in_marathon_lb() {
     let apps = vec![
         app("/shop/web", 1, &[]),
         app("/b", 2, &[("0_GROUP", "internal")]),
@@ -82,7 +82,7 @@ fn groups_choose_the_ports_and_backends_have_marathon_lbs_names() {
 }
 
 #[test]
-fn a_bad_label_hurts_only_its_app_and_is_named() {
+fn an_invalid_label_affects_only_its_app_and_is_named_in_a_warning() {
     let names = "VHOST PATH PORT MODE BALANCE STICKY AUTH SSL_CERT BIND_ADDR BACKEND_WEIGHT BACKEND_HEAD \
                  BACKEND_NETWORK_ALLOWED_ACL HTTP_BACKEND_REDIR PROXY_PROTOCOL";
     for name in names.split(' ') {
@@ -142,7 +142,7 @@ fn rules_are_tried_by_weight_and_then_by_the_length_of_the_path() {
 }
 
 #[test]
-fn raw_labels_are_filled_in_where_they_are_allowed() {
+fn placeholders_in_raw_labels_are_filled_in_if_raw_labels_are_allowed() {
     let settings = Settings { allows_raw_labels: true, ..settings() };
     let plan = plan_with(
         &settings,
@@ -156,7 +156,7 @@ fn raw_labels_are_filled_in_where_they_are_allowed() {
 }
 
 #[test]
-fn servers_change_without_a_reload_and_arrive_before_others_leave() {
+fn servers_change_without_a_reload_and_new_ones_are_enabled_first() {
     let with = |target| {
         let mut app = app("/a", 1, &[("0_PROXY_PROTOCOL", "v2")]);
         app.ports[0].targets = vec![target];
@@ -180,7 +180,7 @@ fn a_wildcard_replaces_the_addresses_that_it_covers() {
 }
 
 #[test]
-fn old_workers_are_told_from_the_current_one() {
+fn old_workers_are_distinguished_from_the_current_one() {
     let text =
         "7 master 2 [failed: 1] 3s\n# workers\n9 worker 1 1s\n# old workers\n8 worker 2 3s\n";
     assert_eq!(Processes::parse(text), Some(Processes { reloads: 2, current: 9, old: vec![8] }));

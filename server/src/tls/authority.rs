@@ -82,9 +82,10 @@ impl Holder {
             return Ok(Self::client(text));
         }
         let hosts: Vec<_> = text.split(',').map(|host| host.trim().to_owned()).collect();
-        if let Some(wrong) = hosts.iter().find(|host| ServerName::try_from(host.as_str()).is_err())
+        if let Some(invalid) =
+            hosts.iter().find(|host| ServerName::try_from(host.as_str()).is_err())
         {
-            return Err(format!("`{wrong}` is neither a host name nor an IP address"));
+            return Err(format!("`{invalid}` is neither a host name nor an IP address"));
         }
         if hosts.iter().all(|host| host.parse::<IpAddr>().is_err()) {
             return Err(format!(

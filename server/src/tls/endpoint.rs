@@ -109,7 +109,7 @@ impl Endpoint {
             role.check(found).map_err(io::Error::other)?;
             io::Result::Ok(Stream::new(stream, peer))
         });
-        match self.in_time(handshake).await {
+        match self.with_timeout(handshake).await {
             Ok(stream) => Ok(stream),
             Err(error) if self.settings.allows_plain && is_from_plain_server(&error) => {
                 Stream::connect_plain(address).await
@@ -126,7 +126,7 @@ impl Endpoint {
 
     /// Performs the handshake if the client starts one. Call [`Self::admit`] before serving the client.
     pub(crate) async fn answer(&self, socket: TcpStream) -> io::Result<(Stream, Caller)> {
-        self.in_time(Box::pin(self.handshake(socket))).await
+        self.with_timeout(Box::pin(self.handshake(socket))).await
     }
 
     async fn handshake(&self, socket: TcpStream) -> io::Result<(Stream, Caller)> {
@@ -190,16 +190,19 @@ impl Endpoint {
 
     /// Returns the role stated in a verified certificate chain. Fails if the chain is too long.
     fn role_in(&self, chain: &[CertificateDer<'_>]) -> io::Result<Option<Role>> {
-        let (issuers, most) = (chain.len().saturating_sub(1), self.settings.max_issuers);
-        if issuers > most {
+        let (issuers, max) = (chain.len().saturating_sub(1), self.settings.max_issuers);
+        if issuers > max {
             return Err(io::Error::other(format!(
-                "its certificate chain has {issuers} issuer certificates, but --ssl_verify_depth is {most}"
+                "its certificate chain has {issuers} issuer certificates, but --ssl_verify_depth is {max}"
             )));
         }
         Ok(chain.first().and_then(|own| Role::of(own)).or(self.loaded.load().default_role))
     }
 
-    async fn in_time<T>(&self, handshake: impl Future<Output = io::Result<T>>) -> io::Result<T> {
+    async fn with_timeout<T>(
+        &self,
+        handshake: impl Future<Output = io::Result<T>>,
+    ) -> io::Result<T> {
         let limit = self.settings.handshake_timeout;
         timeout(limit, handshake).await.map_err(|_| {
             io::Error::new(io::ErrorKind::TimedOut, format!("the handshake took over {limit:?}"))

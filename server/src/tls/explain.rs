@@ -12,7 +12,7 @@ pub(super) fn cause(error: &io::Error) -> Option<&Error> {
 
 /// Rewords a TLS error, and leaves others as they are.
 pub(super) fn explained(error: io::Error) -> io::Error {
-    cause(&error).map(sentence).map_or(error, io::Error::other)
+    cause(&error).map(describe).map_or(error, io::Error::other)
 }
 
 /// An error with all its causes. Hyper's own messages leave out why a connection failed.
@@ -20,9 +20,9 @@ pub(crate) fn with_causes(error: &(dyn std::error::Error + 'static)) -> String {
     anyhow::Chain::new(error).map(ToString::to_string).collect::<Vec<_>>().join(": ")
 }
 
-fn sentence(error: &Error) -> String {
+fn describe(error: &Error) -> String {
     match error {
-        Error::InvalidCertificate(problem) => return of_certificate(problem),
+        Error::InvalidCertificate(problem) => return describe_certificate_error(problem),
         Error::InvalidMessage(_) => "it does not speak TLS; turn TLS on there, or set --ssl_support_downgrade here",
         Error::NoCertificatesPresented => "it sent no certificate; issue one with `ekiden ca`",
         Error::AlertReceived(Alert::CertificateRequired) => "it requires a client certificate; give one with --ssl_dir",
@@ -34,7 +34,7 @@ fn sentence(error: &Error) -> String {
     .to_owned()
 }
 
-fn of_certificate(problem: &CertificateError) -> String {
+fn describe_certificate_error(problem: &CertificateError) -> String {
     match problem {
         CertificateError::UnknownIssuer | CertificateError::BadSignature => {
             "its certificate is from an unknown authority; check --ssl_dir or --ssl_ca_file at both ends".to_owned()

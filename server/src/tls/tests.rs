@@ -21,7 +21,7 @@ use crate::clock::Clock;
 use crate::flags::{Cli, Command};
 use crate::web::{Access, Site, client, forwarded, listen};
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 /// A moment in 2020.
 const LONG_AGO: Timestamp = Timestamp::from_millis(1_600_000_000_000);
 const ENCRYPTED: &str = "200 https true";
@@ -95,7 +95,7 @@ async fn get(tls: Option<Arc<Endpoint>>, address: &str) -> String {
 }
 
 #[track_caller]
-fn says(text: &str, part: &str) {
+fn assert_contains(text: &str, part: &str) {
     assert!(text.contains(part), "expected `{part}` in `{text}`");
 }
 
@@ -103,7 +103,7 @@ fn says(text: &str, part: &str) {
 async fn agents_and_frameworks_need_a_certificate_but_browsers_do_not() {
     let ca = Ca::new();
     let master = serve(ca.member(Role::Master)).await;
-    for (caller, path, answer) in [
+    for (caller, path, expected) in [
         (ca.browser(), "/state", ENCRYPTED),
         (ca.browser(), "/api/v1/scheduler", "ekiden ca --client"),
         (ca.browser(), "/master/api/v1/scheduler/more", "ekiden ca --client"),
@@ -112,7 +112,7 @@ async fn agents_and_frameworks_need_a_certificate_but_browsers_do_not() {
         (ca.member(Role::Agent), wire::link::PATH, ENCRYPTED),
         (None, "/state", "use https://"),
     ] {
-        says(&send(caller, &master, Request::get(path)).await, answer);
+        assert_contains(&send(caller, &master, Request::get(path)).await, expected);
     }
 }
 
@@ -120,16 +120,16 @@ async fn agents_and_frameworks_need_a_certificate_but_browsers_do_not() {
 async fn a_rejected_client_learns_why() {
     let (ca, other) = (Ca::new(), Ca::new());
     let strict = Settings { clients: ClientCheck::Everybody, ..ca.settings(Role::Master) };
-    let stranger =
+    let untrusted =
         Settings { authorities: strict.authorities.clone(), ..other.settings(Role::Client) };
     let master = serve(endpoint(strict)).await;
-    for (caller, answer) in [
+    for (caller, expected) in [
         (ca.member(Role::Client), ENCRYPTED),
         (ca.browser(), "requires a client certificate"),
         (ca.expired(Role::Client), "our certificate has expired"),
-        (endpoint(stranger), "does not trust the authority"),
+        (endpoint(untrusted), "does not trust the authority"),
     ] {
-        says(&get(caller, &master).await, answer);
+        assert_contains(&get(caller, &master).await, expected);
     }
 }
 
@@ -137,7 +137,7 @@ async fn a_rejected_client_learns_why() {
 async fn a_wrong_server_is_rejected_with_the_reason() {
     let ca = Ca::new();
     let misnamed = ca.issue(Role::Agent, "elsewhere,192.0.2.1", Clock.wall());
-    for (server, answer) in [
+    for (server, expected) in [
         (Ca::new().member(Role::Master), "unknown authority"),
         (ca.expired(Role::Master), "expired at 2021-"),
         (endpoint(Settings::of_folder(Role::Agent, &misnamed)), "not for 127.0.0.1"),
@@ -145,32 +145,32 @@ async fn a_wrong_server_is_rejected_with_the_reason() {
         (ca.member(Role::Client), "not acceptable"),
         (None, "does not speak TLS"),
     ] {
-        says(&get(ca.browser(), &serve(server).await).await, answer);
+        assert_contains(&get(ca.browser(), &serve(server).await).await, expected);
     }
 }
 
 #[tokio::test]
-async fn downgrade_works_in_both_directions_but_excuses_no_wrong_certificate() {
+async fn downgrade_works_both_ways_but_still_rejects_invalid_certificates() {
     let ca = Ca::new();
     let lenient = endpoint(Settings { allows_plain: true, ..ca.settings(Role::Master) });
     let master = serve(lenient.clone()).await;
     assert_eq!(get(None, &master).await, PLAIN);
     assert_eq!(get(lenient.clone(), &master).await, ENCRYPTED);
     assert_eq!(get(lenient.clone(), &serve(None).await).await, PLAIN);
-    says(&get(lenient, &serve(ca.expired(Role::Master)).await).await, "expired");
+    assert_contains(&get(lenient, &serve(ca.expired(Role::Master)).await).await, "expired");
 }
 
 #[tokio::test]
-async fn any_host_is_accepted_but_only_its_own_pages_may_make_changes() {
+async fn any_host_is_accepted_but_only_same_origin_requests_may_make_changes() {
     let ca = Ca::new();
     let master = serve(ca.member(Role::Master)).await;
-    for (origin, answer) in [
+    for (origin, expected) in [
         ("https://a.example:1", ENCRYPTED),
         ("http://a.example:1", "403"),
         ("https://b.example:1", "403"),
     ] {
         let request = Request::post("/").header("host", "a.example:1").header("origin", origin);
-        says(&send(ca.browser(), &master, request).await, answer);
+        assert_contains(&send(ca.browser(), &master, request).await, expected);
     }
 }
 
@@ -179,24 +179,27 @@ async fn a_renewal_takes_effect_and_a_broken_file_does_not() {
     let ca = Ca::new();
     let server = ca.expired(Role::Master).unwrap();
     let master = serve(Some(Arc::clone(&server))).await;
-    says(&server.refresh(Clock.wall()).unwrap(), "renew it");
+    assert_contains(&server.refresh(Clock.wall()).unwrap(), "renew it");
     let cli = Cli::parse_from(["ekiden", "ca", "--renew", "--dir", ca.0.path().to_str().unwrap()]);
-    let Command::Ca(flags) = cli.command else { panic!("another subcommand") };
-    says(&authority::run(flags, Clock.wall()).unwrap(), "master-127.0.0.1");
+    let Command::Ca(flags) = cli.command else { panic!("expected the `ca` subcommand") };
+    assert_contains(&authority::run(flags, Clock.wall()).unwrap(), "master-127.0.0.1");
     assert_eq!(server.refresh(Clock.wall()), None);
     std::fs::write(ca.0.path().join("master-127.0.0.1/cert.pem"), "broken").unwrap();
-    says(&server.refresh(Clock.wall()).unwrap(), "keeping the previous");
+    assert_contains(&server.refresh(Clock.wall()).unwrap(), "keeping the previous");
     assert_eq!(get(ca.browser(), &master).await, ENCRYPTED);
 }
 
 #[tokio::test]
-async fn a_silent_end_runs_out_of_time() {
+async fn a_handshake_with_a_silent_peer_times_out() {
     let (ca, handshake_timeout) = (Ca::new(), Duration::from_millis(20));
-    let hasty = endpoint(Settings { handshake_timeout, ..ca.settings(Role::Master) });
-    let mut silent = Stream::connect_plain(&serve(hasty.clone()).await).await.unwrap();
-    assert!(tokio::time::timeout(PATIENCE, silent.read_u8()).await.unwrap().is_err());
+    let short_timeout = endpoint(Settings { handshake_timeout, ..ca.settings(Role::Master) });
+    let mut silent = Stream::connect_plain(&serve(short_timeout.clone()).await).await.unwrap();
+    assert!(tokio::time::timeout(TIMEOUT, silent.read_u8()).await.unwrap().is_err());
     let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-    says(&get(hasty, &silent.local_addr().unwrap().to_string()).await, "took over 20ms");
+    assert_contains(
+        &get(short_timeout, &silent.local_addr().unwrap().to_string()).await,
+        "took over 20ms",
+    );
 }
 
 #[tokio::test]
@@ -208,7 +211,7 @@ async fn servers_with_the_same_keystore_trust_each_other() {
     let ours = marathon(&Ca::new());
     let leader = serve(ours.clone()).await;
     assert_eq!(get(ours, &leader).await, ENCRYPTED);
-    says(&get(marathon(&Ca::new()), &leader).await, "unknown authority");
+    assert_contains(&get(marathon(&Ca::new()), &leader).await, "unknown authority");
 }
 
 #[tokio::test]
@@ -226,20 +229,20 @@ async fn only_masters_may_use_the_peer_port() {
     let echo: Handler = Arc::new(|request| Box::pin(std::future::ready(request)));
     master.serve(echo).unwrap();
     for size in [1, 5 << 20] {
-        let reply = master.call(&address, vec![7_u8; size].into(), PATIENCE).await;
+        let reply = master.call(&address, vec![7_u8; size].into(), TIMEOUT).await;
         assert_eq!(reply.unwrap().len(), size);
     }
     for caller in [None, ca.browser(), ca.member(Role::Client), ca.member(Role::Agent)] {
-        assert!(peer(caller).0.call(&address, "x".into(), PATIENCE).await.is_err());
+        assert!(peer(caller).0.call(&address, "x".into(), TIMEOUT).await.is_err());
     }
 }
 
 #[test]
-fn unusable_files_stop_the_start_with_the_cure() {
+fn unusable_files_fail_startup_with_an_error_that_suggests_a_fix() {
     let ca = Ca::new();
     let content =
         |role, now, file: &str| std::fs::read(ca.issue(role, "127.0.0.2", now).join(file)).unwrap();
-    for (file, bytes, cure) in [
+    for (file, bytes, fix) in [
         ("cert.pem", vec![0xfe, 0xed, 0xfe, 0xed], "keytool -importkeystore"),
         ("cert.pem", vec![0x30, 0x82, 1, 1], "openssl pkcs12"),
         ("cert.pem", content(Role::Master, LONG_AGO, "cert.pem"), "expired at"),
@@ -249,33 +252,39 @@ fn unusable_files_stop_the_start_with_the_cure() {
     ] {
         let settings = ca.settings(Role::Master);
         std::fs::write(ca.0.path().join("master-127.0.0.1").join(file), bytes).unwrap();
-        says(&Endpoint::new(settings, Clock.wall()).unwrap_err().to_string(), cure);
+        assert_contains(&Endpoint::new(settings, Clock.wall()).unwrap_err().to_string(), fix);
     }
 }
 
 #[test]
 fn holders_need_usable_names() {
-    says(&Holder::parse(Role::Master, "master1").unwrap_err(), "IP address");
-    says(&Holder::parse(Role::Agent, "a/b,10.0.0.1").unwrap_err(), "`a/b`");
-    says(&Holder::parse(Role::Client, "../x").unwrap_err(), "letters");
+    assert_contains(&Holder::parse(Role::Master, "master1").unwrap_err(), "IP address");
+    assert_contains(&Holder::parse(Role::Agent, "a/b,10.0.0.1").unwrap_err(), "`a/b`");
+    assert_contains(&Holder::parse(Role::Client, "../x").unwrap_err(), "letters");
 }
 
 #[test]
-fn ciphers_that_no_handshake_could_use_stop_the_start() {
+fn ciphers_incompatible_with_the_key_fail_startup() {
     let ca = Ca::new();
     let settings = Settings {
         provider: Arc::new(provider(Some("ECDHE-RSA-AES128-GCM-SHA256"), "auto").unwrap()),
         versions: vec![&rustls::version::TLS12],
         ..ca.settings(Role::Master)
     };
-    says(&Endpoint::new(settings, Clock.wall()).unwrap_err().to_string(), "--ssl_ciphers");
+    assert_contains(
+        &Endpoint::new(settings, Clock.wall()).unwrap_err().to_string(),
+        "--ssl_ciphers",
+    );
 }
 
 #[test]
-fn an_authority_with_the_certificate_of_another_issues_nothing() {
+fn an_authority_whose_certificate_does_not_match_its_key_is_rejected() {
     let (ca, other) = (Ca::new(), Ca::new());
     ca.issue(Role::Client, "ann", LONG_AGO);
     let foreign = other.issue(Role::Client, "ann", LONG_AGO).join("ca.pem");
     std::fs::copy(foreign, ca.0.path().join("ca.pem")).unwrap();
-    says(&Authority::open(ca.0.path(), LONG_AGO).err().unwrap().to_string(), "restore both");
+    assert_contains(
+        &Authority::open(ca.0.path(), LONG_AGO).err().unwrap().to_string(),
+        "restore both",
+    );
 }

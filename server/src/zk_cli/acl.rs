@@ -46,11 +46,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_acl_is_shown_as_it_is_written() {
+    fn acls_round_trip_and_malformed_ones_are_rejected() {
         let text = "digest:me:aGFzaA==:cdrwa,ip:::1:rw,auth::a,world:anyone:";
         assert_eq!(show(&parse(text).unwrap()), text);
-        for wrong in ["", "world:anyone", "world:anyone:x", "world:anyone:r,"] {
-            assert!(parse(wrong).is_err(), "{wrong}");
+        for invalid in ["", "world:anyone", "world:anyone:x", "world:anyone:r,"] {
+            assert!(parse(invalid).is_err(), "{invalid}");
         }
     }
 }

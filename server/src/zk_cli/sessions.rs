@@ -15,13 +15,13 @@ const SESSION_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The sessions of one command.
 pub(super) struct Sessions {
-    patience: Duration,
+    time_limit: Duration,
     states: Vec<StateWatcher>,
 }
 
 impl Sessions {
-    pub(super) fn new(patience: Duration) -> Self {
-        Self { patience, states: Vec::new() }
+    pub(super) fn new(time_limit: Duration) -> Self {
+        Self { time_limit, states: Vec::new() }
     }
 
     /// Opens a session on the first server that grants one.
@@ -30,23 +30,23 @@ impl Sessions {
         // connection failed.
         let mut probes = JoinSet::new();
         for server in &ensemble.servers {
-            let connect = timeout(self.patience, TcpStream::connect(server.to_string()));
+            let connect = timeout(self.time_limit, TcpStream::connect(server.to_string()));
             let server = server.clone();
             probes.spawn(async move { (server, connect.await.map(|stream| stream.map(drop))) });
         }
-        let silence = format!("no answer within {}", FlagDuration(self.patience));
+        let no_answer = format!("no answer within {}", FlagDuration(self.time_limit));
         let mut problems = Vec::new();
         while let Some(probe) = probes.join_next().await {
             let (server, reached) = probe?;
             let problem = match reached {
-                Ok(Ok(())) => match timeout(self.patience, self.start(&server, ensemble)).await {
+                Ok(Ok(())) => match timeout(self.time_limit, self.start(&server, ensemble)).await {
                     Ok(Ok(client)) => return Ok(client),
                     Ok(Err(Error::NoHosts)) => "it accepts connections but grants no session; it may lack a quorum, have too many clients, or not be ZooKeeper".to_owned(),
                     Ok(Err(error)) => error.to_string(),
-                    Err(_) => silence.clone(),
+                    Err(_) => no_answer.clone(),
                 },
                 Ok(Err(error)) => error.to_string(),
-                Err(_) => silence.clone(),
+                Err(_) => no_answer.clone(),
             };
             problems.push(format!("\n  {server}: {problem}"));
         }
@@ -84,6 +84,6 @@ impl Sessions {
             }
         };
         // Ignore a time-out: an unclosed session eventually expires on the server.
-        let _ = timeout(self.patience, all).await;
+        let _ = timeout(self.time_limit, all).await;
     }
 }

@@ -15,7 +15,7 @@ use crate::clock::Clock;
 /// The ZooKeeper version that we report. Clients use it to decide which features are available.
 const ZOOKEEPER_VERSION: &str = "3.8.0";
 /// How long measurements are cached. Counting thousands of file descriptors for every health check would be slow.
-const REUSED_FOR: Duration = Duration::from_secs(1);
+const CACHE_TTL: Duration = Duration::from_secs(1);
 
 /// Where this master listens and keeps its data.
 #[derive(Debug)]
@@ -28,10 +28,10 @@ pub(crate) struct Process {
 
 /// Returns a function that describes the process as it is now.
 pub(super) fn reporter(process: Process, max_files: u64) -> impl Fn() -> Host {
-    let (ours, mut date) = (env!("CARGO_PKG_VERSION"), Build::this().date());
+    let (version, mut date) = (env!("CARGO_PKG_VERSION"), Build::this().date());
     date.truncate("2023-11-14 00:00".len());
     let host = Host {
-        version: format!("{ZOOKEEPER_VERSION}-ekiden-{ours}, built on {date} UTC"),
+        version: format!("{ZOOKEEPER_VERSION}-ekiden-{version}, built on {date} UTC"),
         environment: environment(process.hostname),
         client_port: process.address.port(),
         peer_port: process.peer_port,
@@ -42,7 +42,7 @@ pub(super) fn reporter(process: Process, max_files: u64) -> impl Fn() -> Host {
     move || {
         let (valid_until, host) = &mut *cache.lock().unwrap_or_else(PoisonError::into_inner);
         if Clock.now() >= *valid_until {
-            *valid_until = Clock.now() + REUSED_FOR;
+            *valid_until = Clock.now() + CACHE_TTL;
             host.snapshots = with_size(&process.work_dir.join("snapshots"));
             host.log = with_size(&process.work_dir.join("log"));
             host.open_files = fs::read_dir("/proc/self/fd").map_or(0, |files| files.count() as u64);

@@ -25,10 +25,10 @@ use crate::certificate::{names, pem, renewal_ms};
 use crate::clock::Clock;
 
 /// Time limit for the whole exchange with the authority.
-const ORDER_LIMIT: Duration = Duration::from_secs(70);
+const ORDER_TIMEOUT: Duration = Duration::from_secs(70);
 /// Duration of an order's lease: enough for the ACME exchange and for storing the certificate and the outcome.
-const LEASE: Duration = ORDER_LIMIT.saturating_add(store::PATIENCE.saturating_mul(2));
-const POLLING: RetryPolicy = RetryPolicy::new().backoff(1.5).timeout(ORDER_LIMIT);
+const LEASE: Duration = ORDER_TIMEOUT.saturating_add(store::OVERWRITE_TIMEOUT.saturating_mul(2));
+const POLLING: RetryPolicy = RetryPolicy::new().backoff(1.5).timeout(ORDER_TIMEOUT);
 const UNKNOWN_ACCOUNT: &str = "urn:ietf:params:acme:error:accountDoesNotExist";
 
 /// An ACME certificate authority, and the operator's contact address for the account.
@@ -115,14 +115,14 @@ impl Orderer {
             return Ok(());
         }
         let ordering = Box::pin(self.order(host, state, lease.clone()));
-        let outcome = match tokio::time::timeout(ORDER_LIMIT, ordering).await {
+        let outcome = match tokio::time::timeout(ORDER_TIMEOUT, ordering).await {
             Ok(Ok(issued)) => {
                 self.store
                     .overwrite(names::of_issued(host), Some(Record::Certificate(issued)))
                     .await
             }
             Ok(Err(error)) => Err(error),
-            Err(_) => Err(anyhow!("the authority took more than {} s", ORDER_LIMIT.as_secs())),
+            Err(_) => Err(anyhow!("the authority took more than {} s", ORDER_TIMEOUT.as_secs())),
         };
         let after = match &outcome {
             Ok(()) => {
@@ -242,8 +242,8 @@ mod tests {
     }
 
     #[test]
-    fn unusable_flags_are_refused_by_name() {
-        for (directory, email, words) in [
+    fn errors_for_invalid_flags_name_the_flag() {
+        for (directory, email, expected) in [
             (None, "ops@shop.test", "need --acme_directory"),
             (Some("http://ca.test/dir"), "ops@shop.test", "https://"),
             (Some("https://ca.test/dir"), "ops", "--acme_email"),
@@ -256,7 +256,7 @@ mod tests {
                 ..Config::default()
             };
             let error = Authority::of(&config).unwrap_err().to_string();
-            assert!(error.contains(words), "{error}");
+            assert!(error.contains(expected), "{error}");
         }
     }
 }

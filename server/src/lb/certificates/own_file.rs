@@ -56,7 +56,7 @@ mod tests {
     use crate::certificate::fixtures::self_signed;
 
     #[tokio::test]
-    async fn a_broken_file_prevents_a_start_but_later_keeps_its_last_content() {
+    async fn a_broken_file_fails_at_startup_but_keeps_its_last_content_on_reload() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("site.pem");
         std::fs::write(&path, self_signed("old").concat()).unwrap();

@@ -25,7 +25,7 @@ pub(super) fn host_of(vhost: &str) -> String {
 /// Whether an HTTP-01 challenge can prove control of this host name.
 pub(super) fn is_orderable(host: &str) -> bool {
     host.parse::<IpAddr>().is_err()
-        && host.chars().all(|letter| letter.is_ascii_alphanumeric() || matches!(letter, '.' | '-'))
+        && host.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '.' | '-'))
 }
 
 fn wildcard_for(host: &str) -> Option<String> {
@@ -91,12 +91,12 @@ pub(super) fn due<'a>(
 ) -> Option<&'a String> {
     let mut covered = BTreeSet::new();
     for (name, certificate) in &state.certificates {
-        let lasts = if is_issued(name) {
+        let is_current = if is_issued(name) {
             now.as_millis() < renewal_ms(certificate)
         } else {
             is_valid(certificate, now)
         };
-        if lasts {
+        if is_current {
             covered.extend(&certificate.hosts);
         }
     }
@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn the_wait_after_failures_triples_up_to_six_hours() {
+    fn the_backoff_triples_after_each_failure_up_to_six_hours() {
         let wait = |failures| {
             failed(Order { failures, ..Order::default() }, "no", at(0)).blocked_until_ms / 1_000
         };

@@ -11,7 +11,7 @@ use crate::certificate::seal::{Purpose, Seal};
 use crate::lb::client::Client;
 
 /// How long [`Store::overwrite`] keeps trying.
-pub(super) const PATIENCE: Duration = Duration::from_secs(25);
+pub(super) const OVERWRITE_TIMEOUT: Duration = Duration::from_secs(25);
 const RETRY: Duration = Duration::from_millis(500);
 
 /// The records that all balancers share.
@@ -45,15 +45,15 @@ impl Store {
     /// Writes or deletes a record, with retries so that an issued certificate is not lost in a failover.
     pub(super) async fn overwrite(&self, name: String, record: Option<Record>) -> Result<()> {
         let write = Write { name, record, condition: Condition::Any };
-        let mut last = anyhow::anyhow!("Marathon did not answer");
+        let mut last_error = anyhow::anyhow!("Marathon did not answer");
         let attempts = async {
             while let Err(error) = self.write(&write).await {
-                last = error;
+                last_error = error;
                 tokio::time::sleep(RETRY).await;
             }
         };
-        let outcome = tokio::time::timeout(PATIENCE, attempts).await;
-        outcome.map_err(|_| last.context(format!("cannot store `{}`", write.name)))
+        let outcome = tokio::time::timeout(OVERWRITE_TIMEOUT, attempts).await;
+        outcome.map_err(|_| last_error.context(format!("cannot store `{}`", write.name)))
     }
 
     async fn write(&self, write: &Write) -> Result<bool> {

@@ -27,9 +27,9 @@ pub(super) fn of(stat: &Stat) -> u32 {
 
 /// The sequence number at the end of a path. Returns `None` unless the number is below the parent's counter, because a
 /// higher number cannot be a sequence number (it may be a timestamp, for example).
-pub(super) fn number(path: &str, parents_counter: u32) -> Option<u32> {
+pub(super) fn number(path: &str, parent_counter: u32) -> Option<u32> {
     let digits = path.get(path.len().checked_sub(DIGITS)?..)?;
-    digits.parse().ok().filter(|number| *number < parents_counter)
+    digits.parse().ok().filter(|number| *number < parent_counter)
 }
 
 /// Raises the counter of the node at `path` to at least `next`.
@@ -40,14 +40,14 @@ pub(super) async fn raise(client: &Client, path: &str, next: u32) -> Result<()> 
 }
 
 async fn fill_gap(client: &Client, path: &str, next: u32) -> Result<(), Error> {
-    let now = of(&client.check_stat(path).await?.ok_or(Error::NoNode)?);
-    if next.saturating_sub(now) >= LARGE_GAP {
-        stdio::note(&format!("raising the sequence counter of {path} from {now} to {next}"));
+    let current = of(&client.check_stat(path).await?.ok_or(Error::NoNode)?);
+    if next.saturating_sub(current) >= LARGE_GAP {
+        stdio::note(&format!("raising the sequence counter of {path} from {current} to {next}"));
     }
     let filler = child(path, ".ekiden-import");
     let options = CreateMode::Persistent.with_acls(Acls::anyone_all());
     let batch = BATCH_BYTES.div_ceil(2 * filler.len() + PAIR_BYTES);
-    for start in (now..next).step_by(batch) {
+    for start in (current..next).step_by(batch) {
         let mut multi = client.new_multi_writer();
         for _ in (start..next).take(batch) {
             multi.add_create(&filler, &[], &options)?;

@@ -34,7 +34,7 @@ pub(super) struct Node {
 enum Found {
     Skipped(&'static str),
     /// A path to import. If `node` is `None`, only its children are copied.
-    Taken {
+    Included {
         node: Option<Node>,
         children: Vec<String>,
         counter: u32,
@@ -50,21 +50,21 @@ impl Tree {
             let mut answers = stream::iter(std::mem::take(&mut level))
                 .map(async |(path, counter)| (visit(&client, &path).await, path, counter))
                 .buffered(IN_FLIGHT);
-            while let Some((answer, path, parents_counter)) = answers.next().await {
+            while let Some((answer, path, parent_counter)) = answers.next().await {
                 match answer {
-                    Ok(Found::Taken { node, mut children, counter }) => {
+                    Ok(Found::Included { node, mut children, counter }) => {
                         children.sort_unstable();
                         level.extend(children.iter().map(|name| (child(&path, name), counter)));
                         match node {
-                            Some(node) => tree.add(node, parents_counter)?,
+                            Some(node) => tree.add(node, parent_counter)?,
                             None if path == "/" => {}
                             None => tree.skip(&path, "only its children can be copied"),
                         }
                     }
-                    Ok(Found::Skipped(why)) if path == root => {
-                        bail!("{path} cannot be copied: {why}")
+                    Ok(Found::Skipped(reason)) if path == root => {
+                        bail!("{path} cannot be copied: {reason}")
                     }
-                    Ok(Found::Skipped(why)) => tree.skip(&path, why),
+                    Ok(Found::Skipped(reason)) => tree.skip(&path, reason),
                     Err(Error::NoNode) if path != root => tree.skip(&path, "it has been deleted"),
                     Err(Error::NoAuth) => bail!("{path} is not readable; {HINT}"),
                     Err(error) => return Err(failure("read", &path, &error)),
@@ -81,14 +81,14 @@ impl Tree {
         first.into_iter().chain(paths.filter(|path| parent(path).is_some_and(belongs_to_platform)))
     }
 
-    fn add(&mut self, node: Node, parents_counter: u32) -> Result<()> {
+    fn add(&mut self, node: Node, parent_counter: u32) -> Result<()> {
         let path = &node.path;
         ensure!(
             !acl::is_masked(&node.acl),
             "the ACL of {path} is masked as `{}`; {HINT}",
             acl::show(&node.acl)
         );
-        if let Some((parent, number)) = parent(path).zip(counters::number(path, parents_counter)) {
+        if let Some((parent, number)) = parent(path).zip(counters::number(path, parent_counter)) {
             let next = self.counters.entry(parent.to_owned()).or_default();
             *next = (number + 1).max(*next);
         }
@@ -96,9 +96,9 @@ impl Tree {
         Ok(())
     }
 
-    fn skip(&mut self, path: &str, why: &str) {
+    fn skip(&mut self, path: &str, reason: &str) {
         self.skipped += 1;
-        stdio::note(&format!("skipped {path}: {why}"));
+        stdio::note(&format!("skipped {path}: {reason}"));
     }
 }
 
@@ -126,7 +126,7 @@ async fn visit(client: &Client, path: &str) -> Result<Found, Error> {
     let has_children = !children.is_empty();
     let node = Node { path: path.to_owned(), data: data?.0, acl: distinct(&acl?.0), has_children };
     let is_copied = path != "/" && !belongs_to_platform(path);
-    Ok(Found::Taken { node: is_copied.then_some(node), children, counter: counters::of(&stat) })
+    Ok(Found::Included { node: is_copied.then_some(node), children, counter: counters::of(&stat) })
 }
 
 /// Removes duplicate ACL entries, which expanding `auth:` can produce. The destination would drop the duplicates, and a
