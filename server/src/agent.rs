@@ -101,7 +101,7 @@ pub(crate) async fn start(
     stop: CancellationToken,
 ) -> Result<Service, StartError> {
     let started = clock.wall();
-    let (activity, began) = (Activity::default(), tokio::time::Instant::now());
+    let (activity, recovery_start) = (Activity::default(), tokio::time::Instant::now());
     let mut work_dir = WorkDir::open(&config)?;
     let records = work_dir.read_journal(&config).await?;
     let resources = machine::resources(&config.resources, work_dir.path())?;
@@ -158,7 +158,7 @@ pub(crate) async fn start(
         ),
         stop.clone(),
     ));
-    tracker.spawn(activity.clone().time_recovery(began, snapshot.clone()));
+    tracker.spawn(activity.clone().time_recovery(recovery_start, snapshot.clone()));
     let instruments = Instruments { meter, fetcher, activity };
     let api = Api::new(&config, work_dir.path().to_owned(), started, clock, snapshot, instruments);
     let mut driver = Driver {
@@ -278,8 +278,8 @@ fn engines(
             warn!(
                 "the `noop` containerizer only pretends to run containers; use it for benchmarks only"
             );
-            let pretended: Arc<dyn Containerizer> = Arc::new(NoOp::new());
-            engines = Engines { docker: Some(Arc::clone(&pretended)), process: Some(pretended) };
+            let noop: Arc<dyn Containerizer> = Arc::new(NoOp::new());
+            engines = Engines { docker: Some(Arc::clone(&noop)), process: Some(noop) };
         }
         Engine::None if !config.commands.are_run => {
             warn!(

@@ -42,13 +42,13 @@ impl Activity {
         counts.pulls.truncate(PULLS_KEPT);
     }
 
-    /// Waits for the end of the recovery that started at `began`, and records its duration.
+    /// Waits for the end of the recovery that started at `start`, and records its duration.
     pub(super) async fn time_recovery(
         self,
-        began: Instant,
+        start: Instant,
         mut snapshot: watch::Receiver<Arc<Snapshot>>,
     ) {
         let is_recovered = snapshot.wait_for(|now| now.is_recovered()).await.is_ok();
-        self.counts().recovery = is_recovered.then(|| began.elapsed());
+        self.counts().recovery = is_recovered.then(|| start.elapsed());
     }
 }

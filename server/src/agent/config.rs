@@ -174,7 +174,7 @@ mod tests {
     use super::Engine;
 
     #[test]
-    fn the_guides_containerizers_mean_docker() {
+    fn containerizers_flag_selects_the_engine_and_rejects_unknown_names() {
         let flag = |names: &[&str]| {
             Engine::of_flag(&names.iter().map(|name| (*name).to_owned()).collect::<Vec<_>>())
         };

@@ -100,11 +100,11 @@ impl Driver {
 
     /// Writes the records, waiting for disk space if necessary. Returns false if `stop` was cancelled first.
     async fn write_records(&mut self, records: &[Record]) -> Result<bool, Error> {
-        let mut is_told = false;
+        let mut has_warned = false;
         loop {
             match self.write(records).await {
                 Err(error) if error.is_disk_full() => {
-                    if !std::mem::replace(&mut is_told, true) {
+                    if !std::mem::replace(&mut has_warned, true) {
                         warn!(
                             "the agent is paused until there is disk space; its containers keep running: {error}"
                         );

@@ -31,25 +31,25 @@ use super::images::Images;
 use super::work_dir;
 
 /// Maximum number of concurrent container starts. The engine only handles a few at a time anyway.
-const STARTS_AT_ONCE: usize = 16;
+const MAX_CONCURRENT_STARTS: usize = 16;
 
 /// Maximum number of concurrent command starts. More would only compete for CPU.
-const PROCESS_STARTS_AT_ONCE: usize = 16;
+const MAX_CONCURRENT_PROCESS_STARTS: usize = 16;
 
 /// Maximum number of concurrent exit-time queries, for containers whose exit the agent did not observe.
-const ENDS_AT_ONCE: usize = 4;
+const MAX_CONCURRENT_END_QUERIES: usize = 4;
 
 /// Pause before retrying an engine call that got no answer.
 const RETRY: Duration = Duration::from_secs(2);
 
 /// Maximum number of pull attempts when the image keeps being removed before the container is created.
-const PULLS: u32 = 3;
+const MAX_PULL_ATTEMPTS: u32 = 3;
 
 /// How long to wait for the last output of an exited container before its end is reported.
-const LAST_OUTPUT: Duration = Duration::from_secs(30);
+const LAST_OUTPUT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Interval between two progress reports of a pull.
-const PROGRESS: Duration = Duration::from_secs(3);
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(3);
 
 /// Pause before retrying to copy output into a sandbox.
 const COPY_RETRY: Duration = Duration::from_secs(5);
@@ -99,9 +99,9 @@ impl Containers {
             images: preparing.images,
             secrets: preparing.secrets,
             inbox,
-            starts: Arc::new(Semaphore::new(STARTS_AT_ONCE)),
-            process_starts: Arc::new(Semaphore::new(PROCESS_STARTS_AT_ONCE)),
-            ends: Arc::new(Semaphore::new(ENDS_AT_ONCE)),
+            starts: Arc::new(Semaphore::new(MAX_CONCURRENT_STARTS)),
+            process_starts: Arc::new(Semaphore::new(MAX_CONCURRENT_PROCESS_STARTS)),
+            ends: Arc::new(Semaphore::new(MAX_CONCURRENT_END_QUERIES)),
             launches: Arc::default(),
             tracker,
             stop,
@@ -166,13 +166,13 @@ impl Containers {
     pub(super) fn watch(&self, watched: Watched) {
         let this = self.clone();
         self.spawn(async move {
-            let copied = this.clone();
+            let copier = this.clone();
             let (name, sandbox) = (watched.name.clone(), watched.sandbox.clone());
             let copy =
-                this.spawn(async move { copied.copy_output(&name, Path::new(&sandbox)).await });
+                this.spawn(async move { copier.copy_output(&name, Path::new(&sandbox)).await });
             let exit = this.engine.wait(&watched.name).await;
             this.secrets.remove(&watched.name).await;
-            if tokio::time::timeout(LAST_OUTPUT, copy).await.is_err() {
+            if tokio::time::timeout(LAST_OUTPUT_TIMEOUT, copy).await.is_err() {
                 debug!(
                     "reporting the exit of container `{}` although its output is not fully copied yet",
                     watched.name
@@ -263,7 +263,7 @@ impl Containers {
         let this = self.clone();
         self.spawn(async move {
             let ended = {
-                let _turn = this.ends.acquire().await;
+                let _permit = this.ends.acquire().await;
                 match until_answered(|| this.engine.ended(&name)).await {
                     Ok(ended) => ended,
                     Err(error) => {
@@ -293,7 +293,7 @@ impl Containers {
         };
         self.fetch(fetching, cancel).await?;
         let _held = self.images.as_ref().map(|images| images.hold(&spec.image));
-        let _turn = self.create(launch, cancel).await?;
+        let _permit = self.create(launch, cancel).await?;
         if cancel.is_cancelled() {
             return Err(LaunchFailure::Cancelled);
         }
@@ -312,15 +312,15 @@ impl Containers {
             self.pull(launch, cancel).await?;
             pulls += 1;
             self.report(Command::ImageReady(launch.task.clone(), launch.container.clone())).await;
-            let turn = self.starts.acquire().await.ok();
+            let permit = self.starts.acquire().await.ok();
             if cancel.is_cancelled() {
                 return Err(LaunchFailure::Cancelled);
             }
             secret_files::write(&launch.secret_files).await?;
             match self.engine.create(&launch.spec).await {
-                Ok(()) => return Ok(turn),
+                Ok(()) => return Ok(permit),
                 // A user or another agent sharing this engine removed the image after the pull.
-                Err(error) if error.is_missing_image() && pulls < PULLS => {
+                Err(error) if error.is_missing_image() && pulls < MAX_PULL_ATTEMPTS => {
                     debug!(
                         "the image of `{}` has disappeared; pulling it again: {error}",
                         launch.spec.name
@@ -339,23 +339,23 @@ impl Containers {
         }
         let (sender, updates) = watch::channel(String::new());
         let progress = move |text| drop(sender.send_replace(text));
-        let order = Pull {
+        let request = Pull {
             image: &spec.image,
             force: spec.force_pull,
             platform: spec.options.platform.as_deref(),
             sandbox: Path::new(&spec.sandbox),
             progress: &progress,
         };
-        let began = tokio::time::Instant::now();
+        let start = tokio::time::Instant::now();
         let pulled = tokio::select! {
             biased;
             () = cancel.cancelled() => return Err(LaunchFailure::Cancelled),
-            pulled = self.engine.pull(&order) => pulled,
+            pulled = self.engine.pull(&request) => pulled,
             never = self.report_progress(launch, updates) => match never {},
         };
         let pulled = pulled.map_err(|error| self.failed(launch, &error))?;
         if let (Pulled::Image, Some(images)) = (pulled, &self.images) {
-            self.activity.record_pull(began.elapsed());
+            self.activity.record_pull(start.elapsed());
             images.note(&spec.image).await;
         }
         Ok(())
@@ -368,7 +368,7 @@ impl Containers {
         mut updates: watch::Receiver<String>,
     ) -> Infallible {
         loop {
-            tokio::time::sleep(PROGRESS).await;
+            tokio::time::sleep(PROGRESS_INTERVAL).await;
             if updates.has_changed().unwrap_or(false) {
                 let text = updates.borrow_and_update().clone();
                 let (task, container) = (launch.task.clone(), launch.container.clone());
@@ -465,12 +465,12 @@ async fn make_sandbox(sandbox: &str, owner: Option<&str>) -> Result<(), LaunchFa
         None => None,
     };
     let sandbox = sandbox.to_owned();
-    let made = tokio::task::spawn_blocking(move || {
+    let created = tokio::task::spawn_blocking(move || {
         let sandbox = Path::new(&sandbox);
         work_dir::make_sandbox(sandbox)?;
         owner.map_or(Ok(()), |owner| work_dir::give_sandbox(sandbox, owner))
     });
-    made.await.map_err(|error| failed(&error))?.map_err(|error| failed(&error))
+    created.await.map_err(|error| failed(&error))?.map_err(|error| failed(&error))
 }
 
 /// Retries a call until the engine answers, even if the answer is an error.
@@ -480,7 +480,7 @@ async fn until_answered<'a, T>(
     loop {
         match call().await {
             Err(error) if error.is_retryable() => debug!("engine call failed; retrying: {error}"),
-            answered => return answered,
+            result => return result,
         }
         tokio::time::sleep(RETRY).await;
     }

@@ -23,11 +23,11 @@ pub(super) async fn begin_journal(
     activity: &Activity,
 ) -> Result<(Journal, Vec<Record>), Error> {
     let path = work_dir.journal();
-    let full = match Journal::begin(&path, &core.checkpoint()).await {
+    let disk_full = match Journal::begin(&path, &core.checkpoint()).await {
         Err(error) if error.is_disk_full() => error,
-        begun => return Ok((begun?, Vec::new())),
+        result => return Ok((result?, Vec::new())),
     };
-    warn!("removing old sandboxes because the disk is full: {full}");
+    warn!("removing old sandboxes because the disk is full: {disk_full}");
     let removed = sandboxes::free_space(
         work_dir.path(),
         retention,
@@ -37,15 +37,15 @@ pub(super) async fn begin_journal(
     )
     .await;
     info!("removed {removed} old sandboxes");
-    let full = match Journal::begin(&path, &core.checkpoint()).await {
+    let disk_full = match Journal::begin(&path, &core.checkpoint()).await {
         Err(error) if error.is_disk_full() => error,
-        begun => return Ok((begun?, Vec::new())),
+        result => return Ok((result?, Vec::new())),
     };
     match Journal::resume(&path).await? {
         Some(journal) => {
-            warn!("appending to the existing journal because the disk is full: {full}");
+            warn!("appending to the existing journal because the disk is full: {disk_full}");
             Ok((journal, core.boot_record().into_iter().collect()))
         }
-        None => Err(full),
+        None => Err(disk_full),
     }
 }

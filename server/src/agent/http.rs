@@ -144,7 +144,7 @@ async fn answer(State(api): State<Api>, request: Request) -> Response {
     let snapshot = match access::check_endpoint(&caller, endpoint, &request, &query, api.snapshot())
     {
         Ok(snapshot) => snapshot,
-        Err(why) => return Rejection::from(why).into_response(),
+        Err(forbidden) => return Rejection::from(forbidden).into_response(),
     };
     match endpoint {
         Endpoint::Calls => Box::pin(calls::answer(&api, snapshot, request)).await.into_response(),
@@ -203,7 +203,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_spelling_of_an_endpoint_is_understood() {
+    fn every_spelling_of_an_endpoint_is_normalized() {
         for path in
             ["/state", "/state/", "/state.json", "/slave(1)/state", "/slave%281%29/state.json"]
         {

@@ -168,8 +168,8 @@ impl Images {
         let is_excluded = |image: &Image| {
             gc.excluded.iter().any(|name| *name == image.name || image.tags.contains(name))
         };
-        let may_go = state.pulled.iter().filter(|(_, image)| !is_excluded(image));
-        let mut all: Vec<_> = may_go.map(|(id, image)| (id.clone(), image.clone())).collect();
+        let removable = state.pulled.iter().filter(|(_, image)| !is_excluded(image));
+        let mut all: Vec<_> = removable.map(|(id, image)| (id.clone(), image.clone())).collect();
         all.sort_by_key(|(_, image)| image.used_ms);
         all
     }
@@ -195,7 +195,7 @@ impl Images {
 
     /// Saves the list of pulled images. A failed write is retried on the next change.
     async fn write(&self) {
-        let _turn = self.0.writing.lock().await;
+        let _guard = self.0.writing.lock().await;
         let (file, images) = (self.0.file.clone(), self.state().pulled.clone());
         let written = tokio::task::spawn_blocking(move || write(&file, images)).await;
         if let Ok(Err(error)) = written {
@@ -266,7 +266,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_list_outlives_the_process_and_a_damaged_one_gives_no_rights() {
+    async fn the_image_list_is_persisted_and_a_damaged_file_loads_as_empty() {
         let folder = TempDir::new().unwrap();
         let file = folder.path().join("pulled-images.json");
         let first = images(file.clone());
@@ -280,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn the_least_recently_used_goes_first_and_what_is_excluded_or_held_stays() {
+    fn removal_order_is_lru_without_excluded_images_and_holds_are_counted() {
         let folder = TempDir::new().unwrap();
         let images = images(folder.path().join("none"));
         for (id, name, used_ms) in [("1", "a", 30), ("2", "b", 10), ("3", "c", 20), ("4", "d", 5)] {

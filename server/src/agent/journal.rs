@@ -25,7 +25,7 @@ use self::reserve::Reserve;
 use crate::durable;
 
 /// The journal is compacted once it exceeds this many bytes and has more than doubled since the last compaction.
-const LONG: u64 = 16 << 20;
+const COMPACTION_THRESHOLD: u64 = 16 << 20;
 
 /// Why the journal cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -74,11 +74,11 @@ impl Journal {
             Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
             other => other.map_err(failed("read", path))?,
         };
-        let Content { records, whole } =
+        let Content { records, valid_length } =
             format::decode(&bytes).map_err(|refusal| refused(path, refusal))?;
-        if whole < bytes.len() {
+        if valid_length < bytes.len() {
             tracing::warn!(
-                "the journal `{}` ends with an incomplete record at byte {whole} of {}; ignoring that record",
+                "the journal `{}` ends with an incomplete record at byte {valid_length} of {}; ignoring that record",
                 path.display(),
                 bytes.len()
             );
@@ -90,14 +90,14 @@ impl Journal {
     ///
     /// On a full disk the old journal stays in place, and no partial file is left beside it.
     pub(crate) async fn begin(path: &Path, records: &[Record]) -> Result<Self, Error> {
-        let (place, bytes) = (path.to_owned(), format::encode_file(records));
+        let (owned_path, bytes) = (path.to_owned(), format::encode_file(records));
         let length = bytes.len() as u64;
         let file = blocking(path, "write", move || {
-            let replaced = durable::replace(&place, &bytes, durable::SHARED);
-            replaced.map(Arc::new).map_err(failed("write", &place))
+            let replaced = durable::replace(&owned_path, &bytes, durable::SHARED);
+            replaced.map(Arc::new).map_err(failed("write", &owned_path))
         })
         .await?;
-        let reserve = Reserve::behind(&file, length);
+        let reserve = Reserve::after(&file, length);
         Ok(Self { path: path.to_owned(), file, length, base: length, reserve })
     }
 
@@ -105,25 +105,30 @@ impl Journal {
     ///
     /// Returns `None` if there is no journal in the current format.
     pub(crate) async fn resume(path: &Path) -> Result<Option<Self>, Error> {
-        let place = path.to_owned();
+        let owned_path = path.to_owned();
         let resumed = blocking(path, "open", move || {
-            let bytes = match std::fs::read(&place) {
+            let bytes = match std::fs::read(&owned_path) {
                 Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
-                read => read.map_err(failed("read", &place))?,
+                read => read.map_err(failed("read", &owned_path))?,
             };
             if !format::is_current_format(&bytes) {
                 return Ok(None);
             }
-            let content = format::decode(&bytes).map_err(|refusal| refused(&place, refusal))?;
-            let file = File::options().write(true).open(&place).map_err(failed("open", &place))?;
-            if content.whole < bytes.len() {
+            let content =
+                format::decode(&bytes).map_err(|refusal| refused(&owned_path, refusal))?;
+            let file = File::options()
+                .write(true)
+                .open(&owned_path)
+                .map_err(failed("open", &owned_path))?;
+            if content.valid_length < bytes.len() {
                 // Truncate the torn record, so that none of its bytes remain after newly appended records.
-                file.set_len(content.whole as u64).map_err(failed("truncate", &place))?;
+                file.set_len(content.valid_length as u64)
+                    .map_err(failed("truncate", &owned_path))?;
             }
-            Ok(Some((Arc::new(file), content.whole as u64)))
+            Ok(Some((Arc::new(file), content.valid_length as u64)))
         });
         Ok(resumed.await?.map(|(file, length)| {
-            let reserve = Reserve::behind(&file, length);
+            let reserve = Reserve::after(&file, length);
             Self { path: path.to_owned(), file, length, base: 0, reserve }
         }))
     }
@@ -160,7 +165,7 @@ impl Journal {
 
     /// Whether the journal has grown enough to be worth compacting.
     pub(crate) fn is_long(&self) -> bool {
-        self.length > LONG.max(2 * self.base)
+        self.length > COMPACTION_THRESHOLD.max(2 * self.base)
     }
 
     /// Atomically replaces the whole journal with `records`. If the disk is full, the journal is left unchanged, and
@@ -178,8 +183,8 @@ async fn blocking<T: Send + 'static>(
     operation: &'static str,
     work: impl FnOnce() -> Result<T, Error> + Send + 'static,
 ) -> Result<T, Error> {
-    let cut_off = |error: tokio::task::JoinError| failed(operation, path)(error.into());
-    spawn_blocking(work).await.map_err(cut_off)?
+    let join_failed = |error: tokio::task::JoinError| failed(operation, path)(error.into());
+    spawn_blocking(work).await.map_err(join_failed)?
 }
 
 fn failed(operation: &'static str, path: &Path) -> impl FnOnce(std::io::Error) -> Error {

@@ -43,19 +43,19 @@ const QUEUE: usize = 262_144;
 
 /// How many bytes are encoded ahead of writing. Further frames stay unencoded to save memory: an unencoded frame shares
 /// its data with the agent's state.
-const READY: usize = 1 << 20;
+const MAX_ENCODED_BYTES: usize = 1 << 20;
 
 /// How long the master may stop reading from the link before the connection is dropped.
-const STALL: Duration = Duration::from_secs(10);
+const STALL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Time limit for the master to accept a connection and upgrade it.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 const FIRST_RETRY: Duration = Duration::from_millis(100);
-const LAST_RETRY: Duration = Duration::from_secs(2);
+const MAX_RETRY: Duration = Duration::from_secs(2);
 
 /// A command for the link's task.
-enum Order {
+enum LinkCommand {
     Send(ConnectionId, Box<AgentFrame>),
     Close(ConnectionId, Option<Duration>),
 }
@@ -93,7 +93,7 @@ enum Error {
 
 /// Handle of the link's task.
 pub(super) struct Link {
-    orders: mpsc::Sender<Order>,
+    commands: mpsc::Sender<LinkCommand>,
     /// The newest connection for which a command was discarded because the queue was full. That connection must be
     /// closed.
     lost: watch::Sender<ConnectionId>,
@@ -107,7 +107,7 @@ impl Link {
         tracker: &TaskTracker,
         stop: CancellationToken,
     ) -> Self {
-        let (orders, waiting) = mpsc::channel(QUEUE);
+        let (commands, receiver) = mpsc::channel(QUEUE);
         let (lost, losses) = watch::channel(ConnectionId(0));
         let mut client = Client {
             detector: Detector::start(config.masters.clone(), config.zk.clone(), tracker, &stop),
@@ -115,7 +115,7 @@ impl Link {
             login: config.login.clone(),
             callers: config.callers.clone(),
             inbox,
-            orders: waiting,
+            commands: receiver,
             losses,
             tracker: tracker.clone(),
             last: 0,
@@ -127,21 +127,21 @@ impl Link {
                 () = client.run() => {}
             }
         });
-        Self { orders, lost }
+        Self { commands, lost }
     }
 
     /// Sends a frame if the connection is still open.
     pub(super) fn send(&self, connection: ConnectionId, frame: Box<AgentFrame>) {
-        self.order(connection, Order::Send(connection, frame));
+        self.enqueue(connection, LinkCommand::Send(connection, frame));
     }
 
     /// Closes a connection. If `retry_after` is given, the next one is opened only after that time.
     pub(super) fn close(&self, connection: ConnectionId, retry_after: Option<Duration>) {
-        self.order(connection, Order::Close(connection, retry_after));
+        self.enqueue(connection, LinkCommand::Close(connection, retry_after));
     }
 
-    fn order(&self, connection: ConnectionId, order: Order) {
-        if self.orders.try_send(order).is_err() {
+    fn enqueue(&self, connection: ConnectionId, command: LinkCommand) {
+        if self.commands.try_send(command).is_err() {
             self.lost.send_if_modified(|newest| {
                 let is_newer = connection > *newest;
                 *newest = connection.max(*newest);
@@ -152,7 +152,7 @@ impl Link {
 }
 
 /// Resolves once a command for this connection has been lost.
-async fn order_is_lost(losses: &mut watch::Receiver<ConnectionId>, connection: ConnectionId) {
+async fn command_is_lost(losses: &mut watch::Receiver<ConnectionId>, connection: ConnectionId) {
     if losses.wait_for(|newest| *newest >= connection).await.is_err() {
         // The driver has ended. Never resolve: its command queue has closed too, and that ends the connection.
         std::future::pending::<()>().await;
@@ -171,7 +171,7 @@ struct Client {
     login: Login,
     callers: MasterCheck,
     inbox: mpsc::Sender<Command>,
-    orders: mpsc::Receiver<Order>,
+    commands: mpsc::Receiver<LinkCommand>,
     losses: watch::Receiver<ConnectionId>,
     tracker: TaskTracker,
     /// Number of the newest connection.
@@ -190,7 +190,7 @@ impl Client {
                 () = newer => continue,
             };
             let retry_after = match connected {
-                Ok(opened) => match self.hold(&address, opened).await {
+                Ok(opened) => match self.run_connection(&address, opened).await {
                     Some(retry_after) => retry_after,
                     None => return, // The driver has ended.
                 },
@@ -205,7 +205,7 @@ impl Client {
                 }
             };
             tokio::select! {
-                () = tokio::time::sleep(retry_after.unwrap_or_else(|| pause(self.failures))) => {}
+                () = tokio::time::sleep(retry_after.unwrap_or_else(|| backoff(self.failures))) => {}
                 () = self.detector.leader_changed(), if retry_after.is_none() => self.failures = self.failures.min(1),
             }
         }
@@ -213,7 +213,7 @@ impl Client {
 
     /// Runs one connection until it ends. Returns `None` if the driver has ended; otherwise, the reconnect delay that
     /// the master requested, if any.
-    async fn hold(
+    async fn run_connection(
         &mut self,
         address: &str,
         Opened { stream, epoch }: Opened,
@@ -222,10 +222,11 @@ impl Client {
         let connection = ConnectionId(self.last);
         debug!("connected to the master at {address}");
         // Discard queued commands: they are for earlier connections and only take up space.
-        while self.orders.try_recv().is_ok() {}
+        while self.commands.try_recv().is_ok() {}
         self.inbox.send(Command::LinkOpened(connection)).await.ok()?;
-        let (frames, outcome) =
-            self.talk(address, connection, stream, self.detector.leader_after(epoch)).await;
+        let (frames, outcome) = self
+            .exchange_frames(address, connection, stream, self.detector.leader_after(epoch))
+            .await;
         self.inbox.send(Command::LinkClosed(connection)).await.ok()?;
         // A master that refuses the agent sends exactly one frame. If more arrived, the link has worked, so reconnect
         // without a back-off.
@@ -255,7 +256,7 @@ impl Client {
         let (mut sender, connection) =
             hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
         // This task drives the HTTP connection until the upgrade takes it over or fails.
-        let driven = self.tracker.spawn(connection.with_upgrades());
+        let connection_task = self.tracker.spawn(connection.with_upgrades());
         let mut request = http::Request::get(PATH)
             .header(header::HOST, address)
             .header(header::CONNECTION, "upgrade")
@@ -280,14 +281,16 @@ impl Client {
         if response.status() != StatusCode::SWITCHING_PROTOCOLS {
             let status = response.status();
             let body = response.into_body().collect().await?.to_bytes();
-            driven.abort();
+            connection_task.abort();
             return Err(Error::NotUpgraded {
                 status,
                 body: String::from_utf8_lossy(&body).trim().to_owned(),
             });
         }
         let proof = nonce
-            .map(|(secret, nonce)| answer(secret, nonce, response.headers()).ok_or(Error::Unproven))
+            .map(|(secret, nonce)| {
+                verify_and_prove(secret, nonce, response.headers()).ok_or(Error::Unproven)
+            })
             .transpose()?;
         let mut stream = TokioIo::new(hyper::upgrade::on(response).await?);
         if let Some(Proof(proof)) = proof {
@@ -298,7 +301,7 @@ impl Client {
     }
 
     /// Exchanges frames until the connection ends or the agent closes it. Also returns the number of frames received.
-    async fn talk(
+    async fn exchange_frames(
         &mut self,
         address: &str,
         connection: ConnectionId,
@@ -309,27 +312,27 @@ impl Client {
         let mut decoder = recordio::Decoder::new(MAX_FRAME);
         let mut incoming = BytesMut::with_capacity(64 << 10);
         let mut outgoing = Outgoing::new(connection);
-        let mut orders = Vec::new();
-        let (mut heard, mut is_flushed) = (0, true);
+        let mut commands = Vec::new();
+        let (mut received, mut is_flushed) = (0, true);
         let mut replaced = std::pin::pin!(replaced);
         loop {
-            outgoing.make_ready();
+            outgoing.encode_pending();
             tokio::select! {
-                () = order_is_lost(&mut self.losses, connection) => {
-                    return (heard, Err(Error::Overrun));
+                () = command_is_lost(&mut self.losses, connection) => {
+                    return (received, Err(Error::Overrun));
                 }
-                () = &mut replaced => return (heard, Err(Error::Replaced)),
+                () = &mut replaced => return (received, Err(Error::Replaced)),
                 read = reader.read_buf(&mut incoming) => {
                     match read {
-                        Ok(0) => return (heard, Err(Error::Closed)),
+                        Ok(0) => return (received, Err(Error::Closed)),
                         Ok(_) => {}
-                        Err(error) => return (heard, Err(error.into())),
+                        Err(error) => return (received, Err(error.into())),
                     }
                     decoder.feed(&incoming);
                     incoming.clear();
                     match self.deliver(address, connection, &mut decoder).await {
-                        Ok(frames) => heard += frames,
-                        Err(error) => return (heard, Err(error)),
+                        Ok(frames) => received += frames,
+                        Err(error) => return (received, Err(error)),
                     }
                 }
                 // Writing is just one branch of the select, so a close command is seen even if the master stops
@@ -337,22 +340,22 @@ impl Client {
                 written = write_or_flush(&mut writer, &mut outgoing.ready), if outgoing.ready.has_remaining() || !is_flushed => {
                     match written {
                         Ok(has_flushed) => is_flushed = has_flushed,
-                        Err(error) => return (heard, Err(error.into())),
+                        Err(error) => return (received, Err(error.into())),
                     }
-                    outgoing.deadline = Instant::now() + STALL;
+                    outgoing.deadline = Instant::now() + STALL_TIMEOUT;
                 }
                 () = tokio::time::sleep_until(outgoing.deadline), if outgoing.ready.has_remaining() => {
-                    return (heard, Err(Error::Overrun));
+                    return (received, Err(Error::Overrun));
                 }
-                taken = self.orders.recv_many(&mut orders, 256) => {
+                taken = self.commands.recv_many(&mut commands, 256) => {
                     if taken == 0 {
-                        return (heard, Ok(None));
+                        return (received, Ok(None));
                     }
-                    if let Some(retry_after) = outgoing.take(&mut orders) {
-                        return (heard, Ok(retry_after));
+                    if let Some(retry_after) = outgoing.take(&mut commands) {
+                        return (received, Ok(retry_after));
                     }
                     if outgoing.waiting.len() > QUEUE {
-                        return (heard, Err(Error::Overrun));
+                        return (received, Err(Error::Overrun));
                     }
                 }
             }
@@ -394,7 +397,7 @@ async fn write_or_flush(
 }
 
 /// Verifies the master's proof of the cluster secret in the response headers. On success, returns the agent's proof.
-fn answer(secret: &ClusterSecret, agent: Nonce, headers: &HeaderMap) -> Option<Proof> {
+fn verify_and_prove(secret: &ClusterSecret, agent: Nonce, headers: &HeaderMap) -> Option<Proof> {
     let text = |name: &str| headers.get(name)?.to_str().ok();
     let nonces = Nonces { agent, master: Nonce::from_hex(text(NONCE)?)? };
     let proof = Proof::from_hex(text(PROOF)?)?;
@@ -412,33 +415,35 @@ struct Outgoing {
 
 impl Outgoing {
     fn new(connection: ConnectionId) -> Self {
-        let deadline = Instant::now() + STALL;
+        let deadline = Instant::now() + STALL_TIMEOUT;
         Self { connection, waiting: VecDeque::new(), ready: BytesMut::new(), deadline }
     }
 
     /// Queues the frames for this connection. Returns the close command, if any, and drops the frames after it.
-    fn take(&mut self, orders: &mut Vec<Order>) -> Option<Option<Duration>> {
+    fn take(&mut self, commands: &mut Vec<LinkCommand>) -> Option<Option<Duration>> {
         let mut closing = None;
-        for order in orders.drain(..) {
-            match order {
-                Order::Send(of, frame) if of == self.connection && closing.is_none() => {
+        for command in commands.drain(..) {
+            match command {
+                LinkCommand::Send(target, frame)
+                    if target == self.connection && closing.is_none() =>
+                {
                     self.waiting.extend(split(*frame));
                 }
-                Order::Close(of, retry_after) if of == self.connection => {
+                LinkCommand::Close(target, retry_after) if target == self.connection => {
                     closing = closing.or(Some(retry_after))
                 }
-                Order::Send(..) | Order::Close(..) => {}
+                LinkCommand::Send(..) | LinkCommand::Close(..) => {}
             }
         }
         closing
     }
 
     /// Encodes the next frames until enough bytes are ready to be written.
-    fn make_ready(&mut self) {
+    fn encode_pending(&mut self) {
         if !self.ready.has_remaining() {
-            self.deadline = Instant::now() + STALL;
+            self.deadline = Instant::now() + STALL_TIMEOUT;
         }
-        while self.ready.len() < READY
+        while self.ready.len() < MAX_ENCODED_BYTES
             && let Some(frame) = self.waiting.pop_front()
         {
             recordio::encode_into(&frame.encode_to_vec(), &mut self.ready);
@@ -447,11 +452,11 @@ impl Outgoing {
 }
 
 /// The back-off after this many consecutive failures: zero at first, then exponential, jittered to 50-100%.
-fn pause(failures: u32) -> Duration {
+fn backoff(failures: u32) -> Duration {
     match failures {
         0 => Duration::ZERO,
         _ => {
-            let full = FIRST_RETRY.saturating_mul(1 << (failures - 1).min(10)).min(LAST_RETRY);
+            let full = FIRST_RETRY.saturating_mul(1 << (failures - 1).min(10)).min(MAX_RETRY);
             full.mul_f64(rand::rng().random_range(0.5..=1.0))
         }
     }
@@ -464,10 +469,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn waits_grow_to_two_seconds_and_start_at_nothing() {
-        assert_eq!(pause(0), Duration::ZERO);
-        assert!(pause(1) >= Duration::from_millis(50) && pause(1) <= FIRST_RETRY);
-        assert!(pause(40) >= LAST_RETRY / 2 && pause(40) <= LAST_RETRY);
+    fn backoff_starts_at_zero_and_is_capped_at_two_seconds() {
+        assert_eq!(backoff(0), Duration::ZERO);
+        assert!(backoff(1) >= Duration::from_millis(50) && backoff(1) <= FIRST_RETRY);
+        assert!(backoff(40) >= MAX_RETRY / 2 && backoff(40) <= MAX_RETRY);
     }
 
     #[test]
@@ -476,48 +481,48 @@ mod tests {
         let read = |name| ClusterSecret::read_or_make(&folder.path().join(name)).unwrap();
         let (secret, other) = (read("ours"), read("theirs"));
         let nonces = Nonces { agent: Nonce::random(), master: Nonce::random() };
-        let heard = |proof: Proof| {
+        let respond_to = |proof: Proof| {
             let mut headers = HeaderMap::new();
             headers.insert(NONCE, nonces.master.to_string().parse().unwrap());
             headers.insert(PROOF, proof.to_string().parse().unwrap());
-            answer(&secret, nonces.agent, &headers)
+            verify_and_prove(&secret, nonces.agent, &headers)
         };
-        let ours = heard(secret.prove(Side::Master, nonces)).unwrap();
+        let ours = respond_to(secret.prove(Side::Master, nonces)).unwrap();
         assert!(secret.accepts(Side::Agent, nonces, ours));
-        assert!(heard(other.prove(Side::Master, nonces)).is_none());
-        assert!(heard(secret.prove(Side::Agent, nonces)).is_none());
-        assert!(answer(&secret, nonces.agent, &HeaderMap::new()).is_none());
+        assert!(respond_to(other.prove(Side::Master, nonces)).is_none());
+        assert!(respond_to(secret.prove(Side::Agent, nonces)).is_none());
+        assert!(verify_and_prove(&secret, nonces.agent, &HeaderMap::new()).is_none());
     }
 
     #[tokio::test]
-    async fn an_order_lost_on_one_connection_does_not_end_the_next() {
+    async fn a_command_lost_on_one_connection_does_not_close_the_next() {
         let (old, new) = (ConnectionId(1), ConnectionId(2));
-        let (orders, _waiting) = mpsc::channel(1);
+        let (commands, _waiting) = mpsc::channel(1);
         let (lost, mut losses) = watch::channel(ConnectionId(0));
-        let link = Link { orders, lost };
+        let link = Link { commands, lost };
         link.close(old, None);
-        assert_eq!(order_is_lost(&mut losses, old).now_or_never(), None, "the queue had room");
+        assert_eq!(command_is_lost(&mut losses, old).now_or_never(), None, "the queue had room");
         link.close(old, None);
-        assert_eq!(order_is_lost(&mut losses, old).now_or_never(), Some(()));
-        assert_eq!(order_is_lost(&mut losses, new).now_or_never(), None);
+        assert_eq!(command_is_lost(&mut losses, old).now_or_never(), Some(()));
+        assert_eq!(command_is_lost(&mut losses, new).now_or_never(), None);
         link.close(new, None);
-        assert_eq!(order_is_lost(&mut losses, new).now_or_never(), Some(()));
+        assert_eq!(command_is_lost(&mut losses, new).now_or_never(), Some(()));
     }
 
     #[test]
     fn frames_of_an_older_connection_are_dropped() {
         let (old, new) = (ConnectionId(1), ConnectionId(2));
         let frame = AgentFrame { epoch: 3, link: 4, body: None };
-        let mut orders = vec![
-            Order::Send(old, Box::new(frame.clone())),
-            Order::Close(old, None),
-            Order::Send(new, Box::new(frame.clone())),
-            Order::Close(new, Some(LAST_RETRY)),
-            Order::Send(new, Box::new(frame.clone())),
+        let mut commands = vec![
+            LinkCommand::Send(old, Box::new(frame.clone())),
+            LinkCommand::Close(old, None),
+            LinkCommand::Send(new, Box::new(frame.clone())),
+            LinkCommand::Close(new, Some(MAX_RETRY)),
+            LinkCommand::Send(new, Box::new(frame.clone())),
         ];
         let mut outgoing = Outgoing::new(new);
-        assert_eq!(outgoing.take(&mut orders), Some(Some(LAST_RETRY)));
-        outgoing.make_ready();
+        assert_eq!(outgoing.take(&mut commands), Some(Some(MAX_RETRY)));
+        outgoing.encode_pending();
         assert_eq!(outgoing.ready.freeze(), recordio::encode(&frame.encode_to_vec()));
     }
 }

@@ -32,34 +32,36 @@ pub(crate) enum Error {
 ///
 /// Compat: as in Mesos, 1 GB of memory (half if there is less than 2 GB) and 5 GB of disk (half if there is less than
 /// 10 GB) are left for the operating system.
-pub(crate) fn resources(named: &Resources, work_dir: &Path) -> Result<Resources, Error> {
-    let mut all = named.clone();
-    if !named.has("cpus") {
+pub(crate) fn resources(specified: &Resources, work_dir: &Path) -> Result<Resources, Error> {
+    let mut all = specified.clone();
+    if !specified.has("cpus") {
         let cpus = std::thread::available_parallelism()
             .map_or(1, |cpus| u32::try_from(cpus.get()).unwrap_or(1));
         all = all.with_scalar("cpus", Scalar::from_units(cpus));
     }
-    if !named.has("mem") {
+    if !specified.has("mem") {
         let mut system = sysinfo::System::new()?;
         system.refresh_memory();
-        all = all.with_scalar("mem", mebibytes(less(system.total_memory() / MIB, 1_024)));
+        all = all.with_scalar("mem", mebibytes(minus_reserve(system.total_memory() / MIB, 1_024)));
     }
-    if !named.has("disk") {
+    if !specified.has("disk") {
         let space = rustix::fs::statvfs(work_dir).map_err(|source| Error::FileSystem {
             path: work_dir.display().to_string(),
             source: source.into(),
         })?;
-        all =
-            all.with_scalar("disk", mebibytes(less(space.f_blocks * space.f_frsize / MIB, 5_120)));
+        all = all.with_scalar(
+            "disk",
+            mebibytes(minus_reserve(space.f_blocks * space.f_frsize / MIB, 5_120)),
+        );
     }
-    if !named.has("ports") {
+    if !specified.has("ports") {
         all = all.with_ports(Ranges::from_pairs([PORTS]));
     }
     Ok(all)
 }
 
 /// `total` minus the system's `reserve`, but at least half of `total`.
-fn less(total: u64, reserve: u64) -> u64 {
+fn minus_reserve(total: u64, reserve: u64) -> u64 {
     if total < 2 * reserve { total / 2 } else { total - reserve }
 }
 
@@ -109,9 +111,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_named_is_offered_and_the_rest_detected() {
-        let named = Resources::parse("cpus:3;ports:[4000-4001]").unwrap();
-        let all = resources(&named, Path::new("/")).unwrap();
+    fn specified_resources_are_offered_and_the_rest_are_detected() {
+        let specified = Resources::parse("cpus:3;ports:[4000-4001]").unwrap();
+        let all = resources(&specified, Path::new("/")).unwrap();
         assert_eq!(all.cpus(), Scalar::from_units(3));
         assert_eq!(all.ports().len(), 2);
         assert!(all.mem() > Scalar::ZERO && all.disk() > Scalar::ZERO);
@@ -121,8 +123,8 @@ mod tests {
     }
 
     #[test]
-    fn a_small_machine_keeps_half_for_itself() {
-        assert_eq!(less(1_500, 1_024), 750);
-        assert_eq!(less(8_192, 1_024), 7_168);
+    fn a_small_machine_reserves_half_for_the_system() {
+        assert_eq!(minus_reserve(1_500, 1_024), 750);
+        assert_eq!(minus_reserve(8_192, 1_024), 7_168);
     }
 }

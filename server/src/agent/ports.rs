@@ -51,7 +51,7 @@ impl EffectRunner {
             Effect::CancelLaunch(container) => self.containers.cancel(&container),
             Effect::Describe(watched) => self.containers.describe(watched),
             Effect::Watch(watched) => self.containers.watch(watched),
-            Effect::Probe(probe) => self.prober.ask(*probe),
+            Effect::Probe(probe) => self.prober.submit(*probe),
             Effect::Stop { task, name, grace } => self.containers.stop(task, name, grace),
             Effect::Remove(name) => self.containers.remove(name),
             Effect::Discard { task, container, name } => {

@@ -8,8 +8,8 @@
 //! sending the check's next probe. Each check therefore has at most one probe queued or running.
 //!
 //! Semaphores limit the number of concurrent probes, and a probe's time limit starts only when it gets its permit.
-//! After [`TURN`], a probe releases its permit and keeps running, so that unresponsive tasks do not hold up the checks
-//! of other tasks.
+//! After [`PERMIT_HOLD_TIME`], a probe releases its permit and keeps running, so that unresponsive tasks do not hold
+//! up the checks of other tasks.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -33,15 +33,15 @@ use tracing::debug;
 use crate::probe::{HttpAnswer, HttpQuestion};
 
 /// Maximum number of concurrent connection attempts; further probes wait.
-const CONNECTIONS_AT_ONCE: usize = 256;
+const MAX_CONCURRENT_CONNECTIONS: usize = 256;
 /// Maximum number of concurrent command starts. Each costs a process and several calls to the engine.
-const COMMANDS_AT_ONCE: usize = 64;
+const MAX_CONCURRENT_COMMANDS: usize = 64;
 /// How long a probe keeps its permit.
-const TURN: Duration = Duration::from_secs(2);
+const PERMIT_HOLD_TIME: Duration = Duration::from_secs(2);
 /// Maximum number of redirects to follow, as in curl.
-const REDIRECTS: usize = 50;
+const MAX_REDIRECTS: usize = 50;
 /// Connect time-out of checks that set no time limit.
-const CONNECT: Duration = Duration::from_secs(60);
+const DEFAULT_CONNECT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Runs the checks of this agent's tasks.
 #[derive(Clone)]
@@ -51,7 +51,7 @@ pub(super) struct Prober {
     connections: Arc<Semaphore>,
     commands: Arc<Semaphore>,
     /// How long a probe keeps its permit.
-    turn: Duration,
+    permit_hold_time: Duration,
     tracker: TaskTracker,
     stop: CancellationToken,
 }
@@ -63,13 +63,21 @@ impl Prober {
         tracker: TaskTracker,
         stop: CancellationToken,
     ) -> Self {
-        let connections = Arc::new(Semaphore::new(CONNECTIONS_AT_ONCE));
-        let commands = Arc::new(Semaphore::new(COMMANDS_AT_ONCE));
-        Self { inside, inbox, connections, commands, turn: TURN, tracker, stop }
+        let connections = Arc::new(Semaphore::new(MAX_CONCURRENT_CONNECTIONS));
+        let commands = Arc::new(Semaphore::new(MAX_CONCURRENT_COMMANDS));
+        Self {
+            inside,
+            inbox,
+            connections,
+            commands,
+            permit_hold_time: PERMIT_HOLD_TIME,
+            tracker,
+            stop,
+        }
     }
 
     /// Runs a probe and reports the outcome. If the agent stops first, the check is repeated after the restart.
-    pub(super) fn ask(&self, probe: Probe) {
+    pub(super) fn submit(&self, probe: Probe) {
         let this = self.clone();
         self.tracker.spawn(async move {
             tokio::select! {
@@ -80,22 +88,22 @@ impl Prober {
     }
 
     async fn work(&self, probe: &Probe) {
-        let turns = match &probe.question {
+        let permits = match &probe.question {
             Question::Command { .. } => &self.commands,
             Question::Http { .. } | Question::Tcp { .. } => &self.connections,
         };
-        let Ok(turn) = turns.acquire().await else { return };
+        let Ok(permit) = permits.acquire().await else { return };
         // Catch panics, or the core would wait forever for the probe's result.
-        let asked = AssertUnwindSafe(answer(&*self.inside, probe)).catch_unwind();
-        let mut asked = std::pin::pin!(asked);
-        let soon = tokio::time::timeout(self.turn, &mut asked).await;
-        drop(turn);
-        let answered = match soon {
-            Ok(answered) => answered,
-            Err(_elapsed) => asked.await,
+        let running = AssertUnwindSafe(run_probe(&*self.inside, probe)).catch_unwind();
+        let mut running = std::pin::pin!(running);
+        let early_result = tokio::time::timeout(self.permit_hold_time, &mut running).await;
+        drop(permit);
+        let result = match early_result {
+            Ok(result) => result,
+            Err(_elapsed) => running.await,
         };
-        let broken = |_| Outcome::NotAsked("the check failed with an internal error".to_owned());
-        let outcome = answered.unwrap_or_else(broken);
+        let panicked = |_| Outcome::NotAsked("the check failed with an internal error".to_owned());
+        let outcome = result.unwrap_or_else(panicked);
         let (task, kind, number) = (probe.task.clone(), probe.kind, probe.number);
         if self.inbox.send(Command::Probed { task, kind, number, outcome }).await.is_err() {
             debug!("the agent stopped before it received the result of a check");
@@ -104,36 +112,38 @@ impl Prober {
 }
 
 /// Runs a probe within the time limit of its check.
-async fn answer(inside: &dyn Inside, probe: &Probe) -> Outcome {
+async fn run_probe(inside: &dyn Inside, probe: &Probe) -> Outcome {
     let (port, is_v6) = match &probe.question {
         Question::Command { line, environment } => {
             let code = async {
                 match inside.run(&probe.name, line, environment).await {
                     Ok(code) => Outcome::Exited(i32::try_from(code).unwrap_or(i32::MAX)),
-                    Err(error) => not_asked(&error),
+                    Err(error) => error_outcome(&error),
                 }
             };
-            return within(probe.timeout, code).await;
+            return with_timeout(probe.timeout, code).await;
         }
         Question::Http { port, is_v6, .. } | Question::Tcp { port, is_v6 } => (*port, *is_v6),
     };
     // Start the time limit only after this call, so that a slow engine does not make the task fail its check.
     match inside.network(&probe.name).await {
-        Ok(network) => within(probe.timeout, answer_in(&network, port, is_v6, probe)).await,
-        Err(error) => not_asked(&error),
+        Ok(network) => {
+            with_timeout(probe.timeout, probe_network(&network, port, is_v6, probe)).await
+        }
+        Err(error) => error_outcome(&error),
     }
 }
 
-async fn within(limit: Option<Duration>, answered: impl Future<Output = Outcome>) -> Outcome {
-    let Some(limit) = limit else { return answered.await };
-    tokio::time::timeout(limit, answered).await.unwrap_or_else(|_elapsed| {
+async fn with_timeout(limit: Option<Duration>, check: impl Future<Output = Outcome>) -> Outcome {
+    let Some(limit) = limit else { return check.await };
+    tokio::time::timeout(limit, check).await.unwrap_or_else(|_elapsed| {
         Outcome::Failed(format!("no answer within {} s", limit.as_secs_f64()))
     })
 }
 
 /// Connects to the task inside its network, and sends the HTTP request if this is an HTTP check.
-async fn answer_in(network: &TaskNetwork, port: u16, is_v6: bool, probe: &Probe) -> Outcome {
-    let limit = probe.timeout.unwrap_or(CONNECT);
+async fn probe_network(network: &TaskNetwork, port: u16, is_v6: bool, probe: &Probe) -> Outcome {
+    let limit = probe.timeout.unwrap_or(DEFAULT_CONNECT_TIMEOUT);
     let connected = connect(network, port, is_v6, limit).await;
     let stream = match connected {
         Ok(stream) => stream,
@@ -143,14 +153,14 @@ async fn answer_in(network: &TaskNetwork, port: u16, is_v6: bool, probe: &Probe)
     let host = loopback(is_v6).to_string();
     let question = HttpQuestion { is_tls: *is_tls, host: &host, port, path, body_limit: 0 };
     match question.ask(stream).await {
-        Ok(answer) => follow(answer, *is_tls, port, is_v6, network, limit).await,
+        Ok(answer) => follow_redirects(answer, *is_tls, port, is_v6, network, limit).await,
         Err(error) => Outcome::Failed(error.to_string()),
     }
 }
 
 /// Turns an error into an outcome. An engine that does not answer, or has lost the container, does not make the task
 /// unhealthy.
-fn not_asked(error: &containerizer::Error) -> Outcome {
+fn error_outcome(error: &containerizer::Error) -> Outcome {
     match error {
         containerizer::Error::Refused { .. } | containerizer::Error::Beside { .. } => {
             Outcome::Failed(error.to_string())
@@ -163,7 +173,7 @@ fn not_asked(error: &containerizer::Error) -> Outcome {
 ///
 /// Compat: Mesos uses curl, which follows redirects to any host. We do not, because another host's response says
 /// nothing about this task.
-async fn follow(
+async fn follow_redirects(
     mut answer: HttpAnswer,
     is_tls: bool,
     port: u16,
@@ -172,7 +182,7 @@ async fn follow(
     limit: Duration,
 ) -> Outcome {
     let host = loopback(is_v6).to_string();
-    for _ in 0..REDIRECTS {
+    for _ in 0..MAX_REDIRECTS {
         let next = answer.location.as_deref().filter(|_| (300..400).contains(&answer.status));
         let Some(path) = next.filter(|next| next.starts_with('/') && !next.starts_with("//"))
         else {
@@ -188,7 +198,7 @@ async fn follow(
             Err(error) => return Outcome::Failed(error.to_string()),
         };
     }
-    Outcome::Failed(format!("more than {REDIRECTS} redirects"))
+    Outcome::Failed(format!("more than {MAX_REDIRECTS} redirects"))
 }
 
 fn loopback(is_v6: bool) -> IpAddr {
@@ -213,7 +223,7 @@ async fn connect(
     })?;
     let connected = connected.await.map_err(io::Error::other)?;
     match connected {
-        Err(Entering::Refused(error)) => {
+        Err(ConnectError::Namespace(error)) => {
             debug!(
                 "could not enter the network namespace of a task; connecting to its address instead: {error}"
             );
@@ -222,7 +232,7 @@ async fn connect(
             let address = addresses.into_iter().find(is_usable).ok_or(error)?;
             TcpStream::connect((address, port)).await
         }
-        Err(Entering::Unconnected(error)) => Err(error),
+        Err(ConnectError::Connect(error)) => Err(error),
         Ok(stream) => {
             stream.set_nonblocking(true)?;
             TcpStream::from_std(stream)
@@ -231,11 +241,11 @@ async fn connect(
 }
 
 /// Why a connection could not be opened.
-enum Entering {
+enum ConnectError {
     /// The namespace could not be entered.
-    Refused(io::Error),
+    Namespace(io::Error),
     /// The namespace was entered, but connecting failed.
-    Unconnected(io::Error),
+    Connect(io::Error),
 }
 
 /// Moves this thread into the namespace permanently, and connects there.
@@ -243,11 +253,11 @@ fn connect_within(
     namespace: &Path,
     address: SocketAddr,
     limit: Duration,
-) -> Result<std::net::TcpStream, Entering> {
-    let namespace = std::fs::File::open(namespace).map_err(Entering::Refused)?;
+) -> Result<std::net::TcpStream, ConnectError> {
+    let namespace = std::fs::File::open(namespace).map_err(ConnectError::Namespace)?;
     move_into_link_name_space(namespace.as_fd(), Some(LinkNameSpaceType::Network))
-        .map_err(|error| Entering::Refused(error.into()))?;
-    std::net::TcpStream::connect_timeout(&address, limit).map_err(Entering::Unconnected)
+        .map_err(|error| ConnectError::Namespace(error.into()))?;
+    std::net::TcpStream::connect_timeout(&address, limit).map_err(ConnectError::Connect)
 }
 
 #[cfg(test)]

@@ -63,7 +63,8 @@ impl Policy {
                     (Ok(before), Ok(now)) => now.contains(&before),
                     (Err(_), _) | (_, Err(_)) => false,
                 };
-                has_all && before.attributes.iter().all(|one| now.attributes.contains(one))
+                has_all
+                    && before.attributes.iter().all(|attribute| now.attributes.contains(attribute))
             }
         }
     }

@@ -90,8 +90,8 @@ pub(super) fn allowed_age(retention: Retention, usage: f64) -> Duration {
 /// Fraction of the file system that is in use; 0 if unknown.
 pub(super) fn usage(work_dir: &Path) -> f64 {
     rustix::fs::statvfs(work_dir).map_or(0.0, |space| {
-        let part = |blocks: u64| blocks as f64 / space.f_blocks.max(1) as f64;
-        1.0 - part(space.f_bavail)
+        let fraction = |blocks: u64| blocks as f64 / space.f_blocks.max(1) as f64;
+        1.0 - fraction(space.f_bavail)
     })
 }
 
@@ -151,26 +151,26 @@ fn folders(parent: &Path) -> Vec<PathBuf> {
 
 fn is_old(run: &Path, known: Option<&Known>, age: Duration, now: Timestamp) -> bool {
     let now = now.as_secs_f64();
-    let since = match known {
+    let elapsed = match known {
         Some(Known::Live) => return false,
         Some(Known::Ended(ended)) => now - ended,
         None => {
-            let Some(marked) = marked(run) else { return false };
-            if marked > now {
+            let Some(modified) = modified_at(run) else { return false };
+            if modified > now {
                 // A modification time in the future must have been set by the task. Reset it, so that the age counts
                 // from now.
                 if let Err(error) = work_dir::mark_end(run) {
                     debug!("could not set the modification time of `{}`: {error}", run.display());
                 }
             }
-            now - marked
+            now - modified
         }
     };
-    since >= 0.0 && since >= age.as_secs_f64()
+    elapsed >= 0.0 && elapsed >= age.as_secs_f64()
 }
 
 /// Modification time of a sandbox's folder, in seconds since 1970.
-fn marked(run: &Path) -> Option<f64> {
+fn modified_at(run: &Path) -> Option<f64> {
     let time = std::fs::symlink_metadata(run).ok()?.modified().ok()?;
     Some(time.duration_since(UNIX_EPOCH).ok()?.as_secs_f64())
 }
@@ -226,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn the_fuller_the_disk_the_shorter_a_sandbox_stays() {
+    fn the_allowed_age_shrinks_as_the_disk_fills_up() {
         let age = |usage| allowed_age(RETENTION, usage).as_secs();
         assert_eq!([age(0.0), age(0.5), age(0.9), age(1.0)], [900, 400, 60, 60]);
     }
@@ -249,15 +249,15 @@ mod tests {
     }
 
     #[test]
-    fn old_sandboxes_go_and_live_ones_stay() {
+    fn old_sandboxes_are_removed_and_live_ones_are_kept() {
         let work_dir = TempDir::new().unwrap();
-        let (ended, lives) = (sandbox(&work_dir, "a", "1"), sandbox(&work_dir, "b", "2"));
-        let live = || BTreeMap::from([(lives.clone(), Known::Live)]);
+        let (ended, running) = (sandbox(&work_dir, "a", "1"), sandbox(&work_dir, "b", "2"));
+        let live = || BTreeMap::from([(running.clone(), Known::Live)]);
         let age = Duration::from_secs(500);
         assert_eq!(sweep(work_dir.path(), live, age, in_seconds(400)), 0);
         assert!(ended.exists());
         assert_eq!(sweep(work_dir.path(), live, age, in_seconds(600)), 1);
-        assert!(!ended.exists() && lives.exists());
+        assert!(!ended.exists() && running.exists());
         assert!(!work_dir.path().join("slaves/S0/frameworks/F/executors/a").exists());
         assert_eq!(sweep(work_dir.path(), nothing_known, age, in_seconds(600)), 1);
         assert!(!work_dir.path().join("slaves/S0/frameworks/F").exists());
@@ -274,7 +274,7 @@ mod tests {
     const YEAR_2099: u64 = 4_070_908_800;
 
     #[test]
-    fn a_task_cannot_keep_its_sandbox_by_its_times_or_by_links() {
+    fn a_task_cannot_delay_sandbox_removal_with_mtimes_or_symlinks() {
         let work_dir = TempDir::new().unwrap();
         let run = sandbox(&work_dir, "a", "1");
         for path in [&run, &run.join("stdout"), &run.join("stderr")] {
@@ -293,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn the_sandbox_of_a_forgotten_task_goes_in_its_time_whatever_time_the_task_gave_it() {
+    fn a_future_mtime_does_not_keep_the_sandbox_of_a_forgotten_task() {
         let work_dir = TempDir::new().unwrap();
         let run = sandbox(&work_dir, "a", "1");
         std::fs::remove_file(run.join("stdout")).unwrap();
@@ -306,7 +306,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sandbox_that_was_made_while_the_others_were_listed_is_known() {
+    fn a_sandbox_created_during_a_sweep_is_not_removed() {
         let work_dir = TempDir::new().unwrap();
         let run = sandbox(&work_dir, "a", "1");
         // Extracting a fetched archive can set an old modification time.
@@ -332,7 +332,7 @@ mod tests {
     }
 
     #[test]
-    fn a_link_to_a_file_that_changes_does_not_keep_a_sandbox() {
+    fn a_symlink_to_a_recently_modified_file_does_not_keep_a_sandbox() {
         let work_dir = TempDir::new().unwrap();
         let ended = sandbox(&work_dir, "a", "1");
         let future = Clock.wall().as_secs_f64() + 1_000_000.0;

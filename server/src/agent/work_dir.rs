@@ -72,15 +72,15 @@ impl Address {
         serde_json::from_slice(&fs::read(agent.join("address.json")).ok()?).ok()
     }
 
-    /// Whether an agent that was admitted at address `self` keeps its identity if its address is now `now`.
-    fn is_still(&self, now: &Self) -> bool {
+    /// Whether an agent that was admitted at address `self` keeps its identity when its address changes to `now`.
+    fn is_same_agent(&self, now: &Self) -> bool {
         // Compat: earlier versions registered 0.0.0.0 when listening on all addresses. They also listened on loopback
         // regardless of `--hostname`. An agent admitted with either address keeps its identity when it gets a real one.
         let is_loopback = |address: &Self| address.ip().is_some_and(|ip| ip.is_loopback());
         let was_unspecified = self.ip().is_some_and(|ip| ip.is_unspecified());
         let had_no_address = was_unspecified || (is_loopback(self) && !is_loopback(now));
-        let has_its_name = self.hostname == now.hostname || self.hostname == self.ip;
-        self == now || (had_no_address && has_its_name && self.port == now.port)
+        let is_name_compatible = self.hostname == now.hostname || self.hostname == self.ip;
+        self == now || (had_no_address && is_name_compatible && self.port == now.port)
     }
 
     fn ip(&self) -> Option<IpAddr> {
@@ -120,8 +120,8 @@ impl WorkDir {
             }
             Err(error) => return Err(failed("lock", &meta.join("lock"))(error.into())),
         }
-        let identity = remembered(&meta.join("identity"), || uuid::Uuid::new_v4().to_string())?;
-        let nonce = remembered(&meta.join("nonce"), new_nonce)?;
+        let identity = read_or_create(&meta.join("identity"), || uuid::Uuid::new_v4().to_string())?;
+        let nonce = read_or_create(&meta.join("nonce"), new_nonce)?;
         let address = Address {
             hostname: config.hostname.clone(),
             ip: config.advertised_ip.to_string(),
@@ -156,7 +156,7 @@ impl WorkDir {
         config: &AgentConfig,
     ) -> Result<Vec<Record>, Error> {
         let records = Journal::read(&self.journal()).await?;
-        let Some(reason) = self.reason_to_begin_anew(&records, config) else {
+        let Some(reason) = self.reason_to_register_as_new(&records, config) else {
             return Ok(records);
         };
         warn!("{reason}; registering as a new agent and stopping the old agent's containers");
@@ -166,7 +166,11 @@ impl WorkDir {
         Ok(Vec::new())
     }
 
-    fn reason_to_begin_anew(&self, records: &[Record], config: &AgentConfig) -> Option<String> {
+    fn reason_to_register_as_new(
+        &self,
+        records: &[Record],
+        config: &AgentConfig,
+    ) -> Option<String> {
         let agent = records.iter().rev().find_map(|Record::V1(entry)| match entry {
             Entry::Admitted { agent } => Some(Some(agent)),
             Entry::Left => Some(None),
@@ -181,7 +185,7 @@ impl WorkDir {
             ));
         }
         let admitted = Address::of(&slaves.join(agent.as_str()))?;
-        (!admitted.is_still(&self.address)).then(|| {
+        (!admitted.is_same_agent(&self.address)).then(|| {
             format!(
                 "agent `{agent}` was admitted as {} at {}:{} and is now {} at {}:{}",
                 admitted.hostname,
@@ -214,11 +218,11 @@ impl WorkDir {
     /// Creates the folders of an agent that has just been admitted.
     pub(crate) fn admit(&self, agent: &str) -> Result<(), Error> {
         let slaves = self.path.join("meta").join("slaves");
-        let own = slaves.join(agent);
-        fs::create_dir_all(&own).map_err(failed("create", &own))?;
+        let agent_dir = slaves.join(agent);
+        fs::create_dir_all(&agent_dir).map_err(failed("create", &agent_dir))?;
         let address =
             serde_json::to_vec(&self.address).expect("strings and a number always serialize");
-        write_synced(&own.join("address.json"), &address)?;
+        write_synced(&agent_dir.join("address.json"), &address)?;
         if let Some(offered) = &self.offered {
             offered.write(&self.offered_by(agent))?;
         }
@@ -295,7 +299,7 @@ fn new_nonce() -> String {
 }
 
 /// Reads a small file. If it is missing or empty, creates it with the text from `new`.
-fn remembered(path: &Path, new: impl FnOnce() -> String) -> Result<String, Error> {
+fn read_or_create(path: &Path, new: impl FnOnce() -> String) -> Result<String, Error> {
     match fs::read_to_string(path) {
         Ok(text) if !text.trim().is_empty() => Ok(text.trim().to_owned()),
         Err(error) if error.kind() != ErrorKind::NotFound => Err(failed("read", path)(error)),
@@ -325,30 +329,30 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_agent_that_had_no_address_for_others_is_still_the_same_when_it_has_one() {
+    fn an_agent_keeps_its_identity_when_it_first_gets_a_routable_address() {
         let at = |hostname: &str, ip: &str| Address {
             hostname: hostname.to_owned(),
             ip: ip.to_owned(),
             port: 5051,
         };
         let now = at("slave-1", "192.0.2.1");
-        assert!(at("0.0.0.0", "0.0.0.0").is_still(&now));
-        assert!(at("slave-1", "0.0.0.0").is_still(&now));
-        assert!(at("slave-1", "127.0.0.1").is_still(&now));
-        assert!(!at("slave-2", "0.0.0.0").is_still(&now));
-        assert!(!at("127.0.0.11", "127.0.0.11").is_still(&at("127.0.0.12", "127.0.0.12")));
-        assert!(!at("slave-1", "192.0.2.2").is_still(&now));
+        assert!(at("0.0.0.0", "0.0.0.0").is_same_agent(&now));
+        assert!(at("slave-1", "0.0.0.0").is_same_agent(&now));
+        assert!(at("slave-1", "127.0.0.1").is_same_agent(&now));
+        assert!(!at("slave-2", "0.0.0.0").is_same_agent(&now));
+        assert!(!at("127.0.0.11", "127.0.0.11").is_same_agent(&at("127.0.0.12", "127.0.0.12")));
+        assert!(!at("slave-1", "192.0.2.2").is_same_agent(&now));
     }
 
     #[tokio::test]
-    async fn a_sandbox_is_given_to_users_of_this_machine_alone() {
+    async fn user_lookup_finds_local_users_and_rejects_unknown_ones() {
         assert_eq!(ids("root").await.unwrap(), (0, 0));
         let error = ids("no-such-user").await.unwrap_err().to_string();
         assert_eq!(error, "this machine has no user `no-such-user`");
     }
 
     #[test]
-    fn a_sandbox_that_an_archive_has_been_in_is_made_without_following_its_links() {
+    fn creating_a_sandbox_does_not_follow_symlinks_left_by_an_archive() {
         let folder = tempfile::tempdir().unwrap();
         let (sandbox, outside) = (folder.path().join("runs/C1"), folder.path().join("outside"));
         fs::create_dir_all(&sandbox).unwrap();

@@ -69,7 +69,7 @@ impl Containers {
             return Err(LaunchFailure::Cancelled);
         }
         self.report(Command::ImageReady(launch.task.clone(), launch.container.clone())).await;
-        let _turn = self.process_starts.acquire().await;
+        let _permit = self.process_starts.acquire().await;
         if cancel.is_cancelled() {
             return Err(LaunchFailure::Cancelled);
         }

@@ -9,7 +9,7 @@ use containerizer::Owner;
 use model::ContainerId;
 use tokio_util::sync::CancellationToken;
 
-use super::{Containers, PROGRESS};
+use super::{Containers, PROGRESS_INTERVAL};
 use crate::agent::work_dir;
 
 /// What to fetch for which task, and where to put it.
@@ -33,7 +33,7 @@ impl Containers {
         if items.is_empty() {
             return Ok(());
         }
-        let failed = |why: String| self.failed_in(task, sandbox, why);
+        let failed = |message: String| self.failed_in(task, sandbox, message);
         let owner = match user {
             Some(user) => {
                 let (uid, gid) =
@@ -62,7 +62,7 @@ impl Containers {
         container: &ContainerId,
         count: usize,
     ) -> Infallible {
-        tokio::time::sleep(PROGRESS).await;
+        tokio::time::sleep(PROGRESS_INTERVAL).await;
         let text = format!("Fetching {count} {}", if count == 1 { "file" } else { "files" });
         self.report(Command::ImageProgress(task.clone(), container.clone(), text)).await;
         std::future::pending().await

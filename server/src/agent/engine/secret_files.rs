@@ -46,7 +46,7 @@ pub(super) async fn write(files: &[SecretFile]) -> Result<(), LaunchFailure> {
     for file in files {
         let copy = file.clone();
         let written = tokio::task::spawn_blocking(move || write_one(&copy)).await;
-        written.unwrap_or_else(|broken| Err(broken.into())).map_err(|error| {
+        written.unwrap_or_else(|join_error| Err(join_error.into())).map_err(|error| {
             LaunchFailure::Failed(format!(
                 "could not write the secret file `{}`: {error}",
                 file.path

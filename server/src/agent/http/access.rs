@@ -157,6 +157,6 @@ fn check_file(caller: &Caller, path: &str, all: &Snapshot) -> Result<(), Forbidd
 /// The OS user that the ACL rules for `action` are matched against.
 fn user<'a>(action: Action, task: &'a Task, all: &'a Snapshot) -> Option<&'a str> {
     let framework = all.frameworks.get(&task.key.framework)?;
-    let own = task.info.command.as_ref().and_then(|command| command.user.as_deref());
-    Some(user_of(own.filter(|_| action != Action::ViewFramework), framework))
+    let task_user = task.info.command.as_ref().and_then(|command| command.user.as_deref());
+    Some(user_of(task_user.filter(|_| action != Action::ViewFramework), framework))
 }

@@ -47,12 +47,12 @@ pub(super) async fn answer(
         // below would give them a misleading 406.
         Type::LaunchNestedContainerSession => Err(unsupported(kind)),
         Type::SetLoggingLevel => {
-            let wanted = required(call.set_logging_level, "set_logging_level")?;
-            let nanoseconds = u64::try_from(wanted.duration.nanoseconds).map_err(|_| {
+            let arguments = required(call.set_logging_level, "set_logging_level")?;
+            let nanoseconds = u64::try_from(arguments.duration.nanoseconds).map_err(|_| {
                 let text = "'set_logging_level.duration' must not be negative";
                 Rejection::new(StatusCode::BAD_REQUEST, text)
             })?;
-            logging::set_level(wanted.level, Duration::from_nanos(nanoseconds));
+            logging::set_level(arguments.level, Duration::from_nanos(nanoseconds));
             Ok(StatusCode::OK.into_response())
         }
         _ => {
@@ -87,8 +87,9 @@ async fn read(
             reply.list_files = Some(files::list_v1(api, &path).await?);
         }
         Type::ReadFile => {
-            let wanted = required(call.read_file, "read_file")?;
-            let (size, data) = files::part(api, &wanted.path, wanted.offset, wanted.length).await?;
+            let arguments = required(call.read_file, "read_file")?;
+            let (size, data) =
+                files::part(api, &arguments.path, arguments.offset, arguments.length).await?;
             reply.read_file = Some(response::ReadFile { size, data: data.into() });
         }
         Type::GetState => reply.get_state = Some(views::state(snapshot)),

@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn paths_below_the_operator_api_belong_to_it_unless_mesos_has_another_api_there() {
+    fn operator_api_matches_subpaths_except_those_of_other_mesos_apis() {
         for path in ["/api/v1", "/api/v1/operator", "/api/v1/state"] {
             assert_eq!(Endpoint::at(path), Endpoint::Calls, "{path}");
         }

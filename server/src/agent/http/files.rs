@@ -22,7 +22,7 @@ use wire::console::ListQuery;
 use wire::mesos::v0::FileChunk;
 use wire::mesos::v1::agent::response::ListFiles;
 
-use self::listing::Wanted;
+use self::listing::PageRequest;
 use self::place::Place;
 use super::{Api, Query, json};
 use crate::operator::transport::Rejection;
@@ -115,11 +115,13 @@ pub(super) async fn list(api: &Api, query: &Query, text: &str) -> Response {
             }
             None => Ok(None),
         };
-        let mut wanted = Wanted { list: ListQuery::from_query(text, ""), offset: count("offset")? };
+        let mut request =
+            PageRequest { list: ListQuery::from_query(text, ""), offset: count("offset")? };
         if let Some(limit) = count("limit")? {
-            wanted.list.size = u32::try_from(limit).unwrap_or(u32::MAX);
+            request.list.size = u32::try_from(limit).unwrap_or(u32::MAX);
         }
-        blocking(api, path_in(query), move |path, place| listing::page(path, &place, &wanted)).await
+        blocking(api, path_in(query), move |path, place| listing::page(path, &place, &request))
+            .await
     };
     match page.await {
         Ok(page) => json(query, &page),
@@ -135,14 +137,14 @@ pub(crate) async fn read(api: &impl Source, query: &Query) -> Response {
 }
 
 pub(super) async fn search(api: &Api, query: &Query) -> Response {
-    match search::piece(api, query).await {
+    match search::next_match(api, query).await {
         Ok(found) => json(query, &found),
         Err(refusal) => refusal.into_response(),
     }
 }
 
 pub(super) async fn download(api: &Api, query: &Query, headers: &HeaderMap) -> Response {
-    match download::whole(api, query, headers).await {
+    match download::respond(api, query, headers).await {
         Ok(response) => response,
         Err(refusal) => refusal.into_response(),
     }
@@ -227,10 +229,10 @@ pub(crate) async fn part(
 ) -> Result<(u64, Vec<u8>), Refusal> {
     let (mut file, size) = open(api, path, "Cannot read a directory.").await?;
     let offset = offset.min(size);
-    let wanted = length.unwrap_or(u64::MAX).min(MAX_READ).min(size - offset);
-    let mut data = Vec::with_capacity(usize::try_from(wanted).unwrap_or(0));
+    let count = length.unwrap_or(u64::MAX).min(MAX_READ).min(size - offset);
+    let mut data = Vec::with_capacity(usize::try_from(count).unwrap_or(0));
     file.seek(SeekFrom::Start(offset)).await.map_err(|error| refused(path, &error))?;
-    file.take(wanted).read_to_end(&mut data).await.map_err(|error| refused(path, &error))?;
+    file.take(count).read_to_end(&mut data).await.map_err(|error| refused(path, &error))?;
     Ok((size, data))
 }
 
@@ -256,12 +258,13 @@ fn number(query: &Query, name: &str) -> Result<Option<i64>, Refusal> {
 async fn open(
     api: &impl Source,
     path: &str,
-    of_directory: &'static str,
+    directory_error: &'static str,
 ) -> Result<(File, u64), Refusal> {
     let found = blocking(api, path, move |path, place| {
-        let metadata = place.look(path)?.metadata().map_err(|error| refused(path, &error))?;
+        let metadata =
+            place.open_for_metadata(path)?.metadata().map_err(|error| refused(path, &error))?;
         if metadata.is_dir() {
-            return Err(Refusal::Invalid(of_directory.to_owned()));
+            return Err(Refusal::Invalid(directory_error.to_owned()));
         }
         // Never open a device or a pipe. Check again after opening, because the file may have been replaced.
         let not_regular = || Refusal::Invalid(format!("'{path}' is not a regular file"));

@@ -16,7 +16,7 @@ use crate::operator::{system, timer};
 
 /// Mesos counters that are always zero here: no executor exchanges messages with its framework, the agent writes all
 /// status updates itself, nothing is preempted, and an agent that cannot recover does not start.
-const IMPOSSIBLE: [&str; 5] = [
+const ALWAYS_ZERO: [&str; 5] = [
     "slave/valid_framework_messages",
     "slave/invalid_framework_messages",
     "slave/invalid_status_updates",
@@ -28,7 +28,7 @@ const IMPOSSIBLE: [&str; 5] = [
 pub(super) fn snapshot(api: &Api) -> BTreeMap<String, f64> {
     let snapshot = api.snapshot();
     let mut all = system::metrics();
-    all.extend(IMPOSSIBLE.map(|name| (name.to_owned(), 0.0)));
+    all.extend(ALWAYS_ZERO.map(|name| (name.to_owned(), 0.0)));
     resources(&snapshot, &mut all);
     tasks(&snapshot, &mut all);
     activity(&api.shared, &mut all);

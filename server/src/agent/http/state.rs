@@ -24,7 +24,7 @@ const EXECUTOR_CPUS_THOUSANDTHS: i64 = 100;
 const EXECUTOR_MEM_THOUSANDTHS: i64 = 32_000;
 
 /// Longest command text that is shown in full.
-const COMMAND_SHOWN: usize = 15;
+const MAX_COMMAND_LENGTH: usize = 15;
 
 pub(super) fn state(api: &Api, caller: &Caller, snapshot: &Snapshot) -> AgentState {
     let shared = &api.shared;
@@ -184,14 +184,14 @@ fn executor(snapshot: &Snapshot, task: &Task) -> AgentExecutor {
     };
     if is_ended {
         executor.resources = summary_of(&allowance);
-        executor.completed_tasks.push(shown(snapshot, task));
+        executor.completed_tasks.push(task_view(snapshot, task));
         return executor;
     }
     executor.resources = summed([allowance, resources_of(task)].into_iter());
     if task.phase == Phase::Pulling {
         executor.queued_tasks.push(queued(snapshot, task));
     } else {
-        executor.tasks.push(shown(snapshot, task));
+        executor.tasks.push(task_view(snapshot, task));
     }
     executor
 }
@@ -201,28 +201,28 @@ fn command(info: &v1::TaskInfo) -> String {
     let Some(command) = &info.command else {
         return "NO EXECUTABLE".to_owned();
     };
-    let cut = |text: &str| {
-        if text.chars().count() <= COMMAND_SHOWN {
+    let abbreviate = |text: &str| {
+        if text.chars().count() <= MAX_COMMAND_LENGTH {
             return text.to_owned();
         }
-        let beginning: String = text.chars().take(COMMAND_SHOWN - 3).collect();
+        let beginning: String = text.chars().take(MAX_COMMAND_LENGTH - 3).collect();
         format!("{beginning}...")
     };
     match (command.shell.unwrap_or(true), &command.value) {
         (true, None) => "NO COMMAND".to_owned(),
-        (true, Some(value)) => format!("sh -c '{}'", cut(value)),
+        (true, Some(value)) => format!("sh -c '{}'", abbreviate(value)),
         (false, None) => "NO EXECUTABLE".to_owned(),
         (false, Some(value)) => {
-            let words: Vec<&str> = [value.as_str()]
+            let argv: Vec<&str> = [value.as_str()]
                 .into_iter()
                 .chain(command.arguments.iter().map(String::as_str))
                 .collect();
-            format!("[{}]", cut(&words.join(", ")))
+            format!("[{}]", abbreviate(&argv.join(", ")))
         }
     }
 }
 
-fn shown(snapshot: &Snapshot, task: &Task) -> v0::Task {
+fn task_view(snapshot: &Snapshot, task: &Task) -> v0::Task {
     let info = &task.info;
     v0::Task {
         id: task.key.task.to_string(),
@@ -363,7 +363,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn reserved_amounts_stand_by_role_and_count_in_the_sum() {
+    fn reserved_resources_are_listed_by_role_and_included_in_the_total() {
         let total = Resources::parse("cpus:4;cpus(web):2").unwrap();
         assert_eq!(summary_of(&total).cpus.to_string(), "6");
         assert_eq!(reserved(&total, summary_of)["web"].cpus.to_string(), "2");
@@ -381,7 +381,7 @@ mod tests {
     }
 
     #[test]
-    fn a_port_that_two_tasks_hold_hides_nothing_else_of_the_second() {
+    fn a_port_shared_by_two_tasks_is_counted_once_and_the_rest_is_summed() {
         let resources = |text: &str| Resources::parse(text).unwrap();
         let tasks = [
             resources("cpus:1;mem:32;ports:[31000-31001]"),
@@ -392,7 +392,7 @@ mod tests {
     }
 
     #[test]
-    fn the_executors_name_tells_the_command() {
+    fn the_executor_name_shows_the_abbreviated_command() {
         let info =
             |command: Option<v1::CommandInfo>| v1::TaskInfo { command, ..v1::TaskInfo::default() };
         let shell = |text: &str| v1::CommandInfo {

@@ -20,7 +20,7 @@ use super::state::{executor_name, live_tasks, resources_of};
 use super::{Api, Query, json};
 
 /// How long a sample is reused.
-const FRESH: Duration = Duration::from_millis(500);
+const MAX_SAMPLE_AGE: Duration = Duration::from_millis(500);
 
 /// The usage of all containers at one moment.
 pub(super) struct Sample {
@@ -38,14 +38,14 @@ pub(super) struct Sampler {
 
 /// Measures the usage of all containers, or reuses the latest sample if it is still fresh.
 pub(super) async fn sample(api: &Api) -> Arc<Sample> {
-    let (asked, clock) = (Instant::now(), api.shared.clock);
+    let (requested_at, clock) = (Instant::now(), api.shared.clock);
     let mut sampler = api.shared.sampler.lock().await;
     let snapshot = api.snapshot();
     let running: BTreeSet<_> = running(&snapshot).map(|task| task.container_name.clone()).collect();
     // Always reuse a sample taken while we waited for the lock, so that no request waits for two measurements.
     if let Some(latest) = &sampler.latest
-        && (latest.taken >= asked
-            || (latest.taken.elapsed() < FRESH && running.is_subset(&latest.running)))
+        && (latest.taken >= requested_at
+            || (latest.taken.elapsed() < MAX_SAMPLE_AGE && running.is_subset(&latest.running)))
     {
         return Arc::clone(latest);
     }

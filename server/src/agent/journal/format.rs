@@ -10,8 +10,8 @@
 //! never acknowledged, so it is dropped. A damaged record may describe a running container, so the whole file is
 //! rejected instead.
 //!
-//! The legacy format ("first form" in identifiers) has no file header and no header checksums. Such files are read as
-//! strictly as their format allows, and are no longer written.
+//! The legacy format has no file header and no header checksums. Such files are read as strictly as their format
+//! allows, and are no longer written.
 
 use agent_core::Record;
 
@@ -20,13 +20,13 @@ use agent_core::Record;
 pub(super) const MAGIC: &[u8; 8] = b"EkidenJ\x02";
 
 /// Size of the file header: magic, length of the initial records, checksum.
-const FILE_HEAD: usize = MAGIC.len() + 8 + 4;
+const FILE_HEADER: usize = MAGIC.len() + 8 + 4;
 
 /// Size of a record header: length of the body, its checksum, and the checksum of these two.
-const HEAD: usize = 12;
+const RECORD_HEADER: usize = 12;
 
 /// Size of a record header in the legacy format, which has no header checksum.
-const FIRST_HEAD: usize = 8;
+const LEGACY_HEADER: usize = 8;
 
 /// The longest valid record; a greater length means damage.
 const MAX_RECORD: usize = 32 << 20;
@@ -42,7 +42,7 @@ const UNWRITTEN: usize = 64;
 pub(super) struct Content {
     pub(super) records: Vec<Record>,
     /// Where the last complete record ends; anything after it is torn.
-    pub(super) whole: usize,
+    pub(super) valid_length: usize,
 }
 
 /// Why a file is rejected, and at which offset.
@@ -74,8 +74,8 @@ pub(super) fn encode(records: &[Record]) -> Vec<u8> {
         let start = bytes.len();
         bytes.extend_from_slice(&length.to_le_bytes());
         bytes.extend_from_slice(&crc32fast::hash(&body).to_le_bytes());
-        let check = crc32fast::hash(&bytes[start..]);
-        bytes.extend_from_slice(&check.to_le_bytes());
+        let checksum = crc32fast::hash(&bytes[start..]);
+        bytes.extend_from_slice(&checksum.to_le_bytes());
         bytes.extend_from_slice(&body);
     }
     bytes
@@ -83,82 +83,86 @@ pub(super) fn encode(records: &[Record]) -> Vec<u8> {
 
 /// Whether the file has a complete header in the current format, so that records can be appended.
 pub(super) fn is_current_format(bytes: &[u8]) -> bool {
-    bytes.starts_with(MAGIC) && bytes.len() >= FILE_HEAD
+    bytes.starts_with(MAGIC) && bytes.len() >= FILE_HEADER
 }
 
 /// Decodes a journal in the current or the legacy format. An empty file has no records.
 pub(super) fn decode(bytes: &[u8]) -> Result<Content, Refusal> {
     if bytes.is_empty() {
-        return Ok(Content { records: Vec::new(), whole: 0 });
+        return Ok(Content { records: Vec::new(), valid_length: 0 });
     }
     if bytes.starts_with(&MAGIC[..4]) || MAGIC.starts_with(bytes) {
-        return decode_second_form(bytes);
+        return decode_current(bytes);
     }
-    decode_first_form(bytes)
+    decode_legacy(bytes)
 }
 
-fn decode_second_form(bytes: &[u8]) -> Result<Content, Refusal> {
-    let head = bytes.get(..FILE_HEAD).ok_or(Refusal::Damaged { offset: 0 })?;
-    let (facts, check) = head.split_at(FILE_HEAD - 4);
-    if !facts.starts_with(MAGIC) || crc32fast::hash(facts) != number(check, 0) {
+fn decode_current(bytes: &[u8]) -> Result<Content, Refusal> {
+    let header = bytes.get(..FILE_HEADER).ok_or(Refusal::Damaged { offset: 0 })?;
+    let (fields, checksum) = header.split_at(FILE_HEADER - 4);
+    if !fields.starts_with(MAGIC) || crc32fast::hash(fields) != read_u32(checksum, 0) {
         return Err(Refusal::Damaged { offset: 0 });
     }
-    let synced = facts[MAGIC.len()..].try_into().map_or(0, u64::from_le_bytes);
-    let synced = FILE_HEAD.saturating_add(usize::try_from(synced).unwrap_or(usize::MAX));
-    let (mut records, mut at) = (Vec::new(), FILE_HEAD);
-    while let Some(body) = second_form_record(bytes, at)? {
+    let synced = fields[MAGIC.len()..].try_into().map_or(0, u64::from_le_bytes);
+    let synced = FILE_HEADER.saturating_add(usize::try_from(synced).unwrap_or(usize::MAX));
+    let (mut records, mut at) = (Vec::new(), FILE_HEADER);
+    while let Some(body) = current_format_record(bytes, at)? {
         records.push(read(body, at)?);
-        at += HEAD + body.len();
+        at += RECORD_HEADER + body.len();
     }
     if at < synced {
         return Err(Refusal::Damaged { offset: at });
     }
-    Ok(Content { records, whole: at })
+    Ok(Content { records, valid_length: at })
 }
 
 /// The body of the record at `at`; `None` if the file ends there or the record is torn.
-fn second_form_record(bytes: &[u8], at: usize) -> Result<Option<&[u8]>, Refusal> {
-    let Some(head) = bytes.get(at..at + HEAD) else {
+fn current_format_record(bytes: &[u8], at: usize) -> Result<Option<&[u8]>, Refusal> {
+    let Some(header) = bytes.get(at..at + RECORD_HEADER) else {
         return Ok(None);
     };
-    let is_head = crc32fast::hash(&head[..FIRST_HEAD]) == number(head, FIRST_HEAD);
-    let end = at + HEAD + number(head, 0) as usize;
-    match bytes.get(at + HEAD..end) {
-        None if is_head => Ok(None),
-        Some(body) if is_head && crc32fast::hash(body) == number(head, 4) => Ok(Some(body)),
+    let is_header_valid =
+        crc32fast::hash(&header[..LEGACY_HEADER]) == read_u32(header, LEGACY_HEADER);
+    let end = at + RECORD_HEADER + read_u32(header, 0) as usize;
+    match bytes.get(at + RECORD_HEADER..end) {
+        None if is_header_valid => Ok(None),
+        Some(body) if is_header_valid && crc32fast::hash(body) == read_u32(header, 4) => {
+            Ok(Some(body))
+        }
         Some(_) | None if is_unwritten(bytes, at) => Ok(None),
         Some(_) | None => Err(Refusal::Damaged { offset: at }),
     }
 }
 
-fn decode_first_form(bytes: &[u8]) -> Result<Content, Refusal> {
+fn decode_legacy(bytes: &[u8]) -> Result<Content, Refusal> {
     let (mut records, mut at) = (Vec::new(), 0);
-    while let Some((body, end)) = first_form_record(bytes, at) {
+    while let Some((body, end)) = legacy_record(bytes, at) {
         records.push(read(body, at)?);
         at = end;
     }
     let is_end = at == bytes.len() || is_unwritten(bytes, at);
-    let ends_within = announced_end(bytes, at)
-        .is_none_or(|end| end > bytes.len() && end <= at + FIRST_HEAD + MAX_RECORD);
+    let looks_torn = declared_end(bytes, at)
+        .is_none_or(|end| end > bytes.len() && end <= at + LEGACY_HEADER + MAX_RECORD);
     // A record with a corrupt length can look torn. If valid records follow it, it is damaged rather than torn.
-    let goes_on = || (at + 1..bytes.len()).any(|next| first_form_record(bytes, next).is_some());
-    if is_end || (ends_within && !goes_on()) {
-        Ok(Content { records, whole: at })
+    let has_later_records =
+        || (at + 1..bytes.len()).any(|next| legacy_record(bytes, next).is_some());
+    if is_end || (looks_torn && !has_later_records()) {
+        Ok(Content { records, valid_length: at })
     } else {
         Err(Refusal::Damaged { offset: at })
     }
 }
 
-fn announced_end(bytes: &[u8], at: usize) -> Option<usize> {
-    let head = bytes.get(at..at + FIRST_HEAD)?;
-    Some(at + FIRST_HEAD + number(head, 0) as usize)
+fn declared_end(bytes: &[u8], at: usize) -> Option<usize> {
+    let header = bytes.get(at..at + LEGACY_HEADER)?;
+    Some(at + LEGACY_HEADER + read_u32(header, 0) as usize)
 }
 
-fn first_form_record(bytes: &[u8], at: usize) -> Option<(&[u8], usize)> {
-    let end = announced_end(bytes, at)?;
-    let body = bytes.get(at + FIRST_HEAD..end)?;
-    let is_whole = !body.is_empty() && crc32fast::hash(body) == number(bytes, at + 4);
-    is_whole.then_some((body, end))
+fn legacy_record(bytes: &[u8], at: usize) -> Option<(&[u8], usize)> {
+    let end = declared_end(bytes, at)?;
+    let body = bytes.get(at + LEGACY_HEADER..end)?;
+    let is_valid = !body.is_empty() && crc32fast::hash(body) == read_u32(bytes, at + 4);
+    is_valid.then_some((body, end))
 }
 
 fn read(body: &[u8], offset: usize) -> Result<Record, Refusal> {
@@ -174,7 +178,7 @@ fn is_unwritten(bytes: &[u8], at: usize) -> bool {
     sector + UNWRITTEN <= bytes.len()
 }
 
-fn number(bytes: &[u8], at: usize) -> u32 {
+fn read_u32(bytes: &[u8], at: usize) -> u32 {
     let four = bytes.get(at..at + 4).and_then(|four| four.try_into().ok());
     four.map_or(0, u32::from_le_bytes)
 }

@@ -10,13 +10,13 @@ use rustix::fs::{FallocateFlags, StatVfs, fallocate, statvfs};
 use rustix::io::Errno;
 
 /// Size of a full reserve: enough for several thousand terminal updates and their acknowledgements.
-const WHOLE: u64 = 4 << 20;
+const FULL_SIZE: u64 = 4 << 20;
 
 /// The reserve is refilled when it is smaller than this.
-const LOW: u64 = WHOLE / 2;
+const REFILL_THRESHOLD: u64 = FULL_SIZE / 2;
 
 /// Minimum free disk space for a new sandbox.
-const FREE: u64 = 1 << 20;
+const MIN_FREE_SPACE: u64 = 1 << 20;
 
 /// The reserve of one file.
 #[derive(Debug)]
@@ -29,7 +29,7 @@ pub(super) struct Reserve {
 
 impl Reserve {
     /// Preallocates space past the end of a file of `length` bytes, if the disk has room.
-    pub(super) fn behind(file: &File, length: u64) -> Self {
+    pub(super) fn after(file: &File, length: u64) -> Self {
         let mut reserve = Self { end: length, is_unsupported: false };
         reserve.extend(file, length);
         reserve
@@ -37,12 +37,12 @@ impl Reserve {
 
     /// Refills the reserve if it is low. Returns false if there is not enough disk space.
     pub(super) fn extend(&mut self, file: &File, length: u64) -> bool {
-        if self.is_unsupported || self.end >= length + LOW {
+        if self.is_unsupported || self.end >= length + REFILL_THRESHOLD {
             return true;
         }
-        match fallocate(file, FallocateFlags::KEEP_SIZE, length, WHOLE) {
+        match fallocate(file, FallocateFlags::KEEP_SIZE, length, FULL_SIZE) {
             Ok(()) => {
-                self.end = length + WHOLE;
+                self.end = length + FULL_SIZE;
                 true
             }
             Err(Errno::NOSPC | Errno::DQUOT) => false,
@@ -65,7 +65,7 @@ pub(super) fn is_free(path: &Path) -> bool {
 /// Blocks that are reserved for root do not count: the tasks of other users cannot write there.
 fn has_space(space: &StatVfs) -> bool {
     let has_inodes = space.f_files == 0 || space.f_ffree > 16;
-    has_inodes && space.f_bavail.saturating_mul(space.f_frsize) >= FREE
+    has_inodes && space.f_bavail.saturating_mul(space.f_frsize) >= MIN_FREE_SPACE
 }
 
 #[cfg(test)]
@@ -73,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_reserved_for_root_is_not_free() {
+    fn blocks_reserved_for_root_do_not_count_as_free() {
         let space = |f_bavail| StatVfs {
             f_frsize: 4_096,
             f_bfree: 100_000,

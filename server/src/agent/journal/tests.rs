@@ -19,7 +19,7 @@ fn admitted() -> Record {
 }
 
 #[tokio::test]
-async fn records_are_there_after_opening_again() {
+async fn records_survive_reopening() {
     let folder = TempDir::new().unwrap();
     let path = folder.path().join("journal");
     assert!(Journal::read(&path).await.unwrap().is_empty());
@@ -59,7 +59,7 @@ async fn a_damaged_journal_is_refused_with_file_and_offset() {
 }
 
 #[tokio::test]
-async fn a_journal_that_is_made_short_in_time_stays_short() {
+async fn compaction_bounds_the_size_of_the_journal() {
     let folder = TempDir::new().unwrap();
     let path = folder.path().join("journal");
     let mut journal = Journal::begin(&path, &[admitted()]).await.unwrap();
@@ -72,12 +72,12 @@ async fn a_journal_that_is_made_short_in_time_stays_short() {
             journal.rewrite(&[admitted()]).await.unwrap();
         }
     }
-    assert!(longest < LONG + 5_000_000, "{longest} bytes");
+    assert!(longest < COMPACTION_THRESHOLD + 5_000_000, "{longest} bytes");
     assert_eq!(std::fs::metadata(&path).unwrap().len(), journal.length);
 }
 
 #[tokio::test]
-async fn what_found_no_space_is_written_later_as_if_nothing_had_been_tried() {
+async fn an_append_that_failed_on_a_full_disk_can_be_retried() {
     let disk = SmallDisk::of_mebibytes(16);
     let path = disk.path().join("journal");
     let mut journal = Journal::begin(&path, &[admitted()]).await.unwrap();
@@ -105,7 +105,7 @@ async fn what_found_no_space_is_written_later_as_if_nothing_had_been_tried() {
 }
 
 #[tokio::test]
-async fn a_journal_is_continued_behind_its_last_whole_record() {
+async fn a_resumed_journal_appends_after_its_last_complete_record() {
     let folder = TempDir::new().unwrap();
     let path = folder.path().join("journal");
     assert!(Journal::resume(&path).await.unwrap().is_none(), "there is no journal");
@@ -123,5 +123,5 @@ async fn a_journal_is_continued_behind_its_last_whole_record() {
     let records = [admitted(), acknowledged("a", 1), acknowledged("b", 3)];
     assert_eq!(Journal::read(&path).await.unwrap(), records);
     std::fs::write(&path, include_bytes!("format/first-form.journal")).unwrap();
-    assert!(Journal::resume(&path).await.unwrap().is_none(), "it has the old format");
+    assert!(Journal::resume(&path).await.unwrap().is_none(), "a legacy journal cannot be resumed");
 }

@@ -115,10 +115,10 @@ impl Detector {
 
 async fn next_leader(
     mut newest: watch::Receiver<Option<Leader>>,
-    matters: impl Fn(&Leader) -> bool,
+    is_relevant: impl Fn(&Leader) -> bool,
 ) {
     while newest.changed().await.is_ok() {
-        if newest.borrow_and_update().as_ref().is_some_and(&matters) {
+        if newest.borrow_and_update().as_ref().is_some_and(&is_relevant) {
             return;
         }
     }
@@ -158,7 +158,7 @@ async fn fall_back(
 
 async fn any_answers(masters: &[String]) -> bool {
     let mut answers: FuturesUnordered<_> =
-        masters.iter().map(|master| timeout(CONNECT_TIMEOUT, ask(master, 0))).collect();
+        masters.iter().map(|master| timeout(CONNECT_TIMEOUT, poll_leader(master, 0))).collect();
     while let Some(answer) = answers.next().await {
         if matches!(answer, Ok(Ok(_))) {
             return true;
@@ -194,7 +194,7 @@ async fn follow_announced(
 async fn follow(master: String, report: watch::Sender<Option<Leader>>) {
     let mut known = 0;
     loop {
-        match ask(&master, known).await {
+        match poll_leader(&master, known).await {
             Ok(Some(mut leader)) if leader.epoch > known => {
                 known = leader.epoch;
                 if leader.is_here {
@@ -218,7 +218,7 @@ async fn follow(master: String, report: watch::Sender<Option<Leader>>) {
     }
 }
 
-async fn ask(master: &str, known: u64) -> std::io::Result<Option<Leader>> {
+async fn poll_leader(master: &str, known: u64) -> std::io::Result<Option<Leader>> {
     let stream = timeout(CONNECT_TIMEOUT, tls::connect(master)).await??;
     let path = format!("{LEADER_PATH}?after={known}");
     match timeout(

@@ -23,7 +23,7 @@ fn http(port: u16) -> Question {
 }
 
 #[tokio::test]
-async fn a_task_in_the_hosts_network_is_asked_on_loopback_and_the_answer_reported() {
+async fn host_network_tasks_are_probed_on_loopback_and_outcomes_are_reported() {
     let server = Served::start(200).await;
     let (inbox, mut commands) = mpsc::channel(4);
     let (tracker, stop) = (TaskTracker::new(), CancellationToken::new());
@@ -39,7 +39,7 @@ async fn a_task_in_the_hosts_network_is_asked_on_loopback_and_the_answer_reporte
         ),
     ] {
         server.set(status);
-        prober.ask(probe(question, Some(Duration::from_secs(20))));
+        prober.submit(probe(question, Some(Duration::from_secs(20))));
         match commands.recv().await.unwrap() {
             Command::Probed { number, outcome, .. } => assert_eq!((number, outcome), (3, expected)),
             other => panic!("{other:?}"),
@@ -48,14 +48,14 @@ async fn a_task_in_the_hosts_network_is_asked_on_loopback_and_the_answer_reporte
 }
 
 #[tokio::test]
-async fn redirects_are_followed_within_the_task_and_not_for_ever() {
+async fn redirects_within_the_task_are_followed_up_to_a_limit() {
     let server = Served::start(302).await;
-    let outcome = answer(&NoOp::new(), &probe(http(server.port), None)).await;
+    let outcome = run_probe(&NoOp::new(), &probe(http(server.port), None)).await;
     assert_eq!(outcome, Outcome::Failed("more than 50 redirects".to_owned()));
 }
 
 #[tokio::test]
-async fn redirects_to_elsewhere_and_without_a_place_are_answers_by_themselves() {
+async fn redirects_to_other_hosts_or_without_a_location_are_final_responses() {
     for (head, status) in [
         ("HTTP/1.1 301 X\r\nLocation: http://192.0.2.1/\r\nContent-Length: 0\r\n\r\n", 301),
         ("HTTP/1.1 307 X\r\nLocation: //192.0.2.1/\r\nContent-Length: 0\r\n\r\n", 307),
@@ -63,30 +63,30 @@ async fn redirects_to_elsewhere_and_without_a_place_are_answers_by_themselves() 
         ("HTTP/1.1 304 X\r\n\r\n", 304),
     ] {
         let port = piecemeal(vec![head].leak()).await;
-        let outcome = answer(&NoOp::new(), &probe(http(port), None)).await;
+        let outcome = run_probe(&NoOp::new(), &probe(http(port), None)).await;
         assert_eq!(outcome, Outcome::Answered(status));
     }
 }
 
 #[tokio::test]
-async fn the_agent_waits_for_the_answer_behind_informational_ones() {
+async fn informational_responses_are_skipped() {
     let port = piecemeal(&INFORMED).await;
-    let outcome = answer(&NoOp::new(), &probe(http(port), None)).await;
+    let outcome = run_probe(&NoOp::new(), &probe(http(port), None)).await;
     assert_eq!(outcome, Outcome::Answered(200));
 }
 
 #[tokio::test]
-async fn silence_and_closed_ports_are_failures() {
+async fn timeouts_and_closed_ports_are_failures() {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
     let (inbox, mut commands) = mpsc::channel(4);
     let (tracker, stop) = (TaskTracker::new(), CancellationToken::new());
     let prober = Prober::new(Arc::new(NoOp::new()), inbox, tracker, stop);
-    prober.ask(probe(http(port), Some(Duration::from_millis(200))));
+    prober.submit(probe(http(port), Some(Duration::from_millis(200))));
     let Some(Command::Probed { outcome, .. }) = commands.recv().await else { panic!("no answer") };
     assert_eq!(outcome, Outcome::Failed("no answer within 0.2 s".to_owned()));
     let closed = Closed::on_loopback();
-    let outcome = answer(&NoOp::new(), &probe(http(closed.port), None)).await;
+    let outcome = run_probe(&NoOp::new(), &probe(http(closed.port), None)).await;
     let Outcome::Failed(cause) = outcome else { panic!("{outcome:?}") };
     assert!(cause.starts_with(&format!("no connection to port {}: ", closed.port)), "{cause}");
 }
@@ -104,18 +104,18 @@ async fn served_in_one_family(is_v6: bool) -> Closed {
 }
 
 #[tokio::test]
-async fn tls_and_ipv6_are_asked_on_loopback_and_certificates_not_looked_at() {
+async fn tls_and_ipv6_probes_use_loopback_and_do_not_verify_certificates() {
     for (ip, is_v6) in [("127.0.0.1", false), ("::1", true)] {
         let closed = served_in_one_family(is_v6).await;
         let port = closed.port;
         let https = Question::Http { is_tls: true, port, path: "/".to_owned(), is_v6 };
-        let outcome = answer(&NoOp::new(), &probe(https, None)).await;
+        let outcome = run_probe(&NoOp::new(), &probe(https, None)).await;
         assert_eq!(outcome, Outcome::Answered(204), "{ip}");
-        let outcome = answer(&NoOp::new(), &probe(Question::Tcp { port, is_v6 }, None)).await;
+        let outcome = run_probe(&NoOp::new(), &probe(Question::Tcp { port, is_v6 }, None)).await;
         assert_eq!(outcome, Outcome::Connected, "{ip}");
         // The same port in the other address family.
         let tcp = Question::Tcp { port, is_v6: !is_v6 };
-        let outcome = answer(&NoOp::new(), &probe(tcp, None)).await;
+        let outcome = run_probe(&NoOp::new(), &probe(tcp, None)).await;
         assert!(matches!(outcome, Outcome::Failed(_)), "{ip}: {outcome:?}");
     }
 }
@@ -144,17 +144,20 @@ fn prober(inside: impl Inside) -> (Prober, mpsc::Receiver<Command>) {
     let (inbox, commands) = mpsc::channel(64);
     let (tracker, stop) = (TaskTracker::new(), CancellationToken::new());
     let prober = Prober::new(Arc::new(inside), inbox, tracker, stop);
-    let few = || Arc::new(Semaphore::new(FEW));
-    let turn = Duration::from_millis(50);
-    (Prober { connections: few(), commands: few(), turn, ..prober }, commands)
+    let semaphore = || Arc::new(Semaphore::new(PERMITS));
+    let permit_hold_time = Duration::from_millis(50);
+    (
+        Prober { connections: semaphore(), commands: semaphore(), permit_hold_time, ..prober },
+        commands,
+    )
 }
 
-const FEW: usize = 2;
+const PERMITS: usize = 2;
 
 /// Receives the next outcome.
 async fn next(commands: &mut mpsc::Receiver<Command>) -> (u64, Outcome) {
-    let answered = tokio::time::timeout(Duration::from_secs(20), commands.recv()).await;
-    match answered.expect("an answer in time") {
+    let received = tokio::time::timeout(Duration::from_secs(20), commands.recv()).await;
+    match received.expect("no outcome was reported in time") {
         Some(Command::Probed { number, outcome, .. }) => (number, outcome),
         other => panic!("{other:?}"),
     }
@@ -165,18 +168,18 @@ fn command(program: &str) -> Question {
 }
 
 #[tokio::test]
-async fn silent_servers_do_not_keep_a_healthy_one_waiting_and_are_counted() {
+async fn unresponsive_servers_time_out_without_delaying_other_probes() {
     let server = Served::start(200).await;
     let (prober, mut commands) = prober(NoOp::new());
     // These servers never accept: the kernel opens the connection, but nobody answers.
     let mut silent = Vec::new();
-    for number in 0..3 * FEW as u64 {
+    for number in 0..3 * PERMITS as u64 {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let port = listener.local_addr().unwrap().port();
         silent.push(listener);
-        prober.ask(Probe { number, ..probe(http(port), Some(Duration::from_secs(3))) });
+        prober.submit(Probe { number, ..probe(http(port), Some(Duration::from_secs(3))) });
     }
-    prober.ask(Probe { number: 100, ..probe(http(server.port), Some(Duration::from_secs(3))) });
+    prober.submit(Probe { number: 100, ..probe(http(server.port), Some(Duration::from_secs(3))) });
     // Probes of the silent servers take three seconds to fail, so this result must come first.
     assert_eq!(next(&mut commands).await, (100, Outcome::Answered(200)));
     let failed = Outcome::Failed("no answer within 3 s".to_owned());
@@ -186,22 +189,23 @@ async fn silent_servers_do_not_keep_a_healthy_one_waiting_and_are_counted() {
 }
 
 #[tokio::test]
-async fn commands_that_never_end_keep_no_other_check_from_being_asked() {
+async fn hung_commands_do_not_block_other_checks() {
     let (prober, mut commands) = prober(Hanging);
-    for number in 0..5 * FEW as u64 {
-        prober.ask(Probe { number, ..probe(command("sleep"), None) });
+    for number in 0..5 * PERMITS as u64 {
+        prober.submit(Probe { number, ..probe(command("sleep"), None) });
     }
-    prober.ask(Probe { number: 100, ..probe(command("true"), None) });
+    prober.submit(Probe { number: 100, ..probe(command("true"), None) });
     assert_eq!(next(&mut commands).await, (100, Outcome::Exited(0)));
-    prober.ask(Probe { number: 101, ..probe(command("sleep"), Some(Duration::from_millis(10))) });
+    prober
+        .submit(Probe { number: 101, ..probe(command("sleep"), Some(Duration::from_millis(10))) });
     let failed = Outcome::Failed("no answer within 0.01 s".to_owned());
     assert_eq!(next(&mut commands).await, (101, failed));
 }
 
 #[tokio::test]
-async fn a_question_that_breaks_off_is_answered_too() {
+async fn a_probe_that_panics_still_reports_an_outcome() {
     let (prober, mut commands) = prober(Hanging);
-    prober.ask(probe(command("fault"), None));
+    prober.submit(probe(command("fault"), None));
     let broken = Outcome::NotAsked("the check failed with an internal error".to_owned());
     assert_eq!(next(&mut commands).await, (3, broken));
 }

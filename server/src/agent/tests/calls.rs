@@ -101,7 +101,7 @@ fn mask(value: &mut Value) {
 }
 
 /// One call of every type, followed by some that are invalid.
-fn conversation(ended: &Value) -> Vec<Value> {
+fn all_calls(ended: &Value) -> Vec<Value> {
     let call = |kind: &str, arguments: Value| {
         let mut call = json!({"type": kind});
         if !arguments.is_null() {
@@ -134,7 +134,7 @@ fn conversation(ended: &Value) -> Vec<Value> {
 }
 
 #[tokio::test]
-async fn every_call_has_its_golden_answer_in_json_and_protobuf() {
+async fn every_call_matches_its_golden_response_in_json_and_protobuf() {
     let (folder, master) = (TempDir::new().unwrap(), Master::listen().await);
     let agent = Running::start(config(&folder, &master, Engine::NoOp)).await;
     let (mut connection, _) = master.admit().await;
@@ -148,7 +148,7 @@ async fn every_call_has_its_golden_answer_in_json_and_protobuf() {
     std::fs::write(data.join("bytes"), b"a\xff\xfez").unwrap();
 
     let mut exchanges = Vec::new();
-    for call in conversation(&ended) {
+    for call in all_calls(&ended) {
         let mut json = json!([call, agent.call(Media::Json, &call).await]);
         let mut protobuf = json!([call, agent.call(Media::Protobuf, &call).await]);
         mask(&mut json);

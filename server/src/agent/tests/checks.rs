@@ -11,10 +11,10 @@ fn shell(line: &str) -> v1::CommandInfo {
 }
 
 #[tokio::test]
-async fn a_command_whose_health_check_fails_is_ended_for_that_reason() {
+async fn a_command_whose_health_check_fails_is_killed_as_unhealthy() {
     let world = World::new().await;
-    let open = std::os::unix::fs::PermissionsExt::from_mode(0o755);
-    std::fs::set_permissions(world.folder.path(), open).unwrap();
+    let world_readable = std::os::unix::fs::PermissionsExt::from_mode(0o755);
+    std::fs::set_permissions(world.folder.path(), world_readable).unwrap();
     let (agent, mut connection) = world.admitted().await;
     let mut task = shell_task("job.1", "touch good; sleep 1000");
     task.command.as_mut().unwrap().user = Some("nobody".to_owned());
@@ -42,12 +42,12 @@ async fn a_command_whose_health_check_fails_is_ended_for_that_reason() {
     }
     let killed = connection.update_to(TaskState::TaskKilled).await;
     assert_eq!(killed.healthy, Some(false));
-    world.nothing_is_left().await;
+    world.wait_for_cleanup().await;
     agent.stop().await;
 }
 
 #[tokio::test]
-async fn the_result_of_a_check_is_told_when_it_changes_and_ends_nothing() {
+async fn check_results_are_reported_on_change_and_never_kill_the_task() {
     let world = World::new().await;
     let (agent, mut connection) = world.admitted().await;
     let mut task = shell_task("job.1", "echo 3 > result; sleep 1000");
@@ -77,6 +77,6 @@ async fn the_result_of_a_check_is_told_when_it_changes_and_ends_nothing() {
     connection.kill("job.1").await;
     let killed = connection.update_to(TaskState::TaskKilled).await;
     assert_eq!(killed.healthy, None);
-    world.nothing_is_left().await;
+    world.wait_for_cleanup().await;
     agent.stop().await;
 }

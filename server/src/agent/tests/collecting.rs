@@ -12,11 +12,11 @@ use super::master::{Connection, Master, docker_task};
 use super::small_disk::SmallDisk;
 use super::{AgentConfig, Engine, Retention, Running, config};
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 const HOUR: Duration = Duration::from_secs(3_600);
 
 /// Sets the given retention delay and a short garbage collection interval.
-fn swept(config: AgentConfig, delay: Duration) -> AgentConfig {
+fn with_gc_delay(config: AgentConfig, delay: Duration) -> AgentConfig {
     let watch_interval = Duration::from_millis(50);
     AgentConfig { retention: Retention { delay, disk_headroom: 0.1, watch_interval }, ..config }
 }
@@ -46,8 +46,8 @@ fn make_old(sandbox: &Path, age: Duration) {
     }
 }
 
-async fn goes(folder: &Path) {
-    let gone = tokio::time::timeout(PATIENCE, async {
+async fn wait_until_removed(folder: &Path) {
+    let gone = tokio::time::timeout(TIMEOUT, async {
         while folder.exists() {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
@@ -56,16 +56,18 @@ async fn goes(folder: &Path) {
 }
 
 #[tokio::test]
-async fn a_sandbox_is_kept_for_its_time_after_the_end_of_a_task_that_was_long_silent() {
+async fn sandbox_retention_counts_from_the_task_end_not_from_the_last_write() {
     let folder = TempDir::new().unwrap();
     let master = Master::listen().await;
-    let agent =
-        Running::start(swept(config(&folder, &master, Engine::NoOp), Duration::from_secs(600)))
-            .await;
+    let agent = Running::start(with_gc_delay(
+        config(&folder, &master, Engine::NoOp),
+        Duration::from_secs(600),
+    ))
+    .await;
     let (mut connection, _) = master.admit().await;
     let silent = run(&agent, &mut connection, "silent.1").await;
-    let lives = run(&agent, &mut connection, "lives.1").await;
-    for sandbox in [&silent, &lives] {
+    let running = run(&agent, &mut connection, "lives.1").await;
+    for sandbox in [&silent, &running] {
         make_old(sandbox, HOUR);
     }
     end(&mut connection, "silent.1").await;
@@ -73,52 +75,52 @@ async fn a_sandbox_is_kept_for_its_time_after_the_end_of_a_task_that_was_long_si
     let old = silent.with_file_name("ended-an-hour-ago");
     super::super::work_dir::make_sandbox(&old).unwrap();
     make_old(&old, HOUR);
-    goes(&old).await;
-    assert!(silent.exists(), "it ended just now");
-    assert!(lives.exists(), "its task runs");
+    wait_until_removed(&old).await;
+    assert!(silent.exists(), "its task has only just ended");
+    assert!(running.exists(), "its task is still running");
     // The modification time of the folder makes no difference.
     make_old(&silent, HOUR);
     super::super::work_dir::make_sandbox(&old).unwrap();
     make_old(&old, HOUR);
-    goes(&old).await;
-    assert!(silent.exists(), "it ended just now");
+    wait_until_removed(&old).await;
+    assert!(silent.exists(), "its task has only just ended");
     agent.stop().await;
     // A modification time in the future does not prevent removal, because the recorded end time is used, even after a
     // restart.
     let far = SystemTime::UNIX_EPOCH + Duration::from_secs(4_070_908_800);
     File::open(&silent).unwrap().set_times(FileTimes::new().set_modified(far)).unwrap();
-    let impatient = swept(config(&folder, &master, Engine::NoOp), Duration::from_secs(1));
-    let agent = Running::start(impatient).await;
-    goes(&silent).await;
+    let short_delay = with_gc_delay(config(&folder, &master, Engine::NoOp), Duration::from_secs(1));
+    let agent = Running::start(short_delay).await;
+    wait_until_removed(&silent).await;
     // The sandbox's empty parent folders are removed too.
-    goes(silent.parent().unwrap().parent().unwrap()).await;
+    wait_until_removed(silent.parent().unwrap().parent().unwrap()).await;
     agent.stop().await;
 }
 
 #[tokio::test]
-async fn a_disk_that_fills_up_takes_the_sandboxes_of_ended_tasks_before_their_time() {
+async fn sandboxes_of_ended_tasks_are_removed_early_when_the_disk_fills_up() {
     let disk = SmallDisk::of_mebibytes(64);
-    let anywhere = TempDir::new().unwrap();
+    let temp_dir = TempDir::new().unwrap();
     let master = Master::listen().await;
-    let plain = config(&anywhere, &master, Engine::NoOp);
+    let plain = config(&temp_dir, &master, Engine::NoOp);
     let on_disk = AgentConfig { work_dir: disk.path().join("work"), ..plain };
-    let agent = Running::start(swept(on_disk, HOUR * 24 * 7)).await;
+    let agent = Running::start(with_gc_delay(on_disk, HOUR * 24 * 7)).await;
     let (mut connection, _) = master.admit().await;
-    let lives = run(&agent, &mut connection, "lives.1").await;
+    let running = run(&agent, &mut connection, "lives.1").await;
     // The sandbox of a task that the agent has forgotten. The delay is a week, so a two-hour-old sandbox is kept while
     // most of the disk is free.
-    let ended = lives.with_file_name("ended-two-hours-ago");
+    let ended = running.with_file_name("ended-two-hours-ago");
     super::super::work_dir::make_sandbox(&ended).unwrap();
     make_old(&ended, HOUR * 2);
-    make_old(&lives, HOUR * 2);
+    make_old(&running, HOUR * 2);
     let marker = ended.with_file_name("older-than-a-week");
     super::super::work_dir::make_sandbox(&marker).unwrap();
     make_old(&marker, HOUR * 24 * 8);
-    goes(&marker).await;
-    assert!(ended.exists(), "there is space");
+    wait_until_removed(&marker).await;
+    assert!(ended.exists(), "the disk still has enough space");
     // Together with the journal's reserve, this fills more than 90 % of the disk; the headroom is 10 %.
     fs::write(disk.path().join("filling"), vec![1; 55 << 20]).unwrap();
-    goes(&ended).await;
-    assert!(lives.exists(), "its task runs");
+    wait_until_removed(&ended).await;
+    assert!(running.exists(), "its task is still running");
     agent.stop().await;
 }

@@ -12,7 +12,7 @@ use wire::mesos::v1::task_status::{Reason, Source};
 use super::master::{Connection, Master};
 use super::{Engine, Running, config};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 pub(super) fn shell_task(id: &str, script: &str) -> v1::TaskInfo {
     let scalar = |name: &str, amount: f64| v1::Resource {
@@ -62,28 +62,28 @@ impl World {
         self.work_dir().join(format!("slaves/S0/frameworks/F-0000/executors/{task}/runs/latest"))
     }
 
-    pub(super) async fn output(&self, task: &str, wanted: &str) {
+    pub(super) async fn output(&self, task: &str, expected: &str) {
         let file = self.sandbox(task).join("stdout");
-        until(&format!("{wanted:?} in {}", file.display()), || {
-            std::fs::read_to_string(&file).is_ok_and(|text| text.contains(wanted))
+        until(&format!("{expected:?} in {}", file.display()), || {
+            std::fs::read_to_string(&file).is_ok_and(|text| text.contains(expected))
         })
         .await;
     }
 
     /// Lists the leftovers of command tasks: folders, cgroups, and processes whose environment mentions the sandbox.
-    fn left(&self) -> Vec<String> {
-        let mut left = Vec::new();
+    fn leftovers(&self) -> Vec<String> {
+        let mut leftovers = Vec::new();
         let tasks = self.work_dir().join("meta/commands/tasks");
-        left.extend(entries(&tasks).iter().map(|path| path.display().to_string()));
+        leftovers.extend(entries(&tasks).iter().map(|path| path.display().to_string()));
         let identity = std::fs::read_to_string(self.work_dir().join("meta/identity")).unwrap();
         let mounts = std::fs::read_to_string("/proc/self/mounts").unwrap();
         for mount in mounts.lines().filter(|line| line.starts_with("cgroup")) {
             let mount = mount.split(' ').nth(1).unwrap();
             let parent = Path::new(mount).join("ekiden").join(format!("commands-{identity}"));
-            left.extend(parent.exists().then(|| parent.display().to_string()));
+            leftovers.extend(parent.exists().then(|| parent.display().to_string()));
         }
-        left.extend(self.processes().iter().map(|pid| format!("process {pid}")));
-        left
+        leftovers.extend(self.processes().iter().map(|pid| format!("process {pid}")));
+        leftovers
     }
 
     fn processes(&self) -> Vec<u32> {
@@ -97,19 +97,19 @@ impl World {
         pids.filter(is_ours).collect()
     }
 
-    pub(super) async fn nothing_is_left(&self) {
-        let mut left = Vec::new();
-        let all_gone = tokio::time::timeout(PATIENCE, async {
+    pub(super) async fn wait_for_cleanup(&self) {
+        let mut leftovers = Vec::new();
+        let all_gone = tokio::time::timeout(TIMEOUT, async {
             loop {
-                left = self.left();
-                if left.is_empty() {
+                leftovers = self.leftovers();
+                if leftovers.is_empty() {
                     return;
                 }
                 tokio::time::sleep(Duration::from_millis(20)).await;
             }
         });
         let outcome = all_gone.await;
-        assert!(outcome.is_ok(), "left behind: {left:?}");
+        assert!(outcome.is_ok(), "left behind: {leftovers:?}");
     }
 }
 
@@ -123,17 +123,17 @@ fn runs(pid: u32, program: &str) -> bool {
     line.split(|byte| *byte == 0).next() == Some(program.as_bytes())
 }
 
-async fn until(what: &str, mut is_so: impl FnMut() -> bool) {
-    let waited = tokio::time::timeout(PATIENCE, async {
-        while !is_so() {
+async fn until(what: &str, mut condition: impl FnMut() -> bool) {
+    let waited = tokio::time::timeout(TIMEOUT, async {
+        while !condition() {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     });
-    assert!(waited.await.is_ok(), "{what}: not within {} s", PATIENCE.as_secs());
+    assert!(waited.await.is_ok(), "{what}: not within {} s", TIMEOUT.as_secs());
 }
 
 #[tokio::test]
-async fn a_command_writes_into_its_sandbox_and_its_end_is_told_in_the_originals_words() {
+async fn a_command_writes_to_its_sandbox_and_its_exit_is_reported_as_in_mesos() {
     let world = World::new().await;
     let (agent, mut connection) = world.admitted().await;
     let script = "echo out in $PWD for $MESOS_EXECUTOR_ID; echo err >&2; exit 3";
@@ -155,12 +155,12 @@ async fn a_command_writes_into_its_sandbox_and_its_end_is_told_in_the_originals_
     let failed = connection.update_to(TaskState::TaskFailed).await;
     let message = "Command terminated with signal Segmentation fault";
     assert_eq!(failed.message.as_deref(), Some(message));
-    world.nothing_is_left().await;
+    world.wait_for_cleanup().await;
     agent.stop().await;
 }
 
 #[tokio::test]
-async fn a_command_runs_on_without_its_agent_and_is_found_once() {
+async fn a_command_survives_an_agent_restart_and_is_not_started_again() {
     let world = World::new().await;
     let (agent, mut connection) = world.admitted().await;
     let script = "echo begun $$; while [ ! -e go ]; do sleep 0.05; done; echo gone on; sleep 1000";
@@ -179,20 +179,20 @@ async fn a_command_runs_on_without_its_agent_and_is_found_once() {
     })
     .await;
     let agent = world.start().await;
-    let (mut connection, told) = world.master.take_back(2).await;
-    assert_eq!(told.tasks.len(), 1);
+    let (mut connection, reregistration) = world.master.readmit(2).await;
+    assert_eq!(reregistration.tasks.len(), 1);
     assert_eq!(world.processes(), before, "exactly the same processes");
     let text = std::fs::read_to_string(world.sandbox("job.1").join("stdout")).unwrap();
     assert_eq!(text.matches("begun").count(), 1, "{text}");
     connection.kill("job.1").await;
     let killed = connection.update_to(TaskState::TaskKilled).await;
     assert_eq!(killed.message.as_deref(), Some("Command terminated with signal Terminated"));
-    world.nothing_is_left().await;
+    world.wait_for_cleanup().await;
     agent.stop().await;
 }
 
 #[tokio::test]
-async fn a_command_that_ended_while_the_agent_was_away_is_reported() {
+async fn a_command_that_exited_while_the_agent_was_down_is_reported() {
     let world = World::new().await;
     let (agent, mut connection) = world.admitted().await;
     let script = "while [ ! -e go ]; do sleep 0.05; done; exit 7";
@@ -204,15 +204,15 @@ async fn a_command_that_ended_while_the_agent_was_away_is_reported() {
     std::fs::write(world.sandbox("job.1").join("go"), "").unwrap();
     until("the command ends", || world.processes().is_empty()).await;
     let agent = world.start().await;
-    let (mut connection, _) = world.master.take_back(2).await;
+    let (mut connection, _) = world.master.readmit(2).await;
     let failed = connection.update_to(TaskState::TaskFailed).await;
     assert_eq!(failed.message.as_deref(), Some("Command exited with status 7"));
-    world.nothing_is_left().await;
+    world.wait_for_cleanup().await;
     agent.stop().await;
 }
 
 #[tokio::test]
-async fn a_command_that_ignores_the_order_is_killed_with_all_that_it_started() {
+async fn a_command_that_ignores_sigterm_is_killed_with_all_its_descendants() {
     let world = World::new().await;
     let (agent, mut connection) = world.admitted().await;
     // A process that ignores the signal, one with its own session, and one whose parent has exited.
@@ -233,18 +233,18 @@ async fn a_command_that_ignores_the_order_is_killed_with_all_that_it_started() {
         Vec::<u32>::new(),
         "the end is reported only when no process is left"
     );
-    world.nothing_is_left().await;
+    world.wait_for_cleanup().await;
     agent.stop().await;
 }
 
 #[tokio::test]
-async fn what_a_command_leaves_behind_ends_with_it() {
+async fn background_processes_are_killed_when_their_command_exits() {
     let world = World::new().await;
     let (agent, mut connection) = world.admitted().await;
     connection.run(shell_task("job.1", "setsid sleep 1000 & sleep 1000 & exit 0")).await;
     connection.update_to(TaskState::TaskFinished).await;
     assert_eq!(world.processes(), Vec::<u32>::new());
-    world.nothing_is_left().await;
+    world.wait_for_cleanup().await;
     agent.stop().await;
 }
 
@@ -263,7 +263,7 @@ async fn an_executor_that_is_killed_takes_its_command_with_it() {
     let failed = connection.update_to(TaskState::TaskFailed).await;
     assert_eq!(failed.reason, Some(Reason::ExecutorTerminated as i32));
     assert_eq!(world.processes(), Vec::<u32>::new());
-    world.nothing_is_left().await;
+    world.wait_for_cleanup().await;
     agent.stop().await;
 }
 
@@ -277,19 +277,19 @@ async fn a_command_that_cannot_be_started_fails_with_the_reason() {
     let failed = connection.update_to(TaskState::TaskFailed).await;
     assert_eq!(failed.reason, Some(Reason::ContainerLaunchFailed as i32));
     let message = failed.message.unwrap();
-    let wanted = "Failed to launch container: could not execute `no-such-program`";
-    assert!(message.starts_with(wanted), "{message}");
+    let expected = "Failed to launch container: could not execute `no-such-program`";
+    assert!(message.starts_with(expected), "{message}");
     let mut task = shell_task("job.2", "true");
     task.command.as_mut().unwrap().user = Some("no-such-user".to_owned());
     connection.run(task).await;
     let message = connection.update_to(TaskState::TaskFailed).await.message.unwrap();
     assert!(message.contains("this machine has no user `no-such-user`"), "{message}");
-    world.nothing_is_left().await;
+    world.wait_for_cleanup().await;
     agent.stop().await;
 }
 
 #[tokio::test]
-async fn a_command_runs_as_its_user_with_its_limits_and_an_environment_that_is_the_list() {
+async fn a_command_runs_with_its_user_its_rlimits_and_an_exact_environment() {
     let world = World::new().await;
     let open = std::os::unix::fs::PermissionsExt::from_mode(0o755);
     std::fs::set_permissions(world.folder.path(), open).unwrap();
@@ -316,11 +316,11 @@ async fn a_command_runs_as_its_user_with_its_limits_and_an_environment_that_is_t
     let text = std::fs::read_to_string(world.sandbox("job.1").join("stdout")).unwrap();
     let environment = text.strip_prefix("nobody\n77\n").expect(&text);
     // Variables that the shell sets itself.
-    let of_shell = ["PWD", "OLDPWD", "SHLVL", "_"];
+    let shell_variables = ["PWD", "OLDPWD", "SHLVL", "_"];
     let found: BTreeMap<&str, &str> = environment
         .lines()
         .map(|line| line.split_once('=').expect(line))
-        .filter(|(name, _)| !of_shell.contains(name))
+        .filter(|(name, _)| !shell_variables.contains(name))
         .collect();
     let sandbox = world.sandbox("job.1").canonicalize().unwrap().display().to_string();
     let expected = BTreeMap::from([
@@ -340,7 +340,7 @@ async fn a_command_runs_as_its_user_with_its_limits_and_an_environment_that_is_t
         ("OWN", "of the task"),
         ("PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"),
     ]);
-    assert_eq!(found, expected, "and nothing else");
+    assert_eq!(found, expected, "no other variables are set");
     agent.stop().await;
 }
 
@@ -366,7 +366,7 @@ async fn a_command_that_needs_too_much_memory_fails_for_that_reason() {
     assert!(message.contains("\n\nMEMORY STATISTICS: \n"), "{message}");
     let limitation = failed.limitation.unwrap();
     assert_eq!(limitation.resources[0].scalar, Some(v1::value::Scalar { value: 42.0 }));
-    world.nothing_is_left().await;
+    world.wait_for_cleanup().await;
     agent.stop().await;
 }
 
@@ -381,7 +381,7 @@ async fn a_docker_task_without_an_engine_is_refused_clearly() {
 }
 
 #[tokio::test]
-async fn a_command_finds_what_it_wanted_fetched_and_may_change_it() {
+async fn a_command_can_run_and_delete_its_fetched_files() {
     use std::os::unix::fs::MetadataExt;
     let world = World::new().await;
     let (agent, mut connection) = world.admitted().await;
@@ -404,12 +404,12 @@ async fn a_command_finds_what_it_wanted_fetched_and_may_change_it() {
     let folder = std::fs::metadata(sandbox.join("bin")).unwrap();
     let (nobody, _) = crate::agent::work_dir::ids("nobody").await.unwrap();
     assert_eq!(folder.uid(), nobody);
-    world.nothing_is_left().await;
+    world.wait_for_cleanup().await;
     agent.stop().await;
 }
 
 #[tokio::test]
-async fn a_file_that_cannot_be_fetched_is_the_tasks_failure_and_stands_in_its_sandbox() {
+async fn a_failed_fetch_fails_the_task_and_is_logged_in_its_sandbox() {
     let world = World::new().await;
     let (agent, mut connection) = world.admitted().await;
     let mut task = shell_task("job.1", "echo never");
@@ -420,13 +420,13 @@ async fn a_file_that_cannot_be_fetched_is_the_tasks_failure_and_stands_in_its_sa
     connection.run(task).await;
     let failed = connection.update_to(TaskState::TaskFailed).await;
     assert_eq!(failed.reason, Some(Reason::ContainerLaunchFailed as i32));
-    let why = "Failed to fetch `/no/such/file`";
-    assert!(failed.message.as_deref().unwrap().contains(why), "{:?}", failed.message);
+    let reason = "Failed to fetch `/no/such/file`";
+    assert!(failed.message.as_deref().unwrap().contains(reason), "{:?}", failed.message);
     let file = world.sandbox("job.1").join("stderr");
     until("the reason in the sandbox", || {
-        std::fs::read_to_string(&file).is_ok_and(|text| text.contains(why))
+        std::fs::read_to_string(&file).is_ok_and(|text| text.contains(reason))
     })
     .await;
-    world.nothing_is_left().await;
+    world.wait_for_cleanup().await;
     agent.stop().await;
 }

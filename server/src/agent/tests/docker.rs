@@ -104,9 +104,12 @@ async fn a_task_runs_through_a_restart_of_the_agent_and_is_killed() {
     drop(connection);
     assert!(page(port).is_some(), "the container keeps running without its agent");
     let agent = Running::start(config(&folder, &master, Engine::Docker)).await;
-    let (mut connection, told) = master.take_back(2).await;
-    assert_eq!(told.tasks.len(), 1);
-    assert!(told.tasks[0].unacknowledged.is_empty(), "acknowledged updates are not sent again");
+    let (mut connection, reregistration) = master.readmit(2).await;
+    assert_eq!(reregistration.tasks.len(), 1);
+    assert!(
+        reregistration.tasks[0].unacknowledged.is_empty(),
+        "acknowledged updates are not sent again"
+    );
 
     connection.kill("web.1").await;
     let killed = connection.update_to(TaskState::TaskKilled).await;
@@ -122,7 +125,7 @@ async fn a_task_runs_through_a_restart_of_the_agent_and_is_killed() {
 }
 
 #[tokio::test]
-async fn an_image_that_is_nowhere_fails_the_task_in_the_engines_words() {
+async fn a_failed_pull_fails_the_task_with_the_engines_message() {
     let (folder, master) = (TempDir::new().unwrap(), Master::listen().await);
     let agent = Running::start(config(&folder, &master, Engine::Docker)).await;
     let (mut connection, _) = master.admit().await;
@@ -141,7 +144,7 @@ async fn an_image_that_is_nowhere_fails_the_task_in_the_engines_words() {
 }
 
 #[tokio::test]
-async fn a_container_that_ended_while_the_agent_was_away_is_reported() {
+async fn a_container_that_exited_while_the_agent_was_down_is_reported() {
     let image = Image::busybox("away");
     let (folder, master) = (TempDir::new().unwrap(), Master::listen().await);
     let agent = Running::start(config(&folder, &master, Engine::Docker)).await;
@@ -159,7 +162,7 @@ async fn a_container_that_ended_while_the_agent_was_away_is_reported() {
         tokio::time::sleep(std::time::Duration::from_millis(100)).await;
     }
     let agent = Running::start(config(&folder, &master, Engine::Docker)).await;
-    let (mut connection, _) = master.take_back(2).await;
+    let (mut connection, _) = master.readmit(2).await;
     let failed = connection.update_to(TaskState::TaskFailed).await;
     assert_eq!(failed.message.as_deref(), Some("Container exited with status 3"));
     let path = "/frameworks/F-0000/executors/job.1/runs/latest/stdout";

@@ -23,7 +23,7 @@ async fn with_sandbox(folder: &TempDir, stdout: &[u8]) -> (Running, String) {
 }
 
 #[tokio::test]
-async fn a_sandbox_is_browsed_under_the_directory_of_the_state() {
+async fn a_sandbox_can_be_browsed_at_the_directory_that_state_reports() {
     let folder = TempDir::new().unwrap();
     let (agent, directory) = with_sandbox(&folder, b"hello").await;
     let entries = agent.json(&format!("/files/browse?path={directory}")).await;
@@ -38,7 +38,7 @@ async fn a_sandbox_is_browsed_under_the_directory_of_the_state() {
 }
 
 #[tokio::test]
-async fn a_page_of_a_folder_and_a_name_in_its_own_bytes_are_asked_for_by_http() {
+async fn folder_pages_and_non_utf8_names_can_be_requested_over_http() {
     use std::os::unix::ffi::OsStrExt as _;
     let folder = TempDir::new().unwrap();
     let (agent, directory) = with_sandbox(&folder, b"hello").await;
@@ -53,7 +53,7 @@ async fn a_page_of_a_folder_and_a_name_in_its_own_bytes_are_asked_for_by_http() 
 }
 
 #[tokio::test]
-async fn a_file_is_read_piece_by_piece() {
+async fn a_file_is_read_in_chunks() {
     let folder = TempDir::new().unwrap();
     let (agent, directory) = with_sandbox(&folder, &[b'x'; 70_000]).await;
     let read =
@@ -68,7 +68,7 @@ async fn a_file_is_read_piece_by_piece() {
 }
 
 #[tokio::test]
-async fn errors_have_the_originals_codes_and_texts() {
+async fn errors_have_the_same_codes_and_texts_as_in_mesos() {
     let folder = TempDir::new().unwrap();
     let (agent, directory) = with_sandbox(&folder, &[0xff, b'a']).await;
     let text = async |path: String| agent.text(&path).await;
@@ -102,7 +102,7 @@ async fn errors_have_the_originals_codes_and_texts() {
 }
 
 #[tokio::test]
-async fn a_download_is_the_files_bytes_whole_or_in_part() {
+async fn a_download_returns_the_whole_file_or_the_requested_range() {
     let folder = TempDir::new().unwrap();
     let content: Vec<u8> = (0..=255).cycle().take(300_000).collect();
     let (agent, directory) = with_sandbox(&folder, &content).await;
@@ -122,14 +122,15 @@ async fn a_download_is_the_files_bytes_whole_or_in_part() {
 }
 
 /// Requests a range; returns the status, `Content-Range` and the body.
-async fn part(agent: &Running, path: &str, range: &str) -> (StatusCode, String, Vec<u8>) {
+async fn get_range(agent: &Running, path: &str, range: &str) -> (StatusCode, String, Vec<u8>) {
     let request = Request::get(path).header(header::RANGE, range);
     let request = request.body(axum::body::Body::empty()).unwrap();
     let response = tower::ServiceExt::oneshot(agent.router.clone(), request).await.unwrap();
-    let told = response.headers().get(header::CONTENT_RANGE);
-    let told = told.map(|value| value.to_str().unwrap().to_owned()).unwrap_or_default();
+    let content_range = response.headers().get(header::CONTENT_RANGE);
+    let content_range =
+        content_range.map(|value| value.to_str().unwrap().to_owned()).unwrap_or_default();
     let status = response.status();
-    (status, told, response.into_body().collect().await.unwrap().to_bytes().to_vec())
+    (status, content_range, response.into_body().collect().await.unwrap().to_bytes().to_vec())
 }
 
 #[tokio::test]
@@ -138,7 +139,7 @@ async fn a_reader_at_the_end_of_a_file_is_answered_when_it_grows() {
     let (agent, directory) = with_sandbox(&folder, b"one\n").await;
     let path = format!("/files/download?path={directory}/stdout");
     let (outside, empty) = (StatusCode::RANGE_NOT_SATISFIABLE, Vec::new());
-    let now = part(&agent, &path, "bytes=4-").await;
+    let now = get_range(&agent, &path, "bytes=4-").await;
     assert_eq!(now, (outside, "bytes */4".to_owned(), empty.clone()));
 
     let waiting = format!("{path}&wait=5");
@@ -147,12 +148,12 @@ async fn a_reader_at_the_end_of_a_file_is_answered_when_it_grows() {
         let file = std::fs::File::options().append(true).open(format!("{directory}/stdout"));
         std::io::Write::write_all(&mut file.unwrap(), b"two\n").unwrap();
     };
-    let (later, ()) = tokio::join!(part(&agent, &waiting, "bytes=4-"), append);
+    let (later, ()) = tokio::join!(get_range(&agent, &waiting, "bytes=4-"), append);
     assert_eq!(later, (StatusCode::PARTIAL_CONTENT, "bytes 4-7/8".to_owned(), b"two\n".to_vec()));
 
     // Start a new file under the same name, as log rotation does, but atomically: the name always exists, and its file
     // is never empty.
-    let divide = async {
+    let rotate = async {
         tokio::task::yield_now().await;
         let name = format!("{directory}/stdout");
         let new = format!("{name}.new");
@@ -160,17 +161,19 @@ async fn a_reader_at_the_end_of_a_file_is_answered_when_it_grows() {
         std::fs::hard_link(&name, format!("{name}.1")).unwrap();
         std::fs::rename(&new, &name).unwrap();
     };
-    let (divided, ()) = tokio::join!(part(&agent, &waiting, "bytes=8-"), divide);
-    assert_eq!(divided, (outside, "bytes */3".to_owned(), empty.clone()));
+    let (rotated, ()) = tokio::join!(get_range(&agent, &waiting, "bytes=8-"), rotate);
+    assert_eq!(rotated, (outside, "bytes */3".to_owned(), empty.clone()));
     // A request that arrives after the rotation is answered without waiting.
-    let late =
-        tokio::time::timeout(std::time::Duration::from_secs(4), part(&agent, &waiting, "bytes=8-"));
+    let late = tokio::time::timeout(
+        std::time::Duration::from_secs(4),
+        get_range(&agent, &waiting, "bytes=8-"),
+    );
     assert_eq!(late.await.unwrap(), (outside, "bytes */3".to_owned(), empty));
     agent.stop().await;
 }
 
 #[tokio::test]
-async fn the_classic_console_is_called_back() {
+async fn jsonp_health_and_flags_are_served() {
     let folder = TempDir::new().unwrap();
     let (agent, _) = with_sandbox(&folder, b"").await;
     let response = agent.get("/version?jsonp=angular.callbacks._0").await;

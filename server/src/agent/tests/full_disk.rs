@@ -14,9 +14,9 @@ use super::small_disk::SmallDisk;
 use super::{AgentConfig, Engine, Running, config};
 
 /// The configuration of an agent whose work directory is on `disk`.
-fn on(disk: &SmallDisk, master: &Master) -> AgentConfig {
-    let anywhere = TempDir::new().unwrap();
-    AgentConfig { work_dir: disk.path().join("work"), ..config(&anywhere, master, Engine::NoOp) }
+fn config_on(disk: &SmallDisk, master: &Master) -> AgentConfig {
+    let temp_dir = TempDir::new().unwrap();
+    AgentConfig { work_dir: disk.path().join("work"), ..config(&temp_dir, master, Engine::NoOp) }
 }
 
 async fn run(connection: &mut Connection, task: &str) {
@@ -24,19 +24,19 @@ async fn run(connection: &mut Connection, task: &str) {
 }
 
 /// Runs a new task, which must be refused because the disk is full.
-async fn refuses(connection: &mut Connection, task: &str) {
+async fn assert_refused(connection: &mut Connection, task: &str) {
     run(connection, task).await;
     let refused = connection.update_to(TaskState::TaskFailed).await;
     assert_eq!(refused.reason, Some(Reason::ContainerLaunchFailed as i32));
-    let words = refused.message.unwrap();
-    assert!(words.contains("the disk of agent S0 is full"), "{words}");
+    let message = refused.message.unwrap();
+    assert!(message.contains("the disk of agent S0 is full"), "{message}");
 }
 
 #[tokio::test]
-async fn an_agent_on_a_full_disk_keeps_what_runs_and_takes_tasks_again_by_itself() {
+async fn a_full_disk_keeps_running_tasks_and_refuses_new_ones_until_space_is_freed() {
     let disk = SmallDisk::of_mebibytes(24);
     let master = Master::listen().await;
-    let agent = Running::start(on(&disk, &master)).await;
+    let agent = Running::start(config_on(&disk, &master)).await;
     let (mut connection, _) = master.admit().await;
     for task in ["web.1", "web.2"] {
         run(&mut connection, task).await;
@@ -44,7 +44,7 @@ async fn an_agent_on_a_full_disk_keeps_what_runs_and_takes_tasks_again_by_itself
     }
 
     disk.fill();
-    refuses(&mut connection, "web.3").await;
+    assert_refused(&mut connection, "web.3").await;
     connection.kill("web.1").await;
     connection.update_to(TaskState::TaskKilled).await;
     connection.settle().await;
@@ -69,7 +69,7 @@ fn make_old(sandbox: &Path) {
 async fn a_start_on_a_full_disk_removes_old_sandboxes_first() {
     let disk = SmallDisk::of_mebibytes(24);
     let master = Master::listen().await;
-    let agent = Running::start(on(&disk, &master)).await;
+    let agent = Running::start(config_on(&disk, &master)).await;
     let (mut connection, _) = master.admit().await;
     run(&mut connection, "old.1").await;
     connection.update_to(TaskState::TaskRunning).await;
@@ -86,20 +86,20 @@ async fn a_start_on_a_full_disk_removes_old_sandboxes_first() {
     make_old(&sandbox);
     disk.fill();
 
-    let agent = Running::start(on(&disk, &master)).await;
+    let agent = Running::start(config_on(&disk, &master)).await;
     assert!(!sandbox.exists(), "its space was needed");
-    let (mut connection, told) = master.take_back(2).await;
-    assert_eq!(told.agent_id.value, "S0");
+    let (mut connection, reregistration) = master.readmit(2).await;
+    assert_eq!(reregistration.agent_id.value, "S0");
     run(&mut connection, "web.1").await;
     connection.update_to(TaskState::TaskRunning).await;
     agent.stop().await;
 }
 
 #[tokio::test]
-async fn a_start_on_a_full_disk_where_nothing_can_go_continues_the_journal() {
+async fn a_start_on_a_full_disk_with_nothing_to_remove_resumes_the_journal() {
     let disk = SmallDisk::of_mebibytes(24);
     let master = Master::listen().await;
-    let agent = Running::start(on(&disk, &master)).await;
+    let agent = Running::start(config_on(&disk, &master)).await;
     let (mut connection, _) = master.admit().await;
     run(&mut connection, "web.1").await;
     connection.update_to(TaskState::TaskRunning).await;
@@ -109,9 +109,10 @@ async fn a_start_on_a_full_disk_where_nothing_can_go_continues_the_journal() {
     disk.fill();
 
     for link in [2, 3] {
-        let agent = Running::start(on(&disk, &master)).await;
-        let (mut connection, told) = master.take_back(link).await;
-        let held: Vec<_> = told.tasks.iter().map(|held| &held.task.task_id.value).collect();
+        let agent = Running::start(config_on(&disk, &master)).await;
+        let (mut connection, reregistration) = master.readmit(link).await;
+        let held: Vec<_> =
+            reregistration.tasks.iter().map(|held| &held.task.task_id.value).collect();
         if link == 2 {
             assert_eq!(held, ["web.1"]);
             // The `noop` containerizer loses its containers when the agent restarts, so the task fails.
@@ -119,25 +120,25 @@ async fn a_start_on_a_full_disk_where_nothing_can_go_continues_the_journal() {
         } else {
             assert!(held.is_empty(), "its end was reported already: {held:?}");
         }
-        refuses(&mut connection, "web.2").await;
+        assert_refused(&mut connection, "web.2").await;
         connection.settle().await;
         agent.stop().await;
     }
 
     disk.free();
-    let agent = Running::start(on(&disk, &master)).await;
-    let (mut connection, told) = master.take_back(4).await;
-    assert!(told.tasks.is_empty(), "{told:?}");
+    let agent = Running::start(config_on(&disk, &master)).await;
+    let (mut connection, reregistration) = master.readmit(4).await;
+    assert!(reregistration.tasks.is_empty(), "{reregistration:?}");
     run(&mut connection, "web.3").await;
     connection.update_to(TaskState::TaskRunning).await;
     agent.stop().await;
 }
 
 #[tokio::test]
-async fn an_agent_that_cannot_even_write_about_its_tasks_stands_still_until_it_can() {
+async fn the_agent_pauses_while_it_cannot_write_its_journal() {
     let disk = SmallDisk::of_mebibytes(24);
     let master = Master::listen().await;
-    let agent = Running::start(on(&disk, &master)).await;
+    let agent = Running::start(config_on(&disk, &master)).await;
     let (mut connection, _) = master.admit().await;
     run(&mut connection, "web.1").await;
     connection.update_to(TaskState::TaskRunning).await;
@@ -150,9 +151,9 @@ async fn an_agent_that_cannot_even_write_about_its_tasks_stands_still_until_it_c
             name: name.repeat(1 << 20),
             ..v1::FrameworkInfo::default()
         };
-        connection.say(master_frame::Body::UpdateFramework(UpdateFramework { framework })).await;
+        connection.send(master_frame::Body::UpdateFramework(UpdateFramework { framework })).await;
     }
-    connection.say(master_frame::Body::Ping(Ping { sequence: 7 })).await;
+    connection.send(master_frame::Body::Ping(Ping { sequence: 7 })).await;
     let answer = tokio::time::timeout(Duration::from_secs(3), connection.next()).await;
     assert!(answer.is_err(), "the agent continued without its journal: {answer:?}");
     assert!(!agent.stop.is_cancelled(), "the agent has stopped");
@@ -162,9 +163,9 @@ async fn an_agent_that_cannot_even_write_about_its_tasks_stands_still_until_it_c
     assert!(matches!(answer, wire::link::agent_frame::Body::Pong(_)), "{answer:?}");
     agent.stop().await;
     drop(connection);
-    let agent = Running::start(on(&disk, &master)).await;
-    let (_connection, told) = master.take_back(2).await;
-    assert_eq!(told.tasks.len(), 1);
-    assert!(told.frameworks[0].name.starts_with("fff"), "the last record is lost");
+    let agent = Running::start(config_on(&disk, &master)).await;
+    let (_connection, reregistration) = master.readmit(2).await;
+    assert_eq!(reregistration.tasks.len(), 1);
+    assert!(reregistration.frameworks[0].name.starts_with("fff"), "the last record is lost");
     agent.stop().await;
 }

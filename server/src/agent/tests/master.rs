@@ -14,7 +14,7 @@ use wire::mesos::v1;
 use wire::recordio;
 
 /// How long a test waits for the agent before it fails.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 pub(super) struct Master {
     listener: TcpListener,
@@ -40,7 +40,7 @@ impl Master {
     /// Accepts the agent's next link and upgrades it.
     pub(super) async fn accept(&self, number: u64) -> Connection {
         let (mut stream, _) =
-            tokio::time::timeout(PATIENCE, self.listener.accept()).await.unwrap().unwrap();
+            tokio::time::timeout(TIMEOUT, self.listener.accept()).await.unwrap().unwrap();
         let mut head = Vec::new();
         while !head.ends_with(b"\r\n\r\n") {
             head.push(stream.read_u8().await.unwrap());
@@ -61,35 +61,35 @@ impl Master {
             panic!("no registration")
         };
         let registered = Registered { agent_id: agent_id(), terms: terms(), master: Some(info()) };
-        connection.say(master_frame::Body::Registered(registered)).await;
+        connection.send(master_frame::Body::Registered(registered)).await;
         (connection, register)
     }
 
     /// Accepts a reconnection from agent `S0`, and re-registers the agent.
-    pub(super) async fn take_back(&self, number: u64) -> (Connection, Reregister) {
+    pub(super) async fn readmit(&self, number: u64) -> (Connection, Reregister) {
         let mut connection = self.accept(number).await;
-        let agent_frame::Body::Reregister(told) = connection.next().await else {
+        let agent_frame::Body::Reregister(reregistration) = connection.next().await else {
             panic!("no re-registration")
         };
         let answer = Reregistered { agent_id: agent_id(), terms: terms(), master: Some(info()) };
-        connection.say(master_frame::Body::Reregistered(answer)).await;
-        (connection, told)
+        connection.send(master_frame::Body::Reregistered(answer)).await;
+        (connection, reregistration)
     }
 }
 
 impl Connection {
-    pub(super) async fn say(&mut self, body: master_frame::Body) {
-        self.try_say(body).await.unwrap();
+    pub(super) async fn send(&mut self, body: master_frame::Body) {
+        self.try_send(body).await.unwrap();
     }
 
-    /// Like [`Self::say`], but the agent may have closed the link.
-    pub(super) async fn try_say(&mut self, body: master_frame::Body) -> std::io::Result<()> {
+    /// Like [`Self::send`], but the agent may have closed the link.
+    pub(super) async fn try_send(&mut self, body: master_frame::Body) -> std::io::Result<()> {
         let frame = MasterFrame { epoch: 1, link: self.number, body: Some(body) };
         self.stream.write_all(&recordio::encode(&frame.encode_to_vec())).await
     }
 
     pub(super) async fn next(&mut self) -> agent_frame::Body {
-        tokio::time::timeout(PATIENCE, async {
+        tokio::time::timeout(TIMEOUT, async {
             loop {
                 if let Some(frame) = self.decoder.next_frame().unwrap() {
                     let frame = AgentFrame::decode(frame).unwrap();
@@ -112,12 +112,12 @@ impl Connection {
     }
 
     pub(super) async fn run(&mut self, task: v1::TaskInfo) {
-        self.say(run_task(task)).await;
+        self.send(run_task(task)).await;
     }
 
     pub(super) async fn kill(&mut self, task: &str) {
         let task_id = v1::TaskId { value: task.to_owned() };
-        self.say(master_frame::Body::KillTask(KillTask {
+        self.send(master_frame::Body::KillTask(KillTask {
             framework_id: framework_id(),
             task_id,
             kill_policy: None,
@@ -127,7 +127,7 @@ impl Connection {
 
     /// Waits until the agent has handled everything sent to it so far.
     pub(super) async fn settle(&mut self) {
-        self.say(master_frame::Body::Ping(Ping { sequence: 1 })).await;
+        self.send(master_frame::Body::Ping(Ping { sequence: 1 })).await;
         let answer = self.next().await;
         assert!(matches!(answer, agent_frame::Body::Pong(Pong { sequence: 1 })), "{answer:?}");
     }
@@ -137,12 +137,12 @@ impl Connection {
         let agent_frame::Body::UpdateStatus(UpdateStatus { status, .. }) = self.next().await else {
             panic!("no update")
         };
-        let seen = AcknowledgeUpdate {
+        let acknowledgement = AcknowledgeUpdate {
             framework_id: framework_id(),
             task_id: status.task_id.clone(),
             uuid: status.uuid.clone().unwrap(),
         };
-        self.say(master_frame::Body::AcknowledgeUpdate(seen)).await;
+        self.send(master_frame::Body::AcknowledgeUpdate(acknowledgement)).await;
         status
     }
 

@@ -15,7 +15,7 @@ use crate::auth::policy::samples::{
 use crate::auth::{Caller, Role};
 
 /// Sends a request as `caller`. `target` is a URL path, an operator API call in JSON, or the name of a call.
-async fn ask(agent: &Running, caller: &Caller, target: &str) -> (u16, String) {
+async fn send_as(agent: &Running, caller: &Caller, target: &str) -> (u16, String) {
     let target = if target.starts_with(['/', '{']) { target.to_owned() } else { bare_call(target) };
     let response = agent.router.clone().oneshot(request(caller, &target)).await.unwrap();
     let status = response.status().as_u16();
@@ -37,7 +37,7 @@ fn sandbox(task: &str) -> String {
 }
 
 #[tokio::test]
-async fn every_endpoint_and_call_asks_for_its_role_and_its_acl() {
+async fn every_endpoint_and_call_enforces_its_role_and_its_acl() {
     let (folder, master) = (TempDir::new().unwrap(), Master::listen().await);
     let agent = Running::start(config(&folder, &master, Engine::NoOp)).await;
     let (log, own) = (readers("/slave/log").join(" "), readers(&sandbox(SHOP)).join(" "));
@@ -56,7 +56,7 @@ async fn every_endpoint_and_call_asks_for_its_role_and_its_acl() {
     for &(targets, is_for_operators, needs) in table {
         for (caller, is_refused) in matrix(is_for_operators, needs) {
             for target in targets.split(' ') {
-                let (status, text) = ask(&agent, &caller, target).await;
+                let (status, text) = send_as(&agent, &caller, target).await;
                 assert_eq!(status == 403, is_refused, "{target} for {caller:?}: {text}");
             }
         }
@@ -65,7 +65,7 @@ async fn every_endpoint_and_call_asks_for_its_role_and_its_acl() {
 }
 
 #[tokio::test]
-async fn other_peoples_tasks_sandboxes_and_containers_are_out_of_reach() {
+async fn tasks_sandboxes_and_containers_of_other_users_are_inaccessible() {
     let (folder, master) = (TempDir::new().unwrap(), Master::listen().await);
     let agent = Running::start(config(&folder, &master, Engine::NoOp)).await;
     let (mut connection, _) = master.admit().await;
@@ -88,7 +88,7 @@ async fn other_peoples_tasks_sandboxes_and_containers_are_out_of_reach() {
             (denied(action, Some("www")), [true, true]),
             (denied(action, Some("root")), [false, false]),
         ] {
-            let (_, text) = ask(&agent, &caller, target).await;
+            let (_, text) = send_as(&agent, &caller, target).await;
             assert_eq!([SHOP, OTHER].map(|id| text.contains(id)), expected, "{target} {caller:?}");
         }
     }
@@ -97,12 +97,15 @@ async fn other_peoples_tasks_sandboxes_and_containers_are_out_of_reach() {
     for path in [long, other.replace('/', "/.//"), format!("{other}/../../../../../..{own}"), other]
     {
         for target in readers(&path) {
-            assert_eq!(ask(&agent, &deployer(), &target).await.0, 403, "{target}");
+            assert_eq!(send_as(&agent, &deployer(), &target).await.0, 403, "{target}");
         }
     }
     for (banned, expected) in [("www", 200), ("root", 403)] {
         let caller = denied(Action::AccessSandbox, Some(banned));
-        assert_eq!(ask(&agent, &caller, &format!("/files/browse?path={own}")).await.0, expected);
+        assert_eq!(
+            send_as(&agent, &caller, &format!("/files/browse?path={own}")).await.0,
+            expected
+        );
     }
     let id = status.container_status.unwrap().container_id;
     for (name, action) in [
@@ -111,7 +114,7 @@ async fn other_peoples_tasks_sandboxes_and_containers_are_out_of_reach() {
     ] {
         let call = json!({"type": name.to_uppercase(), name: {"container_id": id}}).to_string();
         for caller in [deployer(), denied(action, Some("root"))] {
-            assert_eq!(ask(&agent, &caller, &call).await.0, 403, "{name}");
+            assert_eq!(send_as(&agent, &caller, &call).await.0, 403, "{name}");
         }
     }
     agent.stop().await;

@@ -11,7 +11,7 @@ use super::master::{Master, docker_task, run_task};
 use super::{Engine, Policy, Running, config};
 
 #[tokio::test]
-async fn an_agent_registers_once_and_comes_back_under_its_id() {
+async fn an_agent_registers_once_and_then_reregisters_with_the_same_id() {
     let (folder, master) = (TempDir::new().unwrap(), Master::listen().await);
     let agent = Running::start(config(&folder, &master, Engine::NoOp)).await;
     let (connection, register) = master.admit().await;
@@ -20,8 +20,8 @@ async fn an_agent_registers_once_and_comes_back_under_its_id() {
     assert_eq!(register.agent.info.resources.len(), 4);
 
     drop(connection); // The link breaks.
-    let (mut connection, told) = master.take_back(2).await;
-    assert_eq!(told.agent_id.value, "S0");
+    let (mut connection, reregistration) = master.readmit(2).await;
+    assert_eq!(reregistration.agent_id.value, "S0");
     connection.run(docker_task("web.1", "image", "true", 31_000)).await;
     connection.update_to(TaskState::TaskRunning).await;
     let state = agent.json("/slave(1)/state").await;
@@ -38,14 +38,14 @@ async fn an_agent_registers_once_and_comes_back_under_its_id() {
     agent.stop().await;
 
     let agent = Running::start(config(&folder, &master, Engine::NoOp)).await;
-    let (_connection, told) = master.take_back(3).await;
-    assert_eq!(told.agent_id.value, "S0");
-    assert_eq!(told.tasks.len(), 1);
+    let (_connection, reregistration) = master.readmit(3).await;
+    assert_eq!(reregistration.agent_id.value, "S0");
+    assert_eq!(reregistration.tasks.len(), 1);
     agent.stop().await;
 }
 
 #[tokio::test]
-async fn an_agent_with_other_resources_keeps_its_id_unless_the_policy_forbids_it() {
+async fn an_agent_with_changed_resources_keeps_its_id_unless_the_policy_forbids_it() {
     let (folder, master) = (TempDir::new().unwrap(), Master::listen().await);
     let with = |resources: &str, reconfiguration| super::AgentConfig {
         resources: model::Resources::parse(resources).unwrap(),
@@ -74,9 +74,9 @@ async fn an_agent_with_other_resources_keeps_its_id_unless_the_policy_forbids_it
         (5, first, Policy::Any),
     ] {
         let agent = Running::start(with(resources, policy)).await;
-        let (mut connection, told) = master.take_back(number).await;
-        assert_eq!(told.agent_id.value, "S0");
-        let offered = model::v1::resources_from_v1(&told.agent.info.resources).unwrap();
+        let (mut connection, reregistration) = master.readmit(number).await;
+        assert_eq!(reregistration.agent_id.value, "S0");
+        let offered = model::v1::resources_from_v1(&reregistration.agent.info.resources).unwrap();
         assert!(offered.contains(&model::Resources::parse(resources).unwrap()));
         connection.settle().await;
         agent.stop().await;
@@ -125,7 +125,7 @@ async fn an_agent_without_docker_refuses_tasks_clearly() {
 }
 
 #[tokio::test]
-async fn an_engine_that_is_not_there_fails_the_task_in_plain_words() {
+async fn a_missing_docker_socket_fails_the_task_with_a_clear_message() {
     let (folder, master) = (TempDir::new().unwrap(), Master::listen().await);
     let mut config = config(&folder, &master, Engine::Docker);
     config.docker_socket = "/no/such/docker.sock".into();
@@ -140,7 +140,7 @@ async fn an_engine_that_is_not_there_fails_the_task_in_plain_words() {
 }
 
 #[tokio::test]
-async fn a_master_that_asks_for_patience_is_left_alone_for_so_long() {
+async fn the_agent_honours_the_masters_retry_after_delay() {
     let (folder, master) = (TempDir::new().unwrap(), Master::listen().await);
     let agent = Running::start(config(&folder, &master, Engine::NoOp)).await;
     let mut connection = master.accept(1).await;
@@ -151,14 +151,14 @@ async fn a_master_that_asks_for_patience_is_left_alone_for_so_long() {
         retry_after_ms: Some(900),
     };
     let refused = Instant::now();
-    connection.say(master_frame::Body::Refused(refusal)).await;
+    connection.send(master_frame::Body::Refused(refusal)).await;
     master.admit().await;
     assert!(refused.elapsed() >= Duration::from_millis(900), "{:?}", refused.elapsed());
     agent.stop().await;
 }
 
 #[tokio::test]
-async fn a_master_that_reads_nothing_is_left() {
+async fn the_agent_reconnects_when_the_master_stops_reading() {
     let (folder, master) = (TempDir::new().unwrap(), Master::listen().await);
     let agent = Running::start(config(&folder, &master, Engine::NoOp)).await;
     let (mut connection, _) = master.admit().await;
@@ -166,17 +166,17 @@ async fn a_master_that_reads_nothing_is_left() {
     let mut task = docker_task("web.1", "image", "true", 31_000);
     task.task_id.value = "/".repeat(1 << 20);
     for _ in 0..24 {
-        if connection.try_say(run_task(task.clone())).await.is_err() {
+        if connection.try_send(run_task(task.clone())).await.is_err() {
             break; // The agent has closed the link already.
         }
     }
-    let (_second, told) = master.take_back(2).await;
-    assert_eq!(told.agent_id.value, "S0");
+    let (_second, reregistration) = master.readmit(2).await;
+    assert_eq!(reregistration.agent_id.value, "S0");
     agent.stop().await;
 }
 
 #[tokio::test]
-async fn a_journal_of_an_older_version_is_taken_over() {
+async fn the_agent_recovers_from_a_legacy_journal() {
     let (folder, master) = (TempDir::new().unwrap(), Master::listen().await);
     let meta = folder.path().join("work/meta");
     std::fs::create_dir_all(meta.join("slaves")).unwrap();
@@ -185,17 +185,18 @@ async fn a_journal_of_an_older_version_is_taken_over() {
     std::fs::write(meta.join("journal"), old).unwrap();
     let agent = Running::start(config(&folder, &master, Engine::NoOp)).await;
     let mut connection = master.accept(1).await;
-    let agent_frame::Body::Reregister(told) = connection.next().await else {
+    let agent_frame::Body::Reregister(reregistration) = connection.next().await else {
         panic!("no re-registration")
     };
-    assert_eq!(told.agent_id.value, "S5");
-    let tasks: Vec<_> = told.tasks.iter().map(|held| held.task.task_id.value.as_str()).collect();
+    assert_eq!(reregistration.agent_id.value, "S5");
+    let tasks: Vec<_> =
+        reregistration.tasks.iter().map(|held| held.task.task_id.value.as_str()).collect();
     assert_eq!(tasks, ["job.1", "web.1"]);
     agent.stop().await;
 }
 
 #[tokio::test]
-async fn a_damaged_journal_keeps_the_agent_from_starting_and_is_left_as_it_is() {
+async fn a_damaged_journal_prevents_startup_and_is_left_unchanged() {
     let (folder, master) = (TempDir::new().unwrap(), Master::listen().await);
     let agent = Running::start(config(&folder, &master, Engine::NoOp)).await;
     let (mut connection, _) = master.admit().await;

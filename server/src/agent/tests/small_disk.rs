@@ -34,18 +34,18 @@ impl SmallDisk {
 
     /// Writes until the disk is full.
     pub(in crate::agent) fn fill(&self) {
-        let mut file = File::options().create(true).append(true).open(self.filling()).unwrap();
-        for piece in [64 << 10, 1 << 10, 1] {
-            while file.write_all(&vec![1; piece]).is_ok() {}
+        let mut file = File::options().create(true).append(true).open(self.filler_file()).unwrap();
+        for chunk_size in [64 << 10, 1 << 10, 1] {
+            while file.write_all(&vec![1; chunk_size]).is_ok() {}
         }
     }
 
     /// Removes what `fill` wrote.
     pub(in crate::agent) fn free(&self) {
-        fs::remove_file(self.filling()).unwrap();
+        fs::remove_file(self.filler_file()).unwrap();
     }
 
-    fn filling(&self) -> PathBuf {
+    fn filler_file(&self) -> PathBuf {
         self.path().join("filling")
     }
 }

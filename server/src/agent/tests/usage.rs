@@ -18,22 +18,22 @@ const BUSY: &str = "a=x; while [ ${#a} -lt 4000000 ]; do a=$a$a; done; \
 
 /// Waits until the task's statistics reflect the memory and CPU load of [`BUSY`].
 async fn busy_statistics(agent: &Running) -> Value {
-    let mut found = Value::Null;
+    let mut statistics = Value::Null;
     let waited = tokio::time::timeout(Duration::from_secs(60), async {
-        while found["cpus_user_time_secs"].as_f64().unwrap_or(0.0) < 0.05
-            || found["mem_rss_bytes"].as_u64() < Some(4_000_000)
+        while statistics["cpus_user_time_secs"].as_f64().unwrap_or(0.0) < 0.05
+            || statistics["mem_rss_bytes"].as_u64() < Some(4_000_000)
         {
             tokio::time::sleep(Duration::from_millis(50)).await;
-            found = agent.json("/monitor/statistics.json").await[0]["statistics"].clone();
+            statistics = agent.json("/monitor/statistics.json").await[0]["statistics"].clone();
         }
     })
     .await;
-    assert!(waited.is_ok(), "{found}");
-    assert_eq!((&found["processes"], &found["cpus_limit"]), (&json!(1), &json!(0.1)));
+    assert!(waited.is_ok(), "{statistics}");
+    assert_eq!((&statistics["processes"], &statistics["cpus_limit"]), (&json!(1), &json!(0.1)));
     let (_, metrics) = agent.text("/metrics").await;
     let series = r#"mesos_task_memory_rss_bytes{framework_id="F-0000",task_id="busy""#;
     assert!(metrics.contains(series), "{metrics}");
-    found
+    statistics
 }
 
 #[tokio::test]
@@ -42,8 +42,8 @@ async fn a_command_is_measured_and_can_be_waited_for() {
     let (agent, mut connection) = world.admitted().await;
     connection.run(shell_task("busy", BUSY)).await;
     let running = connection.update_to(TaskState::TaskRunning).await;
-    let found = busy_statistics(&agent).await;
-    assert!(found["net_rx_bytes"].is_null(), "the host's traffic is not the task's");
+    let statistics = busy_statistics(&agent).await;
+    assert!(statistics["net_rx_bytes"].is_null(), "the host's traffic is not the task's");
     let id = running.container_status.unwrap().container_id;
     let call = json!({"type": "WAIT_CONTAINER", "wait_container": {"container_id": id}});
     let stop = tokio::fs::write(world.sandbox("busy").join("stop"), "");
@@ -52,7 +52,7 @@ async fn a_command_is_measured_and_can_be_waited_for() {
     assert_eq!(answer["wait_container"]["exit_status"], 3 * 256);
     assert_eq!(agent.json("/monitor/statistics").await, json!([]));
     connection.update_to(TaskState::TaskFailed).await;
-    world.nothing_is_left().await;
+    world.wait_for_cleanup().await;
     agent.stop().await;
 }
 
@@ -67,8 +67,11 @@ async fn a_docker_container_is_measured() {
     task.resources[1].scalar.as_mut().unwrap().value = 64.0;
     connection.run(task).await;
     connection.update_to(TaskState::TaskRunning).await;
-    let found = busy_statistics(&agent).await;
-    assert_eq!(found["mem_limit_bytes"], 64 * 1_024 * 1_024);
-    assert!(found["mem_total_bytes"].is_u64() && found["net_rx_bytes"].is_u64(), "{found}");
+    let statistics = busy_statistics(&agent).await;
+    assert_eq!(statistics["mem_limit_bytes"], 64 * 1_024 * 1_024);
+    assert!(
+        statistics["mem_total_bytes"].is_u64() && statistics["net_rx_bytes"].is_u64(),
+        "{statistics}"
+    );
     agent.stop().await;
 }

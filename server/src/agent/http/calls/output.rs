@@ -27,7 +27,7 @@ const HEARTBEAT_SECONDS: u32 = 30;
 /// Polling interval while there is no new output.
 const POLL: Duration = Duration::from_millis(100);
 
-fn names_recordio(headers: &HeaderMap, name: HeaderName) -> bool {
+fn mentions_recordio(headers: &HeaderMap, name: HeaderName) -> bool {
     headers
         .get(name)
         .and_then(|value| value.to_str().ok())
@@ -36,7 +36,7 @@ fn names_recordio(headers: &HeaderMap, name: HeaderName) -> bool {
 
 /// Whether the body of a request is a stream of calls.
 pub(super) fn is_streamed(headers: &HeaderMap) -> bool {
-    names_recordio(headers, header::CONTENT_TYPE)
+    mentions_recordio(headers, header::CONTENT_TYPE)
 }
 
 /// The encoding of the records, and the matching response headers.
@@ -50,7 +50,7 @@ impl Encoding {
     pub(super) fn accepted(request: &HeaderMap) -> Result<Self, Rejection> {
         let mut headers = HeaderMap::new();
         headers.insert("x-accel-buffering", HeaderValue::from_static("no"));
-        let (accept, content_type) = if names_recordio(request, header::ACCEPT) {
+        let (accept, content_type) = if mentions_recordio(request, header::ACCEPT) {
             headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(RECORDIO));
             ("message-accept", "message-content-type")
         } else {

@@ -23,12 +23,12 @@ const POLL: Duration = Duration::from_millis(20);
 /// Reopen the path after this many polls, in case the log was rotated.
 const REOPEN_EVERY: u32 = 10;
 
-pub(super) async fn whole(
+pub(super) async fn respond(
     api: &Api,
     query: &Query,
     headers: &HeaderMap,
 ) -> Result<Response, Refusal> {
-    send(opened(api, query, headers).await?, query, headers).await
+    send(open_and_wait(api, query, headers).await?, query, headers).await
 }
 
 pub(super) async fn send(
@@ -50,43 +50,47 @@ pub(super) async fn send(
     file.seek(SeekFrom::Start(first)).await.map_err(|error| refused(path, &error))?;
     let body = Body::from_stream(ReaderStream::with_capacity(file.take(length), 64 << 10));
     let mut response = (status, body).into_response();
-    let answer = response.headers_mut();
-    answer.insert(header::CONTENT_LENGTH, HeaderValue::from(length));
-    answer.insert(header::CONTENT_TYPE, HeaderValue::from_static(content_type(base)));
-    answer.insert(header::ACCEPT_RANGES, HeaderValue::from_static("bytes"));
-    answer.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
+    let response_headers = response.headers_mut();
+    response_headers.insert(header::CONTENT_LENGTH, HeaderValue::from(length));
+    response_headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(content_type(base)));
+    response_headers.insert(header::ACCEPT_RANGES, HeaderValue::from_static("bytes"));
+    response_headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
     if status == StatusCode::PARTIAL_CONTENT
         && let Ok(range) =
             HeaderValue::try_from(format!("bytes {first}-{}/{size}", first + length - 1))
     {
-        answer.insert(header::CONTENT_RANGE, range);
+        response_headers.insert(header::CONTENT_RANGE, range);
     }
-    answer.insert(header::CONTENT_DISPOSITION, disposition(base));
+    response_headers.insert(header::CONTENT_DISPOSITION, disposition(base));
     Ok(response)
 }
 
 /// Opens the file and returns it with its size. If the request asks for it, waits until the file has grown.
-async fn opened(api: &Api, query: &Query, headers: &HeaderMap) -> Result<(File, u64), Refusal> {
-    let again = || open(api, path_in(query), "Cannot download a directory.");
+async fn open_and_wait(
+    api: &Api,
+    query: &Query,
+    headers: &HeaderMap,
+) -> Result<(File, u64), Refusal> {
+    let reopen = || open(api, path_in(query), "Cannot download a directory.");
     let wait = number(query, "wait")?.and_then(|wait| u64::try_from(wait).ok()).unwrap_or(0);
-    let end = Instant::now() + Duration::from_secs(wait).min(MAX_WAIT);
-    let (mut file, mut size) = again().await?;
+    let deadline = Instant::now() + Duration::from_secs(wait).min(MAX_WAIT);
+    let (mut file, mut size) = reopen().await?;
     // Wait only if the reader is exactly at the end of the file. A shorter file was truncated or rotated, and the
     // reader must learn that immediately.
-    let is_at_end = wait > 0 && begin(headers) == Some(size);
+    let is_at_end = wait > 0 && range_start(headers) == Some(size);
     // If too many readers are waiting already, answer at once.
     let Some(_permit) = is_at_end.then(|| api.shared.waiting.try_acquire().ok()).flatten() else {
         return Ok((file, size));
     };
-    let begin = size;
-    let mut looks: u32 = 0;
+    let initial_size = size;
+    let mut polls: u32 = 0;
     // The snapshot channel closes when the driver ends, which means that the agent is about to stop.
-    let ends = || api.snapshot.has_changed().is_err();
-    while size == begin && Instant::now() < end && !ends() {
+    let is_stopping = || api.snapshot.has_changed().is_err();
+    while size == initial_size && Instant::now() < deadline && !is_stopping() {
         sleep(POLL).await;
-        looks += 1;
-        if looks.is_multiple_of(REOPEN_EVERY) {
-            (file, size) = again().await?;
+        polls += 1;
+        if polls.is_multiple_of(REOPEN_EVERY) {
+            (file, size) = reopen().await?;
         } else {
             let path = query.get("path").unwrap_or_default();
             size = file.metadata().await.map_err(|error| refused(path, &error))?.len();
@@ -113,7 +117,7 @@ pub(super) enum Range {
 }
 
 /// The start and end of the requested range, as unparsed strings.
-fn ends(headers: &HeaderMap) -> Option<(&str, &str)> {
+fn range_bounds(headers: &HeaderMap) -> Option<(&str, &str)> {
     // Responses have no `ETag` or `Last-Modified` header, so an `If-Range` condition never matches.
     if headers.contains_key(header::IF_RANGE) {
         return None;
@@ -122,15 +126,15 @@ fn ends(headers: &HeaderMap) -> Option<(&str, &str)> {
 }
 
 /// The first byte of the range, unless the range counts from the end of the file.
-fn begin(headers: &HeaderMap) -> Option<u64> {
-    ends(headers)?.0.parse().ok()
+fn range_start(headers: &HeaderMap) -> Option<u64> {
+    range_bounds(headers)?.0.parse().ok()
 }
 
 /// The requested range. Several ranges, or an invalid one, mean the whole file.
 ///
 /// Compat: Mesos does not support ranges.
 pub(super) fn range(headers: &HeaderMap, size: u64) -> Range {
-    let Some((first, last)) = ends(headers) else { return Range::Whole };
+    let Some((first, last)) = range_bounds(headers) else { return Range::Whole };
     let (first, last) = match (first.parse::<u64>(), last.parse::<u64>()) {
         (Ok(first), Ok(last)) if first <= last => (first, last),
         (Ok(first), Err(_)) if last.is_empty() => (first, u64::MAX),

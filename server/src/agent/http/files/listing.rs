@@ -24,7 +24,7 @@ const MAX_NAMES: usize = 1_000_000;
 pub(super) fn entries(path: &str, place: &Place) -> Result<Vec<FileEntry>, Refusal> {
     let Some(folder) = Folder::open(path, place)? else { return Ok(Vec::new()) };
     let names = folder.names(MAX_ENTRIES)?;
-    let mut entries: Vec<_> = names.iter().filter_map(|named| folder.entry(&named.name)).collect();
+    let mut entries: Vec<_> = names.iter().filter_map(|raw| folder.entry(&raw.name)).collect();
     entries.sort_by(|a, b| a.path.cmp(&b.path));
     Ok(entries)
 }
@@ -34,7 +34,7 @@ pub(super) fn infos(path: &str, place: &Place) -> Result<Vec<FileInfo>, Refusal>
     let Some(folder) = Folder::open(path, place)? else { return Ok(Vec::new()) };
     let mut names = folder.names(MAX_ENTRIES)?;
     names.sort_by(|a, b| a.name.cmp(&b.name));
-    let found = names.iter().filter_map(|named| folder.inspect(&named.name));
+    let found = names.iter().filter_map(|raw| folder.inspect(&raw.name));
     let infos = found.map(|(path, metadata)| FileInfo {
         path,
         nlink: i32::try_from(metadata.nlink()).ok(),
@@ -49,41 +49,45 @@ pub(super) fn infos(path: &str, place: &Place) -> Result<Vec<FileInfo>, Refusal>
 
 /// Which entries to list, and in which order.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Wanted {
+pub(super) struct PageRequest {
     pub(super) list: ListQuery,
     /// Number of entries to skip. If set, it overrides the page number.
     pub(super) offset: Option<usize>,
 }
 
 /// One page of a folder, subfolders first. Reads metadata only for that page, unless sorting needs it for every entry.
-pub(super) fn page(path: &str, place: &Place, wanted: &Wanted) -> Result<Page<FileEntry>, Refusal> {
+pub(super) fn page(
+    path: &str,
+    place: &Place,
+    request: &PageRequest,
+) -> Result<Page<FileEntry>, Refusal> {
     let Some(folder) = Folder::open(path, place)? else { return Ok(Page::default()) };
     let mut names = folder.names(MAX_NAMES)?;
     let total = names.len() as u64;
-    let part = wanted.list.q.to_lowercase();
-    names.retain(|named| part.is_empty() || named.name_as_text().to_lowercase().contains(&part));
+    let filter = request.list.q.to_lowercase();
+    names.retain(|raw| filter.is_empty() || raw.name_as_text().to_lowercase().contains(&filter));
     let matching = names.len() as u64;
-    let size = wanted.list.page_size();
-    let (length, number) = (size as usize, wanted.list.page_number());
-    let first = wanted.offset.unwrap_or((number as usize - 1).saturating_mul(length));
-    let is_turned = !wanted.list.sort.is_empty() && wanted.list.dir == Direction::Desc;
-    let rows = match wanted.list.sort.as_str() {
+    let size = request.list.page_size();
+    let (length, number) = (size as usize, request.list.page_number());
+    let first = request.offset.unwrap_or((number as usize - 1).saturating_mul(length));
+    let is_descending = !request.list.sort.is_empty() && request.list.dir == Direction::Desc;
+    let rows = match request.list.sort.as_str() {
         "" | "name" => {
             names.sort_by(|a, b| {
                 let by_name = a.name.cmp(&b.name);
-                let by_name = if is_turned { by_name.reverse() } else { by_name };
+                let by_name = if is_descending { by_name.reverse() } else { by_name };
                 b.is_folder.cmp(&a.is_folder).then(by_name)
             });
             let shown = names.iter().skip(first).take(length);
-            shown.filter_map(|named| folder.entry(&named.name)).collect()
+            shown.filter_map(|raw| folder.entry(&raw.name)).collect()
         }
         order @ ("size" | "modified") => {
             let mut entries: Vec<_> =
-                names.iter().filter_map(|named| folder.entry(&named.name)).collect();
+                names.iter().filter_map(|raw| folder.entry(&raw.name)).collect();
             entries.sort_by(|a, b| {
                 let by_value =
                     if order == "size" { a.size.cmp(&b.size) } else { a.mtime.total_cmp(&b.mtime) };
-                let by_value = if is_turned { by_value.reverse() } else { by_value };
+                let by_value = if is_descending { by_value.reverse() } else { by_value };
                 is_folder(b).cmp(&is_folder(a)).then(by_value).then_with(|| a.path.cmp(&b.path))
             });
             entries.into_iter().skip(first).take(length).collect()
@@ -110,12 +114,12 @@ struct Folder<'a> {
 }
 
 /// A directory entry whose metadata has not been read yet.
-struct Named {
+struct RawEntry {
     name: OsString,
     is_folder: bool,
 }
 
-impl Named {
+impl RawEntry {
     fn name_as_text(&self) -> String {
         names::shown(self.name.as_bytes())
     }
@@ -124,14 +128,15 @@ impl Named {
 impl<'a> Folder<'a> {
     /// Opens the folder; `None` if `place` is not a folder.
     fn open(path: &'a str, place: &'a Place) -> Result<Option<Self>, Refusal> {
-        let found = place.look(path)?.metadata().map_err(|error| refused(path, &error))?;
+        let found =
+            place.open_for_metadata(path)?.metadata().map_err(|error| refused(path, &error))?;
         if !found.is_dir() {
             return Ok(None);
         }
         Ok(Some(Self { path, place, folder: place.open(path)?, names: Names::read() }))
     }
 
-    fn names(&self, most: usize) -> Result<Vec<Named>, Refusal> {
+    fn names(&self, max: usize) -> Result<Vec<RawEntry>, Refusal> {
         let broken = |errno: rustix::io::Errno| refused(self.path, &errno.into());
         let mut names = Vec::new();
         for entry in Dir::read_from(&self.folder).map_err(broken)? {
@@ -140,9 +145,9 @@ impl<'a> Folder<'a> {
             if name == b"." || name == b".." {
                 continue;
             }
-            if names.len() == most {
+            if names.len() == max {
                 let path = self.path;
-                return Err(Refusal::Invalid(format!("'{path}' has more than {most} entries")));
+                return Err(Refusal::Invalid(format!("'{path}' has more than {max} entries")));
             }
             let name = OsStr::from_bytes(name).to_owned();
             let is_folder = match entry.file_type() {
@@ -153,24 +158,25 @@ impl<'a> Folder<'a> {
                 }
                 _ => false,
             };
-            names.push(Named { name, is_folder });
+            names.push(RawEntry { name, is_folder });
         }
         Ok(names)
     }
 
     /// An entry with its `ls -l` details; `None` if it has disappeared in the meantime.
     fn entry(&self, name: &OsStr) -> Option<FileEntry> {
-        self.inspect(name).map(|(path, metadata)| self.names.described(path, &metadata))
+        self.inspect(name).map(|(path, metadata)| self.names.file_entry(path, &metadata))
     }
 
     /// Returns the entry's path as the client sees it, and its metadata.
     fn inspect(&self, name: &OsStr) -> Option<(String, Metadata)> {
-        let how = OFlags::PATH | OFlags::NOFOLLOW | OFlags::CLOEXEC;
-        let own = openat(&self.folder, name, how, Mode::empty()).ok()?;
-        let metadata = fs::File::from(own).metadata().ok()?;
+        let flags = OFlags::PATH | OFlags::NOFOLLOW | OFlags::CLOEXEC;
+        let handle = openat(&self.folder, name, flags, Mode::empty()).ok()?;
+        let metadata = fs::File::from(handle).metadata().ok()?;
         // Compat: Mesos follows every link. Here a link that is broken or leads out of the sandbox is listed as a link.
-        let behind = || self.place.entry(Path::new(name))?.look("").ok()?.metadata().ok();
-        let followed = metadata.is_symlink().then(behind).flatten();
+        let target =
+            || self.place.entry(Path::new(name))?.open_for_metadata("").ok()?.metadata().ok();
+        let followed = metadata.is_symlink().then(target).flatten();
         let full = format!("{}/{}", self.path.trim_end_matches('/'), names::shown(name.as_bytes()));
         Some((full, followed.unwrap_or(metadata)))
     }
@@ -189,7 +195,7 @@ impl Names {
     }
 
     #[expect(clippy::cast_precision_loss, reason = "seconds since 1970 fit into 53 bits")]
-    fn described(&self, path: String, metadata: &Metadata) -> FileEntry {
+    fn file_entry(&self, path: String, metadata: &Metadata) -> FileEntry {
         FileEntry {
             path,
             nlink: metadata.nlink(),
@@ -222,8 +228,8 @@ fn mode(metadata: &Metadata) -> String {
     };
     let bits = metadata.permissions().mode();
     let letters = "rwxrwxrwx".chars().enumerate();
-    let letters =
-        letters.map(|(place, letter)| if bits & (0o400 >> place) == 0 { '-' } else { letter });
+    let letters = letters
+        .map(|(position, letter)| if bits & (0o400 >> position) == 0 { '-' } else { letter });
     [first].into_iter().chain(letters).collect()
 }
 

@@ -23,7 +23,7 @@ pub(in crate::agent::http) fn shown(name: &[u8]) -> String {
 }
 
 /// The inverse of [`shown`]; `None` if the text needs no unescaping.
-pub(super) fn meant(text: &str) -> Option<PathBuf> {
+pub(super) fn unescape(text: &str) -> Option<PathBuf> {
     let mut bytes = Vec::with_capacity(text.len());
     let mut parts = text.split(MARK);
     bytes.extend(parts.next()?.as_bytes());
@@ -51,15 +51,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_name_can_be_asked_for_as_it_is_shown() {
+    fn escaped_names_round_trip() {
         // "日志" encoded in GBK. Its last two bytes also happen to be a valid UTF-8 character.
         let name = b"a/\xc8\xd5\xd6\xbe.txt";
         let text = shown(name);
         assert_eq!(text, "a/\u{fffd}C8\u{fffd}D5\u{5be}.txt");
-        assert_eq!(meant(&text).unwrap().as_os_str().as_bytes(), name);
+        assert_eq!(unescape(&text).unwrap().as_os_str().as_bytes(), name);
         assert_ne!(shown(b"\xc8"), shown(b"\xc9"));
         for plain in ["日志.txt", "a\u{fffd}", "\u{fffd}xy"] {
-            assert_eq!((shown(plain.as_bytes()).as_str(), meant(plain)), (plain, None));
+            assert_eq!((shown(plain.as_bytes()).as_str(), unescape(plain)), (plain, None));
         }
     }
 }

@@ -23,7 +23,7 @@ pub(super) struct Place {
     /// The sandbox's real path.
     pub(super) sandbox: PathBuf,
     /// The path relative to the sandbox, with all symlinks resolved.
-    pub(super) below: PathBuf,
+    pub(super) relative: PathBuf,
 }
 
 impl Place {
@@ -37,25 +37,25 @@ impl Place {
         }
         let real = fs::canonicalize(sandbox.join(&inside)).or_else(|error| {
             // The text may contain the escaped bytes of a name that is not valid UTF-8.
-            let meant = inside.to_str().and_then(names::meant);
-            meant.map_or(Err(error), |meant| fs::canonicalize(sandbox.join(meant)))
+            let raw = inside.to_str().and_then(names::unescape);
+            raw.map_or(Err(error), |raw| fs::canonicalize(sandbox.join(raw)))
         });
         let real = real.map_err(|error| refused(path, &error))?;
-        let below = real.strip_prefix(&sandbox).map_err(|_| inaccessible(path))?.to_owned();
-        Ok(Self { sandbox, below })
+        let relative = real.strip_prefix(&sandbox).map_err(|_| inaccessible(path))?.to_owned();
+        Ok(Self { sandbox, relative })
     }
 
     /// A file outside the sandboxes, such as the log, that the agent serves under `path`.
     pub(super) fn of_file(file: &Path, path: &str) -> Result<Self, Refusal> {
         let real = fs::canonicalize(file).map_err(|error| refused(path, &error))?;
-        Ok(Self { sandbox: real, below: PathBuf::new() })
+        Ok(Self { sandbox: real, relative: PathBuf::new() })
     }
 
     /// Resolves an entry of this folder; `None` if it leads out of the sandbox.
     pub(super) fn entry(&self, name: &Path) -> Option<Self> {
-        let real = fs::canonicalize(self.sandbox.join(&self.below).join(name)).ok()?;
-        let below = real.strip_prefix(&self.sandbox).ok()?.to_owned();
-        Some(Self { sandbox: self.sandbox.clone(), below })
+        let real = fs::canonicalize(self.sandbox.join(&self.relative).join(name)).ok()?;
+        let relative = real.strip_prefix(&self.sandbox).ok()?.to_owned();
+        Some(Self { sandbox: self.sandbox.clone(), relative })
     }
 
     /// Opens the file or folder for reading. Never blocks, even on a pipe or a device.
@@ -64,23 +64,23 @@ impl Place {
     }
 
     /// Opens the file or folder only to read its metadata.
-    pub(super) fn look(&self, path: &str) -> Result<File, Refusal> {
+    pub(super) fn open_for_metadata(&self, path: &str) -> Result<File, Refusal> {
         self.walk(path, OFlags::PATH)
     }
 
-    fn walk(&self, path: &str, how: OFlags) -> Result<File, Refusal> {
+    fn walk(&self, path: &str, flags: OFlags) -> Result<File, Refusal> {
         let step = OFlags::PATH | OFlags::DIRECTORY;
-        let walked = || -> Result<OwnedFd, Errno> {
-            let mut names = self.below.components().peekable();
-            let first = if names.peek().is_some() { step } else { how };
-            let mut here = openat(CWD, &self.sandbox, first | NO_SYMLINKS, Mode::empty())?;
+        let open_all = || -> Result<OwnedFd, Errno> {
+            let mut names = self.relative.components().peekable();
+            let first = if names.peek().is_some() { step } else { flags };
+            let mut current = openat(CWD, &self.sandbox, first | NO_SYMLINKS, Mode::empty())?;
             while let Some(name) = names.next() {
-                let how = if names.peek().is_some() { step } else { how };
-                here = openat(&here, name.as_os_str(), how | NO_SYMLINKS, Mode::empty())?;
+                let flags = if names.peek().is_some() { step } else { flags };
+                current = openat(&current, name.as_os_str(), flags | NO_SYMLINKS, Mode::empty())?;
             }
-            Ok(here)
+            Ok(current)
         };
-        walked().map(File::from).map_err(|errno| match errno {
+        open_all().map(File::from).map_err(|errno| match errno {
             Errno::LOOP => inaccessible(path),
             errno => refused(path, &errno.into()),
         })

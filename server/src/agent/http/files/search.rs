@@ -22,30 +22,30 @@ const MAX_BYTES: u64 = 32 << 20;
 /// Time limit of one request, checked between blocks.
 const TIME_LIMIT: Duration = Duration::from_millis(300);
 /// How long a search waits for a permit.
-const TURN: Duration = Duration::from_secs(4);
+const PERMIT_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// Searches a part of the file.
-pub(super) async fn piece(api: &Api, query: &Query) -> Result<Found, Refusal> {
-    let search = asked(query)?;
-    let turn = timeout(TURN, Arc::clone(&api.shared.searching).acquire_owned()).await;
-    let Ok(Ok(turn)) = turn else {
+pub(super) async fn next_match(api: &Api, query: &Query) -> Result<Found, Refusal> {
+    let search = parse_search(query)?;
+    let permit = timeout(PERMIT_TIMEOUT, Arc::clone(&api.shared.searching).acquire_owned()).await;
+    let Ok(Ok(permit)) = permit else {
         return Err(Refusal::Busy("Too many files are being searched; try again.".to_owned()));
     };
     let (file, size) = open(api, path_in(query), "Cannot search a directory.").await?;
     let file = file.into_std().await;
     let done = tokio::task::spawn_blocking(move || {
         // Hold the permit until the search ends, even if the client has gone away.
-        let _turn = turn;
-        let end = Instant::now() + TIME_LIMIT;
-        let may_go_on = |searched| searched < MAX_BYTES && Instant::now() < end;
-        search.run(size, |at, buffer| read(&file, at, buffer), may_go_on)
+        let _permit = permit;
+        let deadline = Instant::now() + TIME_LIMIT;
+        let may_continue = |searched| searched < MAX_BYTES && Instant::now() < deadline;
+        search.run(size, |at, buffer| read(&file, at, buffer), may_continue)
     });
     let found = done.await.map_err(|error| Refusal::Broken(error.to_string()))?;
     found.map_err(|error| refused(query.get("path").unwrap_or_default(), &error))
 }
 
 /// Reads the parameters of a search.
-fn asked(query: &Query) -> Result<Search, Refusal> {
+fn parse_search(query: &Query) -> Result<Search, Refusal> {
     let needle = Needle::of(query.get("text").unwrap_or_default())
         .map_err(|problem| Refusal::Invalid(format!("Cannot search: {problem}.")))?;
     let offset = number(query, "offset")?.unwrap_or(0);
@@ -64,16 +64,16 @@ fn asked(query: &Query) -> Result<Search, Refusal> {
 
 /// Reads until the buffer is full or the file ends.
 fn read(file: &File, at: u64, buffer: &mut [u8]) -> IoResult<usize> {
-    let mut had = 0;
-    while had < buffer.len() {
-        match file.read_at(&mut buffer[had..], at + had as u64) {
+    let mut filled = 0;
+    while filled < buffer.len() {
+        match file.read_at(&mut buffer[filled..], at + filled as u64) {
             Ok(0) => break,
-            Ok(more) => had += more,
+            Ok(count) => filled += count,
             Err(error) if error.kind() == ErrorKind::Interrupted => {}
             Err(error) => return Err(error),
         }
     }
-    Ok(had)
+    Ok(filled)
 }
 
 #[cfg(test)]
@@ -83,24 +83,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_request_says_what_is_searched_and_which_way() {
-        let of = |text: &str| asked(&Query::parse(text));
-        let search = of("text=%E6%97%A5+x&offset=7&back=true").unwrap();
+    fn search_parameters_are_parsed_and_validated() {
+        let parse = |text: &str| parse_search(&Query::parse(text));
+        let search = parse("text=%E6%97%A5+x&offset=7&back=true").unwrap();
         assert_eq!((search.needle, search.offset), (Needle::of("日 x").unwrap(), 7));
         assert!(search.is_back);
-        assert!(!of("text=x").unwrap().is_back);
+        assert!(!parse("text=x").unwrap().is_back);
         for (query, problem) in [
             ("", "Cannot search: the search text is empty."),
             ("text=x&offset=-1", "Negative offset provided: -1."),
             ("text=x&offset=y", "Failed to parse offset: 'y'."),
             ("text=x&back=1", "'back' is '1', but must be true or false."),
         ] {
-            assert_eq!(of(query).unwrap_err(), Refusal::Invalid(problem.to_owned()), "{query}");
+            assert_eq!(parse(query).unwrap_err(), Refusal::Invalid(problem.to_owned()), "{query}");
         }
     }
 
     #[test]
-    fn a_file_is_read_as_far_as_it_goes() {
+    fn reads_stop_at_the_end_of_the_file() {
         let folder = tempfile::TempDir::new().unwrap();
         let path = folder.path().join("log");
         fs::write(&path, "0123456789").unwrap();

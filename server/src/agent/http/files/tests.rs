@@ -8,7 +8,7 @@ use axum::http::{HeaderValue, header};
 use tempfile::TempDir;
 
 use super::download::{Range, disposition, range};
-use super::listing::{Wanted, entries, page};
+use super::listing::{PageRequest, entries, page};
 use super::*;
 
 /// Creates a work directory with one sandbox of agent `S0`. Also returns the sandbox's path.
@@ -27,7 +27,7 @@ fn work_dir() -> (TempDir, PathBuf, PathBuf) {
 }
 
 fn found(root: &Path, path: &str) -> Result<PathBuf, Refusal> {
-    Place::find(root, Some("S0"), path).map(|place| place.sandbox.join(place.below))
+    Place::find(root, Some("S0"), path).map(|place| place.sandbox.join(place.relative))
 }
 
 #[test]
@@ -63,7 +63,7 @@ fn a_path_that_leaves_its_sandbox_is_refused() {
 }
 
 #[test]
-fn whatever_is_no_sandbox_does_not_exist() {
+fn paths_outside_any_sandbox_are_not_found() {
     let (_folder, root, _) = work_dir();
     let secret = root.join("secret").display().to_string();
     let above = root.join("slaves/S0").display().to_string();
@@ -108,7 +108,7 @@ fn a_listing_is_sorted_and_follows_links_that_stay_inside() {
 }
 
 #[test]
-fn a_folder_of_many_files_is_shown_page_by_page() {
+fn a_large_folder_is_paginated_filtered_and_sorted() {
     let (_folder, root, sandbox) = work_dir();
     let many = sandbox.join("logs");
     for number in 0..120 {
@@ -116,32 +116,32 @@ fn a_folder_of_many_files_is_shown_page_by_page() {
     }
     fs::create_dir(many.join("sub")).unwrap();
     let place = place(&root, &many);
-    let of = |query: &str, offset| {
-        let wanted = Wanted { list: ListQuery::from_query(query, ""), offset };
-        let page = page("/x", &place, &wanted)?;
+    let list_page = |query: &str, offset| {
+        let request = PageRequest { list: ListQuery::from_query(query, ""), offset };
+        let page = page("/x", &place, &request)?;
         let names: Vec<String> = page.rows.iter().map(|row| row.path.clone()).collect();
         Ok::<_, Refusal>((names, page.total, page.matching, page.page))
     };
-    let (names, total, matching, _) = of("", None).unwrap();
+    let (names, total, matching, _) = list_page("", None).unwrap();
     assert_eq!((names.len(), total, matching), (50, 121, 121));
     assert_eq!(names[..2], ["/x/sub", "/x/000.log"], "folders come first");
-    let (names, .., number) = of("page=3", None).unwrap();
+    let (names, .., number) = list_page("page=3", None).unwrap();
     assert_eq!((names.len(), number, names[0].as_str()), (21, 3, "/x/099.log"));
-    let (names, ..) = of("size=2", Some(7)).unwrap();
+    let (names, ..) = list_page("size=2", Some(7)).unwrap();
     assert_eq!(names, ["/x/006.log", "/x/007.log"]);
-    let (names, _, matching, _) = of("q=11&sort=size&dir=asc&size=2", None).unwrap();
+    let (names, _, matching, _) = list_page("q=11&sort=size&dir=asc&size=2", None).unwrap();
     assert_eq!((names, matching), (vec!["/x/119.log".to_owned(), "/x/118.log".to_owned()], 11));
-    let (names, ..) = of("sort=name&size=2", None).unwrap();
+    let (names, ..) = list_page("sort=name&size=2", None).unwrap();
     assert_eq!(
         names,
         ["/x/sub", "/x/119.log"],
         "the default direction of a sorted column is descending"
     );
-    assert!(matches!(of("sort=colour", None), Err(Refusal::Invalid(_))));
+    assert!(matches!(list_page("sort=colour", None), Err(Refusal::Invalid(_))));
 }
 
 #[test]
-fn a_name_that_is_no_utf_8_is_listed_and_found() {
+fn non_utf8_names_are_listed_and_resolved() {
     use std::ffi::OsStr;
     use std::os::unix::ffi::OsStrExt;
     let (_folder, root, sandbox) = work_dir();
@@ -160,7 +160,7 @@ fn a_name_that_is_no_utf_8_is_listed_and_found() {
 }
 
 #[test]
-fn a_link_put_in_the_way_meanwhile_is_not_followed() {
+fn a_symlink_inserted_after_resolving_a_path_is_not_followed() {
     let (_folder, root, sandbox) = work_dir();
     fs::write(sandbox.join("logs/app.log"), "mine").unwrap();
     let (file, folder) =
@@ -176,22 +176,22 @@ fn a_link_put_in_the_way_meanwhile_is_not_followed() {
 }
 
 #[test]
-fn one_range_is_served_and_odd_ones_mean_everything() {
-    let of = |text: &str| {
+fn a_single_range_is_served_and_invalid_ranges_select_the_whole_file() {
+    let parse = |text: &str| {
         let mut headers = HeaderMap::new();
         headers.insert(header::RANGE, HeaderValue::try_from(text).unwrap());
         range(&headers, 100)
     };
-    assert_eq!(of("bytes=0-9"), Range::Part { first: 0, last: 9 });
-    assert_eq!(of("bytes=90-"), Range::Part { first: 90, last: 99 });
-    assert_eq!(of("bytes=-5"), Range::Part { first: 95, last: 99 });
-    assert_eq!(of("bytes=50-1000"), Range::Part { first: 50, last: 99 });
-    assert_eq!(of("bytes=100-"), Range::Outside);
-    assert_eq!(of("bytes=-500"), Range::Part { first: 0, last: 99 });
-    assert_eq!(of("bytes=-0"), Range::Outside);
-    assert_eq!(of("bytes=9-3"), Range::Whole);
-    assert_eq!(of("bytes=0-1,5-6"), Range::Whole);
-    assert_eq!(of("lines=1-2"), Range::Whole);
+    assert_eq!(parse("bytes=0-9"), Range::Part { first: 0, last: 9 });
+    assert_eq!(parse("bytes=90-"), Range::Part { first: 90, last: 99 });
+    assert_eq!(parse("bytes=-5"), Range::Part { first: 95, last: 99 });
+    assert_eq!(parse("bytes=50-1000"), Range::Part { first: 50, last: 99 });
+    assert_eq!(parse("bytes=100-"), Range::Outside);
+    assert_eq!(parse("bytes=-500"), Range::Part { first: 0, last: 99 });
+    assert_eq!(parse("bytes=-0"), Range::Outside);
+    assert_eq!(parse("bytes=9-3"), Range::Whole);
+    assert_eq!(parse("bytes=0-1,5-6"), Range::Whole);
+    assert_eq!(parse("lines=1-2"), Range::Whole);
     assert_eq!(range(&HeaderMap::new(), 100), Range::Whole);
     let mut headers = HeaderMap::new();
     headers.insert(header::RANGE, HeaderValue::from_static("bytes=0-9"));
@@ -201,7 +201,7 @@ fn one_range_is_served_and_odd_ones_mean_everything() {
 }
 
 #[test]
-fn a_files_name_survives_the_header() {
+fn file_names_are_sanitized_for_content_disposition() {
     assert_eq!(disposition("stdout"), "attachment; filename=stdout");
     assert_eq!(disposition("my \"log\".txt"), "attachment; filename=\"my _log_.txt\"");
     assert_eq!(disposition("a\nb"), "attachment");

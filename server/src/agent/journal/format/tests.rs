@@ -7,7 +7,7 @@ use proptest::prelude::*;
 use super::*;
 
 /// A journal in the legacy format, with an agent, a framework, a running task and a killed task.
-const FIRST_FORM: &[u8] = include_bytes!("first-form.journal");
+const LEGACY_JOURNAL: &[u8] = include_bytes!("first-form.journal");
 
 fn acknowledged(task: &str, uuid: u8) -> Record {
     Record::V1(Entry::Acknowledged {
@@ -27,14 +27,14 @@ fn some_records() -> Vec<Record> {
     ]
 }
 
-/// A file created with the first `at_once` records, with the rest appended.
-fn file(records: &[Record], at_once: usize) -> Vec<u8> {
-    let mut bytes = encode_file(&records[..at_once]);
-    bytes.extend_from_slice(&encode(&records[at_once..]));
+/// A file created with the first `initial` records, with the rest appended.
+fn file(records: &[Record], initial: usize) -> Vec<u8> {
+    let mut bytes = encode_file(&records[..initial]);
+    bytes.extend_from_slice(&encode(&records[initial..]));
     bytes
 }
 
-fn encode_first_form(records: &[Record]) -> Vec<u8> {
+fn encode_legacy(records: &[Record]) -> Vec<u8> {
     let mut bytes = Vec::new();
     for record in records {
         let body = record.to_bytes();
@@ -46,21 +46,21 @@ fn encode_first_form(records: &[Record]) -> Vec<u8> {
 }
 
 #[test]
-fn a_file_cut_anywhere_behind_its_first_part_gives_a_prefix_of_its_records() {
+fn truncation_after_the_initial_records_yields_a_prefix_of_the_records() {
     let records = some_records();
-    for at_once in 0..=records.len() {
-        let bytes = file(&records, at_once);
-        let synced = file(&records[..at_once], at_once).len();
+    for initial in 0..=records.len() {
+        let bytes = file(&records, initial);
+        let synced = file(&records[..initial], initial).len();
         for cut in 1..=bytes.len() {
             let read = decode(&bytes[..cut]);
             if cut < synced {
                 assert!(matches!(read, Err(Refusal::Damaged { .. })), "cut at {cut}: {read:?}");
                 continue;
             }
-            let Content { records: read, whole } = read.unwrap();
+            let Content { records: read, valid_length } = read.unwrap();
             assert_eq!(read, records[..read.len()], "cut at {cut}");
-            assert_eq!(whole, file(&read, at_once).len(), "cut at {cut}");
-            let next = records.get(..=read.len()).map(|more| file(more, at_once).len());
+            assert_eq!(valid_length, file(&read, initial).len(), "cut at {cut}");
+            let next = records.get(..=read.len()).map(|more| file(more, initial).len());
             assert!(
                 next.is_none_or(|next| next > cut),
                 "a complete record was dropped after a cut at {cut}"
@@ -70,7 +70,7 @@ fn a_file_cut_anywhere_behind_its_first_part_gives_a_prefix_of_its_records() {
 }
 
 #[test]
-fn a_byte_changed_anywhere_is_refused_at_the_record_it_belongs_to() {
+fn any_corrupt_byte_is_reported_at_the_offset_of_its_record() {
     let records = some_records();
     let bytes = file(&records, 2);
     let starts: Vec<usize> =
@@ -91,23 +91,27 @@ fn a_byte_changed_anywhere_is_refused_at_the_record_it_belongs_to() {
 }
 
 #[test]
-fn a_tail_that_a_loss_of_power_left_unwritten_is_cut() {
+fn a_tail_zeroed_by_a_power_loss_is_dropped() {
     let mut records = some_records();
-    let whole = file(&records, 2).len();
+    let valid_length = file(&records, 2).len();
     records.push(acknowledged(&"long".repeat(600), 7));
     let mut bytes = file(&records, 2);
-    for from in [whole, whole.next_multiple_of(SECTOR), whole.next_multiple_of(SECTOR) + SECTOR] {
+    for from in [
+        valid_length,
+        valid_length.next_multiple_of(SECTOR),
+        valid_length.next_multiple_of(SECTOR) + SECTOR,
+    ] {
         bytes[from..].fill(0);
-        assert_eq!(decode(&bytes).unwrap().whole, whole, "zeros from {from}");
+        assert_eq!(decode(&bytes).unwrap().valid_length, valid_length, "zeros from {from}");
         bytes = file(&records, 2);
     }
     // Zeros in the middle are damage.
-    bytes[whole + 100..whole + 300].fill(0);
-    assert_eq!(decode(&bytes), Err(Refusal::Damaged { offset: whole }));
+    bytes[valid_length + 100..valid_length + 300].fill(0);
+    assert_eq!(decode(&bytes), Err(Refusal::Damaged { offset: valid_length }));
 }
 
 #[test]
-fn a_record_of_a_later_version_is_refused_and_not_cut() {
+fn a_record_from_a_newer_version_is_rejected_rather_than_dropped() {
     let mut bytes = file(&some_records(), 1);
     let offset = bytes.len();
     let body = [77, 1, 2, 3];
@@ -120,14 +124,14 @@ fn a_record_of_a_later_version_is_refused_and_not_cut() {
 }
 
 #[test]
-fn the_first_form_is_read_when_cut_and_refused_when_damaged_before_its_end() {
+fn legacy_files_are_read_if_truncated_and_rejected_if_corrupt() {
     let records = some_records();
-    let bytes = encode_first_form(&records);
+    let bytes = encode_legacy(&records);
     for cut in 0..=bytes.len() {
         let read = decode(&bytes[..cut]).unwrap().records;
         assert_eq!(read, records[..read.len()], "cut at {cut}");
     }
-    let last = encode_first_form(&records[..records.len() - 1]).len();
+    let last = encode_legacy(&records[..records.len() - 1]).len();
     for at in 0..last {
         let mut damaged = bytes.clone();
         damaged[at] ^= 0xff;
@@ -136,9 +140,9 @@ fn the_first_form_is_read_when_cut_and_refused_when_damaged_before_its_end() {
 }
 
 #[test]
-fn a_journal_of_the_first_form_is_understood() {
-    let content = decode(FIRST_FORM).unwrap();
-    assert_eq!(content.whole, FIRST_FORM.len());
+fn a_stored_legacy_journal_is_decoded() {
+    let content = decode(LEGACY_JOURNAL).unwrap();
+    assert_eq!(content.valid_length, LEGACY_JOURNAL.len());
     let kinds: Vec<_> = content.records.iter().map(|Record::V1(entry)| kind(entry)).collect();
     assert_eq!(
         kinds,
@@ -178,7 +182,7 @@ fn kind(entry: &Entry) -> String {
 
 proptest! {
     #[test]
-    fn no_bytes_make_a_reader_panic(bytes in prop::collection::vec(any::<u8>(), 0..200), head in any::<bool>()) {
+    fn arbitrary_bytes_never_panic(bytes in prop::collection::vec(any::<u8>(), 0..200), head in any::<bool>()) {
         let mut file = if head { file(&some_records(), 1) } else { Vec::new() };
         file.extend_from_slice(&bytes);
         let read = decode(&file);
@@ -186,10 +190,10 @@ proptest! {
     }
 
     #[test]
-    fn a_first_form_file_with_a_changed_length_is_not_taken_for_torn(record in 0..4_usize, byte in 0..4_usize, change in 1..=255_u8) {
+    fn a_corrupt_legacy_length_is_damage(record in 0..4_usize, byte in 0..4_usize, change in 1..=255_u8) {
         let records = some_records();
-        let mut bytes = encode_first_form(&records);
-        let start = encode_first_form(&records[..record]).len();
+        let mut bytes = encode_legacy(&records);
+        let start = encode_legacy(&records[..record]).len();
         bytes[start + byte] ^= change;
         prop_assert_eq!(decode(&bytes), Err(Refusal::Damaged { offset: start }));
     }
