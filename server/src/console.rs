@@ -75,7 +75,7 @@ fn storage_problem(no_space: Option<coordination::NoSpace>) -> (bool, Option<Str
     match no_space {
         None => (false, None),
         Some(coordination::NoSpace::DiskFull) => (true, None),
-        Some(why @ coordination::NoSpace::Failed(_)) => (false, Some(why.to_string())),
+        Some(failure @ coordination::NoSpace::Failed(_)) => (false, Some(failure.to_string())),
     }
 }
 

@@ -16,12 +16,12 @@ use wire::console::{
     TaskScope, ZnodeQuery, query_pairs,
 };
 
-use super::files::{Asked, Download, MAX_READ};
+use super::files::{Download, DownloadRequest, MAX_READ};
 use super::unchanged;
 
 /// Converts a backend result into a JSON response or an error response.
-fn reply<T: Serialize>(answer: Result<T, ConsoleError>) -> Response {
-    match answer {
+fn reply<T: Serialize>(result: Result<T, ConsoleError>) -> Response {
+    match result {
         Ok(body) => Json(body).into_response(),
         Err(error) => refusal(&error),
     }
@@ -70,14 +70,17 @@ pub(super) fn cluster_routes() -> Router {
     };
     let tasks = |backend: Shared, RawQuery(query): RawQuery| async move {
         let query = query.as_deref();
-        let named = value(query, "scope");
-        let scope =
-            if named.is_empty() { Some(TaskScope::Active) } else { TaskScope::from_name(&named) };
+        let scope_name = value(query, "scope");
+        let scope = if scope_name.is_empty() {
+            Some(TaskScope::Active)
+        } else {
+            TaskScope::from_name(&scope_name)
+        };
         match scope {
             Some(scope) => reply(backend.tasks(scope, list(query, "")).await),
             None => refusal(&ConsoleError::Refused {
                 message: format!(
-                    "scope is `{named}`, but must be active, unreachable or completed"
+                    "scope is `{scope_name}`, but must be active, unreachable or completed"
                 ),
             }),
         }
@@ -165,8 +168,8 @@ pub(super) fn download_routes() -> Router {
                     Path(agent): Path<String>,
                     RawQuery(query): RawQuery,
                     headers: HeaderMap| async move {
-        let asked = Asked::of(agent, query.as_deref().unwrap_or_default(), &headers);
-        match backend.download(asked).await {
+        let request = DownloadRequest::of(agent, query.as_deref().unwrap_or_default(), &headers);
+        match backend.download(request).await {
             Ok(response) => response,
             Err(error) => refusal(&error),
         }
@@ -221,8 +224,8 @@ pub(super) fn files_routes() -> Router {
 
 /// Parses the parameters of a search. The search text is not validated here; the agent does that.
 fn search_query(agent: String, query: Option<&str>) -> Result<SearchQuery, ConsoleError> {
-    let refused = |name: &str, wanted: &str, found: &str| ConsoleError::Refused {
-        message: format!("{name} is `{found}`, but must be {wanted}"),
+    let refused = |name: &str, expected: &str, found: &str| ConsoleError::Refused {
+        message: format!("{name} is `{found}`, but must be {expected}"),
     };
     let offset = match value(query, "offset").as_str() {
         "" => 0,

@@ -38,7 +38,7 @@ use wire::console::{
 };
 use wire::marathon::ErrorBody;
 
-use super::files::{Asked, Download};
+use super::files::{Download, DownloadRequest};
 use crate::marathon::Handle;
 
 pub(crate) use changes::mark_changes;
@@ -160,7 +160,7 @@ impl AppsConsole {
     }
 
     /// Looks up the history record of a task that has ended.
-    async fn remembered(&self, snapshot: &Snapshot, task: &TaskId) -> Option<TaskRecord> {
+    async fn ended_task_record(&self, snapshot: &Snapshot, task: &TaskId) -> Option<TaskRecord> {
         if self.scope.as_ref().is_some_and(|scope| !scope.shows_task(task)) {
             return None;
         }
@@ -180,8 +180,8 @@ impl AppsConsole {
         let failure = app.last_failure.as_ref().filter(|failure| failure.task == *task);
         let mut detail = match instances::present(snapshot, app, task) {
             Some(present) => present,
-            None => match (self.remembered(snapshot, task).await, failure) {
-                (Some(record), _) => instances::remembered(record),
+            None => match (self.ended_task_record(snapshot, task).await, failure) {
+                (Some(record), _) => instances::from_record(record),
                 (None, Some(failure)) => instances::failed(failure),
                 (None, None) => return None,
             },
@@ -197,8 +197,8 @@ impl AppsBackend for AppsConsole {
     fn find(&self, text: String) -> Answer<'_, Places> {
         Box::pin(async move {
             let (snapshot, now) = self.state()?;
-            let named = ListQuery { q: text.clone(), size: MOST_FOUND, ..ListQuery::default() };
-            let query = AppsQuery { list: named, ..AppsQuery::default() };
+            let by_name = ListQuery { q: text.clone(), size: MOST_FOUND, ..ListQuery::default() };
+            let query = AppsQuery { list: by_name, ..AppsQuery::default() };
             let found = list::apps(&snapshot, now, &query).page.rows;
             let apps = found.into_iter().map(|app| app.id).collect();
             // Without a leading Mesos master, the search finds applications but no agents.
@@ -280,7 +280,7 @@ impl AppsBackend for AppsConsole {
             if let Some(place) = logs::place(&snapshot, &id) {
                 return Ok(place);
             }
-            let record = self.remembered(&snapshot, &id).await;
+            let record = self.ended_task_record(&snapshot, &id).await;
             let place = record.map(|record| LogPlace {
                 agent: record.agent_id,
                 framework: record.framework_id,
@@ -292,8 +292,8 @@ impl AppsBackend for AppsConsole {
 }
 
 impl Download for AppsConsole {
-    fn download(&self, asked: Asked) -> Answer<'_, Response> {
-        self.files_if(self.may_read(&asked.path), |files| files.download(asked))
+    fn download(&self, request: DownloadRequest) -> Answer<'_, Response> {
+        self.files_if(self.may_read(&request.path), |files| files.download(request))
     }
 }
 

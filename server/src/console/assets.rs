@@ -70,13 +70,14 @@ impl Assets {
         let mut files = BTreeMap::new();
         for (plain, hashed) in manifest.iter().flat_map(|manifest| &manifest.files) {
             let Some(body) = find(hashed).or_else(|| find(plain)) else { continue };
-            let packed = |ending: &str| {
-                find(&format!("{hashed}.{ending}")).or_else(|| find(&format!("{plain}.{ending}")))
+            let compressed = |extension: &str| {
+                find(&format!("{hashed}.{extension}"))
+                    .or_else(|| find(&format!("{plain}.{extension}")))
             };
             let asset = Asset {
                 body,
-                brotli: packed("br"),
-                gzip: packed("gz"),
+                brotli: compressed("br"),
+                gzip: compressed("gz"),
                 content_type: content_type(plain),
                 is_hashed: true,
             };
@@ -87,7 +88,7 @@ impl Assets {
         let address = |name: String| format!("/ui/assets/{name}");
         let style =
             hashed("main.css").filter(|name| files.contains_key(name)).unwrap_or_else(|| {
-                let (name, asset) = own_style();
+                let (name, asset) = fallback_style();
                 files.insert(name.clone(), asset);
                 name
             });
@@ -112,7 +113,7 @@ impl Asset {
 }
 
 /// Style sheet concatenated from the sources, for a server that was built without a bundle.
-fn own_style() -> (String, Asset) {
+fn fallback_style() -> (String, Asset) {
     static STYLE: OnceLock<String> = OnceLock::new();
     let text = STYLE.get_or_init(|| STYLES.concat());
     let digest = Sha256::digest(text.as_bytes());
@@ -191,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_bundle_there_is_style_but_no_program() {
+    fn without_a_bundle_there_is_a_style_sheet_but_no_client_code() {
         let assets = Assets::of(&[]);
         assert_eq!(assets.bundle.program, None);
         assert!(assets.bundle.styles[0].starts_with("/ui/assets/main-"));
@@ -200,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bundle_gives_the_program_and_a_missing_style_is_our_own() {
+    fn a_bundle_provides_the_client_code_and_a_missing_style_sheet_falls_back() {
         let bundle = Assets::of(BUNDLE).bundle;
         let program =
             ("/ui/assets/frontend-1.js".to_owned(), "/ui/assets/frontend_bg-2.wasm".to_owned());
@@ -212,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn a_compressed_form_is_sent_when_it_exists_and_is_accepted() {
+    fn a_compressed_variant_is_sent_when_it_exists_and_is_accepted() {
         assert_eq!(encoding_of("frontend-1.js", "gzip, br").as_deref(), Some("br"));
         assert_eq!(encoding_of("frontend-1.js", "gzip, br;q=0"), None);
         assert_eq!(encoding_of("frontend_bg-2.wasm", "br, gzip").as_deref(), Some("gzip"));

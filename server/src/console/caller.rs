@@ -26,9 +26,9 @@ where
 {
     router.layer(map_request(move |mut request: Request| {
         let extensions = request.extensions_mut();
-        let own = Arc::clone(&shared).for_caller(extensions.get_or_insert_default::<Caller>());
-        extensions.insert(Arc::clone(&own) as Arc<dyn Download>);
-        let backend = erase(own);
+        let scoped = Arc::clone(&shared).for_caller(extensions.get_or_insert_default::<Caller>());
+        extensions.insert(Arc::clone(&scoped) as Arc<dyn Download>);
+        let backend = erase(scoped);
         extensions.insert(backend.files());
         match backend.clone() {
             Backend::Cluster(cluster) => drop(extensions.insert(cluster)),

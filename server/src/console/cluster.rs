@@ -26,7 +26,7 @@ use wire::console::{
 pub(crate) use self::rows::{amount_of, task_row};
 use super::ForCaller;
 use super::events::ChangeFeed;
-use super::files::{AgentHttp, Asked, Download};
+use super::files::{AgentHttp, Download, DownloadRequest};
 use super::lists::page_of;
 use crate::auth::policy::Action;
 use crate::auth::{Caller, Exposure, Login};
@@ -202,9 +202,9 @@ impl FilesBackend for ClusterConsole {
 }
 
 impl Download for ClusterConsole {
-    fn download(&self, asked: Asked) -> Answer<'_, axum::response::Response> {
+    fn download(&self, request: DownloadRequest) -> Answer<'_, axum::response::Response> {
         Box::pin(async move {
-            self.http.download(&self.files_of(&asked.agent, &asked.path)?, &asked).await
+            self.http.download(&self.files_of(&request.agent, &request.path)?, &request).await
         })
     }
 }

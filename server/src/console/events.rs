@@ -21,7 +21,7 @@ use crate::clock::Clock;
 /// Minimum time between two bursts of events on one stream.
 const SPACING: Duration = Duration::from_millis(100);
 /// Interval between heartbeats on an idle stream.
-const BEAT: Duration = Duration::from_secs(15);
+const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(15);
 
 /// Reconnect delay for browsers. Their default delay is longer than a failover takes.
 const RECONNECT: Duration = Duration::from_secs(1);
@@ -74,7 +74,9 @@ pub(super) fn routes(changes: Changes, stop: CancellationToken) -> Router {
             futures_util::StreamExt::chain(retry, events(changes.clone(), last, stop.clone()));
         async {
             Sse::new(events).keep_alive(
-                KeepAlive::new().interval(BEAT).event(Event::default().event(HEARTBEAT).data("{}")),
+                KeepAlive::new()
+                    .interval(HEARTBEAT_INTERVAL)
+                    .event(Event::default().event(HEARTBEAT).data("{}")),
             )
         }
     };
@@ -100,11 +102,11 @@ fn events(
     let reader = Reader { changes, seen, pending: missed.into_iter().collect(), stop };
     stream::unfold(reader, |mut reader| async move {
         while reader.pending.is_empty() {
-            let is_over = tokio::select! {
+            let is_closed = tokio::select! {
                 () = reader.stop.cancelled() => true,
                 changed = reader.changes.changed() => changed.is_err(),
             };
-            if is_over {
+            if is_closed {
                 return None;
             }
             tokio::time::sleep(SPACING).await;
@@ -166,7 +168,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_reader_that_comes_back_is_told_to_read_everything() {
+    async fn a_reconnecting_client_is_told_to_resync() {
         let (feed, changes) = ChangeFeed::new();
         feed.mark(&[Topic::Task]);
         let mut stream = Box::pin(events(changes, Some(0), CancellationToken::new()));
@@ -174,7 +176,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn so_is_a_reader_of_an_earlier_process_that_made_as_many_changes() {
+    async fn a_client_of_an_earlier_process_resyncs_despite_an_equal_change_count() {
         // Neither process has made any changes.
         let (_feed, changes) = ChangeFeed::new();
         let mut stream = Box::pin(events(changes, Some(0), CancellationToken::new()));

@@ -35,20 +35,20 @@ use crate::auth::Login;
 use crate::tls::{Connector, Role, with_causes};
 
 /// How long an agent may take to start responding.
-const PATIENCE: Duration = Duration::from_secs(10);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Largest JSON answer that is accepted, in bytes.
 const MAX_BODY: usize = 16 << 20;
 /// Largest part of a file that one read returns, in bytes.
 pub(super) const MAX_READ: u64 = 65_536;
 /// Minimum number of bytes requested from an agent: the maximum length of a UTF-8 character.
-const LEAST_READ: u64 = 4;
+const MIN_READ: u64 = 4;
 /// Headers that a download forwards from the client's request and from the agent's response.
-const ASKED: [HeaderName; 2] = [RANGE, IF_RANGE];
-const TOLD: [HeaderName; 3] = [CONTENT_LENGTH, CONTENT_RANGE, ACCEPT_RANGES];
+const FORWARDED_REQUEST_HEADERS: [HeaderName; 2] = [RANGE, IF_RANGE];
+const FORWARDED_RESPONSE_HEADERS: [HeaderName; 3] = [CONTENT_LENGTH, CONTENT_RANGE, ACCEPT_RANGES];
 
 /// A request for a download.
 #[derive(Debug, Clone)]
-pub(crate) struct Asked {
+pub(crate) struct DownloadRequest {
     /// Id of the agent.
     pub(crate) agent: String,
     /// Path of the file on the agent.
@@ -59,21 +59,21 @@ pub(crate) struct Asked {
     headers: HeaderMap,
 }
 
-impl Asked {
+impl DownloadRequest {
     /// Reads a download request.
     pub(super) fn of(agent: String, query: &str, headers: &HeaderMap) -> Self {
         let value =
             |name: &str| query_pairs(query).find(|(key, _)| key == name).map(|(_, value)| value);
         let wait = value("wait").and_then(|text| text.parse().ok()).unwrap_or(0);
         let path = value("path").unwrap_or_default();
-        Self { agent, path, wait, headers: some_of(headers, ASKED) }
+        Self { agent, path, wait, headers: select_headers(headers, FORWARDED_REQUEST_HEADERS) }
     }
 }
 
 /// Serves file downloads. Separate from the backend traits, because the `app` crate has no HTTP response type.
 pub(crate) trait Download: Send + Sync + 'static {
     /// Returns the file as a response.
-    fn download(&self, asked: Asked) -> Answer<'_, Response>;
+    fn download(&self, request: DownloadRequest) -> Answer<'_, Response>;
 }
 
 /// HTTP client for the sandboxes of agents.
@@ -127,7 +127,7 @@ impl AgentHttp {
         let streams = if is_all {
             folder::streams(&page.rows)
         } else {
-            folder::streams(&self.list(base, path, &folder::like_streams()).await?.rows)
+            folder::streams(&self.list(base, path, &folder::streams_query()).await?.rows)
         };
         Ok(Folder { page, streams })
     }
@@ -148,7 +148,7 @@ impl AgentHttp {
         base: &str,
         query: &PartQuery,
     ) -> Result<FilePart, ConsoleError> {
-        let length = query.length.clamp(LEAST_READ, MAX_READ);
+        let length = query.length.clamp(MIN_READ, MAX_READ);
         let begin = u64::try_from(query.offset).ok();
         let range = match begin {
             Some(begin) => format!("bytes={begin}-{}", begin.saturating_add(length - 1)),
@@ -156,11 +156,11 @@ impl AgentHttp {
         };
         let address = format!("{base}/download?path={}&wait={}", escape(&query.path), query.wait);
         let headers = HeaderMap::from_iter([(RANGE, header(&range)?)]);
-        let answer = self.ask(&address, headers).await?;
-        let (first, size) = content_range(&answer).ok_or_else(|| {
+        let response = self.send(&address, headers).await?;
+        let (first, size) = content_range(&response).ok_or_else(|| {
             unavailable(format!(
                 "{address} answered {} without a valid Content-Range header",
-                answer.status()
+                response.status()
             ))
         })?;
         let Some(first) = first else {
@@ -169,7 +169,7 @@ impl AgentHttp {
         if query.length == 0 {
             return Ok(FilePart::of(begin.unwrap_or(size), &[], size));
         }
-        let body = body_of(answer).await?;
+        let body = body_of(response).await?;
         Ok(FilePart::of(first, &body, size))
     }
 
@@ -181,22 +181,23 @@ impl AgentHttp {
     ) -> Result<Found, ConsoleError> {
         let (path, text) = (escape(&query.path), escape(&query.text));
         let (offset, is_back) = (query.offset, query.is_back);
-        let asked = format!("path={path}&text={text}&offset={offset}&back={is_back}");
-        self.json(&format!("{base}/search?{asked}")).await
+        let parameters = format!("path={path}&text={text}&offset={offset}&back={is_back}");
+        self.json(&format!("{base}/search?{parameters}")).await
     }
 
     /// Streams a file to the client.
     pub(crate) async fn download(
         &self,
         base: &str,
-        asked: &Asked,
+        request: &DownloadRequest,
     ) -> Result<Response, ConsoleError> {
-        let address = format!("{base}/download?path={}&wait={}", escape(&asked.path), asked.wait);
-        let answer = self.ask(&address, asked.headers.clone()).await?;
-        let status = answer.status();
-        let told = some_of(answer.headers(), TOLD);
-        let mut response = (status, told, Body::new(answer.into_body())).into_response();
-        let name = asked.path.rsplit('/').next().unwrap_or_default();
+        let address =
+            format!("{base}/download?path={}&wait={}", escape(&request.path), request.wait);
+        let upstream = self.send(&address, request.headers.clone()).await?;
+        let status = upstream.status();
+        let forwarded = select_headers(upstream.headers(), FORWARDED_RESPONSE_HEADERS);
+        let mut response = (status, forwarded, Body::new(upstream.into_body())).into_response();
+        let name = request.path.rsplit('/').next().unwrap_or_default();
         let headers = response.headers_mut();
         // Never let a browser render the file in this origin, whatever it contains.
         headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/octet-stream"));
@@ -207,18 +208,18 @@ impl AgentHttp {
 
     /// Fetches JSON with GET.
     pub(crate) async fn json<T: DeserializeOwned>(&self, address: &str) -> Result<T, ConsoleError> {
-        let answer = self.get(address).await?;
-        let body = body_of(answer).await?;
+        let response = self.get(address).await?;
+        let body = body_of(response).await?;
         serde_json::from_slice(&body)
             .map_err(|error| unavailable(format!("unexpected reply from {address}: {error}")))
     }
 
     async fn get(&self, address: &str) -> Result<Response<Incoming>, ConsoleError> {
-        self.ask(address, HeaderMap::new()).await
+        self.send(address, HeaderMap::new()).await
     }
 
     /// Sends a request. A 416 response (the range starts beyond the end of the file) is not treated as an error.
-    async fn ask(
+    async fn send(
         &self,
         address: &str,
         headers: HeaderMap,
@@ -229,28 +230,28 @@ impl AgentHttp {
         let mut request = Request::get(uri).body(Empty::new()).map_err(|error| refused(&error))?;
         request.headers_mut().extend(headers);
         let request = self.login.sign(request);
-        let answer = tokio::time::timeout(PATIENCE, self.client.request(request)).await;
-        let answer = answer
+        let response = tokio::time::timeout(RESPONSE_TIMEOUT, self.client.request(request)).await;
+        let response = response
             .map_err(|_| refused(&"the request timed out"))?
             .map_err(|error| refused(&with_causes(&error)))?;
-        let status = answer.status();
+        let status = response.status();
         if status.is_success() || status == StatusCode::RANGE_NOT_SATISFIABLE {
-            return Ok(answer);
+            return Ok(response);
         }
-        let said = String::from_utf8_lossy(&body_of(answer).await?).into_owned();
+        let message = String::from_utf8_lossy(&body_of(response).await?).into_owned();
         // If the server is a master, the error body is already a serialized `ConsoleError`.
-        Err(serde_json::from_str(&said).unwrap_or_else(|_| match status {
+        Err(serde_json::from_str(&message).unwrap_or_else(|_| match status {
             StatusCode::NOT_FOUND => {
-                ConsoleError::NotFound { what: said.trim_end_matches(" not found").to_owned() }
+                ConsoleError::NotFound { what: message.trim_end_matches(" not found").to_owned() }
             }
-            status if status.is_client_error() => ConsoleError::Refused { message: said },
-            status => unavailable(format!("{address} answered {status}: {said}")),
+            status if status.is_client_error() => ConsoleError::Refused { message },
+            status => unavailable(format!("{address} answered {status}: {message}")),
         }))
     }
 }
 
 /// Copies the headers with these names.
-fn some_of<const N: usize>(headers: &HeaderMap, names: [HeaderName; N]) -> HeaderMap {
+fn select_headers<const N: usize>(headers: &HeaderMap, names: [HeaderName; N]) -> HeaderMap {
     let known = names.into_iter().filter_map(|name| {
         let value = headers.get(&name)?.clone();
         Some((name, value))
@@ -264,11 +265,11 @@ fn header(text: &str) -> Result<HeaderValue, ConsoleError> {
 }
 
 /// Offset of the response's first byte (if any), and the size of the file.
-fn content_range(answer: &Response<Incoming>) -> Option<(Option<u64>, u64)> {
-    range_told(answer.headers().get(CONTENT_RANGE)?.to_str().ok()?)
+fn content_range(response: &Response<Incoming>) -> Option<(Option<u64>, u64)> {
+    parse_content_range(response.headers().get(CONTENT_RANGE)?.to_str().ok()?)
 }
 
-fn range_told(text: &str) -> Option<(Option<u64>, u64)> {
+fn parse_content_range(text: &str) -> Option<(Option<u64>, u64)> {
     let (range, size) = text.strip_prefix("bytes ")?.split_once('/')?;
     let first = match range {
         "*" => None,
@@ -281,8 +282,8 @@ fn unavailable(reason: String) -> ConsoleError {
     ConsoleError::Unavailable { reason }
 }
 
-async fn body_of(answer: Response<Incoming>) -> Result<Bytes, ConsoleError> {
-    let body = Limited::new(answer.into_body(), MAX_BODY).collect().await;
+async fn body_of(response: Response<Incoming>) -> Result<Bytes, ConsoleError> {
+    let body = Limited::new(response.into_body(), MAX_BODY).collect().await;
     body.map(http_body_util::Collected::to_bytes)
         .map_err(|error| unavailable(format!("the response was truncated: {error}")))
 }
@@ -292,22 +293,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_an_agent_says_of_a_range_is_read() {
-        assert_eq!(range_told("bytes 5-9/100"), Some((Some(5), 100)));
-        assert_eq!(range_told("bytes */100"), Some((None, 100)));
+    fn content_range_headers_are_parsed() {
+        assert_eq!(parse_content_range("bytes 5-9/100"), Some((Some(5), 100)));
+        assert_eq!(parse_content_range("bytes */100"), Some((None, 100)));
         for other in ["", "bytes", "bytes 5-9/*", "lines 1-2/3", "bytes x-9/100"] {
-            assert_eq!(range_told(other), None, "{other}");
+            assert_eq!(parse_content_range(other), None, "{other}");
         }
     }
 
     #[test]
-    fn a_download_takes_the_range_along_and_nothing_else() {
+    fn a_download_forwards_only_the_range_headers() {
         let mut headers = HeaderMap::new();
         headers.insert(RANGE, HeaderValue::from_static("bytes=0-1"));
         headers.insert("cookie", HeaderValue::from_static("theme=dark"));
-        let asked = Asked::of("S1".to_owned(), "path=%2Fa&wait=3", &headers);
-        assert_eq!((asked.path.as_str(), asked.wait), ("/a", 3));
-        assert_eq!(asked.headers.len(), 1);
-        assert_eq!(Asked::of("S1".to_owned(), "wait=x", &HeaderMap::new()).wait, 0);
+        let request = DownloadRequest::of("S1".to_owned(), "path=%2Fa&wait=3", &headers);
+        assert_eq!((request.path.as_str(), request.wait), ("/a", 3));
+        assert_eq!(request.headers.len(), 1);
+        assert_eq!(DownloadRequest::of("S1".to_owned(), "wait=x", &HeaderMap::new()).wait, 0);
     }
 }

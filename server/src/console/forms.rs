@@ -34,7 +34,7 @@ const SEC_FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 /// Maximum size of a form body, large enough for a URL-encoded app definition.
 const MAX_FORM: usize = 4 << 20;
 /// Maximum size of a response from Marathon. The longest is the list of secrets.
-const MAX_ANSWER: usize = 16 << 20;
+const MAX_RESPONSE: usize = 16 << 20;
 
 /// Fields of a form, in order.
 struct Fields(Vec<(String, String)>);
@@ -144,7 +144,7 @@ fn refused(message: String) -> ConsoleError {
 }
 
 /// URL of the page to redirect to after a change, where its effect is visible.
-fn afterwards(change: &Change, outcome: &Outcome) -> String {
+fn redirect_target(change: &Change, outcome: &Outcome) -> String {
     match change {
         Change::Scale { app, .. }
         | Change::Restart { app }
@@ -169,7 +169,7 @@ fn afterwards(change: &Change, outcome: &Outcome) -> String {
 
 /// Whether the browser reports that the form comes from a page of this server. Over plain HTTP, browsers send only
 /// `Origin`.
-fn is_from_here(headers: &HeaderMap, origin: &str) -> bool {
+fn is_same_origin(headers: &HeaderMap, origin: &str) -> bool {
     let text = |name: &HeaderName| headers.get(name).and_then(|value| value.to_str().ok());
     match text(&SEC_FETCH_SITE) {
         Some(site) => site == "same-origin",
@@ -189,7 +189,7 @@ pub(super) async fn post(
         return StatusCode::PAYLOAD_TOO_LARGE.into_response();
     };
     let fields = Fields::of(&body.to_bytes());
-    let is_ours = is_from_here(&head.headers, &boot.origin)
+    let is_ours = is_same_origin(&head.headers, &boot.origin)
         && bool::from(fields.get("token").as_bytes().ct_eq(site.config.form_token.as_bytes()));
     if !is_ours {
         let message = "this form does not come from a page of this server, or the server has restarted since: reload the page and try again".to_owned();
@@ -229,8 +229,8 @@ pub(super) async fn post(
         }
     };
     let is_forced = fields.get("force") == "true";
-    match ask(marathon, &change, is_forced, &head).await {
-        Ok(outcome) => Redirect::to(&afterwards(&change, &outcome)).into_response(),
+    match submit(marathon, &change, is_forced, &head).await {
+        Ok(outcome) => Redirect::to(&redirect_target(&change, &outcome)).into_response(),
         Err(refusal) => {
             let status = StatusCode::from_u16(refusal.status).unwrap_or(StatusCode::BAD_GATEWAY);
             // If a deployment blocks the change, the user can resubmit with force, which stops that deployment.
@@ -250,15 +250,15 @@ pub(super) async fn post(
 
 /// Formats Marathon's error message, followed by all validation errors.
 fn refusal_text(refusal: Refusal) -> String {
-    let wrong = refusal
+    let violations = refusal
         .violations
         .into_iter()
         .map(|violation| format!("{}: {}", violation.path, violation.errors.join(", ")));
-    std::iter::once(refusal.message).chain(wrong).collect::<Vec<_>>().join("\n")
+    std::iter::once(refusal.message).chain(violations).collect::<Vec<_>>().join("\n")
 }
 
 /// Sends the change to Marathon's public API, as a script in the user's browser would.
-async fn ask(
+async fn submit(
     marathon: Router,
     change: &Change,
     is_forced: bool,
@@ -296,9 +296,9 @@ async fn exchange(
     if let Some(caller) = head.extensions.get::<crate::auth::Caller>() {
         request.extensions_mut().insert(caller.clone());
     }
-    let answer = marathon.oneshot(request).await.unwrap_or_else(|never| match never {});
-    let status = answer.status();
-    let body = Limited::new(answer.into_body(), MAX_ANSWER).collect().await;
+    let response = marathon.oneshot(request).await.unwrap_or_else(|never| match never {});
+    let status = response.status();
+    let body = Limited::new(response.into_body(), MAX_RESPONSE).collect().await;
     let body: Bytes = body.map_err(|error| failed(error.to_string()))?.to_bytes();
     let body = String::from_utf8_lossy(&body);
     if status.is_success() {
@@ -344,13 +344,16 @@ mod tests {
             Ok(Change::Kill { app: "/a".to_owned(), tasks, scales: true })
         );
         for typed in ["web", "%2Fprod%2Fweb"] {
-            let wanted = Ok(Change::Destroy { app: app.clone() });
-            assert_eq!(change("destroy", &format!("subject=%2Fprod%2Fweb&typed={typed}")), wanted);
+            let expected = Ok(Change::Destroy { app: app.clone() });
+            assert_eq!(
+                change("destroy", &format!("subject=%2Fprod%2Fweb&typed={typed}")),
+                expected
+            );
         }
     }
 
     #[test]
-    fn a_form_that_is_not_complete_changes_nothing() {
+    fn incomplete_or_invalid_forms_are_rejected() {
         for (action, body) in [
             ("scale", "subject=%2Fa&typed=many"),
             ("scale", "subject=%2Fa&typed=-1"),
@@ -370,11 +373,11 @@ mod tests {
     }
 
     #[test]
-    fn only_a_page_of_this_server_sends_forms() {
+    fn only_same_origin_forms_are_accepted() {
         let is_own = |headers: &[(HeaderName, &'static str)]| {
             let headers =
                 headers.iter().map(|(name, value)| (name.clone(), HeaderValue::from_static(value)));
-            is_from_here(&headers.collect(), "http://m:8080")
+            is_same_origin(&headers.collect(), "http://m:8080")
         };
         assert!(is_own(&[(ORIGIN, "http://m:8080")]));
         assert!(is_own(&[(SEC_FETCH_SITE, "same-origin")]));

@@ -83,7 +83,7 @@ fn by_amount(a: Amount, b: Amount, column: &str) -> Ordering {
 }
 
 /// Start time for sorting. A task that never ran is sorted by its end time, and a staging task counts as the newest.
-fn began(task: &TaskRow) -> u64 {
+fn start_time(task: &TaskRow) -> u64 {
     task.started_ms.or(task.stopped_ms).unwrap_or(u64::MAX)
 }
 
@@ -118,7 +118,7 @@ impl Listed for TaskRow {
 
     fn compare(&self, other: &Self, column: &str) -> Ordering {
         match column {
-            "started" => began(self).cmp(&began(other)),
+            "started" => start_time(self).cmp(&start_time(other)),
             "stopped" => self.stopped_ms.cmp(&other.stopped_ms),
             "id" => self.id.cmp(&other.id),
             "name" => self.name.cmp(&other.name),
@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn tasks_come_newest_first_and_waiting_ones_before_them() {
+    fn tasks_are_sorted_newest_first_with_staging_tasks_on_top() {
         let rows = vec![
             task("old", "TASK_RUNNING", Some(1)),
             task("new", "TASK_RUNNING", Some(2)),
@@ -238,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn a_task_that_never_ran_stands_where_it_ended() {
+    fn a_task_that_never_ran_is_sorted_by_its_end_time() {
         let failed = TaskRow { stopped_ms: Some(2), ..task("failed", "TASK_FAILED", None) };
         let rows = vec![
             task("old", "TASK_FINISHED", Some(1)),
@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn the_filter_looks_into_every_text_and_ignores_case() {
+    fn the_text_filter_ignores_case() {
         let rows =
             vec![task("nginx.1", "TASK_RUNNING", None), task("tomcat.1", "TASK_RUNNING", None)];
         let page = page_of(rows, &ListQuery { q: "NGINX".to_owned(), ..ListQuery::default() });
@@ -257,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn states_are_counted_before_they_filter() {
+    fn states_are_counted_before_the_state_filter_is_applied() {
         let rows = vec![
             task("a", "TASK_STAGING", None),
             task("b", "TASK_RUNNING", None),

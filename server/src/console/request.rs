@@ -21,10 +21,10 @@ pub(super) fn boot(site: &Site, headers: &HeaderMap) -> Boot {
     let cookies = text(COOKIE);
     let lang = cookie(cookies, "lang").and_then(Lang::from_tag);
     let kind = site.kind;
-    let (scheme, called) = forwarded(headers);
-    let host = host_name(called);
+    let (scheme, host_header) = forwarded(headers);
+    let host = host_name(host_header);
     // Both consoles use the same URL scheme, unless Marathon has its own HTTPS port.
-    let elsewhere = |scheme: &str, port: u16, path: &str| match tls::marathon_https() {
+    let other_console_url = |scheme: &str, port: u16, path: &str| match tls::marathon_https() {
         Some(_) => format!("{scheme}://{host}:{port}{path}"),
         None => format!("//{host}:{port}{path}"),
     };
@@ -34,15 +34,15 @@ pub(super) fn boot(site: &Site, headers: &HeaderMap) -> Boot {
         theme: cookie(cookies, "theme").and_then(Theme::from_name).unwrap_or_default(),
         cluster_url: match kind {
             ConsoleKind::Cluster => "/".to_owned(),
-            ConsoleKind::Apps => elsewhere(tls::scheme(), site.config.cluster_port, "/"),
+            ConsoleKind::Apps => other_console_url(tls::scheme(), site.config.cluster_port, "/"),
         },
         apps_url: match kind {
             ConsoleKind::Apps => "/ui/apps".to_owned(),
             ConsoleKind::Cluster => {
-                elsewhere(tls::marathon_scheme(), site.config.apps_port, "/ui/apps")
+                other_console_url(tls::marathon_scheme(), site.config.apps_port, "/ui/apps")
             }
         },
-        origin: format!("{scheme}://{}", authority(called)),
+        origin: format!("{scheme}://{}", authority(host_header)),
         now_ms: (site.config.wall_ms)(),
         deployments: 0,
         has_script: site.bundle.program.is_some(),
@@ -118,8 +118,9 @@ pub(super) async fn preferences(RawQuery(query): RawQuery) -> Response {
 /// Whether `path` is same-origin, so that no browser can interpret it as another host.
 fn is_own_path(path: &str) -> bool {
     let mut chars = path.chars();
-    let starts_well = chars.next() == Some('/') && !matches!(chars.next(), Some('/' | '\\'));
-    starts_well && path.bytes().all(|byte| byte.is_ascii_graphic())
+    let has_single_leading_slash =
+        chars.next() == Some('/') && !matches!(chars.next(), Some('/' | '\\'));
+    has_single_leading_slash && path.bytes().all(|byte| byte.is_ascii_graphic())
 }
 
 #[cfg(test)]
@@ -127,7 +128,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_host_that_is_no_host_is_not_repeated() {
+    fn an_invalid_host_header_is_not_echoed() {
         assert_eq!(host_name("127.0.0.1:5050"), "127.0.0.1");
         assert_eq!(host_name("[::1]:5050"), "[::1]");
         assert_eq!(host_name("master-1"), "master-1");
@@ -136,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn one_goes_back_only_to_this_origin() {
+    fn redirects_stay_on_the_same_origin() {
         assert!(is_own_path("/ui/agents?q=a"));
         for path in
             ["//evil.example", "/\\evil.example", "https://evil.example", "", "/a\r\nSet-Cookie: x"]

@@ -12,7 +12,7 @@ use wire::console::{
     TaskScope, ZnodeLookup, ZnodeQuery,
 };
 
-use super::files::{Asked, Download, folder};
+use super::files::{Download, DownloadRequest, folder};
 use super::lists::page_of;
 use super::zookeeper;
 
@@ -316,7 +316,7 @@ impl ClusterBackend for SampleCluster {
 }
 
 impl Download for SampleCluster {
-    fn download(&self, _asked: Asked) -> Answer<'_, axum::response::Response> {
+    fn download(&self, _request: DownloadRequest) -> Answer<'_, axum::response::Response> {
         ready(Ok(stdout().into_response()))
     }
 }

@@ -8,7 +8,7 @@ use axum::http::header::{
 use axum::response::Response;
 
 /// Content security policy of everything that is not a page.
-const NOTHING: &str = "default-src 'none'; frame-ancestors 'none'";
+const DENY_ALL_POLICY: &str = "default-src 'none'; frame-ancestors 'none'";
 
 /// Adds the security headers to every console response; headers set by a handler are kept.
 pub(super) async fn harden(mut response: Response) -> Response {
@@ -16,7 +16,7 @@ pub(super) async fn harden(mut response: Response) -> Response {
         (X_CONTENT_TYPE_OPTIONS, "nosniff"),
         (X_FRAME_OPTIONS, "DENY"),
         (REFERRER_POLICY, "same-origin"),
-        (CONTENT_SECURITY_POLICY, NOTHING),
+        (CONTENT_SECURITY_POLICY, DENY_ALL_POLICY),
         (CACHE_CONTROL, "no-store"),
     ];
     for (name, value) in defaults {

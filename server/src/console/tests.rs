@@ -33,13 +33,13 @@ pub(super) fn cluster() -> Router {
     cluster_router(Arc::new(SampleCluster::default()), ChangeFeed::new().1, config())
 }
 
-pub(super) struct Answered {
+pub(super) struct TestResponse {
     pub(super) status: StatusCode,
     pub(super) headers: HeaderMap,
     pub(super) body: String,
 }
 
-pub(super) async fn get(router: Router, path: &str, headers: &[(&str, &str)]) -> Answered {
+pub(super) async fn get(router: Router, path: &str, headers: &[(&str, &str)]) -> TestResponse {
     let mut request = Request::builder().uri(path).header("host", "127.0.0.1:5050");
     for (name, value) in headers {
         request = request.header(*name, *value);
@@ -47,35 +47,35 @@ pub(super) async fn get(router: Router, path: &str, headers: &[(&str, &str)]) ->
     let response = router.oneshot(request.body(Body::empty()).unwrap()).await.unwrap();
     let (parts, body) = response.into_parts();
     let body = body.collect().await.unwrap().to_bytes();
-    Answered {
+    TestResponse {
         status: parts.status,
         headers: parts.headers,
         body: String::from_utf8_lossy(&body).into_owned(),
     }
 }
 
-pub(super) fn assert_has(page: &Answered, parts: &[&str]) {
+pub(super) fn assert_has(page: &TestResponse, parts: &[&str]) {
     for part in parts {
         assert!(page.body.contains(part), "the page lacks {part:?}:\n{}", page.body);
     }
 }
 
 #[tokio::test]
-async fn a_file_is_searched_from_an_offset_either_way() {
-    let found = async |query: &str| {
+async fn a_file_is_searched_forwards_or_backwards_from_an_offset() {
+    let search = async |query: &str| {
         let path = format!("/ui/api/v1/agents/S1/files/search?path=%2Fsandbox%2Fstdout&{query}");
         get(cluster(), &path, &[]).await
     };
     let text = stdout();
     let first = text.find("日志").unwrap();
-    let answer = found("text=%E6%97%A5%E5%BF%97").await;
-    let wanted = format!("{{\"found\":{first},\"next\":null,\"size\":{}}}", text.len());
-    assert_eq!((answer.status, answer.body), (StatusCode::OK, wanted));
+    let answer = search("text=%E6%97%A5%E5%BF%97").await;
+    let expected = format!("{{\"found\":{first},\"next\":null,\"size\":{}}}", text.len());
+    assert_eq!((answer.status, answer.body), (StatusCode::OK, expected));
     let last = text.rfind("GET").unwrap();
-    let answer = found(&format!("text=GET&offset={}&back=true", text.len())).await;
+    let answer = search(&format!("text=GET&offset={}&back=true", text.len())).await;
     assert_has(&answer, &[&format!("\"found\":{last},")]);
-    for wrong in ["text=x&offset=-1", "text=x&offset=many", "text=x&back=up"] {
-        assert_eq!(found(wrong).await.status, StatusCode::BAD_REQUEST, "{wrong}");
+    for invalid in ["text=x&offset=-1", "text=x&offset=many", "text=x&back=up"] {
+        assert_eq!(search(invalid).await.status, StatusCode::BAD_REQUEST, "{invalid}");
     }
 }
 
@@ -110,7 +110,7 @@ async fn the_home_page_is_complete_without_javascript() {
 /// Guards against a race: the server renders the title after the view, by which time the title's signals may have been
 /// disposed.
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
-async fn pages_that_are_made_at_once_all_have_their_title() {
+async fn concurrently_rendered_pages_all_have_their_title() {
     let site = cluster();
     let pages = (0..400).map(|_| tokio::spawn(get(site.clone(), "/", &[])));
     for page in pages.collect::<Vec<_>>() {
@@ -134,7 +134,7 @@ async fn language_and_theme_come_from_the_request() {
 }
 
 #[tokio::test]
-async fn filter_and_order_are_in_the_address() {
+async fn list_filters_come_from_the_url() {
     let page = get(cluster(), "/?q=tomcat&c-q=basic-1", &[]).await;
     assert_eq!(page.body.matches("data-testid=\"row\"").count(), 3);
     assert_has(&page, &["value=\"tomcat\"", "basic-1.instance-c1f07e22…"]);
@@ -161,7 +161,7 @@ async fn agents_and_frameworks_have_their_pages() {
 }
 
 #[tokio::test]
-async fn what_does_not_exist_is_not_found() {
+async fn unknown_pages_and_agents_return_404() {
     for path in ["/ui/nowhere", "/ui/agents/S77"] {
         let page = get(cluster(), path, &[]).await;
         assert_eq!(page.status, StatusCode::NOT_FOUND);
@@ -176,7 +176,7 @@ async fn what_does_not_exist_is_not_found() {
 }
 
 #[tokio::test]
-async fn a_page_without_data_in_time_is_sent_with_a_notice() {
+async fn a_page_whose_data_is_late_is_sent_with_a_notice() {
     let slow =
         cluster_router(Arc::new(SampleCluster { is_slow: true }), ChangeFeed::new().1, config());
     let page = get(slow, "/", &[]).await;
@@ -185,7 +185,7 @@ async fn a_page_without_data_in_time_is_sent_with_a_notice() {
 }
 
 #[tokio::test]
-async fn pages_forbid_what_they_do_not_need() {
+async fn pages_have_a_strict_content_security_policy() {
     let page = get(cluster(), "/", &[]).await;
     let policy = page.headers["content-security-policy"].to_str().unwrap();
     assert!(
@@ -197,12 +197,12 @@ async fn pages_forbid_what_they_do_not_need() {
     assert!(page.body.matches("<script").count() >= 2, "the page contains the data for hydration");
     // A preload link may carry the nonce too, so check every script tag on its own.
     let mut tags = page.body.split("<script").skip(1).filter_map(|rest| rest.split('>').next());
-    let carried = format!("nonce=\"{nonce}\"");
-    assert!(tags.all(|tag| tag.contains(&carried)), "every script carries the nonce");
+    let attribute = format!("nonce=\"{nonce}\"");
+    assert!(tags.all(|tag| tag.contains(&attribute)), "every script carries the nonce");
 }
 
 #[tokio::test]
-async fn a_tasks_sandbox_is_looked_up() {
+async fn a_task_browse_url_redirects_to_its_sandbox() {
     let base = "/ui/agents/6bc17bcc-433c-425e-b85e-232ffa42fe4f-S2/frameworks/F/executors/E";
     let found = get(cluster(), &format!("{base}/tasks/T/browse"), &[]).await;
     assert_eq!(found.status, StatusCode::SEE_OTHER);
@@ -226,8 +226,8 @@ async fn the_api_gives_the_same_data_as_json() {
     let home = get(cluster(), "/ui/api/v1/home?q=nginx", &[]).await;
     let home: wire::console::Home = serde_json::from_str(&home.body).unwrap();
     assert_eq!((home.active.matching, home.active.total), (3, 6));
-    let wrong = get(cluster(), "/ui/api/v1/tasks?scope=all", &[]).await;
-    assert_eq!(wrong.status, StatusCode::BAD_REQUEST);
+    let invalid = get(cluster(), "/ui/api/v1/tasks?scope=all", &[]).await;
+    assert_eq!(invalid.status, StatusCode::BAD_REQUEST);
 }
 
 #[tokio::test]
@@ -241,7 +241,7 @@ async fn style_is_served_with_a_hashed_name() {
 }
 
 #[tokio::test]
-async fn a_sandbox_shows_its_files_and_the_end_of_the_open_one() {
+async fn a_sandbox_page_lists_its_files_and_shows_the_tail_of_the_open_file() {
     let path = "/ui/agents/6bc17bcc-433c-425e-b85e-232ffa42fe4f-S2/browse?path=%2Fsandbox";
     let folder = get(cluster(), path, &[]).await;
     assert_has(

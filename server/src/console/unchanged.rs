@@ -29,10 +29,9 @@ pub(super) async fn tag(request: Request, next: Next) -> Response {
     let mut hasher = DefaultHasher::new();
     body.hash(&mut hasher);
     let tag = format!("W/\"{:016x}\"", hasher.finish());
-    let is_known = known
-        .as_ref()
-        .and_then(|known| known.to_str().ok())
-        .is_some_and(|known| known.split(',').any(|known| weak(known) == weak(&tag)));
+    let is_known = known.as_ref().and_then(|known| known.to_str().ok()).is_some_and(|known| {
+        known.split(',').any(|known| strip_weak_prefix(known) == strip_weak_prefix(&tag))
+    });
     if let Ok(tag) = HeaderValue::from_str(&tag) {
         parts.headers.insert(ETAG, tag);
     }
@@ -44,7 +43,7 @@ pub(super) async fn tag(request: Request, next: Next) -> Response {
 }
 
 /// Strips the weak prefix `W/` from an ETag. A cache or a compressing proxy may have added it.
-fn weak(tag: &str) -> &str {
+fn strip_weak_prefix(tag: &str) -> &str {
     let tag = tag.trim();
     tag.strip_prefix("W/").unwrap_or(tag)
 }

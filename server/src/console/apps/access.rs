@@ -38,24 +38,25 @@ impl AppsConsole {
         if self.scope.is_none() {
             return true;
         }
-        let words: Vec<&str> = path.split('/').filter(|word| !matches!(*word, "" | ".")).collect();
-        let sandboxes = words.windows(6).filter_map(|words| match *words {
+        let segments: Vec<&str> =
+            path.split('/').filter(|segment| !matches!(*segment, "" | ".")).collect();
+        let sandboxes = segments.windows(6).filter_map(|segments| match *segments {
             ["frameworks", framework, "executors", executor, "runs", _] => {
                 Some(self.may_open(framework, executor))
             }
             _ => None,
         });
-        !words.contains(&"..") && sandboxes.reduce(|a, b| a && b).unwrap_or(false)
+        !segments.contains(&"..") && sandboxes.reduce(|a, b| a && b).unwrap_or(false)
     }
 
-    /// Runs the file request `ask` against the master if `is_allowed`; otherwise returns an error.
+    /// Runs `request` against the master if `is_allowed`; otherwise returns an error.
     pub(super) fn files_if<'a, T: 'a>(
         &'a self,
         is_allowed: bool,
-        ask: impl FnOnce(&'a MasterFiles) -> Answer<'a, T>,
+        request: impl FnOnce(&'a MasterFiles) -> Answer<'a, T>,
     ) -> Answer<'a, T> {
         if is_allowed {
-            return ask(&self.files);
+            return request(&self.files);
         }
         Box::pin(async move {
             // Without a leader we cannot tell who owns a sandbox, so return a retryable error rather than 403.

@@ -21,14 +21,14 @@ pub(crate) async fn mark_changes(
     loop {
         let leading = core.borrow_and_update().clone();
         feed.mark(&ALL);
-        let is_over = match leading {
+        let is_closed = match leading {
             None => core.changed().await.is_err(),
             Some(core_handle) => tokio::select! {
                 changed = core.changed() => changed.is_err(),
                 () = follow(core_handle.subscribe(), &feed) => core.changed().await.is_err(),
             },
         };
-        if is_over {
+        if is_closed {
             return;
         }
     }

@@ -23,12 +23,12 @@ use super::rows::{count, millis, status, tally};
 use super::{preview, records, waits};
 
 /// Number of ended deployments per page.
-const PAGE: u32 = 25;
+const PAGE_SIZE: u32 = 25;
 /// Changes are shown for at most this many applications of a deployment.
-const CHANGED_APPS: usize = 5;
+const MAX_CHANGED_APPS: usize = 5;
 /// Retry count and delay for reading the history, which records a deployment shortly after it ends.
 const RETRIES: u32 = 5;
-const PAUSE: Duration = Duration::from_millis(20);
+const RETRY_DELAY: Duration = Duration::from_millis(20);
 
 /// Running deployments, oldest first.
 pub(super) fn running(
@@ -37,11 +37,15 @@ pub(super) fn running(
     query: &DeploymentsQuery,
 ) -> DeploymentList {
     let running = snapshot.deployments.values();
-    let is_asked =
-        |one: &&std::sync::Arc<Deployment>| query.id.is_empty() || one.plan.id.as_str() == query.id;
+    let is_requested = |deployment: &&std::sync::Arc<Deployment>| {
+        query.id.is_empty() || deployment.plan.id.as_str() == query.id
+    };
     let mut rows: Vec<_> = running
-        .filter(is_asked)
-        .map(|one| DeploymentRow { changes: changes(one), ..deployment_row(snapshot, now, one) })
+        .filter(is_requested)
+        .map(|deployment| DeploymentRow {
+            changes: changes(deployment),
+            ..deployment_row(snapshot, now, deployment)
+        })
         .collect();
     rows.sort_by(|a, b| a.started_ms.cmp(&b.started_ms).then_with(|| a.id.cmp(&b.id)));
     let preview = (!query.rollback.is_empty()).then(|| {
@@ -61,17 +65,19 @@ pub(super) fn deployment_row(
     let instances = |spec: Option<&std::sync::Arc<VersionedRunSpec>>| {
         spec.map_or(0, |spec| spec.spec.instances())
     };
-    let action = |is_current: bool, action: &Action| {
+    let action_row = |is_current: bool, action: &Action| {
         let intent = plan.intent_of(&action.app);
         let target = intent.and_then(|intent| intent.target.as_ref());
-        let there = snapshot.instances_of(&action.app).filter(|_| is_current);
+        let existing = snapshot.instances_of(&action.app).filter(|_| is_current);
         ActionRow {
             action: action.kind.name().to_owned(),
             app: action.app.to_string(),
             tally: snapshot.apps.get(&action.app).map(|app| tally(app)),
             instances: (instances(intent.and_then(|it| it.original.as_ref())), instances(target)),
             ready: count(
-                there.filter(|one| is_ready(action.kind, target.map(|it| &**it), one)).count(),
+                existing
+                    .filter(|instance| is_ready(action.kind, target.map(|it| &**it), instance))
+                    .count(),
             ),
         }
     };
@@ -82,7 +88,7 @@ pub(super) fn deployment_row(
     let affected = deployment.affected();
     let steps = (1..).zip(&plan.steps).map(|(number, step)| {
         let is_current = number == deployment.current_step;
-        step.actions.iter().map(|one| action(is_current, one)).collect()
+        step.actions.iter().map(|action| action_row(is_current, action)).collect()
     });
     let rollback = snapshot.rollback_of(&plan.id).unwrap_or_default();
     DeploymentRow {
@@ -123,7 +129,7 @@ fn changes(deployment: &Deployment) -> Vec<AppChange> {
         let (before, after) = (value(&intent.original), value(&intent.target));
         change(intent.app.as_str(), before.as_ref(), after.as_ref())
     };
-    deployment.plan.intents.iter().take(CHANGED_APPS).map(change).collect()
+    deployment.plan.intents.iter().take(MAX_CHANGED_APPS).map(change).collect()
 }
 
 /// Adds the ended deployments that match `query`.
@@ -151,13 +157,13 @@ async fn ended(
         ..DeploymentFilter::default()
     };
     let cursor = Some(query.before.clone()).filter(|before| !before.is_empty());
-    let page = PageQuery { limit: Some(PAGE), cursor };
-    let runs = |record: &DeploymentRecord| {
+    let page = PageQuery { limit: Some(PAGE_SIZE), cursor };
+    let is_running = |record: &DeploymentRecord| {
         let mut running = snapshot.deployments.keys();
         running.any(|id| id.as_str() == record.deployment_id)
     };
     let is_listed = |record: &DeploymentRecord| {
-        !runs(record) && scope.is_none_or(|scope| scope.shows_all(&record.apps))
+        !is_running(record) && scope.is_none_or(|scope| scope.shows_all(&record.apps))
     };
     let mut found = history.deployments(&filter, &page).await?;
     for _ in 0..RETRIES {
@@ -165,7 +171,7 @@ async fn ended(
         if !rows.any(|record| record.outcome == Outcome::Running && is_listed(record)) {
             break;
         }
-        tokio::time::sleep(PAUSE).await;
+        tokio::time::sleep(RETRY_DELAY).await;
         found = history.deployments(&filter, &page).await?;
     }
     let mut rows = Vec::new();
@@ -211,18 +217,18 @@ async fn ended_row(
 ) -> Result<EndedDeployment, ReadError> {
     let apps: Vec<String> = serde_json::from_str(&record.apps).unwrap_or_default();
     let steps: Vec<DeploymentStep> = serde_json::from_str(&record.steps).unwrap_or_default();
-    let taken: Vec<_> = steps.into_iter().flat_map(|step| step.actions).collect();
+    let all_actions: Vec<_> = steps.into_iter().flat_map(|step| step.actions).collect();
     let mut actions: Vec<String> = Vec::new();
-    for action in &taken {
+    for action in &all_actions {
         if !actions.contains(&action.action) {
             actions.push(action.action.clone());
         }
     }
     let mut changes = Vec::new();
-    for app in apps.iter().take(CHANGED_APPS) {
+    for app in apps.iter().take(MAX_CHANGED_APPS) {
         let (before, after) = definitions(snapshot, history, app, record.version_ms).await?;
         let has = |kind: ActionKind| {
-            taken.iter().any(|action| action.app == *app && action.action == kind.name())
+            all_actions.iter().any(|action| action.app == *app && action.action == kind.name())
         };
         // Use the deployment's steps to tell whether the application was created or removed, because its definition may
         // have expired from the history.

@@ -27,14 +27,15 @@ pub(super) fn app(
         | AppPart::Debug
         | AppPart::Task(_) => Page::default(),
     };
-    let most = if wants(AppPart::Configuration) { AppDetail::VERSIONS } else { 1 };
+    let max_versions = if wants(AppPart::Configuration) { AppDetail::VERSIONS } else { 1 };
     let entry = snapshot.queue.get(id).filter(|_| wants(AppPart::Debug));
     let failure = render::Embed { last_task_failure: wants(AppPart::Debug), ..Default::default() };
     let running = snapshot.locks.get(id).and_then(|id| snapshot.deployments.get(id));
     Some(AppDetail {
         row: app_row(snapshot, now, app),
         part: query.part.clone(),
-        instance_count: snapshot.instances_of(id).filter(|one| one.task.is_some()).count() as u64,
+        instance_count: snapshot.instances_of(id).filter(|instance| instance.task.is_some()).count()
+            as u64,
         instance_numbers: instances.numbers(),
         instances: instances.rows,
         addresses: None,
@@ -42,7 +43,7 @@ pub(super) fn app(
         versions: snapshot
             .own_versions(id)
             .rev()
-            .take(most)
+            .take(max_versions)
             .map(|versioned| VersionRow {
                 version: versioned.version.to_rfc3339_millis(),
                 version_ms: millis(versioned.version),

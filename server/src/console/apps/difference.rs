@@ -6,7 +6,7 @@ use serde_json::Value;
 use wire::console::{AppChange, ChangeKind, FieldChange};
 
 /// Longest value shown, in characters; longer ones are cut.
-const LONGEST: usize = 120;
+const MAX_VALUE_LENGTH: usize = 120;
 
 /// A definition as indented JSON, with its secrets hidden.
 pub(super) fn masked_text(definition: &Value) -> String {
@@ -36,7 +36,7 @@ pub(super) fn change(app: &str, before: Option<&Value>, after: Option<&Value>) -
 
 fn text(value: &Value) -> String {
     let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-    match text.char_indices().nth(LONGEST) {
+    match text.char_indices().nth(MAX_VALUE_LENGTH) {
         Some((end, _)) => format!("{}…", &text[..end]),
         None => text,
     }
@@ -48,20 +48,20 @@ mod tests {
 
     use super::*;
 
-    fn told(change: &AppChange) -> Vec<(&str, Option<&str>, Option<&str>)> {
+    fn changed_fields(change: &AppChange) -> Vec<(&str, Option<&str>, Option<&str>)> {
         let fields = change.fields.iter();
         fields.map(|it| (it.path.as_str(), it.from.as_deref(), it.to.as_deref())).collect()
     }
 
     #[test]
-    fn only_what_differs_is_told_and_the_instances_first() {
+    fn only_changed_fields_are_listed_with_instances_first() {
         let before = json!({"cmd": "a", "env": {"A": "1", "DB_PASSWORD": "old"}, "instances": 1,
             "container": {"portMappings": [{"containerPort": 80, "hostPort": 9}]}, "version": "x"});
         let after = json!({"cmd": "a", "env": {"A": "1", "DB_PASSWORD": "new", "B": "2"}, "instances": 3,
             "container": {"portMappings": [{"containerPort": 80, "hostPort": 0}]}, "version": "y"});
         let change = change("/a", Some(&before), Some(&after));
         assert_eq!(change.kind, ChangeKind::Changed);
-        let mut fields = told(&change);
+        let mut fields = changed_fields(&change);
         assert_eq!(fields.remove(0), ("instances", Some("1"), Some("3")));
         fields.sort_unstable();
         assert_eq!(
@@ -75,17 +75,17 @@ mod tests {
     }
 
     #[test]
-    fn secrets_stay_hidden_when_the_first_variable_comes_or_the_last_one_goes() {
+    fn secrets_stay_hidden_when_the_whole_env_is_added_or_removed() {
         let without = json!({"cmd": "a"});
         let with = json!({"cmd": "a", "env": {"DB_PASSWORD": "sesame"}});
         let hidden = Some(r#"{"DB_PASSWORD":"•••"}"#);
-        let told_of = |before, after| change("/a", Some(before), Some(after));
-        assert_eq!(told(&told_of(&without, &with)), [("env", None, hidden)]);
-        assert_eq!(told(&told_of(&with, &without)), [("env", hidden, None)]);
+        let diff = |before, after| change("/a", Some(before), Some(after));
+        assert_eq!(changed_fields(&diff(&without, &with)), [("env", None, hidden)]);
+        assert_eq!(changed_fields(&diff(&with, &without)), [("env", hidden, None)]);
     }
 
     #[test]
-    fn a_secret_is_known_by_its_whole_name_and_also_as_an_option_of_docker() {
+    fn secrets_are_hidden_in_dotted_names_and_in_docker_parameters() {
         let with = |value: &str| {
             let option = json!({"key": "env", "value": format!("API_TOKEN={value}")});
             json!({
@@ -94,7 +94,7 @@ mod tests {
             })
         };
         let change = change("/a", Some(&with("sesame")), Some(&with("simsim")));
-        let mut fields = told(&change);
+        let mut fields = changed_fields(&change);
         fields.sort_unstable();
         let option = Some("API_TOKEN=•••");
         assert_eq!(
@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn an_application_comes_goes_or_starts_anew() {
+    fn changes_are_classified_as_created_removed_or_restarted() {
         let definition = json!({"cmd": "a"});
         let kind = |before, after| change("/a", before, after).kind;
         assert_eq!(kind(None, Some(&definition)), ChangeKind::Created);
@@ -119,6 +119,6 @@ mod tests {
     fn long_values_are_cut_between_characters() {
         let (before, after) = (json!({"cmd": "短"}), json!({"cmd": "长".repeat(500)}));
         let change = change("/a", Some(&before), Some(&after));
-        assert_eq!(change.fields[0].to.as_ref().unwrap().chars().count(), LONGEST + 1);
+        assert_eq!(change.fields[0].to.as_ref().unwrap().chars().count(), MAX_VALUE_LENGTH + 1);
     }
 }

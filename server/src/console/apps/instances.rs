@@ -48,13 +48,13 @@ impl Listed for InstanceRow {
 /// The page of an application's instances that `query` requests.
 pub(super) fn page(snapshot: &Snapshot, app: &App, query: &ListQuery) -> Page<InstanceRow> {
     let instances = snapshot.instances_of(app.definition.spec.id());
-    page_of(instances.filter_map(|one| instance_row(snapshot, one)).collect(), query)
+    page_of(instances.filter_map(|instance| instance_row(snapshot, instance)).collect(), query)
 }
 
 /// All instances of an application, on one page.
 pub(super) fn all(snapshot: &Snapshot, app: &App) -> Page<InstanceRow> {
     let instances = snapshot.instances_of(app.definition.spec.id());
-    let rows: Vec<_> = instances.filter_map(|one| instance_row(snapshot, one)).collect();
+    let rows: Vec<_> = instances.filter_map(|instance| instance_row(snapshot, instance)).collect();
     let (total, size) = (rows.len() as u64, count(rows.len()));
     Page { rows, total, matching: total, page: 1, size, states: Vec::new() }
 }
@@ -81,8 +81,8 @@ fn instance_row(snapshot: &Snapshot, instance: &Instance) -> Option<InstanceRow>
     })
 }
 
-fn check_row(found: CheckResult) -> CheckRow {
-    match found {
+fn check_row(result: CheckResult) -> CheckRow {
+    match result {
         CheckResult::Http { status } => CheckRow::Http(status),
         CheckResult::Tcp { succeeded } => CheckRow::Tcp(succeeded),
         CheckResult::Command { exit_code } => CheckRow::Command(exit_code),
@@ -135,7 +135,7 @@ pub(super) fn failed(failure: &TaskFailure) -> TaskDetail {
 }
 
 /// Details of a run from its history record.
-pub(super) fn remembered(record: TaskRecord) -> TaskDetail {
+pub(super) fn from_record(record: TaskRecord) -> TaskDetail {
     let time = |ms: i64| u64::try_from(ms).unwrap_or(0);
     TaskDetail {
         attempt: attempt(&TaskId::new(record.task_id.as_str())),

@@ -31,14 +31,14 @@ struct Entry<'a> {
 impl<'a> Entry<'a> {
     fn of(snapshot: &Snapshot, now: Instant, app: &'a App) -> Self {
         let spec = &app.definition.spec;
-        let shares = f64::from(spec.instances());
+        let instances = f64::from(spec.instances());
         Self {
             app,
             id: spec.id().as_str(),
             status: status(snapshot, now, app),
             tally: tally(app),
-            cpus: spec.cpus().to_f64() * shares,
-            mem: spec.mem().to_f64() * shares,
+            cpus: spec.cpus().to_f64() * instances,
+            mem: spec.mem().to_f64() * instances,
         }
     }
 
@@ -151,10 +151,10 @@ pub(super) fn apps(snapshot: &Snapshot, now: Instant, query: &AppsQuery) -> AppL
     let matching = groups.len() + found.len();
     let size = query.list.page_size();
     let page = query.list.page_number().min(count(matching).div_ceil(size).max(1));
-    let (before, most) = ((page - 1) as usize * size as usize, size as usize);
-    let apps_before = before.saturating_sub(groups.len());
-    let groups: Vec<GroupRow> = groups.into_iter().skip(before).take(most).collect();
-    let shown = found.iter().skip(apps_before).take(most - groups.len());
+    let (offset, limit) = ((page - 1) as usize * size as usize, size as usize);
+    let apps_before = offset.saturating_sub(groups.len());
+    let groups: Vec<GroupRow> = groups.into_iter().skip(offset).take(limit).collect();
+    let shown = found.iter().skip(apps_before).take(limit - groups.len());
     let rows = shown.map(|entry| app_row(snapshot, now, entry.app)).collect();
     AppList {
         page: Page { rows, total, matching: matching as u64, page, size, states },

@@ -46,14 +46,14 @@ pub(crate) fn routes() -> Router {
 }
 
 async fn sandbox(Extension(backend): Backend, Path(task): Path<String>) -> Response {
-    lead(&*backend, task, |agent, path| {
+    redirect(&*backend, task, |agent, path| {
         format!("/ui/agents/{}/browse?path={}", escape(agent), escape(path))
     })
     .await
 }
 
 async fn view(Extension(backend): Backend, Path((task, file)): Path<(String, String)>) -> Response {
-    lead(&*backend, task, |agent, path| {
+    redirect(&*backend, task, |agent, path| {
         format!("/ui/agents/{}/browse?path={}&file={}", escape(agent), escape(path), escape(&file))
     })
     .await
@@ -63,14 +63,14 @@ async fn download(
     Extension(backend): Backend,
     Path((task, file)): Path<(String, String)>,
 ) -> Response {
-    lead(&*backend, task, |agent, path| {
+    redirect(&*backend, task, |agent, path| {
         let file = format!("{path}/{file}");
         format!("/ui/api/v1/agents/{}/files/download?path={}", escape(agent), escape(&file))
     })
     .await
 }
 
-async fn lead(
+async fn redirect(
     backend: &dyn AppsBackend,
     task: String,
     target: impl FnOnce(&str, &str) -> String,

@@ -16,20 +16,20 @@ use wire::console::escapes::{Escapes, Role};
 use super::MasterFiles;
 
 /// How long a page waits for the output of all its failed tasks.
-const PATIENCE: Duration = Duration::from_millis(150);
+const READ_TIMEOUT: Duration = Duration::from_millis(150);
 /// Number of tasks whose output is cached.
-const KNOWN: usize = 512;
+const CACHE_SIZE: usize = 512;
 /// Number of bytes read from the end of a file.
-const END: u64 = 2_048;
+const TAIL_BYTES: u64 = 2_048;
 /// Number of lines shown, and of characters in each.
-const LINES: usize = 3;
-const LONGEST: usize = 240;
+const MAX_LINES: usize = 3;
+const MAX_LINE_LENGTH: usize = 240;
 
 /// Cached output of a task.
 #[derive(Debug, Clone)]
 enum Lines {
     /// Being read.
-    Awaited,
+    Pending,
     /// The last lines; `None` if the task wrote nothing.
     Read(Option<String>),
 }
@@ -41,50 +41,51 @@ pub(super) struct LastLines(Arc<Mutex<VecDeque<(String, Lines)>>>);
 impl LastLines {
     /// Last lines of each of `tasks`, in the same order. Entries are keyed by executor id, which equals the task id.
     pub(super) async fn of(&self, files: &MasterFiles, tasks: &[LogPlace]) -> Vec<Option<String>> {
-        let unread = tasks.iter().filter(|task| self.known(&task.executor).is_none());
+        let unread = tasks.iter().filter(|task| self.cached(&task.executor).is_none());
         let reading = unread.map(|task| {
-            self.keep(&task.executor, Some(Lines::Awaited));
-            let (known, files, task) = (self.clone(), files.clone(), task.clone());
+            self.store(&task.executor, Some(Lines::Pending));
+            let (cache, files, task) = (self.clone(), files.clone(), task.clone());
             // The read continues even if the page request is cancelled.
             tokio::spawn(async move {
-                let end = end_of(&files, &task).await;
-                known.keep(&task.executor, end.ok().map(Lines::Read));
+                let tail = read_tail(&files, &task).await;
+                cache.store(&task.executor, tail.ok().map(Lines::Read));
             })
         });
         let reading: Vec<_> = reading.collect();
-        let _ = tokio::time::timeout(PATIENCE, join_all(reading)).await;
-        let lines = |task: &LogPlace| match self.known(&task.executor) {
+        let _ = tokio::time::timeout(READ_TIMEOUT, join_all(reading)).await;
+        let lines = |task: &LogPlace| match self.cached(&task.executor) {
             Some(Lines::Read(lines)) => lines,
-            Some(Lines::Awaited) | None => None,
+            Some(Lines::Pending) | None => None,
         };
         tasks.iter().map(lines).collect()
     }
 
-    fn known(&self, task: &str) -> Option<Lines> {
-        let known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        known.iter().find(|(name, _)| name == task).map(|(_, lines)| lines.clone())
+    fn cached(&self, task: &str) -> Option<Lines> {
+        let cache = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        cache.iter().find(|(name, _)| name == task).map(|(_, lines)| lines.clone())
     }
 
     /// Caches the lines of a task; `None` removes the entry, so that they are read again.
-    fn keep(&self, task: &str, lines: Option<Lines>) {
-        let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        known.retain(|(name, _)| name != task);
+    fn store(&self, task: &str, lines: Option<Lines>) {
+        let mut cache = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        cache.retain(|(name, _)| name != task);
         let Some(lines) = lines else { return };
-        if known.len() == KNOWN {
-            known.pop_front();
+        if cache.len() == CACHE_SIZE {
+            cache.pop_front();
         }
-        known.push_back((task.to_owned(), lines));
+        cache.push_back((task.to_owned(), lines));
     }
 }
 
 /// Last lines of `stderr`, or of `stdout` if `stderr` has none.
-async fn end_of(files: &MasterFiles, task: &LogPlace) -> Result<Option<String>, ConsoleError> {
+async fn read_tail(files: &MasterFiles, task: &LogPlace) -> Result<Option<String>, ConsoleError> {
     let (agent, framework) = (task.agent.clone(), task.framework.clone());
     let folder = files.sandbox(agent.clone(), framework, task.executor.clone()).await?.path;
     for file in ["stderr", "stdout"] {
         let path = format!("{folder}/{file}");
-        let end = PartQuery { agent: agent.clone(), path, offset: -1, length: END, wait: 0 };
-        let part = match files.read(end).await {
+        let query =
+            PartQuery { agent: agent.clone(), path, offset: -1, length: TAIL_BYTES, wait: 0 };
+        let part = match files.read(query).await {
             // The task never started, so it wrote nothing.
             Err(ConsoleError::NotFound { .. }) => continue,
             part => part?,
@@ -108,8 +109,9 @@ fn last_lines(text: &str, is_cut: bool) -> Option<String> {
         lines.remove(0);
     }
     lines.retain(|line| !line.is_empty());
-    let last = &lines[lines.len().saturating_sub(LINES)..];
-    let last: Vec<String> = last.iter().map(|line| line.chars().take(LONGEST).collect()).collect();
+    let last = &lines[lines.len().saturating_sub(MAX_LINES)..];
+    let last: Vec<String> =
+        last.iter().map(|line| line.chars().take(MAX_LINE_LENGTH).collect()).collect();
     (!last.is_empty()).then(|| last.join("\n"))
 }
 
@@ -118,21 +120,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_last_lines_are_those_with_something_in_them() {
+    fn blank_lines_are_skipped() {
         assert_eq!(last_lines("a\nb\n\nc\nd\n\n", false).as_deref(), Some("b\nc\nd"));
         assert_eq!(last_lines("\n \n", false), None);
         assert_eq!(last_lines("", false), None);
     }
 
     #[test]
-    fn a_line_whose_beginning_is_missing_is_left_out() {
+    fn a_truncated_first_line_is_dropped_unless_it_is_the_only_one() {
         assert_eq!(last_lines("ror: no\nreally", true).as_deref(), Some("really"));
         assert_eq!(last_lines("one endless line", true).as_deref(), Some("one endless line"));
     }
 
     #[test]
-    fn colours_of_a_terminal_are_not_text() {
-        let told = last_lines("\u{1b}[31m错误: no such file\u{1b}[0m\n", false);
-        assert_eq!(told.as_deref(), Some("错误: no such file"));
+    fn terminal_colour_codes_are_stripped() {
+        let lines = last_lines("\u{1b}[31m错误: no such file\u{1b}[0m\n", false);
+        assert_eq!(lines.as_deref(), Some("错误: no such file"));
     }
 }

@@ -9,7 +9,7 @@ use super::records::changed_group;
 use super::rows::count;
 
 /// Maximum number of apps, and of groups, listed by name. The total also includes the unlisted ones.
-const NAMED: usize = 100;
+const MAX_NAMED: usize = 100;
 
 /// Builds the rollback preview for `query` from the result of the dry run.
 pub(super) fn describe(query: String, dry_run: Result<Preview, Refusal>) -> RollbackPreview {
@@ -25,7 +25,7 @@ pub(super) fn describe(query: String, dry_run: Result<Preview, Refusal>) -> Roll
     };
     // Removals come first, so that nobody overlooks them in a long list.
     apps.sort_by_key(|app| app.intent.target.is_some());
-    let named = apps.iter().take(NAMED).map(|app| {
+    let named = apps.iter().take(MAX_NAMED).map(|app| {
         let before = app.intent.original.as_deref().map(json);
         let after = app.intent.target.as_deref().map(json);
         (
@@ -37,8 +37,10 @@ pub(super) fn describe(query: String, dry_run: Result<Preview, Refusal>) -> Roll
         query,
         total: total(&apps),
         apps: named.collect(),
-        groups: groups.iter().take(NAMED).map(|(id, group)| changed_group(id, group)).collect(),
-        unlisted: count(apps.len().saturating_sub(NAMED) + groups.len().saturating_sub(NAMED)),
+        groups: groups.iter().take(MAX_NAMED).map(|(id, group)| changed_group(id, group)).collect(),
+        unlisted: count(
+            apps.len().saturating_sub(MAX_NAMED) + groups.len().saturating_sub(MAX_NAMED),
+        ),
         locked_by: locked_by.iter().map(ToString::to_string).collect(),
         refusal: None,
     }

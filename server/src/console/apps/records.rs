@@ -20,7 +20,7 @@ const NAMED_IN_LIST: usize = 3;
 /// Maximum number of apps, and of groups, named on the detail page of a change.
 const NAMED_ON_PAGE: usize = 200;
 /// Maximum number of apps that get a line-by-line diff on the detail page of a change.
-const COMPARED: usize = 10;
+const MAX_DIFFS: usize = 10;
 
 /// The list of changes, or a single change if `query` selects one.
 pub(super) fn changes(
@@ -41,7 +41,7 @@ pub(super) fn changes(
     })?;
     if let Some(change) = snapshot.changes.get(&version) {
         list.rows.push(row(snapshot, change, &scope, NAMED_ON_PAGE));
-        for (app, versions) in apps_within(change, &scope).take(COMPARED) {
+        for (app, versions) in apps_within(change, &scope).take(MAX_DIFFS) {
             let text = |version| {
                 definition(snapshot, app, version)
                     .as_ref()
@@ -117,15 +117,15 @@ pub(super) fn changed_group(id: &PathId, group: &Transition<Group>) -> ChangedGr
     }
 }
 
-fn row(snapshot: &Snapshot, change: &Change, scope: &PathId, most: usize) -> ChangeRow {
+fn row(snapshot: &Snapshot, change: &Change, scope: &PathId, limit: usize) -> ChangeRow {
     let groups =
         || change.groups.iter().filter(|(id, group)| id.is_within(scope) && group.is_structural());
-    let apps = apps_within(change, scope).take(most).map(|(app, versions)| {
+    let apps = apps_within(change, scope).take(limit).map(|(app, versions)| {
         let before = definition(snapshot, app, versions.before);
         let after = definition(snapshot, app, versions.after);
         difference::change(app.as_str(), before.as_ref(), after.as_ref())
     });
-    let unlisted_apps = apps_within(change, scope).count().saturating_sub(most);
+    let unlisted_apps = apps_within(change, scope).count().saturating_sub(limit);
     ChangeRow {
         version: change.version.to_rfc3339_millis(),
         deployment: (!change.apps.is_empty()).then(|| change.deployment.to_string()),
@@ -136,8 +136,8 @@ fn row(snapshot: &Snapshot, change: &Change, scope: &PathId, most: usize) -> Cha
         started_ms: millis(change.version),
         ended_ms: change.end.as_ref().map(|end| millis(end.at)),
         apps: apps.collect(),
-        groups: groups().take(most).map(|(id, group)| changed_group(id, group)).collect(),
-        unlisted: count(unlisted_apps + groups().count().saturating_sub(most)),
+        groups: groups().take(limit).map(|(id, group)| changed_group(id, group)).collect(),
+        unlisted: count(unlisted_apps + groups().count().saturating_sub(limit)),
     }
 }
 

@@ -79,7 +79,7 @@ mod tests {
     use super::*;
     use crate::console::tests::{assert_has, get};
 
-    async fn ask(core: &Arc<Core>, query: &str, update: &Value) -> (StatusCode, Value) {
+    async fn post_review(core: &Arc<Core>, query: &str, update: &Value) -> (StatusCode, Value) {
         let request = Request::post(format!("/ui/api/v1/app/review?{query}"))
             .header("host", "127.0.0.1:8080")
             .header("content-type", "application/json")
@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_is_said_to_restart_is_what_the_core_restarts() {
+    async fn the_review_predicts_the_restarts_that_the_core_performs() {
         for (update, action) in [
             (json!({"mem": 64}), "RestartApplication"),
             (json!({"labels": {"team": "web"}}), "RestartApplication"),
@@ -117,15 +117,15 @@ mod tests {
             (json!({"mem": 64, "instances": 0}), "ScaleApplication"),
         ] {
             let core = waiting_and_running();
-            let (status, review) = ask(&core, "id=%2Ftomcat", &update).await;
+            let (status, review) = post_review(&core, "id=%2Ftomcat", &update).await;
             assert_eq!(status, StatusCode::OK, "{review}");
             let review: Review = serde_json::from_value(review).unwrap();
             put(&core, "/tomcat", &update);
-            let made = detail(&core, "/tomcat").await;
-            assert_eq!(review.after, made.versions[0].definition, "{update}");
-            let step = &made.deployment.expect("a deployment").steps[0][0];
+            let applied = detail(&core, "/tomcat").await;
+            assert_eq!(review.after, applied.versions[0].definition, "{update}");
+            let step = &applied.deployment.expect("a deployment").steps[0][0];
             assert_eq!(step.action, action, "{update}");
-            let hosts: Vec<&str> = review.running.iter().map(|one| one.host.as_str()).collect();
+            let hosts: Vec<&str> = review.running.iter().map(|task| task.host.as_str()).collect();
             assert_eq!(hosts, ["host-S0"]);
             let effect = Effect::between(&review.before, &review.after, 1);
             assert_eq!(effect.restarted > 0, action == "RestartApplication", "{update}");
@@ -133,12 +133,12 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_changes_nothing_is_told_to_change_nothing() {
+    async fn a_no_op_update_is_reviewed_as_unchanged() {
         let core = waiting_and_running();
-        let (_, review) = ask(&core, "id=%2Ftomcat", &json!({})).await;
+        let (_, review) = post_review(&core, "id=%2Ftomcat", &json!({})).await;
         assert_eq!(review["before"], review["after"]);
         let whole = &review["before"];
-        assert_eq!(ask(&core, "id=%2Ftomcat&whole=true", whole).await.1["after"], *whole);
+        assert_eq!(post_review(&core, "id=%2Ftomcat&whole=true", whole).await.1["after"], *whole);
     }
 
     #[tokio::test]
@@ -154,11 +154,11 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_refusal_is_marathons_own() {
+    async fn a_rejected_update_returns_marathons_error() {
         let core = waiting_and_running();
-        let (status, error) = ask(&core, "id=%2Ftomcat", &json!({"cpus": -1})).await;
+        let (status, error) = post_review(&core, "id=%2Ftomcat", &json!({"cpus": -1})).await;
         assert_eq!((status.as_u16(), &error["details"][0]["path"]), (422, &json!("/cpus")));
-        let (status, error) = ask(&core, "id=%2Fnobody", &json!({})).await;
+        let (status, error) = post_review(&core, "id=%2Fnobody", &json!({})).await;
         assert_eq!(
             (status.as_u16(), &error["message"]),
             (404, &json!("App '/nobody' does not exist"))

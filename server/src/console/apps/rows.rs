@@ -60,11 +60,11 @@ fn waits_for_offer(snapshot: &Snapshot, app: &AppId) -> bool {
 pub(super) fn app_row(snapshot: &Snapshot, now: Instant, app: &App) -> AppRow {
     let spec = &app.definition.spec;
     let status = status(snapshot, now, app);
-    let shares = f64::from(spec.instances());
+    let instance_count = f64::from(spec.instances());
     let running = snapshot.locks.get(spec.id()).and_then(|id| snapshot.deployments.get(id));
     let tasks = || {
         let instances = snapshot.instances_of(spec.id());
-        let ready = instances.filter(|one| one.condition == Condition::Running);
+        let ready = instances.filter(|instance| instance.condition == Condition::Running);
         ready.filter_map(|instance| instance.task.as_ref())
     };
     let endpoints = tasks().flat_map(|task| {
@@ -75,8 +75,8 @@ pub(super) fn app_row(snapshot: &Snapshot, now: Instant, app: &App) -> AppRow {
         image: spec.docker().map(|it| it.image.clone()).filter(|image| !image.is_empty()),
         cmd: command(spec).map(Cow::into_owned),
         labels: spec.labels().iter().map(|(key, value)| label(key, value)).collect(),
-        cpus: spec.cpus().to_f64() * shares,
-        mem: spec.mem().to_f64() * shares,
+        cpus: spec.cpus().to_f64() * instance_count,
+        mem: spec.mem().to_f64() * instance_count,
         delay_seconds: (status == AppStatus::Delayed)
             .then(|| snapshot.queue.get(spec.id()).map(|entry| entry.seconds_left(now)))
             .flatten(),
@@ -96,7 +96,7 @@ pub(super) fn app_row(snapshot: &Snapshot, now: Instant, app: &App) -> AppRow {
 pub(super) fn command(spec: &RunSpec) -> Option<Cow<'_, str>> {
     match spec.command() {
         Command::Shell(shell) => Some(shell.into()),
-        Command::Arguments(words) => Some(words.join(" ").into()),
+        Command::Arguments(args) => Some(args.join(" ").into()),
         Command::OfImage => None,
     }
 }

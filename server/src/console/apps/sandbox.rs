@@ -11,7 +11,7 @@ use wire::console::{
 };
 
 use crate::auth::Login;
-use crate::console::files::{AgentHttp, Asked};
+use crate::console::files::{AgentHttp, DownloadRequest};
 
 /// Returns the address of the leading master as `host:port`, if there is one.
 pub(crate) type LeadingMaster = Arc<dyn Fn() -> Option<String> + Send + Sync>;
@@ -77,8 +77,8 @@ impl MasterFiles {
 
     /// Agents whose names contain `text`.
     pub(super) async fn agents_named(&self, text: &str) -> Result<Vec<AgentPlace>, ConsoleError> {
-        let asked = format!("{}/find?q={}", self.master()?, escape(text));
-        Ok(self.client.json::<Places>(&asked).await?.agents)
+        let url = format!("{}/find?q={}", self.master()?, escape(text));
+        Ok(self.client.json::<Places>(&url).await?.agents)
     }
 
     /// Part of a file on an agent.
@@ -92,8 +92,8 @@ impl MasterFiles {
     }
 
     /// Downloads a file from an agent, whole or in part.
-    pub(super) fn download(&self, asked: Asked) -> Answer<'_, Response> {
-        Box::pin(async move { self.client.download(&self.files(&asked.agent)?, &asked).await })
+    pub(super) fn download(&self, request: DownloadRequest) -> Answer<'_, Response> {
+        Box::pin(async move { self.client.download(&self.files(&request.agent)?, &request).await })
     }
 
     /// Path of an executor's sandbox.

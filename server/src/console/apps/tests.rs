@@ -81,7 +81,7 @@ impl Core {
     }
 
     /// Advances the clock.
-    fn pass(&self, seconds: u64) {
+    fn advance(&self, seconds: u64) {
         self.0.lock().unwrap().1 = self.now() + std::time::Duration::from_secs(seconds);
         self.apply(Command::Tick);
     }
@@ -106,13 +106,13 @@ impl Core {
             .filter_map(|launch| Some(launch.instance.task.as_ref()?.id.clone()))
             .collect();
         for task in &tasks {
-            self.tell(agent, task, None);
+            self.report_running(agent, task, None);
         }
         tasks
     }
 
     /// Reports that a task is running, with the result of its check if there is one.
-    fn tell(&self, agent: &str, task: &TaskId, check: Option<CheckResult>) {
+    fn report_running(&self, agent: &str, task: &TaskId, check: Option<CheckResult>) {
         self.apply(Command::StatusUpdate(StatusUpdate {
             reason: check.map(|_| "REASON_TASK_CHECK_STATUS_UPDATED".to_owned()),
             check,
@@ -200,7 +200,7 @@ async fn the_application_console_answers_on_its_own_paths() {
 }
 
 #[tokio::test]
-async fn the_list_says_what_every_application_does() {
+async fn the_list_shows_the_status_of_every_application() {
     let core = waiting_and_running();
     let page = get(core.router(), "/ui/apps", &[]).await;
     assert_eq!(page.status, StatusCode::OK);
@@ -221,24 +221,24 @@ async fn the_list_says_what_every_application_does() {
 }
 
 #[tokio::test]
-async fn filters_are_in_the_address() {
+async fn filters_and_sort_order_come_from_the_url() {
     let core = waiting_and_running();
-    let only = async |query: &str| {
+    let app_ids = async |query: &str| {
         let answer = get(core.router(), &format!("/ui/api/v1/apps?{query}"), &[]).await;
         let list: AppList = json(&answer.body);
         list.page.rows.into_iter().map(|row| row.id).collect::<Vec<_>>()
     };
-    assert_eq!(only("").await, ["/nginx", "/tomcat"]);
-    assert_eq!(only("sort=-name").await, ["/tomcat", "/nginx"]);
-    assert_eq!(only("status=waiting").await, ["/nginx"]);
-    assert_eq!(only("q=TOM").await, ["/tomcat"]);
-    assert_eq!(only("health=healthy").await, Vec::<String>::new());
+    assert_eq!(app_ids("").await, ["/nginx", "/tomcat"]);
+    assert_eq!(app_ids("sort=-name").await, ["/tomcat", "/nginx"]);
+    assert_eq!(app_ids("status=waiting").await, ["/nginx"]);
+    assert_eq!(app_ids("q=TOM").await, ["/tomcat"]);
+    assert_eq!(app_ids("health=healthy").await, Vec::<String>::new());
     let page = get(core.router(), "/ui/apps?status=suspended", &[]).await;
     assert_has(&page, &["No Applications Found", "Show all Applications"]);
 }
 
 #[tokio::test]
-async fn chinese_readers_read_chinese() {
+async fn pages_are_in_chinese_if_the_browser_prefers_it() {
     let core = waiting_and_running();
     let page = get(core.router(), "/ui/apps", &[("accept-language", "zh-CN")]).await;
     assert_has(&page, &["lang=\"zh-CN\"", "创建应用", "等待资源", "运行中", "1 / 2"]);
@@ -296,7 +296,7 @@ async fn a_configuration_without_ports_says_so() {
 }
 
 #[tokio::test]
-async fn what_a_plain_check_has_found_stands_beside_the_health() {
+async fn the_result_of_a_general_check_is_shown_for_the_instance() {
     const CHECKED: &[u8] = br#"{"id": "checked", "cmd": "sleep 1", "cpus": 0.1, "mem": 16,
         "check": {"exec": {"command": {"shell": "false"}}}}"#;
     let core = Core::new();
@@ -316,7 +316,7 @@ async fn what_a_plain_check_has_found_stands_beside_the_health() {
         (CheckResult::Tcp { succeeded: Some(false) }, "Check: TCP failed", "检查：TCP 失败"),
         (CheckResult::Http { status: None }, "Check: no answer", "检查：无应答"),
     ] {
-        core.tell("S0", &task, Some(found));
+        core.report_running("S0", &task, Some(found));
         assert_has(&page("en").await, &["data-testid=\"check\"", english]);
         assert_has(&page("zh-CN").await, &[chinese]);
     }
@@ -334,7 +334,7 @@ async fn an_application_that_does_not_exist_is_not_found() {
 }
 
 #[tokio::test]
-async fn dialogs_are_pages_with_a_command_where_no_script_runs() {
+async fn dialogs_render_without_javascript_and_show_a_curl_command() {
     let core = waiting_and_running();
     let page = get(core.router(), "/ui/apps/nginx?modal=scale", &[]).await;
     assert_has(
@@ -352,7 +352,7 @@ async fn dialogs_are_pages_with_a_command_where_no_script_runs() {
 }
 
 #[tokio::test]
-async fn running_deployments_show_their_legs() {
+async fn running_deployments_show_their_steps() {
     let core = Core::new();
     core.create(NGINX, 2);
     let page = get(core.router(), "/ui/deployments", &[]).await;

@@ -13,7 +13,7 @@ use super::records;
 use super::rows::millis;
 
 /// How many failures are shown, so that a crash loop does not bury the changes.
-const FAILURES: u32 = 30;
+const MAX_FAILURES: u32 = 30;
 
 pub(super) async fn of_app(
     snapshot: &Snapshot,
@@ -28,7 +28,7 @@ pub(super) async fn of_app(
     let by_task: BTreeMap<String, FailureRow> = all.map(|row| (row.task.clone(), row)).collect();
     let mut failures: Vec<FailureRow> = by_task.into_values().collect();
     failures.sort_by_key(|row| Reverse(row.at_ms));
-    failures.truncate(FAILURES as usize);
+    failures.truncate(MAX_FAILURES as usize);
 
     let changes = records::rows(snapshot, app).into_iter().map(TimelineEntry::Change);
     let mut entries: Vec<_> =
@@ -56,7 +56,7 @@ async fn recorded(
         return Ok(Vec::new());
     };
     let prefix = format!("{}.instance-", app.safe_path());
-    let records = history.failed_tasks(framework.as_str(), &prefix, FAILURES).await?;
+    let records = history.failed_tasks(framework.as_str(), &prefix, MAX_FAILURES).await?;
     // The task ids of another app may begin with the same prefix, so check the app of each record.
     let is_ours = |record: &TaskRecord| {
         instance_of(&TaskId::new(record.task_id.as_str()))

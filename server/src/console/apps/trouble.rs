@@ -35,7 +35,7 @@ fn unhealthy(snapshot: &Snapshot, app: &App) -> Option<Trouble> {
         return None;
     }
     let mut instances = snapshot.instances_of(app.definition.spec.id());
-    let (instance, health) = instances.find_map(|one| Some((one, failing_check(one)?)))?;
+    let (instance, health) = instances.find_map(|it| Some((it, failing_check(it)?)))?;
     Some(Trouble {
         kind: TroubleKind::Unhealthy,
         message: health.last_failure_cause.clone().unwrap_or_default(),

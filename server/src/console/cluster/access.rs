@@ -47,8 +47,8 @@ fn has_run_in(task: &Task, container: &str) -> bool {
     statuses.flat_map(|status| &status.container_id).any(|id| id.value == container)
 }
 
-pub(super) fn refusal(why: Forbidden) -> ConsoleError {
-    ConsoleError::Forbidden { message: why.to_string() }
+pub(super) fn refusal(forbidden: Forbidden) -> ConsoleError {
+    ConsoleError::Forbidden { message: forbidden.to_string() }
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ pub(super) fn places(snapshot: &Snapshot, text: &str) -> Places {
     if text.is_empty() {
         return Places::default();
     }
-    let most = MOST_FOUND as usize;
+    let limit = MOST_FOUND as usize;
     // Task ids contain `_` where app ids have `/`. This filter avoids parsing ids that cannot match.
     let in_task = text.trim_start_matches('/').replace('/', "_");
     let tasks = snapshot.tasks().filter(|task| !task.state.is_terminal());
@@ -28,7 +28,7 @@ pub(super) fn places(snapshot: &Snapshot, text: &str) -> Places {
         host: agent.hostname().to_owned(),
     };
     Places {
-        apps: apps.into_iter().take(most).collect(),
-        agents: agents.take(most).map(place).collect(),
+        apps: apps.into_iter().take(limit).collect(),
+        agents: agents.take(limit).map(place).collect(),
     }
 }

@@ -122,10 +122,10 @@ fn task_counts(snapshot: &Snapshot) -> TaskCounts {
         gone: ended.tasks_gone + ended.tasks_gone_by_operator,
         ..TaskCounts::default()
     };
-    snapshot.tasks().fold(counts, |counts, task| with_living(counts, task.state))
+    snapshot.tasks().fold(counts, |counts, task| with_live(counts, task.state))
 }
 
-fn with_living(mut counts: TaskCounts, state: TaskState) -> TaskCounts {
+fn with_live(mut counts: TaskCounts, state: TaskState) -> TaskCounts {
     match state {
         TaskState::Staging => counts.staging += 1,
         TaskState::Starting => counts.starting += 1,
@@ -179,7 +179,7 @@ pub(crate) fn task_row(snapshot: &Snapshot, task: &Task) -> TaskRow {
     let at = |seconds: Option<f64>| seconds.and_then(milliseconds);
     let first = task.statuses.first();
     let last = task.statuses.last();
-    let is_living =
+    let is_live =
         |state: i32| TaskState::from_number(state).is_some_and(|state| !state.is_terminal());
     let executor = task.description.executor_id.as_ref().map(|executor| executor.value.clone());
     let container = last.and_then(|status| status.container_status.as_ref()?.container_id.as_ref());
@@ -191,7 +191,7 @@ pub(crate) fn task_row(snapshot: &Snapshot, task: &Task) -> TaskRow {
         state: task.state.name().to_owned(),
         healthy: last.and_then(|status| status.healthy),
         started_ms: first
-            .filter(|status| is_living(status.state))
+            .filter(|status| is_live(status.state))
             .and_then(|status| at(status.timestamp)),
         stopped_ms: last
             .filter(|_| task.state.is_terminal())
@@ -201,13 +201,13 @@ pub(crate) fn task_row(snapshot: &Snapshot, task: &Task) -> TaskRow {
         executor_id: executor.filter(|id| !id.is_empty()).unwrap_or_else(|| task.id.to_string()),
         resources: amount(&task.resources),
         container: container.map(|container| format!("mesos-{}", container.value)),
-        news: news(task),
+        news: staging_progress(task),
         is_earlier: false,
     }
 }
 
 /// Progress that the executor reports while a task is being staged, such as that of an image pull.
-fn news(task: &Task) -> Option<String> {
+fn staging_progress(task: &Task) -> Option<String> {
     let last = task.statuses.last().filter(|_| task.state == TaskState::Staging)?;
     last.message.clone().filter(|text| last.reason.is_none() && !text.is_empty())
 }
@@ -306,7 +306,7 @@ pub(super) fn agent(snapshot: &Snapshot, facts: &ProcessFacts, id: &str) -> Opti
     let id = AgentId::from(id);
     let Some(agent) = snapshot.agents.get(&id) else { return absent_agent(snapshot, facts, &id) };
     let is_here = |task: &&Arc<Task>| task.agent == id;
-    let living: Vec<&Task> = snapshot
+    let live: Vec<&Task> = snapshot
         .tasks()
         .filter(is_here)
         .filter(|task| !task.state.is_terminal())
@@ -316,11 +316,11 @@ pub(super) fn agent(snapshot: &Snapshot, facts: &ProcessFacts, id: &str) -> Opti
     // Sort by end time across all frameworks.
     ended.sort_by(|a, b| ended_at(a).total_cmp(&ended_at(b)));
     let counts =
-        living.iter().fold(TaskCounts::default(), |counts, task| with_living(counts, task.state));
+        live.iter().fold(TaskCounts::default(), |counts, task| with_live(counts, task.state));
     let counts = ended.iter().fold(counts, |counts, task| with_ended(counts, task.state));
     let total = sum(snapshot.agents.values().map(|agent| &agent.total));
     let hosts_tasks =
-        |framework: &&Arc<Framework>| living.iter().any(|task| task.framework == framework.id);
+        |framework: &&Arc<Framework>| live.iter().any(|task| task.framework == framework.id);
     let moving = snapshot.frameworks.values().filter(|framework| framework.moves_tasks());
     Some(AgentDetail {
         agent: agent_row(snapshot, agent),
@@ -334,7 +334,7 @@ pub(super) fn agent(snapshot: &Snapshot, facts: &ProcessFacts, id: &str) -> Opti
             .filter(hosts_tasks)
             .map(|framework| framework_row(framework, total, |task| task.agent == id))
             .collect(),
-        tasks: living.into_iter().map(|task| task_row(snapshot, task)).collect(),
+        tasks: live.into_iter().map(|task| task_row(snapshot, task)).collect(),
         completed: ended
             .into_iter()
             .rev()
@@ -388,25 +388,25 @@ pub(super) fn completed_frameworks(snapshot: &Snapshot) -> Vec<FrameworkRow> {
     ended.map(|framework| framework_row(framework, Amount::default(), |_| true)).collect()
 }
 
-/// Row of a framework that counts only the tasks selected by `counts`.
+/// Row of a framework that counts only the tasks selected by `is_counted`.
 fn framework_row(
     framework: &Framework,
     total: Amount,
-    counts: impl Fn(&Task) -> bool,
+    is_counted: impl Fn(&Task) -> bool,
 ) -> FrameworkRow {
     let tasks =
-        || framework.tasks.values().filter(|task| !task.state.is_terminal() && counts(task));
+        || framework.tasks.values().filter(|task| !task.state.is_terminal() && is_counted(task));
     let used = sum(tasks().map(|task| &task.resources));
     let info = &framework.info;
-    let filled = |text: &Option<String>| text.clone().filter(|text| !text.is_empty());
+    let non_empty = |text: &Option<String>| text.clone().filter(|text| !text.is_empty());
     FrameworkRow {
         id: framework.id.to_string(),
         host: info.hostname.clone().unwrap_or_default(),
-        webui_url: filled(&info.webui_url),
+        webui_url: non_empty(&info.webui_url),
         user: info.user.clone(),
         name: info.name.clone(),
         roles: framework.roles().iter().map(ToString::to_string).collect(),
-        principal: filled(&info.principal),
+        principal: non_empty(&info.principal),
         active: framework.is_connected(),
         tasks: tasks().count() as u64,
         used,

@@ -69,10 +69,10 @@ pub(crate) fn master_of(epoch: Epoch) -> Master {
     };
     let mut master =
         Master::new(Config::new(info, epoch), Instant::ZERO, Timestamp::from_millis(WALL));
-    for at in 0..2_i32 {
-        let agent = description(&format!("node{at}"), 5051 + at);
-        let nonce = Bytes::from(format!("nonce-{at}"));
-        let link = u64::try_from(at).unwrap();
+    for index in 0..2_i32 {
+        let agent = description(&format!("node{index}"), 5051 + index);
+        let nonce = Bytes::from(format!("nonce-{index}"));
+        let link = u64::try_from(index).unwrap();
         frame(&mut master, link, agent_frame::Body::Register(link::Register { agent, nonce }));
     }
     let framework_info = pb::FrameworkInfo {
@@ -89,21 +89,21 @@ pub(crate) fn master_of(epoch: Epoch) -> Master {
         &mut master,
         Command::Subscribe { stream: StreamId::new("s"), subscribe: Box::new(subscribe) },
     );
-    let wanted = Resources::parse("cpus:0.2;mem:32").unwrap();
+    let resources = Resources::parse("cpus:0.2;mem:32").unwrap();
     let task = pb::Task {
         name: "nginx".to_owned(),
         task_id: pb::TaskId { value: "nginx.1".to_owned() },
         framework_id: pb::FrameworkId { value: "m-0000".to_owned() },
         agent_id: pb::AgentId { value: "m-S0".to_owned() },
         state: pb::TaskState::TaskRunning.into(),
-        resources: model::v1::resources_to_v1(&wanted, None),
+        resources: model::v1::resources_to_v1(&resources, None),
         statuses: vec![
             status(pb::TaskState::TaskStarting, 1_795_356_000.5),
             status(pb::TaskState::TaskRunning, 1_795_356_001.0),
         ],
         ..pb::Task::default()
     };
-    let back = link::Reregister {
+    let reregistration = link::Reregister {
         agent_id: pb::AgentId { value: "m-S0".to_owned() },
         agent: description("node0", 5051),
         tasks: vec![link::HeldTask { task, ..link::HeldTask::default() }],
@@ -112,7 +112,7 @@ pub(crate) fn master_of(epoch: Epoch) -> Master {
             ..framework_info
         }],
     };
-    frame(&mut master, 7, agent_frame::Body::Reregister(back));
+    frame(&mut master, 7, agent_frame::Body::Reregister(reregistration));
     master
 }
 
@@ -125,7 +125,7 @@ pub(super) fn console(
 }
 
 #[tokio::test]
-async fn the_home_page_sums_the_cluster_up() {
+async fn the_home_page_summarizes_the_cluster() {
     let (console, _publish) = console(Some(&master()));
     let home = console
         .home(ListQuery::default(), ListQuery::default(), ListQuery::default())
@@ -195,7 +195,7 @@ async fn frameworks_are_active_while_connected() {
 }
 
 #[test]
-fn tasks_that_ended_stand_in_the_order_of_their_ends() {
+fn completed_tasks_are_sorted_by_end_time_by_default() {
     let ended = |id: &str, started_ms, stopped_ms| TaskRow {
         id: id.to_owned(),
         started_ms,
@@ -230,7 +230,7 @@ async fn without_a_leader_there_is_nothing_to_show() {
 }
 
 #[tokio::test]
-async fn only_an_admitted_agents_sandbox_is_asked_for() {
+async fn sandbox_requests_go_only_to_registered_agents() {
     let (console, _publish) = console(Some(&master()));
     let found = console
         .sandbox("m-S0".to_owned(), "m-0000".to_owned(), "nginx.1".to_owned())
@@ -257,7 +257,7 @@ async fn changes_are_marked_by_topic() {
 }
 
 #[test]
-fn what_stayed_the_same_is_not_marked() {
+fn unchanged_topics_are_not_marked() {
     let core = master();
     let same = core.snapshot();
     assert_eq!(differences(Some(&core.snapshot()), Some(&same)), []);

@@ -24,7 +24,7 @@ pub(super) fn streams(entries: &[FileEntry]) -> Vec<String> {
 }
 
 /// Query for finding the output files when a folder spans several pages.
-pub(super) fn like_streams() -> ListQuery {
+pub(super) fn streams_query() -> ListQuery {
     ListQuery { q: "std".to_owned(), size: MAX_PAGE_SIZE, ..ListQuery::default() }
 }
 
@@ -81,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn folders_come_first_and_names_upwards() {
+    fn the_default_order_is_folders_first_then_ascending_names() {
         let entries = vec![entry("b", "-rw", 2), entry("z", "drwx", 4), entry("a", "-rw", 9)];
         assert_eq!(names(&page(entries.clone(), &ListQuery::default())), ["z", "a", "b"]);
         let by_size = ListQuery { sort: "size".to_owned(), ..ListQuery::default() };
@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn a_page_of_many_files_is_small_and_knows_the_streams() {
+    fn a_page_of_a_large_folder_is_small_and_still_lists_the_output_files() {
         let entries: Vec<_> = (0..20_000).map(|at| entry(&format!("f{at:05}"), "-rw", 0)).collect();
         let entries = [vec![entry("stdout", "-rw", 0)], entries].concat();
         let second = page(entries, &ListQuery { page: 2, ..ListQuery::default() });

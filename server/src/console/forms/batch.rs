@@ -7,7 +7,7 @@ use axum::http::StatusCode;
 use axum::http::request::Parts;
 use wire::console::AppsQuery;
 
-use super::{Fields, ask};
+use super::{Fields, submit};
 
 /// Sends all of the form's API requests, even if one is rejected. Returns the URL of the list to redirect to.
 pub(super) async fn run(
@@ -25,13 +25,13 @@ pub(super) async fn run(
     let is_forced = fields.get("force") == "true";
     let mut report = Report::default();
     for (subject, change) in changes {
-        report.record(subject, ask(marathon.clone(), &change, is_forced, head).await);
+        report.record(subject, submit(marathon.clone(), &change, is_forced, head).await);
     }
     let Some(refusal) = report.refusals().next() else {
         return Ok(batch.afterwards(AppsQuery::from_query(fields.get("list"))));
     };
     let status = StatusCode::from_u16(refusal.status).unwrap_or(StatusCode::BAD_GATEWAY);
-    let due = fields.0.iter().filter(|(key, id)| key != "subject" || report.is_due(id));
-    let again = report.is_locked().then(|| due.cloned().collect());
+    let remaining = fields.0.iter().filter(|(key, id)| key != "subject" || report.is_due(id));
+    let again = report.is_locked().then(|| remaining.cloned().collect());
     Err((status, Refused { message: report.text(lang, operation), again }))
 }

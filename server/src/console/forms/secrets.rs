@@ -15,7 +15,7 @@ use axum::http::StatusCode;
 use axum::http::request::Parts;
 use wire::secrets::{List, PATH};
 
-use super::{Fields, Site, afterwards, ask, exchange};
+use super::{Fields, Site, exchange, redirect_target, submit};
 
 /// Sends the API request for a submitted form. Returns the URL to redirect to.
 pub(super) async fn run(
@@ -33,11 +33,11 @@ pub(super) async fn run(
     };
     let change =
         change.map_err(|text| refused(StatusCode::UNPROCESSABLE_ENTITY, text.to_owned()))?;
-    let outcome = ask(marathon, &change, false, head).await.map_err(|refusal| {
+    let outcome = submit(marathon, &change, false, head).await.map_err(|refusal| {
         let status = StatusCode::from_u16(refusal.status).unwrap_or(StatusCode::BAD_GATEWAY);
         refused(status, secrets::explain(lang, &refusal))
     })?;
-    Ok(afterwards(&change, &outcome))
+    Ok(redirect_target(&change, &outcome))
 }
 
 /// A backend that lists secrets on behalf of the sender of `request`; `None` on the cluster console.

@@ -40,7 +40,7 @@ pub(super) async fn post(
     let is_script = head.headers.get(ACCEPT).is_some_and(|accept| accept == "application/json");
     let response = match outcome {
         Ok(()) if is_script => Json(json!({})).into_response(),
-        Ok(()) => Redirect::to(&afterwards(action, fields)).into_response(),
+        Ok(()) => Redirect::to(&redirect_target(action, fields)).into_response(),
         Err(Failure { status, message }) if is_script => {
             (status, Json(json!({ "message": message }))).into_response()
         }
@@ -52,7 +52,7 @@ pub(super) async fn post(
 }
 
 /// URL of the page to redirect to after a form is handled, where its effect is visible.
-fn afterwards(action: &str, fields: &Fields) -> String {
+fn redirect_target(action: &str, fields: &Fields) -> String {
     match (action, fields.get("agent")) {
         ("weight", _) => "/ui/roles".to_owned(),
         (_, "") => "/ui/maintenance".to_owned(),
@@ -164,20 +164,20 @@ mod tests {
             Ok(Switch::AddWindow(window))
         );
         let machines = vec![MachineId { hostname: Some("a".into()), ip: None }];
-        for (action, wanted) in [
+        for (action, expected) in [
             ("deactivate", Switch::Deactivate("S1".into())),
             ("cancel-drain", Switch::CancelDrain("S1".into())),
             ("mark-gone", Switch::MarkGone("S1".into())),
             ("machines-down", Switch::MachinesDown(machines.clone())),
             ("machines-up", Switch::MachinesUp(machines)),
         ] {
-            assert_eq!(read(action, "agent=S1&machine=a@&confirmed=true"), Ok(wanted));
+            assert_eq!(read(action, "agent=S1&machine=a@&confirmed=true"), Ok(expected));
         }
     }
 
     #[test]
-    fn a_wrong_field_is_named() {
-        for (action, body, wanted) in [
+    fn errors_name_the_invalid_field() {
+        for (action, body, expected) in [
             ("drain", "agent=S1&grace=-1", "0 or more"),
             ("drain", "agent=S1&grace=NaN", "0 or more"),
             ("drain", "agent=S1&grace=1e12", "too long"),
@@ -192,7 +192,7 @@ mod tests {
             ("scale", "", "no form"),
         ] {
             let message = read(action, body).unwrap_err();
-            assert!(message.contains(wanted), "{action} {body}: {message}");
+            assert!(message.contains(expected), "{action} {body}: {message}");
         }
     }
 }

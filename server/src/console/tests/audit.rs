@@ -44,7 +44,7 @@ async fn the_audit_page_keeps_its_filter_while_paging_and_links_to_changes() {
 }
 
 #[tokio::test]
-async fn the_audit_api_filters_and_refuses_what_it_does_not_understand() {
+async fn the_audit_api_filters_records_and_rejects_invalid_parameters() {
     let (site, _recorder) = site(Role::Operator).await;
     for (query, status, rows) in [
         ("q=SECOND", 200, 1),

@@ -7,7 +7,7 @@ use wire::console::escape;
 use zookeeper_core::{Command, CreateMode, Entry, NodeId, Operation, Outcome, Write, name};
 
 use super::*;
-use crate::console::tests::{Answered, assert_has, cluster, get};
+use crate::console::tests::{TestResponse, assert_has, cluster, get};
 
 const MARKUP: &str = "/</title><img src=x>";
 
@@ -41,13 +41,13 @@ fn found(query: &str) -> ZnodeDetail {
     look_up(&sample(), &ZnodeQuery::from_query(query)).node.unwrap()
 }
 
-async fn page(path: &str) -> Answered {
+async fn page(path: &str) -> TestResponse {
     get(cluster(), &format!("/ui/zookeeper?path={}", escape(path)), &[]).await
 }
 
 #[test]
 fn children_are_filtered_ordered_and_paged() {
-    for (query, wanted, matching) in [
+    for (query, expected, matching) in [
         ("page=2", ["Job-002", "Job-003"], 120),
         ("page=999", ["Job-118", "Job-119"], 120),
         ("sort=name", ["Job-119", "Job-118"], 120),
@@ -55,7 +55,11 @@ fn children_are_filtered_ordered_and_paged() {
     ] {
         let page = found(&format!("path=/jobs&size=2&{query}")).content.unwrap().children;
         let names: Vec<_> = page.rows.iter().map(|row| name(&row.path)).collect();
-        assert_eq!((names, page.matching, page.total), (wanted.to_vec(), matching, 120), "{query}");
+        assert_eq!(
+            (names, page.matching, page.total),
+            (expected.to_vec(), matching, 120),
+            "{query}"
+        );
     }
 }
 

@@ -35,8 +35,8 @@ pub(super) fn children(tree: &Tree, parent: &PathId, entries: &[Entry<'_>]) -> V
 }
 
 fn row(tree: &Tree, id: &PathId, members: &[&Entry<'_>]) -> GroupRow {
-    let having = |status| members.iter().filter(|entry| entry.status == status).count() as u64;
-    let mut alarms = ALARMS.into_iter().map(|status| (status, having(status)));
+    let count_with = |status| members.iter().filter(|entry| entry.status == status).count() as u64;
+    let mut alarms = ALARMS.into_iter().map(|status| (status, count_with(status)));
     GroupRow {
         id: id.to_string(),
         apps: members.len() as u64,

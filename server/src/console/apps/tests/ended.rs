@@ -39,7 +39,7 @@ pub(super) async fn history(
 }
 
 /// A console router with a page deadline long enough for slow history queries.
-pub(super) fn patient(console: AppsConsole) -> Router {
+pub(super) fn router_with_long_deadline(console: AppsConsole) -> Router {
     let config = ConsoleConfig { deadline: Duration::from_secs(30), ..config() };
     apps_router(Arc::new(console), ChangeFeed::new().1, config)
 }
@@ -60,7 +60,7 @@ fn deployment(id: &str, version_ms: i64, action: &str, outcome: Outcome) -> Reco
 }
 
 #[tokio::test]
-async fn a_deployment_that_has_ended_stays_to_be_read() {
+async fn ended_deployments_are_shown_from_the_history() {
     let core = Core::new();
     core.create(&command("/web"), 1);
     core.run_on("S0");
@@ -74,7 +74,7 @@ async fn a_deployment_that_has_ended_stays_to_be_read() {
     ];
     let (history, stop) = history(folder.path(), records).await;
     let console = core.console().with_history(history);
-    let router = patient(console);
+    let router = router_with_long_deadline(console);
     let list = get(router.clone(), "/ui/deployments", &[]).await;
     assert_has(
         &list,
@@ -96,7 +96,7 @@ async fn a_deployment_that_has_ended_stays_to_be_read() {
 }
 
 #[tokio::test]
-async fn a_task_that_was_killed_is_remembered_with_its_sandbox() {
+async fn a_killed_task_and_its_sandbox_are_found_in_the_history() {
     let core = Core::new();
     core.create(&command("/web"), 1);
     let folder = tempfile::tempdir().unwrap();
@@ -117,14 +117,14 @@ async fn a_task_that_was_killed_is_remembered_with_its_sandbox() {
     let console = core.console().with_history(history);
     let place = console.log_place(task.to_owned()).await.unwrap();
     assert_eq!(place.agent, "S7");
-    let router = patient(console);
+    let router = router_with_long_deadline(console);
     let page = get(router, &format!("/ui/apps/web/-/tasks/{task}"), &[]).await;
     assert_has(&page, &["TASK_KILLED", "host-S7", "Killed by request"]);
     stop.cancel();
 }
 
 #[tokio::test]
-async fn undoing_a_first_deployment_names_the_application_that_goes() {
+async fn rolling_back_a_first_deployment_warns_that_it_deletes_the_app() {
     let core = Core::new();
     core.create(NGINX, 1);
     let list: DeploymentList = json(&get(core.router(), "/ui/api/v1/deployments", &[]).await.body);

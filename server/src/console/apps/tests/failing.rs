@@ -15,7 +15,7 @@ async fn the_list_and_the_page_say_why_an_application_fails() {
             &["data-status=\"delayed\"", "data-testid=\"cause\"", "Command exited with status 3"],
         );
         assert_eq!(list.body.contains(&format!("Attempt {attempt}")), attempt > 1, "{attempt}");
-        core.pass(60);
+        core.advance(60);
     }
     for tab in ["", "/-/configuration", "/-/debug"] {
         let page = get(core.router(), &format!("/ui/apps/broken{tab}"), &[]).await;
@@ -34,16 +34,16 @@ async fn a_failure_is_forgotten_some_minutes_after_its_instance_runs_again() {
     core.create(&command("/shaky"), 1);
     let task = core.run_on("S0").remove(0);
     core.fail("S0", &task, "Killed by the kernel");
-    core.pass(60);
+    core.advance(60);
     core.run_on("S0");
     let trouble = async || {
         let list: AppList = json(&get(core.router(), "/ui/api/v1/apps", &[]).await.body);
         list.page.rows[0].trouble.clone()
     };
-    let told = trouble().await.unwrap();
-    assert_eq!((told.message.as_str(), told.attempt), ("Killed by the kernel", 1));
-    assert!(told.over_ms.is_some(), "it runs again");
-    core.pass(301);
+    let shown = trouble().await.unwrap();
+    assert_eq!((shown.message.as_str(), shown.attempt), ("Killed by the kernel", 1));
+    assert!(shown.over_ms.is_some(), "the instance is running again");
+    core.advance(301);
     assert_eq!(trouble().await, None);
 }
 

@@ -29,14 +29,14 @@ async fn an_empty_group_is_a_folder_too() {
         force: false,
         caller: None,
     }));
-    for (address, wanted) in [
+    for (address, expected) in [
         ("/ui/apps", "data-key=\"/later\""),
         ("/ui/apps", "Requested: CPU 0,"),
         ("/ui/group/later", "This group is empty"),
         ("/ui/group/later", "href=\"/ui/changes?scope=/later\""),
         ("/ui/group/never", "This group does not exist"),
     ] {
-        assert_has(&get(core.router(), address, &[]).await, &[wanted]);
+        assert_has(&get(core.router(), address, &[]).await, &[expected]);
     }
 }
 
@@ -53,7 +53,7 @@ async fn a_label_filter_searches_below_the_open_group() {
 }
 
 #[tokio::test]
-async fn destroying_a_group_counts_what_a_filter_hides() {
+async fn the_destroy_group_dialog_also_counts_apps_hidden_by_a_filter() {
     // The single offer launches five of the six instances, so one instance in this group is still waiting.
     for query in ["group=/shop&q=cart", "app=/shop"] {
         let page =
@@ -67,7 +67,7 @@ async fn destroying_a_group_counts_what_a_filter_hides() {
 
 #[tokio::test]
 async fn a_form_reports_partial_failure_and_offers_to_force_only_what_was_blocked() {
-    let answer = |uri: Uri| async move {
+    let handler = |uri: Uri| async move {
         match uri.path() {
             "/v2/apps/busy/restart" => {
                 (StatusCode::CONFLICT, r#"{"message": "locked", "deployments": [{"id": "d"}]}"#)
@@ -76,7 +76,7 @@ async fn a_form_reports_partial_failure_and_offers_to_force_only_what_was_blocke
             _ => (StatusCode::OK, "{}"),
         }
     };
-    let config = ConsoleConfig { marathon: Some(Router::new().fallback(answer)), ..config() };
+    let config = ConsoleConfig { marathon: Some(Router::new().fallback(handler)), ..config() };
     let form = format!("token={}&subject=/busy&subject=/gone&subject=/web", config.form_token);
     let router = apps_router(Arc::new(Core::new().console()), ChangeFeed::new().1, config);
     let request = Request::post("/ui/do/restart-apps")
@@ -86,8 +86,8 @@ async fn a_form_reports_partial_failure_and_offers_to_force_only_what_was_blocke
     assert_eq!(response.status(), StatusCode::CONFLICT);
     let page = response.into_body().collect().await.unwrap().to_bytes();
     let page = String::from_utf8_lossy(&page);
-    for wanted in ["Not all applications", "1 of 3", "/gone: no such app", "value=\"/busy\""] {
-        assert!(page.contains(wanted), "{wanted}: {page}");
+    for expected in ["Not all applications", "1 of 3", "/gone: no such app", "value=\"/busy\""] {
+        assert!(page.contains(expected), "{expected}: {page}");
     }
     assert!(!page.contains("value=\"/web\"") && !page.contains("value=\"/gone\""), "{page}");
 }

@@ -14,23 +14,23 @@ use crate::console::tests::config;
 use crate::console::{ChangeFeed, ConsoleConfig, apps_router};
 
 /// Requests that Marathon's API received: method, address and body.
-type Asked = Arc<Mutex<Vec<String>>>;
+type Requests = Arc<Mutex<Vec<String>>>;
 
 /// A console backed by a fake Marathon API that rejects every request without `force`.
-fn console(asked: &Asked) -> Router {
-    let asked = Arc::clone(asked);
-    let answer = move |request: Request<Body>| async move {
+fn console(requests: &Requests) -> Router {
+    let requests = Arc::clone(requests);
+    let handler = move |request: Request<Body>| async move {
         let (head, body) = request.into_parts();
         let body = body.collect().await.unwrap().to_bytes();
         let body = String::from_utf8_lossy(&body);
-        asked.lock().unwrap().push(format!("{} {} {body}", head.method, head.uri));
+        requests.lock().unwrap().push(format!("{} {} {body}", head.method, head.uri));
         if head.uri.query() == Some("force=true") {
             return axum::Json(serde_json::json!({"deploymentId": "d2"})).into_response();
         }
         let locked = serde_json::json!({"message": "locked <b>", "deployments": [{"id": "d1"}]});
         (StatusCode::CONFLICT, axum::Json(locked)).into_response()
     };
-    let marathon = Some(Router::new().fallback(answer));
+    let marathon = Some(Router::new().fallback(handler));
     let console = waiting_and_running().console();
     apps_router(Arc::new(console), ChangeFeed::new().1, ConsoleConfig { marathon, ..config() })
 }
@@ -56,9 +56,9 @@ async fn send(router: &Router, origin: &str, form: String) -> Response {
 }
 
 #[tokio::test]
-async fn a_dialog_is_a_form_that_works_by_itself() {
-    let asked = Asked::default();
-    let router = console(&asked);
+async fn a_dialog_form_works_without_javascript() {
+    let requests = Requests::default();
+    let router = console(&requests);
     let page = dialog(&router).await;
     assert!(page.contains("action=\"/ui/do/scale\""), "{page}");
     // Leaving the dialog returns to the page as it was.
@@ -84,7 +84,7 @@ async fn a_dialog_is_a_form_that_works_by_itself() {
         (StatusCode::SEE_OTHER, "/ui/apps/nginx".parse().as_ref().unwrap())
     );
     assert_eq!(
-        *asked.lock().unwrap(),
+        *requests.lock().unwrap(),
         [
             "PUT /v2/apps/nginx {\"instances\": 3}",
             "PUT /v2/apps/nginx?force=true {\"instances\": 3}"
@@ -93,9 +93,9 @@ async fn a_dialog_is_a_form_that_works_by_itself() {
 }
 
 #[tokio::test]
-async fn a_form_of_another_site_or_without_its_token_is_refused() {
-    let asked = Asked::default();
-    let router = console(&asked);
+async fn a_cross_site_form_or_one_without_the_token_is_refused() {
+    let requests = Requests::default();
+    let router = console(&requests);
     let page = dialog(&router).await;
     let token = token_of(&page);
     for (origin, form) in [
@@ -105,5 +105,5 @@ async fn a_form_of_another_site_or_without_its_token_is_refused() {
     ] {
         assert_eq!(send(&router, origin, form).await.status(), StatusCode::FORBIDDEN, "{origin}");
     }
-    assert!(asked.lock().unwrap().is_empty(), "no request may reach Marathon");
+    assert!(requests.lock().unwrap().is_empty(), "no request may reach Marathon");
 }

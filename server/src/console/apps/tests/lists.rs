@@ -3,7 +3,7 @@
 use super::*;
 
 #[tokio::test]
-async fn a_thousand_instances_come_by_pages() {
+async fn a_thousand_instances_are_paginated() {
     let core = Core::new();
     core.create(&command("/many"), 1_000);
     while core.snapshot().unwrap().apps.values().any(|app| app.counts.running < 1_000) {
@@ -16,18 +16,18 @@ async fn a_thousand_instances_come_by_pages() {
         &["1-50 of 1000", "href=\"/ui/apps/many?page=2\"", "(1000 of 1000 instances)"],
     );
     assert!(page.body.len() < 400_000, "{} bytes", page.body.len());
-    let of = async |query: &str| {
+    let detail = async |query: &str| {
         let path = format!("/ui/api/v1/app?id=/many&{query}");
         json::<Option<AppDetail>>(&get(core.router(), &path, &[]).await.body).unwrap()
     };
-    let (first, last) = (of("show=instances").await, of("page=20").await);
+    let (first, last) = (detail("show=instances").await, detail("page=20").await);
     assert_eq!((first.instances.len(), first.instance_count), (50, 1_000));
     assert_eq!((last.instance_numbers.first, last.instance_numbers.last), (951, 1_000));
     assert!(last.instances.iter().all(|row| !first.instances.contains(row)));
-    let found = of(&format!("q={}", first.instances[7].task)).await;
+    let found = detail(&format!("q={}", first.instances[7].task)).await;
     assert_eq!(found.instances, [first.instances[7].clone()]);
-    assert_eq!(of("show=debug").await.instances, [], "the debug part contains no instances");
-    assert_eq!(of("").await.instances.len(), 1_000, "scripts that name no part get them all");
+    assert_eq!(detail("show=debug").await.instances, [], "the debug part contains no instances");
+    assert_eq!(detail("").await.instances.len(), 1_000, "scripts that name no part get them all");
 }
 
 #[tokio::test]
@@ -51,7 +51,7 @@ async fn a_group_is_one_row_that_leads_to_its_applications() {
             "1-3 of 3",
         ],
     );
-    assert!(!root.body.contains("data-key=\"/prod/db\""), "it belongs inside its group");
+    assert!(!root.body.contains("data-key=\"/prod/db\""), "the app is listed only in its group");
     for address in ["/ui/apps?group=/prod", "/ui/group/prod"] {
         let group = get(core.router(), address, &[]).await;
         assert_has(
@@ -68,7 +68,7 @@ async fn a_group_is_one_row_that_leads_to_its_applications() {
 }
 
 #[tokio::test]
-async fn sums_and_counts_are_of_what_a_filter_finds() {
+async fn totals_cover_only_the_apps_that_match_the_filter() {
     let core = Core::new();
     for id in ["/shop/cart", "/shop/pay", "/other"] {
         core.create(&command(id), 2);
@@ -85,7 +85,7 @@ async fn sums_and_counts_are_of_what_a_filter_finds() {
 }
 
 #[tokio::test]
-async fn an_answer_that_has_not_changed_is_not_sent_again() {
+async fn an_unchanged_response_is_answered_with_304() {
     let core = waiting_and_running();
     let path = "/ui/api/v1/apps?status=running";
     let first = get(core.router(), path, &[]).await;
@@ -101,7 +101,7 @@ async fn an_answer_that_has_not_changed_is_not_sent_again() {
 }
 
 #[tokio::test]
-async fn an_application_without_instances_is_not_restarted() {
+async fn a_suspended_application_offers_neither_restart_nor_suspend() {
     let core = Core::new();
     core.create(&command("/idle"), 0);
     for address in ["/ui/apps", "/ui/apps/idle"] {
@@ -113,7 +113,7 @@ async fn an_application_without_instances_is_not_restarted() {
 }
 
 #[tokio::test]
-async fn selected_instances_are_killed_by_a_dialog_with_their_names() {
+async fn the_kill_dialog_lists_the_selected_instances() {
     let core = Core::new();
     core.create(&command("/web"), 3);
     let tasks = core.run_on("S0");
@@ -133,7 +133,7 @@ async fn selected_instances_are_killed_by_a_dialog_with_their_names() {
 }
 
 #[tokio::test]
-async fn a_number_in_the_address_fills_the_scale_dialog() {
+async fn an_instance_count_in_the_url_prefills_the_scale_dialog() {
     let core = waiting_and_running();
     let dialog = get(core.router(), "/ui/apps/nginx?modal=scale&instances=1", &[]).await;
     assert_has(&dialog, &["-d '{\"instances\": 1}'"]);

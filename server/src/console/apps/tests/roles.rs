@@ -23,9 +23,9 @@ async fn a_deployer_sees_only_its_own_apps_and_sandboxes() {
 
     let sandbox = |task: &TaskId| format!("/frameworks/F-0000/executors/{task}/runs/latest");
     let (own, foreign) = (sandbox(&own), sandbox(&foreign));
-    let (passed_on, refused) = ("no leading Mesos master", "do not allow you to read");
-    for (path, told) in [
-        (format!("/var/lib/mesos/slaves/S1{own}/stdout"), passed_on),
+    let (forwarded, refused) = ("no leading Mesos master", "do not allow you to read");
+    for (path, expected) in [
+        (format!("/var/lib/mesos/slaves/S1{own}/stdout"), forwarded),
         (format!("{foreign}/stdout"), refused),
         (format!("{foreign}{own}"), refused),
         (format!("{own}/../x"), refused),
@@ -34,7 +34,7 @@ async fn a_deployer_sees_only_its_own_apps_and_sandboxes() {
     ] {
         for call in ["browse", "folder", "read", "search", "download"] {
             let url = format!("/ui/api/v1/agents/S1/files/{call}?path={path}");
-            assert_has(&get(router.clone(), &url, &[]).await, &[told]);
+            assert_has(&get(router.clone(), &url, &[]).await, &[expected]);
         }
     }
 }

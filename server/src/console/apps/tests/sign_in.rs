@@ -63,7 +63,7 @@ async fn the_sign_in_page_has_a_form_and_nothing_about_the_cluster() {
 }
 
 #[tokio::test]
-async fn a_viewer_is_offered_no_change() {
+async fn a_viewer_sees_no_controls_that_change_anything() {
     let (viewer, operator) = (console(Role::Viewer), console(Role::Operator));
     for path in [
         "/ui/apps",
@@ -75,7 +75,7 @@ async fn a_viewer_is_offered_no_change() {
         "/ui/deployments",
         "/ui/secrets",
     ] {
-        let offers = [
+        let controls = [
             "<dialog",
             "btn-restart",
             "btn-kill",
@@ -90,14 +90,14 @@ async fn a_viewer_is_offered_no_change() {
         ];
         let page = get(viewer.clone(), path, &[]).await;
         assert_has(&page, &[">ann<", ">Viewer<", "/ui/do/sign-out"]);
-        assert_eq!(offers.iter().find(|offer| page.body.contains(**offer)), None, "{path}");
+        assert_eq!(controls.iter().find(|control| page.body.contains(**control)), None, "{path}");
         let page = get(operator.clone(), path, &[]).await;
-        assert!(offers.iter().any(|offer| page.body.contains(*offer)), "{path}");
+        assert!(controls.iter().any(|control| page.body.contains(*control)), "{path}");
     }
 }
 
 #[tokio::test]
-async fn a_deployer_starts_in_their_group() {
+async fn a_deployers_forms_are_prefilled_with_their_group() {
     let router = console(Role::Deployer { groups: vec!["/shop".to_owned(), "/team/a".to_owned()] });
     for (path, group) in [
         ("/ui/apps?modal=new-app", "/shop/"),
@@ -110,7 +110,7 @@ async fn a_deployer_starts_in_their_group() {
 }
 
 #[tokio::test]
-async fn a_secret_keeps_its_lines_and_is_never_sent_back() {
+async fn a_secret_keeps_its_line_breaks_and_is_never_echoed() {
     let router = console(Role::Operator);
     assert_has(&get(router.clone(), "/ui/secrets", &[]).await, &["href=\"/ui/apps/shop/web\""]);
     for (fields, status) in

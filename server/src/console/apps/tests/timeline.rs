@@ -6,7 +6,7 @@ use store::{Record, TaskRecord};
 use wire::console::{ChangeList, InstanceCounts, TimelineEntry, Topic};
 
 use super::super::changes::differences;
-use super::ended::{NOW_MS, history, patient};
+use super::ended::{NOW_MS, history, router_with_long_deadline};
 use super::*;
 
 /// Creates the app `/shop/web` with two instances, then the app `/other` with one instance.
@@ -48,8 +48,8 @@ fn canary(wait_seconds: Option<u32>) -> Arc<Core> {
     core
 }
 
-async fn shows(core: &Arc<Core>, path: &str, parts: &[&str]) {
-    let page = get(patient(core.console()), path, &[]).await;
+async fn assert_shows(core: &Arc<Core>, path: &str, parts: &[&str]) {
+    let page = get(router_with_long_deadline(core.console()), path, &[]).await;
     assert_has(&page, parts);
     assert!(!page.body.contains("sesame"), "{path} shows a secret");
 }
@@ -65,20 +65,24 @@ async fn changes_are_listed_by_scope_and_compared_without_secrets() {
     for (scope, count) in [("", 3), ("/shop", 2), ("/other", 1), ("/sho", 0)] {
         assert_eq!(changes(&core, &format!("scope={scope}")).await.rows.len(), count, "{scope}");
     }
-    shows(&core, "/ui/changes?scope=/shop", &["192.0.2.7", "cmd sleep 1 → sleep 2", "In progress"])
-        .await;
-    shows(&core, &format!("/ui/changes/{version}"), &["data-testid=\"diff\"", "•••"]).await;
+    assert_shows(
+        &core,
+        "/ui/changes?scope=/shop",
+        &["192.0.2.7", "cmd sleep 1 → sleep 2", "In progress"],
+    )
+    .await;
+    assert_shows(&core, &format!("/ui/changes/{version}"), &["data-testid=\"diff\"", "•••"]).await;
 }
 
 #[tokio::test]
-async fn a_bad_address_is_refused_and_a_forgotten_change_is_not_found() {
+async fn an_invalid_query_is_refused_and_an_unknown_change_is_not_found() {
     for (path, status) in [
         ("/ui/api/v1/changes?scope=a%20b", 400),
         ("/ui/api/v1/changes?version=yesterday", 400),
         ("/ui/changes/2001-01-01T00:00:00.000Z", 404),
     ] {
         assert_eq!(
-            get(patient(shop().console()), path, &[]).await.status.as_u16(),
+            get(router_with_long_deadline(shop().console()), path, &[]).await.status.as_u16(),
             status,
             "{path}"
         );
@@ -96,23 +100,24 @@ async fn a_preview_covers_its_scope_and_names_removals_first() {
     let all = changes(&core, &format!("version={first}&after=/")).await.preview.unwrap();
     assert_eq!((all.apps[0].0.app.as_str(), all.total.stopped), ("/other", 1));
     let dialog = format!("/ui/changes/{first}?modal=restore-after&app=%2F&version={first}");
-    shows(&core, &dialog, &["action=\"/ui/do/restore-after\"", "1 instance stops."]).await;
+    assert_shows(&core, &dialog, &["action=\"/ui/do/restore-after\"", "1 instance stops."]).await;
     let dialog = format!("/ui/deployments?modal=rollback&app={}", group.locked_by[0]);
-    shows(&core, &dialog, &["No instance restarts. 2 instances keep running."]).await;
+    assert_shows(&core, &dialog, &["No instance restarts. 2 instances keep running."]).await;
 }
 
 #[tokio::test]
 async fn a_canary_shows_its_share_and_what_it_waits_for() {
     for (wait, text) in [(Some(600), "The stage ends in "), (None, "Waiting for promotion.")] {
         let core = canary(wait);
-        shows(&core, "/ui/deployments", &["Canary at 50%, stage 1 of 2.", "are starting"]).await;
+        assert_shows(&core, "/ui/deployments", &["Canary at 50%, stage 1 of 2.", "are starting"])
+            .await;
         core.run_on("S1");
-        shows(&core, "/ui/deployments", &[text, "action=\"/ui/do/promote\""]).await;
+        assert_shows(&core, "/ui/deployments", &[text, "action=\"/ui/do/promote\""]).await;
     }
 }
 
 #[tokio::test]
-async fn a_pause_alone_updates_open_pages() {
+async fn pausing_a_deployment_notifies_open_pages() {
     let core = canary(None);
     let before = core.snapshot().unwrap();
     let deployment = before.locks[&web()].clone();
@@ -122,7 +127,7 @@ async fn a_pause_alone_updates_open_pages() {
         control: Control::Pause,
     });
     assert!(differences(&before, &core.snapshot().unwrap()).contains(&Topic::Deployment));
-    shows(&core, "/ui/deployments", &["Paused.", "action=\"/ui/do/resume\""]).await;
+    assert_shows(&core, "/ui/deployments", &["Paused.", "action=\"/ui/do/resume\""]).await;
 }
 
 #[tokio::test]
@@ -131,7 +136,7 @@ async fn a_deployment_says_that_it_waits_for_the_load_balancers() {
     let report = BalancerReport::Alive { drained: Vec::new() };
     core.apply(Command::Balancer { request: RequestId(6), name: "lb".to_owned(), report });
     core.scale("/shop/web", 1);
-    shows(&core, "/ui/deployments", &["Draining 1 instance:"]).await;
+    assert_shows(&core, "/ui/deployments", &["Draining 1 instance:"]).await;
 }
 
 #[tokio::test]
@@ -142,7 +147,7 @@ async fn an_automatic_rollback_shows_its_reason() {
     let rows = changes(&core, "").await.rows;
     assert_eq!(rows[0].reason, rows[1].reason);
     let reason = "failed on host-S1: out of luck";
-    shows(&core, "/ui/changes", &["Automatic rollback", "Failed", reason]).await;
+    assert_shows(&core, "/ui/changes", &["Automatic rollback", "Failed", reason]).await;
 }
 
 #[tokio::test]
@@ -167,7 +172,7 @@ async fn a_timeline_has_the_changes_and_failures_of_its_app_only() {
     });
     let folder = tempfile::tempdir().unwrap();
     let (history, stop) = history(folder.path(), records.collect()).await;
-    let router = patient(shop().console().with_history(history));
+    let router = router_with_long_deadline(shop().console().with_history(history));
     let detail: AppDetail =
         json(&get(router.clone(), "/ui/api/v1/app?id=/shop/web&show=timeline", &[]).await.body);
     let entries = detail.timeline.entries.iter().map(|entry| match entry {
