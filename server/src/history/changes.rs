@@ -23,10 +23,10 @@ use crate::clock::Clock;
 use crate::marathon::Handle;
 
 /// How long a new leader waits for the history file before starting without it.
-const OPENING: Duration = Duration::from_secs(5);
+const OPEN_TIMEOUT: Duration = Duration::from_secs(5);
 /// Maximum number of callers (clients that requested a change) to remember. A caller is needed only until its
 /// deployment starts, which happens in the same batch as the request.
-const CALLERS: usize = 64;
+const MAX_CALLERS: usize = 64;
 
 type Versions = OrdMap<AppId, OrdMap<Timestamp, Arc<VersionedRunSpec>>>;
 
@@ -86,7 +86,7 @@ pub(crate) async fn follow(marathon: Handle, history: History, clock: Clock) {
 
 /// Newest version in the history; `None` if there is none or it cannot be determined.
 async fn newest(history: &History) -> Option<i64> {
-    if tokio::time::timeout(OPENING, history.opened()).await.is_err() {
+    if tokio::time::timeout(OPEN_TIMEOUT, history.opened()).await.is_err() {
         return None;
     }
     history.newest_version().await.unwrap_or_else(|error| {
@@ -116,27 +116,27 @@ impl Changes {
         };
         let mut changes = Self { versions: state.versions.clone(), ..Self::default() };
         let stored = state.versions.values().flat_map(OrdMap::values);
-        stored.filter(is_new).for_each(|definition| changes.wait(definition));
+        stored.filter(is_new).for_each(|definition| changes.enqueue(definition));
         changes
     }
 
-    fn wait(&mut self, definition: &Arc<VersionedRunSpec>) {
+    fn enqueue(&mut self, definition: &Arc<VersionedRunSpec>) {
         let position = (definition.version, definition.spec.id().clone());
         self.waiting.insert(position, Arc::clone(definition));
     }
 
     /// The next version to record, with its caller if that is already known.
     fn next_version(&mut self, now: Timestamp) -> Option<Record> {
-        let ((made, app), definition) = self.waiting.pop_first()?;
-        let caller = self.callers.get(&made).cloned();
+        let ((changed_at, app), definition) = self.waiting.pop_first()?;
+        let caller = self.callers.get(&changed_at).cloned();
         if caller.is_none() {
-            self.unattributed.entry(made).or_default().push(Arc::clone(&definition));
-            while self.unattributed.len() > CALLERS {
+            self.unattributed.entry(changed_at).or_default().push(Arc::clone(&definition));
+            while self.unattributed.len() > MAX_CALLERS {
                 self.unattributed.pop_first();
             }
         }
         Some(Record::Version(Box::new(VersionRecord {
-            version_ms: made.as_millis(),
+            version_ms: changed_at.as_millis(),
             app_id: app.to_string(),
             definition: json(&render::app(&definition)),
             caller: caller.unwrap_or_default(),
@@ -157,23 +157,23 @@ impl Changes {
             }
             let is_new = |at: &Timestamp| known.is_none_or(|known| !known.contains_key(at));
             for (_, definition) in versions.iter().filter(|(at, _)| is_new(at)) {
-                self.wait(definition);
+                self.enqueue(definition);
             }
         }
     }
 
     /// Remembers a change's caller, and requeues any versions that were recorded without one.
-    fn asked(&mut self, post: &ApiPost) {
+    fn note_caller(&mut self, post: &ApiPost) {
         let version = post.app_definition.version.as_deref();
-        let Some(made) = version.and_then(|text| Timestamp::parse(text).ok()) else { return };
-        for definition in self.unattributed.remove(&made).unwrap_or_default() {
-            self.wait(&definition);
+        let Some(changed_at) = version.and_then(|text| Timestamp::parse(text).ok()) else { return };
+        for definition in self.unattributed.remove(&changed_at).unwrap_or_default() {
+            self.enqueue(&definition);
         }
-        self.callers.entry(made).or_insert_with(|| Caller {
+        self.callers.entry(changed_at).or_insert_with(|| Caller {
             client_ip: Some(post.client_ip.clone()),
             uri: Some(post.uri.clone()),
         });
-        while self.callers.len() > CALLERS {
+        while self.callers.len() > MAX_CALLERS {
             self.callers.pop_first();
         }
     }
@@ -183,7 +183,7 @@ impl Changes {
         let at = |text: &str| Timestamp::parse(text).ok();
         match event {
             Event::ApiPost(post) => {
-                self.asked(post);
+                self.note_caller(post);
                 None
             }
             Event::DeploymentInfo(info) => {
@@ -217,7 +217,7 @@ impl Changes {
         if plan.steps.is_empty() {
             return None;
         }
-        let made = Timestamp::parse(&plan.version).ok()?;
+        let changed_at = Timestamp::parse(&plan.version).ok()?;
         let apps: BTreeSet<&str> = plan
             .steps
             .iter()
@@ -225,14 +225,14 @@ impl Changes {
             .map(|action| action.app.as_str())
             .collect();
         Some(Record::Deployment(Box::new(DeploymentRecord {
-            version_ms: made.as_millis(),
+            version_ms: changed_at.as_millis(),
             deployment_id: plan.id.clone(),
             apps: json(&apps),
             steps: json(&plan.steps),
             outcome,
             reason,
             ended_ms: ended.map(Timestamp::as_millis),
-            caller: self.callers.get(&made).cloned().unwrap_or_default(),
+            caller: self.callers.get(&changed_at).cloned().unwrap_or_default(),
             recorded_ms: now.as_millis(),
         })))
     }

@@ -16,9 +16,9 @@ use crate::clock::Clock;
 use crate::console::cluster::{Published, amount_of, task_row};
 
 /// How many tasks from earlier leaders the console shows; matches the master's per-framework limit.
-const EARLIER: u32 = 1_000;
+const MAX_EARLIER_TASKS: u32 = 1_000;
 /// How long a new leader waits for the history file before starting without it.
-const OPENING: Duration = Duration::from_secs(5);
+const OPEN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Tasks that ended before the current master was elected, newest first.
 pub(crate) type Earlier = watch::Receiver<Arc<Vec<TaskRow>>>;
@@ -52,12 +52,12 @@ pub(crate) async fn follow(
 }
 
 async fn read_earlier(history: &History, epoch: Epoch) -> Vec<TaskRow> {
-    if tokio::time::timeout(OPENING, history.opened()).await.is_err() {
+    if tokio::time::timeout(OPEN_TIMEOUT, history.opened()).await.is_err() {
         warn!("the history did not open in time, so the tasks of earlier masters are not shown");
         return Vec::new();
     }
     let filter = TaskFilter { before_epoch: Some(number(epoch)), ..TaskFilter::default() };
-    let page = PageQuery { limit: Some(EARLIER), cursor: None };
+    let page = PageQuery { limit: Some(MAX_EARLIER_TASKS), cursor: None };
     match history.tasks(&filter, &page).await {
         Ok(page) => page.rows.into_iter().map(row).collect(),
         Err(error) => {
@@ -101,8 +101,8 @@ impl Seen {
         let known = |framework: &Framework| {
             let last = last.as_ref()?;
             let ended = || last.completed_frameworks.iter().rev();
-            let is_it = |known: &&Arc<Framework>| known.id == framework.id;
-            last.frameworks.get(&framework.id).or_else(|| ended().find(is_it)).cloned()
+            let has_same_id = |known: &&Arc<Framework>| known.id == framework.id;
+            last.frameworks.get(&framework.id).or_else(|| ended().find(has_same_id)).cloned()
         };
         let mut records = Vec::new();
         for framework in snapshot.frameworks.values().chain(&snapshot.completed_frameworks) {

@@ -26,7 +26,7 @@ use crate::console::cluster::{ClusterConsole, Past, ProcessFacts, Published};
 mod deployments;
 
 /// Longest wait for anything in these tests.
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 /// When nginx ended, in seconds since the Unix epoch.
 const ENDED: f64 = 1_795_356_090.0;
 /// Version 4 UUID of the status update that reports the end of the nginx task.
@@ -43,10 +43,10 @@ impl Process {
     fn start(folder: &Path) -> Self {
         let bounds =
             Bounds { max_age: Duration::from_secs(365 * 24 * 60 * 60), max_bytes: 64 << 20 };
-        Self::over(open(folder, bounds, Clock))
+        Self::with_store(open(folder, bounds, Clock))
     }
 
-    fn over((history, writer): (History, Writer)) -> Self {
+    fn with_store((history, writer): (History, Writer)) -> Self {
         let (stop, tracker) = (CancellationToken::new(), TaskTracker::new());
         tracker.spawn(writer.run(stop.clone().cancelled_owned()));
         Self { history, stop, tracker }
@@ -55,7 +55,7 @@ impl Process {
     async fn stop(self) {
         self.stop.cancel();
         self.tracker.close();
-        tokio::time::timeout(PATIENCE, self.tracker.wait()).await.unwrap();
+        tokio::time::timeout(TIMEOUT, self.tracker.wait()).await.unwrap();
     }
 
     /// Creates a console for `master`, and records the master's tasks in this history.
@@ -88,12 +88,12 @@ async fn until<T>(probe: impl AsyncFn() -> Option<T>) -> T {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };
-    tokio::time::timeout(PATIENCE, found).await.expect("timed out while waiting for a value")
+    tokio::time::timeout(TIMEOUT, found).await.expect("timed out while waiting for a value")
 }
 
 /// Terminates the nginx task and acknowledges the status update on behalf of its framework.
 fn end_nginx(master: &mut Master) {
-    tell_end(master);
+    report_end(master);
     let acknowledge = call::Acknowledge {
         agent_id: pb::AgentId { value: "m-S0".to_owned() },
         task_id: pb::TaskId { value: "nginx.1".to_owned() },
@@ -112,7 +112,7 @@ fn end_nginx(master: &mut Master) {
     );
 }
 
-fn tell_end(master: &mut Master) {
+fn report_end(master: &mut Master) {
     let ended = pb::TaskStatus {
         uuid: Some(Bytes::from_static(&UPDATE)),
         reason: Some(pb::task_status::Reason::CommandExecutorFailed.into()),
@@ -152,7 +152,7 @@ async fn recorded(process: &Process, count: usize) -> Vec<Value> {
 }
 
 #[tokio::test]
-async fn after_a_restart_the_console_still_shows_the_tasks_of_before() {
+async fn the_console_still_shows_earlier_tasks_after_a_restart() {
     let folder = tempfile::tempdir().unwrap();
     let first = Process::start(folder.path());
     let mut master = master_of(Epoch(7));
@@ -195,7 +195,7 @@ async fn after_a_restart_the_console_still_shows_the_tasks_of_before() {
 }
 
 #[tokio::test]
-async fn an_end_that_two_masters_see_is_one_row() {
+async fn a_task_end_seen_by_two_masters_is_recorded_once() {
     let folder = tempfile::tempdir().unwrap();
     let first = Process::start(folder.path());
     let mut master = master_of(Epoch(7));
@@ -248,7 +248,7 @@ async fn a_framework_that_is_removed_leaves_its_tasks_in_history() {
 }
 
 #[tokio::test]
-async fn a_console_says_why_history_is_not_kept() {
+async fn the_console_shows_why_the_history_is_unavailable() {
     let folder = tempfile::tempdir().unwrap();
     let process = Process::start(&folder.path().join("missing"));
     let mut master = master_of(Epoch(7));
@@ -268,7 +268,7 @@ async fn a_console_says_why_history_is_not_kept() {
 }
 
 #[tokio::test]
-async fn lists_are_paged_and_filtered_and_refuse_what_they_do_not_take() {
+async fn lists_are_paginated_and_filtered_and_reject_invalid_parameters() {
     let folder = tempfile::tempdir().unwrap();
     let process = Process::start(folder.path());
     for sequence in 0..5 {

@@ -40,12 +40,15 @@ struct Reader {
 
 impl Reader {
     async fn read(&self, query: Option<String>) -> Result<HistoryPage<Entry>, Failure> {
-        self.caller
-            .check(Action::Administer, None)
-            .map_err(|why| Failure { status: StatusCode::FORBIDDEN, message: why.to_string() })?;
-        let Page { rows, next } = select(&self.history, query.as_deref()).await.map_err(|why| {
-            Failure { message: why.to_string(), status: why.into_response().status() }
+        self.caller.check(Action::Administer, None).map_err(|error| Failure {
+            status: StatusCode::FORBIDDEN,
+            message: error.to_string(),
         })?;
+        let Page { rows, next } =
+            select(&self.history, query.as_deref()).await.map_err(|error| Failure {
+                message: error.to_string(),
+                status: error.into_response().status(),
+            })?;
         let store::Status { skipped, problem } = self.history.status().borrow().clone();
         Ok(HistoryPage { rows: rows.into_iter().map(entry).collect(), next, skipped, problem })
     }

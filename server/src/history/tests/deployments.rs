@@ -106,7 +106,7 @@ async fn change(platform: &Platform) {
 }
 
 #[tokio::test]
-async fn a_change_is_kept_with_who_asked_for_it_and_how_it_ended() {
+async fn a_change_is_recorded_with_its_caller_and_outcome() {
     let folder = tempfile::tempdir().unwrap();
     let platform = Platform::start(folder.path()).await;
     change(&platform).await;
@@ -123,9 +123,9 @@ async fn a_change_is_kept_with_who_asked_for_it_and_how_it_ended() {
     assert_eq!((&created["reason"], &created["uri"]), (&Value::Null, &"/v2/apps".into()));
     assert!(created["ended_ms"].as_u64() >= created["started_ms"].as_u64());
     // The caller is added to the row later, once it is known.
-    let are_whole =
+    let are_complete =
         |rows: &[Value]| rows.len() == 2 && rows.iter().all(|row| row["uri"].is_string());
-    let versions = platform.rows("versions?app_id=/web", are_whole).await;
+    let versions = platform.rows("versions?app_id=/web", are_complete).await;
     assert_eq!(versions[0]["definition"]["instances"], 1);
     assert_eq!(versions[1]["definition"]["instances"], 0);
     assert_eq!(versions[0]["version"], cancelled["version"]);
@@ -140,21 +140,22 @@ async fn a_change_is_kept_with_who_asked_for_it_and_how_it_ended() {
     );
     platform.stop().await;
 
-    let again = Platform::start(folder.path()).await;
-    again.send("PUT", "/v2/apps/web", json!({"instances": 0})).await;
-    let later = again.rows("deployments", |rows| rows.len() > 2).await;
+    let restarted = Platform::start(folder.path()).await;
+    restarted.send("PUT", "/v2/apps/web", json!({"instances": 0})).await;
+    let later = restarted.rows("deployments", |rows| rows.len() > 2).await;
     assert_eq!(later[1..], deployments, "the old records must be neither duplicated nor changed");
-    assert_eq!(again.rows("versions", |rows| rows.len() > 2).await[1..], versions);
-    again.stop().await;
+    assert_eq!(restarted.rows("versions", |rows| rows.len() > 2).await[1..], versions);
+    restarted.stop().await;
 }
 
 #[tokio::test]
-async fn a_change_of_more_apps_than_may_wait_for_the_disk_is_kept_whole() {
+async fn a_change_larger_than_the_write_queue_is_recorded_completely() {
     const APPS: usize = 300;
     let folder = tempfile::tempdir().unwrap();
     let now = Arc::new(|| Clock.wall().as_millis());
     let settings = Settings { queue: 8, ..Settings::new(folder.path().join(FILE), now) };
-    let platform = Platform::start_with(folder.path(), Process::over(store::open(settings))).await;
+    let platform =
+        Platform::start_with(folder.path(), Process::with_store(store::open(settings))).await;
     let apps = |label: &str| -> Value {
         let app = |number| {
             json!({"id": format!("/app{number}"), "cmd": "true", "instances": 0,
@@ -208,7 +209,7 @@ async fn versions_that_marathon_has_dropped_are_read_and_restored_from_history()
 }
 
 #[tokio::test]
-async fn losing_the_file_loses_no_app_and_what_the_tree_keeps_comes_back() {
+async fn a_deleted_history_file_loses_no_app_and_is_refilled_from_the_state() {
     let folder = tempfile::tempdir().unwrap();
     let platform = Platform::start(folder.path()).await;
     change(&platform).await;
@@ -217,18 +218,19 @@ async fn losing_the_file_loses_no_app_and_what_the_tree_keeps_comes_back() {
     platform.stop().await;
     std::fs::remove_file(folder.path().join(FILE)).unwrap();
 
-    let again = Platform::start(folder.path()).await;
-    let kept = again.rows("versions", |rows| rows.len() == 2).await;
-    let number = |rows: &[Value]| rows.iter().map(|row| row["version"].clone()).collect::<Vec<_>>();
-    assert_eq!(number(&kept), number(&versions));
+    let restarted = Platform::start(folder.path()).await;
+    let kept = restarted.rows("versions", |rows| rows.len() == 2).await;
+    let version_ids =
+        |rows: &[Value]| rows.iter().map(|row| row["version"].clone()).collect::<Vec<_>>();
+    assert_eq!(version_ids(&kept), version_ids(&versions));
     assert_eq!(kept[0]["definition"], versions[0]["definition"]);
-    let (status, app) = again.send("GET", "/v2/apps/web", Value::Null).await;
+    let (status, app) = restarted.send("GET", "/v2/apps/web", Value::Null).await;
     assert_eq!((status, &app["app"]["instances"]), (StatusCode::OK, &json!(1)));
-    again.stop().await;
+    restarted.stop().await;
 }
 
 #[tokio::test]
-async fn a_file_ruined_while_running_breaks_nothing_but_history() {
+async fn corrupting_the_file_at_runtime_affects_only_the_history() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join(FILE);
     let platform = Platform::start(folder.path()).await;
@@ -244,10 +246,10 @@ async fn a_file_ruined_while_running_breaks_nothing_but_history() {
     assert_eq!((status, &app["app"]["labels"]["turn"]), (StatusCode::OK, &json!("7")));
     platform.stop().await;
     // Whatever happened to the file, the next process has a working history.
-    let again = Platform::start(folder.path()).await;
-    again.send("PUT", "/v2/apps/web", json!({"labels": {"turn": "8"}})).await;
+    let restarted = Platform::start(folder.path()).await;
+    restarted.send("PUT", "/v2/apps/web", json!({"labels": {"turn": "8"}})).await;
     let is_newest =
         |rows: &[Value]| rows.first().is_some_and(|row| row["definition"]["labels"]["turn"] == "8");
-    again.rows("versions", is_newest).await;
-    again.stop().await;
+    restarted.rows("versions", is_newest).await;
+    restarted.stop().await;
 }
