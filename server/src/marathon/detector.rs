@@ -54,14 +54,14 @@ async fn poll(masters: &[String], login: &Login, report: &watch::Sender<Option<B
 
 async fn first_answer(masters: Vec<String>, login: &Login) -> Option<Authority> {
     for master in masters {
-        if let Ok(Some(leader)) = timeout(ANSWER_TIMEOUT, ask(&master, login)).await {
+        if let Ok(Some(leader)) = timeout(ANSWER_TIMEOUT, find_leader(&master, login)).await {
             return Some(leader);
         }
     }
     None
 }
 
-async fn ask(master: &str, login: &Login) -> Option<Authority> {
+async fn find_leader(master: &str, login: &Login) -> Option<Authority> {
     let stream = tls::connect(master).await.ok()?;
     let request = Request::get(PROBE).body(Bytes::new()).ok()?;
     let response = client::send(stream, login.sign(request)).await.ok()?;

@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_reader_sees_events_in_order_from_its_start() {
+    async fn a_reader_receives_events_in_order_from_when_it_subscribed() {
         let events = Events::new(8);
         events.publish(disconnected(0));
         let mut reader = events.subscribe();
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn streams_end_with_the_leadership_and_later_ones_begin_afresh() {
+    async fn streams_end_when_leadership_ends_and_new_ones_work() {
         let events = Events::new(8);
         let mut reader = events.subscribe();
         events.publish(disconnected(1));
@@ -157,7 +157,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_reader_that_falls_behind_is_cut_off() {
+    async fn a_reader_that_falls_behind_is_disconnected() {
         let events = Events::new(2);
         let mut slow = events.subscribe();
         for number in 0..3 {

@@ -77,10 +77,10 @@ impl Handle {
     /// `host:port` of the leading Marathon, if it is known and able to respond. `None` if this process holds the
     /// election node but is suspended (has no lease), is still recovering, or has failed to resign.
     pub(crate) fn leader(&self) -> Option<String> {
-        let leads = self.0.core.borrow().as_ref().map(|core| core.lease().is_held());
+        let is_leading = self.0.core.borrow().as_ref().map(|core| core.lease().is_held());
         let leader = self.0.leader.borrow();
         let leader = leader.as_ref().map(|content| String::from_utf8_lossy(content).into_owned());
-        match leads {
+        match is_leading {
             Some(true) => leader,
             Some(false) => None,
             None => leader.filter(|leader| *leader != self.0.config.address()),
@@ -110,20 +110,20 @@ impl Handle {
         if tokio::time::timeout(LEASE_WAIT, core.lease().held()).await.is_err() {
             return Err(AskError::NotLeading);
         }
-        let mut expected = self.0.replies.expect();
-        if core.send(command(expected.request)).await.is_err() {
+        let mut pending = self.0.replies.expect();
+        if core.send(command(pending.request)).await.is_err() {
             return Err(AskError::NotLeading);
         }
         // Give up if the lease stays expired for `LEASE_WAIT`. A leader that is cut off from the other masters never
         // learns that it was replaced, so the request would otherwise hang.
-        let cut_off = async {
+        let lease_lost = async {
             while tokio::time::timeout(LEASE_WAIT, core.lease().held()).await.is_ok() {
                 core.lease().lapsed().await;
             }
         };
         tokio::select! {
-            reply = expected.reply() => reply.ok_or(AskError::LeadershipLost),
-            () = cut_off => Err(AskError::LeadershipLost),
+            reply = pending.reply() => reply.ok_or(AskError::LeadershipLost),
+            () = lease_lost => Err(AskError::LeadershipLost),
         }
     }
 
@@ -170,11 +170,11 @@ struct ReplyTable {
 
 impl Replies {
     /// Allocates a request id, which stays registered for a reply until the returned value is dropped.
-    fn expect(&self) -> Expected<'_> {
+    fn expect(&self) -> PendingReply<'_> {
         let request = RequestId(self.0.next.fetch_add(1, Ordering::Relaxed));
         let (sender, answer) = oneshot::channel();
         self.waiting().insert(request, sender);
-        Expected { replies: self, request, answer }
+        PendingReply { replies: self, request, answer }
     }
 
     /// Passes a reply to the waiting request. It is not an error if the client has gone away.
@@ -196,20 +196,20 @@ impl Replies {
 }
 
 /// A pending reply. Dropping it, as when the client disconnects, unregisters the request.
-struct Expected<'a> {
+struct PendingReply<'a> {
     replies: &'a Replies,
     request: RequestId,
     answer: oneshot::Receiver<Reply>,
 }
 
-impl Expected<'_> {
+impl PendingReply<'_> {
     /// The reply; `None` if there will be none.
     async fn reply(&mut self) -> Option<Reply> {
         (&mut self.answer).await.ok()
     }
 }
 
-impl Drop for Expected<'_> {
+impl Drop for PendingReply<'_> {
     fn drop(&mut self) {
         self.replies.waiting().remove(&self.request);
     }
@@ -220,7 +220,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_process_without_a_core_is_no_leader_and_knows_others() {
+    fn a_process_without_a_core_reports_other_leaders_but_never_itself() {
         let (_core, core) = watch::channel(None);
         let (leads, leader) = watch::channel(Some(Bytes::from_static(b"m1:8080")));
         let config = MarathonConfig::new("m1", 8080);
@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn an_answer_reaches_the_one_who_waits_for_it() {
+    async fn a_reply_is_delivered_to_the_request_that_waits_for_it() {
         let replies = Replies::default();
         let (mut first, mut second) = (replies.expect(), replies.expect());
         assert_ne!(first.request, second.request);

@@ -137,7 +137,7 @@ impl Api {
     }
 
     /// Latest stored state, not filtered for the caller. Waits briefly while no leader is known, as the original does.
-    async fn whole_snapshot(&self) -> Result<Arc<Snapshot>, ApiError> {
+    async fn unfiltered_snapshot(&self) -> Result<Arc<Snapshot>, ApiError> {
         let mut waited = Duration::ZERO;
         loop {
             if let Some(snapshot) = self.backend.snapshot() {
@@ -168,15 +168,16 @@ impl StoringApi for Api {
     }
 }
 
-/// All routes of the API, merged with the additional routes in `ours`. Any other path gets a JSON error.
+/// All routes of the API, merged with `extra_routes`. Any other path gets a JSON error.
 ///
 /// Trailing slashes are ignored.
-pub(crate) fn router(api: Api, ours: Router) -> Router {
-    Router::new().fallback_service(NormalizePath::trim_trailing_slash(all_routes(api, ours)))
+pub(crate) fn router(api: Api, extra_routes: Router) -> Router {
+    Router::new()
+        .fallback_service(NormalizePath::trim_trailing_slash(all_routes(api, extra_routes)))
 }
 
 /// A new route also needs an entry in `description/openapi.json`, and one in `access.rs` unless it is for operators.
-fn all_routes(api: Api, ours: Router) -> Router {
+fn all_routes(api: Api, extra_routes: Router) -> Router {
     Router::new()
         .route("/v2/apps", any(apps::collection))
         .route("/v2/apps/{*rest}", any(member::dispatch))
@@ -216,7 +217,7 @@ fn all_routes(api: Api, ours: Router) -> Router {
         .route("/logging", any(logging::dispatch))
         .route("/metrics/prometheus", any(metrics::prometheus))
         .route("/metrics", any(metrics::snapshot))
-        .merge(ours.with_state(()))
+        .merge(extra_routes.with_state(()))
         // Add every route above this line, so that the access check covers it.
         .route_layer(middleware::from_fn(access::check))
         .fallback(unknown)
@@ -228,14 +229,14 @@ fn all_routes(api: Api, ours: Router) -> Router {
 }
 
 /// First path segments below `/v2` that the original serves and this API does not serve yet.
-const NOT_BUILT: [&str; 3] = ["pods", "artifacts", "apps"];
+const NOT_IMPLEMENTED_PREFIXES: [&str; 3] = ["pods", "artifacts", "apps"];
 
 /// Answers any other path.
 async fn unknown(State(_): State<Api>, method: Method, uri: Uri) -> Response {
     let below = uri.path().strip_prefix("/v2/").unwrap_or_default();
     let first = below.split('/').next().unwrap_or_default();
-    if NOT_BUILT.contains(&first) {
-        return ApiError::not_built(&method, &uri).into_response();
+    if NOT_IMPLEMENTED_PREFIXES.contains(&first) {
+        return ApiError::not_implemented(&method, &uri).into_response();
     }
     ApiError::unknown_uri(&uri).into_response()
 }

@@ -95,7 +95,7 @@ impl Candidate {
     async fn run_core(&self, core: Marathon, leadership: &Leadership) {
         let (handle, inbox) = driver::channel(&core, INBOX, leadership.lease());
         let (calls, outgoing) = scheduler::calls();
-        let (probes, questions) = mpsc::unbounded_channel();
+        let (probes, probe_orders) = mpsc::unbounded_channel();
         let ports = EffectHandlers {
             replies: self.replies.clone(),
             events: self.events.clone(),
@@ -141,7 +141,7 @@ impl Candidate {
             () = abdicated => {}
             () = scheduler.run() => {}
             () = webhooks::run(&self.config, tap, handle.subscribe(), leadership.lease()) => {}
-            () = prober::run(questions, self.config.core.max_concurrent_probes, handle.clone()) => {}
+            () = prober::run(probe_orders, self.config.core.max_concurrent_probes, handle.clone()) => {}
         }
         // Wait for the driver to stop, so that it cannot reply to clients once the next core has started.
         driver.stop().await;

@@ -12,7 +12,7 @@ use tracing::{info, warn};
 use wire::marathon::{DeploymentPlan, Event, InstanceChanged, StatusUpdate};
 
 /// Maximum number of apps that a line names; the others are only counted.
-const NAMED: usize = 5;
+const MAX_NAMED: usize = 5;
 
 /// Logs an event, unless it is of a kind that is not logged.
 pub(super) fn log(event: &Event) {
@@ -35,9 +35,11 @@ struct Line<'a> {
 
 fn line(event: &Event) -> Option<Line<'_>> {
     match event {
-        Event::DeploymentInfo(begun) if begun.plan.steps.first() == Some(&begun.current_step) => {
-            let id = &begun.plan.id;
-            let text = format!("deployment {id} has started: {}", changes_of(&begun.plan));
+        Event::DeploymentInfo(started)
+            if started.plan.steps.first() == Some(&started.current_step) =>
+        {
+            let id = &started.plan.id;
+            let text = format!("deployment {id} has started: {}", changes_of(&started.plan));
             Some(Line { deployment: Some(id), text, ..Line::default() })
         }
         Event::DeploymentSuccess(done) if !done.plan.steps.is_empty() => {
@@ -135,8 +137,8 @@ fn changes_of(plan: &DeploymentPlan) -> String {
         *known = verb.min(*known);
     }
     let of_verb = |(index, (_, verb)): (usize, &(ActionKind, &str))| {
-        let of_it = verb_of.iter().filter(|(_, found)| **found == index);
-        let apps: BTreeSet<&str> = of_it.map(|(app, _)| *app).collect();
+        let matching = verb_of.iter().filter(|(_, found)| **found == index);
+        let apps: BTreeSet<&str> = matching.map(|(app, _)| *app).collect();
         (!apps.is_empty()).then(|| format!("{verb} {}", named(&apps)))
     };
     VERBS.iter().enumerate().filter_map(of_verb).collect::<Vec<_>>().join("; ")
@@ -144,8 +146,8 @@ fn changes_of(plan: &DeploymentPlan) -> String {
 
 /// Formats an abbreviated list of apps, such as `/a, /b and 3 more`.
 fn named(apps: &BTreeSet<&str>) -> String {
-    let named = apps.iter().take(NAMED).copied().collect::<Vec<_>>().join(", ");
-    match apps.len().saturating_sub(NAMED) {
+    let named = apps.iter().take(MAX_NAMED).copied().collect::<Vec<_>>().join(", ");
+    match apps.len().saturating_sub(MAX_NAMED) {
         0 => named,
         more => format!("{named} and {more} more"),
     }
@@ -162,41 +164,41 @@ mod tests {
         DeploymentStep { actions: apps.map(action).collect() }
     }
 
-    fn told(event: &Event) -> Option<String> {
+    fn log_text(event: &Event) -> Option<String> {
         line(event).map(|line| line.text)
     }
 
     #[test]
-    fn a_deployment_says_what_it_does_to_which_apps() {
-        let begun = |steps: Vec<DeploymentStep>, current: usize| {
+    fn deployment_lines_name_the_actions_and_their_apps() {
+        let log_start = |steps: Vec<DeploymentStep>, current: usize| {
             let current_step = steps[current].clone();
             let plan = DeploymentPlan { id: "d".to_owned(), steps, ..DeploymentPlan::default() };
-            told(&Event::DeploymentInfo(DeploymentInfo {
+            log_text(&Event::DeploymentInfo(DeploymentInfo {
                 plan,
                 current_step,
                 ..Default::default()
             }))
         };
         let creation = vec![step(ActionKind::Start, 0..1), step(ActionKind::Scale, 0..1)];
-        assert_eq!(begun(creation.clone(), 0).unwrap(), "deployment d has started: creates /0");
-        assert_eq!(begun(creation, 1), None, "only the first step logs the start");
+        assert_eq!(log_start(creation.clone(), 0).unwrap(), "deployment d has started: creates /0");
+        assert_eq!(log_start(creation, 1), None, "only the first step logs the start");
         let mixed = vec![step(ActionKind::Restart, 0..8), step(ActionKind::Stop, 8..9)];
         assert_eq!(
-            begun(mixed.clone(), 0).unwrap(),
+            log_start(mixed.clone(), 0).unwrap(),
             "deployment d has started: deletes /8; restarts /0, /1, /2, /3, /4 and 3 more"
         );
         let plan = DeploymentPlan { steps: mixed, ..DeploymentPlan::default() };
         let done = DeploymentSuccess { id: "d".to_owned(), plan, ..Default::default() };
         assert_eq!(
-            told(&Event::DeploymentSuccess(done)).unwrap(),
+            log_text(&Event::DeploymentSuccess(done)).unwrap(),
             "deployment d is complete: /0, /1, /2, /3, /4 and 4 more"
         );
     }
 
     #[test]
-    fn an_instance_is_launched_runs_fails_and_is_replaced() {
+    fn launch_failure_and_replacement_of_an_instance_are_logged() {
         let changed = |condition: Condition| {
-            told(&Event::InstanceChanged(InstanceChanged {
+            log_text(&Event::InstanceChanged(InstanceChanged {
                 instance_id: "a.instance-1".to_owned(),
                 condition: condition.name().to_owned(),
                 host: Some("h".to_owned()),
@@ -204,7 +206,7 @@ mod tests {
             }))
         };
         let update = |run: u32, state: &str, message: &str| {
-            told(&Event::StatusUpdate(StatusUpdate {
+            log_text(&Event::StatusUpdate(StatusUpdate {
                 task_id: format!("a.instance-1._app.{run}"),
                 task_status: state.to_owned(),
                 message: message.to_owned(),

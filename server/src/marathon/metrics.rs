@@ -145,13 +145,13 @@ impl Metrics {
         &self,
         method: &Method,
         status: StatusCode,
-        begun: Instant,
+        start: Instant,
         now: Instant,
     ) {
         let mut measured = self.lock();
-        measured.requests.record(begun, now);
+        measured.requests.record(start, now);
         if let Some(at) = TIMED.iter().position(|name| name.eq_ignore_ascii_case(method.as_str())) {
-            measured.methods[at].record(begun, now);
+            measured.methods[at].record(start, now);
         }
         if let Some(meter) = measured.responses.get_mut(&(status.as_u16() / 100)) {
             meter.mark(now);

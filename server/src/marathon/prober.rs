@@ -20,13 +20,13 @@ use crate::probe::HttpQuestion;
 /// How much of a response body is kept for the readiness results, in bytes.
 const BODY_LIMIT: usize = 16 * 1_024;
 
-/// Runs probes until the driver ends; `at_once` is `--max_concurrent_marathon_health_checks`.
+/// Runs probes until the driver ends; `max_concurrent` is `--max_concurrent_marathon_health_checks`.
 pub(super) async fn run(
     orders: mpsc::UnboundedReceiver<ProbeOrder>,
-    at_once: usize,
+    max_concurrent: usize,
     core: driver::Handle<Marathon>,
 ) {
-    let mut answers = std::pin::pin!(answers(orders, at_once));
+    let mut answers = std::pin::pin!(answers(orders, max_concurrent));
     while let Some((probe, outcome)) = answers.next().await {
         if core.send(Command::Probed { probe, outcome }).await.is_err() {
             return;
@@ -37,21 +37,21 @@ pub(super) async fn run(
 /// Results of the probes, in the order in which they arrive.
 fn answers(
     orders: mpsc::UnboundedReceiver<ProbeOrder>,
-    at_once: usize,
+    max_concurrent: usize,
 ) -> impl Stream<Item = (ProbeId, Outcome)> {
-    UnboundedReceiverStream::new(orders).map(ask).buffer_unordered(at_once)
+    UnboundedReceiverStream::new(orders).map(run_probe).buffer_unordered(max_concurrent)
 }
 
-async fn ask(order: ProbeOrder) -> (ProbeId, Outcome) {
-    let outcome = tokio::time::timeout(order.timeout, answer(&order)).await;
-    (order.id, outcome.unwrap_or_else(|_elapsed| Outcome::Failed(overdue(order.timeout))))
+async fn run_probe(order: ProbeOrder) -> (ProbeId, Outcome) {
+    let outcome = tokio::time::timeout(order.timeout, send_probe(&order)).await;
+    (order.id, outcome.unwrap_or_else(|_elapsed| Outcome::Failed(timeout_message(order.timeout))))
 }
 
-fn overdue(timeout: Duration) -> String {
+fn timeout_message(timeout: Duration) -> String {
     format!("no answer within {} s", timeout.as_secs_f64())
 }
 
-async fn answer(order: &ProbeOrder) -> Outcome {
+async fn send_probe(order: &ProbeOrder) -> Outcome {
     let stream = match TcpStream::connect((order.host.as_str(), order.port)).await {
         Ok(stream) => stream,
         Err(error) => {

@@ -32,14 +32,14 @@ use super::secrets;
 use crate::clock::Clock;
 use crate::{driver, master};
 
-/// Pause after a failed subscription, doubling up to [`LONGEST_PAUSE`].
+/// Pause after a failed subscription, doubling up to [`MAX_PAUSE`].
 const FIRST_PAUSE: Duration = Duration::from_millis(20);
 /// Longest pause between attempts to subscribe.
-const LONGEST_PAUSE: Duration = Duration::from_secs(5);
+const MAX_PAUSE: Duration = Duration::from_secs(5);
 /// Longest pause between attempts to send a call to a busy master.
-const LONGEST_BUSY_PAUSE: Duration = Duration::from_secs(1);
+const MAX_BUSY_PAUSE: Duration = Duration::from_secs(1);
 /// Number of heartbeats that may be missed.
-const HEARTBEATS: f64 = 5.0;
+const MAX_MISSED_HEARTBEATS: f64 = 5.0;
 /// Heartbeat interval in seconds, until the master has specified one.
 const HEARTBEAT_SECONDS: f64 = 15.0;
 /// Error message of the master for a framework id that can no longer be used.
@@ -87,7 +87,7 @@ impl Scheduler {
             }
             warn!(master = %address, "subscription to the Mesos master `{address}` ended: {ended}");
             pause = tokio::select! {
-                () = tokio::time::sleep(pause) => (pause * 2).min(LONGEST_PAUSE),
+                () = tokio::time::sleep(pause) => (pause * 2).min(MAX_PAUSE),
                 () = changed(&mut self.master, &address) => FIRST_PAUSE,
             };
         }
@@ -168,15 +168,16 @@ async fn read(
     events: &Events,
     metrics: &Metrics,
 ) -> Ended {
-    let mut silence = Duration::from_secs_f64(HEARTBEATS * HEARTBEAT_SECONDS);
+    let mut idle_timeout = Duration::from_secs_f64(MAX_MISSED_HEARTBEATS * HEARTBEAT_SECONDS);
     loop {
-        let event = match subscription.next(silence).await {
+        let event = match subscription.next(idle_timeout).await {
             Ok(event) => event,
             Err(error) => return error.into(),
         };
         let subscribed = event.subscribed.as_ref();
         if let Some(seconds) = subscribed.and_then(|s| s.heartbeat_interval_seconds) {
-            silence = Duration::try_from_secs_f64(HEARTBEATS * seconds).unwrap_or(silence);
+            idle_timeout = Duration::try_from_secs_f64(MAX_MISSED_HEARTBEATS * seconds)
+                .unwrap_or(idle_timeout);
         }
         if let Some(message) = &event.message {
             events.publish(framework_message(message));
@@ -205,7 +206,7 @@ async fn read(
         }
         // Pause reading events while many calls are queued. This cannot deadlock: sending calls waits only for the
         // first event (SUBSCRIBED), which has already been handled at this point.
-        backlog.is_short().await;
+        backlog.wait_until_short().await;
     }
 }
 
@@ -293,7 +294,7 @@ async fn send_one(
             outcome => return outcome,
         }
         tokio::time::sleep(pause).await;
-        pause = (pause * 2).min(LONGEST_BUSY_PAUSE);
+        pause = (pause * 2).min(MAX_BUSY_PAUSE);
     }
 }
 

@@ -33,7 +33,7 @@ use super::*;
 mod suspended;
 
 /// Longest wait for any condition in these tests.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// State that the mock master shares with its handler.
 struct Master {
@@ -41,7 +41,7 @@ struct Master {
     /// The sending side of the newest event stream.
     stream: Mutex<Option<mpsc::UnboundedSender<Event>>>,
     /// Number of calls that are refused before one is accepted.
-    is_busy_for: AtomicUsize,
+    calls_to_refuse: AtomicUsize,
 }
 
 struct Cluster {
@@ -63,9 +63,10 @@ async fn scheduler_api(
     let call = Call::decode(body).unwrap();
     let stream_id = headers.get("mesos-stream-id").map(|id| id.to_str().unwrap().to_owned());
     if call.r#type() != CallType::Subscribe {
-        let left = master
-            .is_busy_for
-            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1));
+        let left =
+            master
+                .calls_to_refuse
+                .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1));
         if left.is_ok() {
             return (StatusCode::SERVICE_UNAVAILABLE, "Too many calls are waiting").into_response();
         }
@@ -95,8 +96,11 @@ impl Cluster {
         boot_clock: Arc<dyn Fn() -> Instant + Send + Sync>,
     ) -> Self {
         let (calls, received) = mpsc::unbounded_channel();
-        let master =
-            Arc::new(Master { calls, stream: Mutex::new(None), is_busy_for: AtomicUsize::new(0) });
+        let master = Arc::new(Master {
+            calls,
+            stream: Mutex::new(None),
+            calls_to_refuse: AtomicUsize::new(0),
+        });
         let router = Router::new()
             .route("/api/v1/scheduler", post(scheduler_api))
             .with_state(master.clone());
@@ -143,17 +147,17 @@ impl Cluster {
     }
 
     /// The next call of this type; other calls are skipped.
-    async fn call(&mut self, wanted: CallType) -> Call {
+    async fn call(&mut self, expected: CallType) -> Call {
         let next = async {
             loop {
                 let (stream_id, call) = self.calls.recv().await.unwrap();
                 assert_eq!(stream_id == "stream-1", call.r#type() != CallType::Subscribe);
-                if call.r#type() == wanted {
+                if call.r#type() == expected {
                     return call;
                 }
             }
         };
-        tokio::time::timeout(PATIENCE, next).await.unwrap_or_else(|_| panic!("no {wanted:?}"))
+        tokio::time::timeout(TIMEOUT, next).await.unwrap_or_else(|_| panic!("no {expected:?}"))
     }
 
     async fn subscribed(&mut self) -> Call {
@@ -172,14 +176,14 @@ impl Cluster {
         self.service.handle.ask(command).await.unwrap()
     }
 
-    /// Waits until the stored state satisfies the predicate `is_so`.
-    async fn until(&self, what: &str, is_so: impl Fn(&Snapshot) -> bool) -> Arc<Snapshot> {
-        found(what, || self.service.handle.snapshot().filter(|s| is_so(s))).await
+    /// Waits until the stored state satisfies `condition`.
+    async fn until(&self, what: &str, condition: impl Fn(&Snapshot) -> bool) -> Arc<Snapshot> {
+        wait_for(what, || self.service.handle.snapshot().filter(|s| condition(s))).await
     }
 
     /// Waits for the state, which is only available while the lease is held.
     async fn snapshot(&self) -> Arc<Snapshot> {
-        self.until("shown", |_| true).await
+        self.until("a snapshot", |_| true).await
     }
 
     /// The state that a process would recover if it started to lead now.
@@ -194,17 +198,17 @@ impl Cluster {
     }
 }
 
-/// Polls `look` until it returns a value.
-async fn found<T>(what: &str, look: impl Fn() -> Option<T>) -> T {
+/// Calls `poll` until it returns a value.
+async fn wait_for<T>(what: &str, poll: impl Fn() -> Option<T>) -> T {
     let found = async {
         loop {
-            if let Some(found) = look() {
+            if let Some(found) = poll() {
                 return found;
             }
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };
-    tokio::time::timeout(PATIENCE, found)
+    tokio::time::timeout(TIMEOUT, found)
         .await
         .unwrap_or_else(|_| panic!("timed out while waiting for: {what}"))
 }
@@ -232,7 +236,7 @@ fn running(task: &str) -> Value {
 }
 
 #[tokio::test]
-async fn an_app_runs_through_the_scheduler_api_and_survives_the_process() {
+async fn an_app_is_launched_through_the_scheduler_api_and_survives_a_restart() {
     let folder = tempfile::tempdir().unwrap();
     let nginx_id = AppId::parse("/nginx").unwrap();
     let mut cluster = Cluster::start(folder.path()).await;
@@ -262,14 +266,14 @@ async fn an_app_runs_through_the_scheduler_api_and_survives_the_process() {
         snapshot.deployments.is_empty() && snapshot.apps[&nginx_id].counts.running == 1
     };
     cluster.until("deployed", done).await;
-    let first = tokio::time::timeout(PATIENCE, events.next()).await.unwrap().unwrap();
+    let first = tokio::time::timeout(TIMEOUT, events.next()).await.unwrap().unwrap();
     assert_eq!(first.event_type(), "group_change_success");
     // Records that are written in the background must be on disk before the process ends.
     let is_written = || {
         let stored = cluster.stored();
         stored.instances_of(&nginx_id).any(|instance| instance.condition == Condition::Running)
     };
-    found("the running instance is written", || is_written().then_some(())).await;
+    wait_for("the running instance is written", || is_written().then_some(())).await;
     cluster.stop().await;
 
     let mut cluster = Cluster::start(folder.path()).await;
@@ -289,7 +293,7 @@ async fn an_app_runs_through_the_scheduler_api_and_survives_the_process() {
 }
 
 #[tokio::test]
-async fn a_broken_stream_is_subscribed_to_anew_and_reconciled() {
+async fn marathon_resubscribes_and_reconciles_after_a_broken_stream() {
     let folder = tempfile::tempdir().unwrap();
     let mut cluster = Cluster::start(folder.path()).await;
     cluster.subscribed().await;
@@ -299,25 +303,25 @@ async fn a_broken_stream_is_subscribed_to_anew_and_reconciled() {
     assert_eq!(subscribe.framework_id.unwrap().value, "M-0000");
     cluster.call(CallType::Reconcile).await;
     cluster.until("registered again", |snapshot| snapshot.master.is_some()).await;
-    let leader = found("a leader", || cluster.service.handle.leader()).await;
+    let leader = wait_for("a leader", || cluster.service.handle.leader()).await;
     assert_eq!(leader, "127.0.0.1:8080");
     cluster.stop().await;
 }
 
 #[tokio::test]
-async fn a_master_that_is_too_busy_is_asked_again_and_the_subscription_stays() {
+async fn calls_to_a_busy_master_are_retried_without_resubscribing() {
     let folder = tempfile::tempdir().unwrap();
     let mut cluster = Cluster::start(folder.path()).await;
-    cluster.master.is_busy_for.store(4, Ordering::Relaxed);
+    cluster.master.calls_to_refuse.store(4, Ordering::Relaxed);
     cluster.subscribed().await;
     // The calls arrive in order, none is missing, and none of them is a SUBSCRIBE.
     let mut calls = Vec::new();
     while calls.last() != Some(&CallType::Reconcile) {
-        let call = tokio::time::timeout(PATIENCE, cluster.calls.recv()).await.unwrap().unwrap();
+        let call = tokio::time::timeout(TIMEOUT, cluster.calls.recv()).await.unwrap().unwrap();
         calls.push(call.1.r#type());
     }
     assert!(!calls.contains(&CallType::Subscribe), "{calls:?}");
-    assert_eq!(cluster.master.is_busy_for.load(Ordering::Relaxed), 0);
+    assert_eq!(cluster.master.calls_to_refuse.load(Ordering::Relaxed), 0);
     assert!(cluster.snapshot().await.master.is_some());
     cluster.stop().await;
 }
@@ -333,7 +337,7 @@ async fn a_message_from_an_executor_becomes_an_event() {
     cluster.event(json!({"type": "MESSAGE", "message": message})).await;
     let mut event = Value::Null;
     while event["eventType"] != "framework_message_event" {
-        event = json!(tokio::time::timeout(PATIENCE, events.next()).await.unwrap().unwrap());
+        event = json!(tokio::time::timeout(TIMEOUT, events.next()).await.unwrap().unwrap());
     }
     assert_eq!((&event["slaveId"], &event["message"]), (&json!("M-S0"), &json!([1, -1])));
     cluster.stop().await;

@@ -15,14 +15,14 @@ use crate::web::query::Query;
 /// The state needed to step down.
 #[derive(Clone)]
 pub(super) struct Abdication {
-    order: Arc<Notify>,
+    signal: Arc<Notify>,
     backups: Backups,
 }
 
 impl Api {
-    /// Enables `DELETE /v2/leader`, which notifies `order` to make the leader step down.
-    pub(crate) fn with_abdication(self, order: Arc<Notify>, backups: Backups) -> Self {
-        Self { abdication: Some(Abdication { order, backups }), ..self }
+    /// Enables `DELETE /v2/leader`, which notifies `signal` to make the leader step down.
+    pub(crate) fn with_abdication(self, signal: Arc<Notify>, backups: Backups) -> Self {
+        Self { abdication: Some(Abdication { signal, backups }), ..self }
     }
 
     // Compat: the original Marathon exits, and the next leader writes the backup. Here the process keeps running, and
@@ -35,7 +35,7 @@ impl Api {
             ));
         }
         let abdication = self.abdication.as_ref().filter(|_| self.backend.snapshot().is_some());
-        let Abdication { order, backups } =
+        let Abdication { signal, backups } =
             abdication.ok_or_else(|| ApiError::missing("There is no leader"))?;
         if let Some(target) = query.get("backup") {
             backups
@@ -43,7 +43,7 @@ impl Api {
                 .await
                 .map_err(|failure| ApiError::new(failure.status, failure.message))?;
         }
-        order.notify_waiters();
+        signal.notify_waiters();
         Ok(Json(json!({"message": "Leadership abdicated", "details": []})).into_response())
     }
 }

@@ -109,10 +109,10 @@ impl FromRequestParts<Self> for Api {
 impl Api {
     /// The latest stored state, filtered to the parts that the caller may see.
     pub(super) async fn snapshot(&self) -> Result<Arc<Snapshot>, ApiError> {
-        let whole = self.whole_snapshot().await?;
+        let unfiltered = self.unfiltered_snapshot().await?;
         Ok(match &self.scope {
-            Some(scope) => Arc::new(scope.view(&whole)),
-            None => whole,
+            Some(scope) => Arc::new(scope.view(&unfiltered)),
+            None => unfiltered,
         })
     }
 
@@ -130,11 +130,11 @@ impl Api {
         id: &PathId,
         change: GroupChange,
     ) -> Result<Preview, ApiError> {
-        let whole = self.whole_snapshot().await?;
+        let unfiltered = self.unfiltered_snapshot().await?;
         if let Some(scope) = &self.scope {
-            scope.check_group(&whole, id, &change, true)?;
+            scope.check_group(&unfiltered, id, &change, true)?;
         }
-        Ok(whole.preview(id, change)?)
+        Ok(unfiltered.preview(id, change)?)
     }
 
     /// Checks early that the caller may change `id`. The core checks this too, but some handlers look the resource up

@@ -25,10 +25,10 @@ impl Api {
             let now = snapshot.wall(self.backend.now());
             shown.task_stats = Some(render::task_stats(snapshot, app, now));
         }
-        self.in_form(shown)
+        self.format_app(shown)
     }
 
-    pub(super) fn in_form(&self, app: App) -> AppJson {
+    pub(super) fn format_app(&self, app: App) -> AppJson {
         if self.has_old_form() {
             AppJson::Old(render::with_old_form(&app))
         } else {
@@ -37,7 +37,7 @@ impl Api {
     }
 
     /// Adds the Marathon 1.4 fields, if enabled, to an app's JSON.
-    pub(super) fn complete(&self, app: &mut Value) {
+    pub(super) fn add_legacy_fields(&self, app: &mut Value) {
         if let Value::Object(members) = app
             && self.has_old_form()
         {

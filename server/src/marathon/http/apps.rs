@@ -18,11 +18,11 @@ use super::body;
 use super::change::{Outcome, add_deployment_id, add_location, base, caller, deployment_result};
 use super::error::ApiError;
 use super::label_selector::Selector;
-use super::member::{Existing, Wanted};
+use super::member::{DesiredApp, Existing};
 use super::query::Query;
 
 /// Maximum number of attempts to merge a change when the app is modified concurrently.
-pub(super) const ATTEMPTS: usize = 5;
+pub(super) const MAX_ATTEMPTS: usize = 5;
 
 /// `/v2/apps`.
 pub(super) async fn collection(api: Api, request: Request) -> Result<Response, ApiError> {
@@ -83,9 +83,9 @@ async fn create(api: &Api, request: Request) -> Result<Response, ApiError> {
     api.name_networks(&mut posted);
     let spec = RunSpec::parse(posted)?;
     // Wait briefly for a leader if there is none yet; the snapshot itself is not needed.
-    api.whole_snapshot().await?;
+    api.unfiltered_snapshot().await?;
     let deploying = api.deploy(AppChange::Create(spec.clone()), force, caller).await?;
-    let app = api.in_form(render::created_app(&spec, &deploying));
+    let app = api.format_app(render::created_app(&spec, &deploying));
     let mut response = (StatusCode::CREATED, Json(app)).into_response();
     add_deployment_id(response.headers_mut(), &deploying);
     add_location(response.headers_mut(), &base, spec.id());
@@ -102,13 +102,13 @@ async fn update_all(api: &Api, request: Request, existing: Existing) -> Result<R
     let mut all = Vec::with_capacity(updates.len());
     for (id, mut update) in ids.into_iter().zip(updates) {
         api.name_networks(&mut update);
-        let wanted = Wanted::read(api, &id, update, partial).await?;
-        all.push((id, wanted));
+        let desired = DesiredApp::read(api, &id, update, partial).await?;
+        all.push((id, desired));
     }
-    for _ in 0..ATTEMPTS {
+    for _ in 0..MAX_ATTEMPTS {
         let snapshot = api.snapshot().await?;
         let change =
-            |(id, wanted): &(AppId, Wanted)| wanted.change(&snapshot, id, partial, existing);
+            |(id, desired): &(AppId, DesiredApp)| desired.change(&snapshot, id, partial, existing);
         let changes = all.iter().map(change).collect::<Result<_, _>>()?;
         match api.change(changes, force, caller.clone()).await? {
             Outcome::Deploying(deploying) => return Ok(deployment_result(&deploying)),
@@ -127,7 +127,7 @@ fn ids(updates: &[PostedApp]) -> Result<Vec<AppId>, ApiError> {
         })?;
         ids.push(AppId::parse(id).map_err(|_| marathon_core::run_spec::invalid_id())?);
     }
-    match repeated(&ids) {
+    match first_duplicate(&ids) {
         Some(id) => Err(ApiError::unprocessable(format!("App '{id}' is listed twice"))),
         None => Ok(ids),
     }
@@ -136,7 +136,7 @@ fn ids(updates: &[PostedApp]) -> Result<Vec<AppId>, ApiError> {
 /// The first duplicate value.
 ///
 /// Runs in near-linear time, because the list may contain tens of thousands of apps.
-fn repeated<T: Ord>(values: &[T]) -> Option<&T> {
+fn first_duplicate<T: Ord>(values: &[T]) -> Option<&T> {
     let mut known = BTreeSet::new();
     values.iter().find(|value| !known.insert(*value))
 }
@@ -173,11 +173,11 @@ mod tests {
     impl Eq for Counted<'_> {}
 
     #[test]
-    fn a_long_list_is_not_compared_item_by_item() {
+    fn finding_duplicates_does_not_take_quadratic_time() {
         const APPS: u32 = 20_000;
         let comparisons = Cell::new(0);
         let apps: Vec<_> = (0..APPS).map(|number| Counted(number, &comparisons)).collect();
-        assert!(repeated(&apps).is_none());
+        assert!(first_duplicate(&apps).is_none());
         // A pairwise search would take 10,000 comparisons per app.
         let each = comparisons.get() / APPS;
         assert!(each < 100, "{each} comparisons for each app");

@@ -39,17 +39,17 @@ pub(super) async fn none(request: Request) -> Result<(), ApiError> {
 
 fn check_type(headers: &HeaderMap, may_be_absent: bool) -> Result<(), ApiError> {
     let Some(value) = headers.get(header::CONTENT_TYPE) else {
-        let fits = may_be_absent || !headers.contains_key(header::ORIGIN);
-        return if fits { Ok(()) } else { Err(not_json("nothing")) };
+        let is_allowed = may_be_absent || !headers.contains_key(header::ORIGIN);
+        return if is_allowed { Ok(()) } else { Err(not_json("nothing")) };
     };
     let essence = value.to_str().unwrap_or_default().split(';').next().unwrap_or_default().trim();
     if essence.eq_ignore_ascii_case("application/json") { Ok(()) } else { Err(not_json(essence)) }
 }
 
 /// The 415 error for a non-JSON content type. The usual cause is `curl --data`, which defaults to a form content type.
-fn not_json(said: &str) -> ApiError {
+fn not_json(content_type: &str) -> ApiError {
     let message = format!(
-        "the body must be JSON with the header 'Content-Type: application/json', not {said}"
+        "the body must be JSON with the header 'Content-Type: application/json', not {content_type}"
     );
     ApiError::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, message)
 }

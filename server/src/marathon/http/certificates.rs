@@ -84,8 +84,8 @@ pub(super) async fn store(api: Api, request: Request) -> Result<Response, ApiErr
 
 /// Stores an uploaded certificate. Any content type is safe to accept: a cross-origin PUT needs a CORS preflight.
 async fn upload(api: &Api, name: &str, request: Request) -> Result<(), ApiError> {
-    let refuse = |why: String| {
-        ApiError::unprocessable(format!("cannot store the certificate '{name}': {why}"))
+    let refuse = |reason: String| {
+        ApiError::unprocessable(format!("cannot store the certificate '{name}': {reason}"))
     };
     if !names::fits_upload(name) {
         return Err(refuse(format!(
@@ -114,7 +114,7 @@ async fn write(api: &Api, Write { name, record, condition }: Write) -> Result<()
     };
     let collection = names::source(&name).map_or(Collection::Acme, |_| Collection::Certificates);
     let key = DocumentKey { collection, name };
-    api.whole_snapshot().await?;
+    api.unfiltered_snapshot().await?;
     let command =
         move |request| Command::PutDocument(PutDocument { request, key, value, expected });
     match api.ask(Box::new(command)).await? {
@@ -131,8 +131,8 @@ fn documents(snapshot: &Snapshot) -> impl Iterator<Item = (&str, &Document)> {
 /// Computes a version tag by hashing the random nonces of all encrypted values. Unlike a revision number, this tag is
 /// not reused for different content after a backup is restored.
 fn tag(snapshot: &Snapshot) -> String {
-    let starts = documents(snapshot).flat_map(|(_, document)| document.value.iter().take(16));
-    digest(&starts.copied().collect::<Vec<_>>())
+    let nonces = documents(snapshot).flat_map(|(_, document)| document.value.iter().take(16));
+    digest(&nonces.copied().collect::<Vec<_>>())
 }
 
 async fn read(api: &Api) -> Result<certificates::State, ApiError> {

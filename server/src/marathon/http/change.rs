@@ -70,7 +70,7 @@ impl Api {
         force: bool,
         caller: Caller,
     ) -> Result<Deploying, ApiError> {
-        self.whole_snapshot().await?;
+        self.unfiltered_snapshot().await?;
         let caller = Some(caller);
         let command =
             move |request| Command::ChangeGroup(ChangeGroup { request, id, change, force, caller });
@@ -88,7 +88,7 @@ impl Api {
 
     /// Sends a command that has no result.
     pub(super) async fn perform(&self, command: MakeCommand) -> Result<(), ApiError> {
-        self.whole_snapshot().await?;
+        self.unfiltered_snapshot().await?;
         match self.ask(command).await? {
             Reply::Done => Ok(()),
             Reply::Refused(refusal) => Err(refusal.into()),

@@ -34,7 +34,7 @@ pub(super) async fn member(
         return Err(ApiError::method_not_allowed());
     }
     let force = Query::of(request.uri()).bool("force", false)?;
-    api.whole_snapshot().await?;
+    api.unfiltered_snapshot().await?;
     let deployment = DeploymentId::new(id);
     let caller = Some(caller(request.extensions(), request.uri()));
     let command = move |request| Command::CancelDeployment { request, deployment, force, caller };

@@ -19,7 +19,9 @@ const DIALECT: &str = "http://json-schema.org/draft-07/schema#";
 
 pub(super) fn routes() -> Router<Api> {
     let fixed = |make: fn() -> Value| {
-        any(move |method: Method| async move { only_reads(&method).map(|()| Json(make())) })
+        any(
+            move |method: Method| async move { require_read_method(&method).map(|()| Json(make())) },
+        )
     };
     Router::new()
         .route("/ekiden/v1/openapi.json", fixed(openapi))
@@ -30,7 +32,7 @@ pub(super) fn routes() -> Router<Api> {
 }
 
 /// 405 unless `method` is GET or HEAD.
-pub(super) fn only_reads(method: &Method) -> Result<(), ApiError> {
+pub(super) fn require_read_method(method: &Method) -> Result<(), ApiError> {
     match *method {
         Method::GET | Method::HEAD => Ok(()),
         _ => Err(ApiError::method_not_allowed()),
@@ -50,7 +52,7 @@ fn openapi() -> Value {
 }
 
 async fn schema(method: Method, Path(name): Path<String>) -> Result<Json<Value>, ApiError> {
-    only_reads(&method)?;
+    require_read_method(&method)?;
     let mut schema = match name.as_str() {
         "app" => parse(APP_SCHEMA),
         "group" => {
@@ -69,7 +71,7 @@ async fn schema(method: Method, Path(name): Path<String>) -> Result<Json<Value>,
 
 /// Lists the operations as plain text, which suits both terminals and browsers.
 async fn help(method: Method) -> Result<String, ApiError> {
-    only_reads(&method)?;
+    require_read_method(&method)?;
     let document = parse(OPENAPI);
     let mut text = "Marathon's API. Parameters and bodies: /ekiden/v1/openapi.json\n".to_owned();
     for (path, operations) in document["paths"].as_object().into_iter().flatten() {

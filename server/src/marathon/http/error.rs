@@ -72,7 +72,7 @@ impl ApiError {
     }
 
     /// 501: the original supports this and Ekiden does not yet.
-    pub(super) fn not_built(method: &Method, uri: &Uri) -> Self {
+    pub(super) fn not_implemented(method: &Method, uri: &Uri) -> Self {
         let message = format!("{method} {} is not supported yet", uri.path());
         Self::new(StatusCode::NOT_IMPLEMENTED, message)
     }
@@ -128,7 +128,7 @@ impl From<AskError> for ApiError {
 impl From<effect::Refusal> for ApiError {
     fn from(refusal: effect::Refusal) -> Self {
         use effect::Refusal as R;
-        let (message, told) = (refusal.to_string(), refusal.message());
+        let (message, validation_message) = (refusal.to_string(), refusal.message());
         match refusal {
             R::AppExists(_)
             | R::Outdated(_)
@@ -149,9 +149,9 @@ impl From<effect::Refusal> for ApiError {
             }
             R::TooManyDeployments(_) | R::Forbidden(_) => Self::new(StatusCode::FORBIDDEN, message),
             R::GroupVersionUnknown(..) | R::TooManyDocuments(_) => Self::unprocessable(message),
-            R::SecretUnknown(..) => run_spec::Refusal::rule("/secrets", told).into(),
+            R::SecretUnknown(..) => run_spec::Refusal::rule("/secrets", validation_message).into(),
             R::TooManyInstances(_) | R::SingleInstance(_) => {
-                run_spec::Refusal::rule("/scaleBy", told).into()
+                run_spec::Refusal::rule("/scaleBy", validation_message).into()
             }
             R::GroupExists(_)
             | R::GroupIsApp(_)
@@ -159,7 +159,7 @@ impl From<effect::Refusal> for ApiError {
             | R::CyclicDependencies
             | R::ServicePortsExhausted { .. }
             | R::TooLarge { .. }
-            | R::TooManyKills { .. } => run_spec::Refusal::rule("/", told).into(),
+            | R::TooManyKills { .. } => run_spec::Refusal::rule("/", validation_message).into(),
         }
     }
 }

@@ -24,29 +24,29 @@ use super::{Api, body};
 pub(super) async fn dispatch(api: Api, request: Request) -> Result<Response, ApiError> {
     let path = request.uri().path().strip_prefix("/v2/groups").unwrap_or_default();
     let path = percent_decode_str(path).decode_utf8_lossy().into_owned();
-    let words: Vec<&str> = path.split('/').filter(|word| !word.is_empty()).collect();
+    let segments: Vec<&str> = path.split('/').filter(|segment| !segment.is_empty()).collect();
     match *request.method() {
-        Method::GET | Method::HEAD => read(&api, &words, &Query::of(request.uri())).await,
-        Method::POST | Method::PUT | Method::DELETE => change(&api, &words, request).await,
-        Method::PATCH => patch(&api, &words, request).await,
+        Method::GET | Method::HEAD => read(&api, &segments, &Query::of(request.uri())).await,
+        Method::POST | Method::PUT | Method::DELETE => change(&api, &segments, request).await,
+        Method::PATCH => patch(&api, &segments, request).await,
         _ => Err(ApiError::method_not_allowed()),
     }
 }
 
-async fn read(api: &Api, words: &[&str], query: &Query) -> Result<Response, ApiError> {
+async fn read(api: &Api, segments: &[&str], query: &Query) -> Result<Response, ApiError> {
     let snapshot = api.snapshot().await?;
-    let of_apps = query.all("embed").fold(Embed::default(), Embed::with);
+    let app_embed = query.all("embed").fold(Embed::default(), Embed::with);
     let embed = match query.get("embed") {
         Some(_) => query.all("embed").fold(GroupEmbed::NONE, GroupEmbed::with),
         None => GroupEmbed::ALL,
     };
-    let show = |app: &_| api.show_app(&snapshot, app, of_apps);
+    let show = |app: &_| api.show_app(&snapshot, app, app_embed);
     let current = |group: &[&str], embed| {
         id_of(group)
             .and_then(|id| render::group(&snapshot, &id, embed, &show))
             .ok_or_else(|| missing(group))
     };
-    Ok(match words {
+    Ok(match segments {
         [group @ .., "apps"] => {
             Json(current(group, GroupEmbed { apps: true, ..GroupEmbed::NONE })?.apps)
                 .into_response()
@@ -61,7 +61,7 @@ async fn read(api: &Api, words: &[&str], query: &Query) -> Result<Response, ApiE
             let (id, version) = (id_of(group).ok_or_else(|| missing(group))?, timestamp(version)?);
             let past = snapshot.group_at(&id, version).ok();
             let shown = past.and_then(|past| {
-                render::subtree(&past, &id, embed, &|app| api.in_form(render::app(app)))
+                render::subtree(&past, &id, embed, &|app| api.format_app(render::app(app)))
             });
             let message = format!("Group '{id}' does not exist in version {version}");
             Json(shown.ok_or_else(|| ApiError::missing(message))?).into_response()
@@ -70,13 +70,13 @@ async fn read(api: &Api, words: &[&str], query: &Query) -> Result<Response, ApiE
     })
 }
 
-async fn change(api: &Api, words: &[&str], request: Request) -> Result<Response, ApiError> {
+async fn change(api: &Api, segments: &[&str], request: Request) -> Result<Response, ApiError> {
     let query = Query::of(request.uri());
     let (force, is_dry_run) = (query.bool("force", false)?, query.bool("dryRun", false)?);
     let caller = caller(request.extensions(), request.uri());
     let base = base(request.headers(), api);
     let is_creation = request.method() == Method::POST;
-    let (id, change) = wanted(api, words, request).await?;
+    let (id, change) = parse_change(api, segments, request).await?;
     // Compat: the original Marathon honours `dryRun` only for PUT; with other methods it applies the change anyway.
     if is_dry_run {
         let preview = api.preview(&id, change).await?;
@@ -92,17 +92,17 @@ async fn change(api: &Api, words: &[&str], request: Request) -> Result<Response,
 }
 
 /// Parses a POST, PUT or DELETE into the target group and the requested change.
-async fn wanted(
+async fn parse_change(
     api: &Api,
-    words: &[&str],
+    segments: &[&str],
     request: Request,
 ) -> Result<(PathId, GroupChange), ApiError> {
     let method = request.method().clone();
     if method == Method::DELETE {
-        return Ok((id_of(words).ok_or_else(|| missing(words))?, GroupChange::Delete));
+        return Ok((id_of(segments).ok_or_else(|| missing(segments))?, GroupChange::Delete));
     }
     // Compat: this is how `rollback_group` of the Python library restores a version.
-    if let [group @ .., "versions", version] = words
+    if let [group @ .., "versions", version] = segments
         && method == Method::PUT
     {
         body::none(request).await?;
@@ -112,7 +112,7 @@ async fn wanted(
         ));
     }
     let posted: PostedGroup = body::json(request).await?;
-    let base = id_of(words).ok_or_else(invalid_id)?;
+    let base = id_of(segments).ok_or_else(invalid_id)?;
     let snapshot = api.snapshot().await?;
     let network = api.backend.config().core.default_network_name.as_deref();
     match parse_group(posted, &base, &snapshot.tree, network)? {
@@ -126,9 +126,9 @@ async fn wanted(
 }
 
 /// PATCH sets `enforceRole`. Only its default is supported, so there is nothing to store.
-async fn patch(api: &Api, words: &[&str], request: Request) -> Result<Response, ApiError> {
+async fn patch(api: &Api, segments: &[&str], request: Request) -> Result<Response, ApiError> {
     let posted: PostedGroup = body::json(request).await?;
-    let id = id_of(words).ok_or_else(|| missing(words))?;
+    let id = id_of(segments).ok_or_else(|| missing(segments))?;
     api.check_id(&id)?;
     let snapshot = api.snapshot().await?;
     if snapshot.tree.group(&id).is_none() {
@@ -148,10 +148,10 @@ async fn patch(api: &Api, words: &[&str], request: Request) -> Result<Response, 
     Ok(StatusCode::OK.into_response())
 }
 
-fn id_of(words: &[&str]) -> Option<PathId> {
-    PathId::parse(&format!("/{}", words.join("/"))).ok()
+fn id_of(segments: &[&str]) -> Option<PathId> {
+    PathId::parse(&format!("/{}", segments.join("/"))).ok()
 }
 
-fn missing(words: &[&str]) -> ApiError {
-    ApiError::missing(format!("Group '/{}' does not exist", words.join("/")))
+fn missing(segments: &[&str]) -> ApiError {
+    ApiError::missing(format!("Group '/{}' does not exist", segments.join("/")))
 }

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use wire::marathon::{Info, LeaderResponse};
 
 use super::error::ApiError;
-use super::versions::most_listed;
+use super::versions::max_listed_versions;
 use super::{Api, negotiate};
 use crate::flags::split_credentials;
 use crate::marathon::MarathonConfig;
@@ -98,7 +98,7 @@ fn zookeeper_config(config: &MarathonConfig) -> Value {
         "zk_compression_threshold": 65_536,
         "zk_connection_timeout": 10_000,
         "zk_max_node_size": 1_024_000,
-        "zk_max_versions": most_listed(config),
+        "zk_max_versions": max_listed_versions(config),
         "zk_session_timeout": 10_000,
         "zk_timeout": 10_000,
     })
@@ -151,7 +151,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn options_in_force_are_shown_and_unset_ones_are_null() {
+    fn configured_options_are_shown_and_unset_ones_are_null() {
         let mut config = MarathonConfig::new("10.0.0.1", 8_080);
         let shown =
             |config: &MarathonConfig, name: &str| marathon_config(config, None)[name].clone();

@@ -158,7 +158,7 @@ mod tests {
             ("tier".to_owned(), "web".to_owned()),
             ("a b".to_owned(), "1".to_owned()),
         ]);
-        let fits = |text| Selector::parse(text).unwrap().matches(&labels);
+        let is_match = |text| Selector::parse(text).unwrap().matches(&labels);
         for good in [
             "tier",
             "tier==web",
@@ -167,7 +167,7 @@ mod tests {
             "tier notin (db)",
             r"a\ b==1,tier",
         ] {
-            assert!(fits(good), "{good}");
+            assert!(is_match(good), "{good}");
         }
         for bad in [
             "none",
@@ -178,7 +178,7 @@ mod tests {
             "none notin (x)",
             "tier,none",
         ] {
-            assert!(!fits(bad), "{bad}");
+            assert!(!is_match(bad), "{bad}");
         }
     }
 

@@ -32,8 +32,8 @@ pub(super) async fn dispatch(api: Api, request: Request) -> Result<Response, Api
     if !matches!(*request.method(), Method::GET | Method::HEAD | Method::POST) {
         return Err(ApiError::method_not_allowed());
     }
-    let closed = || ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "logging is not set up");
-    let levels = api.levels.ok_or_else(closed)?;
+    let unavailable = || ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "logging is not set up");
+    let levels = api.levels.ok_or_else(unavailable)?;
     if request.method() != Method::POST {
         return Ok(Json(levels.list()).into_response());
     }

@@ -17,7 +17,7 @@ use model::{AppId, PathId};
 use percent_encoding::percent_decode_str;
 use wire::marathon::PostedApp;
 
-use super::apps::ATTEMPTS;
+use super::apps::MAX_ATTEMPTS;
 use super::change::{Outcome, add_deployment_id, add_location, base, caller, deployment_result};
 use super::error::ApiError;
 use super::query::Query;
@@ -54,9 +54,9 @@ impl Target {
     fn of(method: &Method, uri: &Uri) -> Self {
         let rest = uri.path().strip_prefix("/v2/apps").unwrap_or_default();
         let rest = percent_decode_str(rest).decode_utf8_lossy();
-        let words: Vec<&str> = rest.split('/').filter(|word| !word.is_empty()).collect();
-        let id = |words: &[&str]| format!("/{}", words.join("/"));
-        match words.as_slice() {
+        let segments: Vec<&str> = rest.split('/').filter(|segment| !segment.is_empty()).collect();
+        let id = |segments: &[&str]| format!("/{}", segments.join("/"));
+        match segments.as_slice() {
             [group @ .., "*"] => Self::Below(id(group)),
             [group @ .., "*", "tasks"] => Self::TasksBelow(id(group)),
             [app @ .., "restart"] if !app.is_empty() && method == Method::POST => {
@@ -138,14 +138,14 @@ async fn show_below(api: &Api, group: &str, uri: &Uri) -> Result<Response, ApiEr
 }
 
 /// The app definition that a client requests.
-pub(super) enum Wanted {
+pub(super) enum DesiredApp {
     /// The update that the client sent.
     Update(Box<PostedApp>),
     /// An earlier definition of the app.
     Earlier(Box<RunSpec>),
 }
 
-impl Wanted {
+impl DesiredApp {
     /// Interprets a PUT of `update` to `id`: `{"version": …}`, alone or with `id`, restores that version.
     pub(super) async fn read(
         api: &Api,
@@ -211,11 +211,11 @@ async fn update(
     let mut update: PostedApp = body::json(request).await?;
     api.name_networks(&mut update);
     let id = AppId::parse(id).map_err(|_| invalid_id())?;
-    let wanted = Wanted::read(api, &id, update, partial).await?;
-    for _ in 0..ATTEMPTS {
+    let desired = DesiredApp::read(api, &id, update, partial).await?;
+    for _ in 0..MAX_ATTEMPTS {
         let snapshot = api.snapshot().await?;
         let is_new = !snapshot.apps.contains_key(&id);
-        let change = wanted.change(&snapshot, &id, partial, existing)?;
+        let change = desired.change(&snapshot, &id, partial, existing)?;
         let outcome = api.change(vec![change], force, caller.clone()).await?;
         let Outcome::Deploying(deploying) = outcome else { continue };
         let mut response = deployment_result(&deploying);
@@ -236,7 +236,7 @@ async fn delete(api: &Api, id: &str, uri: &Uri, caller: Caller) -> Result<Respon
     // Compat: this is the only change where `force` defaults to true.
     let force = Query::of(uri).bool("force", true)?;
     let id = change_id(id)?;
-    api.whole_snapshot().await?;
+    api.unfiltered_snapshot().await?;
     Ok(deployment_result(&api.deploy(AppChange::Delete(id), force, caller).await?))
 }
 
@@ -249,7 +249,7 @@ async fn restart(
     let force = Query::of(request.uri()).bool("force", false)?;
     let id = change_id(id)?;
     body::none(request).await?;
-    api.whole_snapshot().await?;
+    api.unfiltered_snapshot().await?;
     Ok(deployment_result(&api.deploy(AppChange::Restart(id), force, caller).await?))
 }
 
@@ -267,7 +267,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_words_of_a_path_decide() {
+    fn the_last_path_segments_determine_the_target() {
         let app = |id: &str| Target::App(id.to_owned());
         assert_eq!(target(Method::GET, "/v2/apps/web/nginx"), app("/web/nginx"));
         assert_eq!(target(Method::GET, "/v2/apps//nginx/"), app("/nginx"));

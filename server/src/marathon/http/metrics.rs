@@ -8,7 +8,7 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 
 use super::Api;
-use super::description::only_reads;
+use super::description::require_read_method;
 use super::error::ApiError;
 use crate::marathon::metrics::{REQUEST_BYTES, RESPONSE_BYTES, Report};
 
@@ -34,7 +34,7 @@ pub(super) async fn prometheus(
 }
 
 async fn report(api: &Api, method: &Method) -> Result<Report, ApiError> {
-    only_reads(method)?;
+    require_read_method(method)?;
     let snapshot = api.snapshot().await?;
     Ok(api.metrics.report(&snapshot, api.backend.readers(), api.backend.now()))
 }
@@ -46,12 +46,12 @@ pub(super) async fn measure(State(api): State<Api>, request: Request, next: Next
         return next.run(request).await;
     }
     let _active = api.metrics.begin_request();
-    let (method, begun) = (request.method().clone(), api.backend.now());
+    let (method, start) = (request.method().clone(), api.backend.now());
     // Cap the declared length: a client can claim any size, but at most `MAX_BODY` bytes are read.
     let length = request.body().size_hint().lower().min(super::body::MAX_BODY as u64);
     api.metrics.add(REQUEST_BYTES, length);
     let response = next.run(request).await;
     api.metrics.add(RESPONSE_BYTES, response.body().size_hint().lower());
-    api.metrics.answered(&method, response.status(), begun, api.backend.now());
+    api.metrics.answered(&method, response.status(), start, api.backend.now());
     response
 }

@@ -28,7 +28,7 @@ pub(super) async fn collection(api: Api, request: Request) -> Result<Response, A
     }
     let mut queue = serde_json::to_value(queue).unwrap_or_default();
     for item in queue["queue"].as_array_mut().into_iter().flatten() {
-        api.complete(&mut item["app"]);
+        api.add_legacy_fields(&mut item["app"]);
     }
     Ok(Json(queue).into_response())
 }
@@ -44,7 +44,7 @@ pub(super) async fn delay(api: Api, request: Request) -> Result<Response, ApiErr
         return Err(ApiError::method_not_allowed());
     }
     let app = change_id(id)?;
-    api.whole_snapshot().await?;
+    api.unfiltered_snapshot().await?;
     let command = move |request| Command::ResetDelay { request, app };
     match api.ask(Box::new(command)).await? {
         Reply::Done => Ok(StatusCode::NO_CONTENT.into_response()),

@@ -18,10 +18,10 @@ use super::query::Query;
 use super::{Api, body};
 
 /// Maximum duration of a long poll for new routes. Kept short, so that a balancer soon detects an unresponsive master.
-const LONGEST_WAIT: Duration = Duration::from_secs(4);
+const MAX_WAIT: Duration = Duration::from_secs(4);
 /// How often a long poll checks for new routes. The delay also merges a burst of changes into one response.
 const POLL: Duration = Duration::from_millis(25);
-const LONGEST_NAME: usize = 128;
+const MAX_NAME_LENGTH: usize = 128;
 
 /// `/ekiden/v1/routes`.
 pub(super) async fn feed(api: Api, request: Request) -> Result<Response, ApiError> {
@@ -29,9 +29,9 @@ pub(super) async fn feed(api: Api, request: Request) -> Result<Response, ApiErro
         return Err(ApiError::method_not_allowed());
     }
     let known = Query::of(request.uri()).get("after").map(revision).transpose()?;
-    let deadline = Instant::now() + LONGEST_WAIT;
+    let deadline = Instant::now() + MAX_WAIT;
     loop {
-        if known != Some(api.whole_snapshot().await?.traffic_revision) {
+        if known != Some(api.unfiltered_snapshot().await?.traffic_revision) {
             let snapshot = api.snapshot().await?;
             return Ok(Json(render::routes(&snapshot)).into_response());
         }
@@ -54,9 +54,9 @@ fn revision(text: &str) -> Result<u64, ApiError> {
 pub(super) async fn balancer(api: Api, request: Request) -> Result<Response, ApiError> {
     let name = request.uri().path().rsplit('/').next().unwrap_or_default().to_owned();
     let is_plain = name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.:".contains(c));
-    if !is_plain || name.len() > LONGEST_NAME {
+    if !is_plain || name.len() > MAX_NAME_LENGTH {
         return Err(ApiError::bad_request(format!(
-            "a balancer's name must be at most {LONGEST_NAME} letters, digits and '-_.:', not '{name}'"
+            "a balancer's name must be at most {MAX_NAME_LENGTH} letters, digits and '-_.:', not '{name}'"
         )));
     }
     let method = request.method().clone();
@@ -68,7 +68,7 @@ pub(super) async fn balancer(api: Api, request: Request) -> Result<Response, Api
         Method::DELETE => BalancerReport::Leaving,
         _ => return Err(ApiError::method_not_allowed()),
     };
-    api.whole_snapshot().await?;
+    api.unfiltered_snapshot().await?;
     let command = move |request| Command::Balancer { request, name, report };
     if let Reply::Refused(refusal) = api.ask(Box::new(command)).await? {
         return Err(refusal.into());

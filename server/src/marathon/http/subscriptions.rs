@@ -58,7 +58,7 @@ fn callback_url(uri: &Uri) -> Result<CallbackUrl, ApiError> {
     let query = Query::of(uri);
     let missing = || ApiError::unprocessable("the parameter 'callbackUrl' is missing");
     let url = query.get("callbackUrl").ok_or_else(missing)?.parse::<CallbackUrl>();
-    url.map_err(|why| ApiError::unprocessable(format!("'callbackUrl' is not valid: {why}")))
+    url.map_err(|reason| ApiError::unprocessable(format!("'callbackUrl' is not valid: {reason}")))
 }
 
 /// Registers a callback URL, and returns whether it is new.

@@ -171,7 +171,7 @@ async fn kill(
 ) -> Result<(Vec<Task>, Option<Response>), ApiError> {
     let query = Query::of(uri);
     let (after, force) = (after_kill(&query)?, query.bool("force", false)?);
-    api.whole_snapshot().await?;
+    api.unfiltered_snapshot().await?;
     let command = move |request| {
         Command::KillTasks(KillTasks { request, tasks, after, force, caller: Some(caller) })
     };

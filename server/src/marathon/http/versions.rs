@@ -22,7 +22,7 @@ use crate::marathon::MarathonConfig;
 const FROM_HISTORY: u32 = 50;
 
 /// Maximum number of versions of an app that clients see; `/v2/info` calls it `zk_max_versions`.
-pub(super) fn most_listed(config: &MarathonConfig) -> usize {
+pub(super) fn max_listed_versions(config: &MarathonConfig) -> usize {
     config.core.kept_versions.max(FROM_HISTORY as usize)
 }
 
@@ -115,7 +115,7 @@ pub(super) async fn list(api: &Api, id: &str) -> Result<Response, ApiError> {
     let filter = VersionFilter { app: Some(id.to_string()), ..VersionFilter::default() };
     let past = api.past_versions(&snapshot, id, filter).await;
     versions.extend(past.iter().map(|record| Timestamp::from_millis(record.version_ms)));
-    let newest = versions.into_iter().rev().take(most_listed(api.backend.config()));
+    let newest = versions.into_iter().rev().take(max_listed_versions(api.backend.config()));
     let versions = newest.map(Timestamp::to_rfc3339_millis).collect();
     Ok(Json(Versions { versions }).into_response())
 }
@@ -126,7 +126,7 @@ pub(super) async fn show(api: &Api, id: &str, version: &str) -> Result<Response,
     let snapshot = api.snapshot().await?;
     let id = AppId::parse(id).map_err(|_| ApiError::missing_app(id))?;
     let app = api.version(&snapshot, &id, version).await?.into_app()?;
-    Ok(Json(api.in_form(app)).into_response())
+    Ok(Json(api.format_app(app)).into_response())
 }
 
 /// Parses a version that a client names.

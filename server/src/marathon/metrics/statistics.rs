@@ -64,10 +64,10 @@ impl Timer {
         Self { meter: Meter::new(now), recent: VecDeque::new() }
     }
 
-    pub(super) fn record(&mut self, begun: Instant, now: Instant) {
+    pub(super) fn record(&mut self, start: Instant, now: Instant) {
         self.meter.mark(now);
         self.recent.truncate(SAMPLES - 1);
-        self.recent.push_front(now.duration_since(begun).as_secs_f64());
+        self.recent.push_front(now.duration_since(start).as_secs_f64());
     }
 
     pub(super) fn read(&self, now: Instant) -> Reading {
@@ -93,9 +93,9 @@ mod tests {
     use super::*;
 
     #[track_caller]
-    fn assert_near(reading: &Reading, name: &str, wanted: f64) {
+    fn assert_near(reading: &Reading, name: &str, expected: f64) {
         let (_, value) = reading.values.iter().find(|(known, _)| *known == name).unwrap();
-        assert!((value - wanted).abs() < 0.02, "{name} should be {wanted}: {reading:?}");
+        assert!((value - expected).abs() < 0.02, "{name} should be {expected}: {reading:?}");
     }
 
     #[test]

@@ -18,11 +18,11 @@ fn http() -> Question {
 }
 
 #[tokio::test]
-async fn a_server_that_turns_bad_is_seen_to() {
+async fn probes_report_the_current_status_without_following_redirects() {
     let server = Served::start(200).await;
     for status in [200, 503, 302] {
         server.set(status);
-        let (probe, outcome) = ask(order(http(), server.port)).await;
+        let (probe, outcome) = run_probe(order(http(), server.port)).await;
         assert_eq!(probe, ProbeId(7));
         let Outcome::Answered(answer) = outcome else { panic!("{outcome:?}") };
         assert_eq!(
@@ -31,38 +31,38 @@ async fn a_server_that_turns_bad_is_seen_to() {
             "redirects are not followed"
         );
     }
-    let (_, outcome) = ask(order(Question::Tcp, server.port)).await;
+    let (_, outcome) = run_probe(order(Question::Tcp, server.port)).await;
     assert_eq!(outcome, Outcome::Connected);
 }
 
 #[tokio::test]
-async fn marathon_waits_for_the_answer_behind_informational_ones() {
-    let (_, outcome) = ask(order(http(), piecemeal(&INFORMED).await)).await;
+async fn informational_responses_are_skipped() {
+    let (_, outcome) = run_probe(order(http(), piecemeal(&INFORMED).await)).await;
     let Outcome::Answered(answer) = outcome else { panic!("{outcome:?}") };
     assert_eq!((answer.status, answer.body.as_str()), (200, "well"));
 }
 
 #[tokio::test]
-async fn nobody_who_listens_and_nobody_who_answers_are_failures() {
+async fn timeouts_and_closed_ports_are_failures() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
-    let (_, silent) = ask(short_order(http(), port)).await;
+    let (_, silent) = run_probe(short_order(http(), port)).await;
     assert_eq!(silent, Outcome::Failed("no answer within 0.3 s".to_owned()));
     let closed = Closed::on_loopback();
-    let (_, outcome) = ask(order(Question::Tcp, closed.port)).await;
+    let (_, outcome) = run_probe(order(Question::Tcp, closed.port)).await;
     let Outcome::Failed(cause) = outcome else { panic!("{outcome:?}") };
-    let told = format!("no connection to 127.0.0.1:{}: ", closed.port);
-    assert!(cause.starts_with(&told), "{cause}");
+    let prefix = format!("no connection to 127.0.0.1:{}: ", closed.port);
+    assert!(cause.starts_with(&prefix), "{cause}");
 }
 
 #[tokio::test]
-async fn marathon_asks_over_tls_and_ipv6_and_looks_at_no_certificate() {
+async fn probes_support_tls_and_ipv6_and_do_not_verify_certificates() {
     for host in ["127.0.0.1", "::1"] {
         let port = tls::serve(host).await;
         let path = "/health".to_owned();
         let https = Question::Http { scheme: Scheme::Https, path, wants_body: false };
         let order = ProbeOrder { host: host.to_owned(), ..order(https, port) };
-        let (_, outcome) = ask(order).await;
+        let (_, outcome) = run_probe(order).await;
         let Outcome::Answered(answer) = outcome else { panic!("{host}: {outcome:?}") };
         assert_eq!(answer.status, 204, "{host}");
     }
@@ -78,18 +78,18 @@ async fn silent(count: usize) -> Vec<TcpListener> {
 }
 
 #[tokio::test]
-async fn silent_tasks_are_counted_and_keep_nobody_waiting_for_ever() {
-    const AT_ONCE: usize = 3;
+async fn unresponsive_tasks_time_out_and_queued_probes_still_run() {
+    const MAX_CONCURRENT: usize = 3;
     let server = Served::start(200).await;
-    let silent = silent(3 * AT_ONCE).await;
-    let (orders, questions) = mpsc::unbounded_channel();
+    let silent = silent(3 * MAX_CONCURRENT).await;
+    let (orders, receiver) = mpsc::unbounded_channel();
     for (number, listener) in (0..).zip(&silent) {
         let port = listener.local_addr().unwrap().port();
         orders.send(ProbeOrder { id: ProbeId(number), ..short_order(http(), port) }).unwrap();
     }
     orders.send(ProbeOrder { id: ProbeId(100), ..order(http(), server.port) }).unwrap();
     drop(orders);
-    let mut answers = std::pin::pin!(answers(questions, AT_ONCE));
+    let mut answers = std::pin::pin!(answers(receiver, MAX_CONCURRENT));
     let mut failed = 0;
     let mut healthy = None;
     while let Some((probe, outcome)) = answers.next().await {

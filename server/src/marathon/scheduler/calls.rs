@@ -7,7 +7,7 @@ use marathon_core::effect::Call;
 use tokio::sync::{mpsc, watch};
 
 /// Number of waiting calls at which the event reader pauses.
-const MANY: usize = 1_024;
+const BACKLOG_LIMIT: usize = 1_024;
 
 /// The sending end, which the core uses.
 #[derive(Debug)]
@@ -21,7 +21,7 @@ pub(in crate::marathon) struct Calls {
 pub(in crate::marathon) struct Outgoing {
     calls: mpsc::UnboundedReceiver<Call>,
     waiting: watch::Sender<usize>,
-    is_one_taken: bool,
+    has_call_in_flight: bool,
 }
 
 /// Shows whether many calls are waiting.
@@ -34,7 +34,7 @@ pub(in crate::marathon) fn calls() -> (Calls, Outgoing) {
     let (waiting, _) = watch::channel(0);
     (
         Calls { calls: sender, waiting: waiting.clone() },
-        Outgoing { calls: receiver, waiting, is_one_taken: false },
+        Outgoing { calls: receiver, waiting, has_call_in_flight: false },
     )
 }
 
@@ -50,11 +50,11 @@ impl Calls {
 impl Outgoing {
     /// The next call; `None` when the core has ended. A call counts as waiting until the following one is requested.
     pub(super) async fn next(&mut self) -> Option<Call> {
-        if std::mem::take(&mut self.is_one_taken) {
+        if std::mem::take(&mut self.has_call_in_flight) {
             self.waiting.send_modify(|waiting| *waiting = waiting.saturating_sub(1));
         }
         let call = self.calls.recv().await;
-        self.is_one_taken = call.is_some();
+        self.has_call_in_flight = call.is_some();
         call
     }
 
@@ -64,10 +64,10 @@ impl Outgoing {
 }
 
 impl Backlog {
-    /// Waits until fewer than `MANY` calls are waiting.
-    pub(super) async fn is_short(&mut self) {
+    /// Waits until fewer than `BACKLOG_LIMIT` calls are waiting.
+    pub(super) async fn wait_until_short(&mut self) {
         // If the other end is gone, nothing is waiting.
-        let _ = self.0.wait_for(|waiting| *waiting < MANY).await;
+        let _ = self.0.wait_for(|waiting| *waiting < BACKLOG_LIMIT).await;
     }
 }
 
@@ -78,7 +78,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn events_wait_for_calls_and_no_call_is_dropped() {
+    async fn a_long_backlog_pauses_events_and_no_call_is_dropped() {
         let (calls, mut outgoing) = calls();
         let mut backlog = outgoing.backlog();
         for _ in 0..50_000 {
@@ -87,8 +87,9 @@ mod tests {
         for taken in 0..50_000 {
             // The most recently taken call counts as waiting until the next one is requested.
             let waiting = 50_001_usize.saturating_sub(taken.max(1));
-            let is_short = tokio::task::unconstrained(backlog.is_short()).now_or_never().is_some();
-            assert_eq!(is_short, waiting < MANY, "{waiting} wait");
+            let is_short =
+                tokio::task::unconstrained(backlog.wait_until_short()).now_or_never().is_some();
+            assert_eq!(is_short, waiting < BACKLOG_LIMIT, "{waiting} calls are waiting");
             assert!(outgoing.next().await.is_some());
         }
         drop(calls);

@@ -149,14 +149,14 @@ pub(super) struct Subscription {
 }
 
 impl Subscription {
-    /// Waits for the next event. Fails if the master sends nothing for the duration `silence`.
-    pub(super) async fn next(&mut self, silence: Duration) -> Result<Event, ConnectionError> {
+    /// Waits for the next event. Fails if the master sends nothing for `idle_timeout`.
+    pub(super) async fn next(&mut self, idle_timeout: Duration) -> Result<Event, ConnectionError> {
         loop {
             if let Some(frame) = self.decoder.next_frame()? {
                 return Ok(Event::decode(frame)?);
             }
-            let frame = tokio::time::timeout(silence, self.body.frame());
-            match frame.await.map_err(|_| ConnectionError::Silent(silence))? {
+            let frame = tokio::time::timeout(idle_timeout, self.body.frame());
+            match frame.await.map_err(|_| ConnectionError::Silent(idle_timeout))? {
                 None => return Err(ConnectionError::Closed),
                 Some(Err(error)) => return Err(ConnectionError::Broken(error)),
                 Some(Ok(frame)) => {

@@ -3,7 +3,7 @@ use serde_json::json;
 use super::*;
 
 #[test]
-fn the_subscription_says_who_we_are_and_that_tasks_outlive_us() {
+fn subscribe_identifies_the_framework_and_requests_failover() {
     let config = MarathonConfig::new("10.0.0.1", 8080);
     let call = subscribe_call(&config, Some(&FrameworkId::new("M-0000")));
     let json = serde_json::to_value(&call).unwrap();

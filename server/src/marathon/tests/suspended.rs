@@ -19,11 +19,11 @@ impl RacingClock {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_suspended_marathon_answers_and_sends_nothing_and_goes_on_with_its_core() {
+async fn a_suspended_marathon_refuses_changes_and_resumes_with_the_same_core() {
     let folder = tempfile::tempdir().unwrap();
     let clock = Arc::new(RacingClock::default());
-    let shown = Arc::clone(&clock);
-    let mut cluster = Cluster::start_with(folder.path(), Arc::new(move || shown.read())).await;
+    let boot_clock = Arc::clone(&clock);
+    let mut cluster = Cluster::start_with(folder.path(), Arc::new(move || boot_clock.read())).await;
     cluster.subscribed().await;
     cluster.until("registered", |snapshot| snapshot.framework.is_some()).await;
     clock.races.store(true, Ordering::SeqCst);
@@ -47,7 +47,7 @@ async fn a_suspended_marathon_answers_and_sends_nothing_and_goes_on_with_its_cor
     cluster.until("resumed", |snapshot| snapshot.master.is_some()).await;
     cluster.ask(AppChange::Create(nginx())).await;
     loop {
-        let next = tokio::time::timeout(PATIENCE, cluster.calls.recv()).await.unwrap();
+        let next = tokio::time::timeout(TIMEOUT, cluster.calls.recv()).await.unwrap();
         match next.unwrap().1.r#type() {
             CallType::Revive => break,
             other => assert_ne!(other, CallType::Subscribe),
@@ -57,7 +57,7 @@ async fn a_suspended_marathon_answers_and_sends_nothing_and_goes_on_with_its_cor
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn after_its_session_was_closed_marathon_stands_again_in_the_same_process() {
+async fn marathon_campaigns_again_after_its_session_is_closed() {
     let folder = tempfile::tempdir().unwrap();
     let nginx_id = AppId::parse("/nginx").unwrap();
     let mut cluster = Cluster::start(folder.path()).await;
@@ -77,8 +77,8 @@ async fn after_its_session_was_closed_marathon_stands_again_in_the_same_process(
         "M-0000",
         "it must subscribe as the same framework"
     );
-    let found = |snapshot: &Snapshot| snapshot.master.is_some();
-    let snapshot = cluster.until("leading again", found).await;
+    let is_subscribed = |snapshot: &Snapshot| snapshot.master.is_some();
+    let snapshot = cluster.until("leading again", is_subscribed).await;
     assert!(snapshot.apps.contains_key(&nginx_id), "an acknowledged change must not be lost");
     assert_eq!(snapshot.deployments.len(), 1);
     cluster.stop().await;

@@ -21,7 +21,7 @@ use wire::marathon::Event;
 use super::*;
 use crate::marathon::Events;
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 async fn listen(prefix: &str) -> (TcpListener, CallbackUrl) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -30,17 +30,17 @@ async fn listen(prefix: &str) -> (TcpListener, CallbackUrl) {
 }
 
 async fn accept(listener: &TcpListener) -> TcpStream {
-    tokio::time::timeout(PATIENCE, listener.accept()).await.expect("nothing was posted").unwrap().0
+    tokio::time::timeout(TIMEOUT, listener.accept()).await.expect("nothing was posted").unwrap().0
 }
 
 /// Answers one request with `status`, and returns its headers and body.
 async fn answer(stream: impl AsyncRead + AsyncWrite + Unpin, status: u16) -> (HeaderMap, Value) {
     let seen = std::sync::OnceLock::new();
-    let place = &seen;
+    let slot = &seen;
     let service = service_fn(move |request: Request<Incoming>| async move {
         let (head, body) = request.into_parts();
         let body = body.collect().await.unwrap().to_bytes();
-        place.set((head.headers, serde_json::from_slice::<Value>(&body).unwrap())).unwrap();
+        slot.set((head.headers, serde_json::from_slice::<Value>(&body).unwrap())).unwrap();
         let response = Response::builder().status(status).header("location", "/elsewhere");
         Ok::<_, Infallible>(response.body(Body::empty()).unwrap())
     });
@@ -66,7 +66,7 @@ fn push(queue: &mut Queue, numbers: std::ops::Range<u32>) {
 }
 
 fn trusting(authority: Option<reqwest::Certificate>) -> Courier {
-    let client = delivery::builder(PATIENCE).tls_certs_only(authority).build().unwrap();
+    let client = delivery::builder(TIMEOUT).tls_certs_only(authority).build().unwrap();
     Courier { client, form: Form::default(), lease: Lease::always() }
 }
 
@@ -75,7 +75,7 @@ async fn events_arrive_in_order_while_another_receiver_hangs() {
     let ((quick, first), (_hanging, second)) = (listen("http://").await, listen("http://").await);
     let mut config = MarathonConfig::new("m1", 8080);
     config.webhooks.fixed = vec![first, second];
-    config.webhooks.timeout = PATIENCE * 10;
+    config.webhooks.timeout = TIMEOUT * 10;
     let events = Events::new(1);
     let (tap, (_state, stored)) = (events.tap(), watch::channel(Arc::default()));
     (0..50).for_each(|number| events.publish(numbered(number)));
@@ -125,20 +125,20 @@ async fn an_event_is_dropped_if_the_queue_would_hold_too_many_bytes() {
 #[tokio::test]
 async fn https_needs_a_trusted_certificate_and_carries_the_password() {
     let (listener, url) = listen("https://me:secret@").await;
-    let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
-    let (wary, body) = (trusting(None), Bytes::from_static(b"{}"));
-    let key = PrivatePkcs8KeyDer::from(made.signing_key.serialize_der());
+    let certified = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
+    let (untrusting, body) = (trusting(None), Bytes::from_static(b"{}"));
+    let key = PrivatePkcs8KeyDer::from(certified.signing_key.serialize_der());
     let server = ServerConfig::builder().with_no_client_auth();
-    let server = server.with_single_cert(vec![made.cert.der().clone()], key.into()).unwrap();
+    let server = server.with_single_cert(vec![certified.cert.der().clone()], key.into()).unwrap();
     let acceptor = TlsAcceptor::from(Arc::new(server));
     let handshake = async || acceptor.accept(accept(&listener).await).await;
 
-    let (outcome, _) = tokio::join!(wary.post(&url, &body), handshake());
+    let (outcome, _) = tokio::join!(untrusting.post(&url, &body), handshake());
     let error = format!("{:#}", outcome.unwrap_err());
     assert!(error.contains("UnknownIssuer"), "{error}");
     assert!(!error.contains("secret") && !error.contains("token"), "{error}");
 
-    let courier = trusting(reqwest::Certificate::from_der(made.cert.der()).ok());
+    let courier = trusting(reqwest::Certificate::from_der(certified.cert.der()).ok());
     let receiver = Box::pin(async { answer(handshake().await.unwrap(), 200).await });
     let (outcome, (headers, _)) = tokio::join!(courier.post(&url, &body), receiver);
     outcome.unwrap();

@@ -56,13 +56,13 @@ async fn a_bad_upload_changes_nothing() {
         (rcgen::CertificateParams::default(), rcgen::KeyPair::generate().unwrap());
     params.not_after = rcgen::date_time_ymd(2020, 1, 1);
     let expired = params.self_signed(&key).unwrap().pem() + &key.serialize_pem();
-    for (name, text, words) in [
+    for (name, text, expected) in [
         ("acme:shop.example", self_signed("shop.example").concat(), "a name starts"),
         ("shop", String::new(), "one private key"),
         ("shop", expired, "expired at 2020-01-01"),
     ] {
         let (status, message) = upload(&router, name, &text).await.error();
-        assert!(status == 422 && message.contains(words), "{status} {message}");
+        assert!(status == 422 && message.contains(expected), "{status} {message}");
     }
     assert_eq!(get(&router, PATH).await.json(), json!({"certificates": []}));
 }

@@ -81,7 +81,7 @@ async fn a_deleted_app_has_no_versions_but_can_be_brought_back() {
 }
 
 #[tokio::test]
-async fn an_unclear_rollback_is_refused() {
+async fn an_invalid_rollback_request_is_refused() {
     let (_cluster, api) = Cluster::leading();
     let change = path_of(&accepted(&api, "POST", "/v2/apps", Some(nginx())).await);
     for (query, status, text) in [

@@ -18,7 +18,7 @@ fn deployment(answer: &super::Answer) -> String {
 }
 
 #[tokio::test]
-async fn a_created_app_is_answered_as_the_original_does() {
+async fn creating_an_app_returns_the_same_response_as_marathon() {
     let (_cluster, api) = Cluster::leading();
     let answer = send(&api, "POST", "/v2/apps", Some(nginx())).await;
     assert_eq!(answer.status, 201, "{}", answer.text);
@@ -62,7 +62,7 @@ async fn an_id_can_be_taken_only_once() {
 }
 
 #[tokio::test]
-async fn refused_definitions_say_where_and_why() {
+async fn validation_errors_give_the_path_and_the_reason() {
     let (_cluster, api) = Cluster::leading();
     let refused = send(&api, "POST", "/v2/apps", Some(json!({"id": 1}))).await;
     assert_eq!(refused.status, 422);
@@ -89,7 +89,7 @@ async fn refused_definitions_say_where_and_why() {
 }
 
 #[tokio::test]
-async fn a_body_must_be_json_by_its_content_type() {
+async fn a_body_needs_a_json_content_type_and_has_a_size_limit() {
     let (_cluster, api) = Cluster::leading();
     let post = |headers: &[(&str, &str)]| {
         let mut request = Request::post("/v2/apps").header("host", "10.0.0.1:8080");
@@ -180,8 +180,8 @@ async fn full_definitions_and_versions_can_be_put() {
         refused.json()["details"][0]["errors"],
         json!(["The 'version' field may only be combined with the 'id' field."])
     );
-    let back = json!({"version": first["version"]});
-    let rolled = send(&api, "PUT", "/v2/apps/web/nginx?force=true", Some(back)).await;
+    let rollback = json!({"version": first["version"]});
+    let rolled = send(&api, "PUT", "/v2/apps/web/nginx?force=true", Some(rollback)).await;
     assert_eq!(rolled.status, 200, "{}", rolled.text);
     assert_eq!(get(&api, "/v2/apps/web/nginx").await.json()["app"]["labels"], json!({}));
 }
@@ -227,7 +227,7 @@ async fn restart_and_destroy_start_deployments() {
 }
 
 #[tokio::test]
-async fn tasks_are_killed_scaled_down_or_named() {
+async fn tasks_are_killed_by_id_or_host_with_or_without_scaling() {
     let (cluster, api) = Cluster::leading();
     send(&api, "POST", "/v2/apps", Some(nginx())).await;
     let task = cluster.run_on("S1").remove(0);
@@ -259,7 +259,7 @@ async fn tasks_are_killed_scaled_down_or_named() {
 }
 
 #[tokio::test]
-async fn a_task_is_killed_by_the_id_of_an_earlier_run_too() {
+async fn a_task_can_also_be_killed_by_the_id_of_an_earlier_run() {
     let (cluster, api) = Cluster::leading();
     send(&api, "POST", "/v2/apps", Some(nginx())).await;
     let first = cluster.run_on("S1").remove(0);
@@ -280,7 +280,7 @@ async fn a_task_is_killed_by_the_id_of_an_earlier_run_too() {
 }
 
 #[tokio::test]
-async fn without_a_free_service_port_an_app_is_refused_with_the_cure() {
+async fn without_a_free_service_port_an_app_is_refused_with_a_suggested_fix() {
     let settings = Settings { service_ports: 10_000..=10_001, ..Settings::default() };
     let (_cluster, api) = Cluster::start_with(settings, true, CancellationToken::new());
     let app = |id: &str| json!({"id": id, "cmd": "sleep 1"});
@@ -294,10 +294,10 @@ async fn without_a_free_service_port_an_app_is_refused_with_the_cure() {
         violation["errors"],
         json!(["All ports in the range [10000-10001) are already in use"])
     );
-    let cure = violation["explanations"][0].as_str().unwrap();
+    let explanation = violation["explanations"][0].as_str().unwrap();
     assert!(
-        cure.contains("--local_port_max") && cure.contains("\"portDefinitions\": []"),
-        "{cure}"
+        explanation.contains("--local_port_max") && explanation.contains("\"portDefinitions\": []"),
+        "{explanation}"
     );
     let without = json!({"id": "/c", "cmd": "sleep 1", "portDefinitions": []});
     assert_eq!(send(&api, "POST", "/v2/apps", Some(without)).await.status, 201);
@@ -332,12 +332,12 @@ async fn a_deployment_is_rolled_back_or_stopped() {
 }
 
 #[tokio::test]
-async fn on_a_full_disk_changes_answer_503_with_the_reason_and_reads_go_on() {
+async fn on_a_full_disk_changes_return_503_with_the_reason_and_reads_still_work() {
     let (cluster, api) = Cluster::leading();
     assert_eq!(send(&api, "POST", "/v2/apps", Some(nginx())).await.status, 201);
-    let why = "cannot create `/data/log/0000000002.segment`: Too many open files";
+    let cause = "cannot create `/data/log/0000000002.segment`: Too many open files";
     for (no_space, reason) in [
-        (NoSpace::Failed(why.into()), format!("the log cannot grow: {why}")),
+        (NoSpace::Failed(cause.into()), format!("the log cannot grow: {cause}")),
         (NoSpace::DiskFull, "the disk is full: the log cannot grow".to_owned()),
     ] {
         *cluster.no_space.lock().unwrap() = Some(no_space);

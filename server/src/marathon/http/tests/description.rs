@@ -88,18 +88,19 @@ async fn every_route_is_described() {
     assert!(routes.contains("/v2/apps"), "{printed}");
     for template in document["paths"].as_object().unwrap().keys() {
         routes.retain(|route| {
-            let (ours, theirs) = (route.split('/'), template.split('/'));
-            let lengths = ours.clone().count().cmp(&theirs.clone().count());
-            let fits =
-                ours.zip(theirs).all(|(ours, theirs)| ours == theirs || ours.starts_with('{'));
-            !(fits && (lengths.is_eq() || lengths.is_lt() && route.contains("{*")))
+            let (served, described) = (route.split('/'), template.split('/'));
+            let lengths = served.clone().count().cmp(&described.clone().count());
+            let is_match = served
+                .zip(described)
+                .all(|(served, described)| served == described || served.starts_with('{'));
+            !(is_match && (lengths.is_eq() || lengths.is_lt() && route.contains("{*")))
         });
     }
     assert!(routes.is_empty(), "add these to openapi.json: {routes:#?}");
 }
 
 #[tokio::test]
-async fn the_examples_of_bodies_are_accepted() {
+async fn example_bodies_get_a_documented_status() {
     let document = document().await;
     for (template, operations) in document["paths"].as_object().unwrap() {
         for (method, operation) in operations.as_object().unwrap() {
@@ -135,7 +136,7 @@ async fn schemas_help_and_plugins_are_served_and_references_resolve() {
 }
 
 #[tokio::test]
-async fn the_schemas_of_groups_and_strategies_name_the_fields_that_are_read() {
+async fn the_group_and_strategy_schemas_list_exactly_the_parsed_fields() {
     let schemas = document().await["components"]["schemas"].take();
     let names = |object: &Value| -> BTreeSet<String> {
         object.as_object().unwrap().keys().cloned().collect()

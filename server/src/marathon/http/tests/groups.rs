@@ -17,7 +17,7 @@ fn shop(instances: u32) -> Value {
     ]})
 }
 
-async fn of_apps(api: &Router, member: &str) -> Value {
+async fn app_fields(api: &Router, member: &str) -> Value {
     column(&get(api, "/v2/apps").await.json()["apps"], member)
 }
 
@@ -40,13 +40,13 @@ async fn a_nested_group_is_one_deployment_in_the_order_of_its_dependencies() {
 }
 
 #[tokio::test]
-async fn a_list_that_is_given_replaces_the_old_one_and_empty_groups_stay() {
+async fn a_put_replaces_the_app_list_and_empty_groups_are_kept() {
     let (_cluster, api) = Cluster::leading();
     accepted(&api, "POST", "/v2/groups", Some(shop(0))).await;
     accepted(&api, "PUT", "/v2/groups/shop/front", Some(json!({"apps": [app("cdn", 0)]}))).await;
     accepted(&api, "DELETE", "/v2/apps/shop/store/db", None).await;
     accepted(&api, "DELETE", "/v2/groups?dryRun=true", None).await;
-    assert_eq!(of_apps(&api, "id").await, json!(["/shop/front/cdn"]));
+    assert_eq!(app_fields(&api, "id").await, json!(["/shop/front/cdn"]));
     let groups = get(&api, "/v2/groups/shop").await.json()["groups"].take();
     assert_eq!(column(&groups, "dependencies"), json!([["/shop/store"], [], []]));
     assert_eq!(get(&api, "/v2/apps/shop/store/*").await.json(), json!({"*": []}));
@@ -71,17 +71,17 @@ async fn a_group_is_scaled_and_its_versions_are_read_and_restored() {
     let (_cluster, api) = Cluster::leading();
     let path = "/v2/groups/shop?force=true";
     let first = accepted(&api, "POST", "/v2/groups", Some(shop(3))).await["version"].take();
-    let then = get(&api, path).await.json();
+    let original = get(&api, path).await.json();
     let second = accepted(&api, "PUT", path, Some(json!({"scaleBy": 1.5}))).await["version"].take();
     assert_eq!(get(&api, "/v2/groups/shop/versions").await.json(), json!([second, first]));
-    let of = |version: &Value| {
+    let version_path = |version: &Value| {
         format!("/v2/groups/shop/versions/{}?force=true", version.as_str().unwrap())
     };
-    assert_eq!(get(&api, &of(&first)).await.json(), then);
+    assert_eq!(get(&api, &version_path(&first)).await.json(), original);
     accepted(&api, "PUT", path, Some(json!({"version": first}))).await;
-    assert_eq!(of_apps(&api, "instances").await, json!([3, 3]));
-    accepted(&api, "PUT", &of(&second), None).await;
-    assert_eq!(of_apps(&api, "instances").await, json!([5, 5]));
+    assert_eq!(app_fields(&api, "instances").await, json!([3, 3]));
+    accepted(&api, "PUT", &version_path(&second), None).await;
+    assert_eq!(app_fields(&api, "instances").await, json!([5, 5]));
 }
 
 #[tokio::test]

@@ -57,7 +57,7 @@ async fn tasks_are_listed_as_json_and_as_text() {
 }
 
 #[tokio::test]
-async fn groups_hold_the_apps_whose_ids_begin_with_theirs() {
+async fn apps_are_nested_in_groups_by_their_id_path() {
     let (_cluster, api) = Cluster::leading();
     assert_eq!(get(&api, "/v2/groups").await.json()["groups"], json!([]));
     for id in ["/top", "/web/a", "/web/eu/b", "/web-x"] {
@@ -65,7 +65,8 @@ async fn groups_hold_the_apps_whose_ids_begin_with_theirs() {
         assert_eq!(send(&api, "POST", "/v2/apps", Some(app)).await.status, 201);
     }
     let ids = |list: &Value| {
-        let ids = list.as_array().unwrap().iter().map(|one| one["id"].as_str().unwrap().to_owned());
+        let ids =
+            list.as_array().unwrap().iter().map(|item| item["id"].as_str().unwrap().to_owned());
         ids.collect::<Vec<_>>()
     };
     let root = get(&api, "/v2/groups").await.json();
@@ -88,7 +89,7 @@ async fn groups_hold_the_apps_whose_ids_begin_with_theirs() {
 }
 
 #[tokio::test]
-async fn figures_over_tasks_come_when_asked_for() {
+async fn task_stats_are_embedded_on_request() {
     let (cluster, api) = Cluster::leading();
     send(&api, "POST", "/v2/apps", Some(nginx())).await;
     assert_eq!(
@@ -108,7 +109,7 @@ async fn figures_over_tasks_come_when_asked_for() {
 }
 
 #[tokio::test]
-async fn the_members_of_marathon_1_4_come_where_the_server_is_told_so() {
+async fn marathon_1_4_fields_are_added_when_enabled() {
     let settings = Settings { old_app_form: true, ..Settings::default() };
     let (_cluster, api) = Cluster::start_with(settings, true, CancellationToken::new());
     let mut posted = nginx();
@@ -130,16 +131,16 @@ async fn the_members_of_marathon_1_4_come_where_the_server_is_told_so() {
         assert_eq!(app["networks"][0]["mode"], "container/bridge", "the current members are kept");
     }
     // A client can send the app back exactly as it was returned.
-    let mut back = single.clone();
-    back.as_object_mut().unwrap().remove("version");
-    let put = send(&api, "PUT", "/v2/apps/nginx?force=true", Some(back)).await;
+    let mut resubmitted = single.clone();
+    resubmitted.as_object_mut().unwrap().remove("version");
+    let put = send(&api, "PUT", "/v2/apps/nginx?force=true", Some(resubmitted)).await;
     assert_eq!(put.status, 200, "{}", put.text);
     let after = get(&api, "/v2/apps/nginx").await.json()["app"]["version"].clone();
     assert_eq!(after, single["version"], "nothing has changed");
 }
 
 #[tokio::test]
-async fn info_leader_and_ping_tell_who_we_are() {
+async fn info_leader_ping_and_metrics_describe_this_marathon() {
     let (_cluster, api) = Cluster::leading();
     let info = get(&api, "/v2/info").await.json();
     assert_eq!((&info["version"], &info["elected"]), (&json!("1.11.24"), &json!(true)));
@@ -155,7 +156,7 @@ async fn info_leader_and_ping_tell_who_we_are() {
 }
 
 #[tokio::test]
-async fn a_slash_at_the_end_counts_for_nothing() {
+async fn a_trailing_slash_is_ignored() {
     let (_cluster, api) = Cluster::leading();
     for path in ["apps", "tasks", "queue", "deployments", "info", "leader"] {
         let answers = (
@@ -168,7 +169,7 @@ async fn a_slash_at_the_end_counts_for_nothing() {
 }
 
 #[tokio::test]
-async fn whoever_opens_the_event_stream_wrongly_is_told_how() {
+async fn an_event_stream_request_without_the_accept_header_gets_a_hint() {
     let (_cluster, api) = Cluster::leading();
     let (status, message) = get(&api, "/v2/events").await.error();
     assert_eq!(status, 405);
@@ -176,7 +177,7 @@ async fn whoever_opens_the_event_stream_wrongly_is_told_how() {
 }
 
 #[tokio::test]
-async fn no_path_answers_html() {
+async fn errors_are_json_and_never_html() {
     let (_cluster, api) = Cluster::leading();
     for (method, path, status, message) in [
         ("GET", "/v2/nope", 404, "URI not found: /v2/nope"),
@@ -219,7 +220,7 @@ async fn a_standby_answers_that_it_does_not_know_the_leader() {
 }
 
 #[tokio::test]
-async fn answers_can_be_indented_and_carry_the_originals_headers() {
+async fn responses_can_be_pretty_printed_and_have_marathons_headers() {
     let (_cluster, api) = Cluster::leading();
     let answer = get(&api, "/v2/apps?pretty").await;
     assert_eq!(answer.text, "{\n  \"apps\": []\n}");

@@ -57,9 +57,9 @@ async fn every_described_operation_respects_every_role() {
                 let is_refused = answer.status == 403 && answer.text.contains("`dana` is a");
                 assert_eq!(is_refused, is_ruled_out, "{context}");
                 if role == deployer("/other") && answer.status == 200 {
-                    let is_manual =
+                    let is_documentation =
                         ["openapi", "schemas", "help"].iter().any(|word| path.contains(word));
-                    assert!(is_manual || !answer.text.contains("shop"), "{context}");
+                    assert!(is_documentation || !answer.text.contains("shop"), "{context}");
                 }
                 if !role.may_deploy("/shop") {
                     assert_eq!(get(&unlimited, "/v2/groups").await.text, before, "{context}");
@@ -70,7 +70,7 @@ async fn every_described_operation_respects_every_role() {
 }
 
 #[tokio::test]
-async fn a_new_route_is_for_operators() {
+async fn an_unlisted_route_is_for_operators_only() {
     let new = Router::new().route("/new", axum::routing::get(|| async { "new" }));
     let api = router(Api::new(Cluster::leading().0, CancellationToken::new()), new);
     for (role, status) in [(Role::Viewer, 403), (deployer("/"), 403), (Role::Operator, 200)] {
@@ -137,10 +137,10 @@ async fn a_deployer_works_in_its_group_under_its_name_and_gets_its_events() {
 }
 
 #[tokio::test]
-async fn only_operators_define_apps_that_reach_the_agent() {
+async fn only_operators_may_define_apps_with_access_to_the_agent_host() {
     let volumes = json!([{"hostPath": "/data", "containerPath": "/data", "mode": "RO"}]);
     let parameters = json!([{"key": "pid", "value": "host"}]);
-    for (told, definition) in [
+    for (reason, definition) in [
         ("outside Docker", json!({"cmd": "x"})),
         ("privileged", json!({"container": {"docker": {"image": "x", "privileged": true}}})),
         ("`/data`", json!({"container": {"docker": {"image": "x"}, "volumes": volumes}})),
@@ -149,7 +149,7 @@ async fn only_operators_define_apps_that_reach_the_agent() {
     ] {
         let (_, api) = Cluster::leading();
         let (dana, put) = (with_role(&api, deployer("/shop")), "PUT /v2/apps/shop/web?force=true");
-        assert!(expect(&dana, put, definition.clone(), 403).await.contains(told), "{told}");
+        assert!(expect(&dana, put, definition.clone(), 403).await.contains(reason), "{reason}");
         expect(&api, put, definition, 201).await;
         expect(&dana, put, json!({"cmd": "y"}), 403).await;
         expect(&dana, put, json!({"instances": 2}), 200).await;

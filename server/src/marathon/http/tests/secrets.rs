@@ -51,7 +51,7 @@ async fn only_tasks_get_the_value_and_they_get_the_latest() {
 }
 
 #[tokio::test]
-async fn a_secret_exists_for_as_long_as_an_app_needs_it() {
+async fn a_secret_must_exist_before_use_and_cannot_be_deleted_while_in_use() {
     let (_, router) = Cluster::leading();
     let group = json!({"id": "/team", "apps": [app(0)]});
     for (path, body) in [("/v2/apps", app(0)), ("/v2/groups", group)] {

@@ -10,10 +10,10 @@ const APP: &str = "/v2/apps/shop/web";
 const STRATEGY: &str = "/ekiden/v1/strategies/shop/web";
 
 /// Starts an upgrade of two running instances, and returns the path of its deployment.
-async fn upgrade(cluster: &Cluster, api: &Router, how: Value) -> String {
+async fn upgrade(cluster: &Cluster, api: &Router, strategy: Value) -> String {
     accepted(api, "PUT", APP, Some(json!({"cmd": "old", "instances": 2}))).await;
     cluster.run_on("S1");
-    accepted(api, "PUT", STRATEGY, Some(json!({"upgrade": how}))).await;
+    accepted(api, "PUT", STRATEGY, Some(json!({"upgrade": strategy}))).await;
     let started = accepted(api, "PUT", APP, Some(json!({"cmd": "new"}))).await;
     format!("/ekiden/v1/deployments/{}", started["deploymentId"].as_str().unwrap())
 }

@@ -42,7 +42,7 @@ impl Events {
 }
 
 #[tokio::test]
-async fn a_reader_sees_itself_attached_and_then_what_happens() {
+async fn a_reader_gets_its_own_attach_event_and_then_later_events() {
     let (_cluster, api) = Cluster::leading();
     let mut events = open(&api, "/v2/events").await;
     let (name, data) = events.next().await.unwrap();
@@ -79,7 +79,7 @@ async fn a_reader_may_choose_event_types() {
 }
 
 #[tokio::test]
-async fn a_reader_that_wants_none_of_many_events_still_gets_heartbeats() {
+async fn a_reader_that_filters_out_every_event_still_gets_heartbeats() {
     let (cluster, _) = Cluster::leading();
     let mut api = Api::new(Arc::clone(&cluster) as Arc<dyn Backend>, CancellationToken::new());
     api.heartbeat = Duration::from_millis(100);
@@ -102,7 +102,7 @@ async fn a_reader_that_wants_none_of_many_events_still_gets_heartbeats() {
 }
 
 #[tokio::test]
-async fn plans_have_the_members_that_old_clients_insist_on_unless_they_are_light() {
+async fn plans_include_original_and_target_except_in_the_light_format() {
     let (_cluster, api) = Cluster::leading();
     let mut heavy = open(&api, "/v2/events?event_type=deployment_info").await;
     let mut light = open(&api, "/v2/events?event_type=deployment_info&plan-format=light").await;
@@ -115,7 +115,7 @@ async fn plans_have_the_members_that_old_clients_insist_on_unless_they_are_light
 }
 
 #[tokio::test]
-async fn streams_end_when_the_process_stops_and_others_are_told() {
+async fn detaching_is_announced_and_streams_end_when_the_process_stops() {
     let stop = CancellationToken::new();
     let (cluster, api) = Cluster::start(true, stop.clone());
     let mut first = open(&api, "/v2/events").await;
@@ -153,7 +153,7 @@ async fn a_full_plan_nests_the_apps_that_change_and_no_others() {
 }
 
 #[tokio::test]
-async fn apps_in_events_have_the_members_of_marathon_1_4_if_answers_do() {
+async fn apps_in_events_have_marathon_1_4_fields_when_enabled() {
     let settings = marathon_core::Settings { old_app_form: true, ..Default::default() };
     let (_cluster, api) = Cluster::start_with(settings, true, CancellationToken::new());
     let mut posts = open(&api, "/v2/events?event_type=api_post_event").await;

@@ -20,7 +20,7 @@ fn enabled() -> (Arc<Cluster>, Router) {
     Cluster::configured(config, true, CancellationToken::new())
 }
 
-async fn ask(api: &Router, method: &str, url: &str) -> Answer {
+async fn send_callback(api: &Router, method: &str, url: &str) -> Answer {
     send(api, method, &format!("/v2/eventSubscriptions?callbackUrl={url}"), None).await
 }
 
@@ -37,9 +37,9 @@ async fn a_subscription_is_stored_announced_once_and_shown_without_its_password(
         ("POST", "https://me:secret@a.example/hook", "subscribe_event", json!([FIXED, shown])),
         ("DELETE", shown, "unsubscribe_event", json!([FIXED])),
     ] {
-        let answer = ask(&api, method, url).await.json();
+        let answer = send_callback(&api, method, url).await.json();
         assert_eq!((&answer["eventType"], &answer["callbackUrl"]), (&json!(kind), &json!(shown)));
-        assert_eq!(ask(&api, method, url).await.json(), answer);
+        assert_eq!(send_callback(&api, method, url).await.json(), answer);
         assert_eq!(json!(events.next().now_or_never()), answer);
         assert_eq!(events.next().now_or_never(), None);
         assert_eq!(listed(&api).await, list);
@@ -51,19 +51,19 @@ async fn bad_urls_and_too_many_are_refused() {
     let (_cluster, api) = enabled();
     let long = format!("http://a.example/{}", "a".repeat(2_048));
     for url in ["", "a.example", "ftp://a.example", "http://", "http://a.example/%0A", &long] {
-        assert_eq!(ask(&api, "POST", url).await.status, 422, "{url}");
+        assert_eq!(send_callback(&api, "POST", url).await.status, 422, "{url}");
     }
     assert_eq!(send(&api, "POST", "/v2/eventSubscriptions", None).await.status, 422);
-    assert_eq!(ask(&api, "DELETE", FIXED).await.status, 409);
+    assert_eq!(send_callback(&api, "DELETE", FIXED).await.status, 409);
     assert_eq!(listed(&api).await, json!([FIXED]));
     for number in 2..=101 {
-        let answer = ask(&api, "POST", &format!("http://a.example/{number}")).await;
+        let answer = send_callback(&api, "POST", &format!("http://a.example/{number}")).await;
         assert_eq!(answer.status == 200, number <= 100, "{answer:?}");
     }
 }
 
 #[tokio::test]
 async fn subscriptions_need_their_flag() {
-    let (status, message) = ask(&Cluster::leading().1, "POST", FIXED).await.error();
+    let (status, message) = send_callback(&Cluster::leading().1, "POST", FIXED).await.error();
     assert!(status == 400 && message.contains("--event_subscriber"), "{status}: {message}");
 }

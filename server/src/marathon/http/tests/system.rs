@@ -10,13 +10,13 @@ use crate::log::Levels;
 use crate::marathon::http::{Api, router};
 
 #[tokio::test]
-async fn metrics_have_the_originals_names_as_json_and_for_prometheus() {
+async fn metrics_have_marathons_names_in_json_and_prometheus_format() {
     let (cluster, api) = Cluster::leading();
     send(&api, "PUT", "/v2/apps/shop/web", Some(json!({"cmd": "x"}))).await;
     cluster.run_on("S1");
     get(&api, "/nope").await;
     let all = get(&api, "/metrics").await.json();
-    for (kind, name, member, wanted) in [
+    for (kind, name, member, expected) in [
         ("gauges", "groups.active.gauge", "value", 2),
         ("gauges", "instances.running.gauge", "value", 1),
         ("gauges", "http.requests.active.gauge", "value", 1),
@@ -24,13 +24,13 @@ async fn metrics_have_the_originals_names_as_json_and_for_prometheus() {
         ("meters", "http.responses.4xx.rate.meter", "count", 1),
         ("timers", "http.requests.duration.timer.seconds", "count", 2),
     ] {
-        assert_eq!(all[kind][format!("marathon.{name}")][member], wanted, "{name}");
+        assert_eq!(all[kind][format!("marathon.{name}")][member], expected, "{name}");
     }
     let text = get(&api, "/metrics/prometheus").await.text;
     let scrape = http::Request::get("/metrics").header("Accept", "text/plain;version=0.0.4");
     let scraped = super::raw(&api, scrape.body(Default::default()).unwrap()).await.text;
     crate::operator::prometheus::assert_serves_packaged_metrics("marathon_", &scraped);
-    for wanted in [
+    for expected in [
         "# TYPE marathon_deployments_counter counter",
         "marathon_apps_active_gauge 1",
         "marathon_http_event_streams_active_gauge 0",
@@ -38,7 +38,7 @@ async fn metrics_have_the_originals_names_as_json_and_for_prometheus() {
         "marathon_http_requests_put_duration_timer_seconds{quantile=\"0.999\"} 1",
         "marathon_http_requests_put_duration_timer_seconds_count 1",
     ] {
-        assert!(text.lines().any(|line| line == wanted), "no `{wanted}` in {text}");
+        assert!(text.lines().any(|line| line == expected), "no `{expected}` in {text}");
     }
 }
 
