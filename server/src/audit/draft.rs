@@ -99,15 +99,15 @@ impl Drop for Draft {
         }
         let mut record = std::mem::take(&mut self.record);
         let outcome = self.outcome.unwrap_or(Outcome::Unknown);
-        let most = if outcome == Outcome::Done || record.user.is_some() {
+        let limit = if outcome == Outcome::Done || record.user.is_some() {
             MAX_LISTED
         } else {
             MAX_ATTEMPTED
         };
         record.outcome = outcome.name().to_owned();
-        record.subjects = self.subjects.iter().take(most).cloned().collect();
+        record.subjects = self.subjects.iter().take(limit).cloned().collect();
         record.omitted =
-            u32::try_from(self.subjects.len().saturating_sub(most)).unwrap_or(u32::MAX);
+            u32::try_from(self.subjects.len().saturating_sub(limit)).unwrap_or(u32::MAX);
         record.changes.truncate(MAX_LISTED);
         self.trail.add(record);
     }
@@ -125,8 +125,8 @@ pub(crate) fn arrived(head: &mut Parts) {
         let record = &mut draft.record;
         record.client_ip = client_ip(&head.extensions);
         record.is_relayed = head.extensions.get::<Relayed>().is_some();
-        let given = head.headers.insert(ENTRY, record.id.into()).filter(|_| record.is_relayed);
-        record.id = given.and_then(|id| id.to_str().ok()?.parse().ok()).unwrap_or(record.id);
+        let relayed_id = head.headers.insert(ENTRY, record.id.into()).filter(|_| record.is_relayed);
+        record.id = relayed_id.and_then(|id| id.to_str().ok()?.parse().ok()).unwrap_or(record.id);
     });
 }
 

@@ -33,7 +33,7 @@ pub(crate) async fn record(
     let draft = Shared::new(trail, wanted, &line, request.extensions());
     let mut response = CURRENT.scope(Some(draft.clone()), next.run(request)).await;
     let has_outcome = draft.edit(|draft| {
-        answered(draft, &mut response);
+        record_response(draft, &mut response);
         draft.outcome.is_some()
     });
     if has_outcome { response } else { mesos::await_subscription(draft, response) }
@@ -70,12 +70,12 @@ fn request_line(method: &Method, uri: &Uri) -> String {
     line
 }
 
-fn answered(draft: &mut Draft, response: &mut Response) {
+fn record_response(draft: &mut Draft, response: &mut Response) {
     draft.add(response.extensions_mut().remove::<Note>().unwrap_or_default());
     let status = response.status();
-    let goes_elsewhere =
+    let is_redirected =
         matches!(status, StatusCode::TEMPORARY_REDIRECT | StatusCode::MISDIRECTED_REQUEST);
-    if response.headers_mut().remove(ENTRY).is_some() || goes_elsewhere {
+    if response.headers_mut().remove(ENTRY).is_some() || is_redirected {
         draft.wanted = Wanted::Never;
     }
     if draft.record.is_relayed {

@@ -12,19 +12,19 @@ use crate::marathon::{AskError, Handle};
 /// Like [`Handle::ask`], but also adds the command and the resulting change to the audit entry.
 pub(crate) async fn ask(
     marathon: &Handle,
-    make: impl FnOnce(RequestId) -> Command + Send,
+    make_command: impl FnOnce(RequestId) -> Command + Send,
 ) -> Result<Reply, AskError> {
-    let noted = |request| {
-        let command = make(request);
-        note(asked(&command));
+    let make_and_note = |request| {
+        let command = make_command(request);
+        note(command_note(&command));
         command
     };
-    let reply = marathon.ask(noted).await?;
-    note(marathon.snapshot().and_then(|state| changed(&reply, &state)).unwrap_or_default());
+    let reply = marathon.ask(make_and_note).await?;
+    note(marathon.snapshot().and_then(|state| change_note(&reply, &state)).unwrap_or_default());
     Ok(reply)
 }
 
-fn asked(command: &Command) -> Note {
+fn command_note(command: &Command) -> Note {
     match command {
         Command::ChangeApps(it) => Note::new(match it.changes.as_slice() {
             [AppChange::Create(_)] => "CREATE_APP",
@@ -75,7 +75,7 @@ fn asked(command: &Command) -> Note {
     }
 }
 
-fn changed(reply: &Reply, state: &Snapshot) -> Option<Note> {
+fn change_note(reply: &Reply, state: &Snapshot) -> Option<Note> {
     let (Reply::Deploying(started) | Reply::Killing { deployment: Some(started), .. }) = reply
     else {
         return None;

@@ -47,9 +47,10 @@ impl Recorder {
     /// Waits for at least `count` entries, and returns them oldest first.
     pub(crate) async fn lines(&self, count: usize) -> Vec<String> {
         let line = |it: AuditRecord| {
-            let words = it.user.into_iter().chain([it.request]).chain(it.action).chain(it.subjects);
+            let fields =
+                it.user.into_iter().chain([it.request]).chain(it.action).chain(it.subjects);
             let omitted = (it.omitted > 0).then(|| format!("+{}", it.omitted));
-            words.chain(omitted).chain([it.outcome]).collect::<Vec<_>>().join(" ")
+            fields.chain(omitted).chain([it.outcome]).collect::<Vec<_>>().join(" ")
         };
         let stored = async {
             loop {
@@ -72,7 +73,7 @@ async fn send(router: &Router, line: &str, body: &str) -> Response {
 }
 
 #[tokio::test]
-async fn changes_are_recorded_without_their_values_and_routine_requests_not_at_all() {
+async fn changes_are_recorded_without_values_and_routine_requests_are_skipped() {
     let recorder = Recorder::start();
     let router = recorder.without_accounts(Router::new().fallback(|body: String| async move {
         mesos::operator_call(&serde_json::from_str(&body).unwrap_or_default());
@@ -89,12 +90,12 @@ async fn changes_are_recorded_without_their_values_and_routine_requests_not_at_a
     ] {
         send(&router, line, body).await;
     }
-    let wanted = [
+    let expected = [
         "POST /v2/eventSubscriptions?force=true done",
         "GET /ekiden/v1/backup done",
         "POST /api/v1 DRAIN_AGENT S1 done",
     ];
-    assert_eq!(recorder.lines(3).await, wanted);
+    assert_eq!(recorder.lines(3).await, expected);
 }
 
 #[tokio::test]
@@ -114,8 +115,8 @@ async fn a_forwarded_request_has_one_entry_even_if_its_client_hangs_up() {
     assert!(
         !send(&follower, "DELETE /quick", "").await.headers().contains_key("ekiden-audit-entry")
     );
-    let wanted = ["DELETE /slow DELETE_APP unknown", "DELETE /quick DELETE_APP /a /b done"];
-    assert_eq!(recorder.lines(2).await, wanted);
+    let expected = ["DELETE /slow DELETE_APP unknown", "DELETE /quick DELETE_APP /a /b done"];
+    assert_eq!(recorder.lines(2).await, expected);
 }
 
 #[tokio::test]

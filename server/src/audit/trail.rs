@@ -13,7 +13,7 @@ use crate::clock::Clock;
 
 const PERIOD: Duration = Duration::from_secs(60);
 pub(super) const PER_ADDRESS: usize = 30;
-const IN_ALL: usize = 300;
+const MAX_TOTAL: usize = 300;
 
 /// The audit trail of this process.
 #[derive(Debug)]
@@ -27,17 +27,17 @@ pub(crate) struct Trail {
 #[derive(Debug, Default)]
 struct Budget {
     by_address: BTreeMap<Option<String>, usize>,
-    in_all: usize,
+    total: usize,
     omitted: u32,
 }
 
 impl Budget {
     fn spend(&mut self, address: Option<String>) -> bool {
-        if self.in_all == IN_ALL || self.by_address.get(&address) == Some(&PER_ADDRESS) {
+        if self.total == MAX_TOTAL || self.by_address.get(&address) == Some(&PER_ADDRESS) {
             self.omitted = self.omitted.saturating_add(1);
             return false;
         }
-        self.in_all += 1;
+        self.total += 1;
         *self.by_address.entry(address).or_default() += 1;
         true
     }

@@ -30,7 +30,7 @@ pub(crate) const OPERATOR_TOKEN_FILE: &str = "operator_token";
 /// Response header with the revision of an account change. Each master that relays the response first waits for its own
 /// replica to reach that revision.
 pub(super) const REVISION: HeaderName = HeaderName::from_static("ekiden-accounts-revision");
-const STORED_WITHIN: Duration = Duration::from_secs(10);
+const STORE_TIMEOUT: Duration = Duration::from_secs(10);
 const RETRY: Duration = Duration::from_secs(1);
 
 /// The revision header to return once an account change is stored.
@@ -171,8 +171,8 @@ impl Accounts {
         if hash.is_none() && principals.contains(given) {
             return Ok(Basis::Fixed(Identity::Principal(name)));
         }
-        let is_right = self.0.passwords.verify(given, hash.clone()).await?;
-        let hash = hash.filter(|_| is_right).ok_or(Denied::Wrong)?;
+        let is_correct = self.0.passwords.verify(given, hash.clone()).await?;
+        let hash = hash.filter(|_| is_correct).ok_or(Denied::Wrong)?;
         Ok(Basis::Password(Checked { name, hash }))
     }
 
@@ -183,7 +183,7 @@ impl Accounts {
         plan: impl FnOnce(&Records) -> Writes,
     ) -> Result<Stored, Failure> {
         let unavailable = |message: &str| failure(StatusCode::SERVICE_UNAVAILABLE, message);
-        let writing = timeout(STORED_WITHIN, Arc::clone(&self.0.writing).lock_owned()).await;
+        let writing = timeout(STORE_TIMEOUT, Arc::clone(&self.0.writing).lock_owned()).await;
         let writing =
             writing.map_err(|_| unavailable("an earlier change is still pending; try again"))?;
         let fence =
@@ -199,7 +199,7 @@ impl Accounts {
             let _writing = writing;
             session.write(&fence, writes).await
         });
-        match timeout(STORED_WITHIN, write).await {
+        match timeout(STORE_TIMEOUT, write).await {
             Ok(Ok(Ok(zxid))) => Ok([(REVISION, zxid.as_u64().to_string())]),
             Ok(Ok(Err(error))) => Err(unavailable(&format!("cannot store the change: {error}"))),
             Ok(Err(_)) | Err(_) => {

@@ -32,7 +32,7 @@ use crate::web::client;
 /// Header that an agent sends to indicate that it supports [`Notice`] messages.
 pub(crate) const WANTS_NOTICES: &str = "ekiden-account-notices";
 pub(crate) const CHECK_PATH: &str = "/ekiden/v1/check-caller";
-const ANSWERED_WITHIN: Duration = Duration::from_secs(8);
+const CHECK_TIMEOUT: Duration = Duration::from_secs(8);
 /// How often the credentials of an open stream are revalidated.
 const RECHECK: Duration = Duration::from_secs(5);
 const TICKET_MS: i64 = 30_000;
@@ -59,23 +59,23 @@ impl Notice {
 #[derive(Debug, Default)]
 pub(crate) struct Notices {
     accounts: Option<Accounts>,
-    told: Option<bool>,
+    last_sent: Option<bool>,
 }
 
 impl Notices {
     pub(crate) fn new(accounts: Option<Accounts>) -> Self {
-        Self { accounts, told: None }
+        Self { accounts, last_sent: None }
     }
 
     /// Waits until the agent needs a new notice, and returns it encoded. Cancel-safe.
     pub(crate) async fn changed(&mut self) -> Vec<u8> {
         let Some(accounts) = &self.accounts else { return std::future::pending().await };
-        let told = self.told;
+        let last_sent = self.last_sent;
         accounts
-            .until(|records| records.key.is_some() && told != Some(records.has_accounts()))
+            .until(|records| records.key.is_some() && last_sent != Some(records.has_accounts()))
             .await;
         let has_accounts = accounts.records().has_accounts();
-        self.told = Some(has_accounts);
+        self.last_sent = Some(has_accounts);
         let notice = Notice { has_accounts, pass: accounts.sign("agent").unwrap_or_default() };
         let mut record = vec![Notice::MARK];
         serde_json::to_writer(&mut record, &notice).expect("a notice always serialises to JSON");
@@ -127,17 +127,20 @@ async fn answer(
 
 /// Creates a ticket: a short-lived token that allows reading `uri` from an agent.
 pub(super) fn ticket(accounts: &Accounts, uri: &Uri) -> Option<String> {
-    let end = Clock.wall().as_millis() + TICKET_MS;
-    let signature = accounts.sign(&format!("ticket {end} {}", request_line(&Method::GET, uri)))?;
-    Some(format!("{end}.{}", signature.0))
+    let expiry = Clock.wall().as_millis() + TICKET_MS;
+    let signature =
+        accounts.sign(&format!("ticket {expiry} {}", request_line(&Method::GET, uri)))?;
+    Some(format!("{expiry}.{}", signature.0))
 }
 
 fn has_ticket(accounts: &Accounts, question: &Question) -> bool {
     let Presented::Token(token) = &question.presented else { return false };
-    let Some((end, signature)) = token.0.split_once('.') else { return false };
-    end.parse::<i64>().is_ok_and(|end| Clock.wall().as_millis() < end)
-        && accounts
-            .is_signed(&format!("ticket {end} {}", question.request), &Hidden(signature.to_owned()))
+    let Some((expiry, signature)) = token.0.split_once('.') else { return false };
+    expiry.parse::<i64>().is_ok_and(|expiry| Clock.wall().as_millis() < expiry)
+        && accounts.is_signed(
+            &format!("ticket {expiry} {}", question.request),
+            &Hidden(signature.to_owned()),
+        )
 }
 
 fn request_line(method: &Method, uri: &Uri) -> String {
@@ -197,7 +200,7 @@ impl MasterCheck {
     }
 
     pub(super) async fn until_accounts(&self, exist: bool) {
-        let _ = self.0.has_accounts.subscribe().wait_for(|now| *now == exist).await;
+        let _ = self.0.has_accounts.subscribe().wait_for(|current| *current == exist).await;
     }
 
     pub(super) async fn check(
@@ -232,7 +235,7 @@ impl MasterCheck {
             while this
                 .ask(&question)
                 .await
-                .map_or_else(|why| why != Denied::Wrong, |now| now == admitted)
+                .map_or_else(|denied| denied != Denied::Wrong, |current| current == admitted)
             {
                 sleep(RECHECK).await;
             }
@@ -250,7 +253,7 @@ impl MasterCheck {
                 client::call(stream, Method::POST, CHECK_PATH, json.into()).await.ok()?;
             serde_json::from_slice::<Verdict>(&body).ok()
         };
-        match timeout(ANSWERED_WITHIN, Box::pin(verdict)).await.ok().flatten() {
+        match timeout(CHECK_TIMEOUT, Box::pin(verdict)).await.ok().flatten() {
             Some(Verdict::User { name, role }) => Ok(Identity::User { name, role }),
             Some(Verdict::Cluster) => Ok(Identity::Cluster),
             Some(Verdict::Denied(denied)) => Err(denied),

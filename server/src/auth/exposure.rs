@@ -18,7 +18,10 @@ impl Exposure {
         let exposed = ports.iter().filter(|(address, _)| !address.ip().is_loopback());
         Self {
             gates: exposed.map(|(_, gate)| Arc::clone(gate)).collect(),
-            command: ports.first().map(|(it, _)| add_operator(*it, has_tls)).unwrap_or_default(),
+            command: ports
+                .first()
+                .map(|(it, _)| add_operator_command(*it, has_tls))
+                .unwrap_or_default(),
         }
     }
 
@@ -29,7 +32,7 @@ impl Exposure {
     }
 }
 
-fn add_operator(mut address: SocketAddr, has_tls: bool) -> String {
+fn add_operator_command(mut address: SocketAddr, has_tls: bool) -> String {
     if address.ip().is_unspecified() {
         address.set_ip(Ipv4Addr::LOCALHOST.into());
     }

@@ -31,7 +31,7 @@ use crate::audit::{self, Note};
 use crate::clock::Clock;
 
 /// Maximum time to delay the response to an account change while waiting for this master's replica to catch up.
-const REPLICATED_WITHIN: Duration = Duration::from_secs(2);
+const REPLICATION_TIMEOUT: Duration = Duration::from_secs(2);
 /// How often the session of an open stream is checked for expiry.
 const EXPIRY_CHECK: Duration = Duration::from_secs(60);
 
@@ -164,9 +164,11 @@ impl Gate {
     /// Waits until the replica has reached `revision`, so that the client's next request sees its own change.
     async fn catch_up(&self, revision: Option<u64>) {
         if let (Source::Replica(accounts), Some(revision)) = (&self.source, revision) {
-            let _ =
-                timeout(REPLICATED_WITHIN, accounts.until(|records| records.revision >= revision))
-                    .await;
+            let _ = timeout(
+                REPLICATION_TIMEOUT,
+                accounts.until(|records| records.revision >= revision),
+            )
+            .await;
         }
     }
 }
@@ -205,9 +207,9 @@ pub(crate) async fn identify(
     audit::admitted(&identity);
     let caller = Caller { identity, acls: gate.rules.acls.clone() };
     if realm == Realm::Administration
-        && let Err(why) = caller.check_administrator(gate.has_accounts())
+        && let Err(forbidden) = caller.check_administrator(gate.has_accounts())
     {
-        return Failure::from(why).into_response();
+        return Failure::from(forbidden).into_response();
     }
     let protection = sessions::Protection::of(&head);
     head.extensions.insert(caller);

@@ -16,7 +16,7 @@ use super::{Credential, Failure, Hidden, failure};
 
 /// Maximum number of concurrent hash computations. Each uses 19 MiB of memory.
 const THREADS: usize = 2;
-const PATIENCE: Duration = Duration::from_secs(5);
+const QUEUE_TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_VERDICTS: usize = 4_096;
 
 type Verdicts = BTreeMap<String, bool>;
@@ -50,20 +50,20 @@ impl Passwords {
         given: &Credential,
         hash: Option<Hidden>,
     ) -> Result<bool, Denied> {
-        let question = Hidden(serde_json::json!([given, hash]).to_string()).digest();
-        if let Some(verdict) = lock(&self.verdicts).get(&question).copied() {
+        let cache_key = Hidden(serde_json::json!([given, hash]).to_string()).digest();
+        if let Some(verdict) = lock(&self.verdicts).get(&cache_key).copied() {
             return Ok(verdict);
         }
         let (verdicts, password) = (Arc::clone(&self.verdicts), given.secret.clone());
         self.run(move || {
             // Check the cache again: an identical request may have finished while this one was queued.
-            let known = lock(&verdicts).get(&question).copied();
-            let verdict = known.unwrap_or_else(|| matches(&password, hash.as_ref()));
+            let cached = lock(&verdicts).get(&cache_key).copied();
+            let verdict = cached.unwrap_or_else(|| matches(&password, hash.as_ref()));
             let mut verdicts = lock(&verdicts);
             if verdicts.len() >= MAX_VERDICTS {
                 verdicts.clear();
             }
-            verdicts.insert(question, verdict);
+            verdicts.insert(cache_key, verdict);
             verdict
         })
         .await
@@ -73,15 +73,16 @@ impl Passwords {
         &self,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, Denied> {
-        let Ok(Ok(permit)) = timeout(PATIENCE, Arc::clone(&self.threads).acquire_owned()).await
+        let Ok(Ok(permit)) =
+            timeout(QUEUE_TIMEOUT, Arc::clone(&self.threads).acquire_owned()).await
         else {
             return Err(Denied::Unavailable);
         };
-        let done = tokio::task::spawn_blocking(move || {
+        let task = tokio::task::spawn_blocking(move || {
             let _permit = permit;
             work()
         });
-        done.await.map_err(|_| Denied::Unavailable)
+        task.await.map_err(|_| Denied::Unavailable)
     }
 }
 

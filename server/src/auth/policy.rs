@@ -76,7 +76,7 @@ impl Caller {
         if !action.is_open_to_all_roles() {
             self.check_operator()?;
         }
-        let Some(acls) = self.binding_acls() else { return Ok(()) };
+        let Some(acls) = self.applicable_acls() else { return Ok(()) };
         let by_default = match action {
             // Unless a rule allows it, deny callers that have no account. Otherwise they could create an account for
             // themselves and so escape the ACLs that restrict them.
@@ -90,7 +90,7 @@ impl Caller {
     /// Whether the action is allowed on every object, so that a list needs no filtering.
     pub(crate) fn may_always(&self, action: Action) -> bool {
         self.check(action, None).is_ok()
-            && self.binding_acls().is_none_or(|acls| acls.allows_all(action, self.name()))
+            && self.applicable_acls().is_none_or(|acls| acls.allows_all(action, self.name()))
     }
 
     /// Checks an action whose object is not known, so it must be allowed on every object.
@@ -126,7 +126,7 @@ impl Caller {
         self.role().is_none_or(|role| *role == Role::Viewer || role.may_deploy(id.as_str()))
     }
 
-    fn binding_acls(&self) -> Option<&Acls> {
+    fn applicable_acls(&self) -> Option<&Acls> {
         self.acls.as_deref().filter(|_| self.identity != Identity::Cluster)
     }
 }

@@ -79,7 +79,7 @@ impl Rules {
             return has_console
                 && [sessions::SIGN_IN, sessions::SIGN_OUT, agents::CHECK_PATH].contains(&path);
         }
-        let own: &[&str] = match self.service {
+        let service_paths: &[&str] = match self.service {
             Service::Master => &[
                 "/health",
                 "/master/health",
@@ -95,7 +95,7 @@ impl Rules {
         let is_asset = path
             .strip_prefix("/ui/assets/")
             .is_some_and(|file| !file.is_empty() && !file.contains('/'));
-        own.contains(&path)
+        service_paths.contains(&path)
             || (has_console && (is_asset || [sessions::PAGE, "/ui/preferences"].contains(&path)))
     }
 

@@ -32,7 +32,7 @@ pub(super) const PAGE: &str = app::session::SIGN_IN_PAGE;
 pub(super) const SIGN_IN: &str = "/ui/do/sign-in";
 pub(super) const SIGN_OUT: &str = "/ui/do/sign-out";
 const HOME: &str = "/ui/";
-const COOKIE_START: &str = "ekiden_session=";
+const COOKIE_PREFIX: &str = "ekiden_session=";
 const MAX_FORM: usize = 16 << 10;
 
 /// The accounts, and the election whose leader stores the changes.
@@ -48,15 +48,15 @@ pub(crate) fn routes(accounts: Accounts, election: Election) -> Router {
 }
 
 async fn whoami(Extension(caller): Extension<Caller>) -> Json<Value> {
-    let mut answer = caller.role().map_or_else(|| json!({}), |role| json!(role));
-    answer["name"] = json!(caller.name());
-    answer["kind"] = Value::from(match caller.identity {
+    let mut body = caller.role().map_or_else(|| json!({}), |role| json!(role));
+    body["name"] = json!(caller.name());
+    body["kind"] = Value::from(match caller.identity {
         Identity::Anonymous => "anonymous",
         Identity::Principal(_) => "principal",
         Identity::User { .. } => "user",
         Identity::Cluster => "cluster",
     });
-    Json(answer)
+    Json(body)
 }
 
 async fn sign_in(
@@ -69,7 +69,7 @@ async fn sign_in(
         .map_err(|error| failure(error.status(), error.to_string()))?;
     let form = Query::parse(&String::from_utf8_lossy(&body));
     let next = form.get("next").filter(|next| is_local(next)).unwrap_or(HOME);
-    let again = |problem: &str| {
+    let back_to_form = |problem: &str| {
         let outcome = if problem == "unavailable" { Outcome::Failed } else { Outcome::Refused };
         audit::note(Note::default().ended(outcome));
         Redirect::to(&format!("{PAGE}?next={}&problem={problem}", escape(next))).into_response()
@@ -89,14 +89,14 @@ async fn sign_in(
             audit::admitted(&identity);
             password
         }
-        Ok(_) | Err(Denied::Missing | Denied::Wrong) => return Ok(again("wrong")),
-        Err(Denied::Throttled) => return Ok(again("throttled")),
-        Err(Denied::Unavailable) => return Ok(again("unavailable")),
+        Ok(_) | Err(Denied::Missing | Denied::Wrong) => return Ok(back_to_form("wrong")),
+        Err(Denied::Throttled) => return Ok(back_to_form("throttled")),
+        Err(Denied::Unavailable) => return Ok(back_to_form("unavailable")),
     };
     let (cookie, now_ms) = (Hidden::random(), Clock.wall().as_millis());
     let stored =
         accounts.change(election, |records| Ok(records.sign_in(password, &cookie, now_ms))).await;
-    let Ok(stored) = stored else { return Ok(again("unavailable")) };
+    let Ok(stored) = stored else { return Ok(back_to_form("unavailable")) };
     Ok((stored, [(SET_COOKIE, set_cookie(&cookie.0, SESSION_SECONDS))], Redirect::to(next))
         .into_response())
 }
@@ -122,13 +122,13 @@ fn is_local(target: &str) -> bool {
 }
 
 fn set_cookie(value: &str, seconds: i64) -> String {
-    format!("{COOKIE_START}{value}; Path=/; Max-Age={seconds}; HttpOnly; SameSite=Lax")
+    format!("{COOKIE_PREFIX}{value}; Path=/; Max-Age={seconds}; HttpOnly; SameSite=Lax")
 }
 
 /// Redirects a browser to the sign-in page, which later redirects back to the requested page.
 pub(super) fn ask_to_sign_in(head: &Parts) -> Response {
-    let wanted = head.uri.path_and_query().filter(|_| head.method.is_safe());
-    let next = wanted.map_or(HOME, |wanted| wanted.as_str());
+    let requested = head.uri.path_and_query().filter(|_| head.method.is_safe());
+    let next = requested.map_or(HOME, |requested| requested.as_str());
     let problem = if head.method.is_safe() { "" } else { "&problem=unsaved" };
     Redirect::to(&format!("{PAGE}?next={}{problem}", escape(next))).into_response()
 }
@@ -149,7 +149,7 @@ fn sent_cookie(headers: &HeaderMap) -> Option<Hidden> {
         .get_all(COOKIE)
         .into_iter()
         .flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
-    let value = pairs.find_map(|pair| pair.trim_ascii().strip_prefix(COOKIE_START.as_bytes()))?;
+    let value = pairs.find_map(|pair| pair.trim_ascii().strip_prefix(COOKIE_PREFIX.as_bytes()))?;
     Some(Hidden(String::from_utf8_lossy(value).into_owned()))
 }
 
@@ -178,7 +178,7 @@ impl Protection {
         }
         if self.is_encrypted
             && let Some(cookie) = headers.get_mut(SET_COOKIE)
-            && cookie.as_bytes().starts_with(COOKIE_START.as_bytes())
+            && cookie.as_bytes().starts_with(COOKIE_PREFIX.as_bytes())
             && let Ok(secure) = HeaderValue::from_bytes(&[cookie.as_bytes(), b"; Secure"].concat())
         {
             *cookie = secure;

@@ -29,7 +29,7 @@ struct Master {
     router: Router,
     accounts: Accounts,
     /// Credentials that use the master's operator token.
-    own: Login,
+    token_login: Login,
     _running: (Leadership, Node, TempDir),
 }
 
@@ -54,7 +54,7 @@ impl Master {
             .layer(from_fn_with_state(Some(gate), identify));
         Self {
             router,
-            own: Login::Master(accounts.clone()),
+            token_login: Login::Master(accounts.clone()),
             accounts,
             _running: (leadership, node, folder),
         }
@@ -93,25 +93,25 @@ impl Master {
 
     async fn add(&self, name: &str, role: &str) -> StatusCode {
         let user = json!({"name": name, "role": role, "password": PASSWORD}).to_string();
-        self.send(&self.own, "POST /ekiden/v1/users", &[], &user).await.status()
+        self.send(&self.token_login, "POST /ekiden/v1/users", &[], &user).await.status()
     }
 
     async fn sign_in(&self) -> String {
         let form = "name=bob&password=long+enough&next=//elsewhere.example";
-        let answer = self
+        let response = self
             .send(&NOBODY, "POST /ui/do/sign-in", &[("x-forwarded-proto", "https")], form)
             .await;
-        assert_eq!(answer.headers()["location"], "/ui/");
+        assert_eq!(response.headers()["location"], "/ui/");
         let (cookie, attributes) =
-            answer.headers()["set-cookie"].to_str().unwrap().split_once(';').unwrap();
+            response.headers()["set-cookie"].to_str().unwrap().split_once(';').unwrap();
         assert!(attributes.ends_with("HttpOnly; SameSite=Lax; Secure"));
         cookie.to_owned()
     }
 }
 
-async fn whole(answer: Response) -> Bytes {
-    assert!(answer.status().is_success());
-    tokio::time::timeout(Duration::from_secs(20), to_bytes(answer.into_body(), 1 << 20))
+async fn read_to_end(response: Response) -> Bytes {
+    assert!(response.status().is_success());
+    tokio::time::timeout(Duration::from_secs(20), to_bytes(response.into_body(), 1 << 20))
         .await
         .unwrap()
         .unwrap()
@@ -129,7 +129,7 @@ async fn the_first_account_locks_all_but_the_public_paths() {
     ] {
         assert_eq!(master.add(name, role).await, status, "{name} {role}");
     }
-    whole(stream).await;
+    read_to_end(stream).await;
     for line in
         ["GET /state", "POST /api/v1/scheduler", "GET /health/../state", "GET /ui/assets/a/b"]
     {
@@ -144,7 +144,7 @@ async fn the_first_account_locks_all_but_the_public_paths() {
 }
 
 #[tokio::test]
-async fn the_warning_covers_every_open_port_until_the_first_account() {
+async fn any_open_port_counts_as_exposed_until_the_first_account_exists() {
     let master = Master::start(Rules::default()).await;
     let port = |address: &str, is_locked: bool| {
         let rules = Rules { locks_writes: is_locked, locks_frameworks: true, ..Rules::default() };
@@ -160,24 +160,24 @@ async fn the_warning_covers_every_open_port_until_the_first_account() {
 }
 
 #[tokio::test]
-async fn guessed_passwords_get_429_and_stored_ones_are_argon2_hashes() {
+async fn password_guessing_gets_429_and_passwords_are_stored_as_argon2_hashes() {
     let master = Master::with_users().await;
     assert!(master.accounts.records().users["ann"].hash.0.starts_with("$argon2id$"));
     for guess in 0..10 {
         let login = Login::password("ann", &format!("guess {guess}"));
         assert_eq!(master.status(&login, "GET /state").await, 401);
     }
-    let answer = master.send(&Login::password("ann", PASSWORD), "GET /state", &[], "").await;
-    assert_eq!(answer.status(), 429);
-    assert_eq!(answer.headers()["retry-after"], "60");
+    let response = master.send(&Login::password("ann", PASSWORD), "GET /state", &[], "").await;
+    assert_eq!(response.status(), 429);
+    assert_eq!(response.headers()["retry-after"], "60");
     let form = "name=ann&password=long+enough";
-    let answer = master.send(&NOBODY, "POST /ui/do/sign-in", &[], form).await;
-    assert!(answer.headers()["location"].to_str().unwrap().contains("problem=throttled"));
-    assert_eq!(master.status(&master.own, "GET /state").await, 200);
+    let response = master.send(&NOBODY, "POST /ui/do/sign-in", &[], form).await;
+    assert!(response.headers()["location"].to_str().unwrap().contains("problem=throttled"));
+    assert_eq!(master.status(&master.token_login, "GET /state").await, 200);
 }
 
 #[tokio::test]
-async fn only_operators_manage_accounts_and_the_last_one_leaves_only_on_purpose() {
+async fn only_operators_manage_accounts_and_removing_the_last_needs_open_cluster() {
     let master = Master::with_users().await;
     assert_eq!(master.status(&Login::password("bob", PASSWORD), "GET /ekiden/v1/users").await, 403);
     let ann = Login::password("ann", PASSWORD);
@@ -194,15 +194,19 @@ async fn only_operators_manage_accounts_and_the_last_one_leaves_only_on_purpose(
 }
 
 #[tokio::test]
-async fn a_revoked_token_loses_its_open_streams() {
+async fn revoking_a_token_ends_its_open_streams() {
     let master = Master::with_users().await;
-    let created = master.send(&master.own, "POST /ekiden/v1/users/bob/tokens/ci", &[], "").await;
-    let created: Value = serde_json::from_slice(&whole(created).await).unwrap();
+    let created =
+        master.send(&master.token_login, "POST /ekiden/v1/users/bob/tokens/ci", &[], "").await;
+    let created: Value = serde_json::from_slice(&read_to_end(created).await).unwrap();
     let token = created["token"].as_str().unwrap();
     let header = format!("token={token}");
     let stream = master.send(&NOBODY, "GET /events", &[("authorization", &*header)], "").await;
-    assert_eq!(master.status(&master.own, "DELETE /ekiden/v1/users/bob/tokens/ci").await, 204);
-    whole(stream).await;
+    assert_eq!(
+        master.status(&master.token_login, "DELETE /ekiden/v1/users/bob/tokens/ci").await,
+        204
+    );
+    read_to_end(stream).await;
     assert_eq!(master.status(&Login::token(token).unwrap(), "GET /state").await, 401);
 }
 
@@ -218,13 +222,13 @@ async fn pages_on_other_ports_cannot_use_the_cookie() {
         ("GET /state?jsonp=f", ("referer", "http://master:31000/"), 401),
         ("GET /logging/toggle", ("sec-fetch-site", "same-site"), 401),
     ] {
-        let answer = master.send(&NOBODY, line, &[("cookie", &*cookie), header], "").await;
-        assert_eq!(answer.status(), status, "{line} {header:?}");
+        let response = master.send(&NOBODY, line, &[("cookie", &*cookie), header], "").await;
+        assert_eq!(response.status(), status, "{line} {header:?}");
     }
 }
 
 #[tokio::test]
-async fn a_session_ends_with_time_sign_out_a_new_password_or_its_user() {
+async fn a_session_ends_on_expiry_sign_out_password_change_or_user_removal() {
     let master = Master::with_users().await;
     for ending in
         ["POST /ui/do/sign-out", "PUT /ekiden/v1/users/bob/password", "DELETE /ekiden/v1/users/bob"]
@@ -236,7 +240,7 @@ async fn a_session_ends_with_time_sign_out_a_new_password_or_its_user() {
         let later = Clock.wall().as_millis() + SESSION_SECONDS * 1_000;
         assert_eq!(master.accounts.records().identity(&session, later), None);
         master
-            .send(&master.own, ending, &headers, &json!({"password": PASSWORD}).to_string())
+            .send(&master.token_login, ending, &headers, &json!({"password": PASSWORD}).to_string())
             .await;
         assert_eq!(
             master.send(&NOBODY, "GET /state", &headers, "").await.status(),
@@ -247,7 +251,7 @@ async fn a_session_ends_with_time_sign_out_a_new_password_or_its_user() {
 }
 
 #[tokio::test]
-async fn without_accounts_the_flags_decide_by_realm() {
+async fn without_accounts_the_flags_decide_which_realms_need_credentials() {
     let principals =
         Credentials::parse(r#"{"credentials":[{"principal":"p","secret":"s"}]}"#).unwrap();
     let master = Master::start(Rules {
@@ -297,7 +301,7 @@ async fn every_spelling_of_the_scheduler_path_is_locked() {
 }
 
 #[tokio::test]
-async fn a_new_role_counts_at_once_and_one_operator_remains() {
+async fn role_changes_apply_at_once_and_the_last_operator_cannot_be_demoted() {
     let master = Master::with_users().await;
     let (ann, bob) = (Login::password("ann", PASSWORD), Login::password("bob", PASSWORD));
     let stream = master.send(&ann, "GET /events", &[], "").await;
@@ -317,7 +321,7 @@ async fn a_new_role_counts_at_once_and_one_operator_remains() {
             "{name} {role}"
         );
     }
-    whole(stream).await;
+    read_to_end(stream).await;
 }
 
 #[tokio::test]
@@ -358,7 +362,7 @@ async fn sign_ins_refusals_and_account_changes_are_audited() {
     master.send(&NOBODY, "POST /ui/do/scale", &[("accept", "text/html")], "").await;
     master.status(&Login::password("bob", PASSWORD), "DELETE /ekiden/v1/users/ann").await;
     master.add("eve", "viewer").await;
-    let wanted = [
+    let expected = [
         "bob POST /ui/do/sign-in SIGN_IN bob done",
         "POST /ui/do/sign-in SIGN_IN bob refused",
         "POST /ui/do/sign-in SIGN_IN refused",
@@ -368,11 +372,11 @@ async fn sign_ins_refusals_and_account_changes_are_audited() {
         "bob DELETE /ekiden/v1/users/ann refused",
         "(cluster) POST /ekiden/v1/users ADD_USER eve (viewer) done",
     ];
-    assert_eq!(recorder.lines(wanted.len()).await, wanted);
+    assert_eq!(recorder.lines(expected.len()).await, expected);
 }
 
 #[tokio::test]
-async fn changes_of_masters_are_locked_like_backups() {
+async fn locking_administration_locks_membership_changes_but_not_reads() {
     let master = Master::start(Rules { locks_administration: true, ..Rules::default() }).await;
     for (line, status) in [
         ("GET /ekiden/v1/members", 200),
@@ -385,7 +389,7 @@ async fn changes_of_masters_are_locked_like_backups() {
 }
 
 #[tokio::test]
-async fn after_the_first_account_a_principal_administers_only_with_an_acl() {
+async fn once_an_account_exists_a_principal_needs_an_acl_to_administer() {
     let rule = json!({"principals": {"values": ["p"]}, "clusters": {"type": "ANY"}});
     let granted: Acls = json!({"administer_clusters": [rule]}).to_string().parse().unwrap();
     for (acls, status) in [(None, 403), (Some(Arc::new(granted)), 200)] {

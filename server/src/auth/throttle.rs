@@ -42,13 +42,14 @@ impl Throttle {
         let (client, guess) = (network(client), self.guess(given));
         let mut all = self.guesses.lock().unwrap_or_else(PoisonError::into_inner);
         if all.len() >= MAX_ADDRESSES && !all.contains_key(&client) {
-            let idlest = all.iter().min_by_key(|(_, guesses)| guesses.last().map(|(_, end)| *end));
+            let idlest =
+                all.iter().min_by_key(|(_, guesses)| guesses.last().map(|(_, expiry)| *expiry));
             if let Some((&address, _)) = idlest {
                 all.remove(&address);
             }
         }
         let guesses = all.entry(client).or_default();
-        guesses.retain(|(_, end)| now < *end);
+        guesses.retain(|(_, expiry)| now < *expiry);
         if guesses.iter().any(|(earlier, _)| *earlier == guess) {
             return Ok(());
         }
@@ -92,15 +93,15 @@ mod tests {
     #[test]
     fn guessing_blocks_one_address_for_a_minute_and_memory_is_bounded() {
         let (throttle, start) = (Throttle::default(), Instant::from_nanos(0));
-        let may = |client: u32, password: usize, now| {
+        let is_allowed = |client: u32, password: usize, now| {
             let given = Credential::new("ann", &password.to_string());
             throttle.attempt(client.to_be_bytes().into(), &given, now).is_ok()
         };
-        assert!((0..100).all(|attempt| may(1, attempt % PER_NAME, start)));
-        assert!(!may(1, PER_NAME, start));
-        assert!(may(2, PER_NAME, start));
-        assert!(may(1, PER_NAME, start + WINDOW));
-        assert!((3..4_110).all(|client| may(client, 0, start)));
+        assert!((0..100).all(|attempt| is_allowed(1, attempt % PER_NAME, start)));
+        assert!(!is_allowed(1, PER_NAME, start));
+        assert!(is_allowed(2, PER_NAME, start));
+        assert!(is_allowed(1, PER_NAME, start + WINDOW));
+        assert!((3..4_110).all(|client| is_allowed(client, 0, start)));
         assert_eq!(throttle.guesses.lock().unwrap().len(), MAX_ADDRESSES);
     }
 }

@@ -96,8 +96,8 @@ pub(crate) fn routes(accounts: Accounts, election: Election) -> Router {
 }
 
 async fn authorize(Extension(caller): Extension<Caller>, request: Request, next: Next) -> Response {
-    let words: Vec<_> = request.uri().path().trim_start_matches(PATH).split('/').collect();
-    let owner = match words[..] {
+    let segments: Vec<_> = request.uri().path().trim_start_matches(PATH).split('/').collect();
+    let owner = match segments[..] {
         ["", name] if request.method().is_safe() => Some(name),
         ["", name, "password"] | ["", name, "tokens", _] => Some(name),
         _ => None,
@@ -134,8 +134,8 @@ async fn add(
     body: Result<Json<NewUser>, JsonRejection>,
 ) -> Done {
     let NewUser { name, password, role, groups } = body?.0;
-    let role =
-        parse_role(&role, &groups).map_err(|why| failure(StatusCode::UNPROCESSABLE_ENTITY, why))?;
+    let role = parse_role(&role, &groups)
+        .map_err(|message| failure(StatusCode::UNPROCESSABLE_ENTITY, message))?;
     audit::note(Note::new("ADD_USER").about(format!("{name} ({role})")));
     let hash = accounts.passwords().hash(password).await?;
     let stored =
@@ -248,8 +248,8 @@ async fn set_role(
     body: Result<Json<NewRole>, JsonRejection>,
 ) -> Done {
     let NewRole { role, groups } = body?.0;
-    let role =
-        parse_role(&role, &groups).map_err(|why| failure(StatusCode::UNPROCESSABLE_ENTITY, why))?;
+    let role = parse_role(&role, &groups)
+        .map_err(|message| failure(StatusCode::UNPROCESSABLE_ENTITY, message))?;
     audit::note(Note::new("SET_ROLE").about(format!("{name} ({role})")));
     let stored =
         change(&accounts, election, &caller, |records| records.set_role(&name, role)).await?;

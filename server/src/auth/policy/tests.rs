@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::*;
 
-fn under(acls: &Value, identity: Identity) -> Caller {
+fn with_acls(acls: &Value, identity: Identity) -> Caller {
     Caller { identity, acls: Some(Arc::new(acls.to_string().parse().unwrap())) }
 }
 
@@ -33,7 +33,7 @@ fn the_first_matching_rule_decides() {
         (user(Role::Viewer), [false, false, false]),
         (Identity::Cluster, [true, true, true]),
     ] {
-        let caller = under(&acls, identity);
+        let caller = with_acls(&acls, identity);
         let allowed =
             ["root", "www", "guest"].map(|name| caller.check(Action::RunTask, Some(name)).is_ok());
         assert_eq!(allowed, expected, "{:?}", caller.identity);
@@ -42,19 +42,19 @@ fn the_first_matching_rule_decides() {
 }
 
 #[test]
-fn a_percent_sign_covers_the_roles_below() {
+fn a_percent_sign_matches_all_nested_roles() {
     let acls = json!({"permissive": false, "view_roles": [{"principals": {"type": "ANY"}, "roles": {"values": ["a/%"]}}]});
-    let caller = under(&acls, Identity::Anonymous);
+    let caller = with_acls(&acls, Identity::Anonymous);
     let allowed =
         ["a", "ab", "a/b", "a/b/c"].map(|role| caller.check(Action::ViewRole, Some(role)).is_ok());
     assert_eq!(allowed, [false, false, true, true]);
 }
 
 #[test]
-fn under_acls_a_principal_administers_only_with_a_rule() {
+fn with_acls_a_principal_needs_a_rule_to_administer() {
     let acls = json!({"administer_clusters": [{"principals": {"values": ["ops"]}, "clusters": {"type": "ANY"}}]});
     let allowed = [principal("ops"), principal("web"), user(Role::Operator)]
-        .map(|identity| under(&acls, identity).check(Action::Administer, None).is_ok());
+        .map(|identity| with_acls(&acls, identity).check(Action::Administer, None).is_ok());
     assert_eq!(allowed, [true, false, true]);
 }
 
@@ -71,7 +71,7 @@ fn a_deployer_is_confined_to_its_groups() {
 }
 
 #[test]
-fn mistakes_in_acls_are_named() {
+fn errors_describe_the_mistake_in_the_acls() {
     let any = json!({"type": "ANY"});
     for (acls, expected) in [
         (json!({"run_task": []}), "did you mean `run_tasks`?"),
