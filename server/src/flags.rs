@@ -282,15 +282,15 @@ pub(crate) fn marathon(sources: &Sources) -> Result<Read<MarathonNode>, Stop> {
 fn read<T>(
     program: &'static Program,
     sources: &Sources,
-    typed: impl FnOnce(&mut Layers) -> Option<T>,
+    parse: impl FnOnce(&mut Layers) -> Option<T>,
 ) -> Result<Read<T>, Stop> {
-    if let Some(answer) = help::asked(program, &sources.words) {
+    if let Some(answer) = help::help_or_version(program, &sources.args) {
         return Err(Stop::Answer(answer));
     }
     let mut layers = Layers::read(program, sources);
-    let unmet = security::problems(&layers, &sources.variables);
-    layers.problems.extend(unmet);
-    let flags = typed(&mut layers);
+    let security_problems = security::problems(&layers, &sources.variables);
+    layers.problems.extend(security_problems);
+    let flags = parse(&mut layers);
     match flags.zip(TlsFlags::read(&mut layers.reader(0))) {
         Some((flags, tls)) if layers.problems.is_empty() => Ok(Read {
             flags: Box::new(flags),
@@ -306,13 +306,14 @@ fn read<T>(
 /// one that describes what Ekiden actually does.
 pub(crate) fn shown(
     program: &Program,
-    working: &impl FlagSet,
+    supported: &impl FlagSet,
     listen: IpAddr,
 ) -> BTreeMap<String, String> {
     let ip = ("ip".to_owned(), listen.to_string());
-    let others = program.groups[0].flags().filter(|flag| flag.state != State::Works);
-    let others = others.filter_map(|flag| Some((flag.name.to_owned(), flag.default?.to_owned())));
-    others.chain(working.shown()).chain(tls::installed()).chain([ip]).collect()
+    let unsupported = program.groups[0].flags().filter(|flag| flag.state != State::Works);
+    let unsupported =
+        unsupported.filter_map(|flag| Some((flag.name.to_owned(), flag.default?.to_owned())));
+    unsupported.chain(supported.shown()).chain(tls::installed()).chain([ip]).collect()
 }
 
 #[cfg(test)]

@@ -218,8 +218,8 @@ pub(crate) struct EnvironmentVariables(pub(crate) Vec<(String, String)>);
 
 impl FromText for EnvironmentVariables {
     fn from_text(text: &str) -> Result<Self, String> {
-        let wrong = |error| format!("expected a JSON object of strings: {error}");
-        let all: BTreeMap<String, String> = serde_json::from_str(&json(text)?).map_err(wrong)?;
+        let invalid = |error| format!("expected a JSON object of strings: {error}");
+        let all: BTreeMap<String, String> = serde_json::from_str(&json(text)?).map_err(invalid)?;
         if let Some(name) = all.keys().find(|name| name.is_empty() || name.contains(['=', '\0'])) {
             return Err(format!("`{name}` is not a valid variable name"));
         }
@@ -291,26 +291,26 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_sandbox_is_seen_at_an_absolute_path() {
+    fn the_sandbox_directory_must_be_a_plain_absolute_path() {
         let path = ContainerPath::from_text("/mnt/sandbox/").unwrap();
         assert_eq!(path.0, "/mnt/sandbox");
-        for wrong in ["", "/", "mnt", "/a/../b", "/a:b", "/a,b"] {
-            assert!(ContainerPath::from_text(wrong).is_err(), "{wrong}");
+        for invalid in ["", "/", "mnt", "/a/../b", "/a:b", "/a,b"] {
+            assert!(ContainerPath::from_text(invalid).is_err(), "{invalid}");
         }
     }
 
     #[test]
-    fn variables_are_an_object_of_strings() {
+    fn environment_variables_must_be_a_json_object_of_strings() {
         let variables = EnvironmentVariables::from_text(r#"{"B": "2 = two", "A": ""}"#).unwrap();
-        let wanted = [("A", ""), ("B", "2 = two")];
-        assert_eq!(variables.0, wanted.map(|(name, value)| (name.to_owned(), value.to_owned())));
-        for wrong in ["", "[]", r#"{"A": 1}"#, r#"{"A=B": "1"}"#, r#"{"": "1"}"#] {
-            assert!(EnvironmentVariables::from_text(wrong).is_err(), "{wrong}");
+        let expected = [("A", ""), ("B", "2 = two")];
+        assert_eq!(variables.0, expected.map(|(name, value)| (name.to_owned(), value.to_owned())));
+        for invalid in ["", "[]", r#"{"A": 1}"#, r#"{"A=B": "1"}"#, r#"{"": "1"}"#] {
+            assert!(EnvironmentVariables::from_text(invalid).is_err(), "{invalid}");
         }
     }
 
     #[test]
-    fn a_domain_names_region_and_zone() {
+    fn a_domain_needs_a_fault_domain_with_region_and_zone() {
         let text = r#"{"fault_domain": {"region": {"name": "eu"}, "zone": {"name": "rack1"}}}"#;
         let fault = DomainInfo::from_text(text).unwrap().fault_domain.unwrap();
         assert_eq!((fault.region.name.as_str(), fault.zone.name.as_str()), ("eu", "rack1"));

@@ -15,12 +15,12 @@ impl FromStr for FlagBytes {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let wanted = || format!("`{text}` is not a size such as 10MB (units: B KB MB GB TB)");
-        let at = text.find(|c: char| c.is_ascii_alphabetic()).ok_or_else(wanted)?;
+        let invalid = || format!("`{text}` is not a size such as 10MB (units: B KB MB GB TB)");
+        let at = text.find(|c: char| c.is_ascii_alphabetic()).ok_or_else(invalid)?;
         let (number, unit) = text.split_at(at);
-        let (_, size) = UNITS.iter().find(|(name, _)| *name == unit).ok_or_else(wanted)?;
-        let number: u64 = number.parse().map_err(|_| wanted())?;
-        number.checked_mul(*size).map(Self).ok_or_else(wanted)
+        let (_, size) = UNITS.iter().find(|(name, _)| *name == unit).ok_or_else(invalid)?;
+        let number: u64 = number.parse().map_err(|_| invalid())?;
+        number.checked_mul(*size).map(Self).ok_or_else(invalid)
     }
 }
 
@@ -38,7 +38,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sizes_are_read_and_shown_as_mesos_does() {
+    fn sizes_are_parsed_and_formatted_as_in_mesos() {
         for (text, bytes, shown) in [
             ("10MB", 10 << 20, "10MB"),
             ("0B", 0, "0B"),

@@ -24,12 +24,12 @@ struct Config {
     #[serde(default)]
     mesos: Vec<serde_json::Value>,
     #[serde(default)]
-    docker: Vec<OfNetwork>,
+    docker: Vec<NetworkConfig>,
 }
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct OfNetwork {
+struct NetworkConfig {
     network_mode: Mode,
     network_name: Option<String>,
     dns: Dns,
@@ -69,20 +69,21 @@ impl FromStr for FlagContainerDns {
         let config: Config = serde_json::from_str(&json)
             .map_err(|error| format!("expected a ContainerDNSInfo: {error}"))?;
         if !config.mesos.is_empty() {
-            let why = "`mesos` must be empty, because commands use the network of the host";
-            return Err(why.to_owned());
+            let message = "`mesos` must be empty, because commands use the network of the host";
+            return Err(message.to_owned());
         }
-        let networks = config.docker.into_iter().map(of_network).collect::<Result<Vec<_>, _>>()?;
-        let mut named = BTreeSet::new();
-        if networks.iter().any(|of| !named.insert(of.network.clone())) {
+        let networks =
+            config.docker.into_iter().map(to_network_dns).collect::<Result<Vec<_>, _>>()?;
+        let mut seen = BTreeSet::new();
+        if networks.iter().any(|dns| !seen.insert(dns.network.clone())) {
             return Err("a network is listed twice".to_owned());
         }
         Ok(Self { text: text.to_owned(), networks })
     }
 }
 
-fn of_network(given: OfNetwork) -> Result<NetworkDns, String> {
-    let network = match (given.network_mode, given.network_name) {
+fn to_network_dns(config: NetworkConfig) -> Result<NetworkDns, String> {
+    let network = match (config.network_mode, config.network_name) {
         (Mode::Host, None) => DnsNetwork::Host,
         (Mode::Bridge, None) => DnsNetwork::Bridge,
         (Mode::User, None) => DnsNetwork::AnyNamed,
@@ -93,7 +94,7 @@ fn of_network(given: OfNetwork) -> Result<NetworkDns, String> {
             ));
         }
     };
-    let Dns { nameservers, search, options } = given.dns;
+    let Dns { nameservers, search, options } = config.dns;
     let servers = nameservers.iter().map(IpAddr::to_string).collect();
     Ok(NetworkDns { network, servers, search, options })
 }
@@ -109,7 +110,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_originals_form_is_read_and_what_is_wrong_is_told() {
+    fn the_mesos_format_is_parsed_and_mistakes_are_reported() {
         let text = r#"{"docker": [
             {"network_mode": "BRIDGE", "dns": {"nameservers": ["8.8.8.8", "8.8.4.4"]}},
             {"network_mode": "USER", "network_name": "blue", "dns": {"search": ["a.b"], "options": ["ndots:2"]}},
@@ -121,13 +122,13 @@ mod tests {
             search: texts(search),
             options: texts(options),
         };
-        let wanted = [
+        let expected = [
             dns(DnsNetwork::Bridge, &["8.8.8.8", "8.8.4.4"], &[], &[]),
             dns(DnsNetwork::Named("blue".to_owned()), &[], &["a.b"], &["ndots:2"]),
             dns(DnsNetwork::AnyNamed, &["::1"], &[], &[]),
         ];
-        assert_eq!(text.parse::<FlagContainerDns>().unwrap().of_agent(), wanted);
-        for (wrong, told) in [
+        assert_eq!(text.parse::<FlagContainerDns>().unwrap().of_agent(), expected);
+        for (invalid, message) in [
             ("8.8.8.8", "expected a ContainerDNSInfo"),
             (r#"{"mesos": [{}]}"#, "`mesos` must be empty"),
             (r#"{"docker": [{"network_mode": "CNI", "dns": {}}]}"#, "unknown variant"),
@@ -142,8 +143,8 @@ mod tests {
             ),
             ("/no/such/file", "could not read `/no/such/file`"),
         ] {
-            let error = wrong.parse::<FlagContainerDns>().unwrap_err();
-            assert!(error.contains(told), "{wrong}: {error}");
+            let error = invalid.parse::<FlagContainerDns>().unwrap_err();
+            assert!(error.contains(message), "{invalid}: {error}");
         }
     }
 }

@@ -72,15 +72,15 @@ pub(crate) fn dns(sources: &Sources) -> Result<Read<DnsFlags>, Stop> {
 impl DnsFlags {
     fn problem_of(&self, resolver: &Resolver) -> Option<String> {
         let ip = resolver.address.ip();
-        let own = if self.ip.is_unspecified() && ip.is_loopback() { ip } else { self.ip };
-        let why = if resolver.address == SocketAddr::new(own, self.port) {
+        let own_ip = if self.ip.is_unspecified() && ip.is_loopback() { ip } else { self.ip };
+        let reason = if resolver.address == SocketAddr::new(own_ip, self.port) {
             "is this server itself"
         } else if resolver.is_within(&self.domain) {
             "would never be asked, because this server answers for that domain"
         } else {
             return None;
         };
-        Some(format!("`{resolver}` in `--resolvers` {why}; remove it"))
+        Some(format!("`{resolver}` in `--resolvers` {reason}; remove it"))
     }
 }
 
@@ -99,8 +99,8 @@ mod tests {
     use super::*;
 
     fn read(flag: &str) -> Result<Read<DnsFlags>, Stop> {
-        let words = ["--config_root=/nowhere", "--master=127.0.0.1:5050", flag];
-        dns(&Sources { words: words.map(str::to_owned).into(), variables: Vec::new() })
+        let args = ["--config_root=/nowhere", "--master=127.0.0.1:5050", flag];
+        dns(&Sources { args: args.map(str::to_owned).into(), variables: Vec::new() })
     }
 
     #[test]
@@ -112,7 +112,7 @@ mod tests {
 
     #[test]
     fn settings_that_cannot_work_are_refused() {
-        for (flag, words) in [
+        for (flag, expected) in [
             ("--domain=a..b", "is not a domain"),
             ("--domain=.", "is not a domain"),
             ("--resolvers=ns.example", "is not an address"),
@@ -121,7 +121,7 @@ mod tests {
             ("--timeout=0secs", "more than zero"),
         ] {
             let stop = format!("{:?}", read(flag).unwrap_err());
-            assert!(stop.contains(words), "{flag}: {stop}");
+            assert!(stop.contains(expected), "{flag}: {stop}");
         }
     }
 }

@@ -24,16 +24,16 @@ impl FromStr for FlagDuration {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let wanted = || {
+        let invalid = || {
             format!(
                 "`{text}` is not a duration such as 5secs (units: ns us ms secs mins hrs days weeks)"
             )
         };
-        let at = text.find(|c: char| c.is_ascii_alphabetic()).ok_or_else(wanted)?;
+        let at = text.find(|c: char| c.is_ascii_alphabetic()).ok_or_else(invalid)?;
         let (number, unit) = text.split_at(at);
-        let (_, nanoseconds) = UNITS.iter().find(|(name, _)| *name == unit).ok_or_else(wanted)?;
-        let number: f64 = number.parse().map_err(|_| wanted())?;
-        Duration::try_from_secs_f64(number * nanoseconds / 1e9).map(Self).map_err(|_| wanted())
+        let (_, nanoseconds) = UNITS.iter().find(|(name, _)| *name == unit).ok_or_else(invalid)?;
+        let number: f64 = number.parse().map_err(|_| invalid())?;
+        Duration::try_from_secs_f64(number * nanoseconds / 1e9).map(Self).map_err(|_| invalid())
     }
 }
 
@@ -52,7 +52,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn durations_are_read_and_shown_as_mesos_does() {
+    fn durations_are_parsed_and_formatted_as_in_mesos() {
         for (text, seconds, shown) in [
             ("1weeks", 604_800.0, "1weeks"),
             ("6hrs", 21_600.0, "6hrs"),
@@ -60,14 +60,14 @@ mod tests {
             ("0.5secs", 0.5, "500ms"),
             ("0ns", 0.0, "0ns"),
         ] {
-            let read: FlagDuration = text.parse().unwrap();
-            assert_eq!(read.0, Duration::from_secs_f64(seconds), "{text}");
-            assert_eq!(read.to_string(), shown);
+            let parsed: FlagDuration = text.parse().unwrap();
+            assert_eq!(parsed.0, Duration::from_secs_f64(seconds), "{text}");
+            assert_eq!(parsed.to_string(), shown);
         }
     }
 
     #[test]
-    fn what_has_no_unit_or_no_number_is_refused() {
+    fn durations_without_a_valid_number_and_unit_are_refused() {
         for bad in ["", "5", "secs", "5 apples", "-1secs", "1h", "1e400secs"] {
             assert!(bad.parse::<FlagDuration>().is_err(), "{bad}");
         }

@@ -29,13 +29,13 @@ pub(super) fn text(path: &Path) -> Result<String, String> {
 /// The lines of `text`, without comments and blank lines. A comment starts with a `#` at the beginning of a line or
 /// after whitespace.
 pub(super) fn settings(text: &str) -> impl Iterator<Item = &str> {
-    let without_remark = |line: &str| {
-        let follows_blank =
+    let comment_start = |line: &str| {
+        let follows_whitespace =
             |at: &usize| line[..*at].chars().next_back().is_none_or(char::is_whitespace);
-        let remark = line.match_indices('#').map(|(at, _)| at).find(follows_blank);
-        remark.unwrap_or(line.len())
+        let comment = line.match_indices('#').map(|(at, _)| at).find(follows_whitespace);
+        comment.unwrap_or(line.len())
     };
-    let lines = text.lines().map(move |line| line[..without_remark(line)].trim());
+    let lines = text.lines().map(move |line| line[..comment_start(line)].trim());
     lines.filter(|line| !line.is_empty())
 }
 
@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_value_is_what_is_left_without_remarks() {
+    fn comments_and_blank_lines_are_stripped_from_values() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("file");
         let read = |flag: Flag, text: &str| {

@@ -155,17 +155,17 @@ impl Program {
     /// Looks up a command-line flag name. Returns the index of the flag's group, the flag, and whether the name is
     /// negated.
     pub(super) fn find(&self, name: &str) -> Option<(usize, &'static Flag, bool)> {
-        let found = |name: &str, group: &Group| group.find(name);
+        let lookup = |name: &str, group: &Group| group.find(name);
         let mut plain = self.groups.iter().enumerate();
-        if let Some((at, (flag, off))) =
-            plain.find_map(|(at, group)| Some((at, found(name, group)?)))
+        if let Some((index, (flag, is_negated))) =
+            plain.find_map(|(index, group)| Some((index, lookup(name, group)?)))
         {
-            return Some((at, flag, off));
+            return Some((index, flag, is_negated));
         }
         let mut qualified = self.groups.iter().enumerate();
-        qualified.find_map(|(at, group)| {
+        qualified.find_map(|(index, group)| {
             let rest = name.strip_prefix(group.qualifier)?;
-            found(rest, group).map(|(flag, off)| (at, flag, off))
+            lookup(rest, group).map(|(flag, is_negated)| (index, flag, is_negated))
         })
     }
 

@@ -8,8 +8,8 @@ use super::flag::{Flag, Group, Program, State};
 const WIDTH: usize = 100;
 
 /// The answer to `--help` or `--version`, if one of them is among the arguments.
-pub(super) fn asked(program: &Program, words: &[String]) -> Option<String> {
-    words.iter().find_map(|word| match word.as_str() {
+pub(super) fn help_or_version(program: &Program, args: &[String]) -> Option<String> {
+    args.iter().find_map(|arg| match arg.as_str() {
         "--help" | "-h" | "--help=true" => Some(help(program)),
         "--version" | "-V" | "--version=true" => {
             Some(format!("{} {}\n", program.name, env!("CARGO_PKG_VERSION")))
@@ -100,10 +100,10 @@ pub(super) fn manual(programs: &[&Program]) -> String {
 #[cfg(test)]
 fn row(page: &mut String, flag: &Flag) {
     let cell = |text: &str| text.replace('|', "\\|");
-    let earlier = flag.aliases.iter().map(|alias| format!(", `--{alias}`"));
+    let aliases = flag.aliases.iter().map(|alias| format!(", `--{alias}`"));
     let variables = flag.variables.iter().map(|variable| format!(", `{variable}`"));
     let name: String =
-        std::iter::once(format!("`--{}`", flag.name)).chain(earlier).chain(variables).collect();
+        std::iter::once(format!("`--{}`", flag.name)).chain(aliases).chain(variables).collect();
     let default = flag.default.filter(|default| !default.is_empty());
     let default = default.map(|default| format!("`{}`", cell(default)));
     let text = cell(&flag.sentence());

@@ -76,18 +76,21 @@ impl FromStr for FlagImageGc {
             return Ok(Self { text: text.to_owned(), gc: None });
         }
         let json = super::value::json(text)?;
-        let wrong = |why: String| format!("neither `{OFF}` nor a valid ImageGcConfig: {why}");
+        let invalid =
+            |reason: String| format!("neither `{OFF}` nor a valid ImageGcConfig: {reason}");
         let config: Config =
-            serde_json::from_str(&json).map_err(|error| wrong(error.to_string()))?;
+            serde_json::from_str(&json).map_err(|error| invalid(error.to_string()))?;
         if !(0.0..=1.0).contains(&config.image_disk_headroom) {
-            return Err(wrong("image_disk_headroom must be between 0 and 1".to_owned()));
+            return Err(invalid("image_disk_headroom must be between 0 and 1".to_owned()));
         }
         let watch_interval = Duration::from_nanos(config.image_disk_watch_interval.nanoseconds);
         if watch_interval < Duration::from_millis(100) {
-            return Err(wrong("image_disk_watch_interval must be 0.1 s or more".to_owned()));
+            return Err(invalid("image_disk_watch_interval must be 0.1 s or more".to_owned()));
         }
         if config.excluded_images.iter().any(|image| image.kind != "DOCKER") {
-            return Err(wrong("excluded_images may only contain images of type DOCKER".to_owned()));
+            return Err(invalid(
+                "excluded_images may only contain images of type DOCKER".to_owned(),
+            ));
         }
         let excluded = config.excluded_images.into_iter().map(|image| image.docker.name).collect();
         let disk_headroom = config.image_disk_headroom;
@@ -107,19 +110,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_originals_example_is_read_and_what_is_wrong_is_told() {
+    fn the_mesos_example_is_parsed_and_mistakes_are_reported() {
         let text = r#"{"image_disk_headroom": 0.2, "image_disk_watch_interval": {"nanoseconds": 3600000000000},
             "excluded_images": [{"type": "DOCKER", "docker": {"name": "busybox:latest"}}]}"#;
-        let wanted = ImageGc {
+        let expected = ImageGc {
             disk_headroom: 0.2,
             watch_interval: Duration::from_secs(3_600),
             excluded: vec!["busybox:latest".to_owned()],
         };
-        assert_eq!(text.parse::<FlagImageGc>().unwrap().of_agent(), Some(wanted));
+        assert_eq!(text.parse::<FlagImageGc>().unwrap().of_agent(), Some(expected));
         assert_eq!("off".parse::<FlagImageGc>().unwrap().of_agent(), None);
         let default = "{}".parse::<FlagImageGc>().unwrap().of_agent().unwrap();
         assert_eq!((default.disk_headroom, default.watch_interval.as_secs()), (0.1, 300));
-        for (wrong, told) in [
+        for (invalid, message) in [
             ("on", "neither `off`"),
             (r#"{"image_disk_headroom": 2}"#, "between 0 and 1"),
             (r#"{"image_disk_watch_interval": {"nanoseconds": 0}}"#, "0.1 s"),
@@ -127,8 +130,8 @@ mod tests {
             (r#"{"excluded_images": [{"type": "APPC", "docker": {"name": "x"}}]}"#, "type DOCKER"),
             ("/no/such/file", "could not read `/no/such/file`"),
         ] {
-            let error = wrong.parse::<FlagImageGc>().unwrap_err();
-            assert!(error.contains(told), "{wrong}: {error}");
+            let error = invalid.parse::<FlagImageGc>().unwrap_err();
+            assert!(error.contains(message), "{invalid}: {error}");
         }
     }
 }

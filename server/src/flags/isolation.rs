@@ -68,7 +68,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn mechanisms_that_do_not_exist_are_named() {
+    fn unavailable_isolators_are_listed() {
         let missing = |text| Isolation::parse(text).unwrap().missing().join(" ");
         assert_eq!(missing("cgroups/cpu, cgroups/mem,posix/cpu"), "");
         assert_eq!(missing("cgroups/cpu,disk/du,network/cni"), "disk/du network/cni");

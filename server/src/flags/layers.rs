@@ -24,17 +24,17 @@ pub(super) const TASK_PREFIX: &str = "MARATHON_APP_";
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Sources {
     /// Command line after the subcommand.
-    pub(crate) words: Vec<String>,
+    pub(crate) args: Vec<String>,
     /// Environment variables.
     pub(crate) variables: Vec<(String, String)>,
 }
 
 impl Sources {
-    /// Combines the arguments in `words` with the environment of this process.
-    pub(crate) fn of_process(words: Vec<String>) -> Self {
+    /// Combines `args` with the environment of this process.
+    pub(crate) fn of_process(args: Vec<String>) -> Self {
         let text = |text: std::ffi::OsString| text.to_string_lossy().into_owned();
         let variables = std::env::vars_os().map(|(name, value)| (text(name), text(value)));
-        Self { words, variables: variables.collect() }
+        Self { args, variables: variables.collect() }
     }
 }
 
@@ -98,25 +98,31 @@ impl Layers {
             problems: Vec::new(),
             warnings: Vec::new(),
         };
-        let words = words::read(program, &sources.words, &mut layers.problems);
-        let named = words.iter().find(|word| word.flag.name == ROOT_FLAG).map(|word| &word.text);
+        let args = words::read(program, &sources.args, &mut layers.problems);
+        let root_flag = args.iter().find(|arg| arg.flag.name == ROOT_FLAG).map(|arg| &arg.text);
         let variable = ROOT_VARIABLES.iter().find_map(|wanted| {
             let mut variables = sources.variables.iter();
             variables.find(|(name, root)| name == wanted && !root.is_empty()).map(|(_, root)| root)
         });
-        if let Some(root) = named.or(variable) {
+        if let Some(root) = root_flag.or(variable) {
             layers.root = PathBuf::from(root);
         }
         packaged::read(&mut layers);
-        layers.take_variables(&sources.variables);
-        for word in words {
-            layers.give(word.group, word.flag, word.text, Origin::CommandLine(word.name));
+        layers.apply_variables(&sources.variables);
+        for arg in args {
+            layers.set_value(arg.group, arg.flag, arg.text, Origin::CommandLine(arg.name));
         }
         layers.report_unsupported();
         layers
     }
 
-    pub(super) fn give(&mut self, group: usize, flag: &'static Flag, text: String, origin: Origin) {
+    pub(super) fn set_value(
+        &mut self,
+        group: usize,
+        flag: &'static Flag,
+        text: String,
+        origin: Origin,
+    ) {
         let text = match text.as_str() {
             "1" if flag.is_switch => true.to_string(),
             "0" if flag.is_switch => false.to_string(),
@@ -125,28 +131,28 @@ impl Layers {
         self.given.insert((group, flag.name), Given { text, origin });
     }
 
-    fn take_variables(&mut self, variables: &[(String, String)]) {
+    fn apply_variables(&mut self, variables: &[(String, String)]) {
         let program = self.program;
         for (at, group) in program.groups.iter().enumerate() {
             // Apply aliases such as `LIBPROCESS_IP` first, so that the variable named after the flag overrides them.
             for flag in group.flags() {
                 // If several of a flag's alias variables are set, the first one in its list wins.
-                let set = |wanted: &&str| variables.iter().find(|(name, _)| name == wanted);
-                for (name, value) in flag.variables.iter().rev().filter_map(set) {
-                    self.take_variable(at, flag, false, (name, value));
+                let lookup = |wanted: &&str| variables.iter().find(|(name, _)| name == wanted);
+                for (name, value) in flag.variables.iter().rev().filter_map(lookup) {
+                    self.apply_variable(at, flag, false, (name, value));
                 }
             }
             for (name, value) in variables {
                 let Some(rest) = name.strip_prefix(group.variables) else { continue };
                 let rest = rest.to_lowercase();
-                if let Some((flag, off)) = group.find(&rest) {
-                    self.take_variable(at, flag, off, (name, value));
+                if let Some((flag, is_negated)) = group.find(&rest) {
+                    self.apply_variable(at, flag, is_negated, (name, value));
                 } else if !name.starts_with(TASK_PREFIX)
-                    && let Some(nearest) = near(group, &rest)
+                    && let Some(nearest) = similar_flag(group, &rest)
                 {
-                    let meant = format!("{}{}", group.variables, nearest.to_uppercase());
+                    let suggestion = format!("{}{}", group.variables, nearest.to_uppercase());
                     self.warnings.push(format!(
-                        "the variable {name} does not match any flag of `{}`; did you mean {meant}?",
+                        "the variable {name} does not match any flag of `{}`; did you mean {suggestion}?",
                         program.name
                     ));
                 }
@@ -154,20 +160,20 @@ impl Layers {
         }
     }
 
-    fn take_variable(
+    fn apply_variable(
         &mut self,
         group: usize,
         flag: &'static Flag,
-        off: bool,
+        is_negated: bool,
         (name, value): (&str, &str),
     ) {
         let text = match (flag.is_switch, value) {
-            (true, value) => switched(off, value),
+            (true, value) => switched(is_negated, value),
             // An empty variable counts as unset: start scripts often leave variables empty.
             (false, "") => return,
             (false, value) => value.to_owned(),
         };
-        self.give(group, flag, text, Origin::Variable(name.to_owned()));
+        self.set_value(group, flag, text, Origin::Variable(name.to_owned()));
     }
 
     /// Reports the flags that are not supported.
@@ -225,17 +231,17 @@ impl Layers {
     }
 }
 
-/// Normalises a switch value from a variable or file. `off` is set for a negated name, which inverts the value.
-pub(super) fn switched(off: bool, value: &str) -> String {
+/// Normalises a switch value from a variable or file. `is_negated` is set for a negated name, which inverts the value.
+pub(super) fn switched(is_negated: bool, value: &str) -> String {
     match value {
-        "" | "true" | "1" => (!off).to_string(),
-        "false" | "0" => off.to_string(),
+        "" | "true" | "1" => (!is_negated).to_string(),
+        "false" | "0" => is_negated.to_string(),
         other => other.to_owned(),
     }
 }
 
 /// The flag of this group whose name differs from `name` by one or two letters.
-fn near(group: &Group, name: &str) -> Option<&'static str> {
+fn similar_flag(group: &Group, name: &str) -> Option<&'static str> {
     let known = group.flags().filter(|flag| !flag.is_hidden).map(|flag| flag.name);
     known.filter(|known| name.len() > 4 && strsim::osa_distance(name, known) <= 2).min()
 }
@@ -259,11 +265,11 @@ impl Reader<'_> {
             (None, Some(default)) => T::parse(default),
             (None, None) => T::absent().ok_or_else(|| flag.sentence()),
         };
-        let noted = |why: String| match given {
+        let describe = |why: String| match given {
             Some(given) => format!("{}: {why}", given.label(flag)),
             None => format!("`--{name}` is missing: {why}"),
         };
-        outcome.map_err(|why| self.problems.push(noted(why))).ok()
+        outcome.map_err(|why| self.problems.push(describe(why))).ok()
     }
 }
 

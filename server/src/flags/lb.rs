@@ -128,13 +128,13 @@ mod tests {
         std::fs::create_dir_all(root.path().join("etc/ekiden-lb")).unwrap();
         std::fs::write(root.path().join("etc/ekiden-lb/group"), "a, b\n").unwrap();
         let mut sources = Sources {
-            words: vec![format!("--config_root={}", root.path().display())],
+            args: vec![format!("--config_root={}", root.path().display())],
             variables: vec![("EKIDEN_LB_IP".to_owned(), "127.0.0.2,::1".to_owned())],
         };
         let flags = lb(&sources).unwrap().flags;
         assert_eq!(flags.group.0, ["a", "b"]);
         assert_eq!(flags.ip.shown(), "127.0.0.2,::1");
-        sources.words.extend(["--marathon=zk://a".to_owned(), "--http_port=443".to_owned()]);
+        sources.args.extend(["--marathon=zk://a".to_owned(), "--http_port=443".to_owned()]);
         assert!(matches!(lb(&sources), Err(Stop::Problems(problems)) if problems.len() == 2));
     }
 }

@@ -119,12 +119,12 @@ impl FromStr for LoopbackNet {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let wanted = || format!("`{text}` is not a network such as 127.0.1.0/24");
-        let base = text.strip_suffix("/24").ok_or_else(wanted)?;
-        let base: Ipv4Addr = base.parse().map_err(|_| wanted())?;
+        let invalid = || format!("`{text}` is not a network such as 127.0.1.0/24");
+        let base = text.strip_suffix("/24").ok_or_else(invalid)?;
+        let base: Ipv4Addr = base.parse().map_err(|_| invalid())?;
         let [a, b, c, d] = base.octets();
         if a != 127 || d != 0 {
-            return Err(wanted());
+            return Err(invalid());
         }
         Ok(Self([a, b, c]))
     }
@@ -135,7 +135,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_loopback_networks_are_taken() {
+    fn only_loopback_networks_are_accepted() {
         let net: LoopbackNet = "127.0.1.0/24".parse().unwrap();
         assert_eq!(net.host(11), Ipv4Addr::new(127, 0, 1, 11));
         for bad in ["10.0.0.0/24", "127.0.0.1/24", "127.0.0.0/16", "127.0.0.0"] {

@@ -37,21 +37,21 @@ pub(super) fn read(layers: &mut Layers) {
         match fs::metadata(&zk) {
             Ok(_) => match value(&zk, flag) {
                 Ok(text) if text.is_empty() => {}
-                Ok(text) => layers.give(0, flag, text, Origin::File(zk)),
+                Ok(text) => layers.set_value(0, flag, text, Origin::File(zk)),
                 Err(problem) => layers.problems.push(problem),
             },
-            Err(error) => note(layers, &zk, &error),
+            Err(error) => report_unless_missing(layers, &zk, &error),
         }
     }
     for (at, group) in program.groups.iter().enumerate() {
         let folder = layers.root.join(group.folder);
         for path in entries(layers, &folder) {
-            take(layers, at, &path);
+            read_entry(layers, at, &path);
         }
     }
 }
 
-fn take(layers: &mut Layers, at: usize, path: &Path) {
+fn read_entry(layers: &mut Layers, at: usize, path: &Path) {
     let program = layers.program;
     let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
     if path.is_dir() {
@@ -60,7 +60,7 @@ fn take(layers: &mut Layers, at: usize, path: &Path) {
         {
             let items = items(layers, path, flag);
             if !items.is_empty() {
-                layers.give(at, flag, items.join(";"), Origin::File(path.to_owned()));
+                layers.set_value(at, flag, items.join(";"), Origin::File(path.to_owned()));
             }
         }
         return;
@@ -69,7 +69,7 @@ fn take(layers: &mut Layers, at: usize, path: &Path) {
         Some(rest) => (true, rest.to_lowercase()),
         None => (false, name.to_lowercase()),
     };
-    let Some((flag, off)) = program.groups[at].find(&name) else {
+    let Some((flag, is_negated)) = program.groups[at].find(&name) else {
         let nearest = program.nearest(&name).map(|known| format!("; did you mean `{known}`?"));
         layers.problems.push(format!(
             "{} does not match any flag of `{}`{}",
@@ -91,8 +91,8 @@ fn take(layers: &mut Layers, at: usize, path: &Path) {
         Err(problem) => return layers.problems.push(problem),
     };
     let text = match (flag.is_switch, is_switch) {
-        (true, true) => (!off).to_string(),
-        (true, false) => switched(off, &text),
+        (true, true) => (!is_negated).to_string(),
+        (true, false) => switched(is_negated, &text),
         (false, true) => {
             let problem = format!(
                 "{}: `{name}` needs a value; write it into a file named `{name}`",
@@ -102,7 +102,7 @@ fn take(layers: &mut Layers, at: usize, path: &Path) {
         }
         (false, false) => text,
     };
-    layers.give(at, flag, text, Origin::File(path.to_owned()));
+    layers.set_value(at, flag, text, Origin::File(path.to_owned()));
 }
 
 /// The value in a file; only lists and JSON may have more than one line.
@@ -137,18 +137,18 @@ fn entries(layers: &mut Layers, folder: &Path) -> Vec<PathBuf> {
     let listed = fs::read_dir(folder)
         .and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect::<Result<Vec<_>, _>>());
     let mut paths = listed.unwrap_or_else(|error| {
-        note(layers, folder, &error);
+        report_unless_missing(layers, folder, &error);
         Vec::new()
     });
     paths.retain(|path| {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
-        !name.starts_with('.') && !LEFTOVERS.iter().any(|end| name.ends_with(end))
+        !name.starts_with('.') && !LEFTOVERS.iter().any(|suffix| name.ends_with(suffix))
     });
     paths.sort();
     paths
 }
 
-fn note(layers: &mut Layers, path: &Path, error: &std::io::Error) {
+fn report_unless_missing(layers: &mut Layers, path: &Path, error: &std::io::Error) {
     if !matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) {
         layers.problems.push(format!("could not read `{}`: {error}", path.display()));
     }

@@ -22,11 +22,11 @@ pub(crate) struct Server {
 impl Server {
     /// Parses `HOST` or `HOST:PORT`.
     pub(crate) fn parse(text: &str, default_port: u16) -> Result<Self, String> {
-        let wanted = || format!("`{text}` is not a `HOST` or `HOST:PORT`");
+        let invalid = || format!("`{text}` is not a `HOST` or `HOST:PORT`");
         let (host, port) = match text.rsplit_once(':') {
             // An IPv6 address without a port ends with its bracket.
             Some((host, port)) if !text.ends_with(']') => {
-                (host, port.parse().map_err(|_| wanted())?)
+                (host, port.parse().map_err(|_| invalid())?)
             }
             Some(_) | None => (text, default_port),
         };
@@ -34,7 +34,7 @@ impl Server {
         let is_name = (1..=253).contains(&host.len())
             && host.chars().all(|c| c.is_ascii_alphanumeric() || "-._".contains(c));
         if !is_name && host.parse::<Ipv6Addr>().is_err() {
-            return Err(wanted());
+            return Err(invalid());
         }
         Ok(Self { host: host.to_owned(), port })
     }
@@ -107,8 +107,8 @@ impl ZkUrl {
 
 impl FlagValue for ZkUrl {
     fn parse(text: &str) -> Result<Self, String> {
-        let wanted = || "expected a URL such as `zk://10.0.0.1:2181/mesos`".to_owned();
-        let rest = text.strip_prefix("zk://").ok_or_else(wanted)?;
+        let invalid = || "expected a URL such as `zk://10.0.0.1:2181/mesos`".to_owned();
+        let rest = text.strip_prefix("zk://").ok_or_else(invalid)?;
         let (credentials, rest) = split_credentials(rest);
         let (text, path) = rest.split_once('/').unwrap_or((rest, ""));
         Ok(Self {
@@ -205,7 +205,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_master_is_found_by_each_way_to_write_it() {
+    fn every_form_of_master_address_is_parsed() {
         for (text, address) in [
             ("10.0.0.1:5051", "10.0.0.1:5051"),
             ("master-1", "master-1:5050"),
@@ -223,8 +223,8 @@ mod tests {
                 "{text}"
             );
         }
-        for wrong in ["", "zk://", "zk:///mesos", "https://a/b", "a b", ":5050"] {
-            assert!(MasterAddress::parse(wrong).is_err(), "{wrong}");
+        for invalid in ["", "zk://", "zk:///mesos", "https://a/b", "a b", ":5050"] {
+            assert!(MasterAddress::parse(invalid).is_err(), "{invalid}");
         }
     }
 

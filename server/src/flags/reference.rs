@@ -1,6 +1,6 @@
 //! Shell completions and manual pages, both generated from the flag table.
 //!
-//! `ekiden master` and `ekiden agent` parse their flags themselves; clap only sees a list of words. This module
+//! `ekiden master` and `ekiden agent` parse their flags themselves; clap only sees a list of strings. This module
 //! therefore builds a [`Command`] with one argument per supported flag, which is used only for documentation and never
 //! for parsing.
 
@@ -145,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn every_supported_flag_is_described_once_and_leads_to_itself() {
+    fn each_supported_flag_is_documented_once_under_a_name_that_selects_it() {
         command_line().debug_assert();
         for program in [&MASTER, &AGENT, &MARATHON] {
             let described = described("described", program);

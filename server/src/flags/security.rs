@@ -91,7 +91,7 @@ fn is_about_security(name: &str) -> bool {
 
 /// Whether an environment variable has one of this program's prefixes but matches no flag.
 fn is_unknown(program: &Program, name: &str) -> bool {
-    let is_addressed = name.starts_with("LIBPROCESS_")
+    let has_prefix = name.starts_with("LIBPROCESS_")
         || program.groups.iter().any(|group| name.starts_with(group.variables));
     let knows = |group: &Group| {
         let rest = name.strip_prefix(group.variables);
@@ -100,7 +100,7 @@ fn is_unknown(program: &Program, name: &str) -> bool {
     };
     // The master and the agent both use the `MESOS_` prefix, and often share an environment file.
     let mut groups = program.groups.iter().chain(MASTER.groups).chain(AGENT.groups);
-    is_addressed && !name.starts_with(TASK_PREFIX) && !groups.any(knows)
+    has_prefix && !name.starts_with(TASK_PREFIX) && !groups.any(knows)
 }
 
 /// Finds security settings that one variable enables but an alias with higher precedence disables.

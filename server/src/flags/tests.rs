@@ -13,15 +13,15 @@ use super::*;
 /// Arguments, variables and files for one program start. The files are in a separate root directory.
 #[derive(Default)]
 struct Start {
-    words: Vec<String>,
+    args: Vec<String>,
     variables: Vec<(String, String)>,
     root: Option<TempDir>,
 }
 
 impl Start {
-    fn with(words: &[&str]) -> Self {
-        let words = words.iter().map(|word| (*word).to_owned()).collect();
-        Self { words, ..Self::default() }
+    fn with(args: &[&str]) -> Self {
+        let args = args.iter().map(|arg| (*arg).to_owned()).collect();
+        Self { args, ..Self::default() }
     }
 
     fn variable(mut self, name: &str, value: &str) -> Self {
@@ -41,7 +41,7 @@ impl Start {
         let root = self.root.as_ref().map_or(Path::new("/nowhere"), TempDir::path);
         let mut variables = self.variables.clone();
         variables.push(("EKIDEN_CONFIG_ROOT".to_owned(), root.display().to_string()));
-        Sources { words: self.words.clone(), variables }
+        Sources { args: self.args.clone(), variables }
     }
 
     fn master(&self) -> MasterNode {
@@ -72,12 +72,12 @@ fn problems_of<T: std::fmt::Debug>(outcome: Result<Read<T>, Stop>) -> Vec<String
 fn the_subcommands_are_consistent() {
     Cli::command().debug_assert();
     let cli = Cli::try_parse_from(["ekiden", "master", "--ip=127.0.0.1", "--help", "-x", "--"]);
-    let Command::Master(words) = cli.unwrap().command else { panic!("another subcommand") };
-    assert_eq!(words.words[..3], ["--ip=127.0.0.1", "--help", "-x"]);
+    let Command::Master(parsed) = cli.unwrap().command else { panic!("wrong subcommand") };
+    assert_eq!(parsed.words[..3], ["--ip=127.0.0.1", "--help", "-x"]);
 }
 
 #[test]
-fn every_flag_of_the_originals_has_a_row() {
+fn every_mesos_and_marathon_flag_is_in_the_table() {
     for (group, names) in [
         (&MASTER.groups[0], include_str!("tests/mesos-master.txt")),
         (&MASTER.groups[1], include_str!("tests/marathon.txt")),
@@ -91,7 +91,7 @@ fn every_flag_of_the_originals_has_a_row() {
 }
 
 #[test]
-fn a_name_leads_to_one_flag() {
+fn flag_names_are_unique_and_every_flag_has_help_text() {
     for group in MASTER.groups.iter().chain(AGENT.groups).chain(MARATHON.groups) {
         let mut names = BTreeSet::new();
         for flag in group.flags() {
@@ -105,10 +105,10 @@ fn a_name_leads_to_one_flag() {
 }
 
 #[test]
-fn the_packaged_settings_start_a_master_and_an_agent_for_this_machine_alone() {
+fn the_packaged_settings_configure_a_local_only_master_and_agent() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("packaging/root").display().to_string();
     let variables = vec![("EKIDEN_CONFIG_ROOT".to_owned(), root)];
-    let sources = Sources { words: Vec::new(), variables };
+    let sources = Sources { args: Vec::new(), variables };
     let master = *master(&sources).unwrap().flags;
     assert_eq!(master.mesos.zk.as_ref().unwrap().servers()[0].host, "localhost");
     assert_eq!((master.mesos.ip, &master.mesos.hostname), (None, &None));
@@ -118,7 +118,7 @@ fn the_packaged_settings_start_a_master_and_an_agent_for_this_machine_alone() {
 }
 
 #[test]
-fn the_defaults_are_those_of_the_cores() {
+fn flag_defaults_match_the_defaults_of_the_cores() {
     let node = Start::default().master();
     let config = node.marathon.config(None, "127.0.0.1");
     assert_eq!(config.core, marathon_core::Settings::default());
@@ -135,9 +135,10 @@ fn the_defaults_are_those_of_the_cores() {
 
 #[test]
 fn the_flags_for_allocation_and_drains_reach_the_core() {
-    let words = "--roles=web --weights=web=2 --offer_timeout=7secs --drain_timeout=8secs --agent_removal_rate_limit=2/18secs";
+    let args = "--roles=web --weights=web=2 --offer_timeout=7secs --drain_timeout=8secs \
+        --agent_removal_rate_limit=2/18secs";
     let mut core = master_core::Config::new(Default::default(), Default::default());
-    Start::with(&Vec::from_iter(words.split(' '))).master().mesos.set_core(&mut core);
+    Start::with(&Vec::from_iter(args.split(' '))).master().mesos.set_core(&mut core);
     let times = [core.offer_timeout, Some(core.drain_timeout), core.removal_interval];
     assert_eq!(times.map(|time| time.unwrap().as_secs()), [7, 8, 9]);
     assert!(core.roles.unwrap().iter().any(|role| role.to_string() == "web"));
@@ -145,35 +146,35 @@ fn the_flags_for_allocation_and_drains_reach_the_core() {
 }
 
 #[test]
-fn the_command_line_beats_the_environment_and_that_the_files() {
-    let start = |words: &[&str]| {
-        Start::with(words)
-            .file("/etc/mesos-master/cluster", "of the files\n")
+fn arguments_override_the_environment_which_overrides_files() {
+    let start = |args: &[&str]| {
+        Start::with(args)
+            .file("/etc/mesos-master/cluster", "from a file\n")
             .file("/etc/mesos-master/port", "5151\n")
             .file("/etc/mesos-master/max_completed_frameworks", "7\n")
-            .variable("MESOS_CLUSTER", "of the environment")
+            .variable("MESOS_CLUSTER", "from the environment")
             .variable("MESOS_PORT", "5252")
     };
-    let flags = start(&["--cluster=of the words"]).master().mesos;
-    assert_eq!(flags.cluster.as_deref(), Some("of the words"));
+    let flags = start(&["--cluster=from an argument"]).master().mesos;
+    assert_eq!(flags.cluster.as_deref(), Some("from an argument"));
     assert_eq!((flags.port, flags.max_completed_frameworks), (5252, 7));
-    let read = master(&start(&["--cluster=of the words"]).sources()).unwrap();
-    let told = read.in_force.join("\n");
+    let read = master(&start(&["--cluster=from an argument"]).sources()).unwrap();
+    let logged = read.in_force.join("\n");
     for part in [
         "flags from files: `7` in ",
-        "flags from the command line: `--cluster=of the words`",
+        "flags from the command line: `--cluster=from an argument`",
         "`MESOS_PORT=5252`",
         "flags at their defaults: --hostname_lookup=false --peer_port=2888",
     ] {
-        assert!(told.contains(part), "{part}: {told}");
+        assert!(logged.contains(part), "{part}: {logged}");
     }
 }
 
 #[test]
-fn flags_are_taken_in_each_spelling_of_the_originals() {
-    let agent = |words: &[&str]| {
-        let words: Vec<_> = words.iter().copied().chain(["--master", "127.0.0.1:5050"]).collect();
-        Start::with(&words).agent()
+fn every_mesos_and_marathon_flag_syntax_is_accepted() {
+    let agent = |args: &[&str]| {
+        let args: Vec<_> = args.iter().copied().chain(["--master", "127.0.0.1:5050"]).collect();
+        Start::with(&args).agent()
     };
     for off in [&["--no-switch_user"][..], &["--switch_user=false"], &["--switch_user", "false"]] {
         assert!(!agent(off).switch_user, "{off:?}");
@@ -192,7 +193,7 @@ fn flags_are_taken_in_each_spelling_of_the_originals() {
 }
 
 #[test]
-fn older_behaviour_is_switched_on_or_said_to_be_gone() {
+fn deprecated_features_are_enabled_or_cause_a_warning() {
     let start = Start::with(&["--deprecated_features=text_plain_tasks,marathon_1_4_fields,other"]);
     let node = start.master();
     assert!(node.marathon.config(None, "127.0.0.1").core.old_app_form);
@@ -202,7 +203,7 @@ fn older_behaviour_is_switched_on_or_said_to_be_gone() {
 }
 
 #[test]
-fn all_problems_are_told_at_once_with_their_cure() {
+fn all_problems_are_reported_at_once_with_suggested_fixes() {
     let start = Start::with(&["--quorm=1", "--port", "70000", "--cluster", "word"])
         .variable("MARATHON_HTTP_PORT", "many")
         .file("/etc/mesos-master/hostnam", "a");
@@ -223,7 +224,7 @@ fn all_problems_are_told_at_once_with_their_cure() {
 }
 
 #[test]
-fn what_would_be_unsafe_to_leave_out_keeps_the_program_from_starting() {
+fn flags_that_are_unsafe_to_ignore_prevent_startup() {
     for (name, value) in [
         ("MESOS_AUTHORIZERS", "org_example_Ldap"),
         ("MESOS_HTTP_AUTHENTICATORS", "org_example_Ldap"),
@@ -235,12 +236,12 @@ fn what_would_be_unsafe_to_leave_out_keeps_the_program_from_starting() {
     }
     let off = Start::default().variable("MESOS_AUTHENTICATE_HTTP_READWRITE", "0");
     assert!(off.warnings().is_empty());
-    let of_agent = Start::with(&["--master=127.0.0.1:5050", "--authenticate_http_executors"]);
-    assert!(problems_of(agent(&of_agent.sources()))[0].contains("no executor API"));
+    let agent_start = Start::with(&["--master=127.0.0.1:5050", "--authenticate_http_executors"]);
+    assert!(problems_of(agent(&agent_start.sources()))[0].contains("no executor API"));
 }
 
 #[test]
-fn what_has_no_effect_is_said_once_and_taken() {
+fn ignored_flags_are_accepted_with_one_warning_each() {
     let start = Start::with(&["--webui_dir=/a"]).variable("MARATHON_MAX_APPS", "10");
     let warnings = start.warnings();
     assert_eq!(warnings.len(), 2, "{warnings:?}");
@@ -249,7 +250,7 @@ fn what_has_no_effect_is_said_once_and_taken() {
 }
 
 #[test]
-fn a_value_may_lie_in_a_file() {
+fn a_value_can_be_read_from_a_file() {
     let folder = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| {
         fs::write(folder.path().join(name), text).unwrap();
@@ -274,7 +275,7 @@ fn a_value_may_lie_in_a_file() {
 }
 
 #[test]
-fn resources_are_taken_in_each_form_of_the_original() {
+fn resources_are_accepted_in_every_mesos_format() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("resources");
     let text = r#"[
@@ -283,15 +284,15 @@ fn resources_are_taken_in_each_form_of_the_original() {
     ]"#;
     fs::write(&path, text).unwrap();
     let path = path.display();
-    let wanted = model::Resources::parse("cpus(web):2;mem:64").unwrap();
+    let expected = model::Resources::parse("cpus(web):2;mem:64").unwrap();
     for given in ["cpus(web):2;mem:64", text, &format!("file://{path}"), &path.to_string()] {
         let start = Start::with(&["--master=127.0.0.1:5050", &format!("--resources={given}")]);
-        assert_eq!(start.agent().resources.value, wanted, "{given}");
+        assert_eq!(start.agent().resources.value, expected, "{given}");
     }
 }
 
 #[test]
-fn the_agents_folders_hold_one_file_for_each_item() {
+fn agent_attributes_and_resources_are_read_from_one_file_per_item() {
     let agent = Start::default()
         .file("/etc/mesos/zk", "zk://10.0.0.1:2181/mesos\n")
         .file("/etc/mesos-slave/attributes/rack", "r1\n")
@@ -312,23 +313,23 @@ fn the_agents_folders_hold_one_file_for_each_item() {
 fn secrets_are_neither_logged_nor_shown() {
     let config = r#"{"auths": {"registry": {"auth": "c2VjcmV0"}}}"#;
     let start = Start::with(&["--master=zk://user:password@127.0.0.1/mesos", "--docker_config"]);
-    let start = Start { words: [start.words, vec![config.to_owned()]].concat(), ..start };
+    let start = Start { args: [start.args, vec![config.to_owned()]].concat(), ..start };
     let read = agent(&start.sources()).unwrap();
-    let told = format!("{:?} {:?}", read.in_force, read.flags.shown());
-    assert!(told.contains("zk://user:***@127.0.0.1/mesos"), "{told}");
-    assert!(!told.contains("c2VjcmV0") && !told.contains("password"), "{told}");
+    let logged = format!("{:?} {:?}", read.in_force, read.flags.shown());
+    assert!(logged.contains("zk://user:***@127.0.0.1/mesos"), "{logged}");
+    assert!(!logged.contains("c2VjcmV0") && !logged.contains("password"), "{logged}");
 }
 
 #[test]
-fn a_password_that_contains_an_at_sign_is_not_logged_either() {
+fn a_password_that_contains_an_at_sign_is_fully_masked() {
     let start = Start::with(&["--master=zk://user:p@ss@127.0.0.1/mesos"]);
-    let told = format!("{:?}", agent(&start.sources()).unwrap().in_force);
-    assert!(told.contains("zk://user:***@127.0.0.1/mesos"), "{told}");
-    assert!(!told.contains("ss@"), "{told}");
+    let logged = format!("{:?}", agent(&start.sources()).unwrap().in_force);
+    assert!(logged.contains("zk://user:***@127.0.0.1/mesos"), "{logged}");
+    assert!(!logged.contains("ss@"), "{logged}");
 }
 
 #[test]
-fn a_file_whose_name_turns_a_switch_off_does_so_unless_it_says_false() {
+fn a_file_with_a_negated_name_turns_a_switch_off_unless_it_says_false() {
     let start = || Start::default().file("/etc/mesos/zk", "zk://10.0.0.1:2181/mesos\n");
     for (content, is_on) in [("", false), ("true\n", false), ("1\n", false), ("false\n", true)] {
         let agent = start().file("/etc/mesos-slave/no-switch_user", content).agent();
@@ -392,9 +393,9 @@ fn the_guides_files_name_three_masters() {
 }
 
 #[test]
-fn an_impossible_list_of_masters_is_refused_in_one_sentence() {
+fn an_invalid_list_of_masters_causes_exactly_one_error() {
     let two = "server.1=a:2888:3888\nserver.2=b:2888:3888\n";
-    for (words, zoo, cure) in [
+    for (args, zoo, hint) in [
         ("--zk=zk://a,b,c/mesos --quorum=1", "", "which is 3; set it to 2"),
         ("--zk=zk://a,b,c/mesos --quorum=3 --myid=1", "", "which is 3; set it to 2"),
         ("--quorum=2", "", "which is 1; set it to 1"),
@@ -407,24 +408,24 @@ fn an_impossible_list_of_masters_is_refused_in_one_sentence() {
         ("", "server.1=a:1:2\nserver.1=b:1:2\n", "the same number"),
         ("", "server.1=a:1:2:observer\n", "lists only observers"),
     ] {
-        let words: Vec<_> = words.split_whitespace().collect();
-        let problems = Start::with(&words).file("/etc/zookeeper/conf/zoo.cfg", zoo).problems();
-        assert!(matches!(&problems[..], [one] if one.contains(cure)), "{words:?}: {problems:?}");
+        let args: Vec<_> = args.split_whitespace().collect();
+        let problems = Start::with(&args).file("/etc/zookeeper/conf/zoo.cfg", zoo).problems();
+        assert!(matches!(&problems[..], [one] if one.contains(hint)), "{args:?}: {problems:?}");
     }
 }
 
 #[test]
-fn the_guides_files_start_one_master_and_its_agent_however_they_were_saved() {
+fn the_guides_files_are_read_regardless_of_line_endings_and_comments() {
     let as_printed = |text: &str| text.to_owned();
-    let by_another_system = |text: &str| format!("\u{feff}{}", text.replace('\n', "\r\n"));
-    let without_an_end = |text: &str| text.trim_end().to_owned();
-    let with_remarks = |text: &str| format!("# 说明\n\n{}   # 说明\n\n", text.trim_end());
-    let saved: [&dyn Fn(&str) -> String; 4] =
-        [&as_printed, &by_another_system, &without_an_end, &with_remarks];
-    for save in saved {
+    let with_bom_and_crlf = |text: &str| format!("\u{feff}{}", text.replace('\n', "\r\n"));
+    let without_final_newline = |text: &str| text.trim_end().to_owned();
+    let with_comments = |text: &str| format!("# 说明\n\n{}   # 说明\n\n", text.trim_end());
+    let formats: [&dyn Fn(&str) -> String; 4] =
+        [&as_printed, &with_bom_and_crlf, &without_final_newline, &with_comments];
+    for reformat in formats {
         let on = |machine: &str| {
             let start = guide(machine);
-            edit(start.root.as_ref().unwrap().path(), &|text| save(&with_one_master(text)));
+            edit(start.root.as_ref().unwrap().path(), &|text| reformat(&with_one_master(text)));
             start
         };
         let start = on("master-1").file("/etc/mesos-master/cluster", "demo\n");
@@ -447,15 +448,15 @@ fn the_guides_files_start_one_master_and_its_agent_however_they_were_saved() {
 
 /// Command lines from the service files of the original packages; many scripts contain lines like these.
 #[test]
-fn start_lines_of_the_originals_are_taken_without_a_word() {
-    let words = |line: &str| Start::with(&line.split_whitespace().collect::<Vec<_>>());
-    let start = words(
+fn typical_mesos_and_marathon_command_lines_cause_no_warnings() {
+    let start_with = |line: &str| Start::with(&line.split_whitespace().collect::<Vec<_>>());
+    let start = start_with(
         "--zk=zk://10.0.0.1:2181/mesos --port=5050 --log_dir=/var/log/mesos --hostname=10.0.0.1 --quorum=1 --work_dir=/var/lib/mesos \
          --marathon_master zk://10.0.0.1:2181/mesos --marathon_zk zk://10.0.0.1:2181/marathon --http_port 8080",
     );
     assert_eq!(start.warnings(), [""; 0]);
     assert_eq!(start.master().mesos.work_dir, Path::new("/var/lib/mesos"));
-    let start = words(
+    let start = start_with(
         "--master=zk://10.0.0.1:2181/mesos --log_dir=/var/log/mesos --containerizers=docker,mesos --executor_registration_timeout=10mins \
          --isolation=cgroups/cpu,cgroups/mem --attributes=rack:a --no-hostname_lookup --work_dir=/var/lib/mesos",
     );
@@ -465,7 +466,7 @@ fn start_lines_of_the_originals_are_taken_without_a_word() {
 }
 
 #[test]
-fn marathon_alone_needs_a_master() {
+fn standalone_marathon_needs_a_master() {
     assert!(
         problems_of(marathon(&Start::default().sources()))[0].contains("`--master` is missing")
     );
@@ -487,7 +488,7 @@ fn help_names_every_flag() {
 
 /// Regenerates the page if `EKIDEN_BLESS=1` is set.
 #[test]
-fn the_manuals_page_is_the_table() {
+fn the_manuals_page_matches_the_flag_table() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/flags.md");
     let page = help::manual(&[&MASTER, &AGENT]);
     if std::env::var_os("EKIDEN_BLESS").is_some() {

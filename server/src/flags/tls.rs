@@ -239,12 +239,12 @@ mod tests {
     fn settings(variables: &str) -> Result<Option<Settings>> {
         let pairs = variables.split(' ').map(|pair| pair.split_once('=').unwrap());
         let variables = pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
-        let sources = Sources { words: vec!["--config_root=/nowhere".to_owned()], variables };
+        let sources = Sources { args: vec!["--config_root=/nowhere".to_owned()], variables };
         master(&sources).unwrap().tls.settings(Role::Master, false)
     }
 
     #[test]
-    fn openssls_variable_is_used_only_for_a_key_without_a_certificate() {
+    fn ssl_cert_file_variable_is_only_a_fallback_for_a_key_without_a_certificate() {
         assert!(settings("SSL_CERT_FILE=/a").unwrap().is_none());
         for (variables, file) in [
             ("SSL_CERT_FILE=/a MESOS_SSL_DIR=/d", "/d/cert.pem"),
@@ -257,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn settings_that_cannot_work_stop_the_start() {
+    fn invalid_tls_settings_prevent_startup() {
         for (variables, reason) in [
             ("LIBPROCESS_SSL_ENABLED=1 SSL_ENABLED=0", "needs both"),
             ("LIBPROCESS_SSL_REQUIRE_CERT=1", "TLS is off"),

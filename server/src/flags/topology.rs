@@ -38,20 +38,20 @@ impl Topology {
         files: &ZooKeeperFiles,
         problems: &mut Vec<String>,
     ) -> Self {
-        let of_url: BTreeMap<_, _> = (1..=u8::MAX)
+        let from_url: BTreeMap<_, _> = (1..=u8::MAX)
             .zip(flags.zk.iter().flat_map(|url| url.on_port(flags.peer_port)))
             .collect();
         let is_numbered = !files.servers.is_empty();
         // The URL may leave out observers.
         let counts = files.servers.len() - files.observers.len()..=files.servers.len();
-        if is_numbered && of_url.len() > 1 && !counts.contains(&of_url.len()) {
+        if is_numbered && from_url.len() > 1 && !counts.contains(&from_url.len()) {
             problems.push(format!(
                 "`--zk` names {} masters, but zoo.cfg names {}; list the same masters in both",
-                of_url.len(),
+                from_url.len(),
                 files.servers.len()
             ));
         }
-        let masters = if is_numbered { files.servers.clone() } else { of_url };
+        let masters = if is_numbered { files.servers.clone() } else { from_url };
         let topology = Self {
             masters,
             observers: files.observers.clone(),
@@ -108,11 +108,11 @@ impl Topology {
         {
             return Some(format!("`--myid={myid}`: there is no master with that number"));
         }
-        if let Some(twice) =
+        if let Some(duplicate) =
             servers().find(|server| servers().filter(|other| other == server).count() > 1)
         {
             return Some(format!(
-                "two masters would use {twice}; give each its own machine, or its own port in zoo.cfg"
+                "two masters would use {duplicate}; give each its own machine, or its own port in zoo.cfg"
             ));
         }
         let is_wildcard =

@@ -126,7 +126,7 @@ macro_rules! numbers {
 numbers!(u8, u16, u32, u64, usize);
 
 /// Types that are parsed with `FromStr` and printed with `Display`.
-macro_rules! written_as_shown {
+macro_rules! via_from_str_and_display {
     ($($type:ty),+) => {$(
         impl FlagValue for $type {
             fn parse(text: &str) -> Result<Self, String> {
@@ -140,7 +140,7 @@ macro_rules! written_as_shown {
     )+};
 }
 
-written_as_shown!(
+via_from_str_and_display!(
     super::FlagBytes,
     super::FlagDuration,
     super::FlagContainerDns,
@@ -193,20 +193,20 @@ impl<T: FromText> FlagValue for Written<T> {
 
 impl FromText for Resources {
     fn from_text(text: &str) -> Result<Self, String> {
-        Self::parse(&in_one_line(&json(text)?)).map_err(|error| error.to_string())
+        Self::parse(&join_lines(&json(text)?)).map_err(|error| error.to_string())
     }
 }
 
 impl FromText for Attributes {
     fn from_text(text: &str) -> Result<Self, String> {
-        Self::parse(&in_one_line(text)).map_err(|error| error.to_string())
+        Self::parse(&join_lines(text)).map_err(|error| error.to_string())
     }
 }
 
 /// Joins the items of a list that are on separate lines.
 ///
 /// Source: apache/mesos: src/v1/attributes.cpp (a line ending separates items like a semicolon).
-fn in_one_line(text: &str) -> String {
+fn join_lines(text: &str) -> String {
     if text.starts_with('[') { text.to_owned() } else { text.replace('\n', ";") }
 }
 
@@ -229,7 +229,7 @@ mod tests {
     use crate::web::AllowedHost;
 
     #[test]
-    fn a_wrong_value_is_answered_with_what_was_wanted() {
+    fn the_error_for_an_invalid_value_says_what_was_expected() {
         let error = |outcome: Result<_, String>| outcome.unwrap_err();
         assert_eq!(error(u16::parse("70000").map(drop)), "expected a whole number from 0 to 65535");
         assert_eq!(error(bool::parse("yes").map(drop)), "expected `true` or `false`");
@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn a_list_may_have_blanks_and_no_items() {
+    fn a_list_may_contain_spaces_or_be_empty() {
         let shown = |text| List::<AllowedHost>::parse(text).map(|list| list.shown());
         assert_eq!(shown("a.example, *.B.example,"), Ok("a.example,*.b.example".to_owned()));
         assert_eq!(shown(""), Ok(String::new()));
@@ -252,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn an_empty_text_is_no_value_where_none_is_needed() {
+    fn an_empty_string_leaves_an_optional_value_unset() {
         assert_eq!(Option::<u16>::parse(""), Ok(None));
         assert_eq!(Option::<u16>::parse("1"), Ok(Some(1)));
         assert!(u16::parse("").is_err());

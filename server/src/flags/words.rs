@@ -7,7 +7,7 @@ use super::flag::{Flag, Program};
 
 /// A flag on the command line.
 #[derive(Debug)]
-pub(super) struct Word {
+pub(super) struct Argument {
     pub(super) group: usize,
     pub(super) flag: &'static Flag,
     /// The name as it was written, without the prefix that turns a switch off.
@@ -18,14 +18,14 @@ pub(super) struct Word {
 /// Parses all arguments; errors are added to `problems`.
 pub(super) fn read(
     program: &'static Program,
-    words: &[String],
+    args: &[String],
     problems: &mut Vec<String>,
-) -> Vec<Word> {
-    let mut read: Vec<Word> = Vec::new();
-    let mut words = words.iter().peekable();
-    while let Some(word) = words.next() {
-        let Some(body) = word.strip_prefix("--").filter(|body| !body.is_empty()) else {
-            problems.push(format!("`{word}` is not a flag; write flags as `--name=value`"));
+) -> Vec<Argument> {
+    let mut parsed: Vec<Argument> = Vec::new();
+    let mut args = args.iter().peekable();
+    while let Some(arg) = args.next() {
+        let Some(body) = arg.strip_prefix("--").filter(|body| !body.is_empty()) else {
+            problems.push(format!("`{arg}` is not a flag; write flags as `--name=value`"));
             continue;
         };
         let (written, value) = match body.split_once('=') {
@@ -33,37 +33,38 @@ pub(super) fn read(
             None => (body, None),
         };
         let name = written.to_lowercase();
-        let Some((group, flag, off)) = program.find(&name) else {
+        let Some((group, flag, is_negated)) = program.find(&name) else {
             problems.push(unknown(program, &name));
             // Skip the value of an unknown flag, which would otherwise be reported as a second problem.
-            words.next_if(|next| value.is_none() && !next.starts_with("--"));
+            args.next_if(|next| value.is_none() && !next.starts_with("--"));
             continue;
         };
         let text = match (value, flag.is_switch) {
-            (Some(_), true) if off => Err(format!("`--{name}` takes no value")),
+            (Some(_), true) if is_negated => Err(format!("`--{name}` takes no value")),
             (Some(value), true) if value.is_empty() => Ok(true.to_string()),
             (Some(value), _) => Ok(value),
             (None, true) => {
-                let next = words.next_if(|next| !off && matches!(next.as_str(), "true" | "false"));
-                Ok(next.cloned().unwrap_or_else(|| (!off).to_string()))
+                let next =
+                    args.next_if(|next| !is_negated && matches!(next.as_str(), "true" | "false"));
+                Ok(next.cloned().unwrap_or_else(|| (!is_negated).to_string()))
             }
-            (None, false) => match words.next_if(|next| !next.starts_with("--")) {
+            (None, false) => match args.next_if(|next| !next.starts_with("--")) {
                 Some(value) => Ok(value.clone()),
                 None => Err(format!("`--{name}` needs a value, as in `--{name}=VALUE`")),
             },
         };
-        let is_again =
-            read.iter().any(|before| before.group == group && before.flag.name == flag.name);
+        let is_duplicate =
+            parsed.iter().any(|earlier| earlier.group == group && earlier.flag.name == flag.name);
         match text {
             Err(problem) => problems.push(problem),
-            Ok(_) if is_again => problems.push(again(program, group, flag)),
+            Ok(_) if is_duplicate => problems.push(given_twice(program, group, flag)),
             Ok(text) => {
-                let name = if off { flag.name } else { written };
-                read.push(Word { group, flag, name: name.to_owned(), text });
+                let name = if is_negated { flag.name } else { written };
+                parsed.push(Argument { group, flag, name: name.to_owned(), text });
             }
         }
     }
-    read
+    parsed
 }
 
 fn unknown(program: &Program, name: &str) -> String {
@@ -72,12 +73,12 @@ fn unknown(program: &Program, name: &str) -> String {
 }
 
 /// The error for a repeated flag. If another flag group has a flag of the same name, suggests its prefixed form.
-fn again(program: &Program, group: usize, flag: &Flag) -> String {
+fn given_twice(program: &Program, group: usize, flag: &Flag) -> String {
     let name = flag.name;
     let mut others = program.groups.iter().enumerate().filter(|(at, _)| *at != group);
     let other = others.find(|(_, other)| other.find(name).is_some());
-    let cure = other.map(|(_, other)| {
+    let hint = other.map(|(_, other)| {
         format!("; to set the flag of {}, use `--{}{name}`", other.title, other.qualifier)
     });
-    format!("`--{name}` is given twice{}", cure.unwrap_or_default())
+    format!("`--{name}` is given twice{}", hint.unwrap_or_default())
 }

@@ -219,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn a_malformed_url_is_not_repeated() {
+    fn the_error_for_a_malformed_url_does_not_leak_the_password() {
         for url in ["zk://me:secret", "zk://secret@a", "zk://me:secret@", "me:secret@a:b"] {
             let error = ZkEnsemble::parse(url).err().unwrap();
             assert!(!format!("{error:#}").contains("secret"), "{error:#}");

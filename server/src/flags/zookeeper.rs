@@ -179,7 +179,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn remarks_are_no_part_of_values() {
+    fn comments_are_not_part_of_values() {
         let read = |text: &'static str| file::settings(text).find_map(setting);
         // ZooKeeper itself treats the comment as part of the value.
         let line = "clientPort=2181                       #客户端连接端口";
@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn servers_are_read_in_each_form_of_the_original() {
+    fn every_zookeeper_server_line_format_is_parsed() {
         let host = |value| server("1", value).map(|server| server.1.host);
         assert_eq!(host("182.48.115.233:2888:3888").as_deref(), Some("182.48.115.233"));
         assert_eq!(host("master-1:2888:3888:participant;2181").as_deref(), Some("master-1"));
@@ -239,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn the_number_of_this_machine_is_the_one_of_its_line() {
+    fn myid_must_match_a_server_line() {
         let root = tempfile::tempdir().unwrap();
         let put = |path: &str, text: &str| {
             let path = root.path().join(path);

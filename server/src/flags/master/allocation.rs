@@ -18,9 +18,9 @@ pub(crate) struct Rate {
 
 impl FromText for Rate {
     fn from_text(text: &str) -> Result<Self, String> {
-        let wanted = "expected a number above 0 and a duration, such as 1/10mins";
-        let (count, period) = text.split_once('/').ok_or(wanted)?;
-        let count: NonZeroU32 = count.parse().map_err(|_| wanted)?;
+        let expected = "expected a number above 0 and a duration, such as 1/10mins";
+        let (count, period) = text.split_once('/').ok_or(expected)?;
+        let count: NonZeroU32 = count.parse().map_err(|_| expected)?;
         Ok(Self { interval: period.parse::<FlagDuration>()?.0 / count.get() })
     }
 }
@@ -46,9 +46,9 @@ fn role(name: &str) -> Result<Role, String> {
 }
 
 fn weighted_role(item: &str) -> Result<(Role, Weight), String> {
-    let wanted = || format!("`{item}` is not a role with a weight, such as web=2");
-    let (name, weight) = item.rsplit_once('=').ok_or_else(wanted)?;
-    let weight = Weight::from_f64(weight.parse().map_err(|_| wanted())?);
+    let invalid = || format!("`{item}` is not a role with a weight, such as web=2");
+    let (name, weight) = item.rsplit_once('=').ok_or_else(invalid)?;
+    let weight = Weight::from_f64(weight.parse().map_err(|_| invalid())?);
     Ok((role(name)?, weight.map_err(|error| error.to_string())?))
 }
 

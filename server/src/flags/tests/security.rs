@@ -6,22 +6,22 @@ const TLS: &str = "ssl_enabled ssl_support_downgrade ssl_cert_file ssl_key_file 
     ssl_require_cert ssl_verify_ipadd ssl_verification_depth ssl_ciphers ssl_ecdh_curves ssl_hostname_validation_scheme
     ssl_enable_ssl_v3 ssl_enable_tls_v1_0 ssl_enable_tls_v1_1 ssl_enable_tls_v1_2 ssl_enable_tls_v1_3";
 const MESOS: &str = "acls authenticate_http_readonly authenticate_http_readwrite firewall_rules hooks http_authenticators";
-const OF_MASTER: &str = "authenticate_agents authenticate_frameworks authenticate_http_frameworks authenticators
+const MASTER_ONLY: &str = "authenticate_agents authenticate_frameworks authenticate_http_frameworks authenticators
     authorizers credentials http_framework_authenticators rate_limits roles root_submissions whitelist";
-const OF_AGENT: &str = "allowed_devices authenticate_http_executors authenticatee authorizer bounding_capabilities
+const AGENT_ONLY: &str = "allowed_devices authenticate_http_executors authenticatee authorizer bounding_capabilities
     credential default_container_info disallow_sharing_agent_ipc_namespace disallow_sharing_agent_pid_namespace
     effective_capabilities enforce_container_ports http_credentials jwt_secret_key seccomp_config_dir
     seccomp_profile_name secret_resolver switch_user";
-const OF_MARATHON: &str = "access_control_allow_origin disable_http http_credentials http_max_concurrent_requests
+const MARATHON_ONLY: &str = "access_control_allow_origin disable_http http_credentials http_max_concurrent_requests
     https_address https_port mesos_authentication mesos_authentication_principal mesos_authentication_secret
     mesos_authentication_secret_file mesos_user plugin_conf plugin_dir ssl_keystore_password ssl_keystore_path";
 
 #[test]
-fn every_flag_for_security_works_or_is_refused() {
+fn every_security_flag_works_or_is_refused() {
     for (program, lists) in [
-        (&MASTER, vec![TLS, MESOS, OF_MASTER, OF_MARATHON]),
-        (&AGENT, vec![TLS, MESOS, OF_AGENT]),
-        (&MARATHON, vec![TLS, OF_MARATHON]),
+        (&MASTER, vec![TLS, MESOS, MASTER_ONLY, MARATHON_ONLY]),
+        (&AGENT, vec![TLS, MESOS, AGENT_ONLY]),
+        (&MARATHON, vec![TLS, MARATHON_ONLY]),
     ] {
         for name in lists.into_iter().flat_map(str::split_whitespace) {
             let (_, flag, _) = program.find(name).expect(name);
@@ -31,7 +31,7 @@ fn every_flag_for_security_works_or_is_refused() {
 }
 
 #[test]
-fn other_requests_for_security_stop_the_start_and_show_no_value() {
+fn unsupported_security_settings_prevent_startup_without_leaking_values() {
     let variable = |name: &str, value: &str| Start::default().variable(name, value);
     let zookeeper =
         |name: &str, text: &str| Start::default().file(&format!("etc/zookeeper/conf/{name}"), text);
@@ -66,7 +66,7 @@ fn other_requests_for_security_stop_the_start_and_show_no_value() {
 }
 
 #[test]
-fn variables_of_other_programs_do_not_stop_the_start() {
+fn variables_of_other_programs_do_not_prevent_startup() {
     for (name, value) in [
         ("SSL_CERT_DIR", "/etc/ssl/certs"),
         ("MESOS_SECCOMP_PROFILE_NAME", "of-the-agent"),
@@ -79,7 +79,7 @@ fn variables_of_other_programs_do_not_stop_the_start() {
 }
 
 #[test]
-fn a_security_variable_that_the_service_manager_did_not_load_stops_the_start() {
+fn a_security_variable_not_loaded_by_the_service_manager_prevents_startup() {
     let line =
         "PORT=5050\nexport MARATHON_HTTP_CREDENTIALS='a:hunter2'\nexport SSL_ENABLED=\"0\"\n";
     for path in ["etc/default/mesos", "etc/default/marathon", "etc/sysconfig/marathon"] {
@@ -93,20 +93,20 @@ fn a_security_variable_that_the_service_manager_did_not_load_stops_the_start() {
 }
 
 #[test]
-fn each_flag_for_authentication_locks_its_own_realm() {
+fn each_authentication_flag_locks_its_own_realm() {
     let locks = |rules: crate::auth::Rules| {
         [rules.locks_reads, rules.locks_writes, rules.locks_frameworks, rules.acls.is_some()]
     };
-    for (word, wanted, is_for_agents) in [
+    for (arg, expected, is_for_agents) in [
         ("--authenticate_http_readonly", [true, false, false, false], true),
         ("--authenticate_http_readwrite", [false, true, false, false], true),
         ("--authenticate_frameworks", [false, false, true, false], false),
         (r#"--acls={"permissive": false}"#, [false, false, false, true], true),
     ] {
-        let master = Start::with(&[word]).master();
-        assert_eq!(locks(master.mesos.rules(&master.marathon)), wanted, "{word}");
+        let master = Start::with(&[arg]).master();
+        assert_eq!(locks(master.mesos.rules(&master.marathon)), expected, "{arg}");
         if is_for_agents {
-            assert_eq!(locks(Start::with(&["--master=a", word]).agent().rules()), wanted, "{word}");
+            assert_eq!(locks(Start::with(&["--master=a", arg]).agent().rules()), expected, "{arg}");
         }
     }
 }

@@ -97,19 +97,24 @@ fn outcome(program: &Program, start: &Start) -> Result<(Vec<String>, Vec<String>
 }
 
 /// Returns one start per source of the flag (command line, variable, file), each with the label that the log uses.
-fn given(program: &Program, group: &Group, flag: &Flag, value: &str) -> Vec<(Start, String)> {
+fn from_each_source(
+    program: &Program,
+    group: &Group,
+    flag: &Flag,
+    value: &str,
+) -> Vec<(Start, String)> {
     let base = || match flag.name {
         "master" => Start::default(),
         _ if program.name != MASTER.name => Start::with(&["--master=127.0.0.1:5050"]),
         _ => Start::default(),
     };
     let shown = if flag.is_secret { "***" } else { value };
-    let mut by_word = base();
-    by_word.words.push(format!("--{}{}={value}", group.qualifier, flag.name));
+    let mut by_argument = base();
+    by_argument.args.push(format!("--{}{}={value}", group.qualifier, flag.name));
     let variable = format!("{}{}", group.variables, flag.name.to_uppercase());
     let by_variable = base().variable(&variable, value);
     let mut all = vec![
-        (by_word, format!("`--{}{}={shown}`", group.qualifier, flag.name)),
+        (by_argument, format!("`--{}{}={shown}`", group.qualifier, flag.name)),
         (by_variable, format!("`{variable}={shown}`")),
     ];
     // `config_root` says where the flag files are, so it cannot be set in one of them.
@@ -120,7 +125,7 @@ fn given(program: &Program, group: &Group, flag: &Flag, value: &str) -> Vec<(Sta
     all
 }
 
-fn each(check: impl Fn(&Program, &Group, &Flag)) {
+fn for_each_flag(check: impl Fn(&Program, &Group, &Flag)) {
     for program in [&MASTER, &AGENT, &MARATHON] {
         for group in program.groups {
             group.flags().for_each(|flag| check(program, group, flag));
@@ -129,12 +134,12 @@ fn each(check: impl Fn(&Program, &Group, &Flag)) {
 }
 
 #[test]
-fn what_works_is_in_force_wherever_it_is_given() {
-    each(|program, group, flag| {
+fn supported_flags_take_effect_from_every_source() {
+    for_each_flag(|program, group, flag| {
         if flag.state != State::Works {
             return;
         }
-        for (start, label) in given(program, group, flag, sample(flag)) {
+        for (start, label) in from_each_source(program, group, flag, sample(flag)) {
             let (in_force, warnings) = outcome(program, &start)
                 .unwrap_or_else(|problems| panic!("{label} does not start: {problems:?}"));
             assert!(in_force.iter().any(|line| line.contains(&label)), "{label}: {in_force:#?}");
@@ -144,12 +149,12 @@ fn what_works_is_in_force_wherever_it_is_given() {
 }
 
 #[test]
-fn what_has_no_effect_is_accepted_with_one_warning_that_gives_the_reason() {
-    each(|program, group, flag| {
+fn ignored_flags_cause_one_warning_that_gives_the_reason() {
+    for_each_flag(|program, group, flag| {
         if flag.state != State::Ignored {
             return;
         }
-        for (start, label) in given(program, group, flag, unsupported_value(flag)) {
+        for (start, label) in from_each_source(program, group, flag, unsupported_value(flag)) {
             let (_, warnings) = outcome(program, &start)
                 .unwrap_or_else(|problems| panic!("{label} does not start: {problems:?}"));
             assert_eq!(warnings.len(), 1, "{label}: {warnings:?}");
@@ -161,12 +166,12 @@ fn what_has_no_effect_is_accepted_with_one_warning_that_gives_the_reason() {
 }
 
 #[test]
-fn what_is_refused_stops_the_start_with_the_reason() {
-    each(|program, group, flag| {
+fn refused_flags_prevent_startup_and_give_the_reason() {
+    for_each_flag(|program, group, flag| {
         if flag.state != State::Refused {
             return;
         }
-        for (start, label) in given(program, group, flag, unsupported_value(flag)) {
+        for (start, label) in from_each_source(program, group, flag, unsupported_value(flag)) {
             let problems = outcome(program, &start).expect_err(&label);
             assert_eq!(problems.len(), 1, "{label}: {problems:?}");
             assert!(problems[0].starts_with(&label), "{label}: {problems:?}");
@@ -177,10 +182,10 @@ fn what_is_refused_stops_the_start_with_the_reason() {
 }
 
 #[test]
-fn what_happens_anyway_may_be_asked_for() {
-    each(|program, group, flag| {
+fn unsupported_flags_accept_the_value_that_matches_actual_behaviour() {
+    for_each_flag(|program, group, flag| {
         let Some(default) = flag.default.filter(|_| flag.state != State::Works) else { return };
-        for (start, label) in given(program, group, flag, default) {
+        for (start, label) in from_each_source(program, group, flag, default) {
             let (_, warnings) = outcome(program, &start)
                 .unwrap_or_else(|problems| panic!("{label} does not start: {problems:?}"));
             assert!(warnings.is_empty(), "{label}: {warnings:?}");
