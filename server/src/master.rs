@@ -106,7 +106,7 @@ impl Shared {
     }
 }
 
-/// Starts the master, which runs until `stop` is cancelled. The routes in `ours` are served on the same port.
+/// Starts the master, which runs until `stop` is cancelled. `extra_routes` are served on the same port.
 pub(crate) fn start(
     session: Session,
     members: watch::Receiver<Vec<coordination::Member>>,
@@ -114,7 +114,7 @@ pub(crate) fn start(
     clock: Clock,
     tracker: TaskTracker,
     stop: CancellationToken,
-    ours: axum::Router,
+    extra_routes: axum::Router,
 ) -> Service {
     let (publish, published) = watch::channel(None);
     let shared = Arc::new(Shared {
@@ -128,7 +128,7 @@ pub(crate) fn start(
         stop,
         config,
     });
-    let ours = ours.merge(http::leader_route(session.clone(), shared.stop.clone()));
+    let extra_routes = extra_routes.merge(http::leader_route(session.clone(), shared.stop.clone()));
     let candidate = election::Candidate {
         session: session.clone(),
         shared: Arc::clone(&shared),
@@ -137,5 +137,5 @@ pub(crate) fn start(
     };
     tracker.spawn(crate::leader::campaign(candidate, session, shared.stop.clone()));
     let handle = MasterHandle { shared: Arc::downgrade(&shared), published };
-    Service { router: http::router(shared, ours), handle }
+    Service { router: http::router(shared, extra_routes), handle }
 }

@@ -33,7 +33,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_address_member_wins_over_the_old_ones() {
+    fn the_address_field_takes_precedence_over_the_legacy_fields() {
         let info = br#"{"address":{"hostname":"m1","ip":"10.0.0.1","port":5050},"hostname":"m1",
             "id":"x","ip":16777226,"pid":"master@10.0.0.1:5050","port":5050,"version":"1.11.0"}"#;
         assert_eq!(address(info).as_deref(), Some("10.0.0.1:5050"));

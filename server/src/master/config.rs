@@ -28,7 +28,7 @@ pub(crate) struct MasterConfig {
     pub(crate) build: Build,
     /// Secret shared with agents on other machines; optional for a master that listens on loopback only.
     pub(crate) cluster_secret: Option<Arc<ClusterSecret>>,
-    /// The user accounts that this master distributes to agents.
+    /// The user accounts. The master tells its agents whether any exist.
     pub(crate) accounts: Option<Accounts>,
     /// Settings of the core that come from flags; `MasterInfo` and epoch are set for each leadership.
     pub(crate) core: master_core::Config,
@@ -97,7 +97,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_address_is_the_number_that_clients_expect() {
+    fn master_info_encodes_the_ip_address_as_mesos_does() {
         let ip = "127.0.0.1".parse().unwrap();
         let config = MasterConfig::new(ip, 5050, "master1".to_owned(), Build::default());
         let info = config.info(&"m".into());

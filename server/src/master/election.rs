@@ -76,9 +76,9 @@ impl leader::Candidate for Candidate {
 }
 
 /// A drop guard that cancels the leadership's token, regardless of how the leadership ends.
-struct Over(CancellationToken);
+struct CancelOnDrop(CancellationToken);
 
-impl Drop for Over {
+impl Drop for CancelOnDrop {
     fn drop(&mut self) {
         self.0.cancel();
     }
@@ -95,20 +95,20 @@ pub(crate) async fn serve<J: Journal>(
     let master = TimedMaster::new(master, Arc::clone(&shared.meters));
     let journal = TimedJournal(journal, Arc::clone(&shared.meters));
     let (handle, inbox) = driver::channel(&master, INBOX, journal.lease());
-    let over = Over(shared.stop.child_token());
-    let leading = Leading::new(handle, shared.tracker.clone(), over.0.clone());
+    let term = CancelOnDrop(shared.stop.child_token());
+    let leading = Leading::new(handle, shared.tracker.clone(), term.0.clone());
     let ports = MasterPorts::new(Arc::clone(&leading));
     shared.leading.store(Some(Arc::clone(&leading)));
     let (clock, storage) = (shared.clock, shared.storage.clone());
     let mut driver =
-        driver::start((master, effects), inbox, ports, journal, move || clock.read(), &over.0);
+        driver::start((master, effects), inbox, ports, journal, move || clock.read(), &term.0);
     tokio::select! {
         ended = driver.ended() => match ended {
             Ended::Stopped => info!("the master is stopping"),
             Ended::Unused => {}
             Ended::WriteFailed(error) => error!("the master could not store its state: {error}"),
         },
-        () = leading.tell_storage(storage) => {}
+        () = leading.report_disk_space(storage) => {}
         () = leading.state_cache.drop_when_idle() => {}
         () = republish(&leading, publish) => {}
     }

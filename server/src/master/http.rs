@@ -46,8 +46,8 @@ const VERSION_PATH: &str = "/ekiden/v1/version";
 
 type Server = State<Arc<Shared>>;
 
-/// Routes everything on the master's port except the console; the routes in `ours` are served as well.
-pub(crate) fn router(shared: Arc<Shared>, ours: Router) -> Router {
+/// Routes everything on the master's port except the console; `extra_routes` are served as well.
+pub(crate) fn router(shared: Arc<Shared>, extra_routes: Router) -> Router {
     let server = HeaderValue::from_static(concat!("ekiden/", env!("CARGO_PKG_VERSION")));
     Router::new()
         .route(MESOS_PATHS, any(dispatch))
@@ -55,7 +55,7 @@ pub(crate) fn router(shared: Arc<Shared>, ours: Router) -> Router {
         .route(VERSION_PATH, get(classic::own_version))
         .route(wire::directory::PATH, get(directory::stream))
         .route(wire::link::PATH, get(link::open))
-        .merge(ours.with_state(()))
+        .merge(extra_routes.with_state(()))
         .route_layer(from_fn(access::admit))
         .layer(SetResponseHeaderLayer::if_not_present(header::SERVER, server))
         .with_state(shared)
@@ -95,7 +95,7 @@ async fn dispatch(State(shared): Server, request: Request) -> Response {
     let Some(endpoint) = paths::endpoint(request.uri().path()) else {
         return answer::unknown(request.uri().path());
     };
-    if endpoint.asks_the_leader() {
+    if endpoint.depends_on_leader() {
         shared.settled().await;
     }
     match endpoint {

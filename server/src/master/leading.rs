@@ -29,14 +29,14 @@ pub(crate) struct Leading {
     pub(crate) state_cache: Arc<StateCache>,
     pub(crate) tracker: TaskTracker,
     /// Cancelled when the leadership ends.
-    pub(crate) over: CancellationToken,
+    pub(crate) ended: CancellationToken,
 }
 
 impl Leading {
     pub(crate) fn new(
         handle: Handle<TimedMaster>,
         tracker: TaskTracker,
-        over: CancellationToken,
+        ended: CancellationToken,
     ) -> Arc<Self> {
         Arc::new(Self {
             handle,
@@ -45,7 +45,7 @@ impl Leading {
             replies: Replies::default(),
             state_cache: Arc::default(),
             tracker,
-            over,
+            ended,
         })
     }
 
@@ -84,12 +84,12 @@ impl Leading {
         tokio::time::timeout(INBOX_TIMEOUT, sending).await.unwrap_or(Err(Busy::Full))?;
         tokio::select! {
             reply = expected.reply() => reply.ok_or(Busy::Stopped),
-            () = self.over.cancelled() => Err(Busy::Stopped),
+            () = self.ended.cancelled() => Err(Busy::Stopped),
         }
     }
 
     /// Notifies the core when the replicated log runs out of disk space, and when space is available again.
-    pub(crate) async fn tell_storage(&self, mut storage: Storage) {
+    pub(crate) async fn report_disk_space(&self, mut storage: Storage) {
         let mut was_full = false;
         loop {
             let is_full = storage.is_full();

@@ -31,7 +31,7 @@ const QUEUE: usize = 8_192;
 /// How long an agent may take to send its first frame.
 const FIRST_FRAME_TIMEOUT: Duration = Duration::from_secs(30);
 /// Maximum number of agent registrations that may be awaiting a reply from the core.
-const REGISTERING: usize = 256;
+const MAX_REGISTERING: usize = 256;
 /// Initial size of the read buffer. It is small because most of the thousands of links carry little more than pings.
 const MIN_BUFFER: usize = 2 << 10;
 const MAX_BUFFER: usize = 64 << 10;
@@ -42,20 +42,20 @@ pub(crate) struct Links {
     open: Mutex<BTreeMap<LinkId, Link>>,
     /// Number of links opened so far. Ids start at 1, since 0 means "no link" on the wire.
     opened: AtomicU64,
-    turns: Arc<Semaphore>,
+    permits: Arc<Semaphore>,
 }
 
 #[derive(Debug)]
 struct Link {
     frames: mpsc::Sender<Box<MasterFrame>>,
     /// The registration permit, held until the core answers the registration or the link is closed.
-    turn: Option<OwnedSemaphorePermit>,
+    permit: Option<OwnedSemaphorePermit>,
 }
 
 impl Default for Links {
     fn default() -> Self {
-        let turns = Arc::new(Semaphore::new(REGISTERING));
-        Self { open: Mutex::default(), opened: AtomicU64::new(0), turns }
+        let permits = Arc::new(Semaphore::new(MAX_REGISTERING));
+        Self { open: Mutex::default(), opened: AtomicU64::new(0), permits }
     }
 }
 
@@ -63,16 +63,16 @@ impl Links {
     fn open(&self) -> (LinkId, mpsc::Receiver<Box<MasterFrame>>) {
         let id = LinkId(self.opened.fetch_add(1, Ordering::Relaxed) + 1);
         let (frames, receiver) = mpsc::channel(QUEUE);
-        let link = Link { frames, turn: None };
+        let link = Link { frames, permit: None };
         self.open.lock().unwrap_or_else(PoisonError::into_inner).insert(id, link);
         (id, receiver)
     }
 
     /// Waits until the agent on this link may register.
-    async fn wait_for_turn(&self, id: LinkId) {
-        let turn = Arc::clone(&self.turns).acquire_owned().await.ok();
+    async fn wait_for_permit(&self, id: LinkId) {
+        let permit = Arc::clone(&self.permits).acquire_owned().await.ok();
         if let Some(link) = self.open.lock().unwrap_or_else(PoisonError::into_inner).get_mut(&id) {
-            link.turn = turn;
+            link.permit = permit;
         }
     }
 
@@ -80,7 +80,7 @@ impl Links {
     pub(crate) fn send(&self, id: LinkId, frame: Box<MasterFrame>) -> Sent {
         let mut open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
         let Some(link) = open.get_mut(&id) else { return Sent::NotOpen };
-        link.turn = None;
+        link.permit = None;
         if link.frames.try_send(frame).is_ok() {
             return Sent::Queued;
         }
@@ -116,18 +116,18 @@ struct Incoming<R> {
     decoder: recordio::Decoder,
     joiner: Joiner,
     /// Deadline for the first frame; `None` once it has arrived.
-    introduction: Option<Instant>,
+    first_frame_deadline: Option<Instant>,
 }
 
 impl<R: AsyncRead + Unpin> Incoming<R> {
-    /// Reads frames from a new connection, the first of which must arrive within `introduction`.
-    fn new(reader: R, introduction: Duration) -> Self {
+    /// Reads frames from a new connection, the first of which must arrive within `timeout`.
+    fn new(reader: R, timeout: Duration) -> Self {
         Self {
             reader,
             buffer: BytesMut::with_capacity(MIN_BUFFER),
             decoder: recordio::Decoder::new(MAX_FRAME),
             joiner: Joiner::default(),
-            introduction: Some(Instant::now() + introduction),
+            first_frame_deadline: Some(Instant::now() + timeout),
         }
     }
 
@@ -135,16 +135,18 @@ impl<R: AsyncRead + Unpin> Incoming<R> {
     async fn next(&mut self) -> Result<Option<AgentFrame>, LinkError> {
         loop {
             while let Some(frame) = self.decoder.next_frame()? {
-                self.introduction = None;
+                self.first_frame_deadline = None;
                 if let Some(frame) = self.joiner.take(AgentFrame::decode(frame)?)? {
                     return Ok(Some(frame));
                 }
             }
             self.buffer.clear();
             let reading = self.reader.read_buf(&mut self.buffer);
-            let read = match self.introduction {
+            let read = match self.first_frame_deadline {
                 // Use one deadline for all reads, so that an agent cannot extend it by trickling bytes.
-                Some(end) => timeout_at(end, reading).await.map_err(|_| LinkError::Silent)??,
+                Some(deadline) => {
+                    timeout_at(deadline, reading).await.map_err(|_| LinkError::Silent)??
+                }
                 None => reading.await?,
             };
             if read == 0 {
@@ -166,7 +168,7 @@ where
     let (link, frames) = leading.links.open();
     let (reader, writer) = tokio::io::split(connection);
     let ended = tokio::select! {
-        () = leading.over.cancelled() => Ok(()),
+        () = leading.ended.cancelled() => Ok(()),
         ended = write(leading.handle.lease(), writer, frames, notices) => ended,
         ended = read(&leading, link, reader) => ended,
     };
@@ -189,7 +191,7 @@ async fn read(
     while let Some(frame) = incoming.next().await? {
         let frame = Box::new(frame);
         if matches!(frame.body, Some(Body::Register(_) | Body::Reregister(_))) {
-            leading.links.wait_for_turn(link).await;
+            leading.links.wait_for_permit(link).await;
         }
         if leading.send(Command::AgentFrame { link, frame }).await.is_err() {
             break;
@@ -208,7 +210,7 @@ async fn write(
     let mut buffer = BytesMut::new();
     loop {
         tokio::select! {
-            // Send user account updates first, because a new agent must have the accounts before its first task.
+            // Send notices first, because a new agent must know whether accounts exist before it gets its first task.
             biased;
             notice = notices.changed() => recordio::encode_into(&notice, &mut buffer),
             count = frames.recv_many(&mut waiting, 256) => {
@@ -240,22 +242,22 @@ mod tests {
         let links = Links::default();
         let register = || {
             let (id, frames) = links.open();
-            links.wait_for_turn(id).now_or_never().map(|()| (id, frames))
+            links.wait_for_permit(id).now_or_never().map(|()| (id, frames))
         };
         let earlier: Vec<_> = std::iter::from_fn(register).collect();
-        assert_eq!(earlier.len(), REGISTERING);
+        assert_eq!(earlier.len(), MAX_REGISTERING);
         assert_eq!(links.send(earlier[0].0, Box::default()), Sent::Queued);
         links.close(earlier[1].0);
         assert_eq!(std::iter::from_fn(register).count(), 2);
     }
 
     #[tokio::test]
-    async fn an_agent_that_sends_its_first_frame_byte_by_byte_runs_out_of_time() {
-        let (mut ours, theirs) = tokio::io::duplex(64);
-        let mut incoming = Incoming::new(theirs, Duration::from_millis(100));
+    async fn an_agent_that_sends_its_first_frame_byte_by_byte_times_out() {
+        let (mut agent_end, master_end) = tokio::io::duplex(64);
+        let mut incoming = Incoming::new(master_end, Duration::from_millis(100));
         let trickle = async {
-            ours.write_all(b"1000\n").await.unwrap();
-            while ours.write_all(b"x").await.is_ok() {
+            agent_end.write_all(b"1000\n").await.unwrap();
+            while agent_end.write_all(b"x").await.is_ok() {
                 tokio::time::sleep(Duration::from_millis(10)).await;
             }
         };
@@ -267,16 +269,16 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn an_agent_that_has_introduced_itself_may_be_silent() {
-        let (mut ours, theirs) = tokio::io::duplex(1_024);
-        let mut incoming = Incoming::new(theirs, Duration::from_millis(50));
+    async fn the_timeout_applies_only_to_the_first_frame() {
+        let (mut agent_end, master_end) = tokio::io::duplex(1_024);
+        let mut incoming = Incoming::new(master_end, Duration::from_millis(50));
         let frame = AgentFrame { epoch: 7, link: 1, body: None };
         let record = recordio::encode(&frame.encode_to_vec());
-        ours.write_all(&record).await.unwrap();
+        agent_end.write_all(&record).await.unwrap();
         assert_eq!(incoming.next().await.unwrap(), Some(frame.clone()));
         let later = async {
             tokio::time::sleep(Duration::from_millis(100)).await;
-            ours.write_all(&record).await.unwrap();
+            agent_end.write_all(&record).await.unwrap();
         };
         let (next, ()) = tokio::join!(incoming.next(), later);
         assert_eq!(next.unwrap(), Some(frame));

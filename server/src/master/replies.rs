@@ -68,7 +68,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_reply_reaches_who_waits_and_who_has_gone_is_forgotten() {
+    async fn replies_reach_waiting_callers_and_dropped_callers_are_unregistered() {
         let replies = Replies::default();
         let mut first = replies.expect();
         let second = replies.expect();

@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_large_framework_is_told_of_all_its_tasks_at_once() {
+    async fn a_queue_holds_updates_for_fifty_thousand_tasks() {
         let streams = Queues::<()>::default();
         let id = StreamId::new("s");
         let mut events = streams.open(id.clone());

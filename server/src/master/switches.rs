@@ -31,16 +31,16 @@ impl MasterHandle {
 impl Shared {
     /// See [`MasterHandle::operate`].
     pub(super) async fn operate(&self, caller: &Caller, switch: Switch) -> Result<(), Failure> {
-        check(caller, &switch).map_err(|why| failure(StatusCode::FORBIDDEN, why))?;
+        check(caller, &switch).map_err(|reason| failure(StatusCode::FORBIDDEN, reason))?;
         let leading = self.leading().ok_or_else(not_leading)?;
-        if let Some(why) = self.storage.no_space() {
-            return Err(unavailable(why));
+        if let Some(reason) = self.storage.no_space() {
+            return Err(unavailable(reason));
         }
         match leading.call(|request| Command::Operate { request, switch }).await {
-            Ok(Reply::Refused(why @ Refusal::Switch(InvalidSwitch::AgentNotFound(_)))) => {
-                Err(failure(StatusCode::NOT_FOUND, why))
+            Ok(Reply::Refused(reason @ Refusal::Switch(InvalidSwitch::AgentNotFound(_)))) => {
+                Err(failure(StatusCode::NOT_FOUND, reason))
             }
-            Ok(Reply::Refused(why)) => Err(failure(StatusCode::BAD_REQUEST, why)),
+            Ok(Reply::Refused(reason)) => Err(failure(StatusCode::BAD_REQUEST, reason)),
             Ok(_) => Ok(()),
             Err(Busy::Full) => Err(unavailable("Too many calls are waiting")),
             Err(Busy::Stopped) => {
@@ -105,12 +105,12 @@ fn check(caller: &Caller, switch: &Switch) -> Result<(), Forbidden> {
     actions.iter().try_for_each(|action| caller.check(*action, None))
 }
 
-fn failure(status: StatusCode, why: impl ToString) -> Failure {
-    Failure { status, message: why.to_string() }
+fn failure(status: StatusCode, reason: impl ToString) -> Failure {
+    Failure { status, message: reason.to_string() }
 }
 
-fn unavailable(why: impl ToString) -> Failure {
-    failure(StatusCode::SERVICE_UNAVAILABLE, why)
+fn unavailable(reason: impl ToString) -> Failure {
+    failure(StatusCode::SERVICE_UNAVAILABLE, reason)
 }
 
 fn not_leading() -> Failure {

@@ -23,10 +23,10 @@ pub(super) async fn admit(route: MatchedPath, request: Request, next: Next) -> R
     match check_route(&caller, route.as_str(), &request) {
         Ok(()) => next.run(request).await,
         // Errors are plain text in the API of Mesos and on the agents' link, and JSON elsewhere.
-        Err(why) if matches!(route.as_str(), MESOS_PATHS | wire::link::PATH) => {
-            Rejection::from(why).into_response()
+        Err(forbidden) if matches!(route.as_str(), MESOS_PATHS | wire::link::PATH) => {
+            Rejection::from(forbidden).into_response()
         }
-        Err(why) => Failure::from(why).into_response(),
+        Err(forbidden) => Failure::from(forbidden).into_response(),
     }
 }
 

@@ -33,11 +33,11 @@ pub(super) fn method_not_allowed(expected: &'static str, received: &Method) -> R
 
 /// Rejects a request that the core has not accepted.
 pub(super) fn unavailable(busy: Busy) -> Response {
-    let why = match busy {
+    let message = match busy {
         Busy::Full => "Too many calls are waiting",
         Busy::Stopped => "No leader elected",
     };
-    text(StatusCode::SERVICE_UNAVAILABLE, why)
+    text(StatusCode::SERVICE_UNAVAILABLE, message)
 }
 
 /// Where to find the leading master.

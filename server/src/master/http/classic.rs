@@ -71,7 +71,7 @@ pub(super) async fn answer(shared: &Arc<Shared>, endpoint: Classic, request: &Pa
                             let body = leading.state_cache.render(document, &snapshot);
                             fragments::json(&query, &headers, body)
                         }
-                        _ => of_leader(shared, endpoint, &shown, &query),
+                        _ => leader_response(shared, endpoint, &shown, &query),
                     }
                 })
                 .await
@@ -130,7 +130,12 @@ fn cacheable(shared: &Shared, endpoint: Classic, query: &Query) -> Option<Docume
     }
 }
 
-fn of_leader(shared: &Shared, endpoint: Classic, snapshot: &Snapshot, query: &Query) -> Response {
+fn leader_response(
+    shared: &Shared,
+    endpoint: Classic,
+    snapshot: &Snapshot,
+    query: &Query,
+) -> Response {
     match endpoint {
         Classic::State => answer::json(query, &view::state(snapshot, &facts(shared))),
         Classic::StateSummary => {
@@ -141,7 +146,7 @@ fn of_leader(shared: &Shared, endpoint: Classic, snapshot: &Snapshot, query: &Qu
             answer::json(query, &view::frameworks(snapshot, query.get("framework_id")))
         }
         Classic::Tasks => match task_query(query) {
-            Ok(wanted) => answer::json(query, &view::tasks(snapshot, &wanted)),
+            Ok(filter) => answer::json(query, &view::tasks(snapshot, &filter)),
             Err(problem) => answer::text(StatusCode::BAD_REQUEST, problem),
         },
         Classic::Roles => answer::json(query, &view::roles(snapshot)),

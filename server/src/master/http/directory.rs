@@ -27,9 +27,9 @@ pub(super) async fn stream(State(shared): State<Arc<Shared>>, extensions: Extens
         return answer::not_leading(&shared, wire::directory::PATH);
     }
     let caller = Caller::of(&extensions);
-    let lines = unfold((shared, caller, None), |(shared, caller, before)| async move {
-        let (line, now) = next_line(&shared, caller.clone(), before).await?;
-        Some((Ok::<_, Infallible>(line), (shared, caller, Some(now))))
+    let lines = unfold((shared, caller, None), |(shared, caller, previous)| async move {
+        let (line, current) = next_line(&shared, caller.clone(), previous).await?;
+        Some((Ok::<_, Infallible>(line), (shared, caller, Some(current))))
     });
     ([(CONTENT_TYPE, "application/x-ndjson")], Body::from_stream(lines)).into_response()
 }
@@ -38,23 +38,23 @@ pub(super) async fn stream(State(shared): State<Arc<Shared>>, extensions: Extens
 async fn next_line(
     shared: &Shared,
     caller: Caller,
-    before: Option<Arc<Snapshot>>,
+    previous: Option<Arc<Snapshot>>,
 ) -> Option<(Vec<u8>, Arc<Snapshot>)> {
-    if before.is_some() {
+    if previous.is_some() {
         shared.stop.run_until_cancelled(tokio::time::sleep(INTERVAL)).await?;
         shared.settled().await;
     }
-    let now = shared.leading()?.snapshot();
-    if before.as_ref().is_some_and(|before| before.config.epoch != now.config.epoch) {
+    let current = shared.leading()?.snapshot();
+    if previous.as_ref().is_some_and(|previous| previous.config.epoch != current.config.epoch) {
         return None;
     }
     // In a large cluster the first line is megabytes long. Render it on a blocking thread to avoid
     // stalling agent links.
     let write = move || {
-        let now = visible(&caller, &now);
-        let mut line = serde_json::to_vec(&view::directory(before.as_deref(), &now)).ok()?;
+        let current = visible(&caller, &current);
+        let mut line = serde_json::to_vec(&view::directory(previous.as_deref(), &current)).ok()?;
         line.push(b'\n');
-        Some((line, now))
+        Some((line, current))
     };
     tokio::task::spawn_blocking(write).await.ok()?
 }

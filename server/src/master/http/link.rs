@@ -31,9 +31,9 @@ pub(super) async fn open(State(shared): State<Arc<Shared>>, mut request: Request
         return answer::not_leading(&shared, wire::link::PATH);
     };
     if !asks_for_link(request.headers()) {
-        let wanted = format!("Expecting 'Upgrade: {}'", wire::link::PROTOCOL);
-        let mut response = answer::text(StatusCode::UPGRADE_REQUIRED, wanted);
-        say_protocol(response.headers_mut());
+        let message = format!("Expecting 'Upgrade: {}'", wire::link::PROTOCOL);
+        let mut response = answer::text(StatusCode::UPGRADE_REQUIRED, message);
+        add_upgrade_headers(response.headers_mut());
         return response;
     }
     let peer = request.extensions().get::<ConnectInfo<SocketAddr>>().map(|peer| peer.0);
@@ -47,10 +47,10 @@ pub(super) async fn open(State(shared): State<Arc<Shared>>, mut request: Request
     };
     let mut response = Response::new(Body::empty());
     *response.status_mut() = StatusCode::SWITCHING_PROTOCOLS;
-    say_protocol(response.headers_mut());
+    add_upgrade_headers(response.headers_mut());
     response.headers_mut().insert(wire::link::EPOCH, leading.snapshot().config.epoch.0.into());
     if let Some(challenge) = &challenge {
-        challenge.say(response.headers_mut());
+        challenge.add_headers(response.headers_mut());
     }
     let wants_notices = request.headers().contains_key(WANTS_NOTICES);
     let notices = Notices::new(shared.config.accounts.clone().filter(|_| wants_notices));
@@ -82,7 +82,7 @@ struct Challenge {
 }
 
 impl Challenge {
-    fn say(&self, headers: &mut HeaderMap) {
+    fn add_headers(&self, headers: &mut HeaderMap) {
         let proof = self.secret.prove(Side::Master, self.nonces);
         for (name, value) in [
             (wire::link::NONCE, self.nonces.master.to_string()),
@@ -134,7 +134,7 @@ fn asks_for_link(headers: &HeaderMap) -> bool {
         .is_some_and(|value| value.as_bytes().eq_ignore_ascii_case(wire::link::PROTOCOL.as_bytes()))
 }
 
-fn say_protocol(headers: &mut HeaderMap) {
+fn add_upgrade_headers(headers: &mut HeaderMap) {
     headers.insert(header::CONNECTION, HeaderValue::from_static("upgrade"));
     headers.insert(header::UPGRADE, HeaderValue::from_static(wire::link::PROTOCOL));
 }
@@ -143,8 +143,8 @@ fn say_protocol(headers: &mut HeaderMap) {
 mod tests {
     use super::*;
 
-    const NEAR: &str = "127.0.0.11:40000";
-    const FAR: &str = "192.0.2.7:40000";
+    const LOCAL: &str = "127.0.0.11:40000";
+    const REMOTE: &str = "192.0.2.7:40000";
     const NONCE: &str = "00112233445566778899aabbccddeeff";
 
     fn secret() -> Arc<ClusterSecret> {
@@ -152,7 +152,7 @@ mod tests {
         Arc::new(ClusterSecret::read_or_make(&folder.path().join("secret")).unwrap())
     }
 
-    fn ask(
+    fn challenge_for(
         secret: Option<&Arc<ClusterSecret>>,
         peer: &str,
         nonce: Option<&str>,
@@ -165,29 +165,29 @@ mod tests {
     }
 
     #[test]
-    fn only_a_neighbour_on_loopback_connects_without_the_secret() {
+    fn only_an_agent_on_loopback_may_connect_without_the_secret() {
         let secret = secret();
-        assert!(matches!(ask(None, NEAR, None), Ok(None)));
-        assert!(matches!(ask(Some(&secret), NEAR, None), Ok(None)));
-        assert!(ask(Some(&secret), FAR, None).is_err());
-        assert!(ask(None, FAR, None).is_err());
-        assert!(ask(Some(&secret), "unknown", None).is_err());
+        assert!(matches!(challenge_for(None, LOCAL, None), Ok(None)));
+        assert!(matches!(challenge_for(Some(&secret), LOCAL, None), Ok(None)));
+        assert!(challenge_for(Some(&secret), REMOTE, None).is_err());
+        assert!(challenge_for(None, REMOTE, None).is_err());
+        assert!(challenge_for(Some(&secret), "unknown", None).is_err());
     }
 
     #[test]
-    fn an_agent_that_wants_proof_of_a_master_without_secret_is_refused() {
-        assert!(ask(None, NEAR, Some(NONCE)).is_err());
-        assert!(ask(Some(&secret()), FAR, Some("short")).is_err());
+    fn a_nonce_is_refused_if_it_is_malformed_or_the_master_has_no_secret() {
+        assert!(challenge_for(None, LOCAL, Some(NONCE)).is_err());
+        assert!(challenge_for(Some(&secret()), REMOTE, Some("short")).is_err());
     }
 
     #[tokio::test]
-    async fn the_right_proof_is_met_and_a_wrong_or_cut_one_is_not() {
+    async fn a_valid_proof_is_accepted_and_a_wrong_or_truncated_one_is_not() {
         let secret = secret();
-        let challenge = ask(Some(&secret), FAR, Some(NONCE)).unwrap().unwrap();
+        let challenge = challenge_for(Some(&secret), REMOTE, Some(NONCE)).unwrap().unwrap();
         let proof = secret.prove(Side::Agent, challenge.nonces).0;
         assert!(challenge.is_met(&mut proof.as_slice()).await);
         assert!(!challenge.is_met(&mut &proof[..31]).await);
-        let of_the_master = secret.prove(Side::Master, challenge.nonces).0;
-        assert!(!challenge.is_met(&mut of_the_master.as_slice()).await);
+        let master_proof = secret.prove(Side::Master, challenge.nonces).0;
+        assert!(!challenge.is_met(&mut master_proof.as_slice()).await);
     }
 }

@@ -30,11 +30,11 @@ pub(super) fn all(shared: &Shared, caller: &Caller) -> BTreeMap<String, f64> {
     let leading = shared.leading();
     let snapshot = leading.as_ref().map(|leading| leading.snapshot());
     let mut metrics = view::metrics(snapshot.as_deref());
-    if let Some(whole) = &snapshot {
-        let part = visible(caller, whole);
-        if !Arc::ptr_eq(&part, whole) {
+    if let Some(full) = &snapshot {
+        let filtered = visible(caller, full);
+        if !Arc::ptr_eq(&filtered, full) {
             // Totals still cover the whole cluster; only the metrics of hidden frameworks and roles are dropped.
-            let shown = view::metrics(Some(part.as_ref()));
+            let shown = view::metrics(Some(filtered.as_ref()));
             metrics.retain(|name, _| shown.contains_key(name));
         }
     }

@@ -67,12 +67,12 @@ async fn serve(
             Ok(change(&leading, |request| Command::Teardown { request, framework }).await)
         }
         Type::SetLoggingLevel => {
-            let wanted = required(call.set_logging_level, "set_logging_level")?;
-            let nanoseconds = u64::try_from(wanted.duration.nanoseconds).map_err(|_| {
+            let args = required(call.set_logging_level, "set_logging_level")?;
+            let nanoseconds = u64::try_from(args.duration.nanoseconds).map_err(|_| {
                 let text = "'set_logging_level.duration' must not be negative";
                 Rejection::new(StatusCode::BAD_REQUEST, text)
             })?;
-            logging::set_level(wanted.level, Duration::from_nanos(nanoseconds));
+            logging::set_level(args.level, Duration::from_nanos(nanoseconds));
             Ok(StatusCode::OK.into_response())
         }
         Type::ListFiles => {
@@ -83,9 +83,9 @@ async fn serve(
             Ok(media.response(&reply))
         }
         Type::ReadFile => {
-            let wanted = required(call.read_file, "read_file")?;
+            let args = required(call.read_file, "read_file")?;
             let (size, data) =
-                files::part(&shared.config, &wanted.path, wanted.offset, wanted.length).await?;
+                files::part(&shared.config, &args.path, args.offset, args.length).await?;
             let mut reply = reads::empty(kind);
             reply.read_file = Some(response::ReadFile { size, data: data.into() });
             Ok(media.response(&reply))
@@ -108,8 +108,8 @@ async fn serve(
     }
 }
 
-fn required<T>(member: Option<T>, name: &str) -> Result<T, Rejection> {
-    member.ok_or_else(|| Rejection::missing("master", name))
+fn required<T>(field: Option<T>, name: &str) -> Result<T, Rejection> {
+    field.ok_or_else(|| Rejection::missing("master", name))
 }
 
 /// Sends a command to the core, and answers once its change has been stored.

@@ -20,7 +20,7 @@ pub(super) enum Endpoint {
 impl Endpoint {
     /// Whether the response depends on which master is the leader. If so, a leader whose lease has expired may delay
     /// the response while it waits for a renewal.
-    pub(super) fn asks_the_leader(self) -> bool {
+    pub(super) fn depends_on_leader(self) -> bool {
         match self {
             Self::Operator | Self::Scheduler | Self::Teardown | Self::Control(_) => true,
             Self::Classic(endpoint) => match endpoint {
@@ -103,15 +103,15 @@ pub(super) fn endpoint(path: &str) -> Option<Endpoint> {
     }
     let path = path.trim_matches('/');
     let path = path.strip_prefix("master/").unwrap_or(path);
-    let mut known = path;
+    let mut prefix = path;
     loop {
-        if let Some(endpoint) = exact(known) {
+        if let Some(endpoint) = exact(prefix) {
             // Mesos serves nothing below `/redirect`.
-            let is_below = known != path.trim_end_matches('/');
+            let is_below = prefix != path.trim_end_matches('/');
             let is_redirect = endpoint == Endpoint::Classic(Classic::Redirect);
             return (!(is_redirect && is_below)).then_some(endpoint);
         }
-        known = known.rsplit_once('/')?.0;
+        prefix = prefix.rsplit_once('/')?.0;
     }
 }
 
@@ -166,7 +166,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_path_exists_with_and_without_the_process_name() {
+    fn the_master_prefix_and_trailing_segments_are_optional() {
         for path in ["/state", "/master/state", "/state/", "/master/state.json", "/state/more"] {
             assert_eq!(endpoint(path), Some(Endpoint::Classic(Classic::State)), "{path}");
         }
@@ -175,14 +175,14 @@ mod tests {
     }
 
     #[test]
-    fn the_longest_prefix_answers() {
+    fn the_longest_matching_prefix_wins() {
         assert_eq!(endpoint("/api/v1/scheduler/x"), Some(Endpoint::Scheduler));
         assert_eq!(endpoint("/master/api/v1/scheduler"), Some(Endpoint::Scheduler));
         assert_eq!(endpoint("/api/v1/operator"), Some(Endpoint::Operator));
     }
 
     #[test]
-    fn what_does_not_exist_is_not_found() {
+    fn unknown_paths_match_no_endpoint() {
         for path in
             ["/", "/nothing", "/statement", "/state/../flags", "/redirect/x", "/slaves.json"]
         {

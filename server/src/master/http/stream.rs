@@ -38,7 +38,7 @@ pub(super) trait Encoder: Clone + Send + Sync + 'static {
 }
 
 /// A stream that is being read. Dropping it closes the stream and notifies the core.
-struct Reading<E: Encoder> {
+struct OpenStream<E: Encoder> {
     leading: Arc<Leading>,
     id: StreamId,
     encoder: E,
@@ -47,7 +47,7 @@ struct Reading<E: Encoder> {
     heartbeats: Option<Interval>,
 }
 
-impl<E: Encoder> Drop for Reading<E> {
+impl<E: Encoder> Drop for OpenStream<E> {
     fn drop(&mut self) {
         self.leading.streams.close(&self.id);
         self.leading.send_soon(Command::StreamClosed { stream: self.id.clone() });
@@ -63,18 +63,18 @@ pub(super) async fn open<E: Encoder>(
     let id = StreamId::new(uuid::Uuid::new_v4().to_string());
     let media = encoder.media();
     let events = E::queues(&leading.streams).open(id.clone());
-    let reading = Reading { leading, id: id.clone(), encoder, events, heartbeats: None };
-    reading.leading.send(command(id.clone())).await?;
-    let mut response = Response::new(reading.into_body());
+    let open_stream = OpenStream { leading, id: id.clone(), encoder, events, heartbeats: None };
+    open_stream.leading.send(command(id.clone())).await?;
+    let mut response = Response::new(open_stream.into_body());
     response.headers_mut().insert(CONTENT_TYPE, media.content_type());
     Ok((id, response))
 }
 
-impl<E: Encoder> Reading<E> {
+impl<E: Encoder> OpenStream<E> {
     fn into_body(self) -> Body {
-        Body::from_stream(stream::unfold(self, |mut reading| async move {
-            let chunk = reading.next().await?;
-            Some((Ok::<_, Infallible>(chunk), reading))
+        Body::from_stream(stream::unfold(self, |mut open_stream| async move {
+            let chunk = open_stream.next().await?;
+            Some((Ok::<_, Infallible>(chunk), open_stream))
         }))
     }
 
@@ -84,8 +84,8 @@ impl<E: Encoder> Reading<E> {
         while chunk.is_empty() {
             let events = tokio::select! {
                 biased;
-                () = self.leading.over.cancelled() => return None,
-                () = beat(&mut self.heartbeats) => None,
+                () = self.leading.ended.cancelled() => return None,
+                () = next_heartbeat(&mut self.heartbeats) => None,
                 events = self.events.next(CHUNK) => Some(events),
             };
             match events {
@@ -97,14 +97,14 @@ impl<E: Encoder> Reading<E> {
         // Events may be sent only while the leader holds its lease, even if they are already queued.
         tokio::select! {
             biased;
-            () = self.leading.over.cancelled() => None,
+            () = self.leading.ended.cancelled() => None,
             () = self.leading.handle.lease().held() => Some(chunk.freeze()),
         }
     }
 
     async fn encode(&mut self, events: Vec<Arc<E::Event>>) -> Option<BytesMut> {
         let encoder = self.encoder.clone();
-        let is_start = events.iter().any(|event| E::is_subscribed(event));
+        let has_subscribed = events.iter().any(|event| E::is_subscribed(event));
         let encode = move || {
             let mut chunk = BytesMut::new();
             for event in events {
@@ -115,7 +115,7 @@ impl<E: Encoder> Reading<E> {
             }
             chunk
         };
-        if !is_start {
+        if !has_subscribed {
             return Some(encode());
         }
         self.heartbeats = Some(heartbeats(self.leading.snapshot().config.heartbeat_interval));
@@ -134,7 +134,7 @@ fn heartbeats(period: Duration) -> Interval {
     interval
 }
 
-async fn beat(heartbeats: &mut Option<Interval>) {
+async fn next_heartbeat(heartbeats: &mut Option<Interval>) {
     match heartbeats {
         Some(heartbeats) => {
             heartbeats.tick().await;

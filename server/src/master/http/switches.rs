@@ -37,8 +37,8 @@ pub(super) async fn serve(shared: Arc<Shared>, endpoint: Control, request: Reque
     let caller = Caller::of(&head.extensions);
     let method = head.method.as_str();
     if let ("GET" | "HEAD", Some(read)) = (method, reader(endpoint)) {
-        if let Err(why) = check_read(&caller, endpoint) {
-            return answer::text(StatusCode::FORBIDDEN, why.to_string());
+        if let Err(forbidden) = check_read(&caller, endpoint) {
+            return answer::text(StatusCode::FORBIDDEN, forbidden.to_string());
         }
         let (snapshot, query) = (leading.snapshot(), Query::of(&head.uri));
         let build = move || read(&super::visible(&caller, &snapshot), &query);

@@ -37,8 +37,8 @@ pub(super) async fn teardown(shared: Arc<Shared>, request: Request) -> Response 
         return answer::text(StatusCode::BAD_REQUEST, problem);
     };
     crate::audit::note(crate::audit::Note::new("TEARDOWN").about(framework));
-    if let Err(why) = access::check_teardown(&caller, framework, &leading.snapshot()) {
-        return answer::text(StatusCode::FORBIDDEN, why.to_string());
+    if let Err(forbidden) = access::check_teardown(&caller, framework, &leading.snapshot()) {
+        return answer::text(StatusCode::FORBIDDEN, forbidden.to_string());
     }
     let framework = framework.into();
     match leading.call(|request| Command::Teardown { request, framework }).await {

@@ -36,14 +36,14 @@ mod suspended;
 mod switches;
 
 /// Time-out for all waits. It is long because some tests use ten thousand tasks.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const JSON: &str = "application/json";
 const PROTOBUF: &str = "application/x-protobuf";
 
 /// A journal that commits every write at once.
-struct Immediately;
+struct InstantJournal;
 
-impl Journal for Immediately {
+impl Journal for InstantJournal {
     type Pending = std::future::Ready<Result<coordination::Zxid, coordination::WriteError>>;
 
     async fn propose(&self, _: Vec<RecordWrite>) -> Self::Pending {
@@ -79,7 +79,7 @@ fn follower_on(storage: coordination::Storage) -> Cluster {
     let mut config =
         MasterConfig::new("10.0.0.11".parse().unwrap(), 5050, "master1".to_owned(), build);
     config.flags.insert("port".to_owned(), "5050".to_owned());
-    let (leader, seen) = watch::channel(None);
+    let (leader, leader_receiver) = watch::channel(None);
     let (_, snapshot) = watch::channel(None);
     let stop = CancellationToken::new();
     let shared = Arc::new(Shared {
@@ -90,7 +90,7 @@ fn follower_on(storage: coordination::Storage) -> Cluster {
         stop: stop.clone(),
         started_at: Clock.wall(),
         meters: Arc::default(),
-        leader: seen,
+        leader: leader_receiver,
         leading: arc_swap::ArcSwapOption::empty(),
     });
     Cluster { router: router(Arc::clone(&shared), Router::new()), shared, leader, snapshot, stop }
@@ -111,7 +111,7 @@ fn follower_with_log(folder: &std::path::Path) -> Cluster {
 
 /// Creates a leading master.
 async fn cluster() -> Cluster {
-    cluster_on(Immediately, coordination::Storage::endless()).await
+    cluster_on(InstantJournal, coordination::Storage::endless()).await
 }
 
 /// Creates a leading master that writes to `journal`.
@@ -163,14 +163,14 @@ impl Cluster {
 
     /// Posts a call as JSON and returns the status and text of the answer.
     async fn post(&self, stream: Option<&str>, call: &Value) -> (u16, String) {
-        said(self.send(Self::call(stream), call.to_string()).await).await
+        status_and_text(self.send(Self::call(stream), call.to_string()).await).await
     }
 
-    /// Waits until the published state matches `is_wanted`.
-    async fn until(&self, is_wanted: impl Fn(&Snapshot) -> bool) -> Arc<Snapshot> {
+    /// Waits until the published state satisfies `condition`.
+    async fn until(&self, condition: impl Fn(&Snapshot) -> bool) -> Arc<Snapshot> {
         let mut snapshot = self.snapshot.clone();
-        let wait = snapshot.wait_for(|state| state.as_deref().is_some_and(&is_wanted));
-        let state = tokio::time::timeout(PATIENCE, wait).await;
+        let wait = snapshot.wait_for(|state| state.as_deref().is_some_and(&condition));
+        let state = tokio::time::timeout(TIMEOUT, wait).await;
         state.expect("the state did not match in time").unwrap().clone().unwrap()
     }
 
@@ -204,10 +204,10 @@ impl Cluster {
 
     /// Opens an agent link, as an agent does after the HTTP upgrade.
     fn connect(&self) -> Agent {
-        let (ours, theirs) = tokio::io::duplex(1 << 16);
+        let (agent_end, master_end) = tokio::io::duplex(1 << 16);
         let leading = self.shared.leading().unwrap();
-        self.shared.tracker.spawn(links::serve(leading, theirs, Default::default()));
-        Agent { connection: ours, decoder: Decoder::new(1 << 20), epoch: 0, link: 0 }
+        self.shared.tracker.spawn(links::serve(leading, master_end, Default::default()));
+        Agent { connection: agent_end, decoder: Decoder::new(1 << 20), epoch: 0, link: 0 }
     }
 
     /// Connects and registers an agent with four CPUs.
@@ -239,7 +239,7 @@ async fn body(response: Response) -> Bytes {
     response.into_body().collect().await.unwrap().to_bytes()
 }
 
-async fn said(response: Response) -> (u16, String) {
+async fn status_and_text(response: Response) -> (u16, String) {
     let status = response.status().as_u16();
     (status, String::from_utf8(body(response).await.to_vec()).unwrap())
 }
@@ -264,7 +264,7 @@ impl Events {
                     T::decode(record).unwrap()
                 };
             }
-            let frame = tokio::time::timeout(PATIENCE, self.body.frame()).await;
+            let frame = tokio::time::timeout(TIMEOUT, self.body.frame()).await;
             let frame =
                 frame.expect("no event arrived in time").expect("the stream has ended").unwrap();
             self.decoder.feed(&frame.into_data().unwrap());
@@ -272,7 +272,7 @@ impl Events {
     }
 
     async fn ends(&mut self) -> bool {
-        let frame = tokio::time::timeout(PATIENCE, self.body.frame()).await;
+        let frame = tokio::time::timeout(TIMEOUT, self.body.frame()).await;
         frame.expect("the stream did not end in time").is_none()
     }
 }
@@ -298,7 +298,7 @@ impl Agent {
             }
             let mut bytes = [0; 4_096];
             let read = self.connection.read(&mut bytes);
-            let read = tokio::time::timeout(PATIENCE, read).await;
+            let read = tokio::time::timeout(TIMEOUT, read).await;
             let read = read.expect("no frame arrived in time").unwrap();
             assert_ne!(read, 0, "the link was closed");
             self.decoder.feed(&bytes[..read]);
@@ -307,10 +307,10 @@ impl Agent {
 }
 
 #[tokio::test]
-async fn without_a_leader_the_leaders_endpoints_say_so() {
+async fn without_a_leader_the_endpoints_that_need_one_return_503() {
     let follower = follower();
     for path in ["/state", "/master/slaves", "/tasks", "/redirect", "/ekiden/v1/agent-link"] {
-        let answer = said(follower.get(path).await).await;
+        let answer = status_and_text(follower.get(path).await).await;
         assert_eq!(answer, (503, "No leader elected".to_owned()), "{path}");
     }
     let call = follower.post(None, &json!({})).await;
@@ -321,7 +321,7 @@ async fn without_a_leader_the_leaders_endpoints_say_so() {
 }
 
 #[tokio::test]
-async fn a_follower_points_at_the_leader_and_keeps_the_query() {
+async fn a_follower_redirects_to_the_leader_and_keeps_the_query() {
     let follower = follower();
     let mut info = follower.shared.config.info(&MasterId::new("other"));
     (info.pid, info.hostname) = (Some("master@10.0.0.12:5050".into()), Some("master2".into()));
@@ -336,28 +336,28 @@ async fn a_follower_points_at_the_leader_and_keeps_the_query() {
 }
 
 #[tokio::test]
-async fn a_leader_that_is_still_recovering_says_so() {
+async fn a_leader_that_is_still_recovering_returns_503() {
     let follower = follower();
     let info = follower.shared.config.info(&MasterId::new("m"));
     follower.leader.send_replace(Some(serde_json::to_vec(&info).unwrap().into()));
-    let answer = said(follower.get("/state").await).await;
+    let answer = status_and_text(follower.get("/state").await).await;
     assert_eq!(answer, (503, "Master has not finished recovery".to_owned()));
 }
 
 #[tokio::test]
-async fn calls_are_refused_in_the_originals_words() {
+async fn invalid_calls_get_the_same_error_messages_as_in_mesos() {
     let cluster = cluster().await;
-    let wrong_method = said(cluster.get("/api/v1/scheduler").await).await;
+    let wrong_method = status_and_text(cluster.get("/api/v1/scheduler").await).await;
     assert_eq!(wrong_method.0, 405);
     assert!(wrong_method.1.contains("Expecting one of { 'POST' }, but received 'GET'."));
     let untyped = Request::builder().method(Method::POST).uri("/api/v1/scheduler");
-    let answer = said(cluster.send(untyped, "{}").await).await;
+    let answer = status_and_text(cluster.send(untyped, "{}").await).await;
     assert_eq!(answer, (400, "Expecting 'Content-Type' to be present".to_owned()));
     let form = Request::builder()
         .method(Method::POST)
         .uri("/api/v1/scheduler")
         .header(header::CONTENT_TYPE, "application/x-www-form-urlencoded");
-    assert_eq!(said(cluster.send(form, "a=b").await).await.0, 415);
+    assert_eq!(status_and_text(cluster.send(form, "a=b").await).await.0, 415);
     assert_eq!(cluster.send(Cluster::call(None), "{").await.status(), StatusCode::BAD_REQUEST);
     for (call, status, text) in [
         (json!({}), 400, "Failed to validate scheduler::Call: Expecting 'type' to be present"),
@@ -390,7 +390,7 @@ async fn a_subscription_is_checked_before_a_stream_is_opened() {
     let text = "Subscribe calls should not include the 'Mesos-Stream-Id' header";
     assert_eq!(with_stream, (400, text.to_owned()));
     let html = Cluster::call(None).header(header::ACCEPT, "text/html");
-    let answer = said(cluster.send(html, subscribe.to_string()).await).await;
+    let answer = status_and_text(cluster.send(html, subscribe.to_string()).await).await;
     assert_eq!(answer.0, 406);
     assert!(cluster.shared.leading().unwrap().snapshot().frameworks.is_empty());
 }
@@ -421,7 +421,7 @@ async fn a_stream_begins_with_subscribed_and_a_heartbeat() {
 }
 
 #[tokio::test]
-async fn a_bad_framework_gets_an_error_and_the_end() {
+async fn an_invalid_framework_gets_an_error_event_and_its_stream_is_closed() {
     let cluster = cluster().await;
     let subscribe = json!({"type": "SUBSCRIBE", "subscribe": {"framework_info":
         {"user": "u", "name": "n", "roles": ["a"]}}});
@@ -486,7 +486,7 @@ async fn a_task_goes_from_offer_to_acknowledgement() {
 }
 
 #[tokio::test]
-async fn operations_are_answered_in_the_form_that_is_accepted() {
+async fn reconcile_operations_honours_the_accept_header() {
     let cluster = cluster().await;
     let (stream, mut events) = cluster.subscribe(JSON).await;
     events.next().await.subscribed.unwrap();
@@ -505,7 +505,7 @@ async fn operations_are_answered_in_the_form_that_is_accepted() {
 }
 
 #[tokio::test]
-async fn reads_show_what_the_master_knows() {
+async fn read_endpoints_show_agents_frameworks_and_offers() {
     let cluster = cluster().await;
     let _agent = cluster.agent().await;
     let (_, _events) = cluster.subscribe(JSON).await;
@@ -532,16 +532,16 @@ async fn reads_show_what_the_master_knows() {
 }
 
 #[tokio::test]
-async fn jsonp_calls_a_function_and_nothing_else() {
+async fn jsonp_accepts_only_a_function_name() {
     let cluster = cluster().await;
     let response = cluster.get("/master/tasks?jsonp=angular.callbacks._0").await;
     assert_eq!(response.headers()[header::CONTENT_TYPE], "text/javascript");
     assert_eq!(body(response).await, "angular.callbacks._0({\"tasks\":[]});");
-    assert_eq!(said(cluster.get("/tasks?jsonp=alert(1)").await).await.0, 400);
+    assert_eq!(status_and_text(cluster.get("/tasks?jsonp=alert(1)").await).await.0, 400);
 }
 
 #[tokio::test]
-async fn what_does_not_exist_is_json_and_never_html() {
+async fn unknown_paths_get_a_json_404_and_bad_requests_a_client_error() {
     let cluster = cluster().await;
     for path in ["/nothing", "/master/nothing", "/api/v2", "/state/../flags", "/redirect/x"] {
         let response = cluster.get(path).await;
@@ -552,12 +552,12 @@ async fn what_does_not_exist_is_json_and_never_html() {
     let response = cluster.send(post, Body::empty()).await;
     assert_eq!(response.status(), StatusCode::METHOD_NOT_ALLOWED);
     assert_eq!(response.headers()[header::ALLOW], "GET");
-    assert_eq!(said(cluster.get("/tasks?limit=x").await).await.0, 400);
-    assert_eq!(said(cluster.get("/metrics/snapshot?timeout=x").await).await.0, 400);
+    assert_eq!(status_and_text(cluster.get("/tasks?limit=x").await).await.0, 400);
+    assert_eq!(status_and_text(cluster.get("/metrics/snapshot?timeout=x").await).await.0, 400);
 }
 
 #[tokio::test]
-async fn a_link_needs_its_protocol() {
+async fn an_agent_link_requires_the_upgrade_header() {
     let cluster = cluster().await;
     let response = cluster.get("/ekiden/v1/agent-link").await;
     assert_eq!(response.status(), StatusCode::UPGRADE_REQUIRED);
@@ -565,7 +565,7 @@ async fn a_link_needs_its_protocol() {
 }
 
 #[tokio::test]
-async fn a_leadership_that_ends_closes_streams_and_links() {
+async fn streams_and_links_are_closed_when_the_leadership_ends() {
     let cluster = cluster().await;
     let mut agent = cluster.agent().await;
     let (_, mut events) = cluster.subscribe(JSON).await;
@@ -574,22 +574,25 @@ async fn a_leadership_that_ends_closes_streams_and_links() {
     while !events.ends().await {}
     let mut rest = Vec::new();
     let closed = agent.connection.read_to_end(&mut rest);
-    tokio::time::timeout(PATIENCE, closed).await.unwrap().unwrap();
+    tokio::time::timeout(TIMEOUT, closed).await.unwrap().unwrap();
 }
 
 #[tokio::test]
-async fn when_the_leadership_has_just_ended_calls_and_teardowns_get_the_same_answer() {
+async fn calls_and_teardowns_get_503_right_after_the_leadership_ends() {
     let cluster = cluster().await;
     cluster.stop.cancel();
     let no_leader = (503, "No leader elected".to_owned());
     let revive = json!({"type": "REVIVE", "framework_id": {"value": "m-0000"}});
     assert_eq!(cluster.post(None, &revive).await, no_leader);
     let teardown = Request::builder().method(Method::POST).uri("/teardown");
-    assert_eq!(said(cluster.send(teardown, "frameworkId=m-0000").await).await, no_leader);
+    assert_eq!(
+        status_and_text(cluster.send(teardown, "frameworkId=m-0000").await).await,
+        no_leader
+    );
 }
 
 #[tokio::test]
-async fn an_operator_ends_a_framework() {
+async fn an_operator_can_tear_down_a_framework() {
     let cluster = cluster().await;
     let (_, mut events) = cluster.subscribe(JSON).await;
     events.next().await.subscribed.unwrap();
@@ -597,10 +600,10 @@ async fn an_operator_ends_a_framework() {
         let request = Request::builder().method(Method::POST).uri("/master/teardown");
         cluster.send(request, body)
     };
-    assert_eq!(said(teardown("").await).await.0, 400);
-    let unknown = said(teardown("frameworkId=x").await).await;
+    assert_eq!(status_and_text(teardown("").await).await.0, 400);
+    let unknown = status_and_text(teardown("frameworkId=x").await).await;
     assert_eq!(unknown, (400, "No framework found with specified ID".to_owned()));
-    assert_eq!(said(teardown("frameworkId=m-0000").await).await, (200, String::new()));
+    assert_eq!(status_and_text(teardown("frameworkId=m-0000").await).await, (200, String::new()));
     events.next().await;
     assert_eq!(events.next().await.error.unwrap().message, "Framework has been removed");
     assert_eq!(cluster.get("/teardown").await.status(), StatusCode::METHOD_NOT_ALLOWED);

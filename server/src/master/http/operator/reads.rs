@@ -24,9 +24,9 @@ pub(super) fn read(
     kind: Type,
     shared: &Shared,
     caller: &Caller,
-    whole: &Arc<Snapshot>,
+    unfiltered: &Arc<Snapshot>,
 ) -> Option<Response> {
-    let snapshot = &visible(caller, whole);
+    let snapshot = &visible(caller, unfiltered);
     let mut reply = empty(kind);
     match kind {
         Type::GetHealth => reply.get_health = Some(response::GetHealth { healthy: true }),

@@ -20,11 +20,11 @@ pub(super) fn check_roles(caller: &Caller, call: &Call) -> Result<(), String> {
         let (subject, roles) = (subject(caller, info), roles_of(info));
         if roles.is_empty() {
             let outcome = subject.check(Action::RegisterFramework, None);
-            outcome.map_err(|why| format!("Not authorized to register: {why}"))?;
+            outcome.map_err(|reason| format!("Not authorized to register: {reason}"))?;
         }
         for role in roles {
             let outcome = subject.check(Action::RegisterFramework, Some(role.as_str()));
-            outcome.map_err(|why| format!("Not authorized to use role '{role}': {why}"))?;
+            outcome.map_err(|reason| format!("Not authorized to use role '{role}': {reason}"))?;
         }
     }
     Ok(())
@@ -46,7 +46,7 @@ pub(super) fn check_takeover(
         return Ok(());
     }
     let outcome = caller.check(Action::TeardownFramework, None);
-    outcome.map_err(|why| format!("Not authorized to take over a connected framework: {why}"))
+    outcome.map_err(|reason| format!("Not authorized to take over a connected framework: {reason}"))
 }
 
 /// Returns the Unix users that the tasks in an ACCEPT call ask to run as, keeping only the users that the ACLs allow.

@@ -20,7 +20,7 @@ async fn a_rendering_is_shared_until_the_cache_is_idle() {
 }
 
 #[tokio::test]
-async fn a_change_shows_at_once_also_with_gzip_and_jsonp() {
+async fn changes_are_visible_at_once_even_with_gzip_and_jsonp() {
     let cluster = cluster().await;
     assert_eq!(cluster.get_json("/state").await["frameworks"], json!([]));
     let _streams = (cluster.subscribe(JSON).await, cluster.subscribe(JSON).await);
@@ -29,10 +29,10 @@ async fn a_change_shows_at_once_also_with_gzip_and_jsonp() {
         Request::builder().uri("/state?jsonp=show").header(header::ACCEPT_ENCODING, "gzip");
     let response = cluster.send(request, Body::empty()).await;
     let length = response.headers()[header::CONTENT_LENGTH].clone();
-    let packed = body(response).await;
-    assert_eq!(length, HeaderValue::from(packed.len()));
+    let compressed = body(response).await;
+    assert_eq!(length, HeaderValue::from(compressed.len()));
     let mut text = String::new();
-    flate2::read::GzDecoder::new(&packed[..]).read_to_string(&mut text).unwrap();
+    flate2::read::GzDecoder::new(&compressed[..]).read_to_string(&mut text).unwrap();
     let argument = text.strip_prefix("show(").unwrap().strip_suffix(");").unwrap();
     let state: Value = serde_json::from_str(argument).unwrap();
     assert_eq!(state["frameworks"][1]["name"], "test");

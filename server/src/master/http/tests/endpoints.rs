@@ -23,7 +23,7 @@ async fn a_follower_has_all_fixed_metrics_but_the_four_timers() {
 }
 
 #[tokio::test]
-async fn the_classic_endpoints_have_their_golden_answers() {
+async fn the_classic_endpoints_match_the_golden_file() {
     let cluster = cluster().await;
     let _connections = run_task(&cluster).await;
     let reads =
@@ -43,7 +43,7 @@ async fn the_classic_endpoints_have_their_golden_answers() {
     ]) {
         let request = Request::builder().method(method).uri(path);
         let body = if sent.is_null() { String::new() } else { sent.to_string() };
-        let (status, text) = said(cluster.send(request, body).await).await;
+        let (status, text) = status_and_text(cluster.send(request, body).await).await;
         assert_eq!(status, 200, "{method} {path}: {text}");
         let answer = serde_json::from_str(&text).unwrap_or(Value::String(text));
         conversation
@@ -53,7 +53,7 @@ async fn the_classic_endpoints_have_their_golden_answers() {
 }
 
 #[tokio::test]
-async fn metrics_follow_what_a_framework_does() {
+async fn metrics_count_a_frameworks_calls_and_offers() {
     let (cluster, stream, _connections) = offering().await;
     let metrics = cluster.get_json("/metrics/snapshot").await;
     assert_eq!(metrics["allocator/mesos/roles/*/shares/dominant"], 1.0);
@@ -80,9 +80,9 @@ async fn metrics_follow_what_a_framework_does() {
 }
 
 #[tokio::test]
-async fn prometheus_gets_every_metric_of_the_dashboard_and_the_alerts_once() {
+async fn prometheus_output_has_each_dashboard_and_alert_metric_exactly_once() {
     let (cluster, _, _connections) = offering().await;
-    let (_, text) = said(cluster.get("/metrics").await).await;
+    let (_, text) = status_and_text(cluster.get("/metrics").await).await;
     for prefix in ["mesos_master_", "mesos_allocator_", "mesos_registrar_", "mesos_system_"] {
         assert_serves_packaged_metrics(prefix, &text);
     }
@@ -106,7 +106,7 @@ async fn only_the_leader_shows_the_registry_and_quotas() {
 }
 
 #[tokio::test]
-async fn a_follower_answers_for_its_own_process() {
+async fn a_follower_serves_system_logging_help_and_files_itself() {
     let follower = follower();
     for (method, path, status, part) in [
         ("GET", "/system/stats.json", 200, "avg_load_15min"),
@@ -126,13 +126,13 @@ async fn a_follower_answers_for_its_own_process() {
         ("GET", "/files/read?path=/master/log", 404, "not found"),
     ] {
         let request = Request::builder().method(method).uri(path);
-        let (found, text) = said(follower.send(request, Body::empty()).await).await;
-        assert!(found == status && text.contains(part), "{path}: {found} {text}");
+        let (actual, text) = status_and_text(follower.send(request, Body::empty()).await).await;
+        assert!(actual == status && text.contains(part), "{path}: {actual} {text}");
     }
 }
 
 #[tokio::test]
-async fn the_log_is_the_only_file() {
+async fn the_log_is_the_only_file_that_the_master_serves() {
     let folder = tempfile::tempdir().unwrap();
     let follower = follower_with_log(folder.path());
     for (path, status, part) in [
@@ -144,7 +144,7 @@ async fn the_log_is_the_only_file() {
         ("read", 400, "Expecting 'path=value'"),
         ("read?path=/master/log/../newest", 404, "not found"),
     ] {
-        let (found, text) = said(follower.get(&format!("/files/{path}")).await).await;
-        assert!(found == status && text.contains(part), "{path}: {found} {text}");
+        let (actual, text) = status_and_text(follower.get(&format!("/files/{path}")).await).await;
+        assert!(actual == status && text.contains(part), "{path}: {actual} {text}");
     }
 }

@@ -5,7 +5,7 @@ use super::*;
 const TASKS: usize = 10_000;
 
 /// Returns the agent's re-registration, with tasks whose labels are long.
-fn told(agent: &pb::AgentId, description: link::AgentDescription) -> AgentFrame {
+fn reregistration(agent: &pb::AgentId, description: link::AgentDescription) -> AgentFrame {
     let long = pb::Label { key: "text".to_owned(), value: Some("x".repeat(4 << 10)) };
     let task = |number: usize| pb::Task {
         name: "t".to_owned(),
@@ -35,7 +35,7 @@ async fn with_tasks(cluster: &Cluster) -> (Agent, String, Events) {
     let state = cluster.until(|state| !state.agents.is_empty()).await;
     let known = state.agents.values().next().unwrap();
     let id = pb::AgentId { value: known.id.to_string() };
-    let frame = told(&id, (*known.description).clone());
+    let frame = reregistration(&id, (*known.description).clone());
     assert!(frame.encoded_len() > 2 * link::MAX_FRAME, "the message is too small to be split");
 
     let mut agent = cluster.connect();
@@ -51,14 +51,14 @@ async fn with_tasks(cluster: &Cluster) -> (Agent, String, Events) {
 }
 
 #[tokio::test]
-async fn ten_thousand_tasks_come_back_with_their_agent_and_none_is_lost() {
+async fn an_agent_re_registers_with_ten_thousand_tasks_and_none_is_lost() {
     let cluster = cluster().await;
     let _all = with_tasks(&cluster).await;
 }
 
 /// Every task is reported twice: once for explicit and once for implicit reconciliation.
 #[tokio::test]
-async fn a_framework_that_asks_for_all_its_tasks_keeps_its_stream() {
+async fn reconciling_ten_thousand_tasks_does_not_overflow_the_stream() {
     let cluster = cluster().await;
     let (agent, stream, mut events) = with_tasks(&cluster).await;
     let agent_id = cluster.until(|_| true).await.agents.keys().next().unwrap().to_string();
@@ -75,24 +75,24 @@ async fn a_framework_that_asks_for_all_its_tasks_keeps_its_stream() {
     // No event is read before all calls have been made.
     let revive = json!({"type": "REVIVE", "framework_id": framework});
     assert_eq!(cluster.post(Some(&stream), &revive).await.0, 202);
-    let mut told = 0;
-    while told < 2 * TASKS {
+    let mut updates = 0;
+    while updates < 2 * TASKS {
         if let Some(update) = events.next().await.update {
             assert_eq!(update.status.state(), pb::TaskState::TaskRunning);
-            told += 1;
+            updates += 1;
         }
     }
     drop(agent);
 }
 
 #[tokio::test]
-async fn a_re_registration_that_breaks_off_is_none() {
+async fn an_incomplete_re_registration_closes_the_link_without_a_reply() {
     let cluster = cluster().await;
     let _first = cluster.agent().await;
     let state = cluster.until(|state| !state.agents.is_empty()).await;
     let known = state.agents.values().next().unwrap();
     let id = pb::AgentId { value: known.id.to_string() };
-    let mut parts = link::split(told(&id, (*known.description).clone()));
+    let mut parts = link::split(reregistration(&id, (*known.description).clone()));
     parts.truncate(2);
     let pong = agent_frame::Body::Pong(link::Pong { sequence: 1 });
     parts.push(AgentFrame { epoch: 0, link: 0, body: Some(pong) });
@@ -103,6 +103,6 @@ async fn a_re_registration_that_breaks_off_is_none() {
     }
     let mut answer = Vec::new();
     let closed = agent.connection.read_to_end(&mut answer);
-    tokio::time::timeout(PATIENCE, closed).await.unwrap().unwrap();
+    tokio::time::timeout(TIMEOUT, closed).await.unwrap().unwrap();
     assert!(answer.is_empty(), "the master answered an incomplete message: {answer:?}");
 }

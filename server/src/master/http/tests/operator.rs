@@ -16,7 +16,7 @@ fn post(media: &str) -> request::Builder {
         .header(header::ACCEPT, media)
 }
 
-async fn ask(cluster: &Cluster, media: &str, call: &Value) -> Response {
+async fn send_call(cluster: &Cluster, media: &str, call: &Value) -> Response {
     let encoded = if media == JSON {
         call.to_string().into_bytes()
     } else {
@@ -26,7 +26,7 @@ async fn ask(cluster: &Cluster, media: &str, call: &Value) -> Response {
 }
 
 async fn subscribe(cluster: &Cluster, media: &str) -> Events {
-    let response = ask(cluster, media, &json!({"type": "SUBSCRIBE"})).await;
+    let response = send_call(cluster, media, &json!({"type": "SUBSCRIBE"})).await;
     assert_eq!(response.headers()[header::CONTENT_TYPE], media);
     Events { body: response.into_body(), decoder: Decoder::new(1 << 20), is_json: media == JSON }
 }
@@ -93,22 +93,22 @@ pub(super) fn window(host: &str) -> Value {
 fn redact(value: &mut Value) {
     match value {
         Value::Array(items) => items.iter_mut().for_each(redact),
-        Value::Object(members) => {
-            for (key, member) in members {
+        Value::Object(fields) => {
+            for (key, field) in fields {
                 match key.as_str() {
                     "nanoseconds" | "timestamp" | "start_time" | "elected_time"
                     | "registered_time" | "reregistered_time"
-                        if member.is_number() =>
+                        if field.is_number() =>
                     {
-                        *member = json!(0)
+                        *field = json!(0)
                     }
                     // Keep these times: the test's calls set them, so they do not vary.
                     "unavailability" | "max_grace_period" => {}
-                    "metrics" => member.as_array_mut().unwrap().retain(|metric| {
+                    "metrics" => field.as_array_mut().unwrap().retain(|metric| {
                         metric["name"] == "master/elected"
                             || metric["name"] == "master/tasks_running"
                     }),
-                    _ => redact(member),
+                    _ => redact(field),
                 }
             }
         }
@@ -116,31 +116,31 @@ fn redact(value: &mut Value) {
     }
 }
 
-/// Compares `found` with a golden file. Tests run once with JSON and once with protobuf. Only the JSON run may update
+/// Compares `actual` with a golden file. Tests run once with JSON and once with protobuf. Only the JSON run may update
 /// the file, which forces both encodings to give the same result.
-pub(super) fn assert_golden(name: &str, media: &str, mut found: Vec<Value>) {
-    found.iter_mut().for_each(redact);
+pub(super) fn assert_golden(name: &str, media: &str, mut actual: Vec<Value>) {
+    actual.iter_mut().for_each(redact);
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/master/http/tests/golden");
     if media == JSON && std::env::var_os("EKIDEN_BLESS").is_some() {
         std::fs::create_dir_all(&folder).unwrap();
-        std::fs::write(folder.join(name), serde_json::to_string_pretty(&found).unwrap() + "\n")
+        std::fs::write(folder.join(name), serde_json::to_string_pretty(&actual).unwrap() + "\n")
             .unwrap();
     }
     let golden = std::fs::read(folder.join(name)).expect("write the file with EKIDEN_BLESS=1");
     let golden: Vec<Value> = serde_json::from_slice(&golden).unwrap();
-    assert_eq!(found.len(), golden.len(), "{media}");
-    for (found, golden) in found.iter().zip(&golden) {
-        assert_eq!(found, golden, "{media}");
+    assert_eq!(actual.len(), golden.len(), "{media}");
+    for (actual, golden) in actual.iter().zip(&golden) {
+        assert_eq!(actual, golden, "{media}");
     }
 }
 
 /// Makes the sample call of this type, and returns it with its answer.
 async fn exchange(cluster: &Cluster, media: &str, name: &str) -> Value {
     let call = sample(name);
-    let response = ask(cluster, media, &call).await;
+    let response = send_call(cluster, media, &call).await;
     let status = response.status().as_u16();
     let is_message =
-        response.headers().get(header::CONTENT_TYPE).is_some_and(|found| found == media);
+        response.headers().get(header::CONTENT_TYPE).is_some_and(|value| value == media);
     let bytes = body(response).await;
     let answer: Value = match (is_message, media) {
         (true, JSON) => serde_json::from_slice(&bytes).unwrap(),
@@ -151,7 +151,7 @@ async fn exchange(cluster: &Cluster, media: &str, name: &str) -> Value {
 }
 
 #[tokio::test]
-async fn the_switches_have_their_golden_effects_in_both_encodings() {
+async fn operator_actions_match_the_golden_file_in_both_encodings() {
     for media in [JSON, PROTOBUF] {
         let mut conversation = Vec::new();
         for names in [
@@ -173,7 +173,7 @@ async fn the_switches_have_their_golden_effects_in_both_encodings() {
 }
 
 #[tokio::test]
-async fn every_call_has_its_golden_answer_in_both_encodings() {
+async fn every_call_matches_the_golden_file_in_both_encodings() {
     for media in [JSON, PROTOBUF] {
         let mut conversation = Vec::new();
         let types = (0..100).filter_map(|number: i32| api::call::Type::try_from(number).ok());
@@ -189,23 +189,27 @@ async fn every_call_has_its_golden_answer_in_both_encodings() {
 #[tokio::test]
 async fn the_log_is_read_in_both_encodings() {
     let folder = tempfile::tempdir().unwrap();
-    let cluster = elect(follower_with_log(folder.path()), Immediately).await;
+    let cluster = elect(follower_with_log(folder.path()), InstantJournal).await;
     let call = json!({"type": "READ_FILE", "read_file": {"path": "/master/log", "offset": 1}});
-    let json = body(ask(&cluster, JSON, &call).await).await;
-    let answer = api::Response::decode(body(ask(&cluster, PROTOBUF, &call).await).await).unwrap();
+    let json = body(send_call(&cluster, JSON, &call).await).await;
+    let answer =
+        api::Response::decode(body(send_call(&cluster, PROTOBUF, &call).await).await).unwrap();
     assert_eq!(answer, serde_json::from_slice(&json).unwrap());
     assert_eq!(json!(answer)["read_file"], json!({"size": 8, "data": "bGVjdGVkCg=="}));
 }
 
 #[tokio::test]
-async fn the_golden_stream_follows_a_task_in_both_encodings() {
+async fn the_event_stream_matches_the_golden_file_in_both_encodings() {
     for media in [JSON, PROTOBUF] {
         let cluster = cluster().await;
         let mut events = subscribe(&cluster, media).await;
         let _connections = run_task(&cluster).await;
-        assert_eq!(ask(&cluster, media, &sample("TEARDOWN")).await.status(), StatusCode::OK);
-        assert_eq!(ask(&cluster, media, &sample("MARK_AGENT_GONE")).await.status(), StatusCode::OK);
-        let mut found = Vec::new();
+        assert_eq!(send_call(&cluster, media, &sample("TEARDOWN")).await.status(), StatusCode::OK);
+        assert_eq!(
+            send_call(&cluster, media, &sample("MARK_AGENT_GONE")).await.status(),
+            StatusCode::OK
+        );
+        let mut actual = Vec::new();
         for expected in [
             "SUBSCRIBED",
             "HEARTBEAT",
@@ -219,16 +223,16 @@ async fn the_golden_stream_follows_a_task_in_both_encodings() {
         ] {
             let event: api::Event = events.record().await;
             assert_eq!(event.r#type().as_str_name(), expected);
-            found.push(json!(event));
+            actual.push(json!(event));
         }
-        assert_golden("operator-events.json", media, found);
-        cluster.shared.leading().unwrap().over.cancel();
+        assert_golden("operator-events.json", media, actual);
+        cluster.shared.leading().unwrap().ended.cancel();
         assert!(events.ends().await, "the stream ends with the leadership");
     }
 }
 
 #[tokio::test]
-async fn a_subscriber_that_hangs_up_is_forgotten() {
+async fn a_subscriber_that_disconnects_is_removed() {
     let cluster = cluster().await;
     let events = subscribe(&cluster, JSON).await;
     cluster.until(|state| state.subscribers == 1).await;
@@ -237,9 +241,9 @@ async fn a_subscriber_that_hangs_up_is_forgotten() {
 }
 
 #[tokio::test]
-async fn the_top_lists_of_an_empty_cluster_are_written() {
+async fn get_state_includes_the_top_level_lists_even_if_they_are_empty() {
     let cluster = cluster().await;
-    let answer = body(ask(&cluster, JSON, &sample("GET_STATE")).await).await;
+    let answer = body(send_call(&cluster, JSON, &sample("GET_STATE")).await).await;
     let expected = json!({
         "get_tasks": {"tasks": [], "unreachable_tasks": [], "completed_tasks": []},
         "get_executors": {"executors": []},
@@ -266,18 +270,18 @@ async fn bad_calls_are_refused_with_the_reason() {
         (JSON, negative, 400, "must not be negative"),
         (JSON, teardown.as_str(), 400, "No framework found with specified ID"),
     ] {
-        let answer = said(cluster.send(post(media), call.to_owned()).await).await;
+        let answer = status_and_text(cluster.send(post(media), call.to_owned()).await).await;
         assert!(answer.0 == status && answer.1.contains(reason), "{call}: {answer:?}");
     }
     assert_eq!(cluster.get("/api/v1").await.headers()[header::ALLOW], "POST");
     let html = Cluster::call(None).uri("/api/v1").header(header::ACCEPT, "text/html");
-    assert_eq!(said(cluster.send(html, teardown).await).await.0, 406);
+    assert_eq!(status_and_text(cluster.send(html, teardown).await).await.0, 406);
 }
 
 #[tokio::test]
 async fn a_follower_redirects_calls_to_the_leader() {
     let follower = follower();
-    assert_eq!(said(follower.send(post(JSON), "{}").await).await.0, 503);
+    assert_eq!(status_and_text(follower.send(post(JSON), "{}").await).await.0, 503);
     let mut info = follower.shared.config.info(&MasterId::new("other"));
     (info.pid, info.hostname) = (Some("master@10.0.0.12:5050".into()), Some("master2".into()));
     follower.leader.send_replace(Some(serde_json::to_vec(&info).unwrap().into()));

@@ -9,11 +9,11 @@ use crate::auth::policy::samples::{
 };
 use crate::auth::{Caller, Identity, Role};
 
-async fn ask(cluster: &Cluster, caller: &Caller, target: &str) -> Response {
+async fn request_as(cluster: &Cluster, caller: &Caller, target: &str) -> Response {
     cluster.router.clone().oneshot(samples::request(caller, target)).await.unwrap()
 }
 
-async fn schedule(
+async fn scheduler_call(
     cluster: &Cluster,
     caller: &Caller,
     stream: Option<&str>,
@@ -45,16 +45,17 @@ async fn launch(cluster: &Cluster, caller: &Caller, tasks: &[(&str, &str)]) -> (
     let tasks: Vec<_> = tasks.iter().map(task).collect();
     let accept = json!({"type": "ACCEPT", "framework_id": offer.framework_id, "accept": {
         "offer_ids": [offer.id], "operations": [{"type": "LAUNCH", "launch": {"task_infos": tasks}}]}});
-    assert_eq!(schedule(cluster, caller, Some(&stream), &accept).await.status(), 202);
+    assert_eq!(scheduler_call(cluster, caller, Some(&stream), &accept).await.status(), 202);
     (agent, events)
 }
 
 #[tokio::test]
-async fn every_route_and_call_asks_for_its_role_and_its_acl() {
+async fn every_route_and_call_enforces_its_role_and_acl() {
     let mut cluster = cluster().await;
     let paths = [wire::members::PATH, wire::members::BACKUP_PATH, "/ekiden/v1/unlisted"];
-    let ours = paths.into_iter().fold(Router::new(), |all, path| all.route(path, any(|| async {})));
-    cluster.router = router(Arc::clone(&cluster.shared), ours);
+    let extra_routes =
+        paths.into_iter().fold(Router::new(), |all, path| all.route(path, any(|| async {})));
+    cluster.router = router(Arc::clone(&cluster.shared), extra_routes);
     let table: &[(&str, bool, &[Action])] = &[
         ("/state, /state-summary, /slaves, /frameworks, /tasks, /roles, /quota", false, &[]),
         ("/health, /version, /redirect, /help, /system/stats.json, /nothing", false, &[]),
@@ -87,7 +88,7 @@ async fn every_route_and_call_asks_for_its_role_and_its_acl() {
         for (caller, is_refused) in matrix(is_for_operators, needs) {
             for name in targets.split(", ") {
                 let target = if name.contains('/') { name.to_owned() } else { bare_call(name) };
-                let status = ask(&cluster, &caller, &target).await.status();
+                let status = request_as(&cluster, &caller, &target).await.status();
                 assert_eq!(status == 403, is_refused, "{name}: {status} for {caller:?}");
             }
         }
@@ -95,7 +96,7 @@ async fn every_route_and_call_asks_for_its_role_and_its_acl() {
 }
 
 #[tokio::test]
-async fn answers_show_only_what_the_caller_may_see() {
+async fn responses_show_only_what_the_caller_may_see() {
     let cluster = cluster().await;
     let _open = launch(&cluster, &Caller::default(), &[(OTHER, ""), (SHOP, "www")]).await;
     let state = cluster.until(|state| state.tasks().count() == 2).await;
@@ -110,7 +111,7 @@ async fn answers_show_only_what_the_caller_may_see() {
         let calls = ["GET_STATE", "GET_TASKS", "SUBSCRIBE"].map(bare_call);
         let paths = ["/state", "/tasks", "/frameworks", wire::directory::PATH];
         for target in paths.into_iter().chain(calls.iter().map(String::as_str)) {
-            let response = ask(&cluster, &caller, target).await;
+            let response = request_as(&cluster, &caller, target).await;
             let bytes = if target.contains("SUBSCRIBE") || target == wire::directory::PATH {
                 response.into_body().frame().await.unwrap().unwrap().into_data().unwrap()
             } else {
@@ -126,8 +127,9 @@ async fn answers_show_only_what_the_caller_may_see() {
         (Action::ViewRole, "/metrics/snapshot", "roles/*"),
         (Action::ViewFramework, "/metrics/snapshot", "m-0000"),
     ] {
-        assert!(said(cluster.get(path).await).await.1.contains(part), "{part}");
-        let (_, text) = said(ask(&cluster, &denied(action, None), path).await).await;
+        assert!(status_and_text(cluster.get(path).await).await.1.contains(part), "{part}");
+        let (_, text) =
+            status_and_text(request_as(&cluster, &denied(action, None), path).await).await;
         assert!(!text.contains(part), "{part}");
     }
 }
@@ -135,7 +137,7 @@ async fn answers_show_only_what_the_caller_may_see() {
 #[tokio::test]
 async fn a_subscriber_gets_no_events_about_hidden_tasks() {
     let cluster = cluster().await;
-    let mut events = events_of(ask(&cluster, &deployer(), &bare_call("SUBSCRIBE")).await);
+    let mut events = events_of(request_as(&cluster, &deployer(), &bare_call("SUBSCRIBE")).await);
     let _open = launch(&cluster, &Caller::default(), &[(OTHER, ""), (SHOP, "")]).await;
     let first = loop {
         if let Some(added) = events.record::<api::Event>().await.task_added {
@@ -146,7 +148,7 @@ async fn a_subscriber_gets_no_events_about_hidden_tasks() {
 }
 
 #[tokio::test]
-async fn run_tasks_binds_principals_and_the_built_in_marathon() {
+async fn the_run_tasks_acl_applies_to_principals_and_the_built_in_marathon() {
     let rule = json!({"principals": {"values": ["ada"]}, "users": {"values": ["www"]}});
     for caller in [
         under(&json!({"permissive": false, "run_tasks": [rule]})),
@@ -175,13 +177,13 @@ async fn roles_and_teardown_of_a_framework_follow_the_acls() {
         let info = json!({"user": "www", "name": "test", "role": role});
         json!({"type": "SUBSCRIBE", "subscribe": {"framework_info": info}})
     };
-    let mut refused = events_of(schedule(&cluster, &caller, None, &subscribe("prod")).await);
+    let mut refused = events_of(scheduler_call(&cluster, &caller, None, &subscribe("prod")).await);
     assert!(refused.next().await.error.unwrap().message.starts_with("Not authorized"));
-    let mut events = events_of(schedule(&cluster, &caller, None, &subscribe("dev")).await);
+    let mut events = events_of(scheduler_call(&cluster, &caller, None, &subscribe("dev")).await);
     let id = events.next().await.subscribed.unwrap().framework_id;
     let update = json!({"type": "UPDATE_FRAMEWORK", "framework_id": id, "update_framework": {
         "framework_info": {"id": id, "user": "www", "name": "test", "role": "prod"}}});
-    assert_eq!(schedule(&cluster, &caller, None, &update).await.status(), 403);
+    assert_eq!(scheduler_call(&cluster, &caller, None, &update).await.status(), 403);
     for (protected, expected) in [("ada", 403), ("bob", 200)] {
         let caller = denied(Action::TeardownFramework, Some(protected));
         let request = Request::post("/teardown").extension(caller);
@@ -190,7 +192,7 @@ async fn roles_and_teardown_of_a_framework_follow_the_acls() {
 }
 
 #[tokio::test]
-async fn taking_over_a_framework_without_a_principal_needs_permission_to_tear_it_down() {
+async fn taking_over_a_framework_without_a_principal_needs_teardown_permission() {
     let cluster = cluster().await;
     let _open = cluster.subscribe(JSON).await;
     cluster.until(|state| state.frameworks.len() == 1).await;
@@ -198,9 +200,9 @@ async fn taking_over_a_framework_without_a_principal_needs_permission_to_tear_it
     let call = json!({"type": "SUBSCRIBE", "framework_id": id, "subscribe": {
         "framework_info": {"id": id, "user": "root", "name": "test"}}});
     let stranger = denied(Action::TeardownFramework, None);
-    let mut refused = events_of(schedule(&cluster, &stranger, None, &call).await);
+    let mut refused = events_of(scheduler_call(&cluster, &stranger, None, &call).await);
     assert!(refused.next().await.error.unwrap().message.contains("take over"));
     let marathon = Caller { identity: Identity::Cluster, ..stranger };
-    let mut events = events_of(schedule(&cluster, &marathon, None, &call).await);
+    let mut events = events_of(scheduler_call(&cluster, &marathon, None, &call).await);
     assert!(events.next().await.subscribed.is_some());
 }

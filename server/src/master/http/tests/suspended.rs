@@ -23,11 +23,11 @@ impl Journal for Leased {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_suspended_master_answers_as_if_nobody_led_and_goes_on_with_its_state() {
+async fn a_suspended_master_reports_no_leader_and_resumes_with_its_state() {
     let folder = tempfile::tempdir().unwrap();
-    let races = Arc::new(AtomicBool::new(false));
-    let (millis, racing) = (AtomicU64::new(0), Arc::clone(&races));
-    // While `races` is set, the clock jumps ahead one second per read, so every lease expires.
+    let is_racing = Arc::new(AtomicBool::new(false));
+    let (millis, racing) = (AtomicU64::new(0), Arc::clone(&is_racing));
+    // While `is_racing` is set, the clock jumps ahead one second per read, so every lease expires.
     let boot_clock = Arc::new(move || {
         let step = if racing.load(Ordering::SeqCst) { 1_000 } else { 0 };
         model::Instant::from_millis(millis.fetch_add(step, Ordering::SeqCst) + step)
@@ -44,10 +44,10 @@ async fn a_suspended_master_answers_as_if_nobody_led_and_goes_on_with_its_state(
     let framework = subscribed.framework_id.value;
     cluster.until(|snapshot| !snapshot.frameworks.is_empty()).await;
 
-    races.store(true, Ordering::SeqCst);
+    is_racing.store(true, Ordering::SeqCst);
     let no_leader = (503, "No leader elected".to_owned());
     for path in ["/state", "/redirect", "/frameworks"] {
-        assert_eq!(said(cluster.get(path).await).await, no_leader, "{path}");
+        assert_eq!(status_and_text(cluster.get(path).await).await, no_leader, "{path}");
     }
     assert_eq!(cluster.get_json("/metrics/snapshot").await["master/elected"], 0.0);
     for path in ["/health", "/version", "/flags"] {
@@ -57,14 +57,14 @@ async fn a_suspended_master_answers_as_if_nobody_led_and_goes_on_with_its_state(
     }
     // The loop above cannot check `/metrics/snapshot`: its response is built on another thread, so it is never ready at
     // the first poll. Check directly that it does not wait for the lease.
-    assert!(!paths::endpoint("/metrics/snapshot").unwrap().asks_the_leader());
+    assert!(!paths::endpoint("/metrics/snapshot").unwrap().depends_on_leader());
     let revive = json!({"type": "REVIVE", "framework_id": {"value": framework}});
     assert_eq!(cluster.post(Some(&stream), &revive).await, no_leader);
     // In-process readers also see that there is no leader.
     let mut snapshot = cluster.snapshot.clone();
     snapshot.wait_for(Option::is_none).await.unwrap();
 
-    races.store(false, Ordering::SeqCst);
+    is_racing.store(false, Ordering::SeqCst);
     cluster.until(|snapshot| !snapshot.frameworks.is_empty()).await;
     assert_eq!(
         cluster.post(Some(&stream), &revive).await.0,

@@ -20,7 +20,7 @@ async fn change_as(cluster: &Cluster, caller: Caller, path: &str, body: &Value) 
 }
 
 async fn change(cluster: &Cluster, path: &str, body: &Value) -> (u16, String) {
-    said(change_as(cluster, Caller::default(), path, body).await).await
+    status_and_text(change_as(cluster, Caller::default(), path, body).await).await
 }
 
 async fn succeed(cluster: &Cluster, path: &str, body: &Value) {
@@ -29,17 +29,17 @@ async fn succeed(cluster: &Cluster, path: &str, body: &Value) {
 
 /// Returns a caller whose ACLs deny `action` on `objects`.
 fn denied(action: &str, objects: &str) -> Caller {
-    let which =
+    let entity =
         if objects == "roles" { json!({"values": ["web"]}) } else { json!({"type": "ANY"}) };
-    let acls = json!({action: [{"principals": {"type": "NONE"}, objects: which}]});
+    let acls = json!({action: [{"principals": {"type": "NONE"}, objects: entity}]});
     let acls = Some(Arc::new(acls.to_string().parse().unwrap()));
     Caller { identity: Identity::Principal("ann".to_owned()), acls }
 }
 
 /// Every mutating request, paired with a caller who lacks permission for it.
 fn changes() -> Vec<(&'static str, Value, Caller)> {
-    let mut drain_for_good = sample("DRAIN_AGENT");
-    drain_for_good["drain_agent"]["mark_gone"] = json!(true);
+    let mut drain_and_mark_gone = sample("DRAIN_AGENT");
+    drain_and_mark_gone["drain_agent"]["mark_gone"] = json!(true);
     let no_scheduling = || denied("update_maintenance_schedules", "machines");
     vec![
         (
@@ -58,7 +58,7 @@ fn changes() -> Vec<(&'static str, Value, Caller)> {
             denied("reactivate_agents", "agents"),
         ),
         ("/api/v1", sample("DRAIN_AGENT"), denied("drain_agents", "agents")),
-        ("/api/v1", drain_for_good, denied("mark_agents_gone", "agents")),
+        ("/api/v1", drain_and_mark_gone, denied("mark_agents_gone", "agents")),
         ("/api/v1", sample("MARK_AGENT_GONE"), denied("mark_agents_gone", "agents")),
         ("/api/v1", sample("DEACTIVATE_AGENT"), denied("deactivate_agents", "agents")),
         ("/api/v1", sample("REACTIVATE_AGENT"), denied("reactivate_agents", "agents")),
@@ -66,9 +66,9 @@ fn changes() -> Vec<(&'static str, Value, Caller)> {
 }
 
 #[tokio::test]
-async fn a_change_needs_permission_a_leader_and_room_on_the_disk() {
+async fn a_change_needs_permission_a_leader_and_free_disk_space() {
     let (full, is_full) = watch::channel(None);
-    let cluster = cluster_on(Immediately, Storage::new(is_full)).await;
+    let cluster = cluster_on(InstantJournal, Storage::new(is_full)).await;
     let _agent = cluster.agent().await;
     for (path, body, denied) in changes() {
         let identity = Identity::User { name: "vic".to_owned(), role: Role::Viewer };
@@ -102,8 +102,10 @@ async fn reads_show_only_what_the_acls_allow() {
     ];
     for (hidden, caller) in &reads {
         for (path, _) in &reads {
-            let (_, text) =
-                said(cluster.send(Request::get(*path).extension(caller.clone()), "").await).await;
+            let (_, text) = status_and_text(
+                cluster.send(Request::get(*path).extension(caller.clone()), "").await,
+            )
+            .await;
             assert_eq!(text.contains("web"), path != hidden, "{path} without {hidden}: {text}");
         }
     }
@@ -124,7 +126,7 @@ async fn a_machine_is_scheduled_goes_down_and_comes_up() {
     assert_eq!(status["down_machines"], machines("node1"));
     assert_eq!(status["draining_machines"][0]["id"]["hostname"], "other");
     assert_eq!(cluster.get_json("/ekiden/v1/agents").await, json!({"agents": []}));
-    assert_eq!(change(&cluster, CANCEL, &machines("node1")).await.0, 400, "it is down");
+    assert_eq!(change(&cluster, CANCEL, &machines("node1")).await.0, 400, "the machine is down");
     succeed(&cluster, "/machine/up", &machines("node1")).await;
     succeed(&cluster, CANCEL, &machines("other")).await;
     assert_eq!(cluster.get_json(SCHEDULE).await, json!({}));
@@ -135,8 +137,8 @@ async fn bad_requests_are_refused_with_the_reason_and_change_nothing() {
     let cluster = cluster().await;
     succeed(&cluster, ADD, &window("a")).await;
     let before = cluster.shared.leading().unwrap().snapshot();
-    let mut endless = sample("DRAIN_AGENT");
-    endless["drain_agent"]["max_grace_period"]["seconds"] = json!(i64::MAX);
+    let mut too_long = sample("DRAIN_AGENT");
+    too_long["drain_agent"]["max_grace_period"]["seconds"] = json!(i64::MAX);
     for (path, body, status, reason) in [
         ("/weights", json!([{"role": "a", "weight": 0}]), 400, "must be positive"),
         ("/weights", json!([{"role": "a"}]), 400, "missing field `weight`"),
@@ -148,11 +150,11 @@ async fn bad_requests_are_refused_with_the_reason_and_change_nothing() {
         ("/machine/up", machines("a"), 400, "not in DOWN mode"),
         ("/maintenance/status", json!({}), 405, "{ 'GET' }"),
         ("/api/v1", json!({"type": "DRAIN_AGENT"}), 400, "Expecting 'drain_agent'"),
-        ("/api/v1", endless, 400, "292 years"),
+        ("/api/v1", too_long, 400, "292 years"),
         ("/api/v1", sample("MARK_AGENT_GONE"), 404, "'m-S0' not found"),
     ] {
-        let (found, text) = change(&cluster, path, &body).await;
-        assert!(found == status && text.contains(reason), "{path} {body}: {found} {text}");
+        let (actual, text) = change(&cluster, path, &body).await;
+        assert!(actual == status && text.contains(reason), "{path} {body}: {actual} {text}");
     }
     assert_eq!(cluster.get("/machine/down").await.headers()[header::ALLOW], "POST");
     assert_eq!(cluster.shared.leading().unwrap().snapshot().switches, before.switches);
