@@ -33,7 +33,7 @@ const PERMIT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Time-outs for reading request bodies.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Patience {
+pub(super) struct Timeouts {
     /// Longest time without receiving any data.
     pub(super) stall: Duration,
     /// Longest time for a whole body, so that a client cannot keep it open forever by sending single bytes.
@@ -42,7 +42,7 @@ pub(super) struct Patience {
     pub(super) leftover: Duration,
 }
 
-impl Default for Patience {
+impl Default for Timeouts {
     fn default() -> Self {
         Self {
             stall: Duration::from_secs(30),
@@ -52,29 +52,29 @@ impl Default for Patience {
     }
 }
 
-/// Applies the time-outs in `patience` to the body of `request`. The returned flag becomes true if the connection
+/// Applies the time-outs in `timeouts` to the body of `request`. The returned flag becomes true if the connection
 /// cannot be reused.
-pub(super) fn supervise(request: Request, patience: Patience) -> (Request, Arc<AtomicBool>) {
-    let is_over = Arc::new(AtomicBool::new(false));
+pub(super) fn supervise(request: Request, timeouts: Timeouts) -> (Request, Arc<AtomicBool>) {
+    let must_close = Arc::new(AtomicBool::new(false));
     if request.body().is_end_stream() {
-        return (request, is_over);
+        return (request, must_close);
     }
-    let awaits_go_ahead = request.headers().contains_key(EXPECT);
+    let expects_continue = request.headers().contains_key(EXPECT);
     let request = request.map(|body| {
         Body::new(Upload {
-            left: body.size_hint().exact(),
-            body: Some(Body::new(TimeoutBody::new(patience.stall, body))),
-            is_asked_for: !awaits_go_ahead,
-            deadline: Box::pin(tokio::time::sleep(patience.whole)),
-            leftover: patience.leftover,
-            connection_is_over: Arc::clone(&is_over),
+            remaining: body.size_hint().exact(),
+            body: Some(Body::new(TimeoutBody::new(timeouts.stall, body))),
+            may_send: !expects_continue,
+            deadline: Box::pin(tokio::time::sleep(timeouts.whole)),
+            leftover: timeouts.leftover,
+            must_close: Arc::clone(&must_close),
             runtime: Handle::current(),
         })
     });
-    (request, is_over)
+    (request, must_close)
 }
 
-/// The body was not complete after [`Patience::whole`].
+/// The body was not complete after [`Timeouts::whole`].
 #[derive(Debug, thiserror::Error)]
 #[error("timed out reading the body")]
 struct Overdue;
@@ -84,13 +84,13 @@ struct Upload {
     /// `None` once the body has ended.
     body: Option<Body>,
     /// How many bytes are still to come, if the client has announced the length.
-    left: Option<u64>,
+    remaining: Option<u64>,
     /// Whether the client may send the body. With `Expect: 100-continue`, this is false until the
     /// server starts reading.
-    is_asked_for: bool,
+    may_send: bool,
     deadline: Pin<Box<Sleep>>,
     leftover: Duration,
-    connection_is_over: Arc<AtomicBool>,
+    must_close: Arc<AtomicBool>,
     runtime: Handle,
 }
 
@@ -103,7 +103,7 @@ impl HttpBody for Upload {
         context: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
         let upload = self.get_mut();
-        upload.is_asked_for = true;
+        upload.may_send = true;
         let Some(body) = &mut upload.body else { return Poll::Ready(None) };
         let frame = match upload.deadline.as_mut().poll(context) {
             Poll::Ready(()) => Some(Err(axum::Error::new(Overdue))),
@@ -112,11 +112,12 @@ impl HttpBody for Upload {
         match &frame {
             Some(Ok(frame)) => {
                 let length = frame.data_ref().map_or(0, |data| data.len() as u64);
-                upload.left = upload.left.map(|left| left.saturating_sub(length));
+                upload.remaining =
+                    upload.remaining.map(|remaining| remaining.saturating_sub(length));
             }
             Some(Err(_)) => {
                 upload.body = None;
-                upload.connection_is_over.store(true, Ordering::Release);
+                upload.must_close.store(true, Ordering::Release);
             }
             None => upload.body = None,
         }
@@ -124,11 +125,11 @@ impl HttpBody for Upload {
     }
 
     fn is_end_stream(&self) -> bool {
-        self.body.is_none() || self.left == Some(0)
+        self.body.is_none() || self.remaining == Some(0)
     }
 
     fn size_hint(&self) -> SizeHint {
-        self.left.map_or_else(SizeHint::default, SizeHint::with_exact)
+        self.remaining.map_or_else(SizeHint::default, SizeHint::with_exact)
     }
 }
 
@@ -138,8 +139,8 @@ impl Drop for Upload {
             return;
         }
         let Some(mut body) = self.body.take() else { return };
-        if !self.is_asked_for {
-            self.connection_is_over.store(true, Ordering::Release);
+        if !self.may_send {
+            self.must_close.store(true, Ordering::Release);
             return;
         }
         let leftover = self.leftover;
@@ -198,7 +199,7 @@ impl BodyError {
 #[derive(Debug)]
 pub(crate) struct Received {
     bytes: Bytes,
-    _turn: Option<SemaphorePermit<'static>>,
+    _permit: Option<SemaphorePermit<'static>>,
 }
 
 impl Deref for Received {
@@ -211,22 +212,22 @@ impl Deref for Received {
 
 /// Reads a body of at most `limit` bytes.
 pub(crate) async fn read(mut body: Body, limit: usize) -> Result<Received, BodyError> {
-    let is_over = |length: usize| length > limit;
-    if usize::try_from(body.size_hint().lower()).map_or(true, is_over) {
+    let exceeds_limit = |length: usize| length > limit;
+    if usize::try_from(body.size_hint().lower()).map_or(true, exceeds_limit) {
         return Err(BodyError::TooLarge { limit });
     }
-    let (mut bytes, mut turn) = (BytesMut::new(), None);
+    let (mut bytes, mut permit) = (BytesMut::new(), None);
     while let Some(frame) = body.frame().await {
         let frame = frame.map_err(|error| BodyError::of(&error))?;
         let Ok(data) = frame.into_data() else { continue };
-        if is_over(bytes.len() + data.len()) {
+        if exceeds_limit(bytes.len() + data.len()) {
             return Err(BodyError::TooLarge { limit });
         }
-        if turn.is_none() && bytes.len() + data.len() > SMALL {
+        if permit.is_none() && bytes.len() + data.len() > SMALL {
             let waited = tokio::time::timeout(PERMIT_TIMEOUT, LARGE.acquire()).await;
-            turn = Some(waited.ok().and_then(Result::ok).ok_or(BodyError::Busy)?);
+            permit = Some(waited.ok().and_then(Result::ok).ok_or(BodyError::Busy)?);
         }
         bytes.extend_from_slice(&data);
     }
-    Ok(Received { bytes: bytes.freeze(), _turn: turn })
+    Ok(Received { bytes: bytes.freeze(), _permit: permit })
 }

@@ -33,7 +33,7 @@ pub(super) fn response(pieces: Vec<Bytes>) -> Response {
     let length: u64 = pieces.iter().map(|piece| piece.len() as u64).sum();
     let sent = (length >= LARGE).then(CancellationToken::new);
     let sending = sent.clone().map(CancellationToken::drop_guard);
-    let body = Pieces { pieces: pieces.into_iter(), left: length, sending };
+    let body = Pieces { pieces: pieces.into_iter(), remaining: length, sending };
     let mut response = Response::new(Body::new(body));
     response.headers_mut().insert(CONTENT_LENGTH, length.into());
     if let Some(sent) = sent {
@@ -44,7 +44,7 @@ pub(super) fn response(pieces: Vec<Bytes>) -> Response {
 
 struct Pieces {
     pieces: std::vec::IntoIter<Bytes>,
-    left: u64,
+    remaining: u64,
     /// Signals on drop that sending has ended; set only for large bodies.
     sending: Option<DropGuard>,
 }
@@ -58,20 +58,20 @@ impl HttpBody for Pieces {
         _: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, Infallible>>> {
         let Some(piece) = self.pieces.next() else { return Poll::Ready(None) };
-        let turn = self.left / YIELD_BYTES;
-        self.left -= piece.len() as u64;
-        if self.sending.is_some() && self.left / YIELD_BYTES != turn {
+        let slice_index = self.remaining / YIELD_BYTES;
+        self.remaining -= piece.len() as u64;
+        if self.sending.is_some() && self.remaining / YIELD_BYTES != slice_index {
             std::thread::yield_now();
         }
         Poll::Ready(Some(Ok(Frame::data(piece))))
     }
 
     fn is_end_stream(&self) -> bool {
-        self.left == 0
+        self.remaining == 0
     }
 
     fn size_hint(&self) -> SizeHint {
-        SizeHint::with_exact(self.left)
+        SizeHint::with_exact(self.remaining)
     }
 }
 
@@ -114,7 +114,7 @@ impl Moves {
         loop {
             let Move { until: Sent(sent), arrived } = tokio::select! {
                 () = &mut connection => return,
-                Some(wanted) = self.0.recv() => wanted,
+                Some(request) = self.0.recv() => request,
             };
             let sending = async move {
                 let _ = arrived.send(());

@@ -108,8 +108,10 @@ mod tests {
         let body = texts.map(Fragment::from);
         let (first, second) = (gzip(&body, whole.len() as u64), gzip(&body, whole.len() as u64));
         assert_eq!(first[2].as_ptr(), second[2].as_ptr());
-        let mut unpacked = Vec::new();
-        flate2::read::GzDecoder::new(first.concat().as_slice()).read_to_end(&mut unpacked).unwrap();
-        assert!(unpacked == whole);
+        let mut decompressed = Vec::new();
+        flate2::read::GzDecoder::new(first.concat().as_slice())
+            .read_to_end(&mut decompressed)
+            .unwrap();
+        assert!(decompressed == whole);
     }
 }

@@ -38,14 +38,14 @@ pub(crate) async fn refuse<A: StoringApi>(
     next: Next,
 ) -> Response {
     let no_space = if request.method().is_safe() { None } else { api.no_space() };
-    let Some(why) = no_space else { return next.run(request).await };
+    let Some(reason) = no_space else { return next.run(request).await };
     let (mut head, body) = request.into_parts();
     let body = match read(body, A::MAX_BODY).await {
         Ok(body) => body,
         Err(error) => return A::error(error.status(), error.to_string()),
     };
     if A::is_stored(&head, &body) {
-        return A::error(StatusCode::SERVICE_UNAVAILABLE, why.to_string());
+        return A::error(StatusCode::SERVICE_UNAVAILABLE, reason.to_string());
     }
     let bytes = Bytes::clone(&body);
     head.extensions.insert(Arc::new(body));

@@ -112,11 +112,11 @@ impl Access {
     /// certificate, which rules out DNS rebinding.
     fn for_request(self: Arc<Self>, request: &Request) -> Arc<Self> {
         if request.extensions().get::<Encrypted>().is_some()
-            && let Some(Ok(called)) =
+            && let Some(Ok(target)) =
                 text(request.headers(), &header::HOST).map(str::parse::<Authority>)
-            && !self.names.knows(called.host())
+            && !self.names.knows(target.host())
         {
-            return Arc::new(Self::clone(&self).with_member(called.as_str()));
+            return Arc::new(Self::clone(&self).with_member(target.as_str()));
         }
         self
     }
@@ -144,10 +144,10 @@ impl Access {
             return Ok(());
         }
         let host = text(headers, &header::HOST).filter(|host| !host.is_empty());
-        let called = host.map(str::parse::<Authority>);
-        match &called {
-            Some(Ok(called)) if !self.names.knows(called.host()) => {
-                return Err(Refusal::UnknownHost(called.host().to_owned()));
+        let target = host.map(str::parse::<Authority>);
+        match &target {
+            Some(Ok(target)) if !self.names.knows(target.host()) => {
+                return Err(Refusal::UnknownHost(target.host().to_owned()));
             }
             Some(Err(_)) => return Err(Refusal::UnknownHost(host.unwrap_or_default().to_owned())),
             Some(Ok(_)) | None => {}
@@ -169,27 +169,27 @@ impl Access {
             };
         };
         let origin = Origin::of(page).ok_or_else(|| Refusal::ForeignPage(page.to_owned()))?;
-        let called = called.and_then(Result::ok);
-        let may = match intent {
-            Intent::Change => self.may_change(&origin, called.as_ref(), headers),
+        let target = target.and_then(Result::ok);
+        let is_permitted = match intent {
+            Intent::Change => self.may_change(&origin, target.as_ref(), headers),
             Intent::Read | Intent::ExposedRead | Intent::Script => {
-                self.may_read(&origin, called.as_ref())
+                self.may_read(&origin, target.as_ref())
             }
         };
-        if may { Ok(()) } else { Err(Refusal::ForeignPage(origin.to_string())) }
+        if is_permitted { Ok(()) } else { Err(Refusal::ForeignPage(origin.to_string())) }
     }
 
-    fn may_read(&self, page: &Origin, called: Option<&Authority>) -> bool {
+    fn may_read(&self, page: &Origin, target: Option<&Authority>) -> bool {
         self.is_allowed(page)
             || self.origins.contains(&AllowedOrigin::Any)
-            || called.is_some_and(|called| called.host().eq_ignore_ascii_case(page.host()))
+            || target.is_some_and(|target| target.host().eq_ignore_ascii_case(page.host()))
             || self.names.is_inside(page.host())
     }
 
-    fn may_change(&self, page: &Origin, called: Option<&Authority>, headers: &HeaderMap) -> bool {
+    fn may_change(&self, page: &Origin, target: Option<&Authority>, headers: &HeaderMap) -> bool {
         let is_own = || {
-            called.is_some_and(|called| page.is_at(called))
-                || forwarded_host(headers).is_some_and(|called| page.is_at(&called))
+            target.is_some_and(|target| page.is_at(target))
+                || forwarded_host(headers).is_some_and(|target| page.is_at(&target))
                 || text(headers, &SEC_FETCH_SITE) == Some("same-origin")
                 // Allow a proxy that sends neither of the headers above, if its host name is in `--allowed_hosts`.
                 || (page.has_default_port() && self.names.is_listed(page.host()))
@@ -209,11 +209,11 @@ pub(crate) fn is_from_own_page(headers: &HeaderMap) -> bool {
     if let Some(site) = text(headers, &SEC_FETCH_SITE) {
         return site == "same-origin";
     }
-    let called = forwarded_host(headers).or_else(|| text(headers, &header::HOST)?.parse().ok());
+    let target = forwarded_host(headers).or_else(|| text(headers, &header::HOST)?.parse().ok());
     origin::page(headers)
         .and_then(Origin::of)
-        .zip(called)
-        .is_some_and(|(page, called)| page.is_at(&called))
+        .zip(target)
+        .is_some_and(|(page, target)| page.is_at(&target))
 }
 
 /// Whether an agent is opening its link, in which case any host name is accepted. Pages cannot forge this request,
@@ -242,10 +242,10 @@ fn first<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a str> {
 
 /// The host and port that the browser used, if a proxy reports them.
 fn forwarded_host(headers: &HeaderMap) -> Option<Authority> {
-    let called: Authority = first(headers, &FORWARDED_HOST)?.parse().ok()?;
+    let target: Authority = first(headers, &FORWARDED_HOST)?.parse().ok()?;
     match first(headers, &FORWARDED_PORT).and_then(|port| port.parse::<u16>().ok()) {
-        Some(port) if called.port().is_none() => format!("{}:{port}", called.host()).parse().ok(),
-        Some(_) | None => Some(called),
+        Some(port) if target.port().is_none() => format!("{}:{port}", target.host()).parse().ok(),
+        Some(_) | None => Some(target),
     }
 }
 

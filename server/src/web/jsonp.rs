@@ -55,7 +55,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_function_can_be_called() {
+    fn a_callback_must_be_a_plain_function_name() {
         assert!(is_function_name("angular.callbacks._0") && is_function_name("a[0]"));
         for bad in ["", "alert(1)//", "a;b", "a b", "<script>"] {
             assert!(!is_function_name(bad), "{bad}");

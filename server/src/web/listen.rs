@@ -130,7 +130,7 @@ async fn connection(
     let (stream, caller) = match &site.tls {
         None => (Stream::new(stream, peer), Caller::Plain),
         Some(tls) => match stop.run_until_cancelled(tls.answer(stream)).await {
-            Some(Ok(answered)) => answered,
+            Some(Ok(accepted)) => accepted,
             Some(Err(error)) => {
                 debug!(%peer, %error, "could not accept a TLS connection from {peer}: {error}");
                 return;
@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn requests_are_answered_until_the_stop() {
+    async fn requests_are_served_until_the_server_is_stopped() {
         let listener = bind("127.0.0.1:0".parse().unwrap()).await.unwrap();
         let address = listener.local_addr().unwrap();
         let router = Router::new().route(
@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_client_that_goes_away_ends_its_stream_at_once() {
+    async fn a_stream_ends_as_soon_as_its_client_disconnects() {
         let listener = bind("127.0.0.1:0".parse().unwrap()).await.unwrap();
         let address = listener.local_addr().unwrap();
         let (sender, dropped) = tokio::sync::oneshot::channel();
@@ -289,7 +289,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_busy_port_is_said_with_the_cure() {
+    async fn the_error_for_a_port_in_use_explains_the_cause() {
         let holder = bind("127.0.0.1:0".parse().unwrap()).await.unwrap();
         let error = bind(holder.local_addr().unwrap()).await.unwrap_err();
         assert!(error.to_string().contains("another program already listens there"), "{error}");

@@ -61,7 +61,7 @@ impl FromStr for AllowedHost {
             !name.is_empty()
                 && name.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.'))
         };
-        match normal(name) {
+        match normalize(name) {
             _ if text == "*" => Ok(Self::Any),
             name if !is_name(&name) => Err(format!(
                 "`{text}` is not a host name; names look like `ekiden.example.com` or `*.example.com`, without scheme and port"
@@ -99,17 +99,17 @@ impl Names {
 
     /// Adds one name.
     pub(super) fn add(&mut self, name: &str) {
-        self.own.insert(normal(name));
+        self.own.insert(normalize(name));
     }
 
     /// Whether to accept a request for `host`. IP addresses are always accepted, because they cannot be rebound.
     pub(super) fn knows(&self, host: &str) -> bool {
-        address(host).is_some() || self.knows_name(&normal(host))
+        address(host).is_some() || self.knows_name(&normalize(host))
     }
 
     /// Whether `host` is inside the operator's network, judging by its name or address.
     pub(super) fn is_inside(&self, host: &str) -> bool {
-        let name = normal(host);
+        let name = normalize(host);
         match address(host) {
             Some(address) => is_private(address) || self.own.contains(&name),
             None => self.knows_name(&name),
@@ -118,7 +118,7 @@ impl Names {
 
     /// Whether the operator has listed exactly this name.
     pub(super) fn is_listed(&self, host: &str) -> bool {
-        self.allowed.contains(&AllowedHost::Exact(normal(host)))
+        self.allowed.contains(&AllowedHost::Exact(normalize(host)))
     }
 
     fn knows_name(&self, name: &str) -> bool {
@@ -151,10 +151,10 @@ impl Machine {
     }
 
     fn names(&self, ip: IpAddr) -> BTreeSet<String> {
-        let hostname = normal(self.hostname.trim());
+        let hostname = normalize(self.hostname.trim());
         let lines = |text: &str| -> Vec<Vec<String>> {
             let lines = text.lines().map(|line| line.split('#').next().unwrap_or_default());
-            lines.map(|line| line.split_whitespace().map(normal).collect()).collect()
+            lines.map(|line| line.split_whitespace().map(normalize).collect()).collect()
         };
         let mut names = BTreeSet::new();
         for line in lines(&self.resolver) {
@@ -182,7 +182,7 @@ impl Machine {
 }
 
 /// `host` in lower case, without a trailing dot.
-fn normal(host: &str) -> String {
+fn normalize(host: &str) -> String {
     host.strip_suffix('.').unwrap_or(host).to_ascii_lowercase()
 }
 
@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn names_that_no_website_can_have_are_known() {
+    fn only_names_that_no_website_can_control_are_accepted_by_default() {
         let names = names("0.0.0.0", "");
         for good in [
             "127.0.0.1",
@@ -257,13 +257,13 @@ mod tests {
     }
 
     #[test]
-    fn the_hosts_file_names_the_address_that_is_listened_on() {
+    fn hosts_file_names_for_the_listen_address_are_accepted() {
         assert!(names("127.0.3.11", "").knows("dev.example.com"));
         assert!(!names("127.0.3.11", "").knows("tracker.example.com"));
     }
 
     #[test]
-    fn operators_add_names_and_domains() {
+    fn allowed_hosts_adds_names_and_wildcard_domains() {
         let names = names("0.0.0.0", "ekiden.example.org,*.apps.example.org");
         for good in ["ekiden.example.org", "EKIDEN.example.org.", "a.b.apps.example.org"] {
             assert!(names.knows(good), "{good}");
@@ -272,8 +272,8 @@ mod tests {
             assert!(!names.knows(bad), "{bad}");
         }
         assert!(names.is_listed("ekiden.example.org") && !names.is_listed("a.apps.example.org"));
-        for wrong in ["http://a.example", "a.example:80", "*", "*.", "", "a b"] {
-            assert_eq!(wrong.parse::<AllowedHost>().is_ok(), wrong == "*", "{wrong}");
+        for entry in ["http://a.example", "a.example:80", "*", "*.", "", "a b"] {
+            assert_eq!(entry.parse::<AllowedHost>().is_ok(), entry == "*", "{entry}");
         }
     }
 }

@@ -137,18 +137,18 @@ mod tests {
         assert!(origin("https://node1/x").is_at(&"node1:443".parse().unwrap()));
         assert!(origin("https://node1/x").is_at(&"node1".parse().unwrap()));
         assert!(!origin("http://node1:8080").is_at(&"node1:31000".parse().unwrap()));
-        for none in ["null", "", "about:blank", "file:///etc/hosts", "\u{fffd}"] {
-            assert_eq!(Origin::of(none), None, "{none}");
+        for invalid in ["null", "", "about:blank", "file:///etc/hosts", "\u{fffd}"] {
+            assert_eq!(Origin::of(invalid), None, "{invalid}");
         }
     }
 
     #[test]
-    fn flags_take_whole_origins() {
+    fn an_allowed_origin_needs_a_scheme_and_no_path() {
         let parse = |text: &str| text.parse::<AllowedOrigin>().map(|origin| origin.to_string());
         assert_eq!(parse("https://A.example/").as_deref(), Ok("https://a.example"));
         assert_eq!(parse("*").as_deref(), Ok("*"));
-        for wrong in ["a.example", "https://a.example/path", "ftp://a.example", ""] {
-            assert!(parse(wrong).is_err(), "{wrong}");
+        for invalid in ["a.example", "https://a.example/path", "ftp://a.example", ""] {
+            assert!(parse(invalid).is_err(), "{invalid}");
         }
     }
 }

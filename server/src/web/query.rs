@@ -26,11 +26,11 @@ impl Query {
         Self::read(text, |bytes| String::from_utf8_lossy(bytes).into_owned())
     }
 
-    /// Like [`Self::parse`], but uses `shown` to decode bytes that may not be valid UTF-8.
-    pub(crate) fn read(text: &str, shown: impl Fn(&[u8]) -> String) -> Self {
+    /// Like [`Self::parse`], but uses `to_text` to decode bytes that may not be valid UTF-8.
+    pub(crate) fn read(text: &str, to_text: impl Fn(&[u8]) -> String) -> Self {
         let decode = |part: &str| {
             let bytes: Vec<u8> = percent_decode_str(&part.replace('+', " ")).collect();
-            shown(&bytes)
+            to_text(&bytes)
         };
         let pairs = text.split('&').filter(|pair| !pair.is_empty());
         let pairs = pairs.map(|pair| pair.split_once('=').unwrap_or((pair, "")));

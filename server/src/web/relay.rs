@@ -21,7 +21,7 @@ const RELAYED_FOR: HeaderName = HeaderName::from_static("ekiden-relayed-for");
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Relayed;
 
-fn voucher(key: &ClusterSecret, client: SocketAddr, method: &Method, uri: &Uri) -> String {
+fn signature(key: &ClusterSecret, client: SocketAddr, method: &Method, uri: &Uri) -> String {
     format!(
         "{client} {}",
         key.sign(&[format!("relay {client} {method} {}", uri.path()).as_bytes()])
@@ -32,7 +32,7 @@ fn voucher(key: &ClusterSecret, client: SocketAddr, method: &Method, uri: &Uri) 
 pub(crate) fn sign(key: &ClusterSecret, head: &mut Parts) {
     head.headers.entry(FORWARDED_PROTO).or_insert(HeaderValue::from_static("http"));
     if let Some(ConnectInfo(client)) = head.extensions.get()
-        && let Ok(value) = HeaderValue::try_from(voucher(key, *client, &head.method, &head.uri))
+        && let Ok(value) = HeaderValue::try_from(signature(key, *client, &head.method, &head.uri))
     {
         head.headers.insert(RELAYED_FOR, value);
     }
@@ -40,13 +40,13 @@ pub(crate) fn sign(key: &ClusterSecret, head: &mut Parts) {
 
 /// Whether another master has signed the request. If so, the request is treated as coming from the original client.
 pub(super) fn accept(key: &ClusterSecret, request: &mut Request) -> bool {
-    let vouched_for = || {
+    let verified_client = || {
         let given = request.headers().get(RELAYED_FOR)?.to_str().ok()?;
         let client = given.split_once(' ')?.0.parse().ok()?;
-        let expected = voucher(key, client, request.method(), request.uri());
+        let expected = signature(key, client, request.method(), request.uri());
         bool::from(given.as_bytes().ct_eq(expected.as_bytes())).then_some(client)
     };
-    let Some(client) = vouched_for() else { return false };
+    let Some(client) = verified_client() else { return false };
     request.extensions_mut().insert(ConnectInfo(client));
     request.extensions_mut().insert(Relayed);
     // Use the properties of the client's connection, not of the connection between the masters.
@@ -65,7 +65,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_voucher_counts_only_in_its_cluster_and_for_its_path() {
+    fn a_signature_is_valid_only_in_its_cluster_and_for_its_path() {
         let key = |cluster| ClusterSecret::of_masters(None, cluster);
         let client: SocketAddr = "192.0.2.7:4711".parse().unwrap();
         let (mut head, ()) = http::Request::get("/v2/apps")

@@ -18,7 +18,7 @@ use tower_http::CompressionLevel;
 use tower_http::compression::CompressionLayer;
 use tower_http::compression::predicate::Predicate;
 
-use super::body::{self, Patience};
+use super::body::{self, Timeouts};
 use super::guard::{self, Access};
 use super::{origin, workers};
 use crate::audit::{self, Trail};
@@ -57,7 +57,7 @@ pub(crate) struct Site {
 impl Site {
     /// Wraps `router` in its protective layers. `access` says who may call it.
     pub(crate) fn new(router: Router, access: Access) -> Self {
-        Self::with_patience(router, access, Patience::default())
+        Self::with_timeouts(router, access, Timeouts::default())
     }
 
     /// Records write requests in the audit `trail`, including those that the protective layers reject.
@@ -65,9 +65,9 @@ impl Site {
         Self { router: self.router.layer(from_fn_with_state(trail, audit::record)), tls: self.tls }
     }
 
-    pub(super) fn with_patience(router: Router, access: Access, patience: Patience) -> Self {
+    pub(super) fn with_timeouts(router: Router, access: Access, timeouts: Timeouts) -> Self {
         let tls = access.tls.clone();
-        let sharing = origin::sharing(&access.origins);
+        let cors = origin::sharing(&access.origins);
         let compression = CompressionLayer::new()
             .quality(CompressionLevel::Fastest)
             .compress_when(IsWorthCompressing);
@@ -76,10 +76,10 @@ impl Site {
             .layer(from_fn(on_a_worker))
             // Authenticate inside the CORS layer, because preflight requests carry no credentials.
             .layer(from_fn_with_state(access.gate.clone(), crate::auth::identify))
-            .layer(option_layer(sharing))
+            .layer(option_layer(cors))
             .layer(from_fn_with_state(Arc::new(access), guard::admit))
             // This layer is outermost, so that the body limits also apply to rejected requests.
-            .layer(from_fn_with_state(patience, deliver));
+            .layer(from_fn_with_state(timeouts, deliver));
         Self { router, tls }
     }
 }
@@ -94,7 +94,7 @@ impl Predicate for IsWorthCompressing {
         let headers = response.headers();
         let kind =
             headers.get(CONTENT_TYPE).and_then(|kind| kind.to_str().ok()).unwrap_or_default();
-        let fits = match kind.split(';').next().unwrap_or_default().trim_end() {
+        let is_eligible = match kind.split(';').next().unwrap_or_default().trim_end() {
             // Compress HTML even if its length is unknown: a page is sent in one piece, so it is not a stream.
             "text/html" => response.body().size_hint().exact().is_none_or(is_large),
             "application/json" | "text/javascript" => {
@@ -102,8 +102,8 @@ impl Predicate for IsWorthCompressing {
             }
             _ => false,
         };
-        let keep = [MESOS_STREAM, CONTENT_DISPOSITION, CONTENT_RANGE];
-        fits && keep.iter().all(|name| !headers.contains_key(name))
+        let excluded = [MESOS_STREAM, CONTENT_DISPOSITION, CONTENT_RANGE];
+        is_eligible && excluded.iter().all(|name| !headers.contains_key(name))
     }
 }
 
@@ -155,8 +155,8 @@ async fn compressed(response: Response) -> Response {
 }
 
 /// Enforces the request body limits, and sets the headers that tell clients and proxies how to treat the response.
-async fn deliver(State(patience): State<Patience>, request: Request, next: Next) -> Response {
-    let (request, connection_is_over) = body::supervise(request, patience);
+async fn deliver(State(timeouts): State<Timeouts>, request: Request, next: Next) -> Response {
+    let (request, must_close) = body::supervise(request, timeouts);
     let mut response = next.run(request).await;
     let headers = response.headers_mut();
     let is_event_stream = headers
@@ -165,7 +165,7 @@ async fn deliver(State(patience): State<Patience>, request: Request, next: Next)
     if is_event_stream || headers.contains_key(MESOS_STREAM) {
         headers.insert(ACCEL_BUFFERING, HeaderValue::from_static("no"));
     }
-    if connection_is_over.load(Ordering::Acquire) {
+    if must_close.load(Ordering::Acquire) {
         headers.insert(CONNECTION, HeaderValue::from_static("close"));
     }
     response

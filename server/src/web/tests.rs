@@ -15,7 +15,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tower::ServiceExt as _;
 
-use super::body::Patience;
+use super::body::Timeouts;
 use super::{Access, Site, listen, read};
 
 /// Longest wait for an answer.
@@ -107,7 +107,7 @@ async fn a_connection_survives_bodies_that_nobody_reads() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_client_that_waits_for_the_go_ahead_is_told_that_the_connection_ends() {
+async fn an_unread_body_with_expect_100_continue_closes_the_connection() {
     let address = serve(Site::new(routes(), Access::default())).await;
     let mut client = Client::connect(address);
     client.send(post_head("/nowhere", 10, "Expect: 100-continue\r\n"));
@@ -139,7 +139,7 @@ async fn a_body_that_is_too_large_is_refused_after_it_was_sent() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_body_that_breaks_off_is_a_bad_request() {
+async fn a_truncated_body_is_a_bad_request() {
     let address = serve(Site::new(routes(), Access::default())).await;
     let mut client = Client::connect(address);
     client.send(post_head("/length", 10, ""));
@@ -151,13 +151,13 @@ async fn a_body_that_breaks_off_is_a_bad_request() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_body_that_never_ends_is_given_up() {
+async fn a_body_that_never_ends_times_out() {
     let short = Duration::from_millis(100);
-    for patience in [
-        Patience { stall: short, ..Patience::default() },
-        Patience { whole: short, ..Patience::default() },
+    for timeouts in [
+        Timeouts { stall: short, ..Timeouts::default() },
+        Timeouts { whole: short, ..Timeouts::default() },
     ] {
-        let site = Site::with_patience(routes(), Access::default(), patience);
+        let site = Site::with_timeouts(routes(), Access::default(), timeouts);
         let mut client = Client::connect(serve(site).await);
         client.send(post_head("/length", 10, ""));
         client.send("abc");
@@ -168,13 +168,13 @@ async fn a_body_that_never_ends_is_given_up() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn long_requests_leave_the_others_answered() {
-    let (begun, begins) = mpsc::channel();
+async fn slow_requests_do_not_block_other_requests() {
+    let (started, has_started) = mpsc::channel();
     let gate = Arc::new(Barrier::new(3));
-    let theirs = Arc::clone(&gate);
+    let handler_gate = Arc::clone(&gate);
     let long = move || async move {
-        begun.send(()).unwrap();
-        theirs.wait();
+        started.send(()).unwrap();
+        handler_gate.wait();
         "done"
     };
     let routes = routes().route("/long", get(long)).route("/v2/info", get(|| async { "info" }));
@@ -182,7 +182,7 @@ async fn long_requests_leave_the_others_answered() {
     let mut clients = [Client::connect(address), Client::connect(address)];
     for client in &mut clients {
         client.send("GET /long HTTP/1.1\r\nHost: localhost\r\n\r\n");
-        begins.recv_timeout(WAIT).unwrap();
+        has_started.recv_timeout(WAIT).unwrap();
     }
     // Without the worker threads, the two long requests would now be blocking both threads of this runtime.
     let mut other = Client::connect(address);
@@ -193,22 +193,22 @@ async fn long_requests_leave_the_others_answered() {
 }
 
 /// Sends a request without a socket.
-async fn ask(routes: Router, access: Access, request: &[(&'static str, &str)]) -> Response {
-    let mut asked = Request::new(Body::empty());
-    for (name, value) in request {
+async fn ask(routes: Router, access: Access, fields: &[(&'static str, &str)]) -> Response {
+    let mut request = Request::new(Body::empty());
+    for (name, value) in fields {
         match *name {
-            "method" => *asked.method_mut() = value.parse().unwrap(),
-            "path" => *asked.uri_mut() = value.parse().unwrap(),
+            "method" => *request.method_mut() = value.parse().unwrap(),
+            "path" => *request.uri_mut() = value.parse().unwrap(),
             name => {
-                asked.headers_mut().insert(name, HeaderValue::from_str(value).unwrap());
+                request.headers_mut().insert(name, HeaderValue::from_str(value).unwrap());
             }
         }
     }
-    Site::new(routes, access).router.oneshot(asked).await.unwrap()
+    Site::new(routes, access).router.oneshot(request).await.unwrap()
 }
 
 #[tokio::test]
-async fn no_route_is_reached_around_the_guard() {
+async fn no_route_bypasses_the_guard() {
     for path in ["/hello", "/length", "/nowhere"] {
         let evil = [("path", path), ("host", "evil.example")];
         let answer = ask(routes(), Access::default(), &evil).await;
@@ -217,7 +217,7 @@ async fn no_route_is_reached_around_the_guard() {
 }
 
 #[tokio::test]
-async fn pages_and_data_are_compressed_but_no_streams_and_files() {
+async fn pages_and_data_are_compressed_but_streams_and_files_are_not() {
     let typed = |headers: &[(&'static str, &'static str)]| {
         let headers = headers
             .iter()
@@ -247,7 +247,7 @@ async fn pages_and_data_are_compressed_but_no_streams_and_files() {
 }
 
 #[tokio::test]
-async fn other_sites_read_what_the_operator_shares() {
+async fn cors_headers_follow_the_allowed_origins() {
     let access = |origins: &str| {
         let origins = origins.split(',').filter(|origin| !origin.is_empty());
         let origins = origins.map(|origin| origin.parse().unwrap()).collect();

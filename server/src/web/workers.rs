@@ -32,7 +32,7 @@ fn start(name: &'static str, threads: usize, nice: i32) -> Option<Runtime> {
     Builder::new_multi_thread()
         .worker_threads(threads)
         .thread_name(name)
-        .on_thread_start(move || stand_back(nice))
+        .on_thread_start(move || lower_priority(nice))
         .enable_all()
         .build()
         .inspect_err(|error| {
@@ -43,7 +43,7 @@ fn start(name: &'static str, threads: usize, nice: i32) -> Option<Runtime> {
         .ok()
 }
 
-fn stand_back(nice: i32) {
+fn lower_priority(nice: i32) {
     if let Err(error) = rustix::process::setpriority_process(Some(rustix::thread::gettid()), nice) {
         debug!("could not lower the priority of a worker thread: {error}");
     }

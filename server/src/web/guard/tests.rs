@@ -56,7 +56,7 @@ fn foreign_pages_may_read_but_not_change() {
 }
 
 #[test]
-fn an_agent_may_call_its_master_by_any_name() {
+fn an_agent_link_may_use_any_host_name() {
     let host = ("host", "master1.dc.example.com:5050");
     let link = |protocol| check("GET", wire::link::PATH, &[host, ("upgrade", protocol)]);
     assert_eq!(link("ekiden-agent-link/1"), Ok(()));
@@ -65,7 +65,7 @@ fn an_agent_may_call_its_master_by_any_name() {
 }
 
 #[test]
-fn streams_and_scripts_are_for_pages_of_the_own_network() {
+fn streams_and_jsonp_are_limited_to_pages_inside_the_network() {
     let host = ("host", "10.0.0.1:5051");
     for path in ["/v2/events", "/ui/api/v1/events", "/state?jsonp=f"] {
         for inside in ["http://master1:5050/", "http://10.0.0.7:8080/ui/", "http://node7.mesos/x"] {
@@ -85,7 +85,7 @@ fn streams_and_scripts_are_for_pages_of_the_own_network() {
 
 /// The headers that common proxies send when a page behind them posts a form.
 #[test]
-fn a_proxy_in_front_does_not_make_our_pages_foreign() {
+fn our_own_pages_are_recognised_behind_a_reverse_proxy() {
     let post = |headers: &[(&str, &str)]| check("POST", "/v2/apps", headers);
     let backend = ("host", "10.0.0.1:8080");
     let page = ("origin", "https://ekiden.example.com");
@@ -94,9 +94,9 @@ fn a_proxy_in_front_does_not_make_our_pages_foreign() {
     // Apache replaces the Host header, and sends the original as `X-Forwarded-Host`.
     assert_eq!(post(&[backend, page, ("x-forwarded-host", PROXY)]), Ok(()));
     let with_port = ("origin", "http://ekiden.example.com:8000");
-    let told = [("x-forwarded-host", PROXY), ("x-forwarded-port", "8000")];
-    assert_eq!(post(&[backend, with_port, told[0], told[1]]), Ok(()));
-    assert!(post(&[backend, with_port, told[0]]).is_err(), "a page on another port");
+    let proxy_headers = [("x-forwarded-host", PROXY), ("x-forwarded-port", "8000")];
+    assert_eq!(post(&[backend, with_port, proxy_headers[0], proxy_headers[1]]), Ok(()));
+    assert!(post(&[backend, with_port, proxy_headers[0]]).is_err(), "a page on another port");
     // nginx replaces the Host header, and drops the original.
     assert_eq!(post(&[backend, page]), Ok(()));
     // With TLS the browser itself says whether the page is of the same origin.
@@ -111,7 +111,7 @@ fn a_proxy_in_front_does_not_make_our_pages_foreign() {
 }
 
 #[test]
-fn the_browsers_own_address_is_found_behind_proxies() {
+fn the_scheme_and_host_that_the_browser_used_are_found_behind_proxies() {
     let headers = |pairs: &[(&'static str, &'static str)]| {
         let pairs = pairs.iter().map(|(name, value)| {
             (HeaderName::from_static(name), header::HeaderValue::from_static(value))
