@@ -28,11 +28,11 @@ pub(crate) struct Build {
 impl Build {
     /// The build of this program.
     pub(crate) fn this() -> Self {
-        let known = |text: &str| Some(text.to_owned()).filter(|text| !text.is_empty());
+        let non_empty = |text: &str| Some(text.to_owned()).filter(|text| !text.is_empty());
         Self {
             at: Timestamp::from_millis(BUILT_MS.parse().unwrap_or(0)),
-            by: known(BUILT_BY),
-            git_sha: known(GIT_SHA),
+            by: non_empty(BUILT_BY),
+            git_sha: non_empty(GIT_SHA),
         }
     }
 
@@ -76,18 +76,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_build_script_has_told_the_moment() {
+    fn the_build_script_sets_the_build_time() {
         assert!(Build::this().at > Timestamp::from_millis(1_760_000_000_000), "{BUILT_MS}");
     }
 
     #[test]
-    fn a_commit_is_a_whole_hash_or_unknown() {
+    fn the_commit_is_a_full_hash_or_unknown() {
         let is_hash = |sha: &String| sha.len() == 40 && sha.bytes().all(|b| b.is_ascii_hexdigit());
         assert!(Build::this().git_sha.as_ref().is_none_or(is_hash), "{GIT_SHA}");
     }
 
     #[test]
-    fn the_date_is_written_as_the_original_writes_it() {
+    fn the_build_date_has_the_same_format_as_in_mesos() {
         let at = Timestamp::from_millis(1_700_000_000_999);
         assert_eq!(Build { at, ..Build::default() }.date(), "2023-11-14 22:13:20");
     }

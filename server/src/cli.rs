@@ -21,9 +21,9 @@ use crate::tls;
 use crate::web::client;
 
 /// How long to wait for one server before asking the next.
-const PROBED_WITHIN: Duration = Duration::from_secs(3);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
 /// Time limit for a response; long enough to download the backup of a large cluster.
-const ANSWERED_WITHIN: Duration = Duration::from_secs(300);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(300);
 const MAX_REDIRECTS: usize = 3;
 
 /// Sends requests to the first of several servers that is available.
@@ -38,7 +38,7 @@ pub(crate) struct Client {
 impl Client {
     /// A client for the Mesos master's port, with the user's credentials.
     pub(crate) fn masters(masters: &MasterAddress) -> Result<Self> {
-        Ok(Self::masters_with(masters, users_login()?))
+        Ok(Self::masters_with(masters, user_login()?))
     }
 
     /// A client for the Mesos master's port.
@@ -48,7 +48,7 @@ impl Client {
 
     /// A client for Marathon at any of these `HOST:PORT` addresses, with the user's credentials.
     pub(crate) fn marathon(addresses: Vec<String>) -> Result<Self> {
-        Ok(Self { addresses, probe: "/v2/leader", login: users_login()? })
+        Ok(Self { addresses, probe: "/v2/leader", login: user_login()? })
     }
 
     /// Reads JSON.
@@ -68,17 +68,17 @@ impl Client {
         self.call(method, path, serde_json::to_vec(body)?).await
     }
 
-    /// Returns the body of a successful answer. Any other answer becomes an error with the server's message.
+    /// Returns the body of a successful response. Any other response becomes an error with the server's message.
     pub(crate) async fn call(&self, method: Method, path: &str, json: Vec<u8>) -> Result<Bytes> {
         let request = self.request(method, path, json)?;
         let mut address = self.available().await?.to_owned();
         for _ in 0..=MAX_REDIRECTS {
-            let answer = exchange(&address, request.clone(), ANSWERED_WITHIN).await;
-            let answer = answer.with_context(|| format!("the request to {address} failed"))?;
-            if answer.status().is_success() {
-                return Ok(answer.into_body());
+            let response = exchange(&address, request.clone(), RESPONSE_TIMEOUT).await;
+            let response = response.with_context(|| format!("the request to {address} failed"))?;
+            if response.status().is_success() {
+                return Ok(response.into_body());
             }
-            address = leader(&answer).ok_or_else(|| failure(&answer))?;
+            address = leader(&response).ok_or_else(|| failure(&response))?;
         }
         bail!("the masters do not agree on a leader; try again")
     }
@@ -87,10 +87,10 @@ impl Client {
         let probe = self.request(Method::GET, self.probe, Vec::new())?;
         let mut problems = Vec::new();
         for address in &self.addresses {
-            let problem = match exchange(address, probe.clone(), PROBED_WITHIN).await {
-                Ok(answer) if answer.status().is_server_error() => failure(&answer),
-                Ok(answer) if answer.status() == StatusCode::UNAUTHORIZED => {
-                    return Err(failure(&answer));
+            let problem = match exchange(address, probe.clone(), PROBE_TIMEOUT).await {
+                Ok(response) if response.status().is_server_error() => failure(&response),
+                Ok(response) if response.status() == StatusCode::UNAUTHORIZED => {
+                    return Err(failure(&response));
                 }
                 Ok(_) => return Ok(address),
                 Err(error) => error,
@@ -109,7 +109,7 @@ impl Client {
 }
 
 /// Reads the user's credentials from environment variables, falling back to the credentials file.
-fn users_login() -> Result<Login> {
+fn user_login() -> Result<Login> {
     let variable = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
     if let Some(token) = variable("EKIDEN_TOKEN") {
         return Login::token(&token).context("EKIDEN_TOKEN is not a valid token");
@@ -135,25 +135,25 @@ async fn exchange(
     request: Request<Bytes>,
     limit: Duration,
 ) -> Result<Response<Bytes>> {
-    let answer = async {
+    let response = async {
         let stream = tls::connect(address).await?;
         let (head, body) = client::send(stream, request).await?.into_parts();
         anyhow::Ok(Response::from_parts(head, body.collect().await?.to_bytes()))
     };
-    let answer = timeout(limit, Box::pin(answer)).await;
-    answer.map_err(|_| anyhow!("no answer within {} s", limit.as_secs()))?
+    let response = timeout(limit, Box::pin(response)).await;
+    response.map_err(|_| anyhow!("no answer within {} s", limit.as_secs()))?
 }
 
 /// The `HOST:PORT` that a follower redirects to.
-fn leader(answer: &Response<Bytes>) -> Option<String> {
-    let location = answer.headers().get(LOCATION)?.to_str().ok()?;
+fn leader(response: &Response<Bytes>) -> Option<String> {
+    let location = response.headers().get(LOCATION)?.to_str().ok()?;
     Some(location.split_once("//")?.1.split('/').next()?.to_owned())
 }
 
-fn failure(answer: &Response<Bytes>) -> anyhow::Error {
-    let text = String::from_utf8_lossy(answer.body());
+fn failure(response: &Response<Bytes>) -> anyhow::Error {
+    let text = String::from_utf8_lossy(response.body());
     let json: serde_json::Value = serde_json::from_str(&text).unwrap_or_default();
-    match (answer.status(), json["message"].as_str().unwrap_or(text.trim())) {
+    match (response.status(), json["message"].as_str().unwrap_or(text.trim())) {
         (StatusCode::UNAUTHORIZED, message) => {
             anyhow!("{message}; set EKIDEN_USER, EKIDEN_TOKEN or EKIDEN_CREDENTIALS_FILE")
         }

@@ -220,19 +220,19 @@ mod tests {
     }
 
     #[test]
-    fn a_secret_is_made_once_and_only_its_owner_may_read_it() {
+    fn a_secret_is_created_once_and_only_its_owner_may_read_it() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("cluster_secret");
-        let made = ClusterSecret::read_or_make(&path).unwrap();
+        let created = ClusterSecret::read_or_make(&path).unwrap();
         assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
-        assert_eq!(ClusterSecret::read_or_make(&path).unwrap().0, made.0);
+        assert_eq!(ClusterSecret::read_or_make(&path).unwrap().0, created.0);
         fs::set_permissions(&path, fs::Permissions::from_mode(0o640)).unwrap();
         let error = ClusterSecret::read(&path).unwrap_err().to_string();
         assert!(error.contains("mode 640") && error.contains("chmod 600"), "{error}");
     }
 
     #[test]
-    fn a_leftover_that_others_may_read_does_not_expose_the_next_secret() {
+    fn a_world_readable_temporary_file_does_not_expose_the_new_secret() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("cluster_secret");
         let leftover = folder.path().join("cluster_secret.new");
@@ -243,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_of_another_length_is_refused() {
+    fn a_file_of_the_wrong_length_is_refused() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("secret");
         fs::write(&path, "password").unwrap();
@@ -253,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn a_proof_counts_for_one_side_of_one_connection_alone() {
+    fn a_proof_is_valid_only_for_one_side_of_one_connection() {
         let secret = ClusterSecret([7; 32]);
         let proof = secret.prove(Side::Agent, nonces());
         assert!(secret.accepts(Side::Agent, nonces(), proof));
@@ -264,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn headers_carry_hexadecimal_digits() {
+    fn proofs_and_nonces_round_trip_through_hex() {
         let proof = ClusterSecret([7; 32]).prove(Side::Master, nonces());
         assert_eq!(Proof::from_hex(&proof.to_string()).unwrap().0, proof.0);
         let nonce = Nonce::random();
@@ -277,7 +277,7 @@ mod tests {
     }
 
     #[test]
-    fn a_secret_shows_nothing_of_itself() {
+    fn debug_output_hides_the_secret() {
         assert_eq!(format!("{:?}", ClusterSecret([7; 32])), "ClusterSecret(…)");
     }
 }

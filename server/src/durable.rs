@@ -21,7 +21,7 @@ pub(crate) const SHARED: u32 = 0o666;
 /// If any step fails. The old file is then intact and no temporary file remains, unless the failed step was the final
 /// sync of the folder.
 pub(crate) fn replace(path: &Path, content: &[u8], mode: u32) -> io::Result<File> {
-    let new = beside(path);
+    let new = temporary_path(path);
     // An interrupted attempt may have left a temporary file, and reusing it would keep its old permissions.
     remove_if_there(&new)?;
     let mut file = OpenOptions::new().write(true).create_new(true).mode(mode).open(&new)?;
@@ -51,7 +51,7 @@ pub(crate) fn remove_if_there(path: &Path) -> io::Result<()> {
     }
 }
 
-fn beside(path: &Path) -> PathBuf {
+fn temporary_path(path: &Path) -> PathBuf {
     let mut name = OsString::from(path);
     name.push(".new");
     PathBuf::from(name)
@@ -69,7 +69,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_is_replaced_and_nothing_stays_beside_it() {
+    fn replacing_a_file_leaves_no_temporary_file() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("state.json");
         for content in ["a longer text", "text"] {
@@ -80,26 +80,26 @@ mod tests {
     }
 
     #[test]
-    fn what_an_interrupted_attempt_left_behind_passes_nothing_on() {
+    fn the_permissions_of_a_leftover_temporary_file_are_not_inherited() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("secret");
-        fs::write(beside(&path), "half").unwrap();
-        fs::set_permissions(beside(&path), fs::Permissions::from_mode(0o644)).unwrap();
+        fs::write(temporary_path(&path), "half").unwrap();
+        fs::set_permissions(temporary_path(&path), fs::Permissions::from_mode(0o644)).unwrap();
         replace(&path, b"new", PRIVATE).unwrap();
         assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
     }
 
     #[test]
-    fn when_the_new_content_cannot_take_its_place_the_old_one_stays() {
+    fn a_failed_rename_keeps_the_target_and_removes_the_temporary_file() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("taken");
         fs::create_dir(&path).unwrap();
         replace(&path, b"new", SHARED).unwrap_err();
-        assert!(path.is_dir() && !beside(&path).exists());
+        assert!(path.is_dir() && !temporary_path(&path).exists());
     }
 
     #[test]
-    fn a_file_without_a_folder_is_in_the_current_one() {
+    fn a_bare_file_name_is_in_the_current_folder() {
         assert_eq!(folder_of(Path::new("secret")), Path::new("."));
         assert_eq!(folder_of(Path::new("/secret")), Path::new("/"));
     }

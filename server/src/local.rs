@@ -20,7 +20,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use tokio::sync::mpsc;
 
-use self::control::{Order, Request};
+use self::control::{Action, Request};
 use self::data::DataFolder;
 use self::node::{Ended, Kind, Node, Plan};
 use crate::auth::Login;
@@ -28,29 +28,29 @@ use crate::flags::{LocalCommand, LocalFlags};
 use crate::shutdown;
 
 /// Maximum time from startup until the cluster's consoles respond.
-const READY: Duration = Duration::from_secs(30);
+const READY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Runs a cluster, or sends a command to a running one.
 pub(crate) async fn run(flags: LocalFlags) -> anyhow::Result<()> {
     match &flags.order {
         None => Cluster::start(flags).await,
         Some(LocalCommand::Kill { node, process_only, data }) => {
-            let order = if *process_only { Order::KillProcess } else { Order::Kill };
-            command(data, order, node).await
+            let action = if *process_only { Action::KillProcess } else { Action::Kill };
+            command(data, action, node).await
         }
-        Some(LocalCommand::Stop { node, data }) => command(data, Order::Stop, node).await,
-        Some(LocalCommand::Start { node, data }) => command(data, Order::Start, node).await,
+        Some(LocalCommand::Stop { node, data }) => command(data, Action::Stop, node).await,
+        Some(LocalCommand::Start { node, data }) => command(data, Action::Start, node).await,
     }
 }
 
-async fn command(data: &Path, order: Order, node: &str) -> anyhow::Result<()> {
-    let answer = control::send(data, order, node).await?;
-    say(&answer);
+async fn command(data: &Path, action: Action, node: &str) -> anyhow::Result<()> {
+    let answer = control::send(data, action, node).await?;
+    print_line(&answer);
     Ok(())
 }
 
 /// Prints one line to standard output.
-fn say(line: &str) {
+fn print_line(line: &str) {
     // Ignore errors: a closed terminal must not stop the cluster.
     let _ = writeln!(std::io::stdout(), "{line}");
 }
@@ -86,7 +86,7 @@ impl Cluster {
                     .await
                     .context("cannot remove the containers of the old cluster")?;
                 if removed > 0 {
-                    say(&format!("removed {removed} containers of the old cluster"));
+                    print_line(&format!("removed {removed} containers of the old cluster"));
                 }
             }
             containers::end_commands(&data).await?;
@@ -97,21 +97,21 @@ impl Cluster {
                 flags.containerizers = Some("mesos".to_owned());
             }
             if flags.has_containerizer("mesos") {
-                say(&format!("only commands can run, no Docker containers: {reason}"));
+                print_line(&format!("only commands can run, no Docker containers: {reason}"));
             } else {
-                say(&format!("no containers can run: {reason}"));
+                print_line(&format!("no containers can run: {reason}"));
             }
         }
         if flags.tls {
             certificates::prepare(&plans, &data)?;
         }
-        let orders = control::listen(data.path())?;
-        let (ended, ends) = mpsc::channel(64);
+        let requests = control::listen(data.path())?;
+        let (ended, exits) = mpsc::channel(64);
         let mut cluster = Self { program, flags, data, nodes: BTreeMap::new(), ended };
         for plan in plans {
             cluster.launch(plan)?;
         }
-        let outcome = cluster.supervise(orders, ends).await;
+        let outcome = cluster.supervise(requests, exits).await;
         cluster.stop_all().await;
         outcome
     }
@@ -125,93 +125,97 @@ impl Cluster {
 
     async fn supervise(
         &mut self,
-        mut orders: mpsc::Receiver<Request>,
-        mut ends: mpsc::Receiver<Ended>,
+        mut requests: mpsc::Receiver<Request>,
+        mut exits: mpsc::Receiver<Ended>,
     ) -> anyhow::Result<()> {
         let mut stop = std::pin::pin!(shutdown::requested(self.flags.follow_stdin));
         let login = Login::File(self.data.operator_token());
         let ready = preflight::ready(self.flags.clone(), self.data.masters(), login);
-        let mut ready = std::pin::pin!(tokio::time::timeout(READY, ready));
+        let mut ready = std::pin::pin!(tokio::time::timeout(READY_TIMEOUT, ready));
         let mut announced = false;
         loop {
             tokio::select! {
                 reason = &mut stop => {
-                    say(&format!("stopping the cluster ({})", reason?));
+                    print_line(&format!("stopping the cluster ({})", reason?));
                     return Ok(());
                 }
-                answered = &mut ready, if !announced => {
+                outcome = &mut ready, if !announced => {
                     announced = true;
-                    self.announce(answered.is_ok());
+                    self.announce(outcome.is_ok());
                 }
-                Some(end) = ends.recv() => self.report(&end),
-                Some(request) = orders.recv() => {
-                    let answer = self.obey(request.order, &request.node).await;
+                Some(exit) = exits.recv() => self.report(&exit),
+                Some(request) = requests.recv() => {
+                    let answer = self.execute(request.action, &request.node).await;
                     request.answer(answer.map_err(|error| format!("{error:#}")));
                 }
             }
         }
     }
 
-    fn announce(&self, answered: bool) {
-        if !answered {
-            say(&format!(
+    fn announce(&self, is_ready: bool) {
+        if !is_ready {
+            print_line(&format!(
                 "the cluster does not answer after {} s; see {}",
-                READY.as_secs(),
+                READY_TIMEOUT.as_secs(),
                 self.data.logs().display()
             ));
             return;
         }
         let (scheme, master) = (crate::tls::scheme(), self.flags.net.host(1));
-        say(&format!("cluster console       {scheme}://{master}:5050/"));
-        say(&format!("application console   {scheme}://{master}:8080/ui/"));
+        print_line(&format!("cluster console       {scheme}://{master}:5050/"));
+        print_line(&format!("application console   {scheme}://{master}:8080/ui/"));
         let others: Vec<_> =
             self.flags.master_hosts().skip(1).map(|host| host.to_string()).collect();
         if !others.is_empty() {
-            say(&format!("also on               {}", others.join(", ")));
+            print_line(&format!("also on               {}", others.join(", ")));
         }
         for line in self.nodes.values().filter_map(|node| node.plan().announcement()) {
-            say(&line);
+            print_line(&line);
         }
         if self.flags.tls {
             let folder = certificates::admin_folder(&self.data);
-            say(&format!("authority to trust    {}/ca.pem", folder.display()));
-            say(&format!("for commands          export EKIDEN_SSL_DIR={}", folder.display()));
+            print_line(&format!("authority to trust    {}/ca.pem", folder.display()));
+            print_line(&format!(
+                "for commands          export EKIDEN_SSL_DIR={}",
+                folder.display()
+            ));
         }
-        say(&format!("data and logs         {}", self.data.path().display()));
-        say("Ctrl-C stops the cluster; its containers and data stay.");
+        print_line(&format!("data and logs         {}", self.data.path().display()));
+        print_line("Ctrl-C stops the cluster; its containers and data stay.");
     }
 
-    fn report(&mut self, end: &Ended) {
+    fn report(&mut self, exit: &Ended) {
         // A node that was stopped on request has already been removed from `self.nodes`.
-        let current = self.nodes.get(&end.node).is_some_and(|node| node.pid() == Some(end.pid));
-        if current {
-            self.nodes.remove(&end.node);
-            say(&format!(
+        let is_current =
+            self.nodes.get(&exit.node).is_some_and(|node| node.pid() == Some(exit.pid));
+        if is_current {
+            self.nodes.remove(&exit.node);
+            print_line(&format!(
                 "{} exited ({}); see {}; to restart it, run `ekiden local start {}`",
-                end.node,
-                end.status,
-                self.data.log(&end.node).display(),
-                end.node
+                exit.node,
+                exit.status,
+                self.data.log(&exit.node).display(),
+                exit.node
             ));
         }
     }
 
-    async fn obey(&mut self, order: Order, name: &str) -> anyhow::Result<String> {
+    async fn execute(&mut self, action: Action, name: &str) -> anyhow::Result<String> {
         let plan = Plan::named(name, &self.flags)?;
-        if let Order::Start = order {
+        if let Action::Start = action {
             anyhow::ensure!(!self.nodes.contains_key(name), "`{name}` is already running");
             self.launch(plan)?;
             return Ok(format!("started {name}"));
         }
         let node = self.nodes.remove(name).with_context(|| format!("`{name}` is not running"))?;
-        match order {
-            Order::Stop => {
+        match action {
+            Action::Stop => {
                 node.stop().await;
                 Ok(format!("stopped {name}"))
             }
-            Order::Kill | Order::KillProcess | Order::Start => {
+            Action::Kill | Action::KillProcess | Action::Start => {
                 node.kill().await;
-                if !plan.is_agent() || matches!(order, Order::KillProcess) {
+                if !plan.is_agent() || matches!(action, Action::KillProcess) {
                     return Ok(format!("killed {name}"));
                 }
                 if self.flags.has_containerizer("noop") {

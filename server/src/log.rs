@@ -95,7 +95,7 @@ impl LogConfig {
             EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new(self.directives()));
         let (filter, levels) = Levels::of(filter);
         LEVELS.get_or_init(|| levels);
-        let errors = (!self.is_quiet).then(|| {
+        let stderr = (!self.is_quiet).then(|| {
             let layer = fmt::layer().with_writer(io::stderr);
             if io::stderr().is_terminal() { layer } else { layer.with_ansi(false) }
         });
@@ -113,7 +113,7 @@ impl LogConfig {
             }
             None => None,
         };
-        tracing_subscriber::registry().with(filter).with(errors).with(files).init();
+        tracing_subscriber::registry().with(filter).with(stderr).with(files).init();
         Ok(())
     }
 }
@@ -128,9 +128,9 @@ fn files(folder: &Path, program: &str) -> io::Result<Vec<(LevelFilter, File)>> {
     let time = Clock.wall().to_string();
     let (date, time) = time.split_once('T').unwrap_or((&time, ""));
     let digits =
-        |text: &str, most| text.chars().filter(char::is_ascii_digit).take(most).collect::<String>();
+        |text: &str, max| text.chars().filter(char::is_ascii_digit).take(max).collect::<String>();
     let (date, time) = (digits(date, 8), digits(time, 6));
-    let one = |(name, level): (&str, LevelFilter)| {
+    let create = |(name, level): (&str, LevelFilter)| {
         let pid = std::process::id();
         let file = format!("{program}.{}.{user}.log.{name}.{date}-{time}.{pid}", host.trim());
         let opened = OpenOptions::new().create(true).append(true).open(folder.join(&file))?;
@@ -142,7 +142,7 @@ fn files(folder: &Path, program: &str) -> io::Result<Vec<(LevelFilter, File)>> {
         std::os::unix::fs::symlink(&file, &link)?;
         Ok((level, opened))
     };
-    MesosLevel::ALL.into_iter().map(one).collect()
+    MesosLevel::ALL.into_iter().map(create).collect()
 }
 
 #[cfg(test)]
@@ -152,7 +152,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn files_and_links_are_named_as_the_originals() {
+    fn log_files_and_links_are_named_as_in_mesos() {
         let folder = tempfile::tempdir().unwrap();
         let inside = folder.path().join("logs");
         for round in ["first", "second"] {
@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn levels_are_those_of_the_flags() {
+    fn filter_directives_follow_the_configured_levels() {
         let config = LogConfig::default();
         assert_eq!(config.directives(), "info,openraft=off,zookeeper_client=off");
         let level = LevelFilter::ERROR;

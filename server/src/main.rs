@@ -53,7 +53,7 @@ use crate::log::LogConfig;
 use crate::tls::Role;
 
 /// Exit status if the flags are invalid.
-const WRONG_FLAGS: u8 = 2;
+const INVALID_FLAGS: u8 = 2;
 /// Exit status of an agent that the master has shut down. Such an agent should not be restarted, because the retired
 /// machine would rejoin as a new agent.
 const DISMISSED: u8 = 3;
@@ -69,21 +69,19 @@ enum Task {
 }
 
 fn main() -> ExitCode {
-    let words = match words(std::env::args_os().collect()) {
-        Ok(words) => words,
-        Err(stop) => return end(stop),
+    let args = match with_subcommand(std::env::args_os().collect()) {
+        Ok(args) => args,
+        Err(stop) => return finish(stop),
     };
-    let cli = Cli::parse_from(words);
+    let cli = Cli::parse_from(args);
     let task = match cli.command {
-        Command::Master(words) => {
-            flags::master(&Sources::of_process(words.words)).map(Task::Master)
+        Command::Master(args) => flags::master(&Sources::of_process(args.words)).map(Task::Master),
+        Command::Agent(args) => flags::agent(&Sources::of_process(args.words)).map(Task::Agent),
+        Command::Dns(args) => flags::dns(&Sources::of_process(args.words)).map(Task::Dns),
+        Command::Marathon(args) => {
+            flags::marathon(&Sources::of_process(args.words)).map(Task::Marathon)
         }
-        Command::Agent(words) => flags::agent(&Sources::of_process(words.words)).map(Task::Agent),
-        Command::Dns(words) => flags::dns(&Sources::of_process(words.words)).map(Task::Dns),
-        Command::Marathon(words) => {
-            flags::marathon(&Sources::of_process(words.words)).map(Task::Marathon)
-        }
-        Command::Lb(words) => flags::lb(&Sources::of_process(words.words)).map(Task::Lb),
+        Command::Lb(args) => flags::lb(&Sources::of_process(args.words)).map(Task::Lb),
         Command::Local(flags) => Ok(Task::Local(flags)),
         Command::Cluster(command) => return manage(command),
         Command::Ca(flags) => Err(match tls::authority::run(flags, clock::Clock.wall()) {
@@ -101,13 +99,13 @@ fn main() -> ExitCode {
     };
     match task {
         Ok(task) => run(task),
-        Err(stop) => end(stop),
+        Err(stop) => finish(stop),
     }
 }
 
 /// Adds the subcommand that the program's name implies: a link called `mesos-master` runs `ekiden master`.
-fn words(mut words: Vec<OsString>) -> Result<Vec<OsString>, Stop> {
-    let name = words.first().and_then(|word| Path::new(word).file_name());
+fn with_subcommand(mut args: Vec<OsString>) -> Result<Vec<OsString>, Stop> {
+    let name = args.first().and_then(|arg| Path::new(arg).file_name());
     let subcommand = match name.and_then(|name| name.to_str()) {
         Some("mesos-master") => "master",
         Some("mesos-agent" | "mesos-slave") => "agent",
@@ -115,14 +113,14 @@ fn words(mut words: Vec<OsString>) -> Result<Vec<OsString>, Stop> {
             let problem = "Marathon runs inside `mesos-master`, which takes Marathon's flags too; start only `mesos-master`, or run `ekiden marathon` for a standalone Marathon with its own state";
             return Err(Stop::Problems(vec![problem.to_owned()]));
         }
-        Some(_) | None => return Ok(words),
+        Some(_) | None => return Ok(args),
     };
-    words.insert(1, subcommand.into());
-    Ok(words)
+    args.insert(1, subcommand.into());
+    Ok(args)
 }
 
 /// Prints the help text, version or flag errors in `stop`, and returns the exit status.
-fn end(stop: Stop) -> ExitCode {
+fn finish(stop: Stop) -> ExitCode {
     // Write errors are ignored, because the terminal may be closed.
     match stop {
         Stop::Answer(text) => {
@@ -130,11 +128,11 @@ fn end(stop: Stop) -> ExitCode {
             ExitCode::SUCCESS
         }
         Stop::Problems(problems) => {
-            let mut errors = std::io::stderr().lock();
+            let mut stderr = std::io::stderr().lock();
             for problem in problems {
-                let _ = writeln!(errors, "error: {problem}");
+                let _ = writeln!(stderr, "error: {problem}");
             }
-            ExitCode::from(WRONG_FLAGS)
+            ExitCode::from(INVALID_FLAGS)
         }
     }
 }
@@ -143,7 +141,7 @@ fn end(stop: Stop) -> ExitCode {
 #[tokio::main(flavor = "current_thread")]
 async fn manage(command: flags::ClusterCommand) -> ExitCode {
     match Box::pin(members::commands::run(command)).await {
-        Ok(text) => end(Stop::Answer(text)),
+        Ok(text) => finish(Stop::Answer(text)),
         Err(error) => {
             let _ = writeln!(std::io::stderr(), "error: {error:#}");
             ExitCode::FAILURE
@@ -176,7 +174,7 @@ fn run(task: Task) -> ExitCode {
         Task::Lb(_) | Task::Local(_) => LogConfig::default(),
     };
     if let Err(error) = log.open() {
-        return end(Stop::Problems(vec![format!("{error:#}")]));
+        return finish(Stop::Problems(vec![format!("{error:#}")]));
     }
     let runtime = match tokio::runtime::Builder::new_multi_thread().enable_all().build() {
         Ok(runtime) => runtime,
@@ -231,15 +229,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_link_with_an_originals_name_is_its_subcommand() {
-        let words = |text: &str| {
-            let all = words(text.split(' ').map(OsString::from).collect()).unwrap();
-            all.into_iter().map(|word| word.into_string().unwrap()).collect::<Vec<_>>().join(" ")
+    fn a_link_named_after_a_mesos_program_runs_the_matching_subcommand() {
+        let expand = |text: &str| {
+            let all = with_subcommand(text.split(' ').map(OsString::from).collect()).unwrap();
+            all.into_iter().map(|arg| arg.into_string().unwrap()).collect::<Vec<_>>().join(" ")
         };
-        assert_eq!(words("/usr/sbin/mesos-master --ip=a"), "/usr/sbin/mesos-master master --ip=a");
-        assert_eq!(words("mesos-slave --ip=a"), "mesos-slave agent --ip=a");
-        assert_eq!(words("ekiden local"), "ekiden local");
-        let marathon = super::words(vec!["/usr/bin/marathon".into()]);
+        assert_eq!(expand("/usr/sbin/mesos-master --ip=a"), "/usr/sbin/mesos-master master --ip=a");
+        assert_eq!(expand("mesos-slave --ip=a"), "mesos-slave agent --ip=a");
+        assert_eq!(expand("ekiden local"), "ekiden local");
+        let marathon = with_subcommand(vec!["/usr/bin/marathon".into()]);
         assert!(matches!(marathon, Err(Stop::Problems(_))));
     }
 }

@@ -27,7 +27,7 @@ mod tests {
     }
 
     #[test]
-    fn memory_is_given_back_although_some_of_it_lives_on() {
+    fn freed_memory_is_returned_even_if_scattered_blocks_stay_allocated() {
         let before = resident();
         let mut blocks: Vec<_> =
             (0..PEAK / BLOCK).map(|n| vec![n.to_le_bytes()[0] | 1; BLOCK]).collect();
@@ -39,10 +39,10 @@ mod tests {
         });
         blocks.shrink_to_fit();
         let clock = Clock;
-        let patience = clock.now() + Duration::from_secs(20);
+        let deadline = clock.now() + Duration::from_secs(20);
         while resident() - before > PEAK / 4 {
             assert!(
-                clock.now() < patience,
+                clock.now() < deadline,
                 "{} MiB were not returned",
                 (resident() - before) >> 20
             );

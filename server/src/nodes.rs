@@ -55,7 +55,7 @@ impl Process {
             self.tracker.spawn(serving);
         }
         readiness::report();
-        let gave_up = tokio::select! {
+        let has_failed = tokio::select! {
             reason = shutdown::requested(self.follow_stdin) => {
                 info!("stopping on {}", reason?);
                 false
@@ -64,7 +64,7 @@ impl Process {
         };
         shutdown::drain(&self.stop, &self.tracker).await;
         anyhow::ensure!(
-            !gave_up,
+            !has_failed,
             "a service of this process has failed; see the log for the reason"
         );
         Ok(())
@@ -90,10 +90,10 @@ async fn warn_when_open(address: SocketAddr, gate: Arc<Gate>) {
 }
 
 /// Warns if a host name was configured but the node listens only on loopback, so other machines cannot connect.
-fn warn_when_closed(address: &Address, flags_of_address: &AddressFlags<'_>) {
+fn warn_if_loopback_only(address: &Address, address_flags: &AddressFlags<'_>) {
     let is_elsewhere = |name: &str| !ThisMachine.is_here(name);
-    let is_closed = flags_of_address.ip.is_none() && address.listen.is_loopback();
-    if is_closed && flags_of_address.hostname.is_some_and(is_elsewhere) {
+    let is_local_only = address_flags.ip.is_none() && address.listen.is_loopback();
+    if is_local_only && address_flags.hostname.is_some_and(is_elsewhere) {
         warn!(
             "`{}` is not an address of this machine, so only programs on this machine can connect; set the address to listen on with --ip",
             address.hostname

@@ -126,10 +126,10 @@ impl Connection {
 }
 
 /// Turns the error for a missing node into `None`.
-pub(super) fn found<T>(answer: Result<T, Error>) -> Result<Option<T>, Error> {
-    match answer {
+pub(super) fn found<T>(result: Result<T, Error>) -> Result<Option<T>, Error> {
+    match result {
         Err(Error::NoNode) => Ok(None),
-        answer => answer.map(Some),
+        result => result.map(Some),
     }
 }
 
@@ -150,7 +150,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_sequence_number_orders_election_nodes() {
+    fn election_nodes_are_ordered_by_sequence_number_only() {
         let names =
             ["_c_a-latch-02", "log_replicas", "json.info_07", "_c_b-latch-01"].map(str::to_owned);
         assert_eq!(

@@ -59,16 +59,17 @@ impl Latch {
     }
 
     async fn reserve(&self, connection: &Connection) -> anyhow::Result<()> {
-        let (path, own) = (child(connection.url.path(), OWNER), format!("{:016x}", self.state_id));
+        let (path, own_id) =
+            (child(connection.url.path(), OWNER), format!("{:016x}", self.state_id));
         if let Some(owner) = connection.read(&path).await? {
             ensure!(
-                owner == own.as_bytes(),
+                owner == own_id.as_bytes(),
                 "the path belongs to a Marathon with another work directory; choose another path, or delete {path} to take over without that Marathon's apps"
             );
         } else {
             connection.make_folder(Role::Marathon).await?;
             let options = connection.options(CreateMode::Persistent);
-            connection.client.create(&path, own.as_bytes(), &options).await?;
+            connection.client.create(&path, own_id.as_bytes(), &options).await?;
         }
         Ok(())
     }

@@ -45,37 +45,40 @@ impl Roster {
     }
 
     /// Adds a master unless it is listed. Returns whether the list has changed.
-    fn admit(&mut self, own: &Applicant, has_leader: bool) -> anyhow::Result<bool> {
+    fn admit(&mut self, applicant: &Applicant, has_leader: bool) -> anyhow::Result<bool> {
         ensure!(
             self.is_complete() || !has_leader,
             "the path is in use by the leader of an existing cluster; to create a new cluster, choose another path"
         );
-        if self.masters.contains(&own.address) {
+        if self.masters.contains(&applicant.address) {
             return Ok(false);
         }
         ensure!(
-            !own.has_data,
+            !applicant.has_data,
             "{} is not registered at that ZooKeeper path, but its work directory belongs to a cluster; restore its earlier settings, or empty the directory",
-            own.address
+            applicant.address
         );
         if self.is_complete() {
             ensure!(
-                own.joins,
+                applicant.joins,
                 "the cluster at that ZooKeeper path already has the masters {}; to add this one, run `ekiden member add {} {}` and start it with --join",
                 self.masters.join(", "),
                 self.masters.len() + 1,
-                own.address
+                applicant.address
             );
         } else {
-            ensure!(!own.joins, "there is no cluster to join; to create one, start without --join");
             ensure!(
-                self.founders == own.founders,
+                !applicant.joins,
+                "there is no cluster to join; to create one, start without --join"
+            );
+            ensure!(
+                self.founders == applicant.founders,
                 "the registered masters expect a cluster of {} masters, but this master expects {}; give all masters the same --quorum",
                 self.founders,
-                own.founders
+                applicant.founders
             );
         }
-        self.masters.push(own.address.clone());
+        self.masters.push(applicant.address.clone());
         Ok(true)
     }
 }
@@ -89,17 +92,18 @@ impl ZooKeeper {
     /// misconfigured list of masters rather than the address of a ZooKeeper.
     pub(crate) async fn register(
         &self,
-        own: &Applicant,
+        applicant: &Applicant,
         waiting: impl Fn(String),
     ) -> anyhow::Result<Roster> {
-        let registered = async { register(&Connection::open(self).await?, own, waiting).await };
+        let registered =
+            async { register(&Connection::open(self).await?, applicant, waiting).await };
         Box::pin(registered).await.map_err(|error| anyhow!(explain(&error)))
     }
 }
 
 async fn register(
     connection: &Connection,
-    own: &Applicant,
+    applicant: &Applicant,
     waiting: impl Fn(String),
 ) -> anyhow::Result<Roster> {
     let (client, options) = (&connection.client, connection.options(CreateMode::Persistent));
@@ -113,9 +117,9 @@ async fn register(
         let mut roster = match &stored {
             Some((data, _)) => serde_json::from_slice(data)
                 .map_err(|error| anyhow!("{path} is not a list of masters: {error}"))?,
-            None => Roster { founders: own.founders, masters: Vec::new() },
+            None => Roster { founders: applicant.founders, masters: Vec::new() },
         };
-        if roster.admit(own, has_leader)? {
+        if roster.admit(applicant, has_leader)? {
             let data = serde_json::to_vec(&roster)?;
             let written = match stored {
                 Some((_, stat)) => {
@@ -146,9 +150,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nobody_who_could_found_a_second_cluster_is_admitted() {
+    fn applicants_that_could_start_a_second_cluster_are_refused() {
         let new = || Applicant { address: "n".into(), founders: 3, joins: false, has_data: false };
-        for (listed, own, has_leader, outcome) in [
+        for (listed, applicant, has_leader, expected) in [
             ("a", new(), false, "Ok(true)"),
             ("a n c", Applicant { has_data: true, ..new() }, true, "Ok(false)"),
             ("a b c", Applicant { joins: true, ..new() }, true, "Ok(true)"),
@@ -159,8 +163,9 @@ mod tests {
             ("a", Applicant { has_data: true, ..new() }, false, "belongs to a cluster"),
         ] {
             let masters = listed.split(' ').map(str::to_owned).collect();
-            let found = format!("{:?}", Roster { founders: 3, masters }.admit(&own, has_leader));
-            assert!(found.contains(outcome), "{listed}, {own:?}: {found}");
+            let actual =
+                format!("{:?}", Roster { founders: 3, masters }.admit(&applicant, has_leader));
+            assert!(actual.contains(expected), "{listed}, {applicant:?}: {actual}");
         }
     }
 }

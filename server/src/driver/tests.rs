@@ -29,7 +29,7 @@ enum Add {
     Durably(u64, oneshot::Sender<u64>),
     /// Also writes one megabyte under a unique path.
     Bulky(u64, oneshot::Sender<u64>),
-    Lightly(u64, oneshot::Sender<u64>),
+    InMemory(u64, oneshot::Sender<u64>),
 }
 
 #[derive(Debug)]
@@ -50,22 +50,22 @@ impl runtime::Core for Adder {
             core.sum += amount;
             core.sum
         };
-        let (write, to) = match command {
-            Add::Durably(amount, to) => {
+        let (write, reply_to) = match command {
+            Add::Durably(amount, reply_to) => {
                 let sum = sum(self, amount);
-                (Some(RecordWrite::put("/adder/sum", sum.to_string())), to)
+                (Some(RecordWrite::put("/adder/sum", sum.to_string())), reply_to)
             }
-            Add::Bulky(amount, to) => {
+            Add::Bulky(amount, reply_to) => {
                 let path = format!("/adder/{}", sum(self, amount));
-                (Some(RecordWrite::put(path, vec![0; 1 << 20])), to)
+                (Some(RecordWrite::put(path, vec![0; 1 << 20])), reply_to)
             }
-            Add::Lightly(amount, to) => {
+            Add::InMemory(amount, reply_to) => {
                 sum(self, amount);
-                (None, to)
+                (None, reply_to)
             }
         };
         let persist = write.map(AdderEffect::Persist);
-        persist.into_iter().chain([AdderEffect::Answer(to, self.sum)]).collect()
+        persist.into_iter().chain([AdderEffect::Answer(reply_to, self.sum)]).collect()
     }
 
     fn snapshot(&self) -> u64 {
@@ -91,9 +91,9 @@ impl EffectHandlers for Answers {
     type Effect = AdderEffect;
 
     fn release(&mut self, effect: AdderEffect) {
-        if let AdderEffect::Answer(to, sum) = effect {
+        if let AdderEffect::Answer(reply_to, sum) = effect {
             let _ = self.0.send(sum);
-            let _ = to.send(sum);
+            let _ = reply_to.send(sum);
         }
     }
 }
@@ -196,24 +196,24 @@ async fn add(
     handle: &Handle<Adder>,
     add: fn(u64, oneshot::Sender<u64>) -> Add,
 ) -> oneshot::Receiver<u64> {
-    let (to, answer) = oneshot::channel();
-    handle.send(add(1, to)).await.unwrap();
+    let (reply_to, answer) = oneshot::channel();
+    handle.send(add(1, reply_to)).await.unwrap();
     answer
 }
 
 /// Waits until the driver has made `count` proposals.
-async fn proposals_made(proposed: &AtomicUsize, count: usize) {
+async fn wait_for_proposals(proposed: &AtomicUsize, count: usize) {
     while proposed.load(Ordering::SeqCst) < count {
         tokio::task::yield_now().await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn answers_come_in_order_and_a_reader_sees_its_own_write() {
+async fn answers_arrive_in_order_and_a_client_reads_its_own_writes() {
     let cluster = Cluster::start().await;
     let mut running = run_adder(cluster.journal());
     for round in 0..50 {
-        let kind = if round % 3 == 0 { Add::Lightly } else { Add::Durably };
+        let kind = if round % 3 == 0 { Add::InMemory } else { Add::Durably };
         let sum = add(&running.handle, kind).await.await.unwrap();
         assert_eq!(sum, round + 1);
         assert!(*running.handle.snapshot() >= sum);
@@ -229,14 +229,14 @@ async fn answers_come_in_order_and_a_reader_sees_its_own_write() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn effects_and_snapshot_wait_for_the_commit_also_those_of_later_batches() {
+async fn effects_and_snapshots_wait_for_all_earlier_writes_to_commit() {
     let cluster = Cluster::start().await;
     let (gate, open, proposed) = gate(&cluster, usize::MAX);
     let mut running = run_adder(gate);
     let first = add(&running.handle, Add::Durably).await;
-    proposals_made(&proposed, 1).await;
+    wait_for_proposals(&proposed, 1).await;
     // This command needs no write, but it depends on the first one and must not overtake it.
-    let mut second = add(&running.handle, Add::Lightly).await;
+    let mut second = add(&running.handle, Add::InMemory).await;
     for _ in 0..100 {
         tokio::task::yield_now().await;
     }
@@ -249,14 +249,14 @@ async fn effects_and_snapshot_wait_for_the_commit_also_those_of_later_batches() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn at_most_eight_batches_are_in_flight_and_the_rest_becomes_one_batch() {
+async fn at_most_eight_batches_are_in_flight_and_waiting_commands_are_batched() {
     let cluster = Cluster::start().await;
     let (gate, open, proposed) = gate(&cluster, usize::MAX);
     let running = run_adder(gate);
     let mut answers = Vec::new();
     for count in 1..=8 {
         answers.push(add(&running.handle, Add::Durably).await);
-        proposals_made(&proposed, count).await;
+        wait_for_proposals(&proposed, count).await;
     }
     for _ in 0..20 {
         answers.push(add(&running.handle, Add::Durably).await);
@@ -275,29 +275,29 @@ async fn at_most_eight_batches_are_in_flight_and_the_rest_becomes_one_batch() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_failed_write_ends_the_driver_and_nothing_of_it_gets_out() {
+async fn a_failed_write_ends_the_driver_without_releasing_its_effects() {
     let cluster = Cluster::start().await;
     let (gate, open, proposed) = gate(&cluster, 1);
     let mut running = run_adder(gate);
     open.add_permits(1);
     assert_eq!(add(&running.handle, Add::Durably).await.await.unwrap(), 1);
     let second = add(&running.handle, Add::Durably).await;
-    proposals_made(&proposed, 2).await;
-    let third = add(&running.handle, Add::Lightly).await;
+    wait_for_proposals(&proposed, 2).await;
+    let third = add(&running.handle, Add::InMemory).await;
     open.add_permits(1);
     assert_eq!(running.ended.await.unwrap(), Ended::WriteFailed(WriteError::Stopped));
     assert!(second.await.is_err() && third.await.is_err());
     assert_eq!(*running.handle.snapshot(), 1);
     assert_eq!(running.answers.recv().await, Some(1));
     assert_eq!(running.answers.recv().await, None);
-    let (to, _) = oneshot::channel();
-    assert_eq!(running.handle.send(Add::Lightly(1, to)).await, Err(Busy::Stopped));
+    let (reply_to, _) = oneshot::channel();
+    assert_eq!(running.handle.send(Add::InMemory(1, reply_to)).await, Err(Busy::Stopped));
 }
 
 /// A leader's journal that always reports its lease as held.
-struct Unwatched(Fenced);
+struct IgnoresLease(Fenced);
 
-impl Journal for Unwatched {
+impl Journal for IgnoresLease {
     type Pending = PendingWrite;
 
     async fn propose(&self, writes: Vec<RecordWrite>) -> Self::Pending {
@@ -306,12 +306,12 @@ impl Journal for Unwatched {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_deposed_leaders_driver_is_silent_until_it_is_dropped() {
+async fn the_driver_of_a_deposed_leader_releases_no_effects() {
     let cluster = Cluster::start().await;
     let mut running = run_adder(cluster.journal());
     let Cluster { folder: _folder, node: _node, leadership } = cluster;
     leadership.resign().await;
-    let answer = add(&running.handle, Add::Lightly).await;
+    let answer = add(&running.handle, Add::InMemory).await;
     assert!(futures_util::poll!(&mut Box::pin(running.handle.lease().held())).is_pending());
     for _ in 0..1_000 {
         tokio::task::yield_now().await;
@@ -322,9 +322,9 @@ async fn a_deposed_leaders_driver_is_silent_until_it_is_dropped() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_driver_whose_write_the_fence_refuses_ends() {
+async fn the_driver_ends_when_the_fence_rejects_a_write() {
     let cluster = Cluster::start().await;
-    let running = run_adder(Unwatched(cluster.journal()));
+    let running = run_adder(IgnoresLease(cluster.journal()));
     let Cluster { folder: _folder, node, leadership } = cluster;
     leadership.resign().await;
     let answer = add(&running.handle, Add::Durably).await;
@@ -334,7 +334,7 @@ async fn a_driver_whose_write_the_fence_refuses_ends() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_thousand_commands_that_each_persist_cost_few_commits() {
+async fn a_thousand_writes_are_batched_into_a_few_commits() {
     let cluster = Cluster::start().await;
     let (gate, open, proposed) = gate(&cluster, usize::MAX);
     let running = run_adder(gate);
@@ -352,7 +352,7 @@ async fn a_thousand_commands_that_each_persist_cost_few_commits() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_batch_is_one_proposal_whatever_its_size_and_ends_before_it_is_too_large() {
+async fn batches_are_capped_in_size_and_each_is_a_single_proposal() {
     let cluster = Cluster::start().await;
     let (gate, open, proposed) = gate(&cluster, usize::MAX);
     open.add_permits(1_000);
@@ -360,8 +360,8 @@ async fn a_batch_is_one_proposal_whatever_its_size_and_ends_before_it_is_too_lar
     let (handle, inbox) = channel(&core, 64, gate.lease());
     let mut answers = Vec::new();
     for _ in 0..40 {
-        let (to, answer) = oneshot::channel();
-        handle.send(Add::Bulky(1, to)).await.unwrap();
+        let (reply_to, answer) = oneshot::channel();
+        handle.send(Add::Bulky(1, reply_to)).await.unwrap();
         answers.push(answer);
     }
     let (sender, _released) = mpsc::unbounded_channel();
@@ -382,21 +382,21 @@ async fn a_batch_is_one_proposal_whatever_its_size_and_ends_before_it_is_too_lar
 #[derive(Debug, Default)]
 struct RacingClock {
     millis: AtomicU64,
-    races: AtomicBool,
+    is_racing: AtomicBool,
 }
 
 impl RacingClock {
     fn read(&self) -> Instant {
-        let step = if self.races.load(Ordering::SeqCst) { 1_000 } else { 0 };
+        let step = if self.is_racing.load(Ordering::SeqCst) { 1_000 } else { 0 };
         Instant::from_millis(self.millis.fetch_add(step, Ordering::SeqCst) + step)
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_suspended_driver_says_nothing_keeps_its_core_and_goes_on_with_the_lease() {
+async fn a_driver_pauses_without_its_lease_and_resumes_with_the_same_core() {
     let clock = Arc::new(RacingClock::default());
-    let shown = Arc::clone(&clock);
-    let cluster = Cluster::start_with(move || shown.read()).await;
+    let shared_clock = Arc::clone(&clock);
+    let cluster = Cluster::start_with(move || shared_clock.read()).await;
     let (gate, open, _) = gate(&cluster, usize::MAX);
     let mut running = run_adder(gate);
     open.add_permits(1);
@@ -404,9 +404,9 @@ async fn a_suspended_driver_says_nothing_keeps_its_core_and_goes_on_with_the_lea
     assert_eq!(running.answers.recv().await, Some(1));
     // When the lease expires, one write is already proposed and still commits; the others wait behind it.
     let mut second = add(&running.handle, Add::Durably).await;
-    clock.races.store(true, Ordering::SeqCst);
+    clock.is_racing.store(true, Ordering::SeqCst);
     open.add_permits(100);
-    let mut third = add(&running.handle, Add::Lightly).await;
+    let mut third = add(&running.handle, Add::InMemory).await;
     for _ in 0..1_000 {
         tokio::task::yield_now().await;
     }
@@ -414,36 +414,36 @@ async fn a_suspended_driver_says_nothing_keeps_its_core_and_goes_on_with_the_lea
     assert!(second.try_recv().is_err() && third.try_recv().is_err());
     assert!(running.answers.try_recv().is_err());
     assert_eq!(*running.handle.snapshot(), 1);
-    clock.races.store(false, Ordering::SeqCst);
+    clock.is_racing.store(false, Ordering::SeqCst);
     assert_eq!((second.await.unwrap(), third.await.unwrap()), (2, 3));
     assert_eq!(cluster.stored_sum().as_deref(), Some("2"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn without_its_lease_a_driver_answers_nothing_that_needs_no_write_either() {
+async fn without_the_lease_even_commands_that_need_no_write_are_not_answered() {
     let clock = Arc::new(RacingClock::default());
-    let shown = Arc::clone(&clock);
-    let cluster = Cluster::start_with(move || shown.read()).await;
+    let shared_clock = Arc::clone(&clock);
+    let cluster = Cluster::start_with(move || shared_clock.read()).await;
     let running = run_adder(cluster.journal());
-    assert_eq!(add(&running.handle, Add::Lightly).await.await.unwrap(), 1);
-    clock.races.store(true, Ordering::SeqCst);
+    assert_eq!(add(&running.handle, Add::InMemory).await.await.unwrap(), 1);
+    clock.is_racing.store(true, Ordering::SeqCst);
     // Another process may have become leader by now, so this driver's state may be stale.
-    let mut answer = add(&running.handle, Add::Lightly).await;
+    let mut answer = add(&running.handle, Add::InMemory).await;
     for _ in 0..1_000 {
         tokio::task::yield_now().await;
     }
     assert!(answer.try_recv().is_err());
-    clock.races.store(false, Ordering::SeqCst);
+    clock.is_racing.store(false, Ordering::SeqCst);
     assert_eq!(answer.await.unwrap(), 2);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_suspended_driver_can_be_stopped() {
     let clock = Arc::new(RacingClock::default());
-    let shown = Arc::clone(&clock);
-    let cluster = Cluster::start_with(move || shown.read()).await;
+    let shared_clock = Arc::clone(&clock);
+    let cluster = Cluster::start_with(move || shared_clock.read()).await;
     let running = run_adder(cluster.journal());
-    clock.races.store(true, Ordering::SeqCst);
+    clock.is_racing.store(true, Ordering::SeqCst);
     let answer = add(&running.handle, Add::Durably).await;
     running.stop.cancel();
     assert_eq!(running.ended.await.unwrap(), Ended::Stopped);

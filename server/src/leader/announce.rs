@@ -41,7 +41,8 @@ pub(crate) async fn announce(
             }
             std::future::pending().await
         };
-        let is_other = |now: &Option<Leader>| now.as_ref().map(|now| now.epoch) != epoch;
+        let is_other =
+            |current: &Option<Leader>| current.as_ref().map(|current| current.epoch) != epoch;
         tokio::select! {
             () = announced => {}
             changed = leaders.wait_for(is_other) => {

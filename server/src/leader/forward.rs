@@ -74,7 +74,7 @@ impl Forwarder {
         self.cluster.members().borrow().len() > 1
     }
 
-    fn answers_itself(&self) -> bool {
+    fn handles_locally(&self) -> bool {
         !self.has_peers() || ((self.is_ready)() && !self.stop.is_cancelled())
     }
 
@@ -89,7 +89,7 @@ impl Forwarder {
     }
 
     /// Resolves once the forwarding target differs from `known`. `None` means that requests are handled locally.
-    async fn moved_from(&self, known: Option<&Remote>) {
+    async fn leader_changed(&self, known: Option<&Remote>) {
         let (mut election, mut members) =
             (self.session.election(self.election), self.cluster.members());
         while self.remote().as_ref() == known {
@@ -114,7 +114,7 @@ impl Forwarder {
         };
         let connected = tokio::select! {
             connected = timeout_at(deadline, tls::connect_with(endpoint, &leader.address, Role::Master)) => connected,
-            () = self.moved_from(Some(&leader)) => return Attempt::Repeatable,
+            () = self.leader_changed(Some(&leader)) => return Attempt::Repeatable,
         };
         let Ok(Ok(stream)) = connected else { return Attempt::Repeatable };
         let is_read = head.method.is_safe();
@@ -122,13 +122,13 @@ impl Forwarder {
         remove_hop_by_hop(&mut head.headers);
         head.version = http::Version::HTTP_11;
         relay::sign(&self.key, &mut head);
-        let given_up = async {
-            self.moved_from(Some(&leader)).await;
+        let abandoned = async {
+            self.leader_changed(Some(&leader)).await;
             sleep(if is_read { Duration::ZERO } else { FORMER_LEADER_TIMEOUT }).await;
         };
         let response = tokio::select! {
             response = client::send(stream, Request::from_parts(head, body.clone())) => response.ok(),
-            () = given_up => None,
+            () = abandoned => None,
         };
         match response {
             Some(response) if response.status() == StatusCode::MISDIRECTED_REQUEST => {
@@ -159,7 +159,7 @@ impl Forwarder {
             let state = (body.into_data_stream(), this, leader);
             Body::from_stream(stream::try_unfold(state, |(mut body, this, leader)| async move {
                 let lost = async {
-                    this.moved_from(Some(&leader)).await;
+                    this.leader_changed(Some(&leader)).await;
                     sleep(FORMER_LEADER_TIMEOUT).await;
                 };
                 let part = tokio::select! {
@@ -179,26 +179,27 @@ impl Forwarder {
         source: Option<Remote>,
     ) -> Response {
         let this = Arc::clone(self);
-        let over =
-            async move { this.stop.run_until_cancelled(this.moved_from(source.as_ref())).await };
+        let ended = async move {
+            this.stop.run_until_cancelled(this.leader_changed(source.as_ref())).await
+        };
         response.map(|body| {
             Body::from_stream(
                 body.into_data_stream()
                     .take_while(|part| std::future::ready(part.is_ok()))
-                    .take_until(over),
+                    .take_until(ended),
             )
         })
     }
 
-    async fn answer_here(self: &Arc<Self>, request: Request, next: Next) -> Response {
+    async fn handle_locally(self: &Arc<Self>, request: Request, next: Next) -> Response {
         let response = next.run(request).await;
         if is_event_stream(&response) { self.end_with_leadership(response, None) } else { response }
     }
 }
 
 async fn handle(State(forwarder): State<Arc<Forwarder>>, request: Request, next: Next) -> Response {
-    if forwarder.answers_itself() {
-        return forwarder.answer_here(request, next).await;
+    if forwarder.handles_locally() {
+        return forwarder.handle_locally(request, next).await;
     }
     let (head, body) = request.into_parts();
     let body = match web::read(body, MAX_BODY).await {
@@ -210,7 +211,7 @@ async fn handle(State(forwarder): State<Arc<Forwarder>>, request: Request, next:
     }
     let started = Instant::now();
     let deadline = started + LEADER_WAIT;
-    while !forwarder.answers_itself() && Instant::now() < deadline {
+    while !forwarder.handles_locally() && Instant::now() < deadline {
         if let Some(leader) = forwarder.remote()
             && let Attempt::Answered(response) =
                 forwarder.attempt(leader, &head, &body, deadline).await
@@ -229,7 +230,7 @@ async fn handle(State(forwarder): State<Arc<Forwarder>>, request: Request, next:
     // Dropping `body` releases the semaphore permit that a large request body holds. The local handler reads the body
     // again, and needs a permit to do so.
     drop(body);
-    forwarder.answer_here(request, next).await
+    forwarder.handle_locally(request, next).await
 }
 
 fn is_event_stream(response: &Response) -> bool {

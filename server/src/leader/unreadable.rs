@@ -8,7 +8,7 @@ use std::time::Duration;
 /// Pause after the first failure; doubles with each further one.
 const FIRST_PAUSE: Duration = Duration::from_secs(5);
 /// The longest pause.
-const LAST_PAUSE: Duration = Duration::from_secs(60);
+const MAX_PAUSE: Duration = Duration::from_secs(60);
 
 /// The consecutive recovery failures of one candidate since it was last the leader.
 #[derive(Debug, Default)]
@@ -21,17 +21,17 @@ impl Unreadable {
     /// Counts a failure. Returns whether the reason is new and should be logged.
     pub(crate) fn note(&mut self, reason: &str) -> bool {
         self.count = self.count.saturating_add(1);
-        let is_change = self.reason != reason;
-        if is_change {
+        let is_new = self.reason != reason;
+        if is_new {
             reason.clone_into(&mut self.reason);
         }
-        is_change
+        is_new
     }
 
     /// How long to wait before the next campaign.
     pub(crate) fn pause(&self) -> Duration {
         let doublings = self.count.saturating_sub(1).min(10);
-        FIRST_PAUSE.saturating_mul(1 << doublings).min(LAST_PAUSE)
+        FIRST_PAUSE.saturating_mul(1 << doublings).min(MAX_PAUSE)
     }
 }
 
@@ -40,12 +40,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_record_that_stays_unreadable_is_reported_once_and_tried_less_and_less_often() {
+    fn an_unreadable_record_is_logged_once_and_retried_with_backoff() {
         let mut unreadable = Unreadable::default();
         let mut seen = Vec::new();
         for _ in 0..6 {
-            let is_change = unreadable.note("record `/a` has format 9");
-            seen.push((is_change, unreadable.pause().as_secs()));
+            let is_new = unreadable.note("record `/a` has format 9");
+            seen.push((is_new, unreadable.pause().as_secs()));
         }
         let expected = [(true, 5), (false, 10), (false, 20), (false, 40), (false, 60), (false, 60)];
         assert_eq!(seen, expected);

@@ -85,13 +85,13 @@ pub(super) async fn kill_agent(socket: &Path, work_dir: &Path) -> anyhow::Result
             return Ok(killed);
         }
         killed += alive.iter().filter(|found| found.state == FoundState::Running).count();
-        let ends = alive.iter().map(async |found| {
+        let kills = alive.iter().map(async |found| {
             let ended = match found.state {
                 FoundState::Created => docker.remove(&found.name).await,
                 FoundState::Running | FoundState::Exited => docker.kill(&found.name).await,
             };
             ended.with_context(|| format!("cannot kill the container {}", found.name))
         });
-        futures_util::future::try_join_all(ends).await?;
+        futures_util::future::try_join_all(kills).await?;
     }
 }

@@ -18,7 +18,7 @@ const FAILED: &str = "failed";
 
 /// What can be done to a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Order {
+pub(super) enum Action {
     /// Kill the process and its containers with SIGKILL.
     Kill,
     /// Kill only the process with SIGKILL.
@@ -29,7 +29,7 @@ pub(super) enum Order {
     Start,
 }
 
-impl Order {
+impl Action {
     const ALL: [(Self, &'static str); 4] = [
         (Self::Kill, "kill"),
         (Self::KillProcess, "kill-process"),
@@ -38,18 +38,18 @@ impl Order {
     ];
 
     fn word(self) -> &'static str {
-        Self::ALL.iter().find(|(order, _)| *order == self).map_or("", |(_, word)| word)
+        Self::ALL.iter().find(|(action, _)| *action == self).map_or("", |(_, word)| word)
     }
 
     fn from_word(word: &str) -> Option<Self> {
-        Self::ALL.iter().find(|(_, known)| *known == word).map(|(order, _)| *order)
+        Self::ALL.iter().find(|(_, known)| *known == word).map(|(action, _)| *action)
     }
 }
 
 /// A command awaiting its response.
 #[derive(Debug)]
 pub(super) struct Request {
-    pub(super) order: Order,
+    pub(super) action: Action,
     pub(super) node: String,
     reply: oneshot::Sender<Result<String, String>>,
 }
@@ -74,7 +74,7 @@ pub(super) fn listen(data: &Path) -> anyhow::Result<mpsc::Receiver<Request>> {
     let listener = UnixListener::bind(&path)
         .with_context(|| format!("cannot listen on {}", path.display()))?;
     std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o600))?;
-    let (sender, orders) = mpsc::channel(8);
+    let (sender, requests) = mpsc::channel(8);
     tokio::spawn(async move {
         while let Ok((stream, _)) = listener.accept().await {
             if let Err(error) = answer(stream, &sender).await {
@@ -82,25 +82,24 @@ pub(super) fn listen(data: &Path) -> anyhow::Result<mpsc::Receiver<Request>> {
             }
         }
     });
-    Ok(orders)
+    Ok(requests)
 }
 
-async fn answer(stream: UnixStream, orders: &mpsc::Sender<Request>) -> anyhow::Result<()> {
+async fn answer(stream: UnixStream, requests: &mpsc::Sender<Request>) -> anyhow::Result<()> {
     let mut stream = BufReader::new(stream);
     let mut line = String::new();
     (&mut stream).take(MAX_LINE).read_line(&mut line).await?;
-    let outcome = match line
-        .trim()
-        .split_once(' ')
-        .and_then(|(word, node)| Order::from_word(word).map(|order| (order, node.to_owned())))
-    {
-        Some((order, node)) => {
-            let (reply, answer) = oneshot::channel();
-            orders.send(Request { order, node, reply }).await?;
-            answer.await?
-        }
-        None => Err(format!("`{}` is not a valid command", line.trim())),
-    };
+    let outcome =
+        match line.trim().split_once(' ').and_then(|(word, node)| {
+            Action::from_word(word).map(|action| (action, node.to_owned()))
+        }) {
+            Some((action, node)) => {
+                let (reply, answer) = oneshot::channel();
+                requests.send(Request { action, node, reply }).await?;
+                answer.await?
+            }
+            None => Err(format!("`{}` is not a valid command", line.trim())),
+        };
     let (word, text) = match &outcome {
         Ok(text) => (DONE, text),
         Err(text) => (FAILED, text),
@@ -110,12 +109,12 @@ async fn answer(stream: UnixStream, orders: &mpsc::Sender<Request>) -> anyhow::R
 }
 
 /// Sends a command to the cluster running in `data`, and returns its response.
-pub(super) async fn send(data: &Path, order: Order, node: &str) -> anyhow::Result<String> {
+pub(super) async fn send(data: &Path, action: Action, node: &str) -> anyhow::Result<String> {
     let path = data.join(SOCKET);
     let mut stream = UnixStream::connect(&path)
         .await
         .with_context(|| format!("no local cluster runs in {}", data.display()))?;
-    stream.write_all(format!("{} {node}\n", order.word()).as_bytes()).await?;
+    stream.write_all(format!("{} {node}\n", action.word()).as_bytes()).await?;
     let mut answer = String::new();
     BufReader::new(stream).read_line(&mut answer).await?;
     match answer.trim_end().split_once(' ') {
@@ -130,37 +129,37 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn an_order_reaches_the_cluster_and_its_answer_comes_back() {
+    async fn a_command_reaches_the_cluster_and_the_client_gets_the_response() {
         let folder = tempfile::tempdir().unwrap();
-        let mut orders = listen(folder.path()).unwrap();
-        let giver = tokio::spawn({
+        let mut requests = listen(folder.path()).unwrap();
+        let client = tokio::spawn({
             let data = folder.path().to_owned();
-            async move { send(&data, Order::KillProcess, "agent-1").await }
+            async move { send(&data, Action::KillProcess, "agent-1").await }
         });
-        let request = orders.recv().await.unwrap();
-        assert_eq!((request.order, request.node.as_str()), (Order::KillProcess, "agent-1"));
+        let request = requests.recv().await.unwrap();
+        assert_eq!((request.action, request.node.as_str()), (Action::KillProcess, "agent-1"));
         request.answer(Ok("all done".to_owned()));
-        assert_eq!(giver.await.unwrap().unwrap(), "all done");
+        assert_eq!(client.await.unwrap().unwrap(), "all done");
     }
 
     #[tokio::test]
-    async fn an_order_that_fails_is_an_error_for_its_giver() {
+    async fn a_failed_command_returns_an_error_to_the_client() {
         let folder = tempfile::tempdir().unwrap();
-        let mut orders = listen(folder.path()).unwrap();
-        let giver = tokio::spawn({
+        let mut requests = listen(folder.path()).unwrap();
+        let client = tokio::spawn({
             let data = folder.path().to_owned();
-            async move { send(&data, Order::Kill, "agent-9").await }
+            async move { send(&data, Action::Kill, "agent-9").await }
         });
-        let request = orders.recv().await.unwrap();
+        let request = requests.recv().await.unwrap();
         request.answer(Err("this cluster has no node `agent-9`".to_owned()));
-        let error = giver.await.unwrap().unwrap_err();
+        let error = client.await.unwrap().unwrap_err();
         assert_eq!(error.to_string(), "this cluster has no node `agent-9`");
     }
 
     #[tokio::test]
-    async fn without_a_cluster_the_folder_is_named() {
+    async fn sending_a_command_fails_if_no_cluster_is_running() {
         let folder = tempfile::tempdir().unwrap();
-        let error = send(folder.path(), Order::Stop, "master-1").await.unwrap_err();
+        let error = send(folder.path(), Action::Stop, "master-1").await.unwrap_err();
         assert!(error.to_string().contains("no local cluster runs in"), "{error}");
     }
 }

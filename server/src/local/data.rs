@@ -114,9 +114,9 @@ impl DataFolder {
     /// The `work_dir`s of all agents that have ever run in this folder.
     pub(super) fn agent_work_dirs(&self) -> Vec<PathBuf> {
         let entries = std::fs::read_dir(&self.path).into_iter().flatten().flatten();
-        let is_agents =
+        let is_agent_folder =
             |entry: &std::fs::DirEntry| entry.file_name().to_string_lossy().starts_with("agent-");
-        entries.filter(is_agents).map(|entry| entry.path()).collect()
+        entries.filter(is_agent_folder).map(|entry| entry.path()).collect()
     }
 }
 
@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn emptying_leaves_nothing_of_the_nodes() {
+    fn emptying_removes_node_data_but_keeps_the_logs() {
         let folder = tempfile::tempdir().unwrap();
         let data = DataFolder::open(folder.path()).unwrap();
         std::fs::create_dir_all(data.work_dir("agent-1").join("meta")).unwrap();

@@ -15,7 +15,7 @@ use super::data::DataFolder;
 use crate::flags::{LocalFlags, PEER_PORT};
 
 /// How long a node may take after SIGTERM before it gets SIGKILL.
-const PATIENCE: Duration = Duration::from_secs(15);
+const STOP_TIMEOUT: Duration = Duration::from_secs(15);
 const BALANCER_ADMIN_PORT: u16 = 9090;
 pub(super) const DNS_API_PORT: u16 = 8123;
 
@@ -221,7 +221,7 @@ impl Node {
     /// Sends SIGTERM, and SIGKILL if the process does not exit in time.
     pub(super) async fn stop(mut self) {
         self.signal(Signal::TERM);
-        if tokio::time::timeout(PATIENCE, self.wait()).await.is_err() {
+        if tokio::time::timeout(STOP_TIMEOUT, self.wait()).await.is_err() {
             self.kill().await;
         }
     }
@@ -256,9 +256,9 @@ mod tests {
     use crate::flags::{Cli, Command};
 
     #[test]
-    fn a_name_that_no_node_has_is_answered_with_those_there_are() {
+    fn the_error_for_an_unknown_node_lists_the_existing_nodes() {
         let cli = Cli::parse_from(["ekiden", "local", "--agents=2"]);
-        let Command::Local(flags) = cli.command else { panic!("another subcommand") };
+        let Command::Local(flags) = cli.command else { panic!("wrong subcommand") };
         assert_eq!(Plan::named("agent-2", &flags).unwrap().ports, [5051]);
         let error = Plan::named("master", &flags).unwrap_err().to_string();
         assert_eq!(

@@ -23,10 +23,10 @@ const POLL: Duration = Duration::from_millis(50);
 pub(super) async fn ports_are_free(plans: &[Plan]) -> anyhow::Result<()> {
     for plan in plans {
         for socket in plan.sockets() {
-            let cure = if socket.port() < 1024 { " without --high_ports" } else { "" };
+            let hint = if socket.port() < 1024 { " without --high_ports" } else { "" };
             listen::bind(socket)
                 .await
-                .with_context(|| format!("{} cannot start{cure}", plan.name))?;
+                .with_context(|| format!("{} cannot start{hint}", plan.name))?;
         }
     }
     Ok(())

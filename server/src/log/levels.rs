@@ -68,7 +68,7 @@ type Changed = BTreeMap<String, Change>;
 
 #[derive(Default)]
 struct Change {
-    lasting: Option<LevelFilter>,
+    permanent: Option<LevelFilter>,
     /// A level that takes precedence, and the timer that removes it.
     temporary: Option<(LevelFilter, AbortOnDropHandle<()>)>,
 }
@@ -92,21 +92,21 @@ impl Levels {
     /// The level of each logger: `DEBUG`, or `INFO (inherited)`.
     pub(crate) fn list(&self) -> BTreeMap<String, String> {
         let directives = self.directives(&self.changed());
-        let own: BTreeMap<&str, &str> = directives
+        let explicit: BTreeMap<&str, &str> = directives
             .split(',')
             .filter(|it| !it.is_empty())
             .map(|it| it.rsplit_once('=').unwrap_or(("", it)))
             .collect();
         let row = |path: &str| {
-            let nearest = own.iter().rfind(|(above, _)| path.starts_with(**above));
+            let nearest = explicit.iter().rfind(|(ancestor, _)| path.starts_with(**ancestor));
             let level = nearest.map_or("off", |(_, level)| *level).to_ascii_uppercase();
             match path {
                 "" => (ROOT.to_owned(), level),
-                _ if own.contains_key(path) => (path.to_owned(), level),
+                _ if explicit.contains_key(path) => (path.to_owned(), level),
                 _ => (path.to_owned(), format!("{level} (inherited)")),
             }
         };
-        own.keys().copied().chain(KNOWN).chain([""]).map(row).collect()
+        explicit.keys().copied().chain(KNOWN).chain([""]).map(row).collect()
     }
 
     /// Sets the level of `logger`, for `duration` or until the process ends.
@@ -135,7 +135,7 @@ impl Levels {
                     let timer = tokio::spawn(Arc::clone(self).expire(duration));
                     change.temporary = Some((level, AbortOnDropHandle::new(timer)));
                 }
-                None => *change = Change { lasting: Some(level), temporary: None },
+                None => *change = Change { permanent: Some(level), temporary: None },
             }
         }
         self.apply(&changed);
@@ -148,7 +148,7 @@ impl Levels {
         let mut changed = self.changed();
         changed.retain(|_, change| {
             change.temporary.take_if(|(_, timer)| timer.abort_handle().id() == task::id());
-            change.lasting.is_some() || change.temporary.is_some()
+            change.permanent.is_some() || change.temporary.is_some()
         });
         self.apply(&changed);
     }
@@ -177,15 +177,15 @@ impl Levels {
 
     /// Builds the filter directives. If two directives name the same module path, the later one wins.
     fn directives(&self, changed: &Changed) -> String {
-        let later = changed.iter().filter_map(|(path, change)| {
-            let level = change.temporary.as_ref().map(|(level, _)| *level).or(change.lasting)?;
+        let overrides = changed.iter().filter_map(|(path, change)| {
+            let level = change.temporary.as_ref().map(|(level, _)| *level).or(change.permanent)?;
             Some(if path.is_empty() { level.to_string() } else { format!("{path}={level}") })
         });
         // Never enable `trace`, which logs whole commands, including the environment variables of tasks.
         let verbose =
             (self.verbosity() > 0).then(|| MESOS.map(|path| format!("{path}=debug")).join(","));
         std::iter::once(self.initial.clone())
-            .chain(later)
+            .chain(overrides)
             .chain(verbose)
             .collect::<Vec<_>>()
             .join(",")
@@ -217,7 +217,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_level_takes_effect_and_a_temporary_one_gives_way_to_the_lasting_one() {
+    async fn levels_take_effect_and_a_temporary_level_reverts_to_the_permanent_one() {
         let (layer, levels) = Levels::of(EnvFilter::new("info,openraft=off"));
         let _log = tracing::subscriber::set_default(tracing_subscriber::registry().with(layer));
         let is_verbose = || enabled!(target: "ekiden::marathon::http", Level::DEBUG);
@@ -242,7 +242,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn verbosity_takes_effect_and_ends_with_the_latest_duration() {
+    async fn verbosity_takes_effect_and_expires_after_the_most_recent_duration() {
         let (layer, levels) = Levels::of(EnvFilter::new("info"));
         let _log = tracing::subscriber::set_default(tracing_subscriber::registry().with(layer));
         let is_verbose = || enabled!(target: "master_core::offers", Level::DEBUG);
@@ -260,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn names_that_are_no_modules_are_refused() {
+    fn names_that_are_not_module_paths_are_refused() {
         let (_layer, levels) = Levels::of(EnvFilter::new("info"));
         let before = levels.list();
         for name in ["", "org.eclipse.jetty", "ekiden::", "ekiden::a=off,store"] {

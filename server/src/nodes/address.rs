@@ -58,19 +58,14 @@ pub(super) trait System {
 
 impl Address {
     /// Chooses the addresses to bind and advertise, based on the flags.
-    pub(super) fn choose(flags_of_address: &AddressFlags<'_>, system: &impl System) -> Self {
+    pub(super) fn choose(flags: &AddressFlags<'_>, system: &impl System) -> Self {
         let is_public =
             |ip: &IpAddr| !ip.is_loopback() && !ip.is_unspecified() && system.is_own(*ip);
-        let of_name = |name: &str| system.addresses(name).into_iter().find(is_public);
+        let resolve = |name: &str| system.addresses(name).into_iter().find(is_public);
         // Resolve host names only when the result is needed, because DNS may be slow.
-        let named = || {
-            flags_of_address
-                .hostname
-                .iter()
-                .chain(&flags_of_address.other_names)
-                .find_map(|name| of_name(name))
-        };
-        let (listen, named) = match flags_of_address.ip {
+        let named =
+            || flags.hostname.iter().chain(&flags.other_names).find_map(|name| resolve(name));
+        let (listen, named) = match flags.ip {
             Some(ip) if ip.is_unspecified() => (ip, named()),
             Some(ip) => (ip, Some(ip)),
             None => match named() {
@@ -79,32 +74,32 @@ impl Address {
                 None => (LOOPBACK, Some(LOOPBACK)),
             },
         };
-        let by_own_name = || system.own_name().and_then(|name| of_name(&name));
+        let by_own_name = || system.own_name().and_then(|name| resolve(&name));
         let own = named.or_else(by_own_name).unwrap_or(LOOPBACK);
-        let ip = flags_of_address.advertised.unwrap_or(own);
-        let looked_up = || system.name_of(ip).filter(|_| flags_of_address.looks_up_name);
-        let hostname = flags_of_address.hostname.map(str::to_owned).or_else(looked_up);
+        let ip = flags.advertised.unwrap_or(own);
+        let looked_up = || system.name_of(ip).filter(|_| flags.looks_up_name);
+        let hostname = flags.hostname.map(str::to_owned).or_else(looked_up);
         Self { listen, own, ip, hostname: hostname.unwrap_or_else(|| ip.to_string()) }
     }
 }
 
 impl Address {
     /// Detects that the agent has fallen back to loopback because its host name no longer resolves to this machine.
-    /// Returns `admitted`, the address with which the agent last registered, provided that the machine still has it.
+    /// Returns `registered`, the address with which the agent last registered, provided that the machine still has it.
     ///
     /// If an address is returned, the agent refuses to start. Without this check, a DNS outage at startup would change
     /// the agent's address, so it would register as a new agent and stop its containers.
-    pub(super) fn forgotten(
+    pub(super) fn lost_address(
         &self,
-        admitted: Option<IpAddr>,
-        flags_of_address: &AddressFlags<'_>,
+        registered: Option<IpAddr>,
+        flags: &AddressFlags<'_>,
         system: &impl System,
     ) -> Option<IpAddr> {
-        let is_chosen = flags_of_address.advertised.is_some()
-            || flags_of_address.ip.is_some_and(|ip| !ip.is_unspecified());
+        let is_chosen =
+            flags.advertised.is_some() || flags.ip.is_some_and(|ip| !ip.is_unspecified());
         let is_lost = !is_chosen && self.ip.is_loopback();
         let is_public = |ip: &IpAddr| !ip.is_loopback() && !ip.is_unspecified();
-        admitted.filter(|ip| is_lost && is_public(ip) && system.is_own(*ip))
+        registered.filter(|ip| is_lost && is_public(ip) && system.is_own(*ip))
     }
 }
 
@@ -168,14 +163,14 @@ mod tests {
     struct Example;
 
     const OWN: IpAddr = IpAddr::V4(Ipv4Addr::new(192, 0, 2, 1));
-    const FAR: IpAddr = IpAddr::V4(Ipv4Addr::new(192, 0, 2, 9));
+    const REMOTE: IpAddr = IpAddr::V4(Ipv4Addr::new(192, 0, 2, 9));
     const ALL: IpAddr = IpAddr::V4(Ipv4Addr::UNSPECIFIED);
 
     impl System for Example {
         fn addresses(&self, name: &str) -> Vec<IpAddr> {
             match name {
                 "master-1" => vec![OWN],
-                "far" => vec![FAR],
+                "far" => vec![REMOTE],
                 "localhost" => vec![LOOPBACK],
                 other => other.parse().into_iter().collect(),
             }
@@ -194,13 +189,13 @@ mod tests {
         }
     }
 
-    fn chosen(flags_of_address: &AddressFlags<'_>) -> (IpAddr, IpAddr, String) {
-        let Address { listen, ip, hostname, .. } = Address::choose(flags_of_address, &Example);
+    fn chosen(flags: &AddressFlags<'_>) -> (IpAddr, IpAddr, String) {
+        let Address { listen, ip, hostname, .. } = Address::choose(flags, &Example);
         (listen, ip, hostname)
     }
 
     #[test]
-    fn only_loopback_is_listened_on_unless_an_address_is_given() {
+    fn a_node_listens_only_on_loopback_unless_an_address_is_given() {
         let nothing = AddressFlags::default();
         assert_eq!(chosen(&nothing), (LOOPBACK, LOOPBACK, "127.0.0.1".to_owned()));
         let elsewhere = AddressFlags { hostname: Some("far"), ..AddressFlags::default() };
@@ -208,50 +203,52 @@ mod tests {
     }
 
     #[test]
-    fn a_host_name_of_this_machine_opens_it_to_others() {
+    fn a_host_name_of_this_machine_makes_the_node_listen_on_all_addresses() {
         for name in ["master-1", "192.0.2.1"] {
             let named = AddressFlags { hostname: Some(name), ..AddressFlags::default() };
             assert_eq!(chosen(&named), (ALL, OWN, name.to_owned()));
         }
-        let by_another = AddressFlags { other_names: vec!["192.0.2.1"], ..AddressFlags::default() };
-        assert_eq!(chosen(&by_another), (ALL, OWN, "192.0.2.1".to_owned()));
+        let by_other_name =
+            AddressFlags { other_names: vec!["192.0.2.1"], ..AddressFlags::default() };
+        assert_eq!(chosen(&by_other_name), (ALL, OWN, "192.0.2.1".to_owned()));
     }
 
     #[test]
-    fn who_listens_on_all_addresses_tells_others_one_that_they_reach() {
+    fn a_node_that_listens_on_all_addresses_advertises_a_reachable_one() {
         let all = AddressFlags { ip: Some(ALL), ..AddressFlags::default() };
         assert_eq!(chosen(&all), (ALL, OWN, "192.0.2.1".to_owned()));
-        let behind = AddressFlags { advertised: Some(FAR), ..all };
-        assert_eq!(chosen(&behind), (ALL, FAR, "192.0.2.9".to_owned()));
-        assert_eq!(Address::choose(&behind, &Example).own, OWN);
+        let behind_nat = AddressFlags { advertised: Some(REMOTE), ..all };
+        assert_eq!(chosen(&behind_nat), (ALL, REMOTE, "192.0.2.9".to_owned()));
+        assert_eq!(Address::choose(&behind_nat, &Example).own, OWN);
     }
 
     #[test]
-    fn an_agent_whose_name_leads_nowhere_knows_that_it_had_an_address() {
+    fn an_agent_whose_name_no_longer_resolves_detects_its_lost_address() {
         let unknown = AddressFlags { hostname: Some("slave-1"), ..AddressFlags::default() };
-        let forgotten = |flags_of_address: &AddressFlags<'_>, admitted| {
-            Address::choose(flags_of_address, &Example).forgotten(
-                Some(admitted),
-                flags_of_address,
-                &Example,
-            )
+        let lost_address = |flags: &AddressFlags<'_>, admitted| {
+            Address::choose(flags, &Example).lost_address(Some(admitted), flags, &Example)
         };
-        assert_eq!(forgotten(&unknown, OWN), Some(OWN));
-        assert_eq!(forgotten(&unknown, FAR), None);
-        assert_eq!(forgotten(&unknown, LOOPBACK), None);
-        assert_eq!(forgotten(&AddressFlags { ip: Some(LOOPBACK), ..unknown.clone() }, OWN), None);
-        assert_eq!(forgotten(&AddressFlags { hostname: Some("master-1"), ..unknown }, OWN), None);
+        assert_eq!(lost_address(&unknown, OWN), Some(OWN));
+        assert_eq!(lost_address(&unknown, REMOTE), None);
+        assert_eq!(lost_address(&unknown, LOOPBACK), None);
+        assert_eq!(
+            lost_address(&AddressFlags { ip: Some(LOOPBACK), ..unknown.clone() }, OWN),
+            None
+        );
+        assert_eq!(
+            lost_address(&AddressFlags { hostname: Some("master-1"), ..unknown }, OWN),
+            None
+        );
     }
 
     #[test]
-    fn an_address_has_its_name_when_that_is_asked_for() {
-        let flags_of_address =
-            AddressFlags { ip: Some(OWN), looks_up_name: true, ..AddressFlags::default() };
-        assert_eq!(chosen(&flags_of_address), (OWN, OWN, "master-1.example".to_owned()));
+    fn hostname_lookup_resolves_the_address_to_a_name() {
+        let flags = AddressFlags { ip: Some(OWN), looks_up_name: true, ..AddressFlags::default() };
+        assert_eq!(chosen(&flags), (OWN, OWN, "master-1.example".to_owned()));
     }
 
     #[test]
-    fn a_command_can_say_which_address_it_is() {
+    fn the_ip_discovery_command_must_succeed_and_print_an_address() {
         assert_eq!(discovered(Some("echo 192.0.2.1")).unwrap(), Some(OWN));
         let error = |command| discovered(Some(command)).unwrap_err().to_string();
         assert!(error("echo nothing").contains("printed `nothing`"));

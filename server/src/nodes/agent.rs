@@ -7,7 +7,7 @@ use std::sync::Arc;
 use containerizer::CredentialFiles;
 
 use super::address::{self, Address, AddressFlags, ThisMachine};
-use super::{Process, warn_when_closed, warn_when_open};
+use super::{Process, warn_if_loopback_only, warn_when_open};
 use crate::agent::{self, AgentConfig, Retention};
 use crate::auth::{Gate, Login, MasterCheck, Source};
 use crate::clock::Clock;
@@ -26,13 +26,14 @@ async fn agent_secret(flags: &AgentFlags) -> anyhow::Result<Option<Arc<ClusterSe
         let addresses = tokio::net::lookup_host(&master).await;
         let is_elsewhere =
             addresses.is_ok_and(|mut found| !found.any(|address| address.ip().is_loopback()));
-        let named = match flags.master.url() {
+        let target = match flags.master.url() {
             Some(url) => url.to_string(),
             None => format!("the master at {master}"),
         };
         anyhow::ensure!(
             !is_elsewhere,
-            "{named} is on another machine; start this agent with --cluster_secret_file and a copy of the master's secret"
+            "{target} is on another machine; start this agent with --cluster_secret_file \
+             and a copy of the master's secret"
         );
     }
     Ok(None)
@@ -47,21 +48,21 @@ fn credentials(flags: &AgentFlags) -> CredentialFiles {
 
 /// Chooses the address of an agent.
 fn agent_address(flags: &AgentFlags) -> anyhow::Result<Address> {
-    let flags_of_address = AddressFlags {
+    let address_flags = AddressFlags {
         ip: flags.ip.or(address::discovered(flags.ip_discovery_command.as_deref())?),
         advertised: flags.advertise_ip,
         hostname: flags.hostname.as_deref(),
         other_names: Vec::new(),
         looks_up_name: flags.hostname_lookup,
     };
-    let address = Address::choose(&flags_of_address, &ThisMachine);
+    let address = Address::choose(&address_flags, &ThisMachine);
     let admitted = agent::admitted_ip(&flags.work_dir);
-    if let Some(ip) = address.forgotten(admitted, &flags_of_address, &ThisMachine) {
+    if let Some(ip) = address.lost_address(admitted, &address_flags, &ThisMachine) {
         anyhow::bail!(
             "this agent previously registered with the address {ip}, but no host name of this machine resolves to that address now; fix the name resolution, or set --ip"
         );
     }
-    warn_when_closed(&address, &flags_of_address);
+    warn_if_loopback_only(&address, &address_flags);
     Ok(address)
 }
 
@@ -90,7 +91,7 @@ fn agent_config(
         commands: agent::Commands {
             are_run: flags.containerizers.value.runs_commands,
             switch_user: flags.switch_user,
-            max_processes: Some(flags.max_processes_per_task).filter(|most| *most > 0),
+            max_processes: Some(flags.max_processes_per_task).filter(|max| *max > 0),
             environment: flags
                 .executor_environment_variables
                 .as_ref()

@@ -18,20 +18,20 @@ use crate::web::{Access, Site, listen};
 /// Runs the name server until it is told to stop.
 pub(crate) async fn dns(flags: DnsFlags) -> anyhow::Result<()> {
     let socket = SocketAddr::new(flags.ip, flags.port);
-    let cure = || format!("cannot serve DNS on {socket}; choose another --ip or --port");
-    let tcp = listen::bind(socket).await.with_context(cure)?;
+    let context = || format!("cannot serve DNS on {socket}; choose another --ip or --port");
+    let tcp = listen::bind(socket).await.with_context(context)?;
     let socket = tcp.local_addr()?;
-    let udp = UdpSocket::bind(socket).await.with_context(cure)?;
+    let udp = UdpSocket::bind(socket).await.with_context(context)?;
     let api = listen::bind(SocketAddr::new(flags.ip, flags.http_port)).await?;
     info!("serving the domain {} on {socket}", flags.domain);
     if !flags.ip.is_loopback() && !flags.resolvers.0.is_empty() {
         warn!("{socket} forwards queries for anybody who can reach it; keep it off the internet");
     }
 
-    let given = AddressFlags { ip: Some(flags.ip), ..AddressFlags::default() };
+    let address_flags = AddressFlags { ip: Some(flags.ip), ..AddressFlags::default() };
     let server = Arc::new(Server::new(Settings {
         domain: flags.domain.clone(),
-        own_ip: Address::choose(&given, &ThisMachine).own,
+        own_ip: Address::choose(&address_flags, &ThisMachine).own,
         ttl: flags.ttl.into(),
         resolvers: flags.resolvers.0.clone(),
         timeout: flags.timeout.0,

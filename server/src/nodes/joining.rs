@@ -127,12 +127,12 @@ pub(super) async fn start(
             Err(refused @ StartError::Refused(_)) => Err(refused.into()),
             started => started.map(Some).with_context(|| format!("cannot start with the data in {}", folder.display())),
         },
-        stopped = explain_the_wait(waiting_for, ports, follow_stdin) => stopped.map(|()| None),
+        stopped = serve_while_waiting(waiting_for, ports, follow_stdin) => stopped.map(|()| None),
     }
 }
 
 /// While startup is blocked, answers every request with the reason. Returns when the process is told to stop.
-pub(super) async fn explain_the_wait(
+pub(super) async fn serve_while_waiting(
     mut waiting_for: watch::Receiver<Option<String>>,
     ports: &[(TcpListener, Access)],
     follow_stdin: bool,

@@ -28,39 +28,42 @@ const HISTORY: Bounds =
 
 /// Runs Marathon until it is told to stop.
 pub(crate) async fn marathon(settings: MarathonNode) -> anyhow::Result<()> {
-    let MarathonNode { process: own, marathon: flags, master } = settings;
-    let given = AddressFlags {
+    let MarathonNode { process: process_flags, marathon: flags, master } = settings;
+    let address_flags = AddressFlags {
         ip: flags.http_address,
         hostname: flags.hostname.as_deref(),
         ..AddressFlags::default()
     };
-    let address = Address::choose(&given, &ThisMachine);
-    if given.ip.is_none() && address.listen.is_loopback() {
+    let address = Address::choose(&address_flags, &ThisMachine);
+    if address_flags.ip.is_none() && address.listen.is_loopback() {
         warn!(
             "only programs on this machine can connect; set the address to listen on with --http_address"
         );
     }
     let (mut config, rules) = (flags.config(None, &address.hostname), flags.rules());
-    if own.credentials_file.is_some() {
+    if process_flags.credentials_file.is_some() {
         anyhow::ensure!(
             !flags.mesos_authentication,
             "`--credentials_file` and `--mesos_authentication` are mutually exclusive"
         );
-        config.login = Login::following(own.credentials_file.as_deref());
+        config.login = Login::following(process_flags.credentials_file.as_deref());
     }
     let mut ports = Vec::new();
     for (socket, tls) in sockets(&flags, address.listen) {
         let listener = listen::bind(socket).await.context("cannot serve Marathon; if a master runs on this machine, it already serves Marathon unless --services excludes it")?;
-        let access =
-            Access::new(socket.ip(), own.allowed_hosts.0.clone(), config.allowed_origins.clone());
+        let access = Access::new(
+            socket.ip(),
+            process_flags.allowed_hosts.0.clone(),
+            config.allowed_origins.clone(),
+        );
         ports.push((listener, access.with_tls(tls).with_member(&config.hostname)));
     }
-    let node_config = Config::new(NodeId(1), &own.work_dir, || Clock.wall());
-    let Some(node) = joining::start(node_config, &ports, own.follow_stdin).await? else {
+    let node_config = Config::new(NodeId(1), &process_flags.work_dir, || Clock.wall());
+    let Some(node) = joining::start(node_config, &ports, process_flags.follow_stdin).await? else {
         return Ok(());
     };
 
-    let process = Process::new(own.follow_stdin);
+    let process = Process::new(process_flags.follow_stdin);
     let consoles = ConsolePorts { cluster: master.servers()[0].port, apps: flags.port() };
     let (report, leading_master) = watch::channel(None);
     process.spawn(detect(master, config.login.clone(), process.tracker.clone(), report));
@@ -68,9 +71,9 @@ pub(crate) async fn marathon(settings: MarathonNode) -> anyhow::Result<()> {
         zookeeper: ZooKeeper::new(url, &process.tracker),
         state_id: node.cluster().id(),
     });
-    let seal = super::sealing::seal(None, &own.work_dir, true);
+    let seal = super::sealing::seal(None, &process_flags.work_dir, true);
     let config = MarathonConfig { leading_master: Some(leading_master), latch, seal, ..config };
-    let parts = Parts::start(&node, &process, &own.work_dir, HISTORY, None, consoles)
+    let parts = Parts::start(&node, &process, &process_flags.work_dir, HISTORY, None, consoles)
         .guarding(&ports, std::iter::repeat(rules))?;
     let routers = vec![parts.marathon_router(config, None); ports.len()];
     let sites = parts.into_sites(ports, routers);

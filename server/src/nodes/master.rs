@@ -10,7 +10,7 @@ use tracing::warn;
 use super::address::{self, Address, AddressFlags, System as _, ThisMachine};
 use super::parts::{self, ConsolePorts, Parts};
 use super::position::Position;
-use super::{Process, client_port, joining, meeting, warn_when_closed};
+use super::{Process, client_port, joining, meeting, warn_if_loopback_only};
 use crate::auth::Rules;
 use crate::flags::{MasterNode, Server};
 use crate::marathon::MarathonConfig;
@@ -24,8 +24,8 @@ pub(crate) async fn master(mut settings: MasterNode) -> anyhow::Result<()> {
     let mut ports = bind(&settings, &address, &config).await?;
     let (report, waiting_for) = watch::channel(None);
     tokio::select! {
-        met = meeting::meet(&mut settings, &address, report) => met?,
-        stopped = joining::explain_the_wait(waiting_for, &ports, follow_stdin) => return stopped,
+        outcome = meeting::meet(&mut settings, &address, report) => outcome?,
+        stopped = joining::serve_while_waiting(waiting_for, &ports, follow_stdin) => return stopped,
     }
     warn_of_another_master(&settings);
     let MasterNode { mesos: flags, marathon, topology, .. } = &settings;
@@ -105,7 +105,7 @@ fn choose_address(settings: &MasterNode) -> anyhow::Result<Address> {
         looks_up_name: mesos.hostname_lookup,
     };
     let address = Address::choose(&flags, &ThisMachine);
-    warn_when_closed(&address, &flags);
+    warn_if_loopback_only(&address, &flags);
     Ok(address)
 }
 
@@ -124,8 +124,8 @@ fn warn_of_unknown_principal(config: &MarathonConfig, rules: &Rules) {
 /// Warns if Marathon's `--master` does not point to this cluster.
 fn warn_of_another_master(MasterNode { mesos, marathon, topology, .. }: &MasterNode) {
     let is_ours = |server: &Server| {
-        let of_zk = mesos.zk.iter().flat_map(|url| url.servers());
-        topology.masters.values().chain(of_zk).any(|known| known.host == server.host)
+        let zk_servers = mesos.zk.iter().flat_map(|url| url.servers());
+        topology.masters.values().chain(zk_servers).any(|known| known.host == server.host)
             || ThisMachine.is_here(&server.host)
     };
     if let Some(master) = &marathon.master

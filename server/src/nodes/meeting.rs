@@ -34,35 +34,37 @@ pub(super) async fn meet(
         return meeting.problem.map_or(Ok(()), |problem| Err(anyhow!(problem)));
     }
     let stored = coordination::stored_node(&flags.work_dir);
-    let own = Applicant {
+    let applicant = Applicant {
         address: Server { host: address.hostname.clone(), port: flags.peer_port }.to_string(),
         founders: meeting.founders,
         joins: flags.join,
         has_data: stored.is_some(),
     };
     let file = flags.work_dir.join(FILE);
-    let remembered = recall(&file).with_context(|| format!("cannot read {}", file.display()))?;
-    let Roster { founders, mut masters } = match remembered {
+    let cached = read_cache(&file).with_context(|| format!("cannot read {}", file.display()))?;
+    let Roster { founders, mut masters } = match cached {
         Some(roster) => roster,
         None => {
             let zookeeper = ZooKeeper::new(url.clone(), &TaskTracker::new());
-            let registered = zookeeper.register(&own, |reason| report(&waiting_for, reason)).await;
+            let registered =
+                zookeeper.register(&applicant, |reason| report(&waiting_for, reason)).await;
             let problem = meeting.problem.as_deref().unwrap_or(NOT_LISTED);
             let roster = registered.map_err(|error| {
                 anyhow!("cannot find the other masters through {url}: {error}. If that URL lists the masters themselves rather than an external ZooKeeper, fix this instead: {problem}")
             })?;
-            remember(&flags.work_dir, &roster)
+            write_cache(&flags.work_dir, &roster)
                 .with_context(|| format!("cannot write {}", file.display()))?;
             roster
         }
     };
-    let position = masters.iter().position(|master| *master == own.address).with_context(|| {
-        format!(
-            "{} does not list {}; if this master has moved, correct its address there",
-            file.display(),
-            own.address
-        )
-    })?;
+    let position =
+        masters.iter().position(|master| *master == applicant.address).with_context(|| {
+            format!(
+                "{} does not list {}; if this master has moved, correct its address there",
+                file.display(),
+                applicant.address
+            )
+        })?;
     let number = u8::try_from(position + 1).context("more than 255 masters have registered")?;
     ensure!(
         stored.is_none_or(|stored| stored.0 == u64::from(number)),
@@ -87,14 +89,14 @@ fn report(waiting_for: &watch::Sender<Option<String>>, reason: String) {
     }
 }
 
-fn recall(file: &Path) -> anyhow::Result<Option<Roster>> {
+fn read_cache(file: &Path) -> anyhow::Result<Option<Roster>> {
     match std::fs::read(file) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
         bytes => Ok(Some(serde_json::from_slice(&bytes?)?)),
     }
 }
 
-fn remember(work_dir: &Path, roster: &Roster) -> anyhow::Result<()> {
+fn write_cache(work_dir: &Path, roster: &Roster) -> anyhow::Result<()> {
     std::fs::create_dir_all(work_dir)?;
     durable::replace(&work_dir.join(FILE), &serde_json::to_vec(roster)?, durable::SHARED)?;
     Ok(())

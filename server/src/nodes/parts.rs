@@ -156,11 +156,14 @@ impl<'a> Parts<'a> {
             masters: Some(node.cluster()),
         };
         let (tracker, stop) = (process.tracker.clone(), process.stop.clone());
-        let ours = history::cluster_routes(history.clone()).merge(members::routes(node.cluster()));
-        let ours = ours.merge(history::audit_routes(history.clone()));
+        let extra_routes =
+            history::cluster_routes(history.clone()).merge(members::routes(node.cluster()));
+        let extra_routes = extra_routes.merge(history::audit_routes(history.clone()));
         let members = node.cluster().members();
-        let ours = ours.merge(auth::check_route(self.accounts.clone(), locks_reads));
-        let service = master::start(node.session(), members, config, Clock, tracker, stop, ours);
+        let extra_routes =
+            extra_routes.merge(auth::check_route(self.accounts.clone(), locks_reads));
+        let service =
+            master::start(node.session(), members, config, Clock, tracker, stop, extra_routes);
         let published = service.handle.subscribe();
         let (feed, changes) = self.change_feed();
         let past = self.record_tasks(&published, &feed);

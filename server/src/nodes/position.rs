@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_number_is_refused_with_the_cure() {
+    fn a_wrong_number_is_refused_with_an_explanation() {
         assert!(
             number(2, true, Some(1), None).contains("`myid` is 1, but this machine is `server.2`")
         );

@@ -46,7 +46,7 @@ mod tests {
     use crate::certificate::seal::Purpose;
 
     #[test]
-    fn what_a_lone_master_seals_still_opens_when_the_cluster_grows() {
+    fn data_encrypted_by_a_single_master_stays_readable_when_the_cluster_grows() {
         let (folder, purpose) = (tempfile::tempdir().unwrap(), Purpose::Secret("/db"));
         assert!(seal(None, folder.path(), false).is_none());
         let sealed = seal(None, folder.path(), true).unwrap().close(purpose, &7);

@@ -23,7 +23,7 @@ pub(crate) fn set_level(level: u32, duration: Duration) {
 
 /// Answers `/logging/toggle`.
 pub(crate) fn toggle(query: &Query) -> Response {
-    match wanted(query) {
+    match requested_level(query) {
         Ok(None) => format!("{}\n", level()).into_response(),
         Ok(Some((level, duration))) => {
             set_level(level, duration);
@@ -33,7 +33,7 @@ pub(crate) fn toggle(query: &Query) -> Response {
     }
 }
 
-fn wanted(query: &Query) -> Result<Option<(u32, Duration)>, String> {
+fn requested_level(query: &Query) -> Result<Option<(u32, Duration)>, String> {
     match (query.get("level"), query.get("duration")) {
         (None, None) => Ok(None),
         (Some(_), None) => Err("Expecting 'duration=value' in query.".to_owned()),

@@ -27,9 +27,9 @@ impl Rejection {
         Self { status, text: text.into() }
     }
 
-    /// Rejects a call that lacks the required field `member`. `api` is `master` or `agent`.
-    pub(crate) fn missing(api: &str, member: &str) -> Self {
-        let text = format!("Failed to validate {api}::Call: Expecting '{member}' to be present");
+    /// Rejects a call that lacks the required `field`. `api` is `master` or `agent`.
+    pub(crate) fn missing(api: &str, field: &str) -> Self {
+        let text = format!("Failed to validate {api}::Call: Expecting '{field}' to be present");
         Self::new(StatusCode::BAD_REQUEST, text)
     }
 

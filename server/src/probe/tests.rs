@@ -22,10 +22,10 @@ impl Served {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let port = listener.local_addr().unwrap().port();
         let status = Arc::new(AtomicU16::new(status));
-        let shown = Arc::clone(&status);
+        let shared_status = Arc::clone(&status);
         tokio::spawn(async move {
             while let Ok((mut stream, _)) = listener.accept().await {
-                let status = shown.load(Ordering::SeqCst);
+                let status = shared_status.load(Ordering::SeqCst);
                 tokio::spawn(async move {
                     let mut request = [0; 1_024];
                     let read = stream.read(&mut request).await.unwrap();
@@ -75,7 +75,7 @@ async fn ask(port: u16, path: &str, body_limit: usize) -> Result<HttpAnswer, Err
 }
 
 #[tokio::test]
-async fn an_answer_is_read_with_its_status_and_as_much_body_as_is_wanted() {
+async fn a_response_is_read_with_its_status_and_its_body_up_to_the_limit() {
     let server = Served::start(503).await;
     let answer = ask(server.port, "/ready?full", 6).await.unwrap();
     assert_eq!((answer.status, answer.reason.as_str()), (503, "Service Unavailable"));
@@ -111,7 +111,7 @@ pub(crate) const INFORMED: [&str; 3] = [
 ];
 
 #[tokio::test]
-async fn informational_answers_are_passed_over_and_are_no_answer_alone() {
+async fn informational_responses_are_skipped_and_a_final_response_is_required() {
     let port = piecemeal(&INFORMED).await;
     let answer = ask(port, "/", 10).await.unwrap();
     assert_eq!((answer.status, answer.body.as_str()), (200, "well"));
@@ -124,7 +124,7 @@ async fn informational_answers_are_passed_over_and_are_no_answer_alone() {
 }
 
 #[tokio::test]
-async fn what_is_no_http_is_an_error() {
+async fn a_connection_closed_without_a_response_is_an_error() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
     let silent = tokio::spawn(async move { drop(listener.accept().await) });
@@ -133,7 +133,7 @@ async fn what_is_no_http_is_an_error() {
 }
 
 #[tokio::test]
-async fn a_server_without_tls_fails_an_https_question() {
+async fn an_https_probe_of_a_server_without_tls_fails() {
     let server = Served::start(200).await;
     let stream = TcpStream::connect(("127.0.0.1", server.port)).await.unwrap();
     let question = HttpQuestion {

@@ -176,7 +176,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_name_must_fit_exactly_one_agent() {
+    fn a_name_must_match_exactly_one_agent() {
         let agents = agents();
         for name in ["S2", "B", "10.0.0.2"] {
             assert_eq!(find(&agents[..3], name).unwrap().id, "S2");

@@ -20,7 +20,7 @@ use crate::flags::{FlagDuration, MaintenanceCommand};
 use crate::master::switches::ListedAgent;
 
 const NANOS_PER_MILLI: i64 = 1_000_000;
-const TOO_LATE: &str = "the window must lie between the years 1678 and 2262";
+const OUT_OF_RANGE: &str = "the window must lie between the years 1678 and 2262";
 
 pub(super) async fn run(client: &Client, command: MaintenanceCommand) -> Result<String> {
     let agents = agents::list(client).await?;
@@ -125,16 +125,16 @@ fn unavailability(
     now: Timestamp,
 ) -> Result<Unavailability> {
     let length =
-        |duration: FlagDuration| i64::try_from(duration.0.as_nanos()).ok().context(TOO_LATE);
+        |duration: FlagDuration| i64::try_from(duration.0.as_nanos()).ok().context(OUT_OF_RANGE);
     let since_1970 =
-        |time: Timestamp| time.as_millis().checked_mul(NANOS_PER_MILLI).context(TOO_LATE);
+        |time: Timestamp| time.as_millis().checked_mul(NANOS_PER_MILLI).context(OUT_OF_RANGE);
     let now = since_1970(now)?;
     let nanoseconds = if start == "now" {
         now
     } else if let Some(delay) = start.strip_prefix('+') {
         let delay =
             delay.parse::<FlagDuration>().map_err(|problem| anyhow!("--start: {problem}"))?;
-        now.checked_add(length(delay)?).context(TOO_LATE)?
+        now.checked_add(length(delay)?).context(OUT_OF_RANGE)?
     } else {
         let examples = "`now`, `+2hrs`, `2030-01-12 21:00Z` or `2030-01-12 22:00+01:00`";
         let time = Timestamp::parse(start).ok();
@@ -144,7 +144,7 @@ fn unavailability(
     };
     let duration = duration.map(length).transpose()?;
     if let Some(duration) = duration {
-        let end = nanoseconds.checked_add(duration).context(TOO_LATE)?;
+        let end = nanoseconds.checked_add(duration).context(OUT_OF_RANGE)?;
         ensure!(end > now, "that window is already over; check --start and --duration");
     }
     let duration = duration.map(|nanoseconds| DurationInfo { nanoseconds });
@@ -156,7 +156,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_machine_gets_both_its_name_and_its_address() {
+    fn a_machine_is_resolved_to_its_host_name_and_address() {
         let agents = agents::tests::agents();
         let known: Vec<_> = agents.iter().map(|agent| agent.machine.clone()).collect();
         for (name, expected) in [
@@ -186,7 +186,7 @@ mod tests {
             ("2030-01-12 22:00", "--start must be like"),
             ("+soon", "not a duration"),
             ("2029-01-12 22:00Z", "already over"),
-            ("3030-01-12 22:00Z", TOO_LATE),
+            ("3030-01-12 22:00Z", OUT_OF_RANGE),
         ] {
             let window = unavailability(start, "1hrs".parse().ok(), now);
             let found =

@@ -25,14 +25,14 @@ fn full_disk(cluster: &Cluster) -> (OnFullDisk, watch::Sender<Option<NoSpace>>) 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn on_a_full_disk_writes_wait_with_what_stands_on_them_and_go_on_once_there_is_room() {
+async fn on_a_full_disk_writes_and_later_commands_wait_until_space_is_freed() {
     let cluster = Cluster::start().await;
     let (journal, full) = full_disk(&cluster);
     let running = run_adder(journal);
     // Commands that need no write are still answered.
-    assert_eq!(add(&running.handle, Add::Lightly).await.await.unwrap(), 1);
+    assert_eq!(add(&running.handle, Add::InMemory).await.await.unwrap(), 1);
     let mut waiting = Vec::new();
-    for kind in [Add::Durably, Add::Lightly, Add::Durably] {
+    for kind in [Add::Durably, Add::InMemory, Add::Durably] {
         waiting.push(add(&running.handle, kind).await);
     }
     for _ in 0..1_000 {
@@ -51,7 +51,7 @@ async fn on_a_full_disk_writes_wait_with_what_stands_on_them_and_go_on_once_ther
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_driver_that_waits_for_room_can_be_stopped() {
+async fn a_driver_waiting_for_disk_space_can_be_stopped() {
     let cluster = Cluster::start().await;
     let (journal, _full) = full_disk(&cluster);
     let running = run_adder(journal);
@@ -62,11 +62,11 @@ async fn a_driver_that_waits_for_room_can_be_stopped() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn on_a_full_disk_what_must_be_written_goes_into_what_is_left_of_the_log() {
+async fn on_a_full_disk_small_writes_use_the_rest_of_the_log_segment() {
     let cluster = Cluster::start().await;
     // Block the creation of the next log segment by occupying its temporary file name.
-    let taken = cluster.folder.path().join("log/0000000002.new");
-    std::fs::create_dir(&taken).unwrap();
+    let blocker = cluster.folder.path().join("log/0000000002.new");
+    std::fs::create_dir(&blocker).unwrap();
     let running = run_adder(cluster.journal());
     let mut storage = cluster.node.session().storage().clone();
     // Fill half of the segment.
@@ -90,17 +90,17 @@ async fn on_a_full_disk_what_must_be_written_goes_into_what_is_left_of_the_log()
     }
     assert!(large.try_recv().is_err());
     assert!(!running.ended.is_finished());
-    std::fs::remove_dir(&taken).unwrap();
+    std::fs::remove_dir(&blocker).unwrap();
     assert_eq!(large.await.unwrap(), sum + 1);
     running.stop.cancel();
     assert_eq!(running.ended.await.unwrap(), Ended::Stopped);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_disk_that_becomes_full_before_a_large_batch_costs_no_leadership() {
+async fn the_driver_survives_a_disk_that_fills_up_just_before_a_large_batch() {
     let cluster = Cluster::start().await;
-    let taken = cluster.folder.path().join("log/0000000002.new");
-    std::fs::create_dir(&taken).unwrap();
+    let blocker = cluster.folder.path().join("log/0000000002.new");
+    std::fs::create_dir(&blocker).unwrap();
     let running = run_adder(cluster.journal());
     let mut sum = 0;
     for _ in 0..3 {
@@ -122,7 +122,7 @@ async fn a_disk_that_becomes_full_before_a_large_batch_costs_no_leadership() {
         tokio::task::yield_now().await;
     }
     assert!(!running.ended.is_finished());
-    std::fs::remove_dir(&taken).unwrap();
+    std::fs::remove_dir(&blocker).unwrap();
     for answer in waiting {
         sum += 1;
         assert_eq!(answer.await.unwrap(), sum);

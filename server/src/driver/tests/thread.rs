@@ -10,8 +10,8 @@ use super::*;
 struct Slow;
 
 struct Work {
-    begun: oneshot::Sender<()>,
-    is_noticed: mpsc::Receiver<()>,
+    started: oneshot::Sender<()>,
+    resumed: mpsc::Receiver<()>,
     done: oneshot::Sender<bool>,
 }
 
@@ -24,9 +24,9 @@ impl runtime::Core for Slow {
     type Timer = Infallible;
     type Snapshot = ();
 
-    fn handle(&mut self, _: Now, Work { begun, is_noticed, done }: Work) -> Vec<Nothing> {
-        let _ = begun.send(());
-        let _ = done.send(is_noticed.recv_timeout(Duration::from_secs(10)).is_ok());
+    fn handle(&mut self, _: Now, Work { started, resumed, done }: Work) -> Vec<Nothing> {
+        let _ = started.send(());
+        let _ = done.send(resumed.recv_timeout(Duration::from_secs(10)).is_ok());
         Vec::new()
     }
 
@@ -62,20 +62,20 @@ impl Journal for NoJournal {
 }
 
 #[tokio::test]
-async fn while_a_core_works_at_a_long_command_the_runtime_serves_others() {
+async fn a_slow_command_does_not_block_the_runtime() {
     let (handle, inbox) = channel(&Slow, 8, Lease::always());
     let stop = CancellationToken::new();
     let driver = start((Slow, Vec::new()), inbox, NoPorts, NoJournal, Now::default, &stop);
-    let (begun, has_begun) = oneshot::channel();
-    let (notice, is_noticed) = mpsc::channel();
+    let (started, has_started) = oneshot::channel();
+    let (resume, resumed) = mpsc::channel();
     let (done, is_done) = oneshot::channel();
-    handle.send(Work { begun, is_noticed, done }).await.unwrap();
+    handle.send(Work { started, resumed, done }).await.unwrap();
     // This runtime has a single thread, so this line is reached only if the core runs on another one.
-    has_begun.await.unwrap();
-    notice.send(()).unwrap();
+    has_started.await.unwrap();
+    resume.send(()).unwrap();
     assert!(is_done.await.unwrap(), "the core blocked the runtime");
     driver.stop().await;
     assert!(!stop.is_cancelled(), "stopping the driver stopped its owner too");
-    let (begun, is_noticed, done) = (oneshot::channel().0, mpsc::channel().1, oneshot::channel().0);
-    assert_eq!(handle.send(Work { begun, is_noticed, done }).await, Err(Busy::Stopped));
+    let (started, resumed, done) = (oneshot::channel().0, mpsc::channel().1, oneshot::channel().0);
+    assert_eq!(handle.send(Work { started, resumed, done }).await, Err(Busy::Stopped));
 }

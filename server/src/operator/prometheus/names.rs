@@ -34,7 +34,7 @@ pub(super) fn add(text: &mut Exposition, name: &str, value: f64) {
         ["master", "frameworks", framework, id, rest] => {
             decoded = percent_decode_str(framework).decode_utf8_lossy().into_owned();
             // Skip totals, because Prometheus can compute them from the labelled series.
-            let Some((kind, name, mut labels)) = of_framework(rest) else { return };
+            let Some((kind, name, mut labels)) = framework_series(rest) else { return };
             labels.extend([("framework", decoded.as_str()), ("framework_id", id)]);
             Some((kind, format!("master_framework_{name}"), labels))
         }
@@ -52,10 +52,9 @@ pub(super) fn add(text: &mut Exposition, name: &str, value: f64) {
             let labels = vec![("resource", resource), ("type", amount)];
             Some((Gauge, "allocator_resources".to_owned(), labels))
         }
-        [process @ ("master" | "slave"), rest] => {
-            of_process(rest).map(|(kind, name, labels)| (kind, format!("{process}_{name}"), labels))
-        }
-        _ => of_role(name).or_else(|| of_timer(name)),
+        [process @ ("master" | "slave"), rest] => process_series(rest)
+            .map(|(kind, name, labels)| (kind, format!("{process}_{name}"), labels)),
+        _ => role_series(name).or_else(|| timer_series(name)),
     };
     let (kind, name, labels) = series.unwrap_or_else(|| {
         let is_counter = COUNTERS.iter().any(|start| name.starts_with(start));
@@ -75,7 +74,7 @@ fn without_prefix(text: &str) -> &str {
     text.split_once('_').map_or(text, |(_, rest)| rest)
 }
 
-fn of_process(name: &str) -> Option<Series<'_>> {
+fn process_series(name: &str) -> Option<Series<'_>> {
     let (first, rest) = name.split_once('_')?;
     Some(match (first, rest) {
         ("cpus" | "mem" | "disk" | "gpus", _) => {
@@ -97,7 +96,7 @@ fn of_process(name: &str) -> Option<Series<'_>> {
     })
 }
 
-fn of_framework(name: &str) -> Option<Series<'_>> {
+fn framework_series(name: &str) -> Option<Series<'_>> {
     if name == "subscribed" {
         return Some((Gauge, name.to_owned(), Vec::new()));
     }
@@ -111,7 +110,7 @@ fn of_framework(name: &str) -> Option<Series<'_>> {
     })
 }
 
-fn of_role(name: &str) -> Option<Series<'_>> {
+fn role_series(name: &str) -> Option<Series<'_>> {
     let name = name.strip_prefix("allocator/mesos/")?;
     let (family, role) = match name.strip_prefix("offer_filters/roles/") {
         Some(rest) => ("allocator_offer_filters", rest.strip_suffix("/active")?),
@@ -123,7 +122,7 @@ fn of_role(name: &str) -> Option<Series<'_>> {
     Some(labeled(Gauge, family, "role", role))
 }
 
-fn of_timer(name: &str) -> Option<Series<'_>> {
+fn timer_series(name: &str) -> Option<Series<'_>> {
     Some(match name.split_once("_ms/")? {
         (timer, "count") => (Gauge, format!("{timer}_recent_samples"), Vec::new()),
         (timer, statistic) => labeled(Gauge, &format!("{timer}_recent_ms"), "statistic", statistic),

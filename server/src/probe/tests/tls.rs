@@ -70,7 +70,7 @@ pub(crate) async fn serve(ip: &str) -> u16 {
 }
 
 #[tokio::test]
-async fn no_certificate_keeps_a_question_from_being_answered() {
+async fn an_https_probe_accepts_an_invalid_certificate() {
     for host in ["127.0.0.1", "::1"] {
         let port = serve(host).await;
         let stream = tokio::net::TcpStream::connect((host, port)).await.unwrap();
