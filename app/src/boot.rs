@@ -215,7 +215,7 @@ mod browser {
         serde_json::from_str(&text).ok()
     }
 
-    /// Starts the browser's clock and the event stream after the initial render.
+    /// Starts the browser's clock and the event stream after the initial render, and sets `<html data-hydrated>`.
     pub fn start_after_hydration(stream: Stream) {
         let now = Now::here();
         Effect::new(move |_| {
@@ -223,6 +223,10 @@ mod browser {
             tick();
             set_interval(tick, TICK);
             stream.connect();
+            // The `load` event can fire before hydration, so browser tests wait for this attribute instead.
+            if let Some(root) = document().document_element() {
+                let _ = root.set_attribute("data-hydrated", "");
+            }
         });
     }
 

@@ -27,6 +27,9 @@ use crate::{hosts_file::HostsFile, waiting::until};
 const NETWORK_CHANGED: &str = "ERR_NETWORK_CHANGED";
 /// How long to wait for a page to show the expected content.
 const TIMEOUT: Duration = Duration::from_secs(60);
+/// How long to wait for hydration before loading the page again. A network change can abort the download of the
+/// WebAssembly file, and the page does not retry it.
+const HYDRATION_TIMEOUT: Duration = Duration::from_secs(20);
 /// Chromium's minimum window width in pixels. Narrower screens have to be emulated.
 const MIN_WINDOW_WIDTH: u32 = 500;
 
@@ -62,6 +65,7 @@ impl Reader {
 #[derive(Debug)]
 pub struct Browser {
     driver: WebDriver,
+    has_scripts: bool,
     downloads: TempDir,
     _process: Child,
 }
@@ -137,19 +141,31 @@ impl Browser {
             capabilities(reader, downloads.path())?,
         )
         .await?;
-        Ok(Self { driver, downloads, _process: process })
+        Ok(Self { driver, has_scripts: reader.has_scripts, downloads, _process: process })
     }
 
-    /// Loads a page.
+    /// Loads a page. If it is a console page and JavaScript is enabled, also waits for hydration: before that, a click
+    /// would reload the page and typed text would be lost.
     pub async fn go(&self, address: &str) -> Result<()> {
         until(&format!("{address} is open"), TIMEOUT, async || {
             match self.driver.goto(address).await {
                 Err(error) if error.to_string().contains(NETWORK_CHANGED) => Err(error.into()),
+                Ok(()) if self.has_scripts => Box::pin(self.hydrated()).await.map(Ok),
                 outcome => Ok(outcome),
             }
         })
         .await?
         .with_context(|| format!("could not open {address}"))
+    }
+
+    /// Waits until the page is hydrated, unless it loads no WebAssembly, like the sign-in page or an app's own page.
+    async fn hydrated(&self) -> Result<()> {
+        let script = "return !document.querySelector('html[data-boot]:not([data-hydrated]) link[rel=modulepreload]');";
+        until("the page is hydrated", HYDRATION_TIMEOUT, async || {
+            ensure!(self.script(script).await? == true, "its WebAssembly has not started");
+            Ok(())
+        })
+        .await
     }
 
     /// Waits for the first visible element that `css` selects, and returns it.
@@ -180,12 +196,39 @@ impl Browser {
         .await
     }
 
+    /// Clicks a form's submit button in a browser without JavaScript, and waits until the form has been accepted.
+    /// Reloading any earlier could cancel the request, and reloading a refusal would send the form again.
+    pub async fn submit(&self, button: &str) -> Result<()> {
+        self.click(button).await?;
+        self.gone(button, TIMEOUT).await?;
+        self.gone(&hook("refused"), TIMEOUT).await
+    }
+
     /// Waits until the element's text satisfies `wanted`; returns the text.
     pub async fn text(&self, css: &str, wanted: impl Fn(&str) -> bool) -> Result<String> {
         until(&format!("the text of `{css}` is as expected"), TIMEOUT, async || {
             let text = self.find_now(css).await?.text().await?;
             ensure!(wanted(&text), "the text is `{text}`");
             Ok(text)
+        })
+        .await
+    }
+
+    /// Like [`Self::text`] for a browser without JavaScript, where the text changes only when the page is reloaded.
+    pub async fn text_by_reloading(&self, css: &str, wanted: impl Fn(&str) -> bool) -> Result<()> {
+        until(&format!("the text of `{css}` is as expected"), TIMEOUT, async || {
+            let text = match self.find_now(css).await {
+                Ok(element) => element.text().await?,
+                Err(missing) => {
+                    self.driver.refresh().await?;
+                    return Err(missing);
+                }
+            };
+            if wanted(&text) {
+                return Ok(());
+            }
+            self.driver.refresh().await?;
+            anyhow::bail!("the text is `{text}`")
         })
         .await
     }
@@ -214,7 +257,10 @@ impl Browser {
     /// Waits until `css` selects no visible element.
     pub async fn gone(&self, css: &str, timeout: Duration) -> Result<()> {
         until(&format!("`{css}` is gone"), timeout, async || {
-            ensure!(self.find_now(css).await.is_err(), "the element is still shown");
+            // A WebDriver error proves nothing: a stale element, for example, may have been replaced by another.
+            for element in self.driver.find_all(By::Css(css)).await? {
+                ensure!(!element.is_displayed().await?, "the element is still shown");
+            }
             Ok(())
         })
         .await
@@ -236,16 +282,30 @@ impl Browser {
 
     /// Clears a field and types into it key by key. Each key goes to the focused element, as it would for a person.
     pub async fn type_into(&self, css: &str, text: &str) -> Result<()> {
-        let field = self.find(css).await?;
-        field.click().await?;
-        field.send_keys(Key::Control + "a").await?;
-        field.send_keys(Key::Delete).await?;
+        until(&format!("`{css}` can be cleared"), TIMEOUT, async || {
+            let field = self.find_now(css).await?;
+            field.click().await?;
+            field.send_keys(Key::Control + "a").await?;
+            field.send_keys(Key::Delete).await?;
+            Ok(())
+        })
+        .await?;
+        // The typing is not retried, so that a field that loses the focus or a key fails the test.
         for key in text.chars() {
             self.press(key.to_string()).await?;
         }
         let typed = self.value(css).await?;
         ensure!(typed == text, "typed `{text}` into `{css}`, but it contains `{typed}`");
         Ok(())
+    }
+
+    /// Focuses the first visible element that `css` selects, and presses keys in it.
+    pub async fn press_in(&self, css: &str, keys: &str) -> Result<()> {
+        until(&format!("`{css}` accepts keys"), TIMEOUT, async || {
+            let element = self.find_now(css).await?;
+            Ok(element.send_keys(keys).await?)
+        })
+        .await
     }
 
     /// Presses keys in the focused element.
@@ -379,6 +439,8 @@ fn capabilities(reader: Reader, downloads: &Path) -> Result<thirtyfour::ChromeCa
         "--disable-dev-shm-usage",
         "--no-proxy-server",
         "--hide-scrollbars",
+        // Lets tests collect garbage before they measure a page's heap.
+        "--js-flags=--expose-gc",
     ] {
         chrome.add_arg(argument)?;
     }

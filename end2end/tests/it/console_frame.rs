@@ -56,12 +56,21 @@ async fn an_id_is_copied_over_plain_http(browser: &Browser) -> Result<()> {
     ensure!(secure == false, "the browser treats this page as secure");
     is_live(browser).await?;
     let id = format!("{} .kid", hook("table-agents"));
-    // The button is only visible when its row is hovered or when it has the focus.
-    browser.script("document.querySelector('.kid .copy').focus(); return null;").await?;
+    browser.find(&id).await?;
+    // The button is only visible when its row is hovered or when it has the focus. Its confirmation is so brief that
+    // polling could miss it, so the page records every title.
+    let focus_and_record = "
+        const button = document.querySelector('.kid .copy');
+        window.titles = [];
+        new MutationObserver(() => window.titles.push(button.title)).observe(button, {attributeFilter: ['title']});
+        button.focus();
+        return null;";
+    browser.script(focus_and_record).await?;
     browser.press(Key::Enter).await?;
     until("the id is copied", TIMEOUT, async || {
-        let title = browser.script("return document.querySelector('.kid .copy').title;").await?;
-        ensure!(title == "Copied!", "the button's title is {title}");
+        let titles = browser.script("return window.titles;").await?;
+        let titles: Vec<String> = serde_json::from_value(titles)?;
+        ensure!(titles.iter().any(|title| title == "Copied!"), "its titles were {titles:?}");
         Ok(())
     })
     .await?;
@@ -161,28 +170,31 @@ async fn without_scripts_an_application_is_created_scaled_and_destroyed() -> Res
     Browser::run("forms-without-scripts", reader, async |browser| {
         browser.go(&cluster.marathon("/ui/apps?modal=new-app")).await?;
         let definition = r#"{"id": "tomcat", "cmd": "exec sleep 3600", "cpus": 0.1, "mem": 16}"#;
+        browser.find_by_reloading("textarea[name=definition]").await?;
         browser.type_into("textarea[name=definition]", definition).await?;
-        browser.click(".by-hand button[type=submit]").await?;
-        browser.find(&hook("tab-instances")).await?;
+        browser.submit(".by-hand button[type=submit]").await?;
+        browser.find_by_reloading(&hook("tab-instances")).await?;
         cluster.settled("tomcat", 1).await?;
         browser.click(&hook("btn-scale")).await?;
+        browser.find_by_reloading(&hook("dialog-leave")).await?;
         browser.click(&hook("dialog-leave")).await?;
         browser.gone(&hook("dialog"), TIMEOUT).await?;
+        browser.find_by_reloading(&hook("btn-scale")).await?;
         browser.click(&hook("btn-scale")).await?;
-        browser.type_into(&hook("dialog-input"), "2").await?;
-        browser.click(&hook("dialog-confirm")).await?;
+        type_into_dialog(browser, "2").await?;
+        browser.submit(&hook("dialog-confirm")).await?;
         // Afterwards the app's own page is shown.
-        browser.find(&hook("tab-instances")).await?;
+        browser.find_by_reloading(&hook("tab-instances")).await?;
         cluster.settled("tomcat", 2).await?;
         // Typing the wrong name in the confirmation dialog must not destroy the app.
         browser.go(&cluster.marathon("/ui/apps/tomcat?modal=destroy")).await?;
-        browser.type_into(&hook("dialog-input"), "nginx").await?;
+        type_into_dialog(browser, "nginx").await?;
         browser.click(&hook("dialog-confirm")).await?;
         browser.text(&hook("refused"), |text| text.contains("type `tomcat`")).await?;
         browser.go(&cluster.marathon("/ui/apps/tomcat?modal=destroy")).await?;
-        browser.type_into(&hook("dialog-input"), "tomcat").await?;
-        browser.click(&hook("dialog-confirm")).await?;
-        browser.find(&hook("btn-create-app")).await?;
+        type_into_dialog(browser, "tomcat").await?;
+        browser.submit(&hook("dialog-confirm")).await?;
+        browser.find_by_reloading(&hook("btn-create-app")).await?;
         until("the app is destroyed", TIMEOUT, async || {
             let gone = get(&cluster.marathon("/v2/apps/tomcat")).await?;
             ensure!(gone.status == 404, "the app returns {}", gone.status);
@@ -192,4 +204,10 @@ async fn without_scripts_an_application_is_created_scaled_and_destroyed() -> Res
         browser.gone(&row("/tomcat"), TIMEOUT).await
     })
     .await
+}
+
+/// Types into a dialog without JavaScript. If the page was sent without its data, the dialog appears after a reload.
+async fn type_into_dialog(browser: &Browser, text: &str) -> Result<()> {
+    browser.find_by_reloading(&hook("dialog-input")).await?;
+    browser.type_into(&hook("dialog-input"), text).await
 }

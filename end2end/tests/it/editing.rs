@@ -58,9 +58,7 @@ async fn open_the_form(cluster: &Cluster, browser: &Browser) -> Result<()> {
     browser.go(&cluster.marathon("/ui/apps")).await?;
     browser.click(&hook("btn-create-app")).await?;
     browser.find(&hook("field-appId")).await?;
-    let focused = browser.focused().await?;
-    ensure!(focused == "field-appId", "the focus is on {focused}");
-    Ok(())
+    focus_is_at(browser, "field-appId").await
 }
 
 /// Types into every text field of the form, after adding one row to each list. Covers both network modes that have

@@ -87,7 +87,7 @@ async fn manage_groups(browser: &Browser, cluster: &Cluster) -> Result<()> {
 async fn act_on_a_selection(browser: &Browser, cluster: &Cluster) -> Result<()> {
     browser.click(&format!("{}[title=\"tier:front\"]", hook("filter-label"))).await?;
     for app in ["/shop/eu/web", "/shop/us/web", "/shop/web"] {
-        browser.find(&in_row(app, "select")).await?.send_keys(" ").await?;
+        browser.press_in(&in_row(app, "select"), " ").await?;
     }
     shows(browser, &hook("pager"), "1-3 of 3").await?;
 
@@ -136,8 +136,8 @@ async fn without_javascript(cluster: &Cluster) -> Result<()> {
         browser.click(&in_row("/blog/db", "select")).await?;
         browser.click(&hook("btn-destroy-apps")).await?;
         browser.find_by_reloading(&hook("dialog-input")).await?.send_keys("destroy").await?;
-        browser.click(&hook("dialog-confirm")).await?;
-        shows(browser, &hook("pager"), "1-4 of 4").await
+        browser.submit(&hook("dialog-confirm")).await?;
+        browser.text_by_reloading(&hook("pager"), |text| text.contains("1-4 of 4")).await
     })
     .await
 }

@@ -98,8 +98,12 @@ impl Walkthrough<'_> {
 
     /// The "Frameworks" page of the cluster console lists Marathon with a link to it.
     async fn marathon_is_found_among_the_frameworks(&self) -> Result<()> {
-        let found = get(&self.cluster.master("/frameworks")).await?.expect(200)?;
-        ensure!(found["frameworks"][0]["name"] == "marathon", "{found}");
+        until("Marathon has registered with Mesos", TIMEOUT, async || {
+            let found = get(&self.cluster.master("/frameworks")).await?.expect(200)?;
+            ensure!(found["frameworks"][0]["name"] == "marathon", "{found}");
+            Ok(())
+        })
+        .await?;
         let Some(browser) = self.browser else { return Ok(()) };
         browser.go(&cluster_console("/")).await?;
         browser.click("nav a[href=\"/ui/frameworks\"]").await?;
@@ -377,6 +381,7 @@ impl Walkthrough<'_> {
 
     /// Destroys an app. Its containers exit but are kept, as shown by the guide's `docker ps -a`.
     async fn destroy(&self, app: &str) -> Result<()> {
+        let url = self.cluster.marathon(&format!("/v2/apps/{app}"));
         match self.browser {
             Some(browser) => {
                 browser.go(&apps_console(&format!("/{app}"))).await?;
@@ -384,16 +389,16 @@ impl Walkthrough<'_> {
                 browser.click(&hook("btn-destroy")).await?;
                 browser.type_into(&hook("dialog-input"), app).await?;
                 browser.click(&hook("dialog-confirm")).await?;
+                // The app's own page has no such row, so wait for the list of apps first.
+                browser.find(&hook("btn-create-app")).await?;
                 browser.gone(&row(&format!("/{app}")), TIMEOUT).await?;
             }
             None => {
-                let url = self.cluster.marathon(&format!("/v2/apps/{app}"));
                 delete(&url).await?.expect(200)?;
             }
         }
+        until("the app is destroyed", TIMEOUT, async || get(&url).await?.expect(404)).await?;
         self.cluster.idle().await?;
-        let url = self.cluster.marathon(&format!("/v2/apps/{app}"));
-        get(&url).await?.expect(404)?;
         let image = format!("docker.io/{app}");
         until("its containers have exited", TIMEOUT, async || {
             let running = self.cluster.running(&image).await?.len();

@@ -142,7 +142,8 @@ fn chinese_lines() -> String {
     let lines = (0..1_500).map(|number| format!("第{number}行:日志一切正常,没有错误\n"));
     let mut text: String = lines.collect();
     while text.is_char_boundary(text.len() - WINDOW) {
-        text.insert(0, 'x');
+        // The chunk is measured from the end of the file, so only appending moves its start.
+        text.push('\n');
     }
     text
 }
@@ -180,12 +181,13 @@ async fn check_following(sandbox: &Sandbox, browser: &Browser, name: &str) -> Re
     follows(browser, true).await?;
     let line = "新行结束\n".as_bytes();
     for cut in [1, 2] {
-        sandbox.append(name, b"=")?;
+        // Each round has its own prefix, so that it cannot match the line of an earlier round.
+        sandbox.append(name, format!("{cut}=").as_bytes())?;
         // The first character is complete, the second one is not.
         sandbox.append(name, &line[..3 + cut])?;
-        shows(browser, "=新").await?;
+        shows(browser, &format!("{cut}=新")).await?;
         sandbox.append(name, &line[3 + cut..])?;
-        let text = shows(browser, "=新行结束").await?;
+        let text = shows(browser, &format!("{cut}=新行结束")).await?;
         ensure!(!text.contains('\u{fffd}'), "a character was split");
         sandbox.append(name, format!("after {cut}\n").as_bytes())?;
         shows(browser, &format!("after {cut}")).await?;
@@ -318,7 +320,7 @@ async fn check_scrolling_back(browser: &Browser) -> Result<()> {
     // After scrolling back to the end of the file, the viewer follows new output again.
     until("the end is reached and followed", TIMEOUT, async || {
         scroll(browser, "lines.scrollHeight").await?;
-        follows(browser, true).await
+        follows_now(browser, true).await
     })
     .await
 }

@@ -47,8 +47,9 @@ async fn an_agent_is_drained_in_the_console_without_a_failed_request() -> Result
         browser.find_by_reloading(&hook("cell-window")).await?;
         browser.keep_screenshot("maintenance-narrow-chinese").await?;
         browser.click(&hook("open-cancel-window")).await?;
-        browser.click(&hook("dialog-confirm")).await?;
-        shows(browser, "empty", "没有维护计划").await
+        browser.find_by_reloading(&hook("dialog-confirm")).await?;
+        browser.submit(&hook("dialog-confirm")).await?;
+        browser.text_by_reloading(&hook("empty"), |text| text.contains("没有维护计划")).await
     }))
     .await?;
     balancer.stop().await

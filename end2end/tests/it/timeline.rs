@@ -12,6 +12,8 @@ use end2end::{
 use serde_json::{Value, json};
 use thirtyfour::Key;
 
+use crate::console_frame::focus_is_at;
+
 const TIMEOUT: Duration = Duration::from_secs(60);
 const TIMELINE: &str = "/ui/apps/shop/web/-/timeline";
 const BROKEN: &str = "echo no such table >&2; exit 3";
@@ -58,8 +60,7 @@ async fn roll_back_a_failing_upgrade(browser: &Browser, cluster: &Cluster) -> Re
     shows(browser, "table-deployments", &["exit 3"]).await?;
     browser.find(&hook("btn-pause")).await?.send_keys(Key::Enter).await?;
     shows(browser, "waits", &["Paused."]).await?;
-    let focused = browser.focused().await?;
-    ensure!(focused == "btn-resume", "the focus has moved to {focused}");
+    focus_is_at(browser, "btn-resume").await?;
     browser.press(Key::Enter).await?;
     browser.gone(&hook("waits"), TIMEOUT).await?;
     browser.click(&hook("btn-rollback")).await?;
@@ -89,6 +90,8 @@ async fn finish_the_canary(browser: &Browser, cluster: &Cluster) -> Result<()> {
     open(browser, cluster, "/ui/deployments").await?;
     shows(browser, "waits", &["Paused.", "Canary at 50%"]).await?;
     browser.click(&hook("btn-resume")).await?;
+    // Resuming makes Marathon evaluate the stage again, and until then it refuses a promotion.
+    browser.find(&hook("btn-pause")).await?;
     browser.click(&hook("btn-promote")).await?;
     cluster.idle().await
 }
@@ -125,8 +128,10 @@ async fn roll_back_the_group(browser: &Browser, cluster: &Cluster) -> Result<()>
     browser.click(&format!("{} {}", row("/shop"), hook("restore-before"))).await?;
     fits_a_phone(browser, "preview").await?;
     shows(browser, "preview", &["2 个实例将重启"]).await?;
-    browser.click(&hook("dialog-confirm")).await?;
-    shows(browser, "change", &["回滚", "sleep 3000 → touch ready; sleep 2000"]).await?;
+    browser.submit(&hook("dialog-confirm")).await?;
+    let parts = ["回滚", "sleep 3000 → touch ready; sleep 2000"];
+    let is_rollback = |text: &str| parts.iter().all(|part| text.contains(part));
+    browser.text_by_reloading(&hook("change"), is_rollback).await?;
     browser.keep_screenshot("timeline-phone-changes").await?;
     let app = cluster.app("shop/web").await?;
     ensure!(app["cmd"] == "touch ready; sleep 2000", "{app}");

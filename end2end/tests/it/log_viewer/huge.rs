@@ -78,7 +78,8 @@ async fn check_following_fast_output(sandbox: &Sandbox, browser: &Browser) -> Re
 async fn check_page_is_small(browser: &Browser) -> Result<()> {
     let nodes = number(browser, "return document.querySelectorAll('*').length;").await?;
     ensure!(nodes < 12_000.0, "the page has {nodes} elements");
-    let heap = "return performance.memory.usedJSHeapSize / 1048576;";
+    // Collect garbage first, so that only memory that the page still holds is counted.
+    let heap = "window.gc(); return performance.memory.usedJSHeapSize / 1048576;";
     let heap = number(browser, heap).await?;
     ensure!(heap < 96.0, "the page's heap uses {heap} MiB");
     Ok(())
