@@ -2,12 +2,18 @@
 
 use std::{
     env, fs,
+    os::fd::OwnedFd,
     path::{Path, PathBuf},
     process::Stdio,
     time::Duration,
 };
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
+use rustix::{
+    event::{PollFd, PollFlags, Timespec, poll},
+    io::retry_on_intr,
+    process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal},
+};
 use serde_json::Value;
 use tempfile::TempDir;
 use tokio::process::{Child, Command};
@@ -27,6 +33,8 @@ use crate::{
 
 /// How long to wait for Mesos and Marathon to respond and for all agents to register.
 const START_TIMEOUT: Duration = Duration::from_secs(60);
+/// How long a node may take to exit when its cluster is dropped.
+const EXIT_TIMEOUT: Timespec = Timespec { tv_sec: 5, tv_nsec: 0 };
 
 /// A running cluster; dropping it stops its processes and removes its containers.
 #[derive(Debug)]
@@ -135,11 +143,11 @@ impl Cluster {
         );
         let agents = usize::from(self.options.agents);
         let ready = until("the cluster answers", START_TIMEOUT, async || {
-            if let Some(process) = self.process.as_mut() {
-                let exit = process.try_wait()?;
-                // An exit does not end the wait early: `until` keeps retrying until its timeout. The final error
-                // includes the logs.
-                ensure!(exit.is_none(), "`ekiden local` exited: {exit:?}");
+            if let Some(process) = self.process.as_mut()
+                && let Some(exit) = process.try_wait()?
+            {
+                // An error would only make `until` try again.
+                return Ok(Some(exit));
             }
             if self.extra_args.iter().any(|arg| arg == "--tls") {
                 // With TLS, querying the nodes needs certificates, so wait for `ekiden local` to report readiness
@@ -148,7 +156,7 @@ impl Cluster {
                     self.printed().matches("Ctrl-C").count() > starts,
                     "the cluster is not ready"
                 );
-                return Ok(());
+                return Ok(None);
             }
             let is_single =
                 self.options.masters.is_none() && !self.data().join("master-2").exists();
@@ -163,9 +171,12 @@ impl Cluster {
             ensure!(active == agents, "{active} of {agents} agents are active");
             let ping = curl::get(&self.marathon("/ping")).await?;
             ensure!(ping.status == 200, "/ping returned {}", ping.status);
-            Ok(())
+            Ok(None)
         });
-        ready.await.with_context(|| self.logs())
+        if let Some(exit) = ready.await.with_context(|| self.logs())? {
+            bail!("`ekiden local` exited ({exit})\n{}", self.logs());
+        }
+        Ok(())
     }
 
     /// Starts the cluster with `--fresh`.
@@ -343,16 +354,36 @@ impl Cluster {
 
 impl Drop for Cluster {
     fn drop(&mut self) {
+        // The nodes can be found only while their parent is running.
+        let nodes: Vec<OwnedFd> =
+            self.nodes().unwrap_or_default().into_iter().filter_map(open_process).collect();
         if let Some(mut process) = self.process.take() {
             // The nodes exit when the stdin pipe of `ekiden local` closes, and also when that process is killed.
             drop(process.stdin.take());
             let _ = process.start_kill();
+        }
+        // An agent that is still running could start a task after the cleanup below.
+        for node in &nodes {
+            if !exits_in_time(node) && pidfd_send_signal(node, Signal::KILL).is_ok() {
+                exits_in_time(node);
+            }
         }
         commands::end_all(self.data.path());
         if let Ok(id) = self.id() {
             containers::remove_labelled(CLUSTER_LABEL, &id);
         }
     }
+}
+
+/// A handle that keeps referring to the process even if its id is reused; `None` if the process is gone.
+fn open_process(pid: u32) -> Option<OwnedFd> {
+    pidfd_open(Pid::from_raw(pid.cast_signed())?, PidfdFlags::empty()).ok()
+}
+
+/// Blocks until the process has exited or [`EXIT_TIMEOUT`] has passed. Returns whether it has exited.
+fn exits_in_time(process: &OwnedFd) -> bool {
+    let mut watched = [PollFd::new(process, PollFlags::IN)];
+    retry_on_intr(|| poll(&mut watched, Some(&EXIT_TIMEOUT))).is_ok_and(|ready| ready > 0)
 }
 
 /// Path of the binary built by `cargo xtask test`. If none was provided, builds it now in the same way.

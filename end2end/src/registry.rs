@@ -5,7 +5,7 @@
 
 mod gate;
 
-use std::{fs, net::Ipv4Addr, process::Stdio, time::Duration};
+use std::{fs, process::Stdio, time::Duration};
 
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
@@ -59,7 +59,6 @@ impl Registry {
     /// without credentials.
     async fn start_with(auth: &str, anonymous_status: u16) -> Result<Self> {
         let folder = TempDir::with_prefix("ekiden-registry-")?;
-        let port = free_port()?;
         let file = |name: &str| folder.path().join(name);
         fs::write(file("users"), PASSWORD_LINE)?;
         let auth = match auth {
@@ -69,13 +68,10 @@ impl Registry {
         fs::write(
             file("config.yml"),
             format!(
-                "version: 0.1\nstorage:\n  filesystem:\n    rootdirectory: {}\nhttp:\n  addr: 127.0.0.1:{port}\n{auth}",
+                "version: 0.1\nstorage:\n  filesystem:\n    rootdirectory: {}\nhttp:\n  addr: 127.0.0.1:0\n{auth}",
                 file("data").display()
             ),
         )?;
-        let push_config = file("pushes");
-        fs::create_dir(&push_config)?;
-        fs::write(push_config.join("config.json"), config(port, PASSWORD))?;
         let log = fs::File::create(file("log"))?;
         let process = Command::new("docker-registry")
             .arg("serve")
@@ -88,17 +84,21 @@ impl Registry {
             .context(
                 "could not start `docker-registry` (Debian: apt-get install docker-registry)",
             )?;
-        until("the registry answers", TIMEOUT, async || {
+        let port = until("the registry answers", TIMEOUT, async || {
+            let port = listening_port(&fs::read_to_string(file("log"))?)?;
             let reply = curl::get(&format!("http://127.0.0.1:{port}/v2/")).await?;
             ensure!(
                 reply.status == anonymous_status,
                 "the registry returned status {}",
                 reply.status
             );
-            Ok(())
+            Ok(port)
         })
         .await
         .with_context(|| fs::read_to_string(file("log")).unwrap_or_default())?;
+        let push_config = file("pushes");
+        fs::create_dir(&push_config)?;
+        fs::write(push_config.join("config.json"), config(port, PASSWORD))?;
         let gate = Gate::open(port).await?;
         Ok(Self { port, gate, images: Vec::new(), folder, _process: process })
     }
@@ -187,6 +187,11 @@ fn config(port: u16, password: &str) -> String {
     json!({"auths": {format!("127.0.0.1:{port}"): entry}}).to_string()
 }
 
-fn free_port() -> Result<u16> {
-    Ok(std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?.local_addr()?.port())
+/// Reads the registry's port from its log. The registry picks the port itself, because one chosen in advance could be
+/// taken by another process before the registry binds it.
+fn listening_port(log: &str) -> Result<u16> {
+    // The line contains `msg="listening on 127.0.0.1:39609"`.
+    let (_, rest) = log.split_once("listening on 127.0.0.1:").context("it is not listening yet")?;
+    let (port, _) = rest.split_once('"').context("its log line is incomplete")?;
+    Ok(port.parse()?)
 }
