@@ -50,6 +50,8 @@ async fn a_task_starts_exactly_once_if_the_agent_dies_at_any_launch_step() -> Re
     let proxy = EngineProxy::start()?;
     let cluster = cluster_behind(&proxy, 1).await?;
     let steps = [
+        // This step must come first, because its rule would also catch calls about the containers of earlier steps.
+        ("describing", "GET", "/containers/mesos-", Where::BeforeEngine, Fate::Lost),
         ("looking", "GET", "/images/", Where::BeforeEngine, Fate::Lost),
         ("creating-lost", "POST", "/containers/create", Where::BeforeEngine, Fate::Lost),
         ("creating-done", "POST", "/containers/create", Where::BeforeEngine, Fate::Done),
@@ -59,7 +61,6 @@ async fn a_task_starts_exactly_once_if_the_agent_dies_at_any_launch_step() -> Re
         ("starting-done", "POST", "/start", Where::BeforeEngine, Fate::Done),
         ("starting-late", "POST", "/start", Where::BeforeEngine, Fate::Late),
         ("started", "POST", "/start", Where::AfterEngine, Fate::Done),
-        ("describing", "GET", "/containers/mesos-", Where::BeforeEngine, Fate::Lost),
     ];
     for (id, method, path, place, fate) in steps {
         let held = proxy.hold(method, path, place);
@@ -123,6 +124,10 @@ async fn a_launch_cancelled_while_the_agent_is_down_leaves_nothing_running() -> 
     cluster.control("start", "agent-1").await?;
     held.release();
     cluster.idle().await?;
+    // The check below would also pass before the agent has resumed its work. Once a second app runs, the agent has
+    // recovered and has had its chance to start the cancelled task.
+    post(&cluster, "wanted").await?;
+    running_task(&cluster, "wanted").await?;
     until("no container of the app is left running", Duration::from_secs(30), async || {
         let states = states(&cluster, "unwanted").await?;
         ensure!(!states.contains(&"running".to_owned()), "{states:?}");

@@ -16,6 +16,16 @@ async fn placements(cluster: &Cluster, id: &str) -> Result<Vec<(String, String)>
     Ok(tasks.iter().map(|task| (text(&task["id"]), text(&task["host"]))).collect())
 }
 
+/// Waits until Marathon no longer lists the task. Marathon learns that a task has ended later than the master does.
+async fn until_unlisted(cluster: &Cluster, id: &str, task: &str) -> Result<()> {
+    until("Marathon no longer lists the task", Duration::from_secs(30), async || {
+        let now = placements(cluster, id).await?;
+        ensure!(now.iter().all(|(listed, _)| listed != task), "{task} is among {now:?}");
+        Ok(())
+    })
+    .await
+}
+
 #[tokio::test]
 async fn killing_a_machine_spares_the_containers_of_other_agents_and_clusters() -> Result<()> {
     let (cluster, other) = (Cluster::start(2).await?, Cluster::start(1).await?);
@@ -60,15 +70,12 @@ async fn killing_a_machine_spares_the_containers_of_other_agents_and_clusters() 
         Ok(())
     })
     .await?;
+    until_unlisted(&cluster, "both", &lost).await?;
     cluster.settled("both", 2).await?;
     let after = placements(&cluster, "both").await?;
     ensure!(
         after.iter().any(|(task, _)| *task == kept),
         "the surviving task was replaced: {after:?}"
-    );
-    ensure!(
-        after.iter().all(|(task, _)| *task != lost),
-        "the lost task is still listed: {after:?}"
     );
     until("three containers have been started", Duration::from_secs(60), async || {
         let starts = starts(&cluster, "agent-2", "both") + starts(&cluster, "agent-1", "both");
@@ -113,6 +120,7 @@ async fn a_lost_machine_reports_its_dead_tasks_as_failed_when_it_returns() -> Re
         Ok(())
     })
     .await?;
+    until_unlisted(&cluster, "moves", &task).await?;
     let survivor = running_task(&cluster, "moves").await?;
     ensure!(survivor != task, "the dead task is reported as running");
     let running = cluster.running("docker.io/busybox").await?.len();

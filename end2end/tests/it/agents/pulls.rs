@@ -40,9 +40,15 @@ async fn an_agent_killed_during_a_pull_runs_the_task_once_after_restarting() -> 
         containers(&cluster, "pulled").await?.is_empty(),
         "a container exists before its image was pulled"
     );
+    let manifests = registry.manifests();
     cluster.control("start", "agent-1").await?;
     until_active(&cluster, 1).await?;
-    registry.wait_for_stalls(2).await.context("the restarted agent does not pull the image")?;
+    // The engine may let the new pull share the stalled layer download, but every pull requests the manifest.
+    until("the restarted agent pulls the image", Duration::from_secs(30), async || {
+        ensure!(registry.manifests() > manifests, "the manifest was not requested again");
+        Ok(())
+    })
+    .await?;
     registry.open();
     ensure!(running_task(&cluster, "pulled").await? == task, "the task was replaced");
     ran_once(&cluster, "agent-1", "pulled").await
