@@ -42,11 +42,16 @@ async fn is_unchanged(cluster: &Cluster, recorded: &Value) -> Result<()> {
 
 /// Checks that a task stored in the old folder, whose container is missing here, is reported as failed and replaced.
 async fn is_replaced(cluster: &Cluster, recorded: &Value, id: &str) -> Result<()> {
-    cluster.settled(id, 1).await?;
-    let now = data_folders::tasks(cluster, id).await?;
     let before =
         recorded["running"][id][0].as_str().context("the recorded state has no running task")?;
-    ensure!(now.len() == 1 && now[0] != before, "{before} was not replaced: {now:?}");
+    // The stored task counts as running until the agent has reported it, so the app looks settled from the start.
+    until("the stored task is replaced", TIMEOUT, async || {
+        let now = data_folders::tasks(cluster, id).await?;
+        ensure!(now.len() == 1 && now[0] != before, "{before} was not replaced: {now:?}");
+        Ok(())
+    })
+    .await?;
+    cluster.settled(id, 1).await?;
     until("the earlier task is in the history", TIMEOUT, async || {
         let rows = ended(cluster).await?;
         let row = rows.iter().find(|row| row["task_id"] == before);

@@ -108,9 +108,9 @@ async fn dig_finds_an_app_through_failovers_and_the_balancer_serves_it() -> Resu
     finds(&cluster, &web, |it| it == agent).await?;
 
     let node = |ip: &str| format!("master-{}", ip.rsplit('.').next().unwrap_or_default());
-    let first = dig(&cluster, "+short leader.mesos").await?;
+    let first = finds(&cluster, "+short leader.mesos", |it| !it.is_empty()).await?;
     cluster.control("kill", &node(&first)).await?;
-    let second = finds(&cluster, "+short leader.mesos", |it| it != first).await?;
+    let second = finds(&cluster, "+short leader.mesos", |it| !it.is_empty() && it != first).await?;
     ensure!(dig(&cluster, &web).await? == agent, "the failover has removed the name");
     cluster.control("kill", &node(&second)).await?;
     ensure!(dig(&cluster, &web).await? == agent, "the name is gone while there is no leader");

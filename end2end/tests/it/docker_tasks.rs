@@ -194,9 +194,16 @@ async fn a_task_gets_its_grace_period_and_its_container_is_removed_after_a_delay
     let mut cluster = Cluster::prepare(1, &[])?;
     cluster.set("MESOS_DOCKER_REMOVE_DELAY", "20secs");
     cluster.run().await?;
-    let stubborn = json!({"cmd": "trap 'echo asked' TERM; while true; do sleep 0.2; done",
+    let stubborn = json!({"cmd": "trap 'echo asked' TERM; echo ready; while true; do sleep 0.2; done",
         "taskKillGracePeriodSeconds": 2});
     let (_, container) = run(&cluster, &sleeper("/stubborn", &stubborn)).await?;
+    // The shell is PID 1 in its container, so it ignores a SIGTERM that arrives before the trap is set.
+    until("the shell has set its trap", Duration::from_secs(30), async || {
+        let log = docker(&["logs", container.name()]).await?;
+        ensure!(log.trim() == "ready", "the log is {log:?}");
+        Ok(())
+    })
+    .await?;
     delete(&cluster.marathon("/v2/apps/stubborn")).await?.expect(200)?;
     let find = async || {
         let all = cluster.containers().await?;
@@ -210,7 +217,7 @@ async fn a_task_gets_its_grace_period_and_its_container_is_removed_after_a_delay
     .await?;
     ensure!(*ended.at("/State/ExitCode") == 137, "{}", ended.at("/State/ExitCode"));
     let log = docker(&["logs", container.name()]).await?;
-    ensure!(log.trim() == "asked", "the task did not get exactly one SIGTERM: {log:?}");
+    ensure!(log.trim() == "ready\nasked", "the task did not get exactly one SIGTERM: {log:?}");
     until("the container is removed", Duration::from_secs(90), async || {
         ensure!(find().await?.is_none(), "the container still exists");
         Ok(())

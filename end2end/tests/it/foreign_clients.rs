@@ -3,7 +3,7 @@
 use std::{path::PathBuf, process::Stdio, time::Duration};
 
 use anyhow::{Context, Result, ensure};
-use end2end::{cluster::Cluster, curl::get};
+use end2end::{cluster::Cluster, curl::get, waiting::until};
 use serde_json::{Value, json};
 use tokio::process::Command;
 use xtask::Workspace;
@@ -23,12 +23,15 @@ async fn an_unmodified_pymesos_framework_runs_and_kills_a_container() -> Result<
     let containers = cluster.containers().await?;
     ensure!(containers.len() == 1 && containers[0].state() == "exited", "{containers:?}");
 
-    // After its teardown, the framework is listed as completed.
-    let frameworks = get(&cluster.master("/frameworks")).await?.expect(200)?;
-    let completed =
-        frameworks["completed_frameworks"].as_array().context("no completed frameworks")?;
-    ensure!(completed.iter().any(|framework| framework["name"] == "pymesos"), "{frameworks}");
-    Ok(())
+    // The client can exit before the master has carried out its teardown.
+    until("the framework is listed as completed", Duration::from_secs(30), async || {
+        let frameworks = get(&cluster.master("/frameworks")).await?.expect(200)?;
+        let completed =
+            frameworks["completed_frameworks"].as_array().context("no completed frameworks")?;
+        ensure!(completed.iter().any(|framework| framework["name"] == "pymesos"), "{frameworks}");
+        Ok(())
+    })
+    .await
 }
 
 /// A webhook subscription survives a leader change, events carry full deployment plans, and metrics count a real

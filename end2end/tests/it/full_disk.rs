@@ -144,9 +144,19 @@ impl Scenario {
         Ok(shown)
     }
 
+    /// Waits until both consoles show the warning, or neither does. A page whose data loads too slowly has no warning.
+    async fn wait_for_banners(&self, wanted: bool) -> Result<()> {
+        until("the consoles show the state of the disk", TIMEOUT, async || {
+            let shown = self.banners().await?;
+            ensure!(shown == [wanted; 2], "banners: {shown:?}");
+            Ok(())
+        })
+        .await
+    }
+
     /// Checks the behaviour on a full disk: changes are rejected with the reason, and everything else still works.
     async fn check_full(&self) -> Result<()> {
-        ensure!(self.banners().await? == [true; 2], "banners: {:?}", self.banners().await?);
+        self.wait_for_banners(true).await?;
         get(&self.nodes.mesos("/state")).await?.expect(200)?;
         get(&self.nodes.mesos("/slaves")).await?.expect(200)?;
         let small = json!({
@@ -186,22 +196,11 @@ impl Scenario {
         self.check_full().await.context("with a new agent")?;
 
         self.restart().await.context("restarting on the full disk")?;
-        until("the restarted master has noticed that the disk is full", TIMEOUT, async || {
-            let shown = self.banners().await?;
-            ensure!(shown == [true; 2], "banners: {shown:?}");
-            Ok(())
-        })
-        .await?;
         self.check_full().await.context("after a restart on the full disk")?;
 
         self.disk.free()?;
         let process = self.master.id();
-        until("the consoles no longer warn about the disk", TIMEOUT, async || {
-            let shown = self.banners().await?;
-            ensure!(shown == [false; 2], "banners: {shown:?}");
-            Ok(())
-        })
-        .await?;
+        self.wait_for_banners(false).await.context("after freeing space")?;
         until("the agent is admitted", TIMEOUT, async || {
             let slaves = get(&self.nodes.mesos("/slaves")).await?.expect(200)?;
             ensure!(slaves["slaves"][0]["active"] == true, "{slaves}");

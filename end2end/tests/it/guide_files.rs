@@ -88,7 +88,11 @@ async fn the_guides_files_start_a_master_and_an_agent() -> Result<()> {
     })
     .await
     .with_context(|| machine.log("master"))?;
-    let info = json("http://192.0.2.1:8080/v2/info").await?;
+    // Marathon has its own election, which may end later.
+    let info =
+        until("Marathon answers", TIMEOUT, async || json("http://192.0.2.1:8080/v2/info").await)
+            .await
+            .with_context(|| machine.log("master"))?;
     ensure!(info["marathon_config"]["master"] == "zk://192.0.2.1:2181/mesos", "{info}");
     ensure!(info["marathon_config"]["hostname"] == "192.0.2.1", "{info}");
     ensure!(info["zookeeper_config"]["zk"] == "zk://192.0.2.1:2181/marathon", "{info}");

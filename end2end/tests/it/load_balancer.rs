@@ -75,7 +75,8 @@ impl Load {
 #[tokio::test]
 async fn no_request_fails_while_an_app_is_scaled_upgraded_rolled_back_and_moved() -> Result<()> {
     let mut cluster = Cluster::prepare(3, &["--containerizers=mesos"])?;
-    cluster.set("MESOS_AGENT_PING_TIMEOUT", "1secs");
+    // An agent is lost after five missed pings: soon enough for `lost_agent`, but not just because the machine is busy.
+    cluster.set("MESOS_AGENT_PING_TIMEOUT", "2secs");
     cluster.run().await?;
     let mut web = app("/web", WEB, 2, &json!({}));
     web["constraints"] = json!([["hostname", "MAX_PER", "2"]]);
@@ -326,6 +327,13 @@ async fn failures(cluster: &Cluster, balancer: &mut Balancer) -> Result<()> {
     .await?;
     let current = workers.split_whitespace().last().context("no worker")?;
     kill_process(Pid::from_raw(current.parse()?).context("no process id")?, Signal::KILL)?;
+    // The old worker can still answer for a moment after the signal was sent.
+    until("HAProxy has a new worker", TIMEOUT, async || {
+        let now = balancer.admin("/_haproxy_getpids").await?;
+        ensure!(now.split_whitespace().all(|pid| pid != current), "its workers are {now}");
+        Ok(())
+    })
+    .await?;
     until("HAProxy is back", TIMEOUT, async || shop(balancer, "/", &[]).await?.expect(200)).await?;
 
     balancer.kill().await?;

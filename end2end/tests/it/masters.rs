@@ -86,6 +86,8 @@ async fn followers_forward_requests_and_the_history_survives_a_leader_change() -
             "etc/mesos-master/allowed_hosts",
             &format!("m{master}.example.com"),
         )?;
+        // The leaders must change only when the test says so, even if other tests keep the machine busy.
+        cluster.configure(master, "etc/mesos-master/election_timeout", "2secs")?;
     }
     let leaders = cluster.start_all("noop").await?;
     let redirect =

@@ -64,10 +64,11 @@ async fn a_remote_agent_must_prove_that_it_knows_the_cluster_secret() -> Result<
     fs::copy(&secret, &guess)?;
     fs::write(&guess, [7; 32])?;
 
-    let guesser = agent(&machine, "guesser", Some(&guess))?;
+    let mut guesser = agent(&machine, "guesser", Some(&guess))?;
     machine.wait_for_log("guesser", "did not prove that it knows the cluster's secret").await?;
     ensure!(active_agents(&machine).await? == 0, "an agent without the secret was admitted");
-    drop(guesser);
+    // Wait for the exit, because the next agent binds the same port.
+    guesser.kill().await?;
 
     let _member = agent(&machine, "member", Some(&copy))?;
     until("the agent with the secret is active", TIMEOUT, async || {
@@ -95,7 +96,12 @@ async fn both_consoles_of_an_open_master_show_the_command_that_locks_it() -> Res
     }
     machine.run(&format!("echo long enough | {} {args}", machine.program().display())).await?;
     for url in &pages {
-        ensure!(machine.curl(url, &[]).await?.0 == "401", "{url} is still open");
+        until("the page is locked", TIMEOUT, async || {
+            let (status, _) = machine.curl(url, &[]).await?;
+            ensure!(status == "401", "{url} returns {status}");
+            Ok(())
+        })
+        .await?;
     }
     Ok(())
 }

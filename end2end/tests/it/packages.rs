@@ -128,7 +128,10 @@ async fn start(machine: &DebianMachine) -> Result<()> {
     });
     for app in [nginx, command] {
         until("Marathon accepts an app", TIMEOUT, async || {
-            send("POST", &url(machine, 8080, "/v2/apps"), &app).await?.expect(201).map(drop)
+            let reply = send("POST", &url(machine, 8080, "/v2/apps"), &app).await?;
+            // 409 means that an earlier attempt has created the app, although it was not acknowledged.
+            ensure!(matches!(reply.status, 201 | 409), "{reply:?}");
+            Ok(())
         })
         .await?;
     }
@@ -241,9 +244,12 @@ async fn the_original_service_names_control_the_new_units() -> Result<()> {
     // Invalid settings are reported by the command that starts the service.
     machine.run("echo 2 > /etc/mesos-master/quorum").await?;
     ensure!(machine.run("systemctl start mesos-master").await.is_err(), "it starts with quorum 2");
-    let log = machine.run("journalctl --no-pager --unit=ekiden-master").await?;
-    ensure!(log.contains("does not match the number of masters"), "{log}");
-    Ok(())
+    until("the journal has the reason", TIMEOUT, async || {
+        let log = machine.run("journalctl --no-pager --unit=ekiden-master").await?;
+        ensure!(log.contains("does not match the number of masters"), "{log}");
+        Ok(())
+    })
+    .await
 }
 
 #[tokio::test]

@@ -74,12 +74,13 @@ fn sandbox(cluster: &Cluster, task: &str) -> Result<std::path::PathBuf> {
 async fn an_unhealthy_command_is_replaced_whether_the_agent_or_marathon_checks_it() -> Result<()> {
     let cluster = Cluster::start_with(1, &["--containerizers=mesos"]).await?;
     let inside = "test -e good && test \"$KEEP\" = this && test \"$PWD\" = \"$MESOS_SANDBOX\"";
+    // Start the app with the fixed port first, so that no other app can get that port at random.
+    let fixed = app("/mesos-http", &local_server(), check("MESOS_HTTP", json!({"path": "/good"})));
+    let fixed = with(fixed, local_port(&cluster, 0));
+    send("POST", &cluster.marathon("/v2/apps"), &fixed).await?.expect(201)?;
+    healthy(&cluster, "mesos-http", &Value::Null).await?;
     let apps = [
         app("/command", SERVER, check("COMMAND", json!({"command": {"value": inside}}))),
-        with(
-            app("/mesos-http", &local_server(), check("MESOS_HTTP", json!({"path": "/good"}))),
-            local_port(&cluster, 0),
-        ),
         app("/http", SERVER, check("HTTP", json!({"path": "/good"}))),
     ];
     for app in &apps {

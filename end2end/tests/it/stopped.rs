@@ -31,6 +31,8 @@ const LONGER_THAN_THE_LEASE: Duration = Duration::from_millis(1_500);
 const LONGER_THAN_AGENT_TIMEOUT: Duration = Duration::from_secs(17);
 /// Part of the message that the master logs when it regains a lease that had lapsed for at least a second.
 const SUSPENDED: &str = "this node has regained its lease";
+/// Part of the message that the agent logs each time the master admits it.
+const REGISTERED: &str = "registered with the leading master";
 
 async fn signal(process: &Child, name: &str) -> Result<()> {
     let pid = process.id().context("the process has ended")?.to_string();
@@ -184,7 +186,15 @@ async fn terminate_the_agent_during_launches(nodes: &Nodes) -> Result<()> {
     for instances in 3..=4 {
         scale(nodes, instances).await?;
         terminate(agent).await.with_context(|| nodes.log("agent"))?;
+        let before = nodes.log("agent").matches(REGISTERED).count();
         agent = nodes.agent()?;
+        // The app can settle without the new agent, which must not get SIGTERM before it can handle the signal.
+        until("the restarted agent has registered", TIMEOUT, async || {
+            let log = nodes.log("agent");
+            ensure!(log.matches(REGISTERED).count() > before, "{log}");
+            Ok(())
+        })
+        .await?;
         settled(nodes, instances).await.with_context(|| nodes.log("agent"))?;
     }
     starts::check(nodes, 4).await?;

@@ -4,6 +4,17 @@ use end2end::data_folders;
 
 use super::*;
 
+/// Waits until the output of `ekiden member list` satisfies `wanted`. A master answers with the last list it knows if
+/// the Raft leader is slow.
+async fn lists(cluster: &Ensemble, wanted: impl Fn(&str) -> bool) -> Result<()> {
+    until("the list of members is as expected", TIMEOUT, async || {
+        let list = cluster.ekiden(&["member", "list"]).await?;
+        ensure!(wanted(&list), "{list}");
+        Ok(())
+    })
+    .await
+}
+
 #[tokio::test]
 async fn a_master_is_replaced_removed_and_added_again() -> Result<()> {
     let mut cluster = Ensemble::start("noop").await?;
@@ -13,9 +24,9 @@ async fn a_master_is_replaced_removed_and_added_again() -> Result<()> {
     ensure!(refused.contains("master 1 is running"), "{refused}");
 
     cluster.ekiden(&["member", "add", "4", "192.0.2.4"]).await?;
-    ensure!(cluster.ekiden(&["member", "list"]).await?.contains("192.0.2.4:2888"));
+    lists(&cluster, |list| list.contains("192.0.2.4:2888")).await?;
     cluster.ekiden(&["member", "remove", "4"]).await?;
-    ensure!(!cluster.ekiden(&["member", "list"]).await?.contains("192.0.2.4"));
+    lists(&cluster, |list| !list.contains("192.0.2.4")).await?;
 
     cluster.inject(Fault::Kill, 1).await?;
     fs::remove_dir_all(cluster.work_dir(1))?;

@@ -1,6 +1,8 @@
 //! Tests that ZooKeeper clients can look up the Mesos and Marathon leaders, but cannot stall them or make them lose
 //! leadership.
 
+use std::pin::pin;
+
 use anyhow::{Context, Result, ensure};
 use end2end::curl;
 use end2end::waiting::until;
@@ -84,7 +86,15 @@ async fn ten_thousand_connections_leave_the_leaders_in_place() -> Result<()> {
         client.handshake(Session::NEW).await?;
         anyhow::Ok(client)
     });
-    let clients: Vec<_> = connections.buffer_unordered(100).try_collect().await?;
+    let mut connections = pin!(connections.buffer_unordered(100));
+    let mut clients: Vec<RawClient> = Vec::new();
+    while let Some(client) = connections.try_next().await? {
+        clients.push(client);
+        // The raw client does not ping by itself, and on a busy machine this loop could outlast its session.
+        if clients.len().is_multiple_of(1000) {
+            platform.witness.expect("ping", "Ok").await?;
+        }
+    }
     let served = clients.iter().filter(|client| client.session.id != 0).count();
     ensure!(served >= 1000, "only {served} connections got a session");
     platform.is_unharmed().await?;
