@@ -94,10 +94,11 @@ impl ListQuery {
         if self.dir == Direction::Asc {
             add("dir", "asc");
         }
-        for (key, value) in [("page", self.page), ("size", self.size)] {
-            if value > 1 {
-                add(key, &value.to_string());
-            }
+        if self.page > 1 {
+            add("page", &self.page.to_string());
+        }
+        if self.size > 0 {
+            add("size", &self.size.to_string());
         }
         parts.join("&")
     }
@@ -218,6 +219,11 @@ mod tests {
             size: 25,
         };
         assert_eq!(ListQuery::from_query(&request.to_query("c-"), "c-"), request);
+    }
+
+    #[test]
+    fn a_page_size_of_one_is_kept_but_the_first_page_is_left_out() {
+        assert_eq!(ListQuery { page: 1, size: 1, ..ListQuery::default() }.to_query(""), "size=1");
     }
 
     #[test]
