@@ -56,6 +56,20 @@ fn list_url(query: &AppsQuery) -> String {
     if query.is_empty() { "/ui/apps".to_owned() } else { format!("/ui/apps?{query}") }
 }
 
+/// The HTML id and CSS anchor name of the menu for an app or group. Slashes and dots are not allowed in CSS names, so
+/// they are escaped by their character code, which keeps `/a.b` and `/a/b` apart.
+fn menu_id(prefix: &str, id: &str) -> String {
+    let mut name = prefix.to_owned();
+    for character in id.chars() {
+        if character.is_ascii_alphanumeric() || character == '-' {
+            name.push(character);
+        } else {
+            name.push_str(&format!("_{:x}_", u32::from(character)));
+        }
+    }
+    name
+}
+
 /// The list of apps.
 #[component]
 pub fn AppsPage() -> impl IntoView {
@@ -177,5 +191,13 @@ mod tests {
         assert_eq!(group("/ui/apps", "?group=/prod").as_deref(), Some("/prod"));
         assert_eq!(group("/ui/group/prod/web/", "?q=a").as_deref(), Some("/prod/web"));
         assert_eq!(list_url(&read("/ui/group/prod", "?q=a")), "/ui/apps?group=/prod&q=a");
+    }
+
+    #[test]
+    fn different_ids_get_different_menu_ids() {
+        let ids = ["/a.b", "/a/b", "/a-b", "/ab", "/a..b", "/a_b", "/a_2f_b"];
+        let names = std::collections::BTreeSet::from(ids.map(|id| menu_id("menu", id)));
+        assert_eq!(names.len(), ids.len(), "{names:?}");
+        assert_eq!(menu_id("menu", "/a-1.b"), "menu_2f_a-1_2e_b");
     }
 }

@@ -5,7 +5,7 @@ use wire::console::GroupRow;
 
 use super::super::modal::Modal;
 use super::super::place;
-use super::current_query;
+use super::{current_query, menu_id};
 use crate::api::apps::batch::Operation;
 use crate::boot::Boot;
 use crate::components::Icon;
@@ -67,7 +67,7 @@ pub(super) fn GroupMenu(
     let (class, test_id) =
         if is_open_group { ("btn icon", "folder-menu") } else { ("btn quiet icon sm", "row-menu") };
     let name = phrases::actions_for(Boot::here().lang, id.trim_start_matches('/'));
-    let menu = format!("{test_id}{}", id.replace('/', "_").replace('.', "__"));
+    let menu = menu_id(test_id, &id);
     let (anchor, position) = (format!("anchor-name:--{menu}"), format!("position-anchor:--{menu}"));
     let (target, history) = (menu.clone(), changes(&id));
     let id = StoredValue::new(id);

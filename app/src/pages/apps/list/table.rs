@@ -8,7 +8,7 @@ use super::super::place;
 use super::super::state::{AppState, Cause};
 use super::folder::{GroupMenu, NoRows};
 use super::selection::{BulkBar, Checkbox, Selection};
-use super::{current_query, list_url};
+use super::{current_query, list_url, menu_id};
 use crate::boot::Boot;
 use crate::components::{HealthBar, Icon, ListLinks, Pager, Status, app_status_label, tone_of_app};
 use crate::format;
@@ -228,9 +228,7 @@ fn RowMenu(id: Memo<String>, tally: Memo<Tally>) -> impl IntoView {
     let lang = Boot::here().lang;
     let modal = Modal::here();
     let name = move || id.with(|id| phrases::actions_for(lang, id.trim_start_matches('/')));
-    // App ids contain only letters, digits, hyphens, dots and slashes, so replacing the last two gives a valid HTML id
-    // and CSS name.
-    let anchor = Memo::new(move |_| id.with(|id| format!("menu{}", id.replace(['/', '.'], "_"))));
+    let anchor = Memo::new(move |_| id.with(|id| menu_id("menu", id)));
     let item = move |kind: &'static str,
                      icon: &'static str,
                      label: &'static str,
