@@ -62,7 +62,7 @@ pub fn check_found(lang: Lang, found: CheckRow) -> String {
         (Lang::En, CheckRow::Tcp(Some(true))) => "Check: TCP succeeded".to_owned(),
         (Lang::En, CheckRow::Tcp(Some(false))) => "Check: TCP failed".to_owned(),
         (Lang::En, CheckRow::Command(None) | CheckRow::Http(None) | CheckRow::Tcp(None)) => {
-            "Check: no answer".to_owned()
+            "Check: no response".to_owned()
         }
         (Lang::ZhCn, CheckRow::Command(Some(code))) => format!("检查：退出码 {code}"),
         (Lang::ZhCn, CheckRow::Http(Some(status))) => format!("检查：HTTP 状态 {status}"),

@@ -27,7 +27,7 @@ words! {
         draining: "Draining", "排空中";
         draining_help: "Stops once its open requests have finished", "请求处理完毕后停止";
         strategy: "Strategy", "策略";
-        applies: "Saving does not restart any instances. An upgrade under way keeps its steps.",
+        applies: "Saving does not restart any instances. An upgrade in progress keeps its current steps.",
             "保存不会重启任何实例。进行中的升级仍按原步骤执行。";
         upgrade: "Upgrades", "升级方式";
         rolling: "Rolling", "滚动升级";

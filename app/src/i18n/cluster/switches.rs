@@ -18,7 +18,7 @@ words! {
         grace: "Maximum grace period in seconds", "最长宽限期（秒）";
         grace_hint: "How long a task may take to stop. If empty, each task keeps its own grace period.", "任务停止前最多等待的时间。留空则使用各任务自己的宽限期。";
         gone_afterwards: "Mark the agent gone afterwards. This cannot be undone.", "排空后永久移除该节点（无法撤销）";
-        killed_at_once: "Killed at once, because their frameworks do not move tasks:", "以下任务的框架不支持迁移，将立即终止：";
+        killed_at_once: "Killed immediately, because their frameworks do not move tasks:", "以下任务的框架不支持迁移，将立即终止：";
         cancel_drain: "Cancel drain", "取消排空";
         cancel_drain_effect: "The agent gets new tasks again. Tasks that have moved or are being killed do not come back.", "该节点将重新接收任务。已迁移或正在终止的任务不会恢复。";
         deactivate: "Deactivate", "停用";
@@ -57,10 +57,10 @@ words! {
         window_over: "Window has ended", "窗口已结束";
         down: "Down", "已下线";
         no_agent: "No registered agent has both this host name and this IP address.", "没有主机名和 IP 地址均匹配的已注册节点。";
-        answers: "Frameworks' answers", "框架的答复";
+        answers: "Framework responses", "框架的答复";
         accepted: "Accepted", "已同意";
         declined: "Declined", "已拒绝";
-        unanswered: "No answer yet", "尚未答复";
+        unanswered: "No response yet", "尚未答复";
         previous_month: "Previous month", "上个月";
         this_month: "Today", "今天";
         next_month: "Next month", "下个月";

@@ -314,7 +314,7 @@ async fn the_result_of_a_general_check_is_shown_for_the_instance() {
         (CheckResult::Http { status: Some(503) }, "Check: HTTP status 503", "检查：HTTP 状态 503"),
         (CheckResult::Tcp { succeeded: Some(true) }, "Check: TCP succeeded", "检查：TCP 成功"),
         (CheckResult::Tcp { succeeded: Some(false) }, "Check: TCP failed", "检查：TCP 失败"),
-        (CheckResult::Http { status: None }, "Check: no answer", "检查：无应答"),
+        (CheckResult::Http { status: None }, "Check: no response", "检查：无应答"),
     ] {
         core.report_running("S0", &task, Some(found));
         assert_has(&page("en").await, &["data-testid=\"check\"", english]);

@@ -24,7 +24,7 @@ async fn assert_shows(master: &Master, path: &str, parts: &[&str]) -> TestRespon
 #[tokio::test]
 async fn an_agent_page_offers_the_actions_that_fit_the_agents_state() {
     let mut master = master();
-    let dialog = ["action=\"/ui/do/drain\"", "name=\"grace\"", "Killed at once", "nginx × 1"];
+    let dialog = ["action=\"/ui/do/drain\"", "name=\"grace\"", "Killed immediately", "nginx × 1"];
     assert_shows(&master, "/ui/agents/m-S0?modal=drain", &dialog).await;
     operate(&mut master, Switch::Drain("m-S0".into(), pb::DrainConfig::default()));
     let draining = ["1 task left", "2026-11-22 14:12 UTC", "modal=cancel-drain"];
@@ -52,7 +52,7 @@ async fn a_window_is_shown_with_its_days_machines_and_answers() {
     };
     let machine_ids = vec![matching.clone(), without_ip];
     operate(&mut master, Switch::AddWindow(Window { machine_ids, unavailability }));
-    let parts = ["January 2030", "month=2029-12", "No answer yet", "No registered agent"];
+    let parts = ["January 2030", "month=2029-12", "No response yet", "No registered agent"];
     let page = assert_shows(&master, "/ui/maintenance?month=2030-01", &parts).await;
     assert_eq!(page.body.matches("data-testid=\"calendar-window\"").count(), 2);
     let page = assert_shows(&master, "/ui/agents/m-S0", &["2030-01-01 00:00"]).await;
