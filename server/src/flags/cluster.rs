@@ -2,9 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use clap::{Args, Subcommand, value_parser};
+use clap::{Args, Subcommand};
 
-use super::value::FlagValue as _;
+use super::value::{FlagValue as _, whole_number};
 use super::{ClientTls, MasterAddress, file};
 
 /// Commands that manage the cluster of masters.
@@ -44,7 +44,7 @@ pub(crate) enum ClusterCommand {
         #[arg(long, default_value = "/var/lib/ekiden/master")]
         work_dir: PathBuf,
         /// The master's number.
-        #[arg(long, default_value_t = 1, value_parser = value_parser!(u8).range(1..))]
+        #[arg(long, default_value_t = 1, value_parser = master_number)]
         myid: u8,
     },
 }
@@ -57,6 +57,7 @@ pub(crate) enum MemberCommand {
     /// Allows a new master to join. It becomes a voter once it has copied the data.
     Add {
         /// Its number: `myid`, or its position in `--zk`.
+        #[arg(value_parser = master_number)]
         id: u8,
         /// `HOST`, or `HOST:PORT` if its peer port is not 2888.
         address: String,
@@ -64,6 +65,7 @@ pub(crate) enum MemberCommand {
     /// Lets a master that has lost its data join again.
     Replace {
         /// Its number.
+        #[arg(value_parser = master_number)]
         id: u8,
         /// Its new `HOST` or `HOST:PORT`, if it has moved.
         address: Option<String>,
@@ -71,8 +73,13 @@ pub(crate) enum MemberCommand {
     /// Removes a master from the cluster. If that master is running, it shuts down.
     Remove {
         /// Its number.
+        #[arg(value_parser = master_number)]
         id: u8,
     },
+}
+
+fn master_number(text: &str) -> Result<u8, String> {
+    whole_number(text, 1..=u8::MAX)
 }
 
 // The cluster that a command is for. Not a doc comment, because clap would show it as the command's help.

@@ -6,15 +6,17 @@ use std::str::FromStr;
 
 use clap::{Args, Subcommand};
 
+use super::value::whole_number;
+
 /// Flags of the whole cluster on one machine.
 #[derive(Debug, Clone, Args)]
 #[command(rename_all = "snake_case", args_conflicts_with_subcommands = true)]
 pub(crate) struct LocalFlags {
     /// Number of masters; their addresses start at .1. Defaults to the number in the data directory, or one.
-    #[arg(long, value_parser = clap::value_parser!(u8).range(1..=i64::from(Self::MAX_MASTERS)))]
+    #[arg(long, value_parser = |text: &str| whole_number(text, 1..=Self::MAX_MASTERS))]
     pub(crate) masters: Option<u8>,
     /// Number of agents; their addresses start at .11.
-    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u8).range(0..=200))]
+    #[arg(long, default_value_t = 1, value_parser = |text: &str| whole_number(text, 0..=200_u8))]
     pub(crate) agents: u8,
     /// Adds a load balancer for all groups, `lb-1`, at the address .221; needs HAProxy.
     #[arg(long)]

@@ -6,6 +6,7 @@ use clap::{Args, Subcommand};
 use marathon_core::secret::SecretPath;
 
 use super::cluster::Target;
+use super::value::whole_number;
 
 // Not a doc comment, because clap would show it as the command's help.
 #[derive(Debug, Args)]
@@ -17,6 +18,7 @@ pub(crate) struct SecretFlags {
     pub(crate) target: Target,
     /// Marathon's port on the masters.
     #[arg(long, global = true, default_value_t = 8080)]
+    #[arg(value_parser = |text: &str| whole_number(text, 1..=u16::MAX))]
     pub(crate) http_port: u16,
 }
 

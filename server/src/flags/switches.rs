@@ -113,6 +113,12 @@ pub(crate) enum RolesCommand {
         /// The role's name.
         role: String,
         /// A positive number. Roles start with 1.
+        #[arg(allow_negative_numbers = true, value_parser = positive_number)]
         weight: f64,
     },
+}
+
+fn positive_number(text: &str) -> Result<f64, String> {
+    let number = text.parse::<f64>().ok().filter(|number| number.is_finite() && *number > 0.0);
+    number.ok_or_else(|| "expected a positive number, such as 2 or 0.5".to_owned())
 }

@@ -77,6 +77,36 @@ fn the_subcommands_are_consistent() {
 }
 
 #[test]
+fn an_invalid_number_is_reported_with_what_was_expected() {
+    let parse = |line: &str| Cli::try_parse_from(["ekiden"].into_iter().chain(line.split(' ')));
+    let weight = "for '<WEIGHT>': expected a positive number, such as 2 or 0.5";
+    for (words, value, expected) in [
+        ("roles weight web", "0,5", weight),
+        ("roles weight web", "0", weight),
+        ("roles weight web", "-1", weight),
+        ("roles weight web", "inf", weight),
+        ("member remove", "two", "expected a whole number from 1 to 255"),
+        ("restore backup --myid", "0", "expected a whole number from 1 to 255"),
+        ("local --masters", "10", "expected a whole number from 1 to 9"),
+        ("local --agents", "many", "expected a whole number from 0 to 200"),
+        ("secret --http_port", "http", "expected a whole number from 1 to 65535"),
+        ("zk delete /a --if_version", "new", "expected a whole number from -1 to 2147483647"),
+    ] {
+        let error = parse(&format!("{words} {value}")).unwrap_err().to_string();
+        assert!(error.contains(&format!("'{value}'")) && error.contains(expected), "{error}");
+    }
+    for line in [
+        "roles weight web 0.5",
+        "member remove 2",
+        "restore backup --myid 2",
+        "local --masters 9 --agents 0",
+        "zk delete /a --if_version 0",
+    ] {
+        assert!(parse(line).is_ok(), "{line}");
+    }
+}
+
+#[test]
 fn every_mesos_and_marathon_flag_is_in_the_table() {
     for (group, names) in [
         (&MASTER.groups[0], include_str!("tests/mesos-master.txt")),
@@ -232,8 +262,11 @@ fn flags_that_are_unsafe_to_ignore_prevent_startup() {
         let problems = Start::default().variable(name, value).problems();
         assert_eq!(problems.len(), 1, "{problems:?}");
         assert!(problems[0].contains("cannot be honoured: "), "{problems:?}");
-        assert!(!problems[0].contains("secret`"), "{problems:?}");
     }
+    let secret = Start::default().variable("MARATHON_SSL_KEYSTORE_PASSWORD", "hunter2");
+    let problems = secret.problems().join("\n");
+    assert!(problems.contains("=***` cannot be honoured: "), "{problems}");
+    assert!(!problems.contains("hunter2"), "{problems}");
     let off = Start::default().variable("MESOS_AUTHENTICATE_HTTP_READWRITE", "0");
     assert!(off.warnings().is_empty());
     let agent_start = Start::with(&["--master=127.0.0.1:5050", "--authenticate_http_executors"]);

@@ -8,6 +8,7 @@ use std::path::Path;
 use anyhow::{Context as _, Result, ensure};
 use clap::{Args, Subcommand};
 
+use super::value::whole_number;
 use super::{FlagDuration, Server, file, split_credentials};
 
 const CLIENT_PORT: u16 = 2181;
@@ -62,7 +63,7 @@ pub(crate) enum ZkCommand {
         #[arg(allow_negative_numbers = true)]
         data: OsString,
         /// Fails unless the node's data has this version.
-        #[arg(long = "if_version", short = 'v', value_name = "VERSION")]
+        #[arg(long = "if_version", short = 'v', value_name = "VERSION", value_parser = data_version)]
         if_version: Option<i32>,
     },
     /// Creates a node and prints its path.
@@ -76,7 +77,7 @@ pub(crate) enum ZkCommand {
         #[arg(long, short, short_alias = 'R', conflicts_with = "if_version")]
         recursive: bool,
         /// Fails unless the node's data has this version.
-        #[arg(long = "if_version", short = 'v', value_name = "VERSION")]
+        #[arg(long = "if_version", short = 'v', value_name = "VERSION", value_parser = data_version)]
         if_version: Option<i32>,
     },
     /// Prints a line for each change of a node, until it is interrupted.
@@ -188,6 +189,11 @@ impl ZkEnsemble {
 fn digest(text: &str) -> Result<String> {
     ensure!(text.contains(':'), "credentials must have the form `USER:PASSWORD`");
     Ok(text.to_owned())
+}
+
+/// Parses a node's data version. As in ZooKeeper, -1 matches any version.
+fn data_version(text: &str) -> Result<i32, String> {
+    whole_number(text, -1..=i32::MAX)
 }
 
 fn node_path(text: &str) -> Result<String, &'static str> {

@@ -1,6 +1,6 @@
 //! `ekiden roles`.
 
-use anyhow::{Result, ensure};
+use anyhow::Result;
 use http::Method;
 use serde_json::{Value, json};
 
@@ -16,10 +16,6 @@ pub(super) async fn run(client: &Client, command: RolesCommand) -> Result<String
             Ok(table(["ROLE", "WEIGHT", "FRAMEWORKS", "CPUS", "MEM"], rows))
         }
         RolesCommand::Weight { role, weight } => {
-            ensure!(
-                weight.is_finite() && weight > 0.0,
-                "the weight must be a positive number, not {weight}"
-            );
             client
                 .send(Method::PUT, "/weights", &json!([{"role": role, "weight": weight}]))
                 .await?;
