@@ -17,6 +17,7 @@ mod discovery;
 mod dns;
 mod driver;
 mod durable;
+mod file_lock;
 mod flags;
 mod history;
 mod lb;

@@ -28,6 +28,7 @@ use super::config::AgentConfig;
 use super::journal::{self, Journal};
 use super::reconfiguration::{Offered, Policy};
 use crate::durable;
+use crate::file_lock::FileLock;
 
 /// Why the work directory cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -102,7 +103,7 @@ pub(crate) struct WorkDir {
     address: Address,
     /// The resources and attributes that the agent offers, once they are known.
     offered: Option<Offered>,
-    _lock: File,
+    _lock: FileLock,
 }
 
 impl WorkDir {
@@ -113,13 +114,13 @@ impl WorkDir {
         let path = fs::canonicalize(&config.work_dir).map_err(failed("find", &config.work_dir))?;
         let meta = path.join("meta");
         let lock = File::create(meta.join("lock")).map_err(failed("open", &meta.join("lock")))?;
-        match rustix::fs::flock(&lock, rustix::fs::FlockOperation::NonBlockingLockExclusive) {
-            Ok(()) => {}
+        let lock = match FileLock::acquire(lock) {
+            Ok(lock) => lock,
             Err(rustix::io::Errno::WOULDBLOCK) => {
                 return Err(Error::InUse(path.display().to_string()));
             }
             Err(error) => return Err(failed("lock", &meta.join("lock"))(error.into())),
-        }
+        };
         let identity = read_or_create(&meta.join("identity"), || uuid::Uuid::new_v4().to_string())?;
         let nonce = read_or_create(&meta.join("nonce"), new_nonce)?;
         let address = Address {

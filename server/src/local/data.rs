@@ -1,13 +1,13 @@
 //! The folder of a local cluster: its identity, a lock, and one subfolder per node.
 
-use std::fs::{File, OpenOptions};
+use std::fs::OpenOptions;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use rustix::fs::{FlockOperation, flock};
 
 use crate::cluster_secret::ClusterSecret;
 use crate::durable;
+use crate::file_lock::FileLock;
 use crate::flags::LocalFlags;
 
 const SECRET: &str = "cluster_secret";
@@ -17,7 +17,7 @@ const SECRET: &str = "cluster_secret";
 pub(super) struct DataFolder {
     path: PathBuf,
     cluster: String,
-    _lock: File,
+    _lock: FileLock,
 }
 
 impl DataFolder {
@@ -32,7 +32,7 @@ impl DataFolder {
             .write(true)
             .open(path.join("lock"))
             .with_context(|| format!("cannot open the lock in {}", path.display()))?;
-        flock(&lock, FlockOperation::NonBlockingLockExclusive).map_err(|_| {
+        let lock = FileLock::acquire(lock).map_err(|_| {
             anyhow::anyhow!(
                 "another local cluster already runs in {}; stop it, or choose another folder with --data",
                 path.display()
