@@ -83,6 +83,7 @@ fn check_endpoint(caller: &Caller, endpoint: Endpoint, request: &Request) -> Res
 
 fn check_reading(caller: &Caller, control: Control) -> Result<(), Forbidden> {
     match control {
+        // The handlers filter these responses by the caller's permissions.
         Control::Weights | Control::Agents => Ok(()),
         Control::Schedule => caller.check(Action::GetMaintenanceSchedule, None),
         Control::Status => caller.check(Action::GetMaintenanceStatus, None),

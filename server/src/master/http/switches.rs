@@ -16,7 +16,6 @@ use wire::mesos::v1::master::call::ReactivateAgent;
 use super::answer::{self, Query};
 use super::paths::Control;
 use crate::auth::Caller;
-use crate::auth::policy::{Action, Forbidden};
 use crate::master::Shared;
 use crate::master::switches::{AgentList, note};
 use crate::web::full_disk;
@@ -37,9 +36,7 @@ pub(super) async fn serve(shared: Arc<Shared>, endpoint: Control, request: Reque
     let caller = Caller::of(&head.extensions);
     let method = head.method.as_str();
     if let ("GET" | "HEAD", Some(read)) = (method, reader(endpoint)) {
-        if let Err(forbidden) = check_read(&caller, endpoint) {
-            return answer::text(StatusCode::FORBIDDEN, forbidden.to_string());
-        }
+        // `access::admit` has already checked the permission to read.
         let (snapshot, query) = (leading.snapshot(), Query::of(&head.uri));
         let build = move || read(&super::visible(&caller, &snapshot), &query);
         return tokio::task::spawn_blocking(build).await.unwrap_or_else(|_| {
@@ -67,15 +64,6 @@ pub(super) async fn operate(shared: &Shared, caller: &Caller, switch: Switch) ->
     match shared.operate(caller, switch).await {
         Ok(()) => (note, StatusCode::OK).into_response(),
         Err(failure) => (note, answer::text(failure.status, failure.message)).into_response(),
-    }
-}
-
-fn check_read(caller: &Caller, endpoint: Control) -> Result<(), Forbidden> {
-    match endpoint {
-        Control::Schedule => caller.check(Action::GetMaintenanceSchedule, None),
-        Control::Status => caller.check(Action::GetMaintenanceStatus, None),
-        // The remaining endpoints filter their responses by the caller's permissions.
-        _ => Ok(()),
     }
 }
 
