@@ -87,7 +87,7 @@ mod tests {
     #[test]
     fn chinese_strings_use_chinese_punctuation() {
         let is_chinese = |c: char| ('\u{4e00}'..='\u{9fff}').contains(&c);
-        for (name, _, zh) in ShellWords::ALL.iter().chain(ClusterWords::ALL).chain(AppWords::ALL) {
+        for (name, _, zh) in all() {
             let mut pairs = zh.chars().zip(zh.chars().skip(1));
             let has_latin_punctuation =
                 pairs.any(|(letter, mark)| is_chinese(letter) && ",;:!?".contains(mark));

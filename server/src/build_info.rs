@@ -28,11 +28,16 @@ pub(crate) struct Build {
 impl Build {
     /// The build of this program.
     pub(crate) fn this() -> Self {
+        Self::parse(BUILT_MS, BUILT_BY, GIT_SHA)
+    }
+
+    /// Reads the values that the build script sets.
+    fn parse(millis: &str, by: &str, git_sha: &str) -> Self {
         let non_empty = |text: &str| Some(text.to_owned()).filter(|text| !text.is_empty());
         Self {
-            at: Timestamp::from_millis(BUILT_MS.parse().unwrap_or(0)),
-            by: non_empty(BUILT_BY),
-            git_sha: non_empty(GIT_SHA),
+            at: Timestamp::from_millis(millis.parse().unwrap_or(0)),
+            by: non_empty(by),
+            git_sha: non_empty(git_sha),
         }
     }
 
@@ -81,9 +86,14 @@ mod tests {
     }
 
     #[test]
-    fn the_commit_is_a_full_hash_or_unknown() {
-        let is_hash = |sha: &String| sha.len() == 40 && sha.bytes().all(|b| b.is_ascii_hexdigit());
-        assert!(Build::this().git_sha.as_ref().is_none_or(is_hash), "{GIT_SHA}");
+    fn the_commit_is_shown_in_full_or_left_out_if_unknown() {
+        let sha = "0123456789abcdef0123456789abcdef01234567";
+        for (given, shown) in [(sha, Some(sha)), ("", None)] {
+            let build = Build::parse("0", "builder", given);
+            assert_eq!(build.classic().git_sha.as_deref(), shown);
+            assert_eq!(build.v1().git_sha.as_deref(), shown);
+        }
+        assert_eq!(Build::this().git_sha.unwrap_or_default(), GIT_SHA);
     }
 
     #[test]

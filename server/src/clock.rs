@@ -34,12 +34,16 @@ impl Clock {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use super::*;
 
-    #[test]
-    fn the_clocks_advance() {
-        let first = Clock.now();
-        assert!(Clock.now() >= first);
+    #[tokio::test]
+    async fn the_clocks_advance() {
+        let (first, pause) = (Clock.read(), Duration::from_millis(5));
+        tokio::time::sleep(pause).await;
+        assert!(Clock.now() >= first.instant + pause);
+        assert_ne!(Clock.wall(), first.wall);
         assert!(Clock.wall() > Timestamp::from_millis(1_700_000_000_000));
     }
 }

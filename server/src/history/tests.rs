@@ -15,12 +15,12 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tower::ServiceExt as _;
 use wire::console::{ListQuery, TaskScope};
-use wire::link::{AgentFrame, UpdateStatus, agent_frame};
+use wire::link::{AgentFrame, HeldTask, Reregister, UpdateStatus, agent_frame};
 use wire::mesos::v1 as pb;
 use wire::mesos::v1::scheduler::{Call, call};
 
 use super::*;
-use crate::console::cluster::tests::{apply, master_of, status};
+use crate::console::cluster::tests::{apply, description, frame, master_of, status};
 use crate::console::cluster::{ClusterConsole, Past, ProcessFacts, Published};
 
 mod deployments;
@@ -132,6 +132,28 @@ fn report_end(master: &mut Master) {
     apply(master, Command::AgentFrame { link: LinkId(link), frame });
 }
 
+/// Lets the second agent report the task `mark`, and ends that task by removing its framework.
+fn end_mark(master: &mut Master) {
+    let agent_id = pb::AgentId { value: "m-S1".to_owned() };
+    let task = pb::Task {
+        name: "mark".to_owned(),
+        task_id: pb::TaskId { value: "mark".to_owned() },
+        framework_id: pb::FrameworkId { value: "m-0000".to_owned() },
+        agent_id: agent_id.clone(),
+        state: pb::TaskState::TaskRunning.into(),
+        ..pb::Task::default()
+    };
+    let reregistration = Reregister {
+        agent_id,
+        agent: description("node1", 5052),
+        tasks: vec![HeldTask { task, ..HeldTask::default() }],
+        frameworks: Vec::new(),
+    };
+    frame(master, 8, agent_frame::Body::Reregister(reregistration));
+    let framework = model::FrameworkId::from("m-0000");
+    apply(master, Command::Teardown { request: RequestId(2), framework });
+}
+
 async fn get(router: &Router, path: &str) -> (StatusCode, Value) {
     let request = Request::get(path).body(Body::empty()).unwrap();
     let response = router.clone().oneshot(request).await.unwrap();
@@ -216,15 +238,9 @@ async fn a_task_end_seen_by_two_masters_is_recorded_once() {
     })
     .await;
     assert_eq!((page.total, page.rows[0].is_earlier), (1, false));
-    let now = Clock.wall().as_millis();
-    let mark = store::TaskRecord {
-        epoch: 9,
-        task_id: "mark".to_owned(),
-        ended_ms: now,
-        recorded_ms: now,
-        ..Default::default()
-    };
-    second.history.record(store::Record::Task(Box::new(mark)));
+    // Tasks are recorded in the order in which they ended, so a duplicate would be stored before this one.
+    end_mark(&mut later);
+    publish.send_replace(Some(Arc::new(later.snapshot())));
     let rows = recorded(&second, 2).await;
     assert_eq!((&rows[0]["task_id"], &rows[1]["task_id"]), (&"mark".into(), &"nginx.1".into()));
     second.stop().await;

@@ -132,7 +132,10 @@ mod tests {
             let part = FilePart::of(10, &bytes, 1_000);
             let left = 10 + bytes.len() as u64 - part.end();
             assert!(left < 4, "{left} bytes of {bytes:?} are left");
-            assert_eq!(part.data.len() as u64, part.end() - 10);
+            for (offset, (shown, byte)) in part.data.bytes().zip(&bytes).enumerate() {
+                let is_replaced = char::from(shown) == SUBSTITUTE && !byte.is_ascii();
+                assert!(shown == *byte || is_replaced, "byte {offset} of {bytes:?} has moved");
+            }
         }
         assert_eq!(read(b"a\xffb\x80"), ("a\u{1a}b\u{1a}".to_owned(), 14));
     }

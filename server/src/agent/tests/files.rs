@@ -133,6 +133,16 @@ async fn get_range(agent: &Running, path: &str, range: &str) -> (StatusCode, Str
     (status, content_range, response.into_body().collect().await.unwrap().to_bytes().to_vec())
 }
 
+/// Checks that `request` waits, then makes `change` and returns the response.
+async fn answered_after<T>(request: impl Future<Output = T>, change: impl FnOnce()) -> T {
+    let mut request = Box::pin(request);
+    // One poll would prove nothing, because every request is pending while its file is being opened.
+    let early = tokio::time::timeout(std::time::Duration::from_millis(200), &mut request).await;
+    assert!(early.is_err(), "the request was answered before the file changed");
+    change();
+    request.await
+}
+
 #[tokio::test]
 async fn a_reader_at_the_end_of_a_file_is_answered_when_it_grows() {
     let folder = TempDir::new().unwrap();
@@ -143,25 +153,23 @@ async fn a_reader_at_the_end_of_a_file_is_answered_when_it_grows() {
     assert_eq!(now, (outside, "bytes */4".to_owned(), empty.clone()));
 
     let waiting = format!("{path}&wait=5");
-    let append = async {
-        tokio::task::yield_now().await;
+    let append = || {
         let file = std::fs::File::options().append(true).open(format!("{directory}/stdout"));
         std::io::Write::write_all(&mut file.unwrap(), b"two\n").unwrap();
     };
-    let (later, ()) = tokio::join!(get_range(&agent, &waiting, "bytes=4-"), append);
+    let later = answered_after(get_range(&agent, &waiting, "bytes=4-"), append).await;
     assert_eq!(later, (StatusCode::PARTIAL_CONTENT, "bytes 4-7/8".to_owned(), b"two\n".to_vec()));
 
     // Start a new file under the same name, as log rotation does, but atomically: the name always exists, and its file
     // is never empty.
-    let rotate = async {
-        tokio::task::yield_now().await;
+    let rotate = || {
         let name = format!("{directory}/stdout");
         let new = format!("{name}.new");
         std::fs::write(&new, b"new").unwrap();
         std::fs::hard_link(&name, format!("{name}.1")).unwrap();
         std::fs::rename(&new, &name).unwrap();
     };
-    let (rotated, ()) = tokio::join!(get_range(&agent, &waiting, "bytes=8-"), rotate);
+    let rotated = answered_after(get_range(&agent, &waiting, "bytes=8-"), rotate).await;
     assert_eq!(rotated, (outside, "bytes */3".to_owned(), empty.clone()));
     // A request that arrives after the rotation is answered without waiting.
     let late = tokio::time::timeout(

@@ -19,7 +19,7 @@ pub(crate) fn apply(master: &mut Master, command: Command) {
     let _effects = master.apply(Instant::from_nanos(SECOND), Timestamp::from_millis(WALL), command);
 }
 
-fn description(host: &str, port: i32) -> AgentDescription {
+pub(crate) fn description(host: &str, port: i32) -> AgentDescription {
     let total = Resources::parse("cpus:4;mem:1000;disk:100;ports:[31000-31009]").unwrap();
     AgentDescription {
         info: pb::AgentInfo {
