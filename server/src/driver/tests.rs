@@ -5,6 +5,8 @@ use std::future::Future;
 use std::pin::Pin;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
+use std::task::Poll;
+use std::time::Duration;
 
 use coordination::{Config, Election, Leadership, Node, NodeId};
 use model::{Instant, RecordWrite, Timestamp};
@@ -17,6 +19,9 @@ use super::*;
 mod full;
 mod thread;
 use crate::clock::Clock;
+
+/// Longest wait for a condition.
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A core that adds up numbers, persists the sum on request, and replies with the sum.
 #[derive(Debug, Default)]
@@ -135,6 +140,36 @@ struct Running {
     answers: mpsc::UnboundedReceiver<u64>,
     ended: tokio::task::JoinHandle<Ended>,
     stop: CancellationToken,
+    polls: mpsc::UnboundedSender<oneshot::Sender<()>>,
+}
+
+impl Running {
+    /// Waits until the driver has done all it can without further input. Only then does a missing effect prove that the
+    /// driver holds it back.
+    async fn settle(&self) {
+        let (done, is_done) = oneshot::channel();
+        self.polls.send(done).expect("the driver has ended");
+        is_done.await.expect("the driver has ended");
+    }
+}
+
+/// Runs `driver`, and polls it once more for each request in `polls` before confirming that request.
+async fn poll_on_request(
+    driver: impl Future<Output = Ended>,
+    mut polls: mpsc::UnboundedReceiver<oneshot::Sender<()>>,
+) -> Ended {
+    // Without tokio's budget, the driver is pending only when it has nothing left to do.
+    let mut driver = Box::pin(tokio::task::coop::unconstrained(driver));
+    loop {
+        let done = tokio::select! {
+            ended = &mut driver => return ended,
+            Some(done) = polls.recv() => done,
+        };
+        if let Poll::Ready(ended) = futures_util::poll!(&mut driver) {
+            return ended;
+        }
+        let _ = done.send(());
+    }
 }
 
 fn run_adder(journal: impl Journal) -> Running {
@@ -144,7 +179,8 @@ fn run_adder(journal: impl Journal) -> Running {
     let stop = CancellationToken::new();
     let driver =
         run((core, Vec::new()), inbox, Answers(sender), journal, Now::default, stop.clone());
-    Running { handle, answers, ended: tokio::spawn(driver), stop }
+    let (polls, requests) = mpsc::unbounded_channel();
+    Running { handle, answers, ended: tokio::spawn(poll_on_request(driver, requests)), stop, polls }
 }
 
 /// A journal that accepts proposals one at a time, and fails every proposal from number `fails_from` onwards.
@@ -201,11 +237,18 @@ async fn add(
     answer
 }
 
+async fn until(what: &str, is_met: impl Fn() -> bool) {
+    let met = async {
+        while !is_met() {
+            tokio::time::sleep(Duration::from_millis(1)).await;
+        }
+    };
+    assert!(tokio::time::timeout(TIMEOUT, met).await.is_ok(), "timed out waiting for {what}");
+}
+
 /// Waits until the driver has made `count` proposals.
 async fn wait_for_proposals(proposed: &AtomicUsize, count: usize) {
-    while proposed.load(Ordering::SeqCst) < count {
-        tokio::task::yield_now().await;
-    }
+    until("a proposal", || proposed.load(Ordering::SeqCst) >= count).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -237,9 +280,7 @@ async fn effects_and_snapshots_wait_for_all_earlier_writes_to_commit() {
     wait_for_proposals(&proposed, 1).await;
     // This command needs no write, but it depends on the first one and must not overtake it.
     let mut second = add(&running.handle, Add::InMemory).await;
-    for _ in 0..100 {
-        tokio::task::yield_now().await;
-    }
+    running.settle().await;
     assert!(second.try_recv().is_err());
     assert!(running.answers.try_recv().is_err());
     assert_eq!(*running.handle.snapshot(), 0);
@@ -261,9 +302,7 @@ async fn at_most_eight_batches_are_in_flight_and_waiting_commands_are_batched() 
     for _ in 0..20 {
         answers.push(add(&running.handle, Add::Durably).await);
     }
-    for _ in 0..1_000 {
-        tokio::task::yield_now().await;
-    }
+    running.settle().await;
     assert_eq!(proposed.load(Ordering::SeqCst), 8);
     open.add_permits(100);
     for (sum, answer) in (1..).zip(answers) {
@@ -313,9 +352,7 @@ async fn the_driver_of_a_deposed_leader_releases_no_effects() {
     leadership.resign().await;
     let answer = add(&running.handle, Add::InMemory).await;
     assert!(futures_util::poll!(&mut Box::pin(running.handle.lease().held())).is_pending());
-    for _ in 0..1_000 {
-        tokio::task::yield_now().await;
-    }
+    running.settle().await;
     assert!(running.answers.try_recv().is_err());
     running.ended.abort();
     assert!(answer.await.is_err());
@@ -402,14 +439,13 @@ async fn a_driver_pauses_without_its_lease_and_resumes_with_the_same_core() {
     open.add_permits(1);
     assert_eq!(add(&running.handle, Add::Durably).await.await.unwrap(), 1);
     assert_eq!(running.answers.recv().await, Some(1));
-    // When the lease expires, one write is already proposed and still commits; the others wait behind it.
+    // The driver learns of this write's commit only after the lease has expired. The next command waits behind it.
     let mut second = add(&running.handle, Add::Durably).await;
+    until("the second write", || cluster.stored_sum().as_deref() == Some("2")).await;
     clock.is_racing.store(true, Ordering::SeqCst);
     open.add_permits(100);
     let mut third = add(&running.handle, Add::InMemory).await;
-    for _ in 0..1_000 {
-        tokio::task::yield_now().await;
-    }
+    running.settle().await;
     assert!(!running.handle.lease().is_held());
     assert!(second.try_recv().is_err() && third.try_recv().is_err());
     assert!(running.answers.try_recv().is_err());
@@ -429,9 +465,7 @@ async fn without_the_lease_even_commands_that_need_no_write_are_not_answered() {
     clock.is_racing.store(true, Ordering::SeqCst);
     // Another process may have become leader by now, so this driver's state may be stale.
     let mut answer = add(&running.handle, Add::InMemory).await;
-    for _ in 0..1_000 {
-        tokio::task::yield_now().await;
-    }
+    running.settle().await;
     assert!(answer.try_recv().is_err());
     clock.is_racing.store(false, Ordering::SeqCst);
     assert_eq!(answer.await.unwrap(), 2);

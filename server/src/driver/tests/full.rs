@@ -35,9 +35,7 @@ async fn on_a_full_disk_writes_and_later_commands_wait_until_space_is_freed() {
     for kind in [Add::Durably, Add::InMemory, Add::Durably] {
         waiting.push(add(&running.handle, kind).await);
     }
-    for _ in 0..1_000 {
-        tokio::task::yield_now().await;
-    }
+    running.settle().await;
     assert!(waiting.iter_mut().all(|answer| answer.try_recv().is_err()));
     assert_eq!(*running.handle.snapshot(), 1, "reads still work");
     assert_eq!(cluster.stored_sum(), None);
@@ -85,9 +83,7 @@ async fn on_a_full_disk_small_writes_use_the_rest_of_the_log_segment() {
     }
     // A write that would leave too little free space waits instead of failing.
     let mut large = add(&running.handle, Add::Bulky).await;
-    for _ in 0..1_000 {
-        tokio::task::yield_now().await;
-    }
+    running.settle().await;
     assert!(large.try_recv().is_err());
     assert!(!running.ended.is_finished());
     std::fs::remove_dir(&blocker).unwrap();
@@ -118,9 +114,7 @@ async fn the_driver_survives_a_disk_that_fills_up_just_before_a_large_batch() {
     while !storage.is_full() {
         full.changed().await;
     }
-    for _ in 0..1_000 {
-        tokio::task::yield_now().await;
-    }
+    running.settle().await;
     assert!(!running.ended.is_finished());
     std::fs::remove_dir(&blocker).unwrap();
     for answer in waiting {
