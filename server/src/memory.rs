@@ -29,9 +29,11 @@ mod tests {
     #[test]
     fn freed_memory_is_returned_even_if_scattered_blocks_stay_allocated() {
         let before = resident();
+        // The process can shrink below its earlier size.
+        let growth = || resident().saturating_sub(before);
         let mut blocks: Vec<_> =
             (0..PEAK / BLOCK).map(|n| vec![n.to_le_bytes()[0] | 1; BLOCK]).collect();
-        assert!(resident() - before > PEAK);
+        assert!(growth() > PEAK);
         let mut count = 0;
         blocks.retain(|_| {
             count += 1;
@@ -40,12 +42,8 @@ mod tests {
         blocks.shrink_to_fit();
         let clock = Clock;
         let deadline = clock.now() + Duration::from_secs(20);
-        while resident() - before > PEAK / 4 {
-            assert!(
-                clock.now() < deadline,
-                "{} MiB were not returned",
-                (resident() - before) >> 20
-            );
+        while growth() > PEAK / 4 {
+            assert!(clock.now() < deadline, "{} MiB were not returned", growth() >> 20);
             // The allocator releases free pages during later allocations.
             drop(vec![1_u8; BLOCK]);
         }

@@ -93,7 +93,15 @@ impl Master {
 
     async fn add(&self, name: &str, role: &str) -> StatusCode {
         let user = json!({"name": name, "role": role, "password": PASSWORD}).to_string();
-        self.send(&self.token_login, "POST /ekiden/v1/users", &[], &user).await.status()
+        let status =
+            self.send(&self.token_login, "POST /ekiden/v1/users", &[], &user).await.status();
+        if status.is_success() {
+            // The gate waits only briefly for the replica, and then responds anyway.
+            let replicated = self.accounts.until(|records| records.users.contains_key(name));
+            let replicated = tokio::time::timeout(Duration::from_secs(20), replicated).await;
+            replicated.expect("the account did not reach the replica");
+        }
+        status
     }
 
     async fn sign_in(&self) -> String {

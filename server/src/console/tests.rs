@@ -20,7 +20,8 @@ pub(super) fn config() -> ConsoleConfig {
         form_token: super::security::nonce().into(),
         cluster_port: 5050,
         apps_port: 8080,
-        deadline: Duration::from_millis(50),
+        // Long enough that no page is sent without its data, even on a busy machine.
+        deadline: Duration::from_secs(30),
         wall_ms: Arc::new(|| NOW),
         stop: CancellationToken::new(),
         marathon: None,
@@ -177,8 +178,9 @@ async fn unknown_pages_and_agents_return_404() {
 
 #[tokio::test]
 async fn a_page_whose_data_is_late_is_sent_with_a_notice() {
+    let config = ConsoleConfig { deadline: Duration::from_millis(50), ..config() };
     let slow =
-        cluster_router(Arc::new(SampleCluster { is_slow: true }), ChangeFeed::new().1, config());
+        cluster_router(Arc::new(SampleCluster { is_slow: true }), ChangeFeed::new().1, config);
     let page = get(slow, "/", &[]).await;
     assert_eq!(page.status, StatusCode::OK);
     assert_has(&page, &["The data is taking too long."]);

@@ -266,7 +266,11 @@ async fn an_app_is_launched_through_the_scheduler_api_and_survives_a_restart() {
         snapshot.deployments.is_empty() && snapshot.apps[&nginx_id].counts.running == 1
     };
     cluster.until("deployed", done).await;
-    let first = tokio::time::timeout(TIMEOUT, events.next()).await.unwrap().unwrap();
+    let mut first = tokio::time::timeout(TIMEOUT, events.next()).await.unwrap().unwrap();
+    // A snapshot is published before its events, so the reader may have subscribed in time for the registration.
+    if first.event_type() == "scheduler_registered_event" {
+        first = tokio::time::timeout(TIMEOUT, events.next()).await.unwrap().unwrap();
+    }
     assert_eq!(first.event_type(), "group_change_success");
     // Records that are written in the background must be on disk before the process ends.
     let is_written = || {

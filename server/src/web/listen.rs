@@ -214,7 +214,8 @@ mod tests {
 
     #[tokio::test]
     async fn requests_are_served_until_the_server_is_stopped() {
-        let listener = bind("127.0.0.1:0".parse().unwrap()).await.unwrap();
+        // No other test uses this address, so none can take over the port once it is free.
+        let listener = bind("127.0.0.250:0".parse().unwrap()).await.unwrap();
         let address = listener.local_addr().unwrap();
         let router = Router::new().route(
             "/",

@@ -159,8 +159,8 @@ async fn a_body_that_never_ends_times_out() {
     ] {
         let site = Site::with_timeouts(routes(), Access::default(), timeouts);
         let mut client = Client::connect(serve(site).await);
-        client.send(post_head("/length", 10, ""));
-        client.send("abc");
+        // Use a single write, because the server may time out and close the connection before a second one.
+        client.send(post_head("/length", 10, "") + "abc");
         let answer = client.answer();
         assert_eq!(answer.status, 408);
         assert!(answer.head.contains("connection: close"), "{}", answer.head);

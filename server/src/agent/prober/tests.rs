@@ -176,13 +176,17 @@ async fn unresponsive_servers_time_out_without_delaying_other_probes() {
     for number in 0..3 * PERMITS as u64 {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let port = listener.local_addr().unwrap().port();
-        silent.push(listener);
-        prober.submit(Probe { number, ..probe(http(port), Some(Duration::from_secs(3))) });
+        silent.push((listener, port));
+        prober.submit(Probe { number, ..probe(http(port), None) });
     }
-    prober.submit(Probe { number: 100, ..probe(http(server.port), Some(Duration::from_secs(3))) });
-    // Probes of the silent servers take three seconds to fail, so this result must come first.
+    // Those probes have no time limit and never end, so this one runs only if they give up their permits.
+    prober.submit(Probe { number: 100, ..probe(http(server.port), None) });
     assert_eq!(next(&mut commands).await, (100, Outcome::Answered(200)));
-    let failed = Outcome::Failed("no answer within 3 s".to_owned());
+    // A time limit still applies after the probe has given up its permit.
+    for (_, port) in &silent {
+        prober.submit(probe(http(*port), Some(Duration::from_millis(200))));
+    }
+    let failed = Outcome::Failed("no answer within 0.2 s".to_owned());
     for _ in &silent {
         assert_eq!(next(&mut commands).await.1, failed);
     }

@@ -2,6 +2,7 @@
 
 use std::io::{Read, Write};
 use std::process::{Command, Stdio};
+use std::time::Duration;
 
 use tempfile::TempDir;
 use wire::mesos::v1::TaskState;
@@ -10,6 +11,9 @@ use wire::mesos::v1::task_status::Reason;
 use super::master::{Master, docker_task};
 use super::{Engine, Running, config};
 use crate::probe::tests::Closed;
+
+/// Longest wait for a container.
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A static busybox image for one test. Dropping it removes the image and its containers.
 pub(super) struct Image(pub(super) String);
@@ -64,14 +68,30 @@ fn docker(arguments: &[&str]) -> String {
 
 fn page(port: u16) -> Option<String> {
     let mut stream = std::net::TcpStream::connect(("127.0.0.91", port)).ok()?;
+    stream.set_read_timeout(Some(TIMEOUT)).ok()?;
     stream.write_all(b"GET /index.html HTTP/1.0\r\n\r\n").ok()?;
     let mut page = String::new();
     stream.read_to_string(&mut page).ok()?;
     (!page.is_empty()).then_some(page)
 }
 
+/// A free port among the 200 from `base`. The search starts at a place that depends on the process id, so that
+/// concurrent test runs are unlikely to pick the same port.
 fn free_port(base: u32) -> u32 {
-    base + std::process::id() % 200
+    let is_free = |port: &u32| {
+        std::net::TcpListener::bind(("127.0.0.91", u16::try_from(*port).unwrap())).is_ok()
+    };
+    let mut ports = (0..200).map(|step| base + (std::process::id() + step) % 200);
+    ports.find(is_free).expect("all ports are in use")
+}
+
+async fn until(what: &str, is_met: impl Fn() -> bool) {
+    let met = async {
+        while !is_met() {
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
+    };
+    assert!(tokio::time::timeout(TIMEOUT, met).await.is_ok(), "timed out waiting for {what}");
 }
 
 #[tokio::test]
@@ -94,9 +114,7 @@ async fn a_task_runs_through_a_restart_of_the_agent_and_is_killed() {
     assert_eq!(image.containers("{{.Names}}"), [format!("mesos-S0.{container}")]);
     assert!(image.containers("{{.Ports}}")[0].contains(&format!("127.0.0.91:{port}->80/tcp")));
     let port = u16::try_from(port).unwrap();
-    while page(port).is_none() {
-        tokio::time::sleep(std::time::Duration::from_millis(50)).await;
-    }
+    until("the page", || page(port).is_some()).await;
     assert!(page(port).unwrap().ends_with("It works\n"));
 
     connection.settle().await;
@@ -158,9 +176,8 @@ async fn a_container_that_exited_while_the_agent_was_down_is_reported() {
     drop(connection);
     let sandbox = "work/slaves/S0/frameworks/F-0000/executors/job.1/runs/latest";
     std::fs::write(folder.path().join(sandbox).join("go"), "").unwrap();
-    while image.containers("{{.Status}}")[0].starts_with("Up") {
-        tokio::time::sleep(std::time::Duration::from_millis(100)).await;
-    }
+    let has_exited = || !image.containers("{{.Status}}")[0].starts_with("Up");
+    until("the container to exit", has_exited).await;
     let agent = Running::start(config(&folder, &master, Engine::Docker)).await;
     let (mut connection, _) = master.readmit(2).await;
     let failed = connection.update_to(TaskState::TaskFailed).await;

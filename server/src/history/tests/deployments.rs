@@ -46,6 +46,8 @@ impl Platform {
                 () = follow => {}
             }
         });
+        // Changes are refused until Marathon leads.
+        until(async || service.handle.snapshot()).await;
         Self { process, node, router: service.router }
     }
 
@@ -141,7 +143,8 @@ async fn a_change_is_recorded_with_its_caller_and_outcome() {
     platform.stop().await;
 
     let restarted = Platform::start(folder.path()).await;
-    restarted.send("PUT", "/v2/apps/web", json!({"instances": 0})).await;
+    let (status, body) = restarted.send("PUT", "/v2/apps/web", json!({"instances": 0})).await;
+    assert_eq!(status, StatusCode::OK, "{body}");
     let later = restarted.rows("deployments", |rows| rows.len() > 2).await;
     assert_eq!(later[1..], deployments, "the old records must be neither duplicated nor changed");
     assert_eq!(restarted.rows("versions", |rows| rows.len() > 2).await[1..], versions);
@@ -181,7 +184,7 @@ async fn a_change_larger_than_the_write_queue_is_recorded_completely() {
 async fn versions_that_marathon_has_dropped_are_read_and_restored_from_history() {
     let folder = tempfile::tempdir().unwrap();
     let platform = Platform::start(folder.path()).await;
-    platform.send("POST", "/v2/apps", web(0)).await;
+    assert_eq!(platform.send("POST", "/v2/apps", web(0)).await.0, StatusCode::CREATED);
     for turn in 1..15 {
         let change = json!({"labels": {"turn": turn.to_string()}});
         assert_eq!(platform.send("PUT", "/v2/apps/web", change).await.0, StatusCode::OK);
@@ -234,7 +237,7 @@ async fn corrupting_the_file_at_runtime_affects_only_the_history() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join(FILE);
     let platform = Platform::start(folder.path()).await;
-    platform.send("POST", "/v2/apps", web(0)).await;
+    assert_eq!(platform.send("POST", "/v2/apps", web(0)).await.0, StatusCode::CREATED);
     platform.rows("versions", |rows| rows.len() == 1).await;
     std::fs::write(&path, vec![0xA5; 64 << 10]).unwrap();
     for instances in 0..8 {
@@ -247,7 +250,9 @@ async fn corrupting_the_file_at_runtime_affects_only_the_history() {
     platform.stop().await;
     // Whatever happened to the file, the next process has a working history.
     let restarted = Platform::start(folder.path()).await;
-    restarted.send("PUT", "/v2/apps/web", json!({"labels": {"turn": "8"}})).await;
+    let change = json!({"labels": {"turn": "8"}});
+    let (status, body) = restarted.send("PUT", "/v2/apps/web", change).await;
+    assert_eq!(status, StatusCode::OK, "{body}");
     let is_newest =
         |rows: &[Value]| rows.first().is_some_and(|row| row["definition"]["labels"]["turn"] == "8");
     restarted.rows("versions", is_newest).await;

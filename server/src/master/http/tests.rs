@@ -79,6 +79,8 @@ fn follower_on(storage: coordination::Storage) -> Cluster {
     let mut config =
         MasterConfig::new("10.0.0.11".parse().unwrap(), 5050, "master1".to_owned(), build);
     config.flags.insert("port".to_owned(), "5050".to_owned());
+    // The fake agents neither skip nor answer pings, so none may be sent during a test.
+    config.core.ping_timeout = Duration::from_secs(3_600);
     let (leader, leader_receiver) = watch::channel(None);
     let (_, snapshot) = watch::channel(None);
     let stop = CancellationToken::new();
@@ -411,12 +413,16 @@ async fn a_stream_begins_with_subscribed_and_a_heartbeat() {
     drop(events);
     cluster.until(|state| state.frameworks.values().all(|f| !f.is_connected())).await;
     // The published state shows the disconnect slightly before the HTTP layer notices it, so retry.
-    let refused = loop {
-        let answer = cluster.post(Some(&stream), &revive).await;
-        if answer.0 != 202 {
-            break answer;
+    let refused = async {
+        loop {
+            let answer = cluster.post(Some(&stream), &revive).await;
+            if answer.0 != 202 {
+                break answer;
+            }
+            tokio::task::yield_now().await;
         }
     };
+    let refused = tokio::time::timeout(TIMEOUT, refused).await.expect("calls are still accepted");
     assert_eq!(refused, (403, "Framework is not subscribed".to_owned()));
 }
 

@@ -7,7 +7,6 @@ use store::{DeploymentRecord, History, Outcome, Record, Settings, TaskRecord};
 use tokio_util::sync::CancellationToken;
 
 use super::*;
-use crate::console::ConsoleConfig;
 
 /// Current time of the history's clock; records that are much older have expired.
 pub(super) const NOW_MS: i64 = 1_795_356_000_000;
@@ -38,10 +37,8 @@ pub(super) async fn history(
     (history, stop)
 }
 
-/// A console router with a page deadline long enough for slow history queries.
-pub(super) fn router_with_long_deadline(console: AppsConsole) -> Router {
-    let config = ConsoleConfig { deadline: Duration::from_secs(30), ..config() };
-    apps_router(Arc::new(console), ChangeFeed::new().1, config)
+pub(super) fn router_for(console: AppsConsole) -> Router {
+    apps_router(Arc::new(console), ChangeFeed::new().1, config())
 }
 
 fn deployment(id: &str, version_ms: i64, action: &str, outcome: Outcome) -> Record {
@@ -74,7 +71,7 @@ async fn ended_deployments_are_shown_from_the_history() {
     ];
     let (history, stop) = history(folder.path(), records).await;
     let console = core.console().with_history(history);
-    let router = router_with_long_deadline(console);
+    let router = router_for(console);
     let list = get(router.clone(), "/ui/deployments", &[]).await;
     assert_has(
         &list,
@@ -117,7 +114,7 @@ async fn a_killed_task_and_its_sandbox_are_found_in_the_history() {
     let console = core.console().with_history(history);
     let place = console.log_place(task.to_owned()).await.unwrap();
     assert_eq!(place.agent, "S7");
-    let router = router_with_long_deadline(console);
+    let router = router_for(console);
     let page = get(router, &format!("/ui/apps/web/-/tasks/{task}"), &[]).await;
     assert_has(&page, &["TASK_KILLED", "host-S7", "Killed by request"]);
     stop.cancel();

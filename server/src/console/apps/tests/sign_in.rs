@@ -1,7 +1,6 @@
 //! Tests the sign-in page, the actions available to each role, and the secrets pages.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use axum::body::{Body, to_bytes};
 use axum::http::{Request, StatusCode, Uri};
@@ -31,9 +30,7 @@ fn console(role: Role) -> Router {
     let marathon = Router::new()
         .route("/ekiden/v1/secrets", routing::get(list))
         .route("/ekiden/v1/secrets/shop/db", routing::put(set));
-    let deadline = Duration::from_secs(30);
-    let config =
-        ConsoleConfig { marathon: Some(marathon), form_token: TOKEN.into(), deadline, ..config() };
+    let config = ConsoleConfig { marathon: Some(marathon), form_token: TOKEN.into(), ..config() };
     let caller = Caller { identity: Identity::User { name: "ann".to_owned(), role }, acls: None };
     apps_router(Arc::new(waiting_and_running().console()), ChangeFeed::new().1, config)
         .layer(Extension(caller))

@@ -6,7 +6,7 @@ use store::{Record, TaskRecord};
 use wire::console::{ChangeList, InstanceCounts, TimelineEntry, Topic};
 
 use super::super::changes::differences;
-use super::ended::{NOW_MS, history, router_with_long_deadline};
+use super::ended::{NOW_MS, history, router_for};
 use super::*;
 
 /// Creates the app `/shop/web` with two instances, then the app `/other` with one instance.
@@ -49,7 +49,7 @@ fn canary(wait_seconds: Option<u32>) -> Arc<Core> {
 }
 
 async fn assert_shows(core: &Arc<Core>, path: &str, parts: &[&str]) {
-    let page = get(router_with_long_deadline(core.console()), path, &[]).await;
+    let page = get(router_for(core.console()), path, &[]).await;
     assert_has(&page, parts);
     assert!(!page.body.contains("sesame"), "{path} shows a secret");
 }
@@ -82,7 +82,7 @@ async fn an_invalid_query_is_refused_and_an_unknown_change_is_not_found() {
         ("/ui/changes/2001-01-01T00:00:00.000Z", 404),
     ] {
         assert_eq!(
-            get(router_with_long_deadline(shop().console()), path, &[]).await.status.as_u16(),
+            get(router_for(shop().console()), path, &[]).await.status.as_u16(),
             status,
             "{path}"
         );
@@ -172,7 +172,7 @@ async fn a_timeline_has_the_changes_and_failures_of_its_app_only() {
     });
     let folder = tempfile::tempdir().unwrap();
     let (history, stop) = history(folder.path(), records.collect()).await;
-    let router = router_with_long_deadline(shop().console().with_history(history));
+    let router = router_for(shop().console().with_history(history));
     let detail: AppDetail =
         json(&get(router.clone(), "/ui/api/v1/app?id=/shop/web&show=timeline", &[]).await.body);
     let entries = detail.timeline.entries.iter().map(|entry| match entry {

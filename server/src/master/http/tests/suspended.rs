@@ -62,7 +62,8 @@ async fn a_suspended_master_reports_no_leader_and_resumes_with_its_state() {
     assert_eq!(cluster.post(Some(&stream), &revive).await, no_leader);
     // In-process readers also see that there is no leader.
     let mut snapshot = cluster.snapshot.clone();
-    snapshot.wait_for(Option::is_none).await.unwrap();
+    let withdrawn = tokio::time::timeout(TIMEOUT, snapshot.wait_for(Option::is_none));
+    withdrawn.await.expect("the state was not withdrawn in time").unwrap();
 
     is_racing.store(false, Ordering::SeqCst);
     cluster.until(|snapshot| !snapshot.frameworks.is_empty()).await;
