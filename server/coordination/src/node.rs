@@ -39,7 +39,7 @@ const THREADS: usize = 1;
 const NICE: i32 = -10;
 /// How long a shutdown waits for the session to close.
 const SESSION_CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long a shutdown waits for raft and the log to stop, after closing the session.
+/// How long a shutdown waits for raft, the log and the snapshots to stop, after closing the session.
 const LOG_CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Why a node did not start.
@@ -187,7 +187,7 @@ impl Node {
     }
 }
 
-/// Stops raft and unlocks the data folder.
+/// Stops raft and unlocks the data folder. If the disk is stalled, this gives up and the folder stays locked for now.
 async fn close(replica: &Replica) {
     let close = async {
         if let Err(error) = replica.raft.shutdown().await {
@@ -195,10 +195,12 @@ async fn close(replica: &Replica) {
         }
         replica.snapshots.close().await;
         replica.log.close().await;
+        // This comes last, so that a slow snapshot cannot keep the log from being closed.
+        replica.snapshots.released().await;
     };
     // Acknowledged writes are durable already, so do not wait for a writer that is stuck on a full disk.
     if timeout(LOG_CLOSE_TIMEOUT, close).await.is_err() {
-        warn!("timed out closing the log; writes that were not acknowledged may be lost");
+        warn!("timed out closing the data folder; writes that were not acknowledged may be lost");
     }
 }
 

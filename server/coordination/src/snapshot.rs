@@ -23,6 +23,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 use tokio_util::sync::{CancellationToken, DropGuard};
+use tokio_util::task::TaskTracker;
 
 use crate::execution::Execution;
 use crate::log::{LogBounds, LogError, lock, sync_folder};
@@ -52,6 +53,8 @@ struct Shared {
     scheduler: Mutex<Option<JoinHandle<()>>>,
     /// Keeps the data folder locked until the node stops. The thread that writes a snapshot holds a clone.
     guard: Mutex<Option<Arc<dyn Any + Send + Sync>>>,
+    /// Counts the holders of a clone of `guard`. Each takes its token before the clone and drops it after the clone.
+    writers: TaskTracker,
     incoming: Mutex<Option<transfer::Incoming>>,
     execution: Execution,
 }
@@ -102,6 +105,7 @@ impl Snapshots {
             stop: CancellationToken::new(),
             scheduler: Mutex::default(),
             guard: Mutex::new(Some(Arc::new(guard))),
+            writers: TaskTracker::new(),
             incoming: Mutex::default(),
             execution,
         })))
@@ -185,13 +189,14 @@ impl Snapshots {
         if let Execution::Stepped(_) = self.0.execution {
             return self.write(&image);
         }
+        let token = self.0.writers.token();
         let (snapshots, guard) = (self.clone(), lock(&self.0.guard).clone());
         let (finished, done) = oneshot::channel();
         let thread = std::thread::Builder::new().name("snapshot".into()).spawn(move || {
             lower_priority();
             let result = snapshots.write(&image);
             // Drop the guard before reporting the result, so that the folder is unlocked by then.
-            drop((snapshots, guard, image));
+            drop((snapshots, guard, token, image));
             let _ = finished.send(result);
         });
         thread.map_err(LogError::io("start the snapshot thread for", &self.0.folder))?;
@@ -292,6 +297,8 @@ impl Snapshots {
     }
 
     /// Stops the scheduler and cancels a snapshot that is being written, whose file is removed.
+    ///
+    /// This does not wait for the disk, so the folder may stay locked until [`Self::released`] resolves.
     pub(crate) async fn close(&self) {
         self.0.stop.cancel();
         let scheduler = self.0.scheduler.lock().unwrap_or_else(PoisonError::into_inner).take();
@@ -300,6 +307,13 @@ impl Snapshots {
             let _ = scheduler.await;
         }
         lock(&self.0.guard).take();
+        self.0.writers.close();
+    }
+
+    /// Resolves after [`Self::close`], once no snapshot that is being written or received keeps the folder locked. Use
+    /// a time-out, because the disk may be stalled.
+    pub(crate) async fn released(&self) {
+        self.0.writers.wait().await;
     }
 
     /// Returns a guard that cancels the writing of a snapshot when it is dropped.

@@ -117,6 +117,21 @@ async fn unfinished_snapshots_are_removed_at_start_and_on_cancellation() {
 }
 
 #[tokio::test]
+async fn the_folder_is_unlocked_once_an_abandoned_snapshot_is_released() {
+    let folder = tempfile::tempdir().unwrap();
+    let guard = Arc::new(());
+    let snapshots =
+        Snapshots::open(folder.path(), CLUSTER, Execution::Threads, Arc::clone(&guard)).unwrap();
+    // Start the thread and stop waiting for it, as the scheduler does when the node stops.
+    let mut saving = Box::pin(snapshots.save(image(10, 10_000)));
+    let _ = futures_util::poll!(&mut saving);
+    drop(saving);
+    snapshots.close().await;
+    snapshots.released().await;
+    assert_eq!(Arc::strong_count(&guard), 1);
+}
+
+#[tokio::test]
 async fn a_damaged_snapshot_is_skipped_if_the_log_reaches_an_older_one() {
     let folder = tempfile::tempdir().unwrap();
     let snapshots = open(folder.path());

@@ -75,8 +75,10 @@ impl Snapshots {
 
     /// Stores a part. After the last one, returns the state in the snapshot.
     pub(crate) async fn receive(&self, part: Part) -> Result<Option<Image>, LogError> {
+        let token = self.0.writers.token();
         let (snapshots, guard) = (self.clone(), lock(&self.0.guard).clone());
         let stored = self.0.execution.blocking(move || {
+            let _token = token;
             let _locked = guard.ok_or_else(|| io::Error::other("the node is stopping"))?;
             Ok(snapshots.store(&part))
         });
