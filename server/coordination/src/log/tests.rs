@@ -156,16 +156,20 @@ async fn queued_appends_share_a_sync() {
     let folder = tempfile::tempdir().unwrap();
     let disk = WatchedDisk::default();
     let mut log = LogStore::open(disk.clone(), folder.path(), CLUSTER, SEGMENT, ()).unwrap();
+    // Hold the writer in its first sync, so that the other appends queue up however fast the disk is.
+    disk.hangs.store(true, Ordering::SeqCst);
     let mut waiting = Vec::new();
     for index in 1..=200 {
         let (acknowledge, acknowledged) = TypeConfig::oneshot();
         log.append([entry(index, 10)], IOFlushed::signal(acknowledge)).await.unwrap();
         waiting.push(acknowledged);
     }
+    disk.hangs.store(false, Ordering::SeqCst);
     for acknowledged in waiting {
         acknowledged.await.unwrap().unwrap();
     }
-    assert!(disk.notes.lock().unwrap().len() < 200);
+    let syncs = disk.notes.lock().unwrap().len();
+    assert!(syncs <= 2, "{syncs} syncs");
     assert_eq!(indexes(&log).await.len(), 200);
 }
 

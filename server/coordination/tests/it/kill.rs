@@ -25,7 +25,9 @@ async fn the_writer_that_is_killed() {
     let session = node.session();
     let leadership = session.campaign(Election::Mesos, Bytes::new()).await.unwrap();
     let mut pending = std::collections::VecDeque::new();
-    for index in 0_u32.. {
+    // Continue after the stored records, so that those of an earlier round cannot hide a lost write.
+    let stored = session.load("/killed").iter().count();
+    for index in stored.. {
         let write = vec![RecordWrite::put(format!("/killed/{index:06}"), index.to_string())];
         pending.push_back((index, session.propose(&leadership.fence, write).await));
         if pending.len() == 8
@@ -41,7 +43,7 @@ async fn the_writer_that_is_killed() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_kill_in_the_middle_of_writing_loses_nothing_acknowledged() {
     let folder = tempfile::tempdir().unwrap();
-    let mut min_records = 0;
+    let mut stored = 0;
     for _ in 0..3 {
         let mut child = Command::new(std::env::current_exe().unwrap())
             .args(["--exact", "kill::the_writer_that_is_killed", "--nocapture"])
@@ -49,15 +51,17 @@ async fn a_kill_in_the_middle_of_writing_loses_nothing_acknowledged() {
             .stdout(Stdio::piped())
             .spawn()
             .unwrap();
-        let lines = BufReader::new(child.stdout.take().unwrap()).lines();
+        // Keep the pipe open until the kill, or the child would panic on its next line and stop writing.
+        let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
         let acknowledged = lines
+            .by_ref()
             .map_while(Result::ok)
             .filter_map(|line| line.strip_prefix("acknowledged ")?.parse::<usize>().ok());
         let last = acknowledged.take(ACKNOWLEDGED).last().unwrap();
         child.kill().unwrap();
         child.wait().unwrap();
-        assert_eq!(last + 1, ACKNOWLEDGED);
-        min_records = min_records.max(last + 1);
+        let min_records = last + 1;
+        assert_eq!(min_records, stored + ACKNOWLEDGED);
 
         let node = node(folder.path()).await;
         let loaded = node.session().load("/killed");
@@ -66,6 +70,7 @@ async fn a_kill_in_the_middle_of_writing_loses_nothing_acknowledged() {
         for (index, path) in found.iter().enumerate() {
             assert_eq!(*path, format!("/killed/{index:06}"), "there must be no gap");
         }
+        stored = found.len();
         node.shutdown().await;
     }
 }

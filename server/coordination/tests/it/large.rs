@@ -77,8 +77,10 @@ async fn a_kill_between_the_entries_of_a_change_leaves_all_of_it_or_nothing() {
             .stdout(Stdio::piped())
             .spawn()
             .unwrap();
-        let output = BufReader::new(child.stdout.take().unwrap()).lines();
+        // Keep the pipe open until the kill, or the child would panic on its next line and stop writing.
+        let mut output = BufReader::new(child.stdout.take().unwrap()).lines();
         let printed = output
+            .by_ref()
             .map_while(Result::ok)
             .filter(|line| line.starts_with("proposing") || line.starts_with("acknowledged"));
         let printed: Vec<_> = printed.take(lines).collect();

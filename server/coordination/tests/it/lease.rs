@@ -67,6 +67,16 @@ async fn a_process_campaigns_with_a_new_session_after_its_session_is_closed() {
         let session = session.clone();
         async move { session.campaign(Election::Marathon, Bytes::from_static(b"3")).await }
     });
+    let has_joined = || {
+        let election = session.load("/marathon/leader-curator");
+        election.nodes().filter(|(path, _)| path.contains("-latch-")).count() == 2
+    };
+    let joined = tokio::time::timeout(Duration::from_secs(30), async {
+        while !has_joined() {
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+    });
+    joined.await.expect("the second candidate must create its election node");
 
     node.close_session().await.unwrap();
     first.lost().await;

@@ -11,6 +11,8 @@ use model::{RecordWrite, Timestamp};
 const SEGMENT: u64 = 64 << 10;
 /// Longest wait for a snapshot.
 const TIMEOUT: Duration = Duration::from_secs(20);
+/// Pause between two checks. Spinning would starve the snapshot thread, which has the lowest priority.
+const POLL: Duration = Duration::from_millis(5);
 
 fn config(folder: &Path) -> Config {
     let config = Config::new(NodeId(1), folder, || Timestamp::from_millis(1));
@@ -38,7 +40,7 @@ async fn start_when_free(folder: &Path) -> Node {
     loop {
         match Node::start(config(folder)).await {
             Ok(node) => return node,
-            Err(StartError::DataDir(_)) => tokio::task::yield_now().await,
+            Err(StartError::DataDir(_)) => tokio::time::sleep(POLL).await,
             Err(error) => panic!("{error}"),
         }
     }
@@ -76,7 +78,7 @@ async fn twenty_segments_of_writes_stay_within_the_bound_and_survive_restarts() 
             // Log entries written during a snapshot take extra space until the snapshot is complete.
             let within = async {
                 while bytes_of(folder.path()) >= bound {
-                    tokio::task::yield_now().await;
+                    tokio::time::sleep(POLL).await;
                 }
             };
             tokio::time::timeout(TIMEOUT, within)
@@ -93,7 +95,7 @@ async fn twenty_segments_of_writes_stay_within_the_bound_and_survive_restarts() 
     // Only three snapshots are kept, but the node may not have deleted the surplus one yet.
     let three = async {
         while snapshots(folder.path()) != 3 {
-            tokio::task::yield_now().await;
+            tokio::time::sleep(POLL).await;
         }
     };
     tokio::time::timeout(TIMEOUT, three).await.expect("exactly three snapshots must be kept");
