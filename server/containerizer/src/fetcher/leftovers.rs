@@ -4,7 +4,7 @@
 //! temporary files, links that would be followed, or folders where files are expected. Everything is removed before
 //! anything is fetched, except for the output files, which may contain diagnostics.
 
-use std::fs::{self, Permissions};
+use std::fs::{self, DirEntry, Permissions};
 use std::io::{self, ErrorKind};
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, lchown};
 use std::path::Path;
@@ -27,14 +27,18 @@ pub(super) fn clear(sandbox: &Path) -> io::Result<()> {
         if is_kept {
             continue;
         }
-        let path = entry.path();
-        if entry.file_type()?.is_dir() {
-            remove_folder(&path)?;
-        } else {
-            fs::remove_file(&path)?;
+        match remove(&entry) {
+            // A cancelled fetch removes its partial file in the background, and may get there first.
+            Err(error) if error.kind() == ErrorKind::NotFound => {}
+            removed => removed?,
         }
     }
     Ok(())
+}
+
+fn remove(entry: &DirEntry) -> io::Result<()> {
+    let path = entry.path();
+    if entry.file_type()?.is_dir() { remove_folder(&path) } else { fs::remove_file(&path) }
 }
 
 /// Removes a folder, even if an archive has created it without write permission.
