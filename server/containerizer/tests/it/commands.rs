@@ -93,6 +93,7 @@ async fn a_command_that_is_started_many_times_at_once_runs_once() {
     world.process.create_process(&world.spec("echo another")).await.unwrap();
     world.process.start(NAME).await.unwrap();
     assert_eq!(world.state().await, Some(FoundState::Running));
+    world.wait_for_output("begun").await;
     world.process.stop(NAME, Duration::ZERO).await.unwrap();
     assert_eq!(world.process.wait(NAME).await, Exit::Process(ProcessExit::Signaled(9)));
     assert_eq!(world.output(), "begun\n");
@@ -148,7 +149,7 @@ async fn a_command_that_keeps_forking_can_be_stopped() {
 }
 
 #[tokio::test]
-async fn a_command_over_its_memory_ends_whole_and_says_so() {
+async fn exceeding_the_memory_limit_kills_the_whole_command() {
     let world = World::new();
     let script = "sleep 1000 & tail /dev/zero; sleep 1000";
     world.process.create_process(&world.spec(script)).await.unwrap();

@@ -195,11 +195,16 @@ async fn the_version_is_renegotiated_after_an_engine_upgrade() {
 
 #[tokio::test]
 async fn an_incompatible_engine_is_reported_with_both_version_ranges() {
-    let versions = r#"{"ApiVersion":"2.4","MinAPIVersion":"2.0"}"#;
-    let engine = MockEngine::with_versions(versions, |_, _| Answer::Disconnect);
-    let error = engine.docker().inspect("x").await.unwrap_err().to_string();
-    let expected_text = "it supports API versions 2.0 to 2.4, but this agent supports 1.30 to 1.53";
-    assert!(error.contains(expected_text), "{error}");
+    for (versions, range) in [
+        (r#"{"ApiVersion":"2.4","MinAPIVersion":"2.0"}"#, "2.0 to 2.4"),
+        (r#"{"ApiVersion":"1.29","MinAPIVersion":"1.12"}"#, "1.12 to 1.29"),
+    ] {
+        let engine = MockEngine::with_versions(versions, |_, _| Answer::Disconnect);
+        let error = engine.docker().inspect("x").await.unwrap_err().to_string();
+        let expected_text =
+            format!("it supports API versions {range}, but this agent supports 1.30 to 1.53");
+        assert!(error.contains(&expected_text), "{error}");
+    }
 }
 
 #[tokio::test]
@@ -217,26 +222,35 @@ async fn an_exec_is_polled_until_the_engine_has_its_exit_code() {
     assert_eq!(tokio::time::timeout(TIMEOUT, answered).await.unwrap().unwrap(), 3);
 }
 
+/// Starts a container with this many published ports. The engine reacts to the start request with `answer`.
+async fn start_with_ports(ports: u32, answer: fn() -> Answer) -> Result<(), Error> {
+    let bindings: Vec<String> =
+        (0..ports).map(|port| format!(r#""{port}/tcp":[{{"HostPort":"0"}}]"#)).collect();
+    let description = format!(
+        r#"{{"State":{{"Status":"created"}},"HostConfig":{{"PortBindings":{{{}}}}}}}"#,
+        bindings.join(",")
+    );
+    let engine = MockEngine::start(move |line, _| match line {
+        _ if line.contains("/start") => answer(),
+        _ if line.contains("/json") => json("200 OK", &description),
+        _ => json("500 Internal Server Error", r#"{"message":"not now"}"#),
+    });
+    // The call timeout also covers the requests before the start, so it must not be too short.
+    let docker = engine.docker_with_timeouts(Duration::from_secs(5), TIMEOUT);
+    docker.start("x").await
+}
+
 #[tokio::test]
 async fn the_start_timeout_grows_with_the_number_of_published_ports() {
-    for (ports, should_succeed) in [(1, false), (40, true)] {
-        let bindings: Vec<String> =
-            (0..ports).map(|port| format!(r#""{port}/tcp":[{{"HostPort":"0"}}]"#)).collect();
-        let description = format!(
-            r#"{{"State":{{"Status":"created"}},"HostConfig":{{"PortBindings":{{{}}}}}}}"#,
-            bindings.join(",")
-        );
-        let engine = MockEngine::start(move |line, _| match line {
-            _ if line.contains("/start") => {
-                let done = "HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n";
-                Answer::Delayed(Duration::from_secs(5), done.to_owned())
-            }
-            _ if line.contains("/json") => json("200 OK", &description),
-            _ => json("500 Internal Server Error", r#"{"message":"not now"}"#),
-        });
-        let started = engine.docker_with_timeouts(Duration::from_secs(1), TIMEOUT).start("x").await;
-        assert_eq!(started.is_ok(), should_succeed, "{ports} ports: {started:?}");
+    fn late() -> Answer {
+        let done = "HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n";
+        Answer::Delayed(Duration::from_secs(8), done.to_owned())
     }
+    let (one, forty) =
+        tokio::join!(start_with_ports(1, || Answer::Silence), start_with_ports(40, late));
+    let error = one.unwrap_err().to_string();
+    assert!(error.contains("did not answer within 7 s (start container `x`)"), "{error}");
+    forty.expect("a start with forty ports may take longer than one with a single port");
 }
 
 /// Builds a frame of the engine's multiplexed output. Stream 3 carries the error that made the engine stop reading the

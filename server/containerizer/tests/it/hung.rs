@@ -1,16 +1,20 @@
 //! Tests that abandoned `exec` commands are killed, and that the container's other processes survive.
 
+use std::sync::Arc;
 use std::time::Duration;
 
-use containerizer::{Containerizer, Inside};
+use agent_core::container::Exit;
+use containerizer::{Containerizer, Docker, Inside};
+use tokio::sync::Notify;
 
 use crate::engine::{Fixture, docker};
+use crate::played::{Answer, MockEngine, TIMEOUT, json};
 
 /// Runs a shell script in the container, and cancels the call when `until` resolves.
-async fn exec_until(fixture: &Fixture, name: &str, script: &str, until: impl Future<Output = ()>) {
+async fn exec_until(client: &Docker, name: &str, script: &str, until: impl Future<Output = ()>) {
     let line = ["/bin/busybox", "sh", "-c", script].map(str::to_owned);
     tokio::select! {
-        answer = fixture.docker.run(name, &line, &[]) => panic!("the command must not end: {answer:?}"),
+        answer = client.run(name, &line, &[]) => panic!("the command must not end: {answer:?}"),
         () = until => {}
     }
 }
@@ -57,7 +61,7 @@ async fn cancelling_an_exec_kills_only_its_own_processes() {
 
     let script =
         "/bin/busybox setsid sleep 777 & /bin/busybox touch /mnt/mesos/sandbox/up; sleep 888; echo";
-    exec_until(&fixture, &spec.name, script, wait_for_file(&fixture, "up")).await;
+    exec_until(&fixture.docker, &spec.name, script, wait_for_file(&fixture, "up")).await;
     wait_for_programs(&spec.name, &["sleep 1000"]).await;
     wait_for_programs(&other.name, &["sleep 888"]).await;
 
@@ -73,9 +77,38 @@ async fn an_exec_cancelled_while_it_is_starting_is_killed_too() {
     fixture.docker.start(&spec.name).await.unwrap();
     for milliseconds in [5, 20, 40, 60, 80, 100, 150] {
         let until = tokio::time::sleep(Duration::from_millis(milliseconds));
-        exec_until(&fixture, &spec.name, "sleep 888; echo", until).await;
+        exec_until(&fixture.docker, &spec.name, "sleep 888; echo", until).await;
     }
     // Wait, because the engine may still start some of the cancelled commands.
     tokio::time::sleep(Duration::from_secs(2)).await;
     wait_for_programs(&spec.name, &["sleep 1000"]).await;
+}
+
+/// A real engine cannot be held in the middle of a start, so a simulated one reports a container's process as the
+/// command.
+#[tokio::test]
+async fn an_exec_that_starts_only_after_its_cancellation_is_killed() {
+    let fixture = Fixture::new();
+    let spec = fixture.shell("late", "exec sleep 1000");
+    fixture.docker.create(&spec).await.unwrap();
+    fixture.docker.start(&spec.name).await.unwrap();
+    let described = docker(&["inspect", "--format", "{{.State.Pid}} {{.Id}}", &spec.name]);
+    let (pid, id) = described.split_once(' ').unwrap();
+    let running = format!(r#"{{"Running":true,"Pid":{pid},"ContainerID":"{id}"}}"#);
+    let starting = Arc::new(Notify::new());
+    let notifier = Arc::clone(&starting);
+    // The requests are: create the command, start it, and then inspect it again and again.
+    let engine = MockEngine::start(move |_, number| match number {
+        0 => json("201 Created", r#"{"Id":"e"}"#),
+        1 => {
+            notifier.notify_one();
+            Answer::Silence
+        }
+        2 => json("200 OK", r#"{"Running":false,"Pid":0}"#),
+        _ => json("200 OK", &running),
+    });
+    exec_until(&engine.docker(), &spec.name, "sleep 1000", starting.notified()).await;
+    let exit = tokio::time::timeout(TIMEOUT, fixture.docker.wait(&spec.name)).await;
+    let exit = exit.expect("the command must be killed once the engine reports its process");
+    assert_eq!(exit, Exit::Exited { status: 137, out_of_memory: false });
 }

@@ -9,6 +9,7 @@ use agent_core::container::{Exit, Protocol, PublishedPort};
 use containerizer::{Containerizer, Docker, DockerConfig, Error, Pull};
 
 use crate::engine::{Fixture, docker};
+use crate::played::TIMEOUT;
 
 #[tokio::test]
 async fn a_container_runs_to_its_end_and_stays_in_the_engine() {
@@ -47,7 +48,10 @@ async fn a_port_is_published_on_the_agents_address_only() {
     let fixture = Fixture::new();
     std::fs::write(fixture.sandbox.path().join("index.html"), "It works").unwrap();
     let mut spec = fixture.shell("serves", "httpd -f -p 80 -h /mnt/mesos/sandbox");
-    let host_port = 31_500 + u16::try_from(std::process::id() % 400).unwrap();
+    // Holding the port on another address, without listening, keeps other programs from binding it on all addresses.
+    let reserved = tokio::net::TcpSocket::new_v4().unwrap();
+    reserved.bind("127.0.0.78:0".parse().unwrap()).unwrap();
+    let host_port = reserved.local_addr().unwrap().port();
     spec.ports = vec![PublishedPort {
         host_ip: "127.0.0.77".to_owned(),
         host_port,
@@ -64,12 +68,15 @@ async fn a_port_is_published_on_the_agents_address_only() {
         inspection.json
     );
     assert_eq!(inspection.addresses.len(), 1, "{:?}", inspection.addresses);
-    let page = loop {
-        if let Some(page) = fetch("127.0.0.77", host_port).filter(|page| !page.is_empty()) {
-            break page;
+    let served = tokio::time::timeout(TIMEOUT, async {
+        loop {
+            if let Some(page) = fetch("127.0.0.77", host_port).filter(|page| !page.is_empty()) {
+                break page;
+            }
+            tokio::time::sleep(Duration::from_millis(50)).await;
         }
-        tokio::time::sleep(Duration::from_millis(50)).await;
-    };
+    });
+    let page = served.await.expect("the page must be served on the published port");
     assert!(page.ends_with("It works"), "{page}");
     assert!(TcpStream::connect(("127.0.0.78", host_port)).is_err(), "only on the given address");
 
@@ -88,6 +95,7 @@ async fn a_port_is_published_on_the_agents_address_only() {
 
 fn fetch(address: &str, port: u16) -> Option<String> {
     let mut stream = TcpStream::connect((address, port)).ok()?;
+    stream.set_read_timeout(Some(TIMEOUT)).ok()?;
     stream.write_all(b"GET /index.html HTTP/1.0\r\n\r\n").ok()?;
     let mut page = String::new();
     stream.read_to_string(&mut page).ok()?;

@@ -2,6 +2,7 @@
 #![expect(clippy::unwrap_used, reason = "a test cannot continue if the engine does not answer")]
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use agent_core::container::ContainerSpec;
 use agent_core::docker_task::{self, LaunchContext};
@@ -10,7 +11,7 @@ use serde_json::{Value, json};
 use wire::mesos::v1::TaskInfo;
 
 use crate::engine::{Fixture, LABEL, docker};
-use crate::played::{MockEngine, json as json_answer};
+use crate::played::{MockEngine, TIMEOUT, json as json_answer};
 
 /// Translates a task with this `container` and `command` into a container.
 fn spec(fixture: &Fixture, name: &str, container: Value, command: &Value) -> ContainerSpec {
@@ -426,14 +427,26 @@ async fn a_missing_host_folder_is_created() {
 async fn an_oom_kill_is_reported_in_the_exit() {
     let fixture = Fixture::new();
     // The engine watches for OOM kills only once the start has finished, so the script waits for the file `go` before
-    // it uses up its memory.
-    let script =
-        "until [ -e /mnt/mesos/sandbox/go ]; do :; done; x=0123456789; while true; do x=$x$x; done";
+    // it uses up its memory. The engine also learns of the kill and of the exit in either order, so a subshell is
+    // killed, and the script passes on its status when the file `end` appears.
+    let script = "cd /mnt/mesos/sandbox; until [ -e go ]; do sleep 0.05; done; \
+        (x=0123456789; while true; do x=$x$x; done); status=$?; \
+        until [ -e end ]; do sleep 0.05; done; exit $status";
     let mut spec = fixture.shell("greedy", script);
     spec.options.memory_swap_bytes = Some(spec.memory_bytes);
     fixture.docker.create(&spec).await.unwrap();
     fixture.docker.start(&spec.name).await.unwrap();
     std::fs::write(fixture.sandbox.path().join("go"), "").unwrap();
+    let container = format!("--filter=container={}", spec.name);
+    let oom_events =
+        ["events", "--since=10m", "--until=0s", "--filter=event=oom", container.as_str()];
+    let noticed = tokio::time::timeout(TIMEOUT, async {
+        while docker(&oom_events).is_empty() {
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
+    });
+    noticed.await.expect("the engine must notice the OOM kill");
+    std::fs::write(fixture.sandbox.path().join("end"), "").unwrap();
     let exit = fixture.docker.wait(&spec.name).await;
     assert_eq!(exit, agent_core::container::Exit::Exited { status: 137, out_of_memory: true });
 }

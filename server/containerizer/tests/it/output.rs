@@ -25,6 +25,23 @@ async fn both_streams_are_copied_to_their_last_byte() {
     assert_eq!(fixture.file("stderr"), "oops\n");
 }
 
+/// Copies output for a moment, like an agent that then exits.
+///
+/// A cancelled copy may still have a write in flight, which cannot outlive a real agent's process. The copy therefore
+/// gets a runtime of its own, which waits for such writes when it is dropped.
+async fn copy_until_interrupted(fixture: &Fixture, name: &str) {
+    let (docker, name) = (fixture.docker.clone(), name.to_owned());
+    let sandbox = fixture.sandbox.path().to_owned();
+    let agent = tokio::task::spawn_blocking(move || {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+        runtime.block_on(async {
+            let copy = docker.copy_output(&name, &sandbox);
+            let _interrupted = tokio::time::timeout(Duration::from_millis(250), copy).await;
+        });
+    });
+    agent.await.unwrap();
+}
+
 #[tokio::test]
 async fn an_interrupted_copy_resumes_without_repeating_or_losing_a_byte() {
     let fixture = Fixture::new();
@@ -34,8 +51,7 @@ async fn an_interrupted_copy_resumes_without_repeating_or_losing_a_byte() {
     fixture.docker.start(&spec.name).await.unwrap();
     // Simulates several restarts of the agent while the container writes.
     for _ in 0..5 {
-        let copy = fixture.docker.copy_output(&spec.name, fixture.sandbox.path());
-        let _interrupted = tokio::time::timeout(Duration::from_millis(250), copy).await;
+        copy_until_interrupted(&fixture, &spec.name).await;
     }
     fixture.docker.copy_output(&spec.name, fixture.sandbox.path()).await.unwrap();
     fixture.docker.copy_output(&spec.name, fixture.sandbox.path()).await.unwrap();
@@ -60,8 +76,7 @@ async fn output_is_rotated_by_size_and_stays_complete_across_restarts() {
     fixture.docker.start(&spec.name).await.unwrap();
     // Simulates several restarts of the agent while the container writes.
     for _ in 0..5 {
-        let copy = fixture.docker.copy_output(&spec.name, fixture.sandbox.path());
-        let _interrupted = tokio::time::timeout(Duration::from_millis(250), copy).await;
+        copy_until_interrupted(&fixture, &spec.name).await;
     }
     fixture.docker.copy_output(&spec.name, fixture.sandbox.path()).await.unwrap();
     fixture.docker.copy_output(&spec.name, fixture.sandbox.path()).await.unwrap();

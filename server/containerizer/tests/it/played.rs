@@ -57,7 +57,7 @@ impl MockEngine {
             let mut number = 0;
             loop {
                 let (mut stream, _) = listener.accept().await.unwrap();
-                let line = first_line(&mut stream).await;
+                let Some(line) = read_request(&mut stream).await else { continue };
                 let answer = if line.starts_with("GET /version ") && !versions.is_empty() {
                     json("200 OK", versions)
                 } else {
@@ -65,14 +65,13 @@ impl MockEngine {
                     answer(&line, number - 1)
                 };
                 match answer {
-                    Answer::Respond(text) => stream.write_all(text.as_bytes()).await.unwrap(),
+                    Answer::Respond(text) => send(&mut stream, &text).await,
                     Answer::Delayed(time, text) => {
                         tokio::time::sleep(time).await;
-                        // The client may have given up by now.
-                        let _ = stream.write_all(text.as_bytes()).await;
+                        send(&mut stream, &text).await;
                     }
                     Answer::KeepOpen(text) => {
-                        stream.write_all(text.as_bytes()).await.unwrap();
+                        send(&mut stream, &text).await;
                         open_streams.push(stream);
                     }
                     Answer::Disconnect => {}
@@ -108,15 +107,28 @@ impl Drop for MockEngine {
     }
 }
 
-async fn first_line(stream: &mut UnixStream) -> String {
+/// Reads a whole request and returns its first line; `None` if the client has gone.
+///
+/// The body is read too, because closing a socket with unread data resets the connection.
+async fn read_request(stream: &mut UnixStream) -> Option<String> {
     let mut head = Vec::new();
     while !head.ends_with(b"\r\n\r\n") {
-        match stream.read_u8().await {
-            Ok(byte) => head.push(byte),
-            Err(_) => return String::new(),
-        }
+        head.push(stream.read_u8().await.ok()?);
     }
-    String::from_utf8(head).unwrap().lines().next().unwrap_or_default().to_owned()
+    let head = String::from_utf8(head).unwrap();
+    let length = head
+        .lines()
+        .filter_map(|line| line.split_once(':'))
+        .find(|(name, _)| name.eq_ignore_ascii_case("content-length"))
+        .map_or(0, |(_, value)| value.trim().parse::<usize>().unwrap());
+    let mut body = vec![0_u8; length];
+    stream.read_exact(&mut body).await.ok()?;
+    head.lines().next().map(str::to_owned)
+}
+
+async fn send(stream: &mut UnixStream, text: &str) {
+    // The client may have given up by now.
+    let _ = stream.write_all(text.as_bytes()).await;
 }
 
 pub(crate) fn json(status: &str, body: &str) -> Answer {

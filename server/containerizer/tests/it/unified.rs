@@ -63,7 +63,7 @@ async fn the_command_tests_also_pass_under_cgroup_v2() {
         assert!(controllers.split_whitespace().any(|name| name == needed), "{controllers}");
     }
     assert!(console.contains("ended with 0"), "{console}");
-    assert!(console.contains("a_command_over_its_memory_ends_whole_and_says_so"), "{console}");
+    assert!(console.contains("exceeding_the_memory_limit_kills_the_whole_command"), "{console}");
 }
 
 /// Builds the initramfs of the emulated machine.

@@ -284,8 +284,15 @@ async fn dropping_the_future_cancels_unpacking() {
     let unpacking = place.unpack(Archive::Gzip, Path::new("/nowhere"), &budget);
     drop(unpacking); // Never polled, so nothing has started and the budget is untouched.
     assert!(budget.take(1, &source).is_ok());
-    let mut unpacking = Box::pin(place.unpack(Archive::Gzip, Path::new("/nowhere"), &budget));
-    let polled = futures_util::poll!(&mut unpacking);
+    // Opening a pipe blocks until it has a writer, so the unpacking cannot end before it is dropped.
+    let pipe = fixture.folder.path().join("pipe");
+    mkfifoat(CWD, &pipe, Mode::RUSR | Mode::WUSR).unwrap();
+    let tar = Archive::by_name("a.tar").unwrap();
+    let mut unpacking = Box::pin(place.unpack(tar, &pipe, &budget));
+    assert!(futures_util::poll!(&mut unpacking).is_pending());
     drop(unpacking);
-    assert!(polled.is_ready() || budget.take(1, &source).is_err());
+    let taken = budget.take(1, &source);
+    // Release the blocked thread before asserting, because the runtime waits for it even after a panic.
+    fs::write(&pipe, "").unwrap();
+    assert!(taken.is_err(), "nothing more may be written");
 }

@@ -115,7 +115,7 @@ async fn fetch_over_tls(is_known: bool) {
 }
 
 #[tokio::test]
-async fn a_server_is_believed_where_the_machine_knows_who_signed_for_it() {
+async fn a_tls_server_is_accepted_only_if_its_authority_is_trusted() {
     match std::env::var(CASE).as_deref() {
         Ok("known") => return fetch_over_tls(true).await,
         Ok(_) => return fetch_over_tls(false).await,
@@ -126,9 +126,9 @@ async fn a_server_is_believed_where_the_machine_knows_who_signed_for_it() {
         let file = folder.path().join(case);
         fs::write(&file, authorities).unwrap();
         let mut child = Command::new(std::env::current_exe().unwrap());
-        child.args(["--exact", "--nocapture"]).arg(
-            "fetcher::tests::tls::a_server_is_believed_where_the_machine_knows_who_signed_for_it",
-        );
+        child
+            .args(["--exact", "--nocapture"])
+            .arg("fetcher::tests::tls::a_tls_server_is_accepted_only_if_its_authority_is_trusted");
         child.env(CASE, case).env("SSL_CERT_FILE", &file).env_remove("SSL_CERT_DIR");
         let output = child.output().unwrap();
         let printed = String::from_utf8_lossy(&output.stdout).into_owned()

@@ -36,7 +36,8 @@ fn unified() -> Hierarchy {
 
 #[test]
 fn limits_are_set_for_the_controllers_that_the_unified_hierarchy_has() {
-    let parent = PathBuf::from(format!("ekiden/test-unified-{}", std::process::id()));
+    // The parent has two levels of its own to check, because other tests overwrite the protection of `ekiden`.
+    let parent = PathBuf::from(format!("ekiden/test-unified-{}/agent", std::process::id()));
     let cgroups = Cgroups { hierarchies: vec![unified()], parent };
     let spec = ProcessSpec {
         name: "process-S0.c".to_owned(),
@@ -81,6 +82,7 @@ fn limits_are_set_for_the_controllers_that_the_unified_hierarchy_has() {
     assert!(cgroups.processes(&spec.name).is_empty());
     cgroups.remove(&spec.name).unwrap();
     assert!(!folder.parent().unwrap().exists());
+    fs::remove_dir(folder.ancestors().nth(2).unwrap()).unwrap();
 }
 
 #[test]
