@@ -300,7 +300,8 @@ async fn a_file_damaged_after_its_first_page_is_set_aside() {
 #[tokio::test]
 async fn an_undecodable_value_fails_its_page_but_the_file_is_kept() {
     let folder = tempfile::tempdir().unwrap();
-    let running = start(settings(folder.path()));
+    // The writer must outwait this test's own updates, because it closes the file when it finds it locked.
+    let running = start(Settings { busy_timeout: TIMEOUT, ..settings(folder.path()) });
     running.history.record(task(1, 0, "a"));
     running.wait_for_tasks(&["a"]).await;
     let path = folder.path().join("history.sqlite");
@@ -385,12 +386,14 @@ async fn a_locked_file_skips_records_instead_of_blocking() {
     for sequence in 1..=100 {
         running.history.record(task(1, sequence, &format!("t{sequence}")));
     }
+    // Read the problem before the writer runs again, since it may clear the problem or report another.
+    let problem = running.history.status().borrow().problem.clone().unwrap();
+    assert!(problem.contains("8 records are already waiting for the disk"), "{problem}");
     let status = running.status(|status| status.skipped >= 100).await;
     assert_eq!(
         status.skipped, 100,
         "92 did not fit in the queue, 8 could not be written to the file"
     );
-    assert!(status.problem.unwrap().contains("8 records are already waiting for the disk"));
     sqlx::query("ROLLBACK").execute(&mut other).await.unwrap();
     running.history.record(task(1, 101, "b"));
     running.wait_for_tasks(&["b", "a"]).await;
