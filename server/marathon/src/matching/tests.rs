@@ -370,12 +370,13 @@ proptest::proptest! {
             proptest::prop_assert!(satisfies(operator, number, &values), "{} {}: {:?}", operator, number, values);
         }
         if operator == "GROUP_BY" && values.len() == instances as usize {
-            // All instances are placed: no group exceeds its share by more than one.
+            // All instances are placed: they use as many groups as they can, and each has its share or one more.
             let of = |group: u8| values.iter().filter(|v| **v == format!("r{group}")).count();
             let counts: Vec<usize> = (0..5).map(of).filter(|count| *count > 0).collect();
             let (smallest, largest) = (counts.iter().min().unwrap(), counts.iter().max().unwrap());
             let share = instances as usize / number;
-            proptest::prop_assert!(*largest <= share + 1 && *smallest <= *largest, "{:?}", values);
+            proptest::prop_assert_eq!(counts.len(), number.min(values.len()), "{:?}", values);
+            proptest::prop_assert!(*smallest >= share && *largest <= share + 1, "{:?}", values);
         }
     }
 

@@ -89,10 +89,10 @@ fn stored_variants_keep_their_numbers() {
     let variants = (
         [Create, Update, Scale, Restart, Delete, Rollback],
         [Succeeded, Stopped, Superseded, RolledBack, Unknown],
-        [Subscriptions, Certificates, Acme, Balancers],
+        [Subscriptions, Certificates, Acme, Balancers, Secrets],
     );
     let bytes = Path::Document(0).put(variants).value.unwrap();
-    assert_eq!(bytes[1..], [0, 1, 2, 3, 4, 5, 0, 1, 2, 3, 5, 0, 1, 2, 3]);
+    assert_eq!(bytes[1..], [0, 1, 2, 3, 4, 5, 0, 1, 2, 3, 5, 0, 1, 2, 3, 4]);
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! A rendered definition parses back to the same definition, and validation never panics.
 
+use std::collections::BTreeSet;
+
 use proptest::collection::{btree_map, vec};
 use proptest::option;
 use proptest::prelude::*;
@@ -57,7 +59,7 @@ fn command_without_docker() -> impl Strategy<Value = Value> {
 
 fn ports() -> impl Strategy<Value = Value> {
     let mapping = (port(), port(), port(), "tcp|udp|udp,tcp");
-    let host = (vec((0..3_u16, "tcp|udp"), 0..1), any::<bool>());
+    let host = (vec((port(), "tcp|udp"), 0..4), any::<bool>());
     prop_oneof![
         command_without_docker(),
         vec(mapping, 0..4).prop_map(|mappings| {
@@ -81,8 +83,11 @@ fn ports() -> impl Strategy<Value = Value> {
                 "volumes": [{"containerPath": "/a", "hostPath": "b", "mode": "RO"}], "portMappings": list}})
         }),
         host.prop_map(|(definitions, required)| {
+            // Only port 0 may be repeated.
+            let mut seen = BTreeSet::new();
             let list: Vec<_> = definitions
                 .into_iter()
+                .filter(|(port, _)| *port == 0 || seen.insert(*port))
                 .map(|(port, protocol)| json!({"port": port, "protocol": protocol}))
                 .collect();
             json!({"container": {"docker": {"image": "a", "forcePullImage": true}}, "networks": [{"mode": "host"}],
