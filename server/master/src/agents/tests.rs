@@ -342,10 +342,10 @@ fn an_empty_nonce_matches_no_agent() {
     let register = link::Register { agent: description(6000, TOTAL), nonce: "".into() };
     let link = cluster.open_link();
     let effects = cluster.first_frame(link, agent_frame::Body::Register(register));
-    assert!(
-        matches!(frames(&effects)[0], master_frame::Body::Registered(_)),
-        "the agent is registered as a new one"
-    );
+    let master_frame::Body::Registered(registered) = frames(&effects)[0] else {
+        panic!("expected Registered")
+    };
+    assert_ne!(registered.agent_id.value, "x-S5", "the agent is registered as a new one");
 }
 
 #[test]

@@ -144,6 +144,34 @@ fn offers_that_cannot_be_combined_are_refused_and_offered_again() {
 }
 
 #[test]
+fn a_framework_cannot_accept_another_frameworks_offer() {
+    let mut cluster = cluster().agent(TOTAL).framework("G").framework("F");
+    let offer = cluster.offer_on("m-S0");
+    let operation = pb::offer::Operation {
+        r#type: Some(pb::offer::operation::Type::Launch.into()),
+        launch: Some(pb::offer::operation::Launch { task_infos: vec![task("t", "cpus:1")] }),
+        ..Default::default()
+    };
+    let accept = call::Accept {
+        offer_ids: vec![pb::OfferId { value: offer.to_string() }],
+        operations: vec![operation],
+        filters: None,
+    };
+    let stream = Some(crate::StreamId::new("stream-1"));
+    let r#type = Some(call::Type::Accept.into());
+    let effects =
+        cluster.call_as(stream, "m-0001", Call { r#type, accept: Some(accept), ..Call::default() });
+    let problem = format!("Offer {offer} is no longer valid");
+    assert_eq!(
+        sent_updates(&effects),
+        [format!("TASK_DROPPED: Task launched with invalid offers: {problem}")]
+    );
+    assert!(run_tasks(&effects).is_empty());
+    let effects = cluster.accept(&[offer], &[task("t", "cpus:1")]);
+    assert_eq!(run_tasks(&effects).len(), 1, "the offer's owner can still use it");
+}
+
+#[test]
 fn a_framework_cannot_decline_another_frameworks_offer() {
     let mut cluster = cluster().agent(TOTAL).framework("G").framework("F");
     let offer = cluster.offer_on("m-S0");

@@ -1,4 +1,5 @@
 use model::TaskState;
+use wire::link::{UpdateStatus, agent_frame};
 use wire::mesos::v1 as pb;
 use wire::mesos::v1::scheduler::Call;
 use wire::mesos::v1::scheduler::call::{self, reconcile};
@@ -31,6 +32,14 @@ fn implicit_reconciliation_reports_all_tasks() {
 #[test]
 fn a_known_task_is_answered_with_its_last_forwarded_state() {
     let mut cluster = cluster().agent(TOTAL).framework("F").running("t", "cpus:1");
+    // The task finishes while the agent is still repeating the unacknowledged TASK_RUNNING.
+    let update = UpdateStatus {
+        framework_id: pb::FrameworkId { value: "m-0000".into() },
+        status: cluster.get_task("t").pending.as_deref().unwrap().clone(),
+        latest_state: TaskState::Finished.number(),
+    };
+    cluster.frame(crate::LinkId(0), agent_frame::Body::UpdateStatus(update));
+    assert_eq!(cluster.get_task("t").state, TaskState::Finished);
     cluster.close_stream(0);
     cluster.resubscribe();
     let effects = reconcile(&mut cluster, &[("t", None)]);
