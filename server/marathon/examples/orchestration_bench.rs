@@ -118,7 +118,7 @@ fn many_apps(apps: u32) -> Outcome<()> {
         Ok(())
     })?;
     cluster.advance(Duration::from_secs(1));
-    let records = std::mem::handle_call(&mut cluster.records);
+    let records = std::mem::take(&mut cluster.records);
     println!("{:<38} {:>8} records", "stored", records.len());
     cluster.timed("recovery from records", apps, |cluster| {
         let stored = records.iter().map(|(path, value)| (path.as_str(), value));
@@ -264,7 +264,7 @@ impl Cluster {
     /// advances when nothing is pending.
     fn settle(&mut self) {
         loop {
-            let updates = std::mem::handle_call(&mut self.updates);
+            let updates = std::mem::take(&mut self.updates);
             if !updates.is_empty() {
                 updates.into_iter().for_each(|update| self.send(Command::StatusUpdate(update)));
             } else if !self.is_suppressed {
