@@ -84,7 +84,10 @@ impl SessionLease {
 
     /// Whether the lease is currently valid, so that the process may act as a leader.
     pub(crate) fn is_held(&self) -> bool {
-        self.now().as_nanos() < self.until.load(Ordering::Acquire)
+        // Read the clock last. If the process is suspended between the two reads, an old time could make an expired
+        // lease look valid, whereas an old deadline only errs on the safe side.
+        let until = self.until.load(Ordering::Acquire);
+        self.now().as_nanos() < until
     }
 
     /// Publishes the new deadline of the lease.
