@@ -67,7 +67,9 @@ impl fmt::Display for Mistake {
             MistakeKind::OtherEncoding => {
                 f.write_str("the text is not UTF-8: save the file as UTF-8")
             }
-            MistakeKind::Comment(text) => write!(f, "JSON has no comments: remove `{text}`"),
+            MistakeKind::Comment(text) => {
+                write!(f, "JSON does not allow comments: remove `{text}`")
+            }
             MistakeKind::TrailingComma(bracket) => {
                 write!(f, "remove the comma before the closing `{bracket}`")
             }
@@ -307,9 +309,12 @@ mod tests {
         let hash = "{\n  \"image\": \"docker.io/nginx\",   #这个nginx镜像\n  \"cpus\": 1\n}";
         let open = "{\"id\": \"/a\" // all\n}";
         for (text, expected) in [
-            (hash, "JSON has no comments: remove `#这个nginx镜像` (line 2, column 33)"),
-            (open, "JSON has no comments: remove `// all` (line 1, column 13)"),
-            ("[1, /* two */ 2]", "JSON has no comments: remove `/* two */` (line 1, column 5)"),
+            (hash, "JSON does not allow comments: remove `#这个nginx镜像` (line 2, column 33)"),
+            (open, "JSON does not allow comments: remove `// all` (line 1, column 13)"),
+            (
+                "[1, /* two */ 2]",
+                "JSON does not allow comments: remove `/* two */` (line 1, column 5)",
+            ),
             ("[1, 2,\n]", "remove the comma before the closing `]` (line 1, column 6)"),
             (
                 "```json\n{\"id\": \"/a\"}\n```\n",

@@ -88,7 +88,10 @@ async fn error_statuses_and_bodies_match_marathon() -> Result<()> {
     .await?
     .expect(400)?;
     let cause = refused["details"].as_str().context("no details")?;
-    ensure!(cause.starts_with("JSON has no comments: remove `#见docker images`"), "{cause}");
+    ensure!(
+        cause.starts_with("JSON does not allow comments: remove `#见docker images`"),
+        "{cause}"
+    );
     let unknown = curl::get(&cluster.marathon("/v2/apps/nope")).await?.expect(404)?;
     shape::compare(r#"{"message":"App '/nope' does not exist","details":[]}"#, &unknown)?;
     let unknown_route = curl::get(&cluster.marathon("/v2/nothing-of-this-name")).await?;

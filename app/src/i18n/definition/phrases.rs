@@ -114,7 +114,7 @@ pub fn refused(lang: Lang, place: Option<Place>, error: &str, explanation: &str)
 pub fn not_json(lang: Lang, mistake: &MistakeKind) -> String {
     match (lang, mistake) {
         (_, MistakeKind::Syntax(message)) => syntax(lang, message),
-        (Lang::En, MistakeKind::Comment(text)) => format!("JSON has no comments: {text}"),
+        (Lang::En, MistakeKind::Comment(text)) => format!("JSON does not allow comments: {text}"),
         (Lang::ZhCn, MistakeKind::Comment(text)) => format!("JSON 不支持注释：{text}"),
         (Lang::En, MistakeKind::TrailingComma(bracket)) => {
             format!("Remove the comma before the closing {bracket}.")
@@ -282,7 +282,7 @@ mod tests {
     #[test]
     fn common_copy_and_paste_mistakes_get_specific_messages() {
         for (text, expected) in [
-            ("{\"id\": 1 # one\n}", "JSON has no comments: # one"),
+            ("{\"id\": 1 # one\n}", "JSON does not allow comments: # one"),
             ("{\"id\": 1,}", "Remove the comma before the closing }."),
             ("```json\n{}\n```", "The lines with ``` are Markdown, not JSON."),
             ("{“id”: 1}", "Write \" instead of “"),

@@ -58,11 +58,13 @@ fn a_comment_in_json_is_refused_with_a_hint_to_remove_it() {
     let comment = "\"docker.io/nginx\",       #这个nginx镜像是在slave节点机上查看到的";
     let printed = file.replace("\"docker.io/nginx\",", comment);
     assert_ne!(printed, file);
-    let hint = "JSON has no comments: remove `#这个nginx镜像是在slave节点机上查看到的`";
+    let hint = "JSON does not allow comments: remove `#这个nginx镜像是在slave节点机上查看到的`";
     assert!(syntax_error(&printed).starts_with(hint), "{}", syntax_error(&printed));
     // `curl -d @file` sends the file without its line breaks.
     let sent = printed.replace('\n', "");
-    assert!(syntax_error(&sent).starts_with("JSON has no comments: remove `#这个nginx镜像"));
+    assert!(
+        syntax_error(&sent).starts_with("JSON does not allow comments: remove `#这个nginx镜像")
+    );
     assert!(syntax_error("{\"id\": }").starts_with("expected value"), "the parser's own message");
 }
 
