@@ -9,13 +9,13 @@ pub mod cluster;
 pub mod files;
 pub mod secrets;
 
+#[cfg(any(feature = "hydrate", test))]
+mod etag_cache;
 #[cfg(feature = "hydrate")]
 mod fetch;
-#[cfg(any(feature = "hydrate", test))]
-mod known;
 
 use futures_util::future::BoxFuture;
-use wire::console::Places;
+use wire::console::FindResults;
 
 use crate::backend::ConsoleError;
 
@@ -23,14 +23,14 @@ use crate::backend::ConsoleError;
 pub type Pending<T> = BoxFuture<'static, Result<T, ConsoleError>>;
 
 /// Searches for apps and agents whose names contain `text`.
-pub fn find(text: &str) -> Pending<Places> {
+pub fn find(text: &str) -> Pending<FindResults> {
     #[cfg(feature = "hydrate")]
     return fetch::json(format!("/ui/api/v1/find?q={}", wire::console::escape(text)));
     #[cfg(not(feature = "hydrate"))]
     {
         // Never called on the server: only typing in the browser triggers a search.
         let _ = text;
-        Box::pin(std::future::ready(Ok(Places::default())))
+        Box::pin(std::future::ready(Ok(FindResults::default())))
     }
 }
 
@@ -48,7 +48,7 @@ fn ask<B, T, F>(query: F) -> Pending<T>
 where
     B: Send + Sync + ?Sized + 'static,
     T: Send + 'static,
-    F: for<'a> FnOnce(&'a B) -> crate::backend::Answer<'a, T> + Send + 'static,
+    F: for<'a> FnOnce(&'a B) -> crate::backend::BackendFuture<'a, T> + Send + 'static,
 {
     use futures_util::future::{Either, select};
     use leptos::prelude::use_context;

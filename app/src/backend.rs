@@ -7,8 +7,8 @@ use futures_util::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 use wire::console::{
     AgentDetail, AgentRow, AppDetail, AppList, AppQuery, AppsQuery, ChangeList, ChangesQuery,
-    DeploymentList, DeploymentsQuery, FileEntry, FilePart, Folder, Found, Frameworks, Home,
-    ListQuery, MaintenancePlan, Overview, Page, PartQuery, Places, Review, RoleList, SandboxPath,
+    DeploymentList, DeploymentsQuery, FileEntry, FilePart, FindResults, Folder, Found, Frameworks,
+    Home, ListQuery, MaintenancePlan, Overview, Page, PartQuery, Review, RoleList, SandboxPath,
     SearchQuery, TaskRow, TaskScope, ZnodeLookup, ZnodeQuery,
 };
 use wire::marathon::ErrorBody;
@@ -63,69 +63,69 @@ impl ConsoleError {
 }
 
 /// A future that resolves to a backend's response.
-pub type Answer<'a, T> = BoxFuture<'a, Result<T, ConsoleError>>;
+pub type BackendFuture<'a, T> = BoxFuture<'a, Result<T, ConsoleError>>;
 
 /// Access to sandbox files. Browsers always request them through the console's server, never directly from the agent.
 pub trait FilesBackend: Send + Sync + 'static {
     /// Lists all entries of a folder on an agent.
-    fn browse(&self, agent: String, path: String) -> Answer<'_, Vec<FileEntry>>;
+    fn browse(&self, agent: String, path: String) -> BackendFuture<'_, Vec<FileEntry>>;
     /// Lists one page of a folder on an agent. A sandbox may have too many entries to load them all.
-    fn folder(&self, agent: String, path: String, query: ListQuery) -> Answer<'_, Folder>;
+    fn folder(&self, agent: String, path: String, query: ListQuery) -> BackendFuture<'_, Folder>;
     /// Reads a part of a file on an agent.
-    fn read(&self, query: PartQuery) -> Answer<'_, FilePart>;
+    fn read(&self, query: PartQuery) -> BackendFuture<'_, FilePart>;
     /// Finds the next match in a file on an agent. If only part of the file was searched, returns the offset from which
     /// to continue.
-    fn search(&self, query: SearchQuery) -> Answer<'_, Found>;
+    fn search(&self, query: SearchQuery) -> BackendFuture<'_, Found>;
     /// Returns the path of a task's sandbox on its agent.
     fn sandbox(
         &self,
         agent: String,
         framework: String,
         executor: String,
-    ) -> Answer<'_, SandboxPath>;
+    ) -> BackendFuture<'_, SandboxPath>;
 }
 
 /// Provides the data for the cluster console (port 5050).
 pub trait ClusterBackend: FilesBackend {
     /// Finds apps and agents whose names contain `text`.
-    fn find(&self, text: String) -> Answer<'_, Places>;
+    fn find(&self, text: String) -> BackendFuture<'_, FindResults>;
     /// Returns the cluster summary shown next to the tables.
-    fn overview(&self) -> Answer<'_, Overview>;
+    fn overview(&self) -> BackendFuture<'_, Overview>;
     /// Returns the home page's three task lists from one consistent snapshot.
     fn home(
         &self,
         active: ListQuery,
         unreachable: ListQuery,
         completed: ListQuery,
-    ) -> Answer<'_, Home>;
+    ) -> BackendFuture<'_, Home>;
     /// Lists tasks of all frameworks.
-    fn tasks(&self, scope: TaskScope, query: ListQuery) -> Answer<'_, Page<TaskRow>>;
+    fn tasks(&self, scope: TaskScope, query: ListQuery) -> BackendFuture<'_, Page<TaskRow>>;
     /// Lists agents.
-    fn agents(&self, query: ListQuery) -> Answer<'_, Page<AgentRow>>;
+    fn agents(&self, query: ListQuery) -> BackendFuture<'_, Page<AgentRow>>;
     /// Returns one agent.
-    fn agent(&self, id: String) -> Answer<'_, AgentDetail>;
+    fn agent(&self, id: String) -> BackendFuture<'_, AgentDetail>;
     /// Lists frameworks.
-    fn frameworks(&self, query: ListQuery) -> Answer<'_, Frameworks>;
+    fn frameworks(&self, query: ListQuery) -> BackendFuture<'_, Frameworks>;
     /// Lists the machines whose host name or address contains `filter`, with their maintenance windows.
-    fn maintenance(&self, filter: String) -> Answer<'_, MaintenancePlan>;
+    fn maintenance(&self, filter: String) -> BackendFuture<'_, MaintenancePlan>;
     /// Lists roles.
-    fn roles(&self) -> Answer<'_, RoleList>;
+    fn roles(&self) -> BackendFuture<'_, RoleList>;
     /// Looks up a node of the ZooKeeper tree.
-    fn znode(&self, query: ZnodeQuery) -> Answer<'_, ZnodeLookup>;
+    fn znode(&self, query: ZnodeQuery) -> BackendFuture<'_, ZnodeLookup>;
 }
 
 /// Provides the data for the application console (port 8080).
 pub trait AppsBackend: FilesBackend {
     /// Finds apps and agents whose names contain `text`.
-    fn find(&self, text: String) -> Answer<'_, Places>;
+    fn find(&self, text: String) -> BackendFuture<'_, FindResults>;
     /// Lists apps.
-    fn apps(&self, query: AppsQuery) -> Answer<'_, AppList>;
+    fn apps(&self, query: AppsQuery) -> BackendFuture<'_, AppList>;
     /// Returns one app, or `None` if it does not exist.
-    fn app(&self, query: AppQuery) -> Answer<'_, Option<AppDetail>>;
+    fn app(&self, query: AppQuery) -> BackendFuture<'_, Option<AppDetail>>;
     /// Lists deployments.
-    fn deployments(&self, query: DeploymentsQuery) -> Answer<'_, DeploymentList>;
+    fn deployments(&self, query: DeploymentsQuery) -> BackendFuture<'_, DeploymentList>;
     /// Lists change records, or returns one with its diffs.
-    fn changes(&self, query: ChangesQuery) -> Answer<'_, ChangeList>;
+    fn changes(&self, query: ChangesQuery) -> BackendFuture<'_, ChangeList>;
     /// Previews an app update without applying it. If Marathon would reject the update, the error carries the HTTP
     /// status Marathon would return.
     fn review(
@@ -133,14 +133,14 @@ pub trait AppsBackend: FilesBackend {
         id: String,
         update: Vec<u8>,
         is_whole: bool,
-    ) -> Answer<'_, Result<Review, (u16, ErrorBody)>>;
+    ) -> BackendFuture<'_, Result<Review, (u16, ErrorBody)>>;
     /// Returns the location of a task's sandbox.
-    fn log_place(&self, task: String) -> Answer<'_, LogPlace>;
+    fn log_location(&self, task: String) -> BackendFuture<'_, LogLocation>;
 }
 
 /// Location of a running or ended task.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct LogPlace {
+pub struct LogLocation {
     pub agent: String,
     pub framework: String,
     pub executor: String,

@@ -10,7 +10,7 @@ pub fn number(value: f64) -> String {
 }
 
 /// A number with at most 4 decimals and no trailing zeros, for the sidebar: "23.3".
-pub fn fine(value: f64) -> String {
+pub fn precise(value: f64) -> String {
     decimals(value, 4)
 }
 
@@ -148,7 +148,7 @@ mod tests {
         assert_eq!(number(1234.5), "1,234.5");
         assert_eq!(number(12.0), "12");
         assert_eq!(number(-0.0001), "0");
-        assert_eq!(fine(0.1 + 0.2), "0.3");
+        assert_eq!(precise(0.1 + 0.2), "0.3");
         assert_eq!(count(1_234_567), "1,234,567");
         assert_eq!(number(-1234.0), "-1,234");
     }

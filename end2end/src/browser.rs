@@ -35,7 +35,7 @@ const MIN_WINDOW_WIDTH: u32 = 500;
 
 /// Preferences of the person who uses the browser.
 #[derive(Debug, Clone, Copy)]
-pub struct Reader {
+pub struct BrowserProfile {
     /// Language that the browser requests.
     pub language: &'static str,
     /// Whether the system prefers dark colours.
@@ -48,7 +48,7 @@ pub struct Reader {
     pub accepts_any_certificate: bool,
 }
 
-impl Reader {
+impl BrowserProfile {
     /// English, light colours, an ordinary window size.
     pub const ENGLISH: Self = Self {
         language: "en",
@@ -74,10 +74,10 @@ impl Browser {
     /// Runs `work` in a new browser. If it fails, a screenshot is kept as `<name>.png`.
     pub async fn run(
         name: &str,
-        reader: Reader,
+        profile: BrowserProfile,
         work: impl AsyncFnOnce(&Self) -> Result<()>,
     ) -> Result<()> {
-        Self::run_with_hosts(name, reader, None, work).await
+        Self::run_with_hosts(name, profile, None, work).await
     }
 
     /// Like [`Self::run`], but with a custom hosts file, so that pages can be opened by host name. Browsers treat
@@ -85,11 +85,11 @@ impl Browser {
     /// to another machine.
     pub async fn run_with_hosts(
         name: &str,
-        reader: Reader,
+        profile: BrowserProfile,
         hosts: Option<&HostsFile>,
         work: impl AsyncFnOnce(&Self) -> Result<()>,
     ) -> Result<()> {
-        let browser = Self::open(reader, hosts).await?;
+        let browser = Self::open(profile, hosts).await?;
         let mut outcome = work(&browser).await;
         if outcome.is_err() {
             let screenshot = match browser.keep_screenshot(name).await {
@@ -107,7 +107,7 @@ impl Browser {
         outcome
     }
 
-    async fn open(reader: Reader, hosts: Option<&HostsFile>) -> Result<Self> {
+    async fn open(profile: BrowserProfile, hosts: Option<&HostsFile>) -> Result<Self> {
         let driver = std::process::Command::new("chromedriver");
         let driver = if let Some(hosts) = hosts { hosts.wrap(&driver) } else { driver };
         let mut process = Command::from(driver)
@@ -138,10 +138,10 @@ impl Browser {
         let _ = rustls::crypto::ring::default_provider().install_default();
         let driver = WebDriver::new(
             format!("http://127.0.0.1:{port}"),
-            capabilities(reader, downloads.path())?,
+            capabilities(profile, downloads.path())?,
         )
         .await?;
-        Ok(Self { driver, has_scripts: reader.has_scripts, downloads, _process: process })
+        Ok(Self { driver, has_scripts: profile.has_scripts, downloads, _process: process })
     }
 
     /// Loads a page. If it is a console page and JavaScript is enabled, also waits for hydration: before that, a click
@@ -352,14 +352,14 @@ impl Browser {
     }
 
     /// Fails if a page has been loaded since [`Self::mark`].
-    pub async fn still_marked(&self) -> Result<()> {
+    pub async fn ensure_not_reloaded(&self) -> Result<()> {
         let mark = self.script("return window.markOfTheTest ?? null;").await?;
         ensure!(mark == "still here", "the page was reloaded");
         Ok(())
     }
 
     /// Whether JavaScript is disabled; only then does the browser render `noscript`.
-    pub async fn is_without_scripts(&self) -> Result<bool> {
+    pub async fn has_scripts_disabled(&self) -> Result<bool> {
         Ok(!self.driver.find_all(By::Css("noscript > *")).await?.is_empty())
     }
 
@@ -428,10 +428,13 @@ pub fn row(key: &str) -> String {
     format!("[data-testid=\"row\"][data-key=\"{key}\"]")
 }
 
-fn capabilities(reader: Reader, downloads: &Path) -> Result<thirtyfour::ChromeCapabilities> {
+fn capabilities(
+    profile: BrowserProfile,
+    downloads: &Path,
+) -> Result<thirtyfour::ChromeCapabilities> {
     let mut chrome = DesiredCapabilities::chrome();
-    chrome.accept_insecure_certs(reader.accepts_any_certificate)?;
-    let (width, height) = reader.window;
+    chrome.accept_insecure_certs(profile.accepts_any_certificate)?;
+    let (width, height) = profile.window;
     for argument in [
         "--headless=new",
         "--no-sandbox",
@@ -450,21 +453,23 @@ fn capabilities(reader: Reader, downloads: &Path) -> Result<thirtyfour::ChromeCa
         let metrics = json!({"width": width, "height": height, "pixelRatio": 1, "mobile": false, "touch": false});
         chrome.add_experimental_option("mobileEmulation", json!({"deviceMetrics": metrics}))?;
     }
-    chrome.add_arg(&format!("--lang={}", reader.language))?;
+    chrome.add_arg(&format!("--lang={}", profile.language))?;
     // The value 0 selects the dark colour scheme.
-    chrome
-        .add_arg(&format!("--blink-settings=preferredColorScheme={}", u8::from(!reader.is_dark)))?;
+    chrome.add_arg(&format!(
+        "--blink-settings=preferredColorScheme={}",
+        u8::from(!profile.is_dark)
+    ))?;
     chrome.add_experimental_option(
         "prefs",
         json!({
             // Chromium's content settings use 1 for "allow" and 2 for "block".
-            "profile.managed_default_content_settings.javascript": if reader.has_scripts { 1 } else { 2 },
+            "profile.managed_default_content_settings.javascript": if profile.has_scripts { 1 } else { 2 },
             "download.default_directory": downloads,
             "download.prompt_for_download": false,
             // Chromium asks for confirmation of downloads over plain HTTP from a named host. This setting skips the
             // prompt.
             "profile.default_content_setting_values.mixed_script": 1,
-            "intl.accept_languages": reader.language,
+            "intl.accept_languages": profile.language,
         }),
     )?;
     chrome.set_browser_log_level(thirtyfour::LoggingPrefsLogLevel::Severe)?;

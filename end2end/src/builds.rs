@@ -15,7 +15,7 @@ use tempfile::TempDir;
 use crate::cluster;
 
 /// File name of the earlier build's executor.
-pub const EARLIER_EXECUTOR: &str = "ekiden-executor-0000000000000000";
+pub const OLD_EXECUTOR: &str = "ekiden-executor-0000000000000000";
 
 /// `sed` script that patches the executor's file name and usage text in the binary. Each replacement has the same
 /// length as the original, so all offsets in the binary stay valid.

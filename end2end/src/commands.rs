@@ -103,7 +103,7 @@ pub fn left(data: &Path) -> Vec<String> {
 }
 
 /// Waits until all command tasks have been cleaned up completely.
-pub async fn nothing_is_left(data: &Path) -> Result<()> {
+pub async fn wait_for_cleanup(data: &Path) -> Result<()> {
     until("nothing remains of the commands", EXIT_TIMEOUT, async || {
         let left = left(data);
         ensure!(left.is_empty(), "{left:?}");

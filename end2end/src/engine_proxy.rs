@@ -38,7 +38,7 @@ enum Mode {
 
 /// The point at which the proxy pauses an intercepted API call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Where {
+pub enum HoldPoint {
     /// The engine has not received the call yet.
     BeforeEngine,
     /// The engine has carried out the call, but the agent has not received the response.
@@ -51,7 +51,7 @@ struct Rule {
     method: String,
     /// A part of the request's path.
     path: String,
-    place: Where,
+    point: HoldPoint,
     reached: oneshot::Sender<String>,
     hang_up: oneshot::Receiver<()>,
     release: oneshot::Receiver<()>,
@@ -134,13 +134,13 @@ impl EngineProxy {
     }
 
     /// Holds back the next call whose request line starts with `method` and whose path contains `path`.
-    pub fn hold(&self, method: &str, path: &str, place: Where) -> Held {
+    pub fn hold(&self, method: &str, path: &str, point: HoldPoint) -> Held {
         let (reached, reached_rx) = oneshot::channel();
         let (release_tx, release) = oneshot::channel();
         let (hang_up_tx, hang_up) = oneshot::channel();
         let (method, path) = (method.to_owned(), path.to_owned());
         let what = format!("`{method} …{path}…`");
-        let rule = Rule { method, path, place, reached, hang_up, release };
+        let rule = Rule { method, path, point, reached, hang_up, release };
         self.rules.lock().unwrap_or_else(PoisonError::into_inner).push(rule);
         Held { what, reached: reached_rx, hang_up: Some(hang_up_tx), release: release_tx }
     }
@@ -176,7 +176,7 @@ async fn connection(
     };
     let line = String::from_utf8_lossy(&request).lines().next().unwrap_or_default().to_owned();
     let rule = take_matching_rule(&rules, &line);
-    if let Some(Rule { place: Where::BeforeEngine, reached, hang_up, release, .. }) = rule {
+    if let Some(Rule { point: HoldPoint::BeforeEngine, reached, hang_up, release, .. }) = rule {
         let _ = reached.send(line);
         let hung_up = async {
             match hang_up.await {

@@ -18,7 +18,7 @@ use tokio::process::Child;
 use tokio::time::timeout;
 use wire::members::{Member, Members, Role};
 
-use crate::own_machine::OwnMachine;
+use crate::isolated_machine::IsolatedMachine;
 use crate::waiting::until;
 use crate::{commands, plain_http};
 
@@ -33,7 +33,7 @@ const ZK: &str = "zk://192.0.2.1:2181,192.0.2.2:2181,192.0.2.3:2181/mesos";
 pub struct Ensemble {
     /// Indexed by master number; index 0 is the agent.
     processes: [Option<Child>; 4],
-    machines: Vec<OwnMachine>,
+    machines: Vec<IsolatedMachine>,
     /// The calling thread's original network namespace.
     original_namespace: File,
 }
@@ -87,10 +87,10 @@ impl Ensemble {
 
     /// Creates the machines with their configuration files.
     pub async fn prepare() -> Result<Self> {
-        let mut machines = vec![OwnMachine::start(&[]).await?];
+        let mut machines = vec![IsolatedMachine::start(&[]).await?];
         machines[0].run("ip link add hub address 02:00:00:00:00:11 up type bridge; ip address add 192.0.2.11/24 dev hub").await?;
         for n in MASTERS {
-            let machine = OwnMachine::start(&[]).await?;
+            let machine = IsolatedMachine::start(&[]).await?;
             machines[0]
                 .run(&format!(
                     "ip link add m{n} master hub up type veth peer name eth0 netns {}",
@@ -135,7 +135,7 @@ impl Ensemble {
 
     /// The machine that runs master `number`, or the agent if `number` is 0. A master's work folder and log are named
     /// `node`.
-    pub fn machine(&self, number: usize) -> &OwnMachine {
+    pub fn machine(&self, number: usize) -> &IsolatedMachine {
         &self.machines[number]
     }
 
@@ -227,7 +227,7 @@ impl Ensemble {
             Fault::CutLink => {
                 self.machines[0].run(&format!("ip link set m{master} nomaster")).await
             }
-            Fault::MuteTowardsMasters => {
+            Fault::DropPacketsToMasters => {
                 self.machines[master].run(&others.map(mute).concat()).await
             }
             Fault::StallDisk => self.configure(master, "stall", ""),
@@ -275,7 +275,7 @@ impl Ensemble {
 
     /// The last lines of all logs, for error messages.
     pub fn logs(&self) -> String {
-        let tail = |(number, machine): (usize, &OwnMachine)| {
+        let tail = |(number, machine): (usize, &IsolatedMachine)| {
             let log = machine.log(name(number));
             let lines: Vec<_> = log.lines().collect();
             format!(
@@ -296,14 +296,14 @@ pub enum Fault {
     /// The master is cut off in both directions.
     CutLink,
     /// The master's packets to the other masters are dropped. Clients and the agent can still reach it.
-    MuteTowardsMasters,
+    DropPacketsToMasters,
     StallDisk,
 }
 
 impl Fault {
     pub const ALL: [Self; 6] = [
         Self::Kill,
-        Self::MuteTowardsMasters,
+        Self::DropPacketsToMasters,
         Self::Pause,
         Self::CutLink,
         Self::Stop,

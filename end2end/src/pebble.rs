@@ -83,7 +83,7 @@ impl Pebble {
     }
 
     /// Makes validation of `host` fail by resolving it to the CA's own address, where no balancer listens.
-    pub async fn misdirect(&self, host: &str) -> Result<()> {
+    pub async fn break_validation(&self, host: &str) -> Result<()> {
         let record = json!({"host": host, "addresses": [self.ip]});
         let reply = send("POST", &format!("http://{}:8055/add-a", self.ip), &record).await?;
         ensure!(reply.status == 200, "{reply:?}");

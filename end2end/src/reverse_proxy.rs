@@ -57,12 +57,12 @@ impl ReverseProxy {
     }
 
     /// Forwards requests again.
-    pub fn come_back(&self) {
+    pub fn recover(&self) {
         self.is_down.send_replace(false);
     }
 
     /// Waits until an event stream has been answered with 502.
-    pub async fn has_refused_a_stream(&self) -> Result<()> {
+    pub async fn wait_for_refused_stream(&self) -> Result<()> {
         let mut refused = self.refused_streams.clone();
         tokio::time::timeout(TIMEOUT, refused.wait_for(|count| *count > 0))
             .await

@@ -19,7 +19,7 @@ use wire::members::BACKUP_PATH;
 use crate::ensemble::{Ensemble, Fault, MASTERS, TIMEOUT, address, call, get, next};
 use crate::plain_http;
 use crate::waiting::until;
-use crate::zookeeper::four_letters;
+use crate::zookeeper::four_letter_word;
 
 /// The number of the agent's machine.
 const AGENT: usize = 0;
@@ -169,7 +169,7 @@ async fn check_outcome(acknowledged: &BTreeSet<String>, tasks: &BTreeSet<String>
     ensure!(lost.is_empty(), "acknowledged apps are missing: {lost:?}");
     for master in MASTERS {
         until(&format!("master {master} serves ZooKeeper clients"), TIMEOUT, async || {
-            let response = four_letters(address(master, 2181).parse()?, "srvr").await?;
+            let response = four_letter_word(address(master, 2181).parse()?, "srvr").await?;
             ensure!(response.contains("Mode:"), "`srvr` returned {response}");
             Ok(())
         })

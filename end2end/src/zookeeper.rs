@@ -151,7 +151,8 @@ impl Servers {
     pub async fn mode(&self, index: usize) -> Result<String> {
         // Apache may never answer on a connection that it accepted while starting.
         let response =
-            timeout(Duration::from_secs(5), four_letters(self.address(index), "srvr")).await??;
+            timeout(Duration::from_secs(5), four_letter_word(self.address(index), "srvr"))
+                .await??;
         let mode = response.lines().find_map(|line| line.strip_prefix("Mode: "));
         Ok(mode.with_context(|| format!("server {index} answers `{response}`"))?.to_owned())
     }
@@ -265,7 +266,7 @@ impl Drop for Servers {
 }
 
 /// Sends a ZooKeeper four-letter command, such as `ruok`, and returns the response.
-pub async fn four_letters(address: SocketAddr, word: &str) -> Result<String> {
+pub async fn four_letter_word(address: SocketAddr, word: &str) -> Result<String> {
     let exchange = async {
         let mut stream = TcpStream::connect(address).await?;
         stream.write_all(word.as_bytes()).await?;

@@ -8,6 +8,7 @@
 mod activity;
 mod config;
 mod driver;
+mod effects;
 mod engine;
 mod full_disk;
 mod http;
@@ -15,7 +16,6 @@ mod images;
 mod journal;
 mod link;
 mod machine;
-mod ports;
 mod prober;
 mod reconfiguration;
 mod sandboxes;
@@ -27,15 +27,15 @@ use std::sync::{Arc, OnceLock};
 use agent_core::{Agent, Settings};
 use bytes::Bytes;
 use containerizer::{
-    ByKind, Containerizer, Docker, DockerConfig, Engines, Fetcher, FetcherConfig, Inside, Meter,
-    NoOp, Process, ProcessConfig,
+    Containerizer, Docker, DockerConfig, Engines, Fetcher, FetcherConfig, Meter, NoOp, Process,
+    ProcessConfig, TaskAccess, TaskAccessByKind,
 };
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::{error, info, warn};
 
-pub(crate) use self::config::{AgentConfig, Commands, Engine, Fetching, ImageGc, Retention};
+pub(crate) use self::config::{AgentConfig, Commands, Engine, FetchConfig, ImageGc, Retention};
 pub(crate) use self::http::files;
 pub(crate) use self::link::Detector;
 pub(crate) use self::reconfiguration::{Policy, UnknownPolicy};
@@ -43,11 +43,11 @@ pub(crate) use self::work_dir::admitted_ip;
 
 use self::activity::Activity;
 use self::driver::Driver;
-use self::engine::{Containers, Preparing};
+use self::effects::EffectRunner;
+use self::engine::{Containers, LaunchServices};
 use self::http::{Api, Instruments};
 use self::images::Images;
 use self::link::Link;
-use self::ports::EffectRunner;
 use self::prober::Prober;
 use self::reconfiguration::Offered;
 use self::work_dir::WorkDir;
@@ -80,14 +80,14 @@ pub(crate) enum StartError {
 /// The master has shut this agent down, for example because an operator marked it gone.
 #[derive(Debug, Clone, thiserror::Error)]
 #[error("the master has shut this agent down: {0}")]
-pub(crate) struct Dismissed(String);
+pub(crate) struct ShutDownByMaster(String);
 
 /// A running agent.
 pub(crate) struct Service {
     /// Routes to serve on the agent's port.
     pub(crate) router: axum::Router,
     /// Set before the agent stops, if the master ordered the shutdown.
-    pub(crate) dismissed: Arc<OnceLock<Dismissed>>,
+    pub(crate) shutdown_reason: Arc<OnceLock<ShutDownByMaster>>,
 }
 
 /// Recovers the agent and starts its driver and its link to the master; both run until `stop` is cancelled.
@@ -127,27 +127,37 @@ pub(crate) async fn start(
     }
 
     let process = commands(&config, &work_dir)?;
-    let inside = inside(&config, process.clone());
+    let task_access = task_access(&config, process.clone());
     let docker = (config.engine == Engine::Docker).then(|| plain_docker(&config));
     let meter = Meter::new(docker, process.clone());
     let engines = engines(&config, &work_dir, process, &tracker, stop.clone());
     let (inbox, commands) = mpsc::channel(INBOX);
     let (publisher, snapshot) = watch::channel(Arc::new(core.snapshot()));
     let link = Link::spawn(&config, inbox.clone(), &tracker, stop.clone());
-    let prober = Prober::new(inside, inbox.clone(), tracker.clone(), stop.clone());
+    let prober = Prober::new(task_access, inbox.clone(), tracker.clone(), stop.clone());
     let fetcher = Arc::new(fetcher(&config, &work_dir)?);
     let images = images(&config, &work_dir);
     if let Some((images, gc)) = images.clone().zip(config.image_gc.clone()) {
         tracker.spawn(until_stopped(async move { images.collect(gc).await }, stop.clone()));
     }
     let secrets = engine::SecretFolder::open(work_dir.path(), &core.snapshot());
-    let preparing =
-        Preparing { fetcher: Arc::clone(&fetcher), images, activity: activity.clone(), secrets };
-    let containers = Containers::new(engines, preparing, inbox, tracker.clone(), stop.clone());
+    let services = LaunchServices {
+        fetcher: Arc::clone(&fetcher),
+        images,
+        activity: activity.clone(),
+        secrets,
+    };
+    let containers = Containers::new(engines, services, inbox, tracker.clone(), stop.clone());
     let label = ("ekiden.agent-dir", work_dir.identity().to_owned());
-    let dismissed = Arc::default();
-    let ports =
-        EffectRunner::new(link, containers, prober, label, Arc::clone(&dismissed), stop.clone());
+    let shutdown_reason = Arc::default();
+    let runner = EffectRunner::new(
+        link,
+        containers,
+        prober,
+        label,
+        Arc::clone(&shutdown_reason),
+        stop.clone(),
+    );
     tracker.spawn(until_stopped(
         sandboxes::collect(
             work_dir.path().to_owned(),
@@ -166,7 +176,7 @@ pub(crate) async fn start(
         clock,
         journal,
         work_dir,
-        ports,
+        runner,
         commands,
         publisher,
         stop: stop.clone(),
@@ -181,7 +191,7 @@ pub(crate) async fn start(
             driver.stop.cancel();
         }
     });
-    Ok(Service { router: http::router(api), dismissed })
+    Ok(Service { router: http::router(api), shutdown_reason })
 }
 
 fn settings(config: &AgentConfig, work_dir: &WorkDir, resources: &model::Resources) -> Settings {
@@ -193,9 +203,9 @@ fn settings(config: &AgentConfig, work_dir: &WorkDir, resources: &model::Resourc
         directory_id: work_dir.identity().to_owned(),
         nonce: Bytes::copy_from_slice(work_dir.nonce()),
         runs_docker: config.engine != Engine::None,
-        runs_processes: config.commands.are_run || config.engine == Engine::NoOp,
+        runs_processes: config.commands.is_enabled || config.engine == Engine::NoOp,
         switches_user: config.commands.switch_user && rustix::process::geteuid().is_root(),
-        bounds_cpu: config.bounds_cpu,
+        limits_cpu: config.limits_cpu,
         max_processes: config.commands.max_processes,
         executor_environment: config.commands.environment.clone(),
         sandbox_mount: config.sandbox_mount.clone(),
@@ -235,7 +245,7 @@ fn fetcher(config: &AgentConfig, work_dir: &WorkDir) -> Result<Fetcher, StartErr
 
 /// The process containerizer, if the configuration enables commands.
 fn commands(config: &AgentConfig, work_dir: &WorkDir) -> Result<Option<Process>, StartError> {
-    if !config.commands.are_run {
+    if !config.commands.is_enabled {
         return Ok(None);
     }
     if config.commands.switch_user && !rustix::process::geteuid().is_root() {
@@ -281,7 +291,7 @@ fn engines(
             let noop: Arc<dyn Containerizer> = Arc::new(NoOp::new());
             engines = Engines { docker: Some(Arc::clone(&noop)), process: Some(noop) };
         }
-        Engine::None if !config.commands.are_run => {
+        Engine::None if !config.commands.is_enabled => {
             warn!(
                 "this agent cannot run tasks, because no containerizer is enabled (--containerizers)"
             );
@@ -306,14 +316,14 @@ fn images(config: &AgentConfig, work_dir: &WorkDir) -> Option<Images> {
 }
 
 /// Creates the backend that checks use to run commands in a task and to reach its network.
-fn inside(config: &AgentConfig, process: Option<Process>) -> Arc<dyn Inside> {
-    let process = process.map(|process| Arc::new(process) as Arc<dyn Inside>);
+fn task_access(config: &AgentConfig, process: Option<Process>) -> Arc<dyn TaskAccess> {
+    let process = process.map(|process| Arc::new(process) as Arc<dyn TaskAccess>);
     match config.engine {
         Engine::Docker => {
-            Arc::new(ByKind { docker: Some(Arc::new(plain_docker(config))), process })
+            Arc::new(TaskAccessByKind { docker: Some(Arc::new(plain_docker(config))), process })
         }
         Engine::NoOp => Arc::new(NoOp::new()),
-        Engine::None => Arc::new(ByKind { docker: None, process }),
+        Engine::None => Arc::new(TaskAccessByKind { docker: None, process }),
     }
 }
 

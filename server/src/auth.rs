@@ -26,7 +26,7 @@ pub(crate) use self::accounts::{Accounts, OPERATOR_TOKEN_FILE};
 pub(crate) use self::agents::{
     CHECK_PATH, MasterCheck, Notice, Notices, WANTS_NOTICES, check_route,
 };
-pub(crate) use self::credentials::{Credential, Credentials, Hidden};
+pub(crate) use self::credentials::{Credential, Credentials, Redacted};
 pub(crate) use self::exposure::Exposure;
 pub(crate) use self::gate::{Gate, Source, identify};
 pub(crate) use self::login::Login;

@@ -162,7 +162,7 @@ impl ClusterSecret {
     ///
     /// # Errors
     /// As for [`Self::read`], and if the file cannot be created.
-    pub(crate) fn read_or_make(path: &Path) -> Result<Self, SecretError> {
+    pub(crate) fn read_or_create(path: &Path) -> Result<Self, SecretError> {
         if !path.exists() {
             let secret: [u8; SECRET_BYTES] = rand::random();
             durable::replace(path, &secret, durable::PRIVATE).map_err(|source| {
@@ -223,9 +223,9 @@ mod tests {
     fn a_secret_is_created_once_and_only_its_owner_may_read_it() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("cluster_secret");
-        let created = ClusterSecret::read_or_make(&path).unwrap();
+        let created = ClusterSecret::read_or_create(&path).unwrap();
         assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
-        assert_eq!(ClusterSecret::read_or_make(&path).unwrap().0, created.0);
+        assert_eq!(ClusterSecret::read_or_create(&path).unwrap().0, created.0);
         fs::set_permissions(&path, fs::Permissions::from_mode(0o640)).unwrap();
         let error = ClusterSecret::read(&path).unwrap_err().to_string();
         assert!(error.contains("mode 640") && error.contains("chmod 600"), "{error}");
@@ -238,7 +238,7 @@ mod tests {
         let leftover = folder.path().join("cluster_secret.new");
         fs::write(&leftover, "").unwrap();
         fs::set_permissions(&leftover, fs::Permissions::from_mode(0o644)).unwrap();
-        ClusterSecret::read_or_make(&path).unwrap();
+        ClusterSecret::read_or_create(&path).unwrap();
         assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
     }
 

@@ -8,6 +8,7 @@ pub(crate) mod apps;
 mod assets;
 mod caller;
 pub(crate) mod cluster;
+mod etag;
 mod events;
 pub(crate) mod files;
 mod forms;
@@ -19,7 +20,6 @@ mod samples;
 mod security;
 #[cfg(test)]
 mod tests;
-mod unchanged;
 pub(crate) mod zookeeper;
 
 use std::sync::Arc;

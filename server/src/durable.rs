@@ -23,7 +23,7 @@ pub(crate) const SHARED: u32 = 0o666;
 pub(crate) fn replace(path: &Path, content: &[u8], mode: u32) -> io::Result<File> {
     let new = temporary_path(path);
     // An interrupted attempt may have left a temporary file, and reusing it would keep its old permissions.
-    remove_if_there(&new)?;
+    remove_if_exists(&new)?;
     let mut file = OpenOptions::new().write(true).create_new(true).mode(mode).open(&new)?;
     let written = file
         .write_all(content)
@@ -44,7 +44,7 @@ pub(crate) fn sync_folder(folder: &Path) -> io::Result<()> {
 }
 
 /// Removes a file or link, which need not exist.
-pub(crate) fn remove_if_there(path: &Path) -> io::Result<()> {
+pub(crate) fn remove_if_exists(path: &Path) -> io::Result<()> {
     match fs::remove_file(path) {
         Err(error) if error.kind() != ErrorKind::NotFound => Err(error),
         Ok(()) | Err(_) => Ok(()),

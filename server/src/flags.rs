@@ -5,11 +5,13 @@
 //! `/flags` and the manual page `server/docs/flags.md` are all derived from that table. Values are read before any port
 //! is bound, and nothing reads the environment afterwards.
 
+mod address;
 mod agent;
 mod auth;
 mod bytes;
 mod ca;
 mod cluster;
+mod command_line;
 mod container_dns;
 mod declare;
 mod dns;
@@ -26,7 +28,6 @@ mod local;
 mod marathon;
 mod master;
 mod packaged;
-mod place;
 mod reasons;
 mod reference;
 mod secret;
@@ -37,10 +38,10 @@ mod tls;
 mod topology;
 mod user;
 mod value;
-mod words;
 mod zk_cli;
 mod zookeeper;
 
+pub(crate) use address::{MasterAddress, PEER_PORT, Server, ZkUrl, split_credentials};
 pub(crate) use agent::AgentFlags;
 pub(crate) use bytes::FlagBytes;
 pub(crate) use ca::{CaFlags, ClientTls};
@@ -58,7 +59,6 @@ pub(crate) use level::{MarathonLevel, MesosLevel};
 pub(crate) use local::{LocalCommand, LocalFlags};
 pub(crate) use marathon::{MarathonFlags, ProcessFlags};
 pub(crate) use master::MasterFlags;
-pub(crate) use place::{MasterAddress, PEER_PORT, Server, ZkUrl, split_credentials};
 pub(crate) use reference::{completions, write_manual_pages};
 pub(crate) use secret::{SecretCommand, SecretFlags};
 pub(crate) use switches::{AgentsCommand, MaintenanceCommand, RolesCommand, SwitchCommand};
@@ -88,19 +88,19 @@ pub(crate) struct Cli {
 pub(crate) enum Command {
     /// Runs a master node: ZooKeeper on 2181, the Mesos master on 5050 and Marathon on 8080.
     #[command(disable_help_flag = true)]
-    Master(Words),
+    Master(RawArgs),
     /// Runs an agent, which starts containers on this machine for a master.
     #[command(disable_help_flag = true)]
-    Agent(Words),
+    Agent(RawArgs),
     /// Runs a name server for the cluster's tasks, with the names of Mesos-DNS.
     #[command(disable_help_flag = true)]
-    Dns(Words),
+    Dns(RawArgs),
     /// Runs Marathon alone, as a framework of the master that `--master` names.
     #[command(disable_help_flag = true)]
-    Marathon(Words),
+    Marathon(RawArgs),
     /// Runs a load balancer: HAProxy, configured from Marathon's apps.
     #[command(disable_help_flag = true)]
-    Lb(Words),
+    Lb(RawArgs),
     /// Runs a whole cluster on this machine, with one loopback address for each node.
     Local(LocalFlags),
     #[command(flatten)]
@@ -124,7 +124,7 @@ pub(crate) enum Command {
 
 /// Arguments that are parsed with the flag table instead of clap.
 #[derive(Debug, Args)]
-pub(crate) struct Words {
+pub(crate) struct RawArgs {
     /// Flags of Mesos and Marathon, as `--name=value`.
     #[arg(trailing_var_arg = true, allow_hyphen_values = true, value_name = "FLAG")]
     pub(crate) words: Vec<String>,
@@ -212,14 +212,14 @@ pub(crate) struct MarathonNode {
 pub(crate) struct Read<T> {
     pub(crate) flags: Box<T>,
     pub(crate) tls: Box<TlsFlags>,
-    in_force: Vec<String>,
+    effective_values: Vec<String>,
     warnings: Vec<String>,
 }
 
 impl<T> Read<T> {
     /// Logs the effective values, each with its source, and one warning for each flag that has no effect.
     pub(crate) fn log(&self) {
-        for line in &self.in_force {
+        for line in &self.effective_values {
             info!("{line}");
         }
         for warning in &self.warnings {
@@ -295,7 +295,7 @@ fn read<T>(
         Some((flags, tls)) if layers.problems.is_empty() => Ok(Read {
             flags: Box::new(flags),
             tls: Box::new(tls),
-            in_force: layers.in_force(),
+            effective_values: layers.effective_values(),
             warnings: layers.warnings,
         }),
         Some(_) | None => Err(Stop::Problems(layers.problems)),

@@ -23,7 +23,7 @@ pub(crate) use self::changes::follow as follow_changes;
 pub(crate) use self::http::audit::{backend as audit_backend, routes as audit_routes};
 pub(crate) use self::http::{apps_routes, cluster_routes};
 pub(crate) use self::sharing::share;
-pub(crate) use self::tasks::{Earlier, follow as follow_tasks};
+pub(crate) use self::tasks::{EarlierTasks, follow as follow_tasks};
 
 use crate::clock::Clock;
 

@@ -78,8 +78,8 @@ impl Cluster {
             data.path().display()
         );
         let plans = Plan::all(&flags);
-        preflight::ports_are_free(&plans).await?;
-        let docker = containers::engine_answers(&flags.docker_socket).await;
+        preflight::check_ports_free(&plans).await?;
+        let docker = containers::check_engine(&flags.docker_socket).await;
         if flags.fresh {
             if docker.is_ok() {
                 let removed = containers::remove_all(&flags.docker_socket, data.cluster())

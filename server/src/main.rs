@@ -214,7 +214,7 @@ fn run(task: Task) -> ExitCode {
     runtime.shutdown_background();
     match outcome {
         Ok(()) => ExitCode::SUCCESS,
-        Err(error) if error.is::<agent::Dismissed>() => {
+        Err(error) if error.is::<agent::ShutDownByMaster>() => {
             tracing::warn!("{error}");
             ExitCode::from(DISMISSED)
         }

@@ -7,12 +7,12 @@
 
 mod address;
 mod config;
+mod effects;
 mod election;
 mod http;
 mod leading;
 mod links;
 mod meters;
-mod ports;
 mod replies;
 mod state_cache;
 mod streams;

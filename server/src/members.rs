@@ -115,7 +115,7 @@ async fn add(
     body: Result<Json<NewMember>, JsonRejection>,
 ) -> Result<StatusCode, Failure> {
     let NewMember { id, address } = body?.0;
-    crate::audit::note(crate::audit::Note::new("ADD_MASTER").about(id));
+    crate::audit::note(crate::audit::Note::new("ADD_MASTER").with_subject(id));
     change(&cluster, MemberChange::Add(NodeId(id), peer_address(&address)?)).await
 }
 

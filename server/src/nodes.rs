@@ -7,13 +7,13 @@ mod address;
 mod agent;
 mod client_port;
 mod dns;
+mod encryption_key;
 mod joining;
 mod marathon;
 mod master;
-mod meeting;
 mod parts;
+mod peer_discovery;
 mod position;
-mod sealing;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -77,14 +77,14 @@ async fn warn_when_open(address: SocketAddr, gate: Arc<Gate>) {
         return;
     }
     loop {
-        gate.until_accounts(false).await;
+        gate.wait_for_accounts(false).await;
         if gate.is_open() {
             warn!(
                 %address,
                 "{address} is reachable from other machines and requires no credentials: anybody who can connect controls the cluster; to require credentials, run `ekiden user add NAME --role operator`"
             );
         }
-        gate.until_accounts(true).await;
+        gate.wait_for_accounts(true).await;
         info!(%address, "the cluster has accounts, so {address} requires credentials");
     }
 }

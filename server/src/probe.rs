@@ -30,7 +30,7 @@ pub(crate) enum Error {
 
 /// A GET request.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct HttpQuestion<'a> {
+pub(crate) struct HttpRequest<'a> {
     /// Whether to use TLS.
     pub(crate) is_tls: bool,
     /// For the `Host` header and for TLS.
@@ -43,9 +43,9 @@ pub(crate) struct HttpQuestion<'a> {
     pub(crate) body_limit: usize,
 }
 
-/// The answer to an [`HttpQuestion`].
+/// The answer to an [`HttpRequest`].
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct HttpAnswer {
+pub(crate) struct HttpResponse {
     pub(crate) status: u16,
     /// Reason phrase of the status.
     pub(crate) reason: String,
@@ -56,9 +56,9 @@ pub(crate) struct HttpAnswer {
     pub(crate) body: String,
 }
 
-impl HttpQuestion<'_> {
+impl HttpRequest<'_> {
     /// Sends the request over an open connection and reads the answer.
-    pub(crate) async fn ask(self, stream: TcpStream) -> Result<HttpAnswer, Error> {
+    pub(crate) async fn send(self, stream: TcpStream) -> Result<HttpResponse, Error> {
         if !self.is_tls {
             return self.exchange(stream).await;
         }
@@ -66,7 +66,7 @@ impl HttpQuestion<'_> {
         self.exchange(stream).await
     }
 
-    async fn exchange<S>(self, stream: S) -> Result<HttpAnswer, Error>
+    async fn exchange<S>(self, stream: S) -> Result<HttpResponse, Error>
     where
         S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
     {
@@ -94,7 +94,7 @@ impl HttpQuestion<'_> {
     async fn read(
         self,
         response: http::Response<hyper::body::Incoming>,
-    ) -> Result<HttpAnswer, Error> {
+    ) -> Result<HttpResponse, Error> {
         let status = response.status();
         let text = |name| {
             let value = response.headers().get(name);
@@ -112,7 +112,7 @@ impl HttpQuestion<'_> {
                 body.extend_from_slice(&data[..data.len().min(free_bytes)]);
             }
         }
-        Ok(HttpAnswer {
+        Ok(HttpResponse {
             status: status.as_u16(),
             reason: status.canonical_reason().unwrap_or_default().to_owned(),
             content_type,

@@ -21,7 +21,7 @@ mod tests;
 mod workers;
 
 pub(crate) use body::{BodyError, read};
-pub(crate) use guard::{Access, forwarded, is_from_own_page};
+pub(crate) use guard::{Access, forwarded, is_same_origin};
 pub(crate) use jsonp::json;
 pub(crate) use names::AllowedHost;
 pub(crate) use origin::AllowedOrigin;

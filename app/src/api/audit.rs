@@ -4,12 +4,12 @@ use wire::audit::Entry;
 use wire::history::HistoryPage;
 
 use super::Pending;
-use crate::backend::Answer;
+use crate::backend::BackendFuture;
 
 /// Provides the audit entries that the current user is allowed to see.
 pub trait AuditBackend: Send + Sync + 'static {
     /// Returns the page of audit entries selected by the query string.
-    fn entries(&self, query: String) -> Answer<'_, HistoryPage<Entry>>;
+    fn entries(&self, query: String) -> BackendFuture<'_, HistoryPage<Entry>>;
 }
 
 /// Loads the page of audit entries selected by the query string.

@@ -10,7 +10,7 @@ use web_sys::Response;
 
 use super::Pending;
 use super::apps::Refusal;
-use super::known::EtagCache;
+use super::etag_cache::EtagCache;
 use crate::backend::ConsoleError;
 use crate::boot::Lang;
 use crate::i18n::{AccountWords, ShellWords};

@@ -128,7 +128,7 @@ pub fn search(query: SearchQuery) -> Pending<Found> {
         address(&query.agent, "search", &query.path),
         escape(&query.text),
         query.offset,
-        query.is_back
+        query.is_backward
     ));
     #[cfg(not(feature = "hydrate"))]
     super::ask::<dyn FilesBackend, _, _>(move |backend| backend.search(query))

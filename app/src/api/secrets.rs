@@ -7,7 +7,7 @@ use wire::secrets::{List, MAX_BYTES};
 use super::Pending;
 use super::apps::batch::is_id;
 use super::apps::{Change, Refusal};
-use crate::backend::Answer;
+use crate::backend::BackendFuture;
 use crate::boot::Lang;
 use crate::i18n::SecretWords;
 
@@ -19,7 +19,7 @@ pub const DELETE: &str = "delete-secret";
 /// Provides the list of secrets during server-side rendering.
 pub trait SecretsBackend: Send + Sync + 'static {
     /// Lists the secrets that the current user may see.
-    fn list(&self) -> Answer<'_, List>;
+    fn list(&self) -> BackendFuture<'_, List>;
 }
 
 /// A secret value to send to Marathon. It is redacted in `Debug` output.

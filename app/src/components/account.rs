@@ -54,7 +54,7 @@ pub(super) fn SessionNotice() -> impl IntoView {
 
 /// Warns if the cluster can be changed without signing in, and shows the command that adds an operator account.
 #[component]
-pub fn OpenNotice() -> impl IntoView {
+pub fn NoAuthNotice() -> impl IntoView {
     let (text, label) =
         (ShellWords::here().open_without_credentials, AppWords::here().copy_command);
     Boot::here().lock_command.map(|command| {

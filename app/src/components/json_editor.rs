@@ -7,7 +7,7 @@ use leptos::prelude::*;
 use crate::boot::Boot;
 use crate::i18n::AppWords;
 use crate::i18n::apps::phrases;
-use crate::json::paint;
+use crate::json::highlight;
 
 /// A message attached to a line in the editor.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -33,7 +33,7 @@ pub fn JsonLines(
                     .map(|note| note.text.clone())
                     .collect();
                 let is_bad = !remarks.is_empty();
-                let pieces = paint(line).into_iter().map(|piece| {
+                let pieces = highlight(line).into_iter().map(|piece| {
                     view! { <span class=piece.class>{piece.text}</span> }
                 });
                 let pieces = pieces.collect_view();

@@ -3,7 +3,7 @@
 use leptos::html;
 use leptos::prelude::*;
 use wire::accounts::Role;
-use wire::console::{Places, escape};
+use wire::console::{FindResults, escape};
 
 use crate::api;
 use crate::boot::{Boot, ConsoleKind, Lang};
@@ -100,7 +100,7 @@ fn origins(boot: &Boot) -> (&str, &str) {
 }
 
 /// Converts matching apps and agents to search results.
-fn entries(boot: &Boot, found: Places) -> Vec<Entry> {
+fn entries(boot: &Boot, found: FindResults) -> Vec<Entry> {
     let words = ShellWords::of(boot.lang);
     let (cluster, apps) = origins(boot);
     let apps = found.apps.into_iter().map(|id| Entry {
@@ -144,7 +144,7 @@ fn Search(is_open: RwSignal<bool>) -> impl IntoView {
     let words = ShellWords::here();
     let boot = StoredValue::new(Boot::here());
     let typed = RwSignal::new(String::new());
-    let found = RwSignal::new(Places::default());
+    let found = RwSignal::new(FindResults::default());
     let dialog_ref = NodeRef::<html::Dialog>::new();
     #[cfg(feature = "hydrate")]
     Effect::new(move |_| {
@@ -160,7 +160,7 @@ fn Search(is_open: RwSignal<bool>) -> impl IntoView {
         typed.set(text.clone());
         leptos::task::spawn_local(async move {
             let response =
-                if text.is_empty() { Ok(Places::default()) } else { api::find(&text).await };
+                if text.is_empty() { Ok(FindResults::default()) } else { api::find(&text).await };
             // Ignore stale results if the search text has changed.
             if let Ok(places) = response
                 && typed.try_get_untracked().as_ref() == Some(&text)
@@ -218,7 +218,7 @@ fn go_to_first(_place: NodeRef<html::Dialog>) {}
 
 #[cfg(test)]
 mod tests {
-    use wire::console::AgentPlace;
+    use wire::console::AgentMatch;
 
     use super::*;
 
@@ -239,8 +239,8 @@ mod tests {
     fn search_results_link_to_the_console_that_shows_them() {
         let boot =
             Boot { apps_url: "//h:8080/ui/apps".to_owned(), ..Boot::sample(ConsoleKind::Cluster) };
-        let agent = AgentPlace { id: "m-S1".to_owned(), host: "agent-1".to_owned() };
-        let found = Places { apps: vec!["/prod/web".to_owned()], agents: vec![agent] };
+        let agent = AgentMatch { id: "m-S1".to_owned(), host: "agent-1".to_owned() };
+        let found = FindResults { apps: vec!["/prod/web".to_owned()], agents: vec![agent] };
         assert_eq!(hrefs(entries(&boot, found)), ["//h:8080/ui/apps/prod/web", "/ui/agents/m-S1"]);
     }
 }

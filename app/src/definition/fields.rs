@@ -150,9 +150,9 @@ pub enum Field {
     /// Executor that runs the task.
     Executor,
     /// Fraction of the instances that must stay healthy during an update.
-    MinimumHealth,
+    MinimumHealthCapacity,
     /// Fraction of additional instances that may run during an update.
-    MaximumOver,
+    MaximumOverCapacity,
 }
 
 impl Field {
@@ -174,8 +174,8 @@ impl Field {
         Self::Roles,
         Self::User,
         Self::Executor,
-        Self::MinimumHealth,
-        Self::MaximumOver,
+        Self::MinimumHealthCapacity,
+        Self::MaximumOverCapacity,
     ];
 
     /// HTML id of the field.
@@ -197,8 +197,8 @@ impl Field {
             Self::Roles => "acceptedResourceRoles",
             Self::User => "user",
             Self::Executor => "executor",
-            Self::MinimumHealth => "minimumHealthCapacity",
-            Self::MaximumOver => "maximumOverCapacity",
+            Self::MinimumHealthCapacity => "minimumHealthCapacity",
+            Self::MaximumOverCapacity => "maximumOverCapacity",
         }
     }
 
@@ -221,8 +221,8 @@ impl Field {
             Self::Roles => &["acceptedResourceRoles"],
             Self::User => &["user"],
             Self::Executor => &["executor"],
-            Self::MinimumHealth => &["upgradeStrategy", "minimumHealthCapacity"],
-            Self::MaximumOver => &["upgradeStrategy", "maximumOverCapacity"],
+            Self::MinimumHealthCapacity => &["upgradeStrategy", "minimumHealthCapacity"],
+            Self::MaximumOverCapacity => &["upgradeStrategy", "maximumOverCapacity"],
         }
     }
 
@@ -238,7 +238,7 @@ impl Field {
             Self::Constraints => Kind::Constraints,
             Self::Executor => Kind::Executor,
             Self::Roles => Kind::Words,
-            Self::MinimumHealth | Self::MaximumOver => FRACTION,
+            Self::MinimumHealthCapacity | Self::MaximumOverCapacity => FRACTION,
             Self::Cmd | Self::Image | Self::NetworkName | Self::User => Kind::Text,
         }
     }
@@ -246,7 +246,10 @@ impl Field {
     /// Marathon's default if the definition has no value.
     pub fn default(self) -> &'static str {
         match self {
-            Self::Cpus | Self::Instances | Self::MinimumHealth | Self::MaximumOver => "1",
+            Self::Cpus
+            | Self::Instances
+            | Self::MinimumHealthCapacity
+            | Self::MaximumOverCapacity => "1",
             Self::Mem => "128",
             Self::Disk => "0",
             Self::Network => "host",

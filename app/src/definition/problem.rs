@@ -93,7 +93,7 @@ mod tests {
             (Field::Cpus, "0.2", "0"),
             (Field::Mem, "32.0", "-1"),
             (Field::Instances, "0", "1.5"),
-            (Field::MinimumHealth, "0.5", "2"),
+            (Field::MinimumHealthCapacity, "0.5", "2"),
             (Field::Mem, "1e3", "128m"),
         ] {
             assert!(is_valid(field, valid), "{valid}");

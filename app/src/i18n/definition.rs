@@ -155,8 +155,8 @@ impl FormWords {
             Field::Roles => self.roles,
             Field::User => self.user,
             Field::Executor => self.executor,
-            Field::MinimumHealth => self.minimum_health,
-            Field::MaximumOver => self.maximum_over,
+            Field::MinimumHealthCapacity => self.minimum_health,
+            Field::MaximumOverCapacity => self.maximum_over,
         }
     }
 
@@ -200,8 +200,8 @@ impl FormWords {
             Place::Field(Field::Constraints) => self.constraints_help,
             Place::Field(Field::Roles) => self.roles_help,
             Place::Field(Field::Executor) => self.executor_help,
-            Place::Field(Field::MinimumHealth) => self.minimum_health_help,
-            Place::Field(Field::MaximumOver) => self.maximum_over_help,
+            Place::Field(Field::MinimumHealthCapacity) => self.minimum_health_help,
+            Place::Field(Field::MaximumOverCapacity) => self.maximum_over_help,
             Place::Cell(..) if is_health_check_port(place) => self.port_number_help,
             Place::Field(_) | Place::Cell(..) => "",
         }

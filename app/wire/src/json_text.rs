@@ -2,7 +2,7 @@
 //!
 //! A JSON parser only reports an unexpected character. It is more helpful to tell users that their file contains
 //! comments or has the wrong encoding. [`read`] parses JSON, skipping any byte order mark, and explains the cause of a
-//! failure. [`mend`] corrects common mistakes. Both the server and the console's editor use this module.
+//! failure. [`repair`] corrects common mistakes. Both the server and the console's editor use this module.
 
 use std::fmt;
 use std::ops::Range;
@@ -105,7 +105,7 @@ pub fn read(body: &[u8]) -> Result<Value, Mistake> {
 }
 
 /// The text with all recognised mistakes corrected; `None` if it is still not valid JSON.
-pub fn mend(text: &str) -> Option<String> {
+pub fn repair(text: &str) -> Option<String> {
     let text = text.strip_prefix(BYTE_ORDER_MARK).unwrap_or(text);
     let is_json = |text: &str| serde_json::from_str::<IgnoredAny>(text).is_ok();
     // Replacing a full-width comma may produce a trailing comma, so a second pass is needed.
@@ -117,17 +117,17 @@ pub fn mend(text: &str) -> Option<String> {
 }
 
 fn without_mistakes(text: &str) -> String {
-    let mut mended = String::with_capacity(text.len());
+    let mut repaired = String::with_capacity(text.len());
     let mut end = 0;
     for found in mistakes(text, usize::MAX) {
-        mended.push_str(&text[end..found.span.start]);
+        repaired.push_str(&text[end..found.span.start]);
         if let MistakeKind::Mark { instead, .. } = found.kind {
-            mended.push(instead);
+            repaired.push(instead);
         }
         end = found.span.end;
     }
-    mended.push_str(&text[end..]);
-    mended
+    repaired.push_str(&text[end..]);
+    repaired
 }
 
 /// Finds the cause of the parser's error.
@@ -369,16 +369,16 @@ mod tests {
     #[test]
     fn a_byte_order_mark_is_ignored() {
         assert_eq!(read(b"\xEF\xBB\xBF{}").unwrap(), json!({}));
-        assert_eq!(mend("\u{FEFF}{}").unwrap(), "{}");
+        assert_eq!(repair("\u{FEFF}{}").unwrap(), "{}");
     }
 
     #[test]
     fn mend_succeeds_only_if_every_mistake_is_a_recognised_one() {
         let text =
             "```json\n{\n  “id”: '/a'， # the id\n\u{A0} \"args\"：[\"#1\", \"//，\",]，\n}\n```";
-        let mended = mend(text).unwrap();
-        assert_eq!(read(mended.as_bytes()).unwrap(), json!({"id": "/a", "args": ["#1", "//，"]}));
-        assert_eq!(mend("{\"id\": } # no value"), None);
+        let repaired = repair(text).unwrap();
+        assert_eq!(read(repaired.as_bytes()).unwrap(), json!({"id": "/a", "args": ["#1", "//，"]}));
+        assert_eq!(repair("{\"id\": } # no value"), None);
     }
 
     proptest! {
@@ -386,7 +386,7 @@ mod tests {
         fn valid_json_parses_and_is_left_unchanged_by_mend(texts in prop::collection::vec(".*", 0..4)) {
             let text = serde_json::to_string_pretty(&texts).unwrap();
             prop_assert_eq!(read(text.as_bytes()).unwrap(), json!(texts));
-            prop_assert_eq!(mend(&text).unwrap(), text);
+            prop_assert_eq!(repair(&text).unwrap(), text);
         }
 
         #[test]
@@ -396,7 +396,7 @@ mod tests {
         ) {
             let _ = read(&body);
             let _ = read(text.as_bytes());
-            mend(&text);
+            repair(&text);
         }
     }
 }

@@ -9,7 +9,7 @@ mod messages;
 mod parts;
 
 pub use messages::*;
-pub use parts::{Disjointed, Joiner, split};
+pub use parts::{JoinError, Joiner, split};
 
 /// The master's HTTP endpoint at which a connection is upgraded to an agent link.
 pub const PATH: &str = "/ekiden/v1/agent-link";

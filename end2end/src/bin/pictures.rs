@@ -6,7 +6,7 @@ use std::{fs, path::Path};
 
 use anyhow::{Result, ensure};
 use end2end::{
-    browser::{Browser, Reader, hook},
+    browser::{Browser, BrowserProfile, hook},
     cluster::Cluster,
     curl::send,
     fixture,
@@ -28,7 +28,7 @@ async fn main() -> Result<()> {
         .expect(200)?;
     cluster.settled("tomcat", 2).await?;
 
-    let (light, dark) = (Reader::ENGLISH, Reader::CHINESE_DARK);
+    let (light, dark) = (BrowserProfile::ENGLISH, BrowserProfile::CHINESE_DARK);
     take("cluster-console", light, &cluster.master("/"), &hook("table-active-tasks")).await?;
     take("application-console", light, &cluster.marathon("/ui/apps"), &hook("table-apps")).await?;
     take(
@@ -40,11 +40,11 @@ async fn main() -> Result<()> {
     .await
 }
 
-async fn take(name: &str, reader: Reader, url: &str, table: &str) -> Result<()> {
+async fn take(name: &str, profile: BrowserProfile, url: &str, table: &str) -> Result<()> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("evidence");
     fs::create_dir_all(&folder)?;
     let file = folder.join(format!("{name}.png"));
-    Browser::run(name, reader, async |browser| {
+    Browser::run(name, profile, async |browser| {
         browser.go(url).await?;
         browser.find(&format!("{table} {}", hook("row"))).await?;
         browser.picture(&file).await

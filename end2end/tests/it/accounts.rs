@@ -4,7 +4,7 @@ use std::fs;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
-use end2end::browser::{Browser, Reader, hook};
+use end2end::browser::{Browser, BrowserProfile, hook};
 use end2end::cluster::{Cluster, program};
 use end2end::curl::{self, Reply, curl};
 use end2end::waiting::until;
@@ -89,8 +89,8 @@ async fn check_audit_trail(master: &str, cookie: &str) -> Result<()> {
         let entry = audited(master, &format!("q={app}&user=ann&outcome=done"), 1).await?;
         ensure!(entry["subjects"] == json!([app]), "{entry}");
     }
-    let phone = Reader { window: (390, 844), ..Reader::CHINESE_DARK };
-    for (name, reader) in [("audit", Reader::ENGLISH), ("audit-phone", phone)] {
+    let phone = BrowserProfile { window: (390, 844), ..BrowserProfile::CHINESE_DARK };
+    for (name, reader) in [("audit", BrowserProfile::ENGLISH), ("audit-phone", phone)] {
         Browser::run(name, reader, async |browser| {
             browser.go(&format!("{master}/version")).await?;
             browser.script(&format!("document.cookie = '{cookie}; path=/'")).await?;

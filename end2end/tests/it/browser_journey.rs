@@ -5,7 +5,7 @@ use std::{fs, time::Duration};
 
 use anyhow::{Context, Result, ensure};
 use end2end::{
-    browser::{Browser, Reader, hook, row},
+    browser::{Browser, BrowserProfile, hook, row},
     cluster::Cluster,
     curl::get,
     fixture,
@@ -19,7 +19,7 @@ const START_TIMEOUT: Duration = Duration::from_secs(60);
 #[tokio::test]
 async fn the_guides_apps_are_created_inspected_scaled_and_destroyed_in_a_browser() -> Result<()> {
     let cluster = Cluster::start(2).await?;
-    Browser::run("browser-journey", Reader::ENGLISH, async |browser| {
+    Browser::run("browser-journey", BrowserProfile::ENGLISH, async |browser| {
         create(&cluster, browser, "nginx").await?;
         let task = cluster.settled("nginx", 1).await?["tasks"][0].clone();
         fetch_page(&task).await?;
@@ -49,7 +49,7 @@ async fn create(cluster: &Cluster, browser: &Browser, name: &str) -> Result<()> 
     browser.click(&hook("btn-submit-app")).await?;
     let status = format!("{} {}", row(&format!("/{name}")), hook("app-status"));
     browser.attribute(&status, "data-status", "running", START_TIMEOUT).await?;
-    browser.still_marked().await
+    browser.ensure_not_reloaded().await
 }
 
 async fn fetch_page(task: &Value) -> Result<()> {
@@ -108,7 +108,7 @@ async fn scale_to_two(cluster: &Cluster, browser: &Browser) -> Result<()> {
     .await?;
     let app = cluster.settled("tomcat", 2).await?;
     ensure!(app["tasks"][0]["host"] != app["tasks"][1]["host"], "{}", app["tasks"]);
-    browser.still_marked().await
+    browser.ensure_not_reloaded().await
 }
 
 async fn destroy(cluster: &Cluster, browser: &Browser) -> Result<()> {
@@ -121,7 +121,7 @@ async fn destroy(cluster: &Cluster, browser: &Browser) -> Result<()> {
     browser.click(&hook("dialog-confirm")).await?;
     browser.find(&row("/tomcat")).await?;
     browser.gone(&row("/nginx"), START_TIMEOUT).await?;
-    browser.still_marked().await?;
+    browser.ensure_not_reloaded().await?;
     // The app disappears from the list at once, but its container gets time to shut down.
     until("the container has exited", START_TIMEOUT, async || {
         let containers = cluster.containers().await?;

@@ -51,7 +51,7 @@ async fn one_acme_certificate_is_served_by_all_balancers_and_outlives_them() -> 
     let entry = SocketAddrV4::new(cluster.network().address(31), Balancer::HTTP_PORT);
     let pebble =
         Pebble::start(cluster.network().address(40), entry, Duration::from_secs(3_600)).await?;
-    pebble.misdirect("wrong.test").await?;
+    pebble.break_validation("wrong.test").await?;
     let (flags, root) = (pebble.flags(), pebble.root());
     // The CA sends its challenges to this balancer. It belongs to a different balancer group than the app, so it never
     // orders the app's certificates itself and has to answer challenges for the other balancers' orders.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use end2end::{
-    browser::{Browser, Reader, hook, row},
+    browser::{Browser, BrowserProfile, hook, row},
     cluster::Cluster,
     curl::{get, send},
     reverse_proxy::ReverseProxy,
@@ -21,7 +21,7 @@ const MASTER: &str = "cluster.test";
 #[tokio::test]
 async fn copying_links_search_menus_and_time_formats_work() -> Result<()> {
     let cluster = cluster_with("/shop/web").await?;
-    let reader = Reader::ENGLISH;
+    let reader = BrowserProfile::ENGLISH;
     Browser::run_with_hosts("console-frame", reader, cluster.hosts(), async |browser| {
         an_id_is_copied_over_plain_http(browser).await.context("copying")?;
         the_framework_links_to_marathon(&cluster, browser).await.context("marathon")?;
@@ -105,13 +105,13 @@ async fn search_finds_an_app_by_name(browser: &Browser) -> Result<()> {
 async fn arrow_keys_navigate_a_menu(browser: &Browser) -> Result<()> {
     browser.click(&hook("btn-gear")).await?;
     browser.press(Key::Down).await?;
-    focus_is_at(browser, "btn-suspend").await?;
+    wait_for_focus(browser, "btn-suspend").await?;
     browser.press(Key::Down).await?;
-    focus_is_at(browser, "btn-destroy").await
+    wait_for_focus(browser, "btn-destroy").await
 }
 
 /// Waits until the element with this test hook has the focus.
-pub(crate) async fn focus_is_at(browser: &Browser, wanted: &str) -> Result<()> {
+pub(crate) async fn wait_for_focus(browser: &Browser, wanted: &str) -> Result<()> {
     until(&format!("`{wanted}` has the focus"), TIMEOUT, async || {
         let focused = browser.focused().await?;
         ensure!(focused == wanted, "the focus is on `{focused}`");
@@ -146,19 +146,19 @@ async fn the_event_stream_reconnects_after_a_502_from_a_proxy() -> Result<()> {
     let marathon = cluster.marathon("");
     let server = marathon.trim_start_matches("http://");
     let proxy = ReverseProxy::start(cluster.network().address(100), server).await?;
-    Browser::run("behind-a-proxy", Reader::ENGLISH, async |browser| {
+    Browser::run("behind-a-proxy", BrowserProfile::ENGLISH, async |browser| {
         browser.go(&proxy.url("/ui/apps")).await?;
         is_live(browser).await?;
         browser.mark().await?;
         proxy.go_down();
-        proxy.has_refused_a_stream().await?;
+        proxy.wait_for_refused_stream().await?;
         browser.text(&hook("live-dot"), |text| text.starts_with("Reconnecting")).await?;
-        proxy.come_back();
+        proxy.recover();
         is_live(browser).await?;
         let definition = json!({"id": "/later", "cmd": "sleep 1000", "cpus": 0.01, "mem": 16});
         send("POST", &cluster.marathon("/v2/apps"), &definition).await?.expect(201)?;
         browser.find(&row("/later")).await?;
-        browser.still_marked().await
+        browser.ensure_not_reloaded().await
     })
     .await
 }
@@ -166,7 +166,7 @@ async fn the_event_stream_reconnects_after_a_502_from_a_proxy() -> Result<()> {
 #[tokio::test]
 async fn without_scripts_an_application_is_created_scaled_and_destroyed() -> Result<()> {
     let cluster = Cluster::start_with(1, &["--containerizers=mesos"]).await?;
-    let reader = Reader { has_scripts: false, ..Reader::ENGLISH };
+    let reader = BrowserProfile { has_scripts: false, ..BrowserProfile::ENGLISH };
     Browser::run("forms-without-scripts", reader, async |browser| {
         browser.go(&cluster.marathon("/ui/apps?modal=new-app")).await?;
         let definition = r#"{"id": "tomcat", "cmd": "exec sleep 3600", "cpus": 0.1, "mem": 16}"#;

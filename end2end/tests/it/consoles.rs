@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use end2end::{
-    browser::{Browser, Reader, hook, row},
+    browser::{Browser, BrowserProfile, hook, row},
     cluster::Cluster,
     curl::delete,
     fixture,
@@ -16,7 +16,7 @@ async fn both_consoles_follow_the_browsers_language_and_dark_mode() -> Result<()
     let cluster = Cluster::start(1).await?;
     cluster.post(&fixture("guide/nginx.json")).await?.expect(201)?;
     cluster.settled("nginx", 1).await?;
-    Browser::run("chinese-in-the-dark", Reader::CHINESE_DARK, async |browser| {
+    Browser::run("chinese-in-the-dark", BrowserProfile::CHINESE_DARK, async |browser| {
         for address in [cluster.master("/"), cluster.marathon("/ui/apps")] {
             browser.go(&address).await?;
             browser.find(&hook("navbar")).await?;
@@ -52,7 +52,7 @@ fn is_chinese(letter: char) -> bool {
 #[tokio::test]
 async fn a_task_comes_and_goes_in_the_cluster_console_without_reloading() -> Result<()> {
     let cluster = Cluster::start(1).await?;
-    Browser::run("live-cluster-console", Reader::ENGLISH, async |browser| {
+    Browser::run("live-cluster-console", BrowserProfile::ENGLISH, async |browser| {
         browser.go(&cluster.master("/")).await?;
         browser.find(&hook("live-dot")).await?;
         browser.mark().await?;
@@ -65,7 +65,7 @@ async fn a_task_comes_and_goes_in_the_cluster_console_without_reloading() -> Res
         browser
             .gone(&format!("{} {task}", hook("table-active-tasks")), Duration::from_secs(60))
             .await?;
-        browser.still_marked().await
+        browser.ensure_not_reloaded().await
     })
     .await
 }
@@ -73,7 +73,7 @@ async fn a_task_comes_and_goes_in_the_cluster_console_without_reloading() -> Res
 #[tokio::test]
 async fn the_form_shows_the_servers_validation_errors() -> Result<()> {
     let cluster = Cluster::start(1).await?;
-    Browser::run("refused-in-the-form", Reader::ENGLISH, async |browser| {
+    Browser::run("refused-in-the-form", BrowserProfile::ENGLISH, async |browser| {
         browser.go(&cluster.marathon("/ui/apps")).await?;
         browser.click(&hook("btn-create-app")).await?;
         browser.click(&hook("json-toggle")).await?;
@@ -99,7 +99,7 @@ async fn without_scripts_every_page_can_be_read() -> Result<()> {
     let cluster = Cluster::start(1).await?;
     cluster.post(&fixture("guide/nginx.json")).await?.expect(201)?;
     let task = cluster.settled("nginx", 1).await?["tasks"][0]["id"].clone();
-    let reader = Reader { has_scripts: false, ..Reader::ENGLISH };
+    let reader = BrowserProfile { has_scripts: false, ..BrowserProfile::ENGLISH };
     Browser::run("without-scripts", reader, async |browser| {
         let task = row(task.as_str().unwrap_or_default());
         browser.go(&cluster.master("/")).await?;
@@ -124,7 +124,7 @@ async fn without_scripts_every_page_can_be_read() -> Result<()> {
             .await?;
         browser.go(&cluster.marathon("/ui/apps/nginx")).await?;
         browser.find_by_reloading(&format!("{} {}", hook("table-instances"), hook("row"))).await?;
-        ensure!(browser.is_without_scripts().await?, "JavaScript was not disabled");
+        ensure!(browser.has_scripts_disabled().await?, "JavaScript was not disabled");
         Ok(())
     })
     .await

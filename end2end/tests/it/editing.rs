@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use end2end::{
-    browser::{Browser, Reader, hook, row},
+    browser::{Browser, BrowserProfile, hook, row},
     cluster::Cluster,
     fixture,
     waiting::until,
@@ -12,7 +12,7 @@ use end2end::{
 use serde_json::{Value, json};
 use thirtyfour::Key;
 
-use crate::console_frame::focus_is_at;
+use crate::console_frame::wait_for_focus;
 
 /// How long an app may take to start, including the creation of its container.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -39,7 +39,7 @@ const NGINX: &str = r#"{
 #[tokio::test]
 async fn apps_are_created_and_edited_in_the_browser() -> Result<()> {
     let cluster = Cluster::start(1).await?;
-    Browser::run("editing", Reader::ENGLISH, async |browser| {
+    Browser::run("editing", BrowserProfile::ENGLISH, async |browser| {
         every_field_accepts_typing(&cluster, browser).await?;
         a_secret_variable_is_read_only(&cluster, browser).await?;
         going_back_asks_before_discarding_input(&cluster, browser).await?;
@@ -58,7 +58,7 @@ async fn open_the_form(cluster: &Cluster, browser: &Browser) -> Result<()> {
     browser.go(&cluster.marathon("/ui/apps")).await?;
     browser.click(&hook("btn-create-app")).await?;
     browser.find(&hook("field-appId")).await?;
-    focus_is_at(browser, "field-appId").await
+    wait_for_focus(browser, "field-appId").await
 }
 
 /// Types into every text field of the form, after adding one row to each list. Covers both network modes that have
@@ -138,9 +138,9 @@ async fn going_back_asks_before_discarding_input(
     let kept = browser.value(&hook("field-appId")).await?;
     ensure!(kept == "half", "the form contains `{kept}`");
     // Esc also asks for confirmation. A second Esc returns to the form.
-    focus_is_at(browser, "field-appId").await?;
+    wait_for_focus(browser, "field-appId").await?;
     browser.press(Key::Escape).await?;
-    focus_is_at(browser, "dialog-keep").await?;
+    wait_for_focus(browser, "dialog-keep").await?;
     browser.press(Key::Escape).await?;
     browser.gone(&hook("dialog-keep"), TIMEOUT).await?;
     browser.back().await?;
@@ -209,14 +209,14 @@ async fn give_nginx_more_memory_and_a_variable(cluster: &Cluster, browser: &Brow
     browser.type_into(&hook("field-env.0.value"), "test").await?;
     browser.click(&hook("btn-review")).await?;
     browser.click(&hook("btn-back")).await?;
-    focus_is_at(browser, "field-cpus").await?;
+    wait_for_focus(browser, "field-cpus").await?;
     browser.click(&hook("btn-review")).await?;
     browser.text(&hook("changes"), |text| text.contains("mem 32.0 → 48.0")).await?;
     browser.text(&hook("effect"), |text| text.contains("1 instance restarts.")).await?;
     browser.text(&hook("ended"), |text| text.contains("nginx.")).await?;
     browser.click(&hook("btn-submit-app")).await?;
     browser.gone(&hook("dialog"), TIMEOUT).await?;
-    browser.still_marked().await?;
+    browser.ensure_not_reloaded().await?;
     let app = wait_for_memory(cluster, 48.0).await?;
     ensure!(app["env"]["STAGE"] == "test", "{}", app["env"]);
     ensure!(app["constraints"][0][1] == "UNIQUE", "an unrelated setting has changed: {app}");
@@ -254,7 +254,7 @@ async fn a_change_is_reviewed_in_chinese_on_a_narrow_screen() -> Result<()> {
     let cluster = Cluster::start(1).await?;
     cluster.post(&fixture("guide/basic-0.json")).await?.expect(201)?;
     let before = task(&cluster, "basic-0").await?;
-    let reader = Reader { window: (390, 844), ..Reader::CHINESE_DARK };
+    let reader = BrowserProfile { window: (390, 844), ..BrowserProfile::CHINESE_DARK };
     Browser::run("editing-narrow", reader, async |browser| {
         browser.go(&cluster.marathon("/ui/apps/basic-0/-/configuration?modal=edit")).await?;
         browser.type_into(&hook("field-instances"), "2").await?;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use end2end::{
-    browser::{Browser, Reader, hook, row},
+    browser::{Browser, BrowserProfile, hook, row},
     cluster::Cluster,
     curl::{get, send},
     waiting::until,
@@ -19,12 +19,12 @@ async fn sixty_apps_are_managed_in_folders_that_survive_a_restart() -> Result<()
     let cluster = Cluster::start_with(1, &["--containerizers=mesos"]).await?;
     send("PUT", &cluster.marathon("/v2/apps"), &sixty_apps()).await?.expect(200)?;
     cluster.idle().await?;
-    Browser::run("folders-failed", Reader::ENGLISH, async |browser| {
+    Browser::run("folders-failed", BrowserProfile::ENGLISH, async |browser| {
         open(browser, &cluster.marathon("/ui/apps")).await?;
         browser.mark().await?;
         Box::pin(manage_groups(browser, &cluster)).await?;
         Box::pin(act_on_a_selection(browser, &cluster)).await?;
-        browser.still_marked().await?;
+        browser.ensure_not_reloaded().await?;
         let mut errors = browser.console_errors().await?;
         errors.retain(|error| !error.contains("status of 409"));
         ensure!(errors.is_empty(), "the browser's console has errors: {errors:?}");
@@ -112,7 +112,7 @@ async fn act_on_a_selection(browser: &Browser, cluster: &Cluster) -> Result<()> 
 }
 
 async fn on_a_phone_in_chinese(cluster: &Cluster) -> Result<()> {
-    let reader = Reader { window: (390, 844), ..Reader::CHINESE_DARK };
+    let reader = BrowserProfile { window: (390, 844), ..BrowserProfile::CHINESE_DARK };
     Browser::run("folders-phone-failed", reader, async |browser| {
         open(browser, &cluster.marathon("/ui/group/shop")).await?;
         shows(browser, &row("/shop/asia"), "0 / 0").await?;
@@ -129,7 +129,7 @@ async fn on_a_phone_in_chinese(cluster: &Cluster) -> Result<()> {
 }
 
 async fn without_javascript(cluster: &Cluster) -> Result<()> {
-    let reader = Reader { has_scripts: false, ..Reader::ENGLISH };
+    let reader = BrowserProfile { has_scripts: false, ..BrowserProfile::ENGLISH };
     Browser::run("folders-unscripted-failed", reader, async |browser| {
         browser.go(&cluster.marathon("/ui/apps?group=/blog")).await?;
         browser.find_by_reloading(&in_row("/blog/api", "select")).await?.click().await?;

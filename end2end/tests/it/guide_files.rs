@@ -7,7 +7,7 @@ use anyhow::{Context, Result, ensure};
 use end2end::{
     curl,
     ensemble::{Ensemble, MASTERS},
-    own_machine::{OwnMachine, TIMEOUT},
+    isolated_machine::{IsolatedMachine, TIMEOUT},
     waiting::until,
 };
 use serde_json::Value;
@@ -62,7 +62,7 @@ fn with_one_master(line: &str) -> Option<String> {
 #[tokio::test]
 async fn the_guides_files_start_a_master_and_an_agent() -> Result<()> {
     let addresses = MACHINES.map(|(_, ours)| ours);
-    let machine = OwnMachine::start(&addresses).await?;
+    let machine = IsolatedMachine::start(&addresses).await?;
     let (on_master, on_slave) = (machine.path("master-1"), machine.path("slave-1"));
     copy_guide_files("master-1", &on_master, &with_one_master)?;
     copy_guide_files("slave-1", &on_slave, &with_one_master)?;

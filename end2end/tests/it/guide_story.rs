@@ -12,12 +12,12 @@ use std::{fs, time::Duration};
 
 use anyhow::{Context, Result, ensure};
 use end2end::{
-    browser::{Browser, Reader, hook, row},
+    browser::{Browser, BrowserProfile, hook, row},
     cluster::Cluster,
     commands,
     curl::{delete, get, send},
     fixture,
-    guides_file::GuidesFile,
+    guide_file_lock::GuideFileLock,
     waiting::until,
 };
 use serde_json::{Value, json};
@@ -35,15 +35,15 @@ const MASTER: &str = "master-1.com";
 
 #[tokio::test]
 async fn the_whole_guide_works_in_a_browser_in_english() -> Result<()> {
-    follow_guide_in_browser("guide-story", Reader::ENGLISH).await
+    follow_guide_in_browser("guide-story", BrowserProfile::ENGLISH).await
 }
 
 #[tokio::test]
 async fn the_whole_guide_works_in_a_browser_in_chinese() -> Result<()> {
-    follow_guide_in_browser("guide-story-in-chinese", Reader::CHINESE_DARK).await
+    follow_guide_in_browser("guide-story-in-chinese", BrowserProfile::CHINESE_DARK).await
 }
 
-async fn follow_guide_in_browser(name: &str, reader: Reader) -> Result<()> {
+async fn follow_guide_in_browser(name: &str, reader: BrowserProfile) -> Result<()> {
     let mut cluster = Cluster::prepare(3, AGENT_FLAGS)?;
     cluster.name_master(MASTER)?;
     cluster.run().await?;
@@ -187,7 +187,7 @@ impl Walkthrough<'_> {
     }
 
     async fn the_shell_task_writes_its_file(&self) -> Result<()> {
-        let file = GuidesFile::take().await?;
+        let file = GuideFileLock::take().await?;
         let guide = definition("basic-0")?;
         self.create("basic-0", "basic-0").await?;
         let app = self.cluster.settled("basic-0", 1).await?;
@@ -204,7 +204,7 @@ impl Walkthrough<'_> {
         self.is_among_the_active_tasks(&app["tasks"][0]).await?;
         self.view_and_download_logs("basic-0", "stderr", "").await?;
         self.destroy("basic-0").await?;
-        commands::nothing_is_left(self.cluster.data()).await
+        commands::wait_for_cleanup(self.cluster.data()).await
     }
 
     /// Creates an app from one of the guide's files, by typing it into the form or by posting it.
@@ -243,7 +243,7 @@ impl Walkthrough<'_> {
         browser.click(&hook("btn-submit-app")).await?;
         let status = format!("{} {}", row(&format!("/{app}")), hook("app-status"));
         browser.attribute(&status, "data-status", "running", TIMEOUT).await?;
-        browser.still_marked().await
+        browser.ensure_not_reloaded().await
     }
 
     /// Changes the number of instances, even during a deployment.
@@ -368,11 +368,11 @@ impl Walkthrough<'_> {
         for task in tasks.as_array().context("no tasks")? {
             for name in ["stdout", "stderr"] {
                 let log = Log { task, name, wanted: if name == stream { wanted } else { "" } };
-                log.at_the_agent().await.with_context(|| format!("{name} at the agent"))?;
+                log.check_on_agent().await.with_context(|| format!("{name} at the agent"))?;
                 let Some(browser) = self.browser else { continue };
-                let console = log.in_the_application_console(browser, app).await;
+                let console = log.check_in_application_console(browser, app).await;
                 console.with_context(|| format!("{name} in the application console"))?;
-                let console = log.in_the_cluster_console(browser).await;
+                let console = log.check_in_cluster_console(browser).await;
                 console.with_context(|| format!("{name} in the cluster console"))?;
             }
         }

@@ -5,7 +5,7 @@ use std::{fs, path::PathBuf, time::Duration};
 
 use anyhow::{Context, Result, ensure};
 use end2end::{
-    browser::{Browser, Reader, hook, row},
+    browser::{Browser, BrowserProfile, hook, row},
     cluster::Cluster,
     containers::docker,
     curl::{get, send},
@@ -181,7 +181,7 @@ async fn the_console_shows_health_changes_live() -> Result<()> {
     let state = get(&format!("http://{host}:5051/state")).await?.expect(200)?;
     let folder = &state["frameworks"][0]["executors"][0]["directory"];
     let good = PathBuf::from(folder.as_str().context("no directory")?).join("good");
-    Browser::run("health", Reader::ENGLISH, async |browser| {
+    Browser::run("health", BrowserProfile::ENGLISH, async |browser| {
         browser.go(&cluster.marathon("/ui/apps")).await?;
         let bar = format!("{} {}", row("/kept"), hook("health-bar"));
         // Checks both the health bar's screen reader label and its coloured segment.
@@ -195,7 +195,7 @@ async fn the_console_shows_health_changes_live() -> Result<()> {
         shows("Unhealthy", "bad").await?;
         fs::write(&good, "fine")?;
         shows("Healthy", "ok").await?;
-        browser.still_marked().await?;
+        browser.ensure_not_reloaded().await?;
 
         browser.go(&cluster.marathon("/ui/apps/kept")).await?;
         let cell = format!("{} {}", hook("table-instances"), hook("cell-health"));
@@ -210,7 +210,7 @@ async fn the_console_shows_health_changes_live() -> Result<()> {
         cell_shows("Unhealthy", 3).await?;
         fs::write(&good, "fine")?;
         cell_shows("Healthy", 0).await?;
-        browser.still_marked().await?;
+        browser.ensure_not_reloaded().await?;
         let app = cluster.app("kept").await?;
         ensure!(app["tasks"][0]["id"] == task["id"], "the task was replaced: {app}");
         Ok(())

@@ -7,7 +7,7 @@ use end2end::{
     cluster::Cluster,
     containers::docker,
     curl::{delete, send},
-    engine_proxy::{EngineProxy, Where},
+    engine_proxy::{EngineProxy, HoldPoint},
     registry::Registry,
     waiting::until,
 };
@@ -120,7 +120,7 @@ async fn an_image_removed_before_its_container_is_created_is_pulled_again() -> R
     let proxy = EngineProxy::start()?;
     let socket = format!("--docker_socket={}", proxy.socket().display());
     let cluster = Cluster::start_with(1, &[&socket]).await?;
-    let mut creation = proxy.hold("POST", "/containers/create", Where::BeforeEngine);
+    let mut creation = proxy.hold("POST", "/containers/create", HoldPoint::BeforeEngine);
     let app = json!({
         "id": "/removed", "cpus": 0.01, "mem": 32, "instances": 1, "cmd": "exec sleep 600",
         "container": {"type": "DOCKER", "docker": {"image": image, "network": "HOST"}}

@@ -15,7 +15,7 @@ use end2end::{
 use serde_json::{Value, json};
 use tokio::process::Child;
 
-use crate::starts::{self, app};
+use crate::start_counts::{self, app};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// Exit code of a master that exits on purpose after its N-th durable write.
@@ -152,7 +152,7 @@ async fn a_master_crash_after_any_durable_write_loses_and_duplicates_nothing() -
         let mut scenario = Scenario::start(writes)?;
         let result = async { scenario.run().await }.await;
         let outcome = match result {
-            Ok(()) => starts::check(&scenario.nodes, TASKS).await,
+            Ok(()) => start_counts::check(&scenario.nodes, TASKS).await,
             failed => failed,
         };
         outcome.with_context(|| {

@@ -11,7 +11,7 @@ use std::{
 
 use anyhow::{Context, Result, ensure};
 use end2end::{
-    browser::{Browser, Reader, hook},
+    browser::{Browser, BrowserProfile, hook},
     cluster::Cluster,
     curl::{get, send},
     waiting::until,
@@ -156,7 +156,7 @@ async fn a_chinese_log_is_followed_searched_and_coloured_in_both_consoles() -> R
     {
         sandbox.append(name, chinese_lines().as_bytes())?;
         let page = sandbox.page(&console, name);
-        Browser::run("log-viewer", Reader::CHINESE_DARK, async |browser| {
+        Browser::run("log-viewer", BrowserProfile::CHINESE_DARK, async |browser| {
             browser.go(&page).await?;
             let first = shows(browser, "第1499行").await?;
             ensure!(!first.contains('\u{fffd}'), "a character was split: {first}");
@@ -364,7 +364,7 @@ async fn a_binary_file_is_downloaded_unchanged_and_can_be_viewed() -> Result<()>
         }
         ensure!(at == bytes.len() as u64, "{base} ends at offset {at}");
     }
-    Browser::run("log-binary", Reader::ENGLISH, async |browser| {
+    Browser::run("log-binary", BrowserProfile::ENGLISH, async |browser| {
         browser.go(&sandbox.page(&sandbox.cluster.master(""), "core.bin")).await?;
         browser.text(&hook("log-kind"), |text| text == "Binary").await?;
         sandbox.append("core.bin", b"\nand then text\n")?;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use end2end::{
-    browser::{Browser, Reader, hook, row},
+    browser::{Browser, BrowserProfile, hook, row},
     cluster::Cluster,
     curl::send,
     waiting::until,
@@ -46,7 +46,7 @@ async fn instances_are_killed_and_the_deployment_appears_in_the_history() -> Res
     let cluster = Cluster::start_with(1, &["--containerizers=mesos"]).await?;
     post(&cluster, "/shop/web", "echo ready; sleep 1000", 3).await?;
     let before = ids(&cluster.settled("shop/web", 3).await?);
-    Browser::run("operations", Reader::ENGLISH, async |browser| {
+    Browser::run("operations", BrowserProfile::ENGLISH, async |browser| {
         // Navigate from the app list to the app as the guide does: open the app's group, then click the app's status.
         browser.go(&cluster.marathon("/ui/apps")).await?;
         is_live(browser).await?;
@@ -72,7 +72,7 @@ async fn instances_are_killed_and_the_deployment_appears_in_the_history() -> Res
 
         // Check the page of a killed task, then the page and the sandbox of a running task.
         let page = cluster.marathon(&format!("/ui/apps/shop/web/-/tasks/{}", before[0]));
-        browser.still_marked().await?;
+        browser.ensure_not_reloaded().await?;
         browser.go(&page).await?;
         browser.text(&hook("task-state"), |text| text.contains("KILLED")).await?;
         browser.click(&format!("{} a[href=\"/ui/apps/shop/web\"]", hook("breadcrumb"))).await?;
@@ -99,7 +99,7 @@ async fn the_console_shows_why_an_app_fails() -> Result<()> {
     sick["healthChecks"] = json!([{"protocol": "COMMAND", "command": {"value": "exit 7"}, "intervalSeconds": 1,
         "gracePeriodSeconds": 0, "delaySeconds": 0, "maxConsecutiveFailures": 2}]);
     send("POST", &cluster.marathon("/v2/apps"), &sick).await?.expect(201)?;
-    Browser::run("why-it-fails", Reader::ENGLISH, async |browser| {
+    Browser::run("why-it-fails", BrowserProfile::ENGLISH, async |browser| {
         browser.go(&cluster.marathon("/ui/apps")).await?;
         let cause = |app: &str| format!("{} {}", row(app), hook("cause"));
         let shows_cause = |text: &str| {
@@ -132,26 +132,31 @@ async fn many_tabs_load_over_plain_http() -> Result<()> {
     cluster.run().await?;
     post(&cluster, "/web", "sleep 1000", 1).await?;
     cluster.settled("web", 1).await?;
-    Browser::run_with_hosts("many-tabs", Reader::ENGLISH, cluster.hosts(), async |browser| {
-        for number in 1..=8 {
-            if number > 1 {
-                browser.open_tab().await?;
+    Browser::run_with_hosts(
+        "many-tabs",
+        BrowserProfile::ENGLISH,
+        cluster.hosts(),
+        async |browser| {
+            for number in 1..=8 {
+                if number > 1 {
+                    browser.open_tab().await?;
+                }
+                let loads = async {
+                    browser.go("http://master-1.com:8080/ui/apps").await?;
+                    is_live(browser).await
+                };
+                let loaded = tokio::time::timeout(Duration::from_secs(25), loads).await;
+                loaded.with_context(|| format!("tab {number} did not load in time"))??;
             }
-            let loads = async {
-                browser.go("http://master-1.com:8080/ui/apps").await?;
-                is_live(browser).await
-            };
-            let loaded = tokio::time::timeout(Duration::from_secs(25), loads).await;
-            loaded.with_context(|| format!("tab {number} did not load in time"))??;
-        }
-        let locks = browser.script("return navigator.locks ? 1 : 0;").await?;
-        ensure!(locks == 0, "the page has the Web Locks API, so this test proves nothing");
-        // The last tab gets live updates.
-        browser.mark().await?;
-        post(&cluster, "/later", "sleep 1000", 1).await?;
-        browser.find(&row("/later")).await?;
-        browser.still_marked().await
-    })
+            let locks = browser.script("return navigator.locks ? 1 : 0;").await?;
+            ensure!(locks == 0, "the page has the Web Locks API, so this test proves nothing");
+            // The last tab gets live updates.
+            browser.mark().await?;
+            post(&cluster, "/later", "sleep 1000", 1).await?;
+            browser.find(&row("/later")).await?;
+            browser.ensure_not_reloaded().await
+        },
+    )
     .await
 }
 
@@ -162,7 +167,7 @@ async fn the_instance_count_is_visible_on_a_tablet() -> Result<()> {
     let long = "echo this command is a good deal longer than its column; sleep 1000";
     post(&cluster, "/web", long, 3).await?;
     cluster.settled("web", 3).await?;
-    let reader = Reader { window: (800, 860), ..Reader::ENGLISH };
+    let reader = BrowserProfile { window: (800, 860), ..BrowserProfile::ENGLISH };
     Browser::run("list-on-a-tablet", reader, async |browser| {
         browser.go(&cluster.marathon("/ui/apps")).await?;
         let cell = format!("{} {}", row("/web"), hook("app-instances"));
@@ -189,7 +194,7 @@ async fn long_instance_lists_are_paginated_and_unchanged_data_is_not_resent() ->
     let cluster = Cluster::start_with(2, &["--containerizers=mesos"]).await?;
     post(&cluster, "/many", "sleep 1000", 60).await?;
     cluster.settled("many", 60).await?;
-    Browser::run("many-instances", Reader::ENGLISH, async |browser| {
+    Browser::run("many-instances", BrowserProfile::ENGLISH, async |browser| {
         browser.go(&cluster.marathon("/ui/apps/many")).await?;
         let rows = "return document.querySelectorAll('[data-testid=\"table-instances\"] [data-testid=\"row\"]').length;";
         let wait_for_rows = async |wanted: u32| {
@@ -214,7 +219,7 @@ async fn long_instance_lists_are_paginated_and_unchanged_data_is_not_resent() ->
             Ok(())
         })
         .await?;
-        browser.still_marked().await
+        browser.ensure_not_reloaded().await
     })
     .await
 }

@@ -4,7 +4,7 @@ use std::{fs, path::Path};
 
 use anyhow::{Context, Result, ensure};
 use end2end::{
-    own_machine::{OwnMachine, TIMEOUT},
+    isolated_machine::{IsolatedMachine, TIMEOUT},
     waiting::until,
 };
 use tokio::process::Child;
@@ -12,12 +12,12 @@ use tokio::process::Child;
 /// An address reserved for documentation (RFC 5737), which no real machine has.
 const ADDRESS: &str = "192.0.2.1";
 
-fn node(machine: &OwnMachine, name: &str, args: &[&str]) -> Result<Child> {
+fn node(machine: &IsolatedMachine, name: &str, args: &[&str]) -> Result<Child> {
     let ip = format!("--ip={ADDRESS}");
     machine.node(name, machine.program(), &[args, &[&ip]].concat())
 }
 
-fn agent(machine: &OwnMachine, name: &str, secret: Option<&Path>) -> Result<Child> {
+fn agent(machine: &IsolatedMachine, name: &str, secret: Option<&Path>) -> Result<Child> {
     let master = format!("--master={ADDRESS}:5050");
     let secret = secret.map(|path| format!("--cluster_secret_file={}", path.display()));
     let mut args = vec!["agent", &master, "--containerizers=noop"];
@@ -26,11 +26,11 @@ fn agent(machine: &OwnMachine, name: &str, secret: Option<&Path>) -> Result<Chil
 }
 
 /// Sends a request to the master and returns the status code and the body.
-async fn request(machine: &OwnMachine, path: &str, args: &[&str]) -> Result<(String, String)> {
+async fn request(machine: &IsolatedMachine, path: &str, args: &[&str]) -> Result<(String, String)> {
     machine.curl(&format!("http://{ADDRESS}:5050{path}"), args).await
 }
 
-async fn active_agents(machine: &OwnMachine) -> Result<usize> {
+async fn active_agents(machine: &IsolatedMachine) -> Result<usize> {
     let (status, body) = request(machine, "/slaves", &[]).await?;
     ensure!(status == "200", "{status}: {body}");
     Ok(body.matches("\"active\":true").count())
@@ -38,7 +38,7 @@ async fn active_agents(machine: &OwnMachine) -> Result<usize> {
 
 #[tokio::test]
 async fn a_remote_agent_must_prove_that_it_knows_the_cluster_secret() -> Result<()> {
-    let machine = OwnMachine::start(&[ADDRESS]).await?;
+    let machine = IsolatedMachine::start(&[ADDRESS]).await?;
     let _master = node(&machine, "master", &["master"])?;
     until("the master leads", TIMEOUT, async || {
         let agents = active_agents(&machine).await?;
@@ -82,7 +82,7 @@ async fn a_remote_agent_must_prove_that_it_knows_the_cluster_secret() -> Result<
 
 #[tokio::test]
 async fn both_consoles_of_an_open_master_show_the_command_that_locks_it() -> Result<()> {
-    let machine = OwnMachine::start(&[ADDRESS]).await?;
+    let machine = IsolatedMachine::start(&[ADDRESS]).await?;
     let _master = node(&machine, "master", &["master"])?;
     let args = format!("user add admin --role operator --master={ADDRESS}:5050");
     let pages = ["5050/", "8080/ui/apps"].map(|page| format!("http://{ADDRESS}:{page}"));

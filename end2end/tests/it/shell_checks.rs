@@ -101,7 +101,7 @@ async fn an_unhealthy_command_is_replaced_whether_the_agent_or_marathon_checks_i
         delete(&cluster.marathon(&format!("/v2/apps/{id}"))).await?.expect(200)?;
     }
     cluster.idle().await?;
-    commands::nothing_is_left(cluster.data()).await
+    commands::wait_for_cleanup(cluster.data()).await
 }
 
 #[tokio::test]
@@ -129,7 +129,7 @@ async fn a_check_that_hangs_counts_as_failed_and_leaves_nothing_behind() -> Resu
         .await?
         .expect(200)?;
     cluster.idle().await?;
-    commands::nothing_is_left(cluster.data()).await?;
+    commands::wait_for_cleanup(cluster.data()).await?;
     for pid in std::fs::read_to_string(&hung)?.lines() {
         // Check the command line, because another process may have reused the PID.
         let cmdline = std::fs::read_to_string(Path::new("/proc").join(pid).join("cmdline"));
@@ -198,5 +198,5 @@ async fn the_result_of_a_plain_check_is_shown_with_its_task() -> Result<()> {
         delete(&cluster.marathon(&format!("/v2/apps/{id}"))).await?.expect(200)?;
     }
     cluster.idle().await?;
-    commands::nothing_is_left(cluster.data()).await
+    commands::wait_for_cleanup(cluster.data()).await
 }

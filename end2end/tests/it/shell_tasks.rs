@@ -12,7 +12,7 @@ use end2end::{
     commands,
     curl::{delete, get, send},
     fixture,
-    guides_file::GuidesFile,
+    guide_file_lock::GuideFileLock,
     waiting::until,
 };
 use serde_json::{Value, json};
@@ -80,12 +80,12 @@ async fn a_shell_task_survives_an_agent_crash_and_is_cleaned_up_when_scaled_to_z
     let url = cluster.marathon("/v2/apps/basic-0");
     send("PUT", &url, &json!({"instances": 0})).await?.expect(200)?;
     cluster.settled("basic-0", 0).await?;
-    commands::nothing_is_left(cluster.data()).await
+    commands::wait_for_cleanup(cluster.data()).await
 }
 
 #[tokio::test]
 async fn the_guides_shell_task_works_unmodified() -> Result<()> {
-    let file = GuidesFile::take().await?;
+    let file = GuideFileLock::take().await?;
     let cluster = Cluster::start_with(1, &["--containerizers=docker,mesos"]).await?;
     cluster.post(&fixture("guide/basic-0.json")).await?.expect(201)?;
     let app = cluster.settled("basic-0", 1).await?;
@@ -94,7 +94,7 @@ async fn the_guides_shell_task_works_unmodified() -> Result<()> {
     keeps_writing(file.path()).await?;
     delete(&cluster.marathon("/v2/apps/basic-0")).await?.expect(200)?;
     cluster.idle().await?;
-    commands::nothing_is_left(cluster.data()).await
+    commands::wait_for_cleanup(cluster.data()).await
 }
 
 #[tokio::test]
@@ -115,7 +115,7 @@ async fn arguments_host_and_port_reach_a_command() -> Result<()> {
     .await?;
     delete(&cluster.marathon("/v2/apps/args")).await?.expect(200)?;
     cluster.idle().await?;
-    commands::nothing_is_left(cluster.data()).await
+    commands::wait_for_cleanup(cluster.data()).await
 }
 
 fn sandbox(cluster: &Cluster, task: &str) -> Result<PathBuf> {
@@ -155,7 +155,7 @@ async fn many_commands_survive_an_agent_crash_and_leave_nothing_behind() -> Resu
 
     delete(&cluster.marathon("/v2/apps/many")).await?.expect(200)?;
     cluster.idle().await?;
-    commands::nothing_is_left(cluster.data()).await
+    commands::wait_for_cleanup(cluster.data()).await
 }
 
 #[tokio::test]
@@ -174,7 +174,7 @@ async fn killing_a_machine_kills_its_commands() -> Result<()> {
     cluster.settled("dies", 1).await?;
     delete(&cluster.marathon("/v2/apps/dies")).await?.expect(200)?;
     cluster.idle().await?;
-    commands::nothing_is_left(cluster.data()).await
+    commands::wait_for_cleanup(cluster.data()).await
 }
 
 #[tokio::test]
@@ -214,7 +214,7 @@ async fn a_command_uses_host_volumes_and_leaves_no_mount_behind() -> Result<()> 
 
     delete(&cluster.marathon("/v2/apps/volumes")).await?.expect(200)?;
     cluster.idle().await?;
-    commands::nothing_is_left(cluster.data()).await?;
+    commands::wait_for_cleanup(cluster.data()).await?;
     until("the volumes are no longer mounted", Duration::from_secs(30), async || {
         let mounts = commands::mounts_of(&name);
         ensure!(mounts.is_empty(), "{mounts:?}");

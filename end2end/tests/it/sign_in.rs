@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
-use end2end::browser::{Browser, Reader, hook, row};
+use end2end::browser::{Browser, BrowserProfile, hook, row};
 use end2end::cluster::Cluster;
 use end2end::curl::curl;
 use end2end::waiting::until;
@@ -28,7 +28,7 @@ async fn each_role_signs_in_and_a_secret_reaches_a_task() -> Result<()> {
     }
     send(&cluster, "POST", "8080/v2/apps", &json!({"id": "/blog", "cmd": "true", "instances": 0}))
         .await?;
-    let desktop = Reader { accepts_any_certificate: true, ..Reader::ENGLISH };
+    let desktop = BrowserProfile { accepts_any_certificate: true, ..BrowserProfile::ENGLISH };
     Browser::run("sign-in", desktop, async |browser| {
         a_viewer_has_read_only_access(&cluster, browser).await?;
         a_deployer_uses_a_secret(&cluster, browser).await?;
@@ -39,7 +39,8 @@ async fn each_role_signs_in_and_a_secret_reaches_a_task() -> Result<()> {
         Ok(())
     })
     .await?;
-    let phone = Reader { has_scripts: false, window: (390, 844), language: "zh-CN", ..desktop };
+    let phone =
+        BrowserProfile { has_scripts: false, window: (390, 844), language: "zh-CN", ..desktop };
     Browser::run("sign-in-unscripted", phone, async |browser| {
         an_operator_needs_no_scripts(&cluster, browser).await
     })

@@ -17,7 +17,7 @@ use end2end::{
 use serde_json::json;
 use tokio::time::Instant;
 
-use crate::starts::{self, app, settled};
+use crate::start_counts::{self, app, settled};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// After 15 s of silence, agents look for another master, and the master declares agents lost.
@@ -51,7 +51,7 @@ async fn a_stalled_disk_delays_writes_and_breaks_nothing() -> Result<()> {
         .await?;
         send("POST", &nodes.marathon("/v2/apps"), &app(2, "one")).await?.expect(201)?;
         settled(&nodes, 2).await?;
-        starts::marked(&nodes, 2).await?;
+        start_counts::marked(&nodes, 2).await?;
         let (process, leader) = (master.id(), get(&nodes.mesos("/state")).await?.expect(200)?);
 
         fs::write(&stall, "")?;
@@ -87,7 +87,7 @@ async fn a_stalled_disk_delays_writes_and_breaks_nothing() -> Result<()> {
         let state = get(&nodes.mesos("/state")).await?.expect(200)?;
         ensure!(state["id"] == leader["id"], "the master was elected again");
         // Expect four starts: the three running tasks, plus the task whose container the test removed.
-        starts::check(&nodes, 4).await
+        start_counts::check(&nodes, 4).await
     };
     let result: Result<()> = result.await;
     result.with_context(|| nodes.log("master"))

@@ -2,14 +2,14 @@
 
 use anyhow::{Result, ensure};
 use end2end::{
-    browser::{Browser, Reader, hook},
+    browser::{Browser, BrowserProfile, hook},
     cluster::Cluster,
     curl::{get, send},
 };
 use serde_json::{Value, json};
 use thirtyfour::Key;
 
-use crate::console_frame::focus_is_at;
+use crate::console_frame::wait_for_focus;
 
 const PAGE: &str = "/ui/apps/web";
 const STRATEGY: &str = "/ekiden/v1/strategies/web";
@@ -22,7 +22,7 @@ async fn the_console_shows_addresses_and_edits_the_strategy() -> Result<()> {
         "labels": {"HAPROXY_GROUP": "external", "HAPROXY_0_VHOST": "shop.test"}});
     send("POST", &cluster.marathon("/v2/apps"), &app).await?.expect(201)?;
     cluster.settled("web", 1).await?;
-    Browser::run("strategy", Reader::ENGLISH, async |browser| {
+    Browser::run("strategy", BrowserProfile::ENGLISH, async |browser| {
         addresses_are_shown(&cluster, browser, "addresses-desktop").await?;
         a_canary_is_typed(&cluster, browser).await?;
         let errors = browser.console_errors().await?;
@@ -30,7 +30,8 @@ async fn the_console_shows_addresses_and_edits_the_strategy() -> Result<()> {
         Ok(())
     })
     .await?;
-    let phone = Reader { has_scripts: false, window: (390, 1400), ..Reader::CHINESE_DARK };
+    let phone =
+        BrowserProfile { has_scripts: false, window: (390, 1400), ..BrowserProfile::CHINESE_DARK };
     Browser::run("strategy-unscripted", phone, async |browser| {
         addresses_are_shown(&cluster, browser, "addresses-phone-chinese").await?;
         blue_green_is_submitted(&cluster, browser).await
@@ -73,7 +74,7 @@ async fn a_canary_is_typed(cluster: &Cluster, browser: &Browser) -> Result<()> {
     browser.gone(&hook("app-deployment"), std::time::Duration::from_secs(60)).await?;
 
     browser.press(Key::Enter).await?;
-    focus_is_at(browser, "strategy-share-1").await?;
+    wait_for_focus(browser, "strategy-share-1").await?;
     browser.text("#strategy-share-1-note", |text| text.contains("above 12.5")).await?;
     browser.keep_screenshot("strategy-desktop").await?;
     fill(browser, &[("share-1", "50")]).await?;

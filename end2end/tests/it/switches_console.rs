@@ -5,7 +5,7 @@ use std::{cell::Cell, time::Duration};
 use anyhow::{Context, Result, ensure};
 use end2end::{
     balancer::Balancer,
-    browser::{Browser, Reader, hook, row},
+    browser::{Browser, BrowserProfile, hook, row},
     cluster::Cluster,
     curl::{get, send},
     plain_http::request,
@@ -32,16 +32,17 @@ async fn an_agent_is_drained_in_the_console_without_a_failed_request() -> Result
     let mut balancer = Balancer::start(&cluster, 100, &[]).await?;
     let address = format!("{}:{SERVICE_PORT}", balancer.ip());
     until("nginx answers", TIMEOUT, async || request(&address, "GET", "/", "").await).await?;
-    Box::pin(Browser::run("switches", Reader::ENGLISH, async |browser| {
+    Box::pin(Browser::run("switches", BrowserProfile::ENGLISH, async |browser| {
         under_load(&address, Box::pin(drain(browser, &cluster, agent))).await?;
         Box::pin(reactivate_and_schedule(browser)).await?;
         Box::pin(change_a_weight(browser, &cluster)).await?;
         let errors = browser.console_errors().await?;
         ensure!(errors.is_empty(), "the browser reported {errors:?}");
-        browser.still_marked().await
+        browser.ensure_not_reloaded().await
     }))
     .await?;
-    let phone = Reader { has_scripts: false, window: (390, 1400), ..Reader::CHINESE_DARK };
+    let phone =
+        BrowserProfile { has_scripts: false, window: (390, 1400), ..BrowserProfile::CHINESE_DARK };
     Box::pin(Browser::run("switches-without-scripts", phone, async |browser| {
         browser.go(&cluster.master("/ui/maintenance")).await?;
         browser.find_by_reloading(&hook("cell-window")).await?;

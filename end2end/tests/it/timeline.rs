@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use end2end::{
-    browser::{Browser, Reader, hook, row},
+    browser::{Browser, BrowserProfile, hook, row},
     cluster::Cluster,
     curl::send,
     waiting::until,
@@ -12,7 +12,7 @@ use end2end::{
 use serde_json::{Value, json};
 use thirtyfour::Key;
 
-use crate::console_frame::focus_is_at;
+use crate::console_frame::wait_for_focus;
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 const TIMELINE: &str = "/ui/apps/shop/web/-/timeline";
@@ -26,12 +26,12 @@ async fn failed_paused_and_canary_upgrades_stay_in_the_timeline_after_a_restart(
     let app = json!({"id": "/shop/web", "cmd": "touch ready; sleep 1000", "cpus": 0.01, "mem": 16, "instances": 2,
         "healthChecks": [check]});
     send("POST", &cluster.marathon("/v2/apps"), &app).await?.expect(201)?;
-    Browser::run("timeline-failed", Reader::ENGLISH, async |browser| {
+    Browser::run("timeline-failed", BrowserProfile::ENGLISH, async |browser| {
         open(browser, &cluster, "/ui/deployments").await?;
         browser.mark().await?;
         Box::pin(roll_back_a_failing_upgrade(browser, &cluster)).await?;
         Box::pin(pause_a_canary(browser, &cluster)).await?;
-        browser.still_marked().await?;
+        browser.ensure_not_reloaded().await?;
         has_no_errors(browser).await?;
 
         browser.go("about:blank").await?;
@@ -42,7 +42,8 @@ async fn failed_paused_and_canary_upgrades_stay_in_the_timeline_after_a_restart(
         Box::pin(read_the_timeline(browser, &cluster)).await
     })
     .await?;
-    let phone = Reader { has_scripts: false, window: (390, 844), ..Reader::CHINESE_DARK };
+    let phone =
+        BrowserProfile { has_scripts: false, window: (390, 844), ..BrowserProfile::CHINESE_DARK };
     Browser::run("timeline-phone-failed", phone, async |browser| {
         Box::pin(roll_back_the_group(browser, &cluster)).await
     })
@@ -60,7 +61,7 @@ async fn roll_back_a_failing_upgrade(browser: &Browser, cluster: &Cluster) -> Re
     shows(browser, "table-deployments", &["exit 3"]).await?;
     browser.find(&hook("btn-pause")).await?.send_keys(Key::Enter).await?;
     shows(browser, "waits", &["Paused."]).await?;
-    focus_is_at(browser, "btn-resume").await?;
+    wait_for_focus(browser, "btn-resume").await?;
     browser.press(Key::Enter).await?;
     browser.gone(&hook("waits"), TIMEOUT).await?;
     browser.click(&hook("btn-rollback")).await?;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use end2end::{
-    browser::{Browser, Reader, hook, row},
+    browser::{Browser, BrowserProfile, hook, row},
     waiting::until,
     zookeeper::{Kind, Servers},
 };
@@ -22,7 +22,7 @@ async fn a_tree_with_100_000_children_can_be_browsed() -> Result<()> {
         Client::connector().with_session_timeout(TIMEOUT).connect(&address.to_string()).await?;
     fill(&client).await?;
     let page = format!("http://{}:5050/ui/zookeeper", address.ip());
-    Browser::run("zookeeper", Reader::ENGLISH, async |browser| {
+    Browser::run("zookeeper", BrowserProfile::ENGLISH, async |browser| {
         page_and_filter(browser, &page).await.context("many children")?;
         follow_an_ephemeral(browser, &page, &client).await.context("an ephemeral node")?;
         let errors = browser.console_errors().await?;
@@ -30,7 +30,8 @@ async fn a_tree_with_100_000_children_can_be_browsed() -> Result<()> {
         keep_screenshots(browser, &page, "desktop").await
     })
     .await?;
-    let phone = Reader { has_scripts: false, window: (390, 1400), ..Reader::ENGLISH };
+    let phone =
+        BrowserProfile { has_scripts: false, window: (390, 1400), ..BrowserProfile::ENGLISH };
     Browser::run("zookeeper-without-scripts", phone, async |browser| {
         use_the_forms(browser, &page).await?;
         keep_screenshots(browser, &page, "narrow").await
@@ -76,7 +77,7 @@ async fn page_and_filter(browser: &Browser, page: &str) -> Result<()> {
     browser.press("JOB-5432").await?;
     browser.text(&hook("pager"), |text| text == "1-10 of 10").await?;
     browser.find(&row("/jobs/job-54321")).await?;
-    browser.still_marked().await
+    browser.ensure_not_reloaded().await
 }
 
 async fn follow_an_ephemeral(browser: &Browser, page: &str, client: &Client) -> Result<()> {
@@ -99,7 +100,7 @@ async fn follow_an_ephemeral(browser: &Browser, page: &str, client: &Client) -> 
     browser.keep_screenshot("zookeeper-ephemeral").await?;
     client.delete(&path, None).await?;
     shows(browser, "znode-missing", "does not exist").await?;
-    browser.still_marked().await
+    browser.ensure_not_reloaded().await
 }
 
 async fn use_the_forms(browser: &Browser, page: &str) -> Result<()> {
@@ -110,7 +111,7 @@ async fn use_the_forms(browser: &Browser, page: &str) -> Result<()> {
     browser.find_by_reloading(&hook("znode-protected")).await?;
     shows(browser, "znode-kind", "TTL 3,600 s").await?;
     shows(browser, "znode-acl", "digest:ann:x").await?;
-    ensure!(browser.is_without_scripts().await?, "JavaScript was not disabled");
+    ensure!(browser.has_scripts_disabled().await?, "JavaScript was not disabled");
     Ok(())
 }
 

@@ -148,7 +148,7 @@ impl Agent {
             }
             Command::ContainersFound(found) => self.containers_found(now, Kind::Docker, found),
             Command::ProcessesFound(found) => self.containers_found(now, Kind::Process, found),
-            Command::EndFound(name, ended) => self.end_found(now, name, ended),
+            Command::ExitTimeFound(name, ended) => self.exit_time_found(now, name, ended),
             Command::DiskChanged { is_full } => {
                 self.is_disk_full = is_full;
                 Vec::new()
@@ -182,12 +182,12 @@ impl Agent {
             }
             Timer::AwaitAdmission(connection) => self.admission_overdue(connection),
             Timer::AwaitPing(connection) => self.ping_overdue(now, connection),
-            Timer::StopAgain(key, container) => self.stop_again(now, &key, &container),
+            Timer::RetryStop(key, container) => self.retry_stop(now, &key, &container),
             Timer::Check(key, container, kind) => self.check(now, &key, &container, kind),
             Timer::Deadline(key, container) => self.deadline_passed(now, &key, &container),
             Timer::AwaitRecovery(connection) => self.recovery_overdue(now, connection),
-            Timer::LookAgain => vec![Effect::FindContainers],
-            Timer::LookForProcesses => vec![Effect::FindProcesses],
+            Timer::RescanContainers => vec![Effect::FindContainers],
+            Timer::RescanProcesses => vec![Effect::FindProcesses],
             Timer::RemoveContainer(name) => {
                 self.removals.remove(&name);
                 vec![Effect::Remove(name)]

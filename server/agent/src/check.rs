@@ -33,14 +33,14 @@ pub struct Probe {
     /// Sequence number of the probe, unique within this agent process.
     pub number: u64,
     /// What to probe.
-    pub question: Question,
+    pub action: ProbeAction,
     /// How long to wait for the answer; `None` means no limit.
     pub timeout: Option<Duration>,
 }
 
 /// The action of a probe: a command in the task's container, or an HTTP or TCP request in its network.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Question {
+pub enum ProbeAction {
     /// Runs a command. The result is its exit code.
     Command {
         /// The command line, starting with the program.
@@ -75,19 +75,19 @@ pub enum Outcome {
     /// The command exited with this code.
     Exited(i32),
     /// The server answered with this HTTP status.
-    Answered(u16),
+    Responded(u16),
     /// The connection was accepted.
     Connected,
     /// The task did not respond to the probe. Contains the reason.
     Failed(String),
     /// The probe could not be run, so the task's health is unknown. Contains the reason.
-    NotAsked(String),
+    NotRun(String),
 }
 
 /// How a check is performed.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Plan {
-    pub(crate) question: Question,
+    pub(crate) action: ProbeAction,
     pub(crate) delay: Duration,
     pub(crate) interval: Duration,
     pub(crate) timeout: Option<Duration>,
@@ -99,7 +99,7 @@ impl Plan {
     /// Parses a health check; the error says what is wrong with it.
     pub(crate) fn of_health(check: &v1::HealthCheck) -> Result<Self, String> {
         use v1::health_check::Type;
-        let question = match check.r#type() {
+        let action = match check.r#type() {
             Type::Command => command(check.command.as_ref())?,
             Type::Http => {
                 let http = check.http.as_ref().ok_or("the HTTP health check has no `http`")?;
@@ -109,7 +109,7 @@ impl Plan {
                     Some(other) => return Err(format!("unknown scheme `{other}`")),
                 };
                 let is_v6 = http.protocol() == v1::network_info::Protocol::IPv6;
-                Question::Http {
+                ProbeAction::Http {
                     is_tls,
                     port: port(http.port)?,
                     path: path(http.path.as_deref()),
@@ -119,14 +119,14 @@ impl Plan {
             Type::Tcp => {
                 let tcp = check.tcp.as_ref().ok_or("the TCP health check has no `tcp`")?;
                 let is_v6 = tcp.protocol() == v1::network_info::Protocol::IPv6;
-                Question::Tcp { port: port(tcp.port)?, is_v6 }
+                ProbeAction::Tcp { port: port(tcp.port)?, is_v6 }
             }
             Type::Unknown => {
                 return Err("the health check has a missing or unknown `type`".to_owned());
             }
         };
         Ok(Self {
-            question,
+            action,
             delay: seconds(check.delay_seconds())?,
             interval: interval(check.interval_seconds())?,
             timeout: Some(seconds(check.timeout_seconds())?).filter(|limit| !limit.is_zero()),
@@ -138,7 +138,7 @@ impl Plan {
     /// Parses a `TaskInfo.check`, whose result is reported but never kills the task.
     pub(crate) fn of_check(check: &v1::CheckInfo) -> Result<Self, String> {
         use v1::check_info::Type;
-        let question = match check.r#type() {
+        let action = match check.r#type() {
             Type::Command => {
                 let command_info = check.command.as_ref().map(|check| &check.command);
                 command(command_info)?
@@ -146,16 +146,16 @@ impl Plan {
             Type::Http => {
                 let http = check.http.as_ref().ok_or("the HTTP check has no `http`")?;
                 let (port, path) = (port(http.port)?, path(http.path.as_deref()));
-                Question::Http { is_tls: false, port, path, is_v6: false }
+                ProbeAction::Http { is_tls: false, port, path, is_v6: false }
             }
             Type::Tcp => {
                 let tcp = check.tcp.as_ref().ok_or("the TCP check has no `tcp`")?;
-                Question::Tcp { port: port(tcp.port)?, is_v6: false }
+                ProbeAction::Tcp { port: port(tcp.port)?, is_v6: false }
             }
             Type::Unknown => return Err("the check has a missing or unknown `type`".to_owned()),
         };
         Ok(Self {
-            question,
+            action,
             delay: seconds(check.delay_seconds())?,
             interval: interval(check.interval_seconds())?,
             timeout: Some(seconds(check.timeout_seconds())?).filter(|limit| !limit.is_zero()),
@@ -203,7 +203,7 @@ fn ignored(task: &v1::TaskInfo) -> Vec<&'static str> {
     given.into_iter().filter(|(_, is_given)| *is_given).map(|(field, _)| field).collect()
 }
 
-fn command(command: Option<&v1::CommandInfo>) -> Result<Question, String> {
+fn command(command: Option<&v1::CommandInfo>) -> Result<ProbeAction, String> {
     let command = command.ok_or("the COMMAND check has no `command`")?;
     let value = command.value.clone().ok_or("the COMMAND check has no `command.value`")?;
     let line = if command.shell.unwrap_or(true) {
@@ -221,7 +221,7 @@ fn command(command: Option<&v1::CommandInfo>) -> Result<Question, String> {
     {
         return Err("the command of a check contains a NUL".to_owned());
     }
-    Ok(Question::Command { line, environment })
+    Ok(ProbeAction::Command { line, environment })
 }
 
 fn variable(variable: &v1::environment::Variable) -> Result<(String, String), String> {
@@ -270,7 +270,7 @@ pub(crate) struct HealthCount {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Verdict {
     /// Nothing to report.
-    Silence,
+    NoChange,
     /// The task has become healthy.
     Healthy,
     /// The task is unhealthy, and must be killed if `kills` is set.
@@ -292,7 +292,7 @@ impl HealthCount {
     pub(crate) fn success(&mut self) -> Verdict {
         let is_change = self.is_initial || self.failures > 0;
         *self = Self { failures: 0, is_initial: false };
-        if is_change { Verdict::Healthy } else { Verdict::Silence }
+        if is_change { Verdict::Healthy } else { Verdict::NoChange }
     }
 
     /// Counts a failure; `elapsed` is the time since the checks began.
@@ -301,7 +301,7 @@ impl HealthCount {
     /// only before the first success, up to and including the last moment of the grace period.
     pub(crate) fn failure(&mut self, plan: &Plan, elapsed: Duration) -> Verdict {
         if self.is_initial && !plan.grace.is_zero() && elapsed <= plan.grace {
-            return Verdict::Silence;
+            return Verdict::NoChange;
         }
         self.failures = self.failures.saturating_add(1);
         Verdict::Unhealthy { kills: self.failures >= plan.max_failures }
@@ -314,42 +314,42 @@ impl Outcome {
         Some(match self {
             Outcome::Exited(0) | Outcome::Connected => Ok(()),
             Outcome::Exited(code) => Err(format!("Command returned {code}")),
-            Outcome::Answered(status) if (200..400).contains(status) => Ok(()),
-            Outcome::Answered(status) => Err(format!("Unexpected HTTP response code: {status}")),
+            Outcome::Responded(status) if (200..400).contains(status) => Ok(()),
+            Outcome::Responded(status) => Err(format!("Unexpected HTTP response code: {status}")),
             Outcome::Failed(cause) => Err(cause.clone()),
             // Compat: unlike Ekiden, Mesos counts a probe as failed if the engine does not answer.
-            Outcome::NotAsked(_) => return None,
+            Outcome::NotRun(_) => return None,
         })
     }
 
     /// Converts the outcome to the status of a `TaskInfo.check`. The result field is unset if the probe got no answer.
-    pub(crate) fn status(&self, question: &Question) -> v1::CheckStatusInfo {
+    pub(crate) fn status(&self, action: &ProbeAction) -> v1::CheckStatusInfo {
         use v1::check_info::Type;
         use v1::check_status_info::{Command, Http, Tcp};
-        let (kind, mut reported) = match question {
-            Question::Command { .. } => {
+        let (kind, mut reported) = match action {
+            ProbeAction::Command { .. } => {
                 let exit_code = match self {
                     Outcome::Exited(code) => Some(*code),
-                    Outcome::Answered(_)
+                    Outcome::Responded(_)
                     | Outcome::Connected
                     | Outcome::Failed(_)
-                    | Outcome::NotAsked(_) => None,
+                    | Outcome::NotRun(_) => None,
                 };
                 let command = Some(Command { exit_code });
                 (Type::Command, v1::CheckStatusInfo { command, ..Default::default() })
             }
-            Question::Http { .. } => {
+            ProbeAction::Http { .. } => {
                 let status_code = match self {
-                    Outcome::Answered(status) => Some(u32::from(*status)),
+                    Outcome::Responded(status) => Some(u32::from(*status)),
                     Outcome::Exited(_)
                     | Outcome::Connected
                     | Outcome::Failed(_)
-                    | Outcome::NotAsked(_) => None,
+                    | Outcome::NotRun(_) => None,
                 };
                 let http = Some(Http { status_code });
                 (Type::Http, v1::CheckStatusInfo { http, ..Default::default() })
             }
-            Question::Tcp { .. } => {
+            ProbeAction::Tcp { .. } => {
                 let tcp = Some(Tcp { succeeded: Some(*self == Outcome::Connected) });
                 (Type::Tcp, v1::CheckStatusInfo { tcp, ..Default::default() })
             }

@@ -53,7 +53,7 @@ pub enum Command {
     /// The containers of this agent's command tasks (tasks without an image) that were found on the machine.
     ProcessesFound(Vec<FoundContainer>),
     /// The exit time of the named container; `None` if the engine does not know it.
-    EndFound(String, Option<Timestamp>),
+    ExitTimeFound(String, Option<Timestamp>),
     /// The disk that holds the work directory has become full, or has free space again.
     DiskChanged {
         /// Whether there is too little free space for another task's sandbox and journal records.
@@ -82,7 +82,7 @@ impl Command {
             Self::Probed { .. } => "Probed",
             Self::ContainersFound(_) => "ContainersFound",
             Self::ProcessesFound(_) => "ProcessesFound",
-            Self::EndFound(..) => "EndFound",
+            Self::ExitTimeFound(..) => "ExitTimeFound",
             Self::DiskChanged { .. } => "DiskChanged",
             Self::TimerFired(_) => "TimerFired",
         }
@@ -98,7 +98,7 @@ pub enum LaunchFailure {
     /// removed before the failure is reported, unless the engine is unresponsive.
     Failed(String),
     /// The engine did not answer, and may still carry out the request.
-    NoAnswer(String),
+    NoResponse(String),
 }
 
 /// What a timer is for. A timer that is no longer needed has no effect.
@@ -113,15 +113,15 @@ pub enum Timer {
     /// Timeout for the engine's container listing, which delays registration on this connection.
     AwaitRecovery(ConnectionId),
     /// List the engine's containers and compare them with the tasks.
-    LookAgain,
+    RescanContainers,
     /// List the containers of command tasks and compare them with the agent's tasks.
-    LookForProcesses,
+    RescanProcesses,
     /// A check of a task is due.
     Check(TaskKey, ContainerId, CheckKind),
     /// A task has reached its time limit.
     Deadline(TaskKey, ContainerId),
     /// Try again to stop a container that the engine failed to stop.
-    StopAgain(TaskKey, ContainerId),
+    RetryStop(TaskKey, ContainerId),
     /// Remove an ended container.
     RemoveContainer(String),
 }

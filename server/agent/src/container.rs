@@ -43,7 +43,7 @@ pub struct ContainerSpec {
     /// Whether the container gets all devices and capabilities of the host.
     pub privileged: bool,
     /// Host paths and volumes that the container sees, besides the sandbox.
-    pub volumes: Vec<BoundVolume>,
+    pub volumes: Vec<VolumeMount>,
     /// All other engine options that the task specifies.
     pub options: EngineOptions,
     /// OS user that owns the sandbox; the agent's own user if absent.
@@ -66,7 +66,7 @@ impl fmt::Debug for ContainerSpec {
 
 /// A host path or an engine volume that is mounted into a container.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct BoundVolume {
+pub struct VolumeMount {
     /// Absolute path on the host, or the name of a volume.
     pub source: String,
     /// Absolute path in the container.
@@ -101,7 +101,7 @@ pub struct ProcessSpec {
     /// Maximum number of processes and threads; `None` means no limit.
     pub max_processes: Option<u64>,
     /// Host paths mounted for the command; relative paths are relative to the sandbox.
-    pub volumes: Vec<BoundVolume>,
+    pub volumes: Vec<VolumeMount>,
     /// Resource limits as set by setrlimit(2).
     pub limits: Vec<ProcessLimit>,
 }
@@ -280,7 +280,7 @@ pub enum ProcessExit {
         statistics: String,
     },
     /// The command hit its limit on processes and threads before it ended.
-    ShortOfProcesses {
+    OutOfProcesses {
         /// How the command's main process ended.
         end: Box<ProcessExit>,
         /// The maximum number of processes and threads.

@@ -49,7 +49,7 @@ pub struct LaunchContext<'a> {
     /// Labels for the container.
     pub labels: &'a [(&'a str, &'a str)],
     /// Whether the task's `cpus` is enforced as a hard CPU quota.
-    pub bounds_cpu: bool,
+    pub limits_cpu: bool,
     /// Name servers by network.
     pub dns: &'a [NetworkDns],
 }
@@ -72,7 +72,7 @@ pub fn container_spec(
     }
     let (entrypoint, arguments) = command(task.command.as_ref())?;
     let (volumes, volume_driver) = volumes::bound(container, docker, context)?;
-    let limits = limits::of(task, context.bounds_cpu);
+    let limits = limits::of(task, context.limits_cpu);
     let mut spec = ContainerSpec {
         name: context.container_name.to_owned(),
         image: docker.image.clone(),

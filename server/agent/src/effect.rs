@@ -69,7 +69,7 @@ pub enum Effect {
     /// List the containers of this agent, retrying until the engine answers, and report them.
     FindContainers,
     /// Ask the engine when this container ended, and report the answer.
-    FindEnd(String),
+    FindExitTime(String),
     /// List the containers of this agent's command tasks, and report them with `ProcessesFound`.
     FindProcesses,
     /// Deliver `timer` to the agent as a `TimerFired` command at time `at`.

@@ -148,7 +148,7 @@ pub struct EngineOptions {
     /// `--read-only`.
     pub is_read_only: Option<bool>,
     /// `--oom-kill-disable`.
-    pub survives_out_of_memory: Option<bool>,
+    pub oom_kill_disable: Option<bool>,
 }
 
 /// A device of the host.
@@ -199,7 +199,7 @@ pub struct Gpus {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct HealthCheck {
     /// `--no-healthcheck`: disables the image's health check too.
-    pub is_off: bool,
+    pub is_disabled: bool,
     /// A shell command.
     pub command: Option<String>,
     /// Nanoseconds between two checks.
@@ -230,7 +230,7 @@ pub struct Mount {
     /// Whether a bind mount excludes submounts.
     pub is_not_recursive: bool,
     /// Whether a new volume stays empty instead of being filled with the image's files.
-    pub is_not_copied: bool,
+    pub no_copy: bool,
     /// The subdirectory of the volume or image to mount.
     pub subpath: Option<String>,
     /// Driver of a volume.

@@ -111,7 +111,7 @@ pub(crate) fn settings() -> Settings {
         runs_processes: true,
         switches_user: true,
         max_processes: Some(Settings::MAX_PROCESSES),
-        bounds_cpu: false,
+        limits_cpu: false,
         executor_environment: Vec::new(),
         sandbox_mount: Settings::SANDBOX_MOUNT.to_owned(),
         kill_grace: Settings::KILL_GRACE,

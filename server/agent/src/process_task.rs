@@ -96,7 +96,7 @@ pub fn process_spec(task: &TaskInfo, context: LaunchContext<'_>) -> Result<Proce
         user: user(command, context),
         sandbox: context.sandbox.to_owned(),
         cpu_shares: (cpus(task) * 1_024 / 1_000).max(MIN_CPU_SHARES),
-        cpu_quota: cpu_quota(task, context.settings.bounds_cpu)?,
+        cpu_quota: cpu_quota(task, context.settings.limits_cpu)?,
         memory_bytes,
         memory_reservation_bytes: Some(memory).filter(|request| Some(*request) != memory_bytes),
         max_processes: context.settings.max_processes,
@@ -176,8 +176,9 @@ fn environment(
     let address = &settings.description.address;
     let endpoint = format!("{}:{}", address.ip.as_deref().unwrap_or(&settings.ip), address.port);
     let is_checkpointed = context.framework.is_some_and(|it| it.checkpoint.unwrap_or(false));
-    let own_grace = task.kill_policy.as_ref().and_then(grace);
-    let executor_grace = own_grace.map_or(settings.kill_grace, |own| own + Duration::from_secs(2));
+    let requested_grace = task.kill_policy.as_ref().and_then(grace);
+    let executor_grace =
+        requested_grace.map_or(settings.kill_grace, |own| own + Duration::from_secs(2));
     let mut all: Vec<(String, String)> = Vec::new();
     let mut set = |name: &str, value: &str| {
         all.retain(|(known, _)| known != name);
@@ -293,9 +294,9 @@ fn bound(task: &TaskInfo, name: &str, allowance: i64) -> Result<Option<Bound>, R
     }
 }
 
-fn cpu_quota(task: &TaskInfo, bounds_cpu: bool) -> Result<Option<u64>, Refusal> {
+fn cpu_quota(task: &TaskInfo, limits_cpu: bool) -> Result<Option<u64>, Refusal> {
     let max_amount = match bound(task, "cpus", ALLOWANCE_CPUS_THOUSANDTHS)? {
-        None => bounds_cpu.then(|| cpus(task)),
+        None => limits_cpu.then(|| cpus(task)),
         Some(Bound::AtMost(max_amount)) => Some(max_amount),
         Some(Bound::Unlimited) => None,
     };
@@ -347,7 +348,7 @@ pub(crate) fn ending(exit: &ProcessExit, is_killed: bool) -> StatusChange {
                 ),
             )
         },
-        ProcessExit::ShortOfProcesses { end, limit, refused } => {
+        ProcessExit::OutOfProcesses { end, limit, refused } => {
             let change = ending(end, is_killed);
             let message = change.message.clone().unwrap_or_default();
             // Compat: Mesos never reports this failure, because it does not limit the number of processes in a task's

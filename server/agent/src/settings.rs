@@ -30,7 +30,7 @@ pub struct Settings {
     /// Whether commands run as the user they specify; otherwise they run as the agent's user.
     pub switches_user: bool,
     /// Whether a task's `cpus` is enforced as a hard CPU quota, even when the machine is idle.
-    pub bounds_cpu: bool,
+    pub limits_cpu: bool,
     /// Maximum number of processes and threads per command; `None` means no limit.
     pub max_processes: Option<u64>,
     /// Environment variables of every command; the command's own variables take precedence.

@@ -65,14 +65,14 @@ pub struct Task {
     /// The grace period, if the task is being killed.
     pub kill: Option<Duration>,
     /// Whether it is being killed for reaching its time limit.
-    pub is_out_of_time: bool,
+    pub is_timed_out: bool,
     /// Whether the agent has restarted and is still waiting for the engine to report the container's state.
     pub is_recovering: bool,
     /// Whether the machine has rebooted since the task was accepted. If so, the task must not be started again: the
     /// tail of the journal may be lost, including a record that the task has ended.
     pub is_from_earlier_boot: bool,
     /// Whether the engine may hold a container for the task.
-    pub may_exist: bool,
+    pub container_may_exist: bool,
     /// Why the launch failed; kept while the partly created container is being removed.
     pub launch_failure: Option<String>,
 }
@@ -182,7 +182,7 @@ impl Task {
     }
 
     /// The grace period that the task itself specifies.
-    pub(crate) fn own_grace(&self) -> Option<Duration> {
+    pub(crate) fn requested_grace(&self) -> Option<Duration> {
         self.info.kill_policy.as_ref().and_then(grace)
     }
 }
@@ -249,7 +249,7 @@ impl StatusChange {
     }
 
     /// Converts the update into a failure that reports that the task reached its time limit.
-    pub(crate) fn out_of_time(self) -> Self {
+    pub(crate) fn timed_out(self) -> Self {
         Self {
             state: TaskState::Failed,
             source: v1::task_status::Source::Executor,

@@ -38,7 +38,7 @@ mod tests {
             assert_eq!(status(ProcessExit::Exited(number)), Some(number << 8));
         }
         let end = Box::new(ProcessExit::Exited(0));
-        assert_eq!(status(ProcessExit::ShortOfProcesses { end, limit: 1, refused: 1 }), Some(0));
+        assert_eq!(status(ProcessExit::OutOfProcesses { end, limit: 1, refused: 1 }), Some(0));
         assert_eq!(status(ProcessExit::Failed("tar exited with status 2".to_owned())), None);
     }
 }

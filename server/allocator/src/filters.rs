@@ -14,13 +14,13 @@ use crate::accounts::{AgentSlot, ShareSlot};
 pub const DEFAULT_REFUSAL: Duration = Duration::from_secs(5);
 
 /// The longest time that a refusal can last.
-pub const LONGEST_REFUSAL: Duration = Duration::from_secs(365 * 24 * 3_600);
+pub const MAX_REFUSAL: Duration = Duration::from_secs(365 * 24 * 3_600);
 
 /// Converts `refuse_seconds` as Mesos does: more than 365 days become 365 days; a negative number or NaN becomes
 /// the default.
 pub fn refusal(seconds: Option<f64>) -> Duration {
     match seconds {
-        Some(seconds) if seconds >= LONGEST_REFUSAL.as_secs_f64() => LONGEST_REFUSAL,
+        Some(seconds) if seconds >= MAX_REFUSAL.as_secs_f64() => MAX_REFUSAL,
         Some(seconds) if seconds >= 0.0 => Duration::from_secs_f64(seconds),
         Some(_) | None => DEFAULT_REFUSAL,
     }
@@ -221,7 +221,7 @@ mod tests {
         assert_eq!(refusal(Some(f64::NAN)), DEFAULT_REFUSAL);
         assert_eq!(refusal(Some(-1.0)), DEFAULT_REFUSAL);
         assert_eq!(refusal(Some(0.0)), Duration::ZERO);
-        assert_eq!(refusal(Some(1e300)), LONGEST_REFUSAL);
+        assert_eq!(refusal(Some(1e300)), MAX_REFUSAL);
     }
 
     #[derive(Debug, Clone)]

@@ -26,6 +26,6 @@ mod weights;
 
 pub use accounts::Share;
 pub use allocator::{Allocator, Grant, Settings};
-pub use filters::{DEFAULT_REFUSAL, LONGEST_REFUSAL, refusal};
+pub use filters::{DEFAULT_REFUSAL, MAX_REFUSAL, refusal};
 pub use minimum::{MalformedMinimum, MinimumAllocatable};
 pub use weights::{InvalidWeight, Weight};

@@ -10,7 +10,6 @@ mod exchange;
 mod frames;
 mod hung;
 mod images;
-mod inside;
 mod inspect;
 mod live;
 mod log;
@@ -19,6 +18,7 @@ mod progress;
 mod pull;
 mod rotation;
 mod start;
+mod task_access;
 mod version;
 
 use std::collections::BTreeMap;
@@ -39,13 +39,13 @@ use model::Timestamp;
 use tokio::sync::OnceCell;
 
 pub use self::credentials::CredentialFiles;
-pub use self::images::{HeldImage, Removal};
+pub use self::images::{LocalImage, Removal};
 use self::inspect::CreatedContainer;
 use self::live::Live;
 pub use self::rotation::OutputLimit;
 use self::start::Facts;
 use self::version::ApiVersion;
-use crate::{Containerizer, EngineInfo, Error, Pull, Pulled};
+use crate::{Containerizer, EngineInfo, Error, Pull, PullOutcome};
 
 /// The Docker engine's socket, timeouts and related settings.
 #[derive(Debug, Clone)]
@@ -325,7 +325,7 @@ impl Containerizer for Docker {
         self.identify(self.config.call_timeout.min(Duration::from_secs(10))).boxed()
     }
 
-    fn pull<'a>(&'a self, request: &'a Pull<'a>) -> BoxFuture<'a, Result<Pulled, Error>> {
+    fn pull<'a>(&'a self, request: &'a Pull<'a>) -> BoxFuture<'a, Result<PullOutcome, Error>> {
         self.pull_image(request).boxed()
     }
 

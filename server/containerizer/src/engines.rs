@@ -11,7 +11,7 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use model::Timestamp;
 
-use crate::{Containerizer, EngineInfo, Error, Pull, Pulled};
+use crate::{Containerizer, EngineInfo, Error, Pull, PullOutcome};
 
 /// The engines of one agent.
 #[derive(Debug, Clone, Default)]
@@ -55,7 +55,7 @@ impl Containerizer for Engines {
         async { self.docker()?.probe().await }.boxed()
     }
 
-    fn pull<'a>(&'a self, request: &'a Pull<'a>) -> BoxFuture<'a, Result<Pulled, Error>> {
+    fn pull<'a>(&'a self, request: &'a Pull<'a>) -> BoxFuture<'a, Result<PullOutcome, Error>> {
         async move { self.docker()?.pull(request).await }.boxed()
     }
 

@@ -68,13 +68,13 @@ pub enum Error {
     /// An extra command, such as a check, could not be run alongside a task, for example because its program was not
     /// found.
     #[error("{message}")]
-    Beside {
+    Exec {
         /// The reason, as reported by the executor.
         message: String,
     },
     /// A command was killed but did not end.
     #[error("the processes of `{name}` are still running {} s after they were killed", after.as_secs())]
-    Undying {
+    Unkillable {
         /// The command's name.
         name: String,
         /// How long we waited.
@@ -117,13 +117,13 @@ impl Error {
             Error::Unreachable { .. }
             | Error::TimedOut { .. }
             | Error::Malformed { .. }
-            | Error::Undying { .. }
+            | Error::Unkillable { .. }
             | Error::Io { .. } => true,
             Error::Refused { status, .. } => *status >= 500,
             Error::Pull { .. }
             | Error::UnknownContainer { .. }
             | Error::Launch { .. }
-            | Error::Beside { .. }
+            | Error::Exec { .. }
             | Error::Unsupported { .. }
             | Error::Sandbox { .. } => false,
         }
@@ -131,7 +131,7 @@ impl Error {
 
     /// Whether the error is a response from the engine. If it is not, the engine may still carry out the request.
     #[must_use]
-    pub fn is_answer(&self) -> bool {
+    pub fn is_engine_response(&self) -> bool {
         !matches!(
             self,
             Error::Unreachable { .. } | Error::TimedOut { .. } | Error::Malformed { .. }

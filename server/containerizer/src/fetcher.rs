@@ -13,12 +13,12 @@ mod archive;
 mod budget;
 mod cache;
 mod confined;
+mod destination;
 mod download;
 mod leftovers;
-mod place;
+mod partial_file;
 mod source;
 mod sparse;
-mod unfinished;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -29,7 +29,7 @@ use agent_core::fetch::FetchItem;
 use self::archive::Archive;
 use self::budget::Budget;
 use self::cache::Cache;
-use self::place::Place;
+use self::destination::Destination;
 use self::source::Source;
 
 /// The user who will own the fetched files. If no owner is given, they belong to the user that the agent runs as.
@@ -153,15 +153,15 @@ impl Fetcher {
         for item in items {
             let source = Source::read(&item.uri, self.config.frameworks_home.as_deref())?;
             if last.is_none() {
-                place::clear(sandbox, &source).await?;
+                destination::clear(sandbox, &source).await?;
             }
-            let place = Place::prepare(item, &source, sandbox).await?;
-            self.fetch_one(item, &source, owner, &place, &budget).await?;
+            let destination = Destination::prepare(item, &source, sandbox).await?;
+            self.fetch_one(item, &source, owner, &destination, &budget).await?;
             last = Some(source);
         }
         // Change the owner last, so that the task's user cannot modify files while they are being written.
         match (owner, last) {
-            (Some(owner), Some(source)) => place::chown_all(sandbox, owner, &source).await,
+            (Some(owner), Some(source)) => destination::chown_all(sandbox, owner, &source).await,
             _ => Ok(()),
         }
     }
@@ -171,26 +171,28 @@ impl Fetcher {
         item: &FetchItem,
         source: &Source,
         owner: Option<Owner>,
-        place: &Place<'_>,
+        destination: &Destination<'_>,
         budget: &Budget,
     ) -> Result<(), FetchError> {
         let is_unpacked = item.extract && !item.executable;
-        let archive = is_unpacked.then(|| Archive::by_name(place.name())).flatten();
+        let archive = is_unpacked.then(|| Archive::by_name(destination.name())).flatten();
         let cached = match item.cache {
             true => self.cache.get(source, owner, self.config.limit, &self.client).await?,
             false => None,
         };
         match (&cached, archive) {
             // An archive in the cache is unpacked from there, and is not copied to the sandbox.
-            (Some(cached), Some(archive)) => place.unpack(archive, cached.path(), budget).await,
+            (Some(cached), Some(archive)) => {
+                destination.unpack(archive, cached.path(), budget).await
+            }
             (Some(cached), None) => {
                 let copy = Source::File(cached.path().to_owned());
-                place.write(&copy, &self.client, budget, item.executable).await
+                destination.write(&copy, &self.client, budget, item.executable).await
             }
             (None, archive) => {
-                place.write(source, &self.client, budget, item.executable).await?;
+                destination.write(source, &self.client, budget, item.executable).await?;
                 match archive {
-                    Some(archive) => place.unpack(archive, place.path(), budget).await,
+                    Some(archive) => destination.unpack(archive, destination.path(), budget).await,
                     None => Ok(()),
                 }
             }

@@ -14,9 +14,9 @@ mod docker;
 mod engines;
 mod error;
 mod fetcher;
-mod inside;
 mod noop;
 mod process;
+mod task_access;
 mod usage;
 
 use std::path::Path;
@@ -26,13 +26,13 @@ use agent_core::container::{ContainerSpec, Exit, FoundContainer, Inspection, Pro
 use futures_util::future::BoxFuture;
 use model::Timestamp;
 
-pub use crate::docker::{CredentialFiles, Docker, DockerConfig, HeldImage, OutputLimit, Removal};
+pub use crate::docker::{CredentialFiles, Docker, DockerConfig, LocalImage, OutputLimit, Removal};
 pub use crate::engines::Engines;
 pub use crate::error::Error;
 pub use crate::fetcher::{FetchError, Fetcher, FetcherConfig, Owner};
-pub use crate::inside::{ByKind, Inside, TaskNetwork};
 pub use crate::noop::NoOp;
 pub use crate::process::{Process, ProcessConfig};
+pub use crate::task_access::{TaskAccess, TaskAccessByKind, TaskNetwork};
 pub use crate::usage::{Meter, Usage};
 pub use executor::sandbox;
 
@@ -79,7 +79,7 @@ impl std::fmt::Debug for Pull<'_> {
 
 /// The outcome of a pull.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Pulled {
+pub enum PullOutcome {
     /// Nothing was downloaded: the image was already present, or the registry had no newer version.
     Nothing,
     /// A new image was downloaded.
@@ -94,7 +94,7 @@ pub trait Containerizer: std::fmt::Debug + Send + Sync + 'static {
     fn probe(&self) -> BoxFuture<'_, Result<EngineInfo, Error>>;
 
     /// Makes sure that the image is present: pulls it if it is missing or if `request` forces a pull.
-    fn pull<'a>(&'a self, request: &'a Pull<'a>) -> BoxFuture<'a, Result<Pulled, Error>>;
+    fn pull<'a>(&'a self, request: &'a Pull<'a>) -> BoxFuture<'a, Result<PullOutcome, Error>>;
 
     /// Creates the container without starting it; does nothing if this agent has already created it.
     fn create<'a>(&'a self, spec: &'a ContainerSpec) -> BoxFuture<'a, Result<(), Error>>;

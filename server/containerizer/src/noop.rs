@@ -15,7 +15,7 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use tokio::sync::watch;
 
-use crate::{Containerizer, EngineInfo, Error, Inside, Pull, Pulled};
+use crate::{Containerizer, EngineInfo, Error, Pull, PullOutcome, TaskAccess};
 
 /// Containers that exist only as entries of a map.
 #[derive(Debug, Default)]
@@ -62,7 +62,7 @@ impl NoOp {
 }
 
 /// Every check of a task succeeds.
-impl Inside for NoOp {
+impl TaskAccess for NoOp {
     fn run<'a>(
         &'a self,
         _name: &'a str,
@@ -79,8 +79,8 @@ impl Containerizer for NoOp {
             .boxed()
     }
 
-    fn pull<'a>(&'a self, _request: &'a Pull<'a>) -> BoxFuture<'a, Result<Pulled, Error>> {
-        async { Ok(Pulled::Nothing) }.boxed()
+    fn pull<'a>(&'a self, _request: &'a Pull<'a>) -> BoxFuture<'a, Result<PullOutcome, Error>> {
+        async { Ok(PullOutcome::Nothing) }.boxed()
     }
 
     fn create<'a>(&'a self, spec: &'a ContainerSpec) -> BoxFuture<'a, Result<(), Error>> {

@@ -6,9 +6,9 @@
 //! creates the cgroups, starts and watches the executor, and cleans up if the executor itself was killed.
 
 mod cgroups;
-mod inside;
 mod memory;
 mod program;
+mod task_access;
 mod task_folder;
 
 use std::path::{Path, PathBuf};
@@ -17,8 +17,8 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use agent_core::container::{
-    BoundVolume, ContainerSpec, Exit, FoundContainer, FoundState, Inspection, Kind, ProcessExit,
-    ProcessSpec,
+    ContainerSpec, Exit, FoundContainer, FoundState, Inspection, Kind, ProcessExit, ProcessSpec,
+    VolumeMount,
 };
 use executor::{Identity, Limit, Spec, Volume};
 use futures_util::FutureExt;
@@ -33,7 +33,7 @@ use self::cgroups::Cgroups;
 pub(crate) use self::cgroups::collect as collect_processes;
 use self::task_folder::{State, TaskFolder};
 use crate::usage::Location;
-use crate::{Containerizer, EngineInfo, Error, Pull, Pulled, account};
+use crate::{Containerizer, EngineInfo, Error, Pull, PullOutcome, account};
 
 /// How long an executor may take to start its command.
 const START_TIMEOUT: Duration = Duration::from_secs(60);
@@ -176,8 +176,9 @@ impl Process {
     async fn stop_command(&self, name: &str, grace: Duration) -> Result<(), Error> {
         let stopped =
             timeout(grace.saturating_add(KILL_TIMEOUT), self.stop_and_wait(name, grace)).await;
-        stopped
-            .unwrap_or_else(|_| Err(Error::Undying { name: name.to_owned(), after: KILL_TIMEOUT }))
+        stopped.unwrap_or_else(|_| {
+            Err(Error::Unkillable { name: name.to_owned(), after: KILL_TIMEOUT })
+        })
     }
 
     async fn stop_and_wait(&self, name: &str, grace: Duration) -> Result<(), Error> {
@@ -346,8 +347,8 @@ async fn directory_account(user: Option<&str>) -> Result<Option<(u32, u32, Vec<u
     }
 }
 
-fn volume(given: &BoundVolume) -> Volume {
-    let BoundVolume { source, target, is_writable } = given;
+fn volume(given: &VolumeMount) -> Volume {
+    let VolumeMount { source, target, is_writable } = given;
     Volume { source: source.into(), target: target.into(), is_writable: *is_writable }
 }
 
@@ -381,7 +382,7 @@ impl Containerizer for Process {
             .boxed()
     }
 
-    fn pull<'a>(&'a self, _request: &'a Pull<'a>) -> BoxFuture<'a, Result<Pulled, Error>> {
+    fn pull<'a>(&'a self, _request: &'a Pull<'a>) -> BoxFuture<'a, Result<PullOutcome, Error>> {
         async { Err(Error::Unsupported { what: "images without Docker" }) }.boxed()
     }
 

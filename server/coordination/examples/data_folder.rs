@@ -1,7 +1,7 @@
 //! Generates the data folder for the test fixture `tests/fixtures/second`. Usage: `data_folder FOLDER`.
 //!
-//! `tests/it/written.rs` lists the fixture's contents. Trailing zeros are trimmed from the log files, because they
-//! would take up most of the space.
+//! `tests/it/old_data_folders.rs` lists the fixture's contents. Trailing zeros are trimmed from the log files,
+//! because they would take up most of the space.
 
 use std::error::Error;
 use std::fs;

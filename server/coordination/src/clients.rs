@@ -6,8 +6,8 @@
 
 mod ensemble;
 mod feed;
+mod housekeeping;
 mod stream;
-mod upkeep;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -23,7 +23,7 @@ use zookeeper_core::sessions::{Host, REPORT_INTERVAL, Server, Settings};
 use zookeeper_core::{Batch, Command, ConnectionId};
 
 pub(crate) use self::feed::Feed;
-pub(crate) use self::upkeep::upkeep;
+pub(crate) use self::housekeeping::housekeeping;
 use crate::log::{Purpose, lock};
 use crate::proposer::WriteError;
 use crate::replica::Replica;
@@ -149,7 +149,9 @@ impl Clients {
     async fn report_sessions(self: Arc<Self>) {
         loop {
             sleep(REPORT_INTERVAL).await;
-            let Some(sessions) = self.with(|inner| inner.server.take_heard()) else { continue };
+            let Some(sessions) = self.with(|inner| inner.server.take_active_sessions()) else {
+                continue;
+            };
             let (replica, alive, sent) =
                 (Arc::clone(&self.replica), sessions.clone(), self.replica.now());
             let report = self.raft_runtime.spawn(async move {

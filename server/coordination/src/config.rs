@@ -38,7 +38,7 @@ pub struct Config {
     /// entries, this node founds a cluster alone.
     pub masters: Masters,
     /// Whether this node may take part in founding a cluster. If not, it waits until it can join one.
-    pub may_found: bool,
+    pub may_found_cluster: bool,
     /// Whether to join as an observer, which copies the data but never votes or leads. `masters` lists only voters.
     pub is_observer: bool,
     /// How often expired container and TTL nodes are deleted.
@@ -86,7 +86,7 @@ impl Config {
             network: None,
             address: String::new(),
             masters: Masters::new(),
-            may_found: true,
+            may_found_cluster: true,
             is_observer: false,
             reap_interval: Duration::from_secs(60),
             waiting_for: watch::Sender::default(),

@@ -61,15 +61,15 @@ pub(crate) async fn find_cluster(
     service: &Service,
     mut own: Newcomer,
 ) -> Result<Identity, StartError> {
-    let mut may_found = config.may_found && !config.is_observer;
-    let is_alone = may_found && config.masters.len() < 2;
+    let mut may_found_cluster = config.may_found_cluster && !config.is_observer;
+    let is_alone = may_found_cluster && config.masters.len() < 2;
     let Some(network) = config.network.as_deref().filter(|_| !is_alone) else {
         return Ok(new_cluster(config.node));
     };
     let mut round = 0_u32;
     loop {
         let answers = peer::survey(network, &config.masters, config.timing).await;
-        let waiting_for = match decide(&own, may_found, &answers) {
+        let waiting_for = match decide(&own, may_found_cluster, &answers) {
             Decision::Found => {
                 info!("founding a cluster of {} masters", config.masters.len());
                 return Ok(new_cluster(config.node));
@@ -83,7 +83,7 @@ pub(crate) async fn find_cluster(
             }
             Decision::Join(members) => {
                 // A cluster already exists, so never create a second one, even if its members stop responding.
-                may_found = false;
+                may_found_cluster = false;
                 let member = members[round as usize % members.len()];
                 match apply(config, network, member, &own).await {
                     Admission::Admitted(identity) => return Ok(identity),

@@ -97,7 +97,7 @@ impl Replica {
     }
 
     /// Records contact with the raft leader. Must be called before the leader's message is acknowledged.
-    pub(crate) fn heard_leader(&self) {
+    pub(crate) fn note_leader_contact(&self) {
         lock(&self.grants).heard_leader_at = self.now();
     }
 
@@ -113,7 +113,7 @@ impl Replica {
     /// Stops renewing leases under the current raft leadership, which is being transferred. Raft never resumes a
     /// leadership once its transfer has begun, so a failed transfer needs a new election. Further renewals would keep
     /// this node from voting in that election.
-    pub(crate) fn give_up_leading(&self) {
+    pub(crate) fn stop_granting(&self) {
         lock(&self.grants).given_up = self.leader();
     }
 
@@ -178,7 +178,7 @@ impl Replica {
             let former =
                 self.published.position.borrow().former_leader.map(|id| node_of(id.node_id));
             for (id, _) in others().filter(|(_, session)| Some(session.node) == former) {
-                leading.deadlines.outvoted(id, grants.heard_leader_at);
+                leading.deadlines.leader_replaced(id, grants.heard_leader_at);
             }
         } else if now >= leading.confirmed_at + timing.quorum_lease() {
             // This node was stalled or had no quorum, so the other masters could not renew their sessions. Extend all

@@ -84,7 +84,7 @@ impl Replica {
             }
         };
         relayed.await.or_else(|reason| match self.roster().admit(node, folder) {
-            Err(NotAdmitted::LostItsData) => Ok(Admission::Refused(lost_data(node))),
+            Err(NotAdmitted::DataLost) => Ok(Admission::Refused(lost_data(node))),
             Ok(_) | Err(NotAdmitted::NotInvited) => Err(reason),
         })
     }
@@ -104,7 +104,7 @@ impl Replica {
             }
             match roster.admit(*node, *folder) {
                 Ok(id) => Admission::Admitted(Identity { id, is_founder: false, ..self.identity }),
-                Err(NotAdmitted::LostItsData) => Admission::Refused(lost_data(*node)),
+                Err(NotAdmitted::DataLost) => Admission::Refused(lost_data(*node)),
                 Err(NotAdmitted::NotInvited) => Admission::Postponed(format!(
                     "waiting to be added to the cluster: run `ekiden member add {node} {address}` on one of its masters"
                 )),

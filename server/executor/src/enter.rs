@@ -2,7 +2,7 @@
 //!
 //! If a helper fails, it writes the error to a pipe; if the `exec` succeeds, the pipe closes automatically. The task's
 //! helper receives this pipe as its standard input. A check command's helper receives it as its standard output,
-//! because its standard input carries the command to run (a [`Question`]).
+//! because its standard input carries the command to run (a [`CheckCommand`]).
 
 use std::convert::Infallible;
 use std::fs::{self, File, OpenOptions};
@@ -12,7 +12,7 @@ use std::os::unix::process::CommandExt as _;
 use std::path::Path;
 use std::process::{Child, Command, ExitCode};
 
-use executor::{Identity, Limit, Question, Spec, file};
+use executor::{CheckCommand, Identity, Limit, Spec, file};
 use rustix::fs::{AtFlags, CWD, chownat};
 use rustix::process::{
     Gid, Pid, Resource, Rlimit, Signal, Uid, WaitOptions, geteuid, setrlimit, setsid, waitpid,
@@ -30,7 +30,7 @@ pub(crate) fn run() -> ExitCode {
 }
 
 /// Execs a command alongside the task, and returns only on failure.
-pub(crate) fn run_beside() -> ExitCode {
+pub(crate) fn run_alongside() -> ExitCode {
     report(stdout(), exec_check_command)
 }
 
@@ -90,7 +90,7 @@ fn exec_task() -> Result<Infallible, String> {
 
 /// Execs the command, with empty input and discarded output.
 fn exec_check_command() -> Result<Infallible, String> {
-    let question = Question::read(&mut std::io::stdin().lock())
+    let check_command = CheckCommand::read(&mut std::io::stdin().lock())
         .map_err(|error| format!("could not read the check command: {error}"))?;
     let spec = read_spec()?;
     setsid().map_err(|error| format!("could not create a session: {error}"))?;
@@ -100,10 +100,11 @@ fn exec_check_command() -> Result<Infallible, String> {
     let dev_null = OpenOptions::new().write(true).open("/dev/null");
     let dev_null = dev_null.map_err(|error| format!("could not open /dev/null: {error}"))?;
     attach(&dev_null, &dev_null)?;
-    let program = question.line.first().ok_or_else(|| "the check command is empty".to_owned())?;
+    let program =
+        check_command.line.first().ok_or_else(|| "the check command is empty".to_owned())?;
     // The command's variables come last, so they override the task's.
-    let environment: Vec<_> = spec.environment.iter().chain(&question.environment).collect();
-    execute(program, &question.line, &environment)
+    let environment: Vec<_> = spec.environment.iter().chain(&check_command.environment).collect();
+    execute(program, &check_command.line, &environment)
 }
 
 fn read_spec() -> Result<Spec, String> {

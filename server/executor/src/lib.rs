@@ -5,8 +5,8 @@
 //! requested. `task` identifies the task's first process before its program runs, and `exit` says how it ended. A line
 //! written to the fifo `control` asks the executor to end the task.
 //!
-//! `ekiden-executor ask FOLDER` runs a check command alongside the task. The command (a [`Question`]) arrives on
-//! standard input, which the agent keeps open for as long as it waits for the result. The result (an [`Ending`]) is
+//! `ekiden-executor ask FOLDER` runs a check command alongside the task. The command (a [`CheckCommand`]) arrives on
+//! standard input, which the agent keeps open for as long as it waits for the result. The result (an [`ExitReport`]) is
 //! written to standard output.
 //!
 //! [`sandbox`] opens the files that the agent and the executor write in folders that the task can also modify.
@@ -16,17 +16,17 @@
 #![forbid(unsafe_code)]
 #![deny(missing_docs)]
 
-mod ending;
+mod check_command;
+mod exit_report;
 mod identity;
 mod pairs;
-mod question;
 pub mod sandbox;
 mod spec;
 
-pub use crate::ending::{Ending, OutOfMemory, OutOfProcesses, TaskExit};
+pub use crate::check_command::CheckCommand;
+pub use crate::exit_report::{ExitReport, OutOfMemory, OutOfProcesses, TaskExit};
 pub use crate::identity::{Identity, Status, boot_id};
 pub use crate::pairs::Malformed;
-pub use crate::question::Question;
 pub use crate::spec::{Limit, MemoryCgroup, Spec, Volume};
 
 /// Names of the files in a task's folder.
@@ -37,9 +37,9 @@ pub mod file {
     pub const CLAIM: &str = "claim";
     /// The first process of the task: [`crate::Identity`].
     pub const TASK: &str = "task";
-    /// How the task ended: [`crate::Ending`].
+    /// How the task ended: [`crate::ExitReport`].
     pub const EXIT: &str = "exit";
-    /// The fifo that receives [`crate::stop_order`]s.
+    /// The fifo that receives [`crate::stop_request`]s.
     pub const CONTROL: &str = "control";
 }
 
@@ -51,7 +51,7 @@ pub const CLAIMED: &str = "claimed";
 
 /// The line that asks the executor to end its task within `grace_ms`.
 #[must_use]
-pub fn stop_order(grace_ms: u64) -> String {
+pub fn stop_request(grace_ms: u64) -> String {
     format!("{grace_ms}\n")
 }
 
@@ -67,7 +67,7 @@ mod tests {
 
     #[test]
     fn the_shortest_grace_period_of_several_stop_requests_wins() {
-        let requests = [stop_order(5_000), stop_order(0), stop_order(70)].concat();
+        let requests = [stop_request(5_000), stop_request(0), stop_request(70)].concat();
         assert_eq!(shortest_grace(&requests), Some(0));
         assert_eq!(shortest_grace("nonsense\n"), None);
     }
@@ -78,7 +78,7 @@ mod tests {
         let names = [file::SPEC, file::CLAIM, file::TASK, file::EXIT, file::CONTROL];
         assert_eq!(names, ["spec", "claim", "task", "exit", "control"]);
         assert_eq!((STARTED, CLAIMED), ("started", "claimed"));
-        assert_eq!(stop_order(5_000), "5000\n");
+        assert_eq!(stop_request(5_000), "5000\n");
         // Requests that only newer executors understand are ignored.
         assert_eq!(shortest_grace("5000\npause 3\n"), Some(5_000));
     }

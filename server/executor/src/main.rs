@@ -7,7 +7,7 @@
 #![forbid(unsafe_code)]
 
 mod account;
-mod ask;
+mod check;
 mod enter;
 mod memory;
 mod processes;
@@ -26,8 +26,8 @@ fn main() -> ExitCode {
     match arguments.as_slice() {
         [subcommand, folder] if subcommand == "run" => supervise::run(Path::new(folder)),
         [subcommand, _folder] if subcommand == "enter" => enter::run(),
-        [subcommand, folder] if subcommand == "ask" => ask::run(Path::new(folder)),
-        [subcommand, _folder] if subcommand == "enter-beside" => enter::run_beside(),
+        [subcommand, folder] if subcommand == "ask" => check::run(Path::new(folder)),
+        [subcommand, _folder] if subcommand == "enter-beside" => enter::run_alongside(),
         _ => {
             // Unknown arguments mean that somebody started the executor by hand. Print the usage and ignore write
             // errors, because the exit status reports the failure anyway.

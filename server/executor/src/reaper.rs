@@ -14,7 +14,7 @@ pub(crate) enum Event {
     /// The first process was killed by this signal.
     Signaled(i32),
     /// No process is left.
-    NoneLeft,
+    NoChildren,
 }
 
 /// A pollable handle that reports when child processes exit.
@@ -37,14 +37,14 @@ impl Reaper {
         let mut message = [0; 5];
         if self.0.read_exact(&mut message).is_err() {
             // The thread has exited, so it has already sent its last notification.
-            return Event::NoneLeft;
+            return Event::NoChildren;
         }
         let [kind, a, b, c, d] = message;
         let number = i32::from_le_bytes([a, b, c, d]);
         match kind {
             EXITED => Event::Exited(number),
             SIGNALED => Event::Signaled(number),
-            _ => Event::NoneLeft,
+            _ => Event::NoChildren,
         }
     }
 }

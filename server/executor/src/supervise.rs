@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode, Stdio};
 use std::time::Duration;
 
-use executor::{Ending, Identity, Spec, TaskExit, file};
+use executor::{ExitReport, Identity, Spec, TaskExit, file};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::fs::{CWD, Mode, OFlags, mkfifoat};
 use rustix::io::Errno;
@@ -48,8 +48,8 @@ pub(crate) fn run(folder: &Path) -> ExitCode {
             started.watch()
         }
         Err(message) => {
-            let ending = Ending::from(TaskExit::Failed(message.clone()));
-            let _ = write_atomically(file::EXIT, &ending.to_bytes());
+            let exit_report = ExitReport::from(TaskExit::Failed(message.clone()));
+            let _ = write_atomically(file::EXIT, &exit_report.to_bytes());
             give_up(&message)
         }
     }
@@ -215,13 +215,13 @@ impl Started {
         }
         let was_notified = progress.is_out_of_memory;
         let memory = self.memory.as_ref();
-        let how = progress.ended.unwrap_or(TaskExit::Exited(-1));
-        let ending = Ending {
-            how,
+        let exit = progress.ended.unwrap_or(TaskExit::Exited(-1));
+        let exit_report = ExitReport {
+            exit,
             out_of_memory: memory.and_then(|memory| memory.shortage(was_notified)),
             out_of_processes: self.pids.as_deref().and_then(processes::shortage),
         };
-        match write_atomically(file::EXIT, &ending.to_bytes()) {
+        match write_atomically(file::EXIT, &exit_report.to_bytes()) {
             Ok(()) => ExitCode::SUCCESS,
             // The agent will find no `exit` and consider the task failed.
             Err(_) => ExitCode::FAILURE,
@@ -260,7 +260,7 @@ impl Started {
         match self.reaper.next_event() {
             Event::Exited(status) => progress.ended = Some(TaskExit::Exited(status)),
             Event::Signaled(signal) => progress.ended = Some(TaskExit::Signaled(signal)),
-            Event::NoneLeft => {
+            Event::NoChildren => {
                 progress.ended.get_or_insert(TaskExit::Exited(-1));
                 progress.is_empty = true;
                 return;
@@ -280,7 +280,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let mut control = open_control(&folder.path().join(file::CONTROL)).unwrap();
         for _ in 0..1_000 {
-            control.write_all(executor::stop_order(60_000).as_bytes()).unwrap();
+            control.write_all(executor::stop_request(60_000).as_bytes()).unwrap();
         }
         assert_eq!(requested_grace(&mut control), Some(60_000));
         assert_eq!(requested_grace(&mut control), None);

@@ -34,15 +34,15 @@ pub enum Forbidden {
     #[error("'{0}' is outside your groups ({1})")]
     Outside(PathId, Scope),
     #[error("this request reaches beyond your groups ({0}); limit it to one of them")]
-    TooWide(Scope),
+    ScopeTooWide(Scope),
     #[error("deployment {0} changes apps outside your groups; wait for it, or ask an operator")]
     ForeignDeployment(DeploymentId),
     #[error(
         "app '{0}' has {1}, which can give access to the agent; only operators may create or edit such an app, unless Marathon runs with --trust_deployers"
     )]
-    ReachesHost(AppId, String),
+    HostAccess(AppId, String),
     #[error("only operators may do this")]
-    ForOperators,
+    OperatorsOnly,
 }
 
 impl FromIterator<PathId> for Scope {
@@ -109,9 +109,9 @@ impl Scope {
             }
             Command::KillTasks(kill) => self.check_kill(state, kill),
             Command::PutDocument(put) => {
-                self.check_id(secret_of(&put.key).ok_or(Forbidden::ForOperators)?.scope())
+                self.check_id(secret_of(&put.key).ok_or(Forbidden::OperatorsOnly)?.scope())
             }
-            _ => Err(Forbidden::ForOperators.into()),
+            _ => Err(Forbidden::OperatorsOnly.into()),
         }
     }
 
@@ -131,12 +131,12 @@ impl Scope {
             Ok(planned) => self.check_plan(state, &planned, force),
             Err(refusal) if self.contains(id) => Err(refusal),
             // Hide the real reason, which might name an app outside the scope.
-            Err(_) => Err(Forbidden::TooWide(self.clone()).into()),
+            Err(_) => Err(Forbidden::ScopeTooWide(self.clone()).into()),
         }
     }
 
     fn check_plan(&self, state: &Snapshot, planned: &Planned, force: bool) -> Result<(), Refusal> {
-        let too_wide = || Forbidden::TooWide(self.clone());
+        let too_wide = || Forbidden::ScopeTooWide(self.clone());
         for (id, group) in planned.groups.iter().filter(|(_, group)| group.is_structural()) {
             // Allow ancestor groups to be created and removed along with the deployer's own group.
             let is_plain =
@@ -160,7 +160,7 @@ impl Scope {
                     .is_none_or(|current| spec.is_upgrade_from(&current.spec))
                 && let Some(access) = host::access_of(spec)
             {
-                return Err(Forbidden::ReachesHost(spec.id().clone(), access).into());
+                return Err(Forbidden::HostAccess(spec.id().clone(), access).into());
             }
         }
         let conflicts = state.conflicts_of(&planned.plan);

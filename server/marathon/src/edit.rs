@@ -19,7 +19,7 @@ use crate::run_spec::{MAX_INSTANCES, RunSpec, VersionedRunSpec};
 use crate::snapshot::Snapshot;
 use crate::tree::{Group, Tree};
 
-pub(crate) use planning::{Planned, Unfinished};
+pub(crate) use planning::{InheritedUpgrade, Planned};
 pub use preview::{AppPreview, Preview};
 
 /// Everything that one request changes.

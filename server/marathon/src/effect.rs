@@ -9,7 +9,7 @@ use model::{
 use wire::marathon::Event;
 
 use crate::access::Forbidden;
-use crate::health::ProbeOrder;
+use crate::health::ProbeRequest;
 use crate::identity::DeploymentId;
 use crate::instance::Instance;
 use crate::run_spec::{MAX_INSTANCES, Message, VersionedRunSpec};
@@ -31,7 +31,7 @@ pub enum Effect {
     Call(Call),
     /// Probe a task and report the result with `Command::Probed`. A result must always be reported, however long the
     /// probe is queued, because the core sends no other probe for the same check until then.
-    Probe(Box<ProbeOrder>),
+    Probe(Box<ProbeRequest>),
     /// Publish an event to all subscribers of the event stream.
     Publish(Box<Event>),
     /// Send `Command::Tick` at this time. Replaces the previous request.
@@ -219,31 +219,31 @@ pub enum Refusal {
     #[error("Dependency graph has cyclic dependencies.")]
     CyclicDependencies,
     /// HTTP 422: a definition is too large for one record, or the definitions of a change are too large together.
-    #[error("{what} takes {bytes} bytes, but the limit is {most}")]
+    #[error("{what} takes {bytes} bytes, but the limit is {limit}")]
     TooLarge {
         /// Names the item that is too large: an app, or the whole change.
         what: String,
         /// Its size.
         bytes: usize,
         /// The largest allowed size.
-        most: usize,
+        limit: usize,
     },
     /// HTTP 422: more tasks than one request may kill.
     #[error(
-        "cannot kill {count} tasks in one request, the limit is {most}; scale the app down instead"
+        "cannot kill {count} tasks in one request, the limit is {limit}; scale the app down instead"
     )]
     TooManyKills {
         /// How many tasks the request selects.
         count: usize,
         /// The maximum number of tasks per request.
-        most: usize,
+        limit: usize,
     },
 }
 
 impl Refusal {
     pub(crate) fn check_size(what: impl ToString, bytes: usize, limit: usize) -> Result<(), Self> {
         if bytes > limit {
-            Err(Self::TooLarge { what: what.to_string(), bytes, most: limit })
+            Err(Self::TooLarge { what: what.to_string(), bytes, limit })
         } else {
             Ok(())
         }

@@ -24,11 +24,11 @@ pub struct ProbeId(pub u64);
 
 /// A probe to send to a task; its result comes back as `Command::Probed`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ProbeOrder {
+pub struct ProbeRequest {
     /// Id of the probe.
     pub id: ProbeId,
     /// What to send.
-    pub question: Question,
+    pub action: ProbeAction,
     /// Agent's hostname or the container's address.
     pub host: String,
     /// The port.
@@ -39,7 +39,7 @@ pub struct ProbeOrder {
 
 /// What a probe sends to a task.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Question {
+pub enum ProbeAction {
     /// A GET request; redirects are not followed, certificates are not verified.
     Http {
         /// HTTP or HTTPS.
@@ -59,14 +59,14 @@ pub enum Outcome {
     /// The connection was accepted.
     Connected,
     /// An HTTP response.
-    Answered(Answer),
+    Responded(ProbeResponse),
     /// No response, with the cause.
     Failed(String),
 }
 
 /// The response to an HTTP probe.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Answer {
+pub struct ProbeResponse {
     /// HTTP status.
     pub status: u16,
     /// The reason phrase, such as `Service Unavailable`.
@@ -91,13 +91,13 @@ impl Outcome {
     pub(crate) fn finding(self, ignores_1xx: bool) -> Finding {
         match self {
             Self::Connected => Finding::Good,
-            Self::Answered(answer) if (200..400).contains(&answer.status) => Finding::Good,
-            Self::Answered(answer) if ignores_1xx && (100..200).contains(&answer.status) => {
+            Self::Responded(response) if (200..400).contains(&response.status) => Finding::Good,
+            Self::Responded(response) if ignores_1xx && (100..200).contains(&response.status) => {
                 Finding::Nothing
             }
-            Self::Answered(answer) => {
-                Finding::Bad(format!("{} {}", answer.status, answer.reason).trim_end().to_owned())
-            }
+            Self::Responded(response) => Finding::Bad(
+                format!("{} {}", response.status, response.reason).trim_end().to_owned(),
+            ),
             Self::Failed(cause) => Finding::Bad(cause),
         }
     }
@@ -133,7 +133,7 @@ pub(crate) struct Judgement {
     /// Whether the result counted as a failure. Ignored failures, such as those during the grace period, do not count.
     pub(crate) has_failed: bool,
     /// Whether the check has failed too often, so that the task must be killed.
-    pub(crate) gives_up: bool,
+    pub(crate) should_kill: bool,
 }
 
 impl Health {
@@ -150,7 +150,8 @@ impl Health {
         finding: Finding,
         at: Timestamp,
     ) -> Judgement {
-        let unchanged = || Judgement { health: self.clone(), has_failed: false, gives_up: false };
+        let unchanged =
+            || Judgement { health: self.clone(), has_failed: false, should_kill: false };
         let cause = match finding {
             Finding::Nothing => return unchanged(),
             Finding::Good => {
@@ -172,7 +173,7 @@ impl Health {
         }
         let tolerated = check.max_consecutive_failures;
         Judgement {
-            gives_up: tolerated > 0 && self.consecutive_failures >= tolerated,
+            should_kill: tolerated > 0 && self.consecutive_failures >= tolerated,
             has_failed: true,
             health: Self {
                 is_alive: false,
@@ -193,7 +194,7 @@ pub struct Readiness {
     /// Whether the task is ready; a ready task is not probed again.
     pub is_ready: bool,
     /// The last response, if `preserveLastResponse` is set.
-    pub last_answer: Option<Answer>,
+    pub last_response: Option<ProbeResponse>,
 }
 
 /// The last result of an app's general check (its `check` field), which Mesos runs. The inner value is `None` if there
@@ -223,7 +224,7 @@ pub struct Checks {
     /// The results of each health check, in the order of the definition; `None` before its first result.
     pub results: Vec<Option<Health>>,
     /// The last result of the general check; `None` if there is no such check or no result yet.
-    pub found: Option<CheckResult>,
+    pub check_result: Option<CheckResult>,
     /// The result of the readiness check; `None` if there is no such check or no result yet.
     pub readiness: Option<Readiness>,
     needs_readiness: bool,
@@ -231,7 +232,7 @@ pub struct Checks {
     /// is being vacated, but not for an ordinary relaunch.
     is_gated: bool,
     /// Whether the instance has been ready at least once in this run.
-    pub(crate) has_served: bool,
+    pub(crate) was_ever_ready: bool,
 }
 
 impl Checks {
@@ -239,20 +240,20 @@ impl Checks {
     pub(crate) fn of(spec: &RunSpec) -> Self {
         Self {
             results: vec![None; spec.health_checks().len()],
-            found: None,
+            check_result: None,
             readiness: None,
             needs_readiness: spec.readiness_check().is_some(),
             is_gated: false,
-            has_served: false,
+            was_ever_ready: false,
         }
     }
 
     /// Clears the check results when the instance's task ends.
     pub(crate) fn clear(&mut self) {
         self.results.fill(None);
-        self.found = None;
+        self.check_result = None;
         self.readiness = None;
-        self.has_served = false;
+        self.was_ever_ready = false;
     }
 
     /// Whether there are health checks.
@@ -279,7 +280,7 @@ impl Checks {
     /// Treats the instance as ready because it became ready before this process started.
     pub(crate) fn assume_ready(&mut self) {
         self.needs_readiness = false;
-        self.has_served = true;
+        self.was_ever_ready = true;
     }
 
     /// Why a health check is failing; `None` if none is.

@@ -190,7 +190,7 @@ impl Instance {
     /// for such an instance.
     pub fn has_settled(&self) -> bool {
         let is_running = self.goal == Goal::Running && self.condition == Condition::Running;
-        is_running && (self.checks.has_served || self.is_ready())
+        is_running && (self.checks.was_ever_ready || self.is_ready())
     }
 
     /// Whether this instance counts towards the app's target instance count.
@@ -200,7 +200,7 @@ impl Instance {
     }
 
     /// Whether any of its timestamps is later than `wall`, which means that the clock has been set back.
-    pub fn is_ahead_of(&self, wall: Timestamp) -> bool {
+    pub fn has_timestamp_after(&self, wall: Timestamp) -> bool {
         self.since > wall || self.task.as_ref().is_some_and(|task| task.staged_at > wall)
     }
 

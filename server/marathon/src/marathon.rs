@@ -62,7 +62,7 @@ pub struct Marathon {
     rollouts: rollouts::Rollouts,
     pending: pending::Pending,
     backoffs: Backoffs,
-    kills: kills::Orders,
+    kills: kills::PendingKills,
     drains: draining::Drains,
     moves: rebalancing::Moves,
     vacating: vacating::Vacating,
@@ -170,7 +170,7 @@ impl Marathon {
     }
 
     /// The number of tasks that are being killed and have not ended yet.
-    pub fn kills_under_way(&self) -> usize {
+    pub fn kills_in_progress(&self) -> usize {
         self.kills.len()
     }
 

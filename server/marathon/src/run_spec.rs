@@ -32,7 +32,7 @@ use std::time::Duration;
 
 use model::{AppId, PathId, Role, Scalar};
 
-pub use check::{Check, ExecCommand, Question};
+pub use check::{Check, CheckAction, ExecCommand};
 pub use constraint::{Constraint, Operator, Pattern};
 pub use container::{
     Container, ContainerNetwork, Docker, Networking, Parameter, PortDefinition, PortMapping,
@@ -94,7 +94,7 @@ pub enum Command {
     /// `args`: passed to the image's entrypoint; without an image the first one is the program.
     Arguments(Vec<String>),
     /// Neither `cmd` nor `args` is set, so the image's default command runs.
-    OfImage,
+    ImageDefault,
 }
 
 impl RunSpec {

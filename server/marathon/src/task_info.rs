@@ -68,7 +68,7 @@ fn command(launch: &Launch, task: &Task) -> v1::CommandInfo {
             let program = arguments.first().filter(|_| spec.docker().is_none());
             (false, program.cloned(), arguments.clone())
         }
-        Command::OfImage => (false, None, Vec::new()),
+        Command::ImageDefault => (false, None, Vec::new()),
     };
     v1::CommandInfo {
         environment,

@@ -40,7 +40,7 @@ impl Master {
         let stream = stream.ok_or(Refusal::NoStream)?;
         if stream != current {
             let (stream, framework) = (stream.clone(), id.clone());
-            return Err(Refusal::OtherStream { stream, framework });
+            return Err(Refusal::WrongStream { stream, framework });
         }
         Ok(())
     }

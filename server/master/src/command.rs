@@ -109,7 +109,7 @@ pub enum Timer {
     /// Offer free resources to frameworks.
     Allocate,
     /// Offer filters expire.
-    FiltersEnd {
+    FiltersExpire {
         /// The time for which the timer was armed.
         at: Instant,
     },
@@ -119,7 +119,7 @@ pub enum Timer {
         offer: OfferId,
     },
     /// A filter on inverse offers expires.
-    InverseFilterEnd {
+    InverseFilterExpires {
         /// The agent that the inverse offers refer to.
         agent: AgentId,
     },

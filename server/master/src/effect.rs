@@ -94,7 +94,7 @@ pub enum Refusal {
         "The stream ID '{stream}' included in this request didn't match the stream ID currently \
          associated with framework ID {framework}"
     )]
-    OtherStream {
+    WrongStream {
         /// Stream named by the header.
         stream: StreamId,
         /// Framework that made the call.

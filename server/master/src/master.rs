@@ -18,7 +18,7 @@ use crate::effect::{Effect, Refusal, Reply};
 use crate::frameworks::Frameworks;
 use crate::offers::Offer;
 use crate::snapshot::Snapshot;
-use crate::switches::{Notices, Switches};
+use crate::switches::{InverseOfferNotices, Switches};
 
 /// How many ids of each kind this leader has generated.
 #[derive(Debug, Default)]
@@ -45,7 +45,7 @@ pub struct Master {
     pub(crate) frameworks: Frameworks,
     pub(crate) offers: OrdMap<OfferId, Arc<Offer>>,
     pub(crate) switches: Switches,
-    pub(crate) notices: Notices,
+    pub(crate) notices: InverseOfferNotices,
     /// Agents whose drain or inverse offers the current command may have affected.
     pub(crate) to_review: BTreeSet<AgentId>,
     pub(crate) allocator: Allocator,
@@ -134,7 +134,7 @@ impl Master {
             frameworks: Frameworks::default(),
             offers: OrdMap::new(),
             switches: Switches::default(),
-            notices: Notices::default(),
+            notices: InverseOfferNotices::default(),
             to_review: BTreeSet::new(),
             counters: Counters::default(),
             id_counters: IdCounters::default(),
@@ -166,14 +166,14 @@ impl Master {
                 self.is_allocation_armed = false;
                 self.allocate();
             }
-            Timer::FiltersEnd { at } => {
+            Timer::FiltersExpire { at } => {
                 if self.filters_end_armed == Some(at) {
                     self.filters_end_armed = None;
                     self.allocate();
                 }
             }
             Timer::OfferDeadline { offer } => self.offer_deadline(&offer),
-            Timer::InverseFilterEnd { agent } => self.review_later(&agent),
+            Timer::InverseFilterExpires { agent } => self.review_later(&agent),
             Timer::DrainDeadline { link } => self.drain_deadline(link),
             Timer::NextRemoval => self.removal_due(),
             Timer::Ping { agent, link } => self.ping_due(&agent, link),
@@ -219,7 +219,7 @@ impl Master {
             && self.filters_end_armed.is_none_or(|armed| armed > at)
         {
             self.filters_end_armed = Some(at);
-            self.effects.push(Effect::ArmTimer { at, timer: Timer::FiltersEnd { at } });
+            self.effects.push(Effect::ArmTimer { at, timer: Timer::FiltersExpire { at } });
         }
     }
 

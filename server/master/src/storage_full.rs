@@ -29,9 +29,9 @@ impl Master {
     pub(crate) fn postpone_if_storage_full(&mut self, timer: &Timer) -> bool {
         let needs_write = match timer {
             Timer::Allocate
-            | Timer::FiltersEnd { .. }
+            | Timer::FiltersExpire { .. }
             | Timer::OfferDeadline { .. }
-            | Timer::InverseFilterEnd { .. }
+            | Timer::InverseFilterExpires { .. }
             | Timer::DrainDeadline { .. }
             | Timer::Ping { .. } => false,
             Timer::AgentDeadline { .. }

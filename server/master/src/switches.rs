@@ -23,7 +23,7 @@ use crate::effect::{Refusal, Reply};
 use crate::master::Master;
 
 pub use drain::Drain;
-pub(crate) use inverse_offers::Notices;
+pub(crate) use inverse_offers::InverseOfferNotices;
 pub use inverse_offers::{InverseOffer, InverseOfferAnswer};
 pub use machines::{Machine, Maintenance};
 pub use refusal::InvalidSwitch;

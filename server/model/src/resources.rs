@@ -251,7 +251,7 @@ impl Resources {
 
     /// The same amounts without their reservations, so that every name appears once.
     #[must_use]
-    pub fn together(&self) -> Self {
+    pub fn without_reservations(&self) -> Self {
         if self.reservations().is_empty() {
             return self.clone();
         }

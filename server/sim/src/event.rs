@@ -11,7 +11,7 @@ use wire::link::{AgentFrame, MasterFrame};
 use wire::mesos::v1::scheduler::{Call, Event as SchedulerEvent};
 
 use crate::faults::Fault;
-use crate::machine::jobs::{EngineAnswer, EngineCall, JobId};
+use crate::machine::jobs::{EngineCall, EngineReply, JobId};
 
 /// A process that can crash, pause and restart.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -143,7 +143,7 @@ pub(crate) enum NodeEvent {
 pub(crate) enum AgentEvent {
     Drive,
     Connect,
-    Engine(JobId, EngineAnswer),
+    Engine(JobId, EngineReply),
     /// A job retries its call to the container engine.
     Retry(JobId),
 }
@@ -155,5 +155,5 @@ pub(crate) enum EngineEvent {
     /// The caller times out on a call that a hanging engine has not answered.
     TimedOut { number: u64 },
     /// A container's main process exits, because it was stopped or by itself.
-    Exit { name: String, run: u64, status: i64, by_itself: bool },
+    Exit { name: String, run: u64, status: i64, is_spontaneous: bool },
 }

@@ -41,7 +41,7 @@ pub(crate) struct Checks {
 impl World {
     /// Whether this node really is the Marathon leader, rather than a deposed leader that has not noticed yet.
     fn truly_leads_marathon(&self, node: usize) -> bool {
-        self.nodes[node].seat(Election::Marathon).holds_lease()
+        self.nodes[node].candidacy(Election::Marathon).holds_lease()
     }
 
     /// Runs after Marathon has published a state.

@@ -10,6 +10,7 @@
 
 mod batch;
 mod bug;
+mod candidacy;
 mod client;
 pub mod consensus;
 mod drains;
@@ -22,7 +23,6 @@ mod masters;
 mod network;
 mod node;
 mod random;
-mod seat;
 mod trace;
 mod world;
 

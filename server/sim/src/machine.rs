@@ -82,7 +82,7 @@ fn settings(machine: usize, boot: u64, incarnation: u64) -> Settings {
         runs_processes: false,
         switches_user: false,
         max_processes: None,
-        bounds_cpu: false,
+        limits_cpu: false,
         executor_environment: Vec::new(),
         sandbox_mount: Settings::SANDBOX_MOUNT.to_owned(),
         kill_grace: Settings::KILL_GRACE,
@@ -271,7 +271,9 @@ impl World {
             }
             Effect::FindContainers => self.begin_job(machine, Job::Find),
             // The simulated engine does not know when the container ended, so the removal delay restarts from now.
-            Effect::FindEnd(name) => self.enqueue_for_agent(machine, Command::EndFound(name, None)),
+            Effect::FindExitTime(name) => {
+                self.enqueue_for_agent(machine, Command::ExitTimeFound(name, None))
+            }
             Effect::FindProcesses => {
                 self.enqueue_for_agent(machine, Command::ProcessesFound(Vec::new()));
             }

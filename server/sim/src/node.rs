@@ -15,8 +15,8 @@ use self::disk::Disk;
 use self::marathon::LeadingMarathon;
 use self::master::LeadingMaster;
 use crate::bug::Bug;
+use crate::candidacy::{Candidacy, Change, host_of};
 use crate::event::{Event, NodeEvent, ProcessId};
-use crate::seat::{Change, Seat, host_of};
 use crate::world::World;
 
 /// A node and its process.
@@ -30,13 +30,13 @@ pub(crate) struct Node {
     pub(crate) disk: Disk,
     /// Number of steps until the process crashes.
     pub(crate) crash_countdown: Option<u64>,
-    seats: [Seat; 2],
+    seats: [Candidacy; 2],
     pub(crate) master: Option<LeadingMaster>,
     pub(crate) marathon: Option<LeadingMarathon>,
 }
 
 impl Node {
-    pub(crate) fn seat(&self, role: Election) -> &Seat {
+    pub(crate) fn candidacy(&self, role: Election) -> &Candidacy {
         &self.seats[role as usize]
     }
 
@@ -207,7 +207,7 @@ impl World {
         matches!(
             self.options.bug,
             Some(Bug::LeaseNotChecked | Bug::EpochNotChecked | Bug::FenceNotChecked)
-        ) || self.nodes[node].seat(role).holds_lease()
+        ) || self.nodes[node].candidacy(role).holds_lease()
     }
 
     /// The node that really is the leading Mesos master, ignoring deposed leaders.
@@ -240,6 +240,6 @@ impl World {
                 self.nodes[node].marathon = None;
             }
         }
-        self.nodes[node].seats[role as usize] = Seat::Out;
+        self.nodes[node].seats[role as usize] = Candidacy::Out;
     }
 }

@@ -55,9 +55,9 @@ pub(crate) struct AgentConfig {
     /// Time limit for the engine to create or start a container.
     pub(crate) engine_timeout: Duration,
     /// How files are fetched into sandboxes.
-    pub(crate) fetching: Fetching,
+    pub(crate) fetching: FetchConfig,
     /// Whether the CPU time of a task is capped at its `cpus`.
-    pub(crate) bounds_cpu: bool,
+    pub(crate) limits_cpu: bool,
     /// Registry credential files, used in addition to any credentials in a task's sandbox.
     pub(crate) credentials: CredentialFiles,
     /// Size limits of `stdout` and `stderr` in a sandbox.
@@ -86,7 +86,7 @@ pub(crate) struct AgentConfig {
 
 /// How files are fetched into sandboxes.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Fetching {
+pub(crate) struct FetchConfig {
     /// Folder of the cache, in which each agent has its own subfolder. If absent, the cache is in the work directory.
     pub(crate) cache_dir: Option<PathBuf>,
     /// Maximum size of the cache in bytes.
@@ -103,7 +103,7 @@ pub(crate) struct Fetching {
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct Commands {
     /// Whether the agent runs command tasks (tasks without a container).
-    pub(crate) are_run: bool,
+    pub(crate) is_enabled: bool,
     /// Whether each command runs as the user of its task.
     pub(crate) switch_user: bool,
     /// Maximum number of processes and threads per command; unlimited if absent.

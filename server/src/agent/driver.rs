@@ -12,8 +12,8 @@ use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
 
+use super::effects::EffectRunner;
 use super::journal::{self, Journal};
-use super::ports::EffectRunner;
 use super::work_dir::{self, WorkDir};
 use crate::clock::Clock;
 
@@ -44,7 +44,7 @@ pub(super) struct Driver {
     pub(super) clock: Clock,
     pub(super) journal: Journal,
     pub(super) work_dir: WorkDir,
-    pub(super) ports: EffectRunner,
+    pub(super) runner: EffectRunner,
     pub(super) commands: mpsc::Receiver<Command>,
     pub(super) publisher: watch::Sender<Arc<Snapshot>>,
     pub(super) stop: CancellationToken,
@@ -67,7 +67,7 @@ impl Driver {
             self.compact_journal().await?;
             if let Some(Released { snapshot, effects }) = self.pipeline.release() {
                 self.publisher.send_replace(Arc::new(snapshot));
-                effects.into_iter().for_each(|effect| self.ports.release(effect));
+                effects.into_iter().for_each(|effect| self.runner.release(effect));
             }
             let received =
                 crate::driver::receive(&mut self.pipeline, &mut self.commands, || clock.read());

@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use agent_core::container::Exit;
 use agent_core::{Command, Launch, LaunchFailure, TaskKey, Watched};
-use containerizer::{Containerizer as _, Engines, Error, Fetcher, Pull, Pulled};
+use containerizer::{Containerizer as _, Engines, Error, Fetcher, Pull, PullOutcome};
 use futures_util::future::BoxFuture;
 use model::ContainerId;
 use tokio::sync::{Semaphore, SemaphorePermit, mpsc, watch};
@@ -24,7 +24,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::{debug, warn};
 
-use self::fetching::Fetching;
+use self::fetching::FetchJob;
 pub(super) use self::secret_files::SecretFolder;
 use super::activity::Activity;
 use super::images::Images;
@@ -73,7 +73,7 @@ pub(super) struct Containers {
 }
 
 /// Helpers that prepare a launch before the container is created.
-pub(super) struct Preparing {
+pub(super) struct LaunchServices {
     /// Downloads files into sandboxes.
     pub(super) fetcher: Arc<Fetcher>,
     /// Remembers which images were pulled.
@@ -87,17 +87,17 @@ pub(super) struct Preparing {
 impl Containers {
     pub(super) fn new(
         engine: Engines,
-        preparing: Preparing,
+        services: LaunchServices,
         inbox: mpsc::Sender<Command>,
         tracker: TaskTracker,
         stop: CancellationToken,
     ) -> Self {
         Self {
             engine,
-            fetcher: preparing.fetcher,
-            activity: preparing.activity,
-            images: preparing.images,
-            secrets: preparing.secrets,
+            fetcher: services.fetcher,
+            activity: services.activity,
+            images: services.images,
+            secrets: services.secrets,
             inbox,
             starts: Arc::new(Semaphore::new(MAX_CONCURRENT_STARTS)),
             process_starts: Arc::new(Semaphore::new(MAX_CONCURRENT_PROCESS_STARTS)),
@@ -180,7 +180,7 @@ impl Containers {
             }
             let sandbox = watched.sandbox.clone();
             let touched =
-                tokio::task::spawn_blocking(move || work_dir::mark_end(Path::new(&sandbox)));
+                tokio::task::spawn_blocking(move || work_dir::touch_sandbox(Path::new(&sandbox)));
             if let Ok(Err(error)) = touched.await {
                 debug!("could not set the modification time of `{}`: {error}", watched.sandbox);
             }
@@ -259,7 +259,7 @@ impl Containers {
     }
 
     /// Looks up when a container ended, retrying until the engine answers.
-    pub(super) fn find_end(&self, name: String) {
+    pub(super) fn find_exit_time(&self, name: String) {
         let this = self.clone();
         self.spawn(async move {
             let ended = {
@@ -272,7 +272,7 @@ impl Containers {
                     }
                 }
             };
-            this.report(Command::EndFound(name, ended)).await;
+            this.report(Command::ExitTimeFound(name, ended)).await;
         });
     }
 
@@ -282,9 +282,9 @@ impl Containers {
         cancel: &CancellationToken,
     ) -> Result<agent_core::container::Inspection, LaunchFailure> {
         let spec = &launch.spec;
-        make_sandbox(&spec.sandbox, spec.sandbox_owner.as_deref()).await?;
+        create_sandbox(&spec.sandbox, spec.sandbox_owner.as_deref()).await?;
         // Fetch before the pull, because the files may include the registry's credentials.
-        let fetching = Fetching {
+        let fetching = FetchJob {
             task: &launch.task,
             container: &launch.container,
             items: &launch.fetch,
@@ -354,7 +354,7 @@ impl Containers {
             never = self.report_progress(launch, updates) => match never {},
         };
         let pulled = pulled.map_err(|error| self.failed(launch, &error))?;
-        if let (Pulled::Image, Some(images)) = (pulled, &self.images) {
+        if let (PullOutcome::Image, Some(images)) = (pulled, &self.images) {
             self.activity.record_pull(start.elapsed());
             images.note(&spec.image).await;
         }
@@ -402,10 +402,10 @@ impl Containers {
     /// Builds the launch failure for the framework, and also writes its message to the sandbox, where users look first.
     fn failed(&self, launch: &Launch, error: &Error) -> LaunchFailure {
         let message = self.note_failure(&launch.task, &launch.spec.sandbox, error.to_string());
-        if error.is_answer() {
+        if error.is_engine_response() {
             LaunchFailure::Failed(message)
         } else {
-            LaunchFailure::NoAnswer(message)
+            LaunchFailure::NoResponse(message)
         }
     }
 
@@ -458,7 +458,7 @@ impl Containers {
 }
 
 /// Creates a sandbox owned by `owner`, or by the agent's own user if absent.
-async fn make_sandbox(sandbox: &str, owner: Option<&str>) -> Result<(), LaunchFailure> {
+async fn create_sandbox(sandbox: &str, owner: Option<&str>) -> Result<(), LaunchFailure> {
     let failed = |error: &dyn std::fmt::Display| LaunchFailure::Failed(error.to_string());
     let owner = match owner {
         Some(owner) => Some(work_dir::ids(owner).await.map_err(|error| failed(&error))?),
@@ -467,8 +467,8 @@ async fn make_sandbox(sandbox: &str, owner: Option<&str>) -> Result<(), LaunchFa
     let sandbox = sandbox.to_owned();
     let created = tokio::task::spawn_blocking(move || {
         let sandbox = Path::new(&sandbox);
-        work_dir::make_sandbox(sandbox)?;
-        owner.map_or(Ok(()), |owner| work_dir::give_sandbox(sandbox, owner))
+        work_dir::create_sandbox(sandbox)?;
+        owner.map_or(Ok(()), |owner| work_dir::chown_sandbox(sandbox, owner))
     });
     created.await.map_err(|error| failed(&error))?.map_err(|error| failed(&error))
 }

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use containerizer::{Docker, Error, HeldImage, Removal};
+use containerizer::{Docker, Error, LocalImage, Removal};
 use serde::{Deserialize, Serialize};
 use tracing::{debug, info, warn};
 
@@ -109,7 +109,7 @@ impl Images {
             }
         };
         // An additional tag means that someone else had already put the image in the engine.
-        let HeldImage { id, tags } = found;
+        let LocalImage { id, tags } = found;
         if tags.len() > 1 {
             return;
         }
@@ -149,7 +149,7 @@ impl Images {
                 continue;
             }
             match self.0.docker.remove_image(&id).await? {
-                Removal::Needed => {}
+                Removal::InUse => {}
                 Removal::Removed => {
                     info!(
                         image = %image.name,

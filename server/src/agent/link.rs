@@ -478,7 +478,7 @@ mod tests {
     #[test]
     fn a_master_without_the_secret_gets_no_proof_in_return() {
         let folder = tempfile::tempdir().unwrap();
-        let read = |name| ClusterSecret::read_or_make(&folder.path().join(name)).unwrap();
+        let read = |name| ClusterSecret::read_or_create(&folder.path().join(name)).unwrap();
         let (secret, other) = (read("ours"), read("theirs"));
         let nonces = Nonces { agent: Nonce::random(), master: Nonce::random() };
         let respond_to = |proof: Proof| {

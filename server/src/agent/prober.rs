@@ -20,8 +20,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use agent_core::Command;
-use agent_core::check::{Outcome, Probe, Question};
-use containerizer::{Inside, TaskNetwork};
+use agent_core::check::{Outcome, Probe, ProbeAction};
+use containerizer::{TaskAccess, TaskNetwork};
 use futures_util::FutureExt as _;
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 use tokio::net::TcpStream;
@@ -30,7 +30,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::debug;
 
-use crate::probe::{HttpAnswer, HttpQuestion};
+use crate::probe::{HttpRequest, HttpResponse};
 
 /// Maximum number of concurrent connection attempts; further probes wait.
 const MAX_CONCURRENT_CONNECTIONS: usize = 256;
@@ -46,7 +46,7 @@ const DEFAULT_CONNECT_TIMEOUT: Duration = Duration::from_secs(60);
 /// Runs the checks of this agent's tasks.
 #[derive(Clone)]
 pub(super) struct Prober {
-    inside: Arc<dyn Inside>,
+    task_access: Arc<dyn TaskAccess>,
     inbox: mpsc::Sender<Command>,
     connections: Arc<Semaphore>,
     commands: Arc<Semaphore>,
@@ -58,7 +58,7 @@ pub(super) struct Prober {
 
 impl Prober {
     pub(super) fn new(
-        inside: Arc<dyn Inside>,
+        task_access: Arc<dyn TaskAccess>,
         inbox: mpsc::Sender<Command>,
         tracker: TaskTracker,
         stop: CancellationToken,
@@ -66,7 +66,7 @@ impl Prober {
         let connections = Arc::new(Semaphore::new(MAX_CONCURRENT_CONNECTIONS));
         let commands = Arc::new(Semaphore::new(MAX_CONCURRENT_COMMANDS));
         Self {
-            inside,
+            task_access,
             inbox,
             connections,
             commands,
@@ -88,13 +88,13 @@ impl Prober {
     }
 
     async fn work(&self, probe: &Probe) {
-        let permits = match &probe.question {
-            Question::Command { .. } => &self.commands,
-            Question::Http { .. } | Question::Tcp { .. } => &self.connections,
+        let permits = match &probe.action {
+            ProbeAction::Command { .. } => &self.commands,
+            ProbeAction::Http { .. } | ProbeAction::Tcp { .. } => &self.connections,
         };
         let Ok(permit) = permits.acquire().await else { return };
         // Catch panics, or the core would wait forever for the probe's result.
-        let running = AssertUnwindSafe(run_probe(&*self.inside, probe)).catch_unwind();
+        let running = AssertUnwindSafe(run_probe(&*self.task_access, probe)).catch_unwind();
         let mut running = std::pin::pin!(running);
         let early_result = tokio::time::timeout(self.permit_hold_time, &mut running).await;
         drop(permit);
@@ -102,7 +102,7 @@ impl Prober {
             Ok(result) => result,
             Err(_elapsed) => running.await,
         };
-        let panicked = |_| Outcome::NotAsked("the check failed with an internal error".to_owned());
+        let panicked = |_| Outcome::NotRun("the check failed with an internal error".to_owned());
         let outcome = result.unwrap_or_else(panicked);
         let (task, kind, number) = (probe.task.clone(), probe.kind, probe.number);
         if self.inbox.send(Command::Probed { task, kind, number, outcome }).await.is_err() {
@@ -112,21 +112,21 @@ impl Prober {
 }
 
 /// Runs a probe within the time limit of its check.
-async fn run_probe(inside: &dyn Inside, probe: &Probe) -> Outcome {
-    let (port, is_v6) = match &probe.question {
-        Question::Command { line, environment } => {
+async fn run_probe(task_access: &dyn TaskAccess, probe: &Probe) -> Outcome {
+    let (port, is_v6) = match &probe.action {
+        ProbeAction::Command { line, environment } => {
             let code = async {
-                match inside.run(&probe.name, line, environment).await {
+                match task_access.run(&probe.name, line, environment).await {
                     Ok(code) => Outcome::Exited(i32::try_from(code).unwrap_or(i32::MAX)),
                     Err(error) => error_outcome(&error),
                 }
             };
             return with_timeout(probe.timeout, code).await;
         }
-        Question::Http { port, is_v6, .. } | Question::Tcp { port, is_v6 } => (*port, *is_v6),
+        ProbeAction::Http { port, is_v6, .. } | ProbeAction::Tcp { port, is_v6 } => (*port, *is_v6),
     };
     // Start the time limit only after this call, so that a slow engine does not make the task fail its check.
-    match inside.network(&probe.name).await {
+    match task_access.network(&probe.name).await {
         Ok(network) => {
             with_timeout(probe.timeout, probe_network(&network, port, is_v6, probe)).await
         }
@@ -149,11 +149,11 @@ async fn probe_network(network: &TaskNetwork, port: u16, is_v6: bool, probe: &Pr
         Ok(stream) => stream,
         Err(error) => return Outcome::Failed(format!("no connection to port {port}: {error}")),
     };
-    let Question::Http { is_tls, path, .. } = &probe.question else { return Outcome::Connected };
+    let ProbeAction::Http { is_tls, path, .. } = &probe.action else { return Outcome::Connected };
     let host = loopback(is_v6).to_string();
-    let question = HttpQuestion { is_tls: *is_tls, host: &host, port, path, body_limit: 0 };
-    match question.ask(stream).await {
-        Ok(answer) => follow_redirects(answer, *is_tls, port, is_v6, network, limit).await,
+    let request = HttpRequest { is_tls: *is_tls, host: &host, port, path, body_limit: 0 };
+    match request.send(stream).await {
+        Ok(response) => follow_redirects(response, *is_tls, port, is_v6, network, limit).await,
         Err(error) => Outcome::Failed(error.to_string()),
     }
 }
@@ -162,10 +162,10 @@ async fn probe_network(network: &TaskNetwork, port: u16, is_v6: bool, probe: &Pr
 /// unhealthy.
 fn error_outcome(error: &containerizer::Error) -> Outcome {
     match error {
-        containerizer::Error::Refused { .. } | containerizer::Error::Beside { .. } => {
+        containerizer::Error::Refused { .. } | containerizer::Error::Exec { .. } => {
             Outcome::Failed(error.to_string())
         }
-        other => Outcome::NotAsked(other.to_string()),
+        other => Outcome::NotRun(other.to_string()),
     }
 }
 
@@ -174,7 +174,7 @@ fn error_outcome(error: &containerizer::Error) -> Outcome {
 /// Compat: Mesos uses curl, which follows redirects to any host. We do not, because another host's response says
 /// nothing about this task.
 async fn follow_redirects(
-    mut answer: HttpAnswer,
+    mut response: HttpResponse,
     is_tls: bool,
     port: u16,
     is_v6: bool,
@@ -183,18 +183,18 @@ async fn follow_redirects(
 ) -> Outcome {
     let host = loopback(is_v6).to_string();
     for _ in 0..MAX_REDIRECTS {
-        let next = answer.location.as_deref().filter(|_| (300..400).contains(&answer.status));
+        let next = response.location.as_deref().filter(|_| (300..400).contains(&response.status));
         let Some(path) = next.filter(|next| next.starts_with('/') && !next.starts_with("//"))
         else {
-            return Outcome::Answered(answer.status);
+            return Outcome::Responded(response.status);
         };
         let stream = match connect(network, port, is_v6, limit).await {
             Ok(stream) => stream,
             Err(error) => return Outcome::Failed(format!("no connection to port {port}: {error}")),
         };
-        let question = HttpQuestion { is_tls, host: &host, port, path, body_limit: 0 };
-        answer = match question.ask(stream).await {
-            Ok(answer) => answer,
+        let request = HttpRequest { is_tls, host: &host, port, path, body_limit: 0 };
+        response = match request.send(stream).await {
+            Ok(response) => response,
             Err(error) => return Outcome::Failed(error.to_string()),
         };
     }

@@ -159,7 +159,7 @@ fn is_old(run: &Path, known: Option<&Known>, age: Duration, now: Timestamp) -> b
             if modified > now {
                 // A modification time in the future must have been set by the task. Reset it, so that the age counts
                 // from now.
-                if let Err(error) = work_dir::mark_end(run) {
+                if let Err(error) = work_dir::touch_sandbox(run) {
                     debug!("could not set the modification time of `{}`: {error}", run.display());
                 }
             }
@@ -215,7 +215,7 @@ mod tests {
     fn sandbox(work_dir: &TempDir, task: &str, run: &str) -> PathBuf {
         let path =
             work_dir.path().join(format!("slaves/S0/frameworks/F/executors/{task}/runs/{run}"));
-        work_dir::make_sandbox(&path).unwrap();
+        work_dir::create_sandbox(&path).unwrap();
         path
     }
 

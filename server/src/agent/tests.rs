@@ -2,7 +2,6 @@
 
 mod calls;
 mod checks;
-mod collecting;
 mod commands;
 mod docker;
 mod files;
@@ -11,6 +10,7 @@ mod many_tasks;
 mod master;
 mod permissions;
 mod registration;
+mod sandbox_gc;
 pub(super) mod small_disk;
 mod usage;
 
@@ -32,7 +32,7 @@ use tower::ServiceExt;
 
 use self::master::Master;
 use super::reconfiguration::Policy;
-use super::{AgentConfig, Commands, Engine, Fetching, Retention};
+use super::{AgentConfig, Commands, Engine, FetchConfig, Retention};
 use crate::clock::Clock;
 
 /// An agent that runs in this process.
@@ -89,17 +89,17 @@ fn config(folder: &TempDir, master: &Master, engine: Engine) -> AgentConfig {
         domain: None,
         reconfiguration: Policy::Any,
         engine,
-        commands: Commands { are_run: true, switch_user: true, ..Commands::default() },
+        commands: Commands { is_enabled: true, switch_user: true, ..Commands::default() },
         docker_socket: Path::new("/var/run/docker.sock").to_owned(),
         engine_timeout: Duration::from_secs(60),
-        fetching: Fetching {
+        fetching: FetchConfig {
             cache_dir: None,
             cache_size: 1 << 20,
             stall_timeout: Duration::from_secs(5),
             frameworks_home: None,
             size_limit: 1 << 20,
         },
-        bounds_cpu: false,
+        limits_cpu: false,
         credentials: Default::default(),
         login: Default::default(),
         callers: crate::auth::MasterCheck::new(folder.path()),

@@ -235,7 +235,7 @@ impl WorkDir {
 }
 
 /// Creates a task's sandbox, an absolute path ending in `runs/<container>`, and points `runs/latest` to it.
-pub(crate) fn make_sandbox(sandbox: &Path) -> Result<(), Error> {
+pub(crate) fn create_sandbox(sandbox: &Path) -> Result<(), Error> {
     fs::create_dir_all(sandbox).map_err(failed("create", sandbox))?;
     for stream in ["stdout", "stderr"] {
         let path = sandbox.join(stream);
@@ -250,7 +250,7 @@ pub(crate) fn make_sandbox(sandbox: &Path) -> Result<(), Error> {
 }
 
 /// Changes the owner of a sandbox and of its output files.
-pub(crate) fn give_sandbox(sandbox: &Path, (user, group): (u32, u32)) -> Result<(), Error> {
+pub(crate) fn chown_sandbox(sandbox: &Path, (user, group): (u32, u32)) -> Result<(), Error> {
     for path in [sandbox.to_owned(), sandbox.join("stdout"), sandbox.join("stderr")] {
         std::os::unix::fs::lchown(&path, Some(user), Some(group))
             .map_err(failed("change the owner of", &path))?;
@@ -271,7 +271,7 @@ pub(crate) async fn ids(name: &str) -> Result<(u32, u32), Error> {
 /// written nothing for a long time.
 ///
 /// Source: apache/mesos: src/slave/slave.cpp, `removeExecutor` (`os::utime` before the collection is scheduled).
-pub(crate) fn mark_end(sandbox: &Path) -> std::io::Result<()> {
+pub(crate) fn touch_sandbox(sandbox: &Path) -> std::io::Result<()> {
     use rustix::fs::{AtFlags, CWD, Timespec, Timestamps, UTIME_NOW, utimensat};
 
     let now = Timespec { tv_sec: 0, tv_nsec: UTIME_NOW };
@@ -288,7 +288,7 @@ pub(crate) fn note_failure(sandbox: &Path, message: &str) -> std::io::Result<()>
 /// Points `folder/latest` to `name` atomically.
 fn point_latest(folder: &Path, name: &str) -> Result<(), Error> {
     let new = folder.join(".latest.new");
-    durable::remove_if_there(&new).map_err(failed("remove", &new))?;
+    durable::remove_if_exists(&new).map_err(failed("remove", &new))?;
     symlink(name, &new).map_err(failed("create", &new))?;
     fs::rename(&new, folder.join("latest")).map_err(failed("rename", &new))?;
     // Sync the folder, or after a power loss the journal could refer to an agent whose folder is gone.
@@ -359,12 +359,12 @@ mod tests {
         fs::create_dir_all(&sandbox).unwrap();
         symlink(&outside, sandbox.join("stdout")).unwrap();
         symlink("/dev/zero", sandbox.join("stderr")).unwrap();
-        make_sandbox(&sandbox).unwrap();
+        create_sandbox(&sandbox).unwrap();
         note_failure(&sandbox, "why").unwrap();
         assert!(!outside.exists());
         assert!(fs::symlink_metadata(sandbox.join("stdout")).unwrap().is_file());
         assert_eq!(fs::read_to_string(sandbox.join("stderr")).unwrap(), "why\n");
-        make_sandbox(&sandbox).unwrap();
+        create_sandbox(&sandbox).unwrap();
         assert_eq!(fs::read_to_string(sandbox.join("stderr")).unwrap(), "why\n");
     }
 }

@@ -30,7 +30,7 @@ tokio::task_local! {
 
 /// Which requests to a path are audited.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Wanted {
+pub(super) enum AuditMode {
     Always,
     /// Only requests whose handler adds a note with an action, and requests that authentication does not admit.
     IfNoted,
@@ -40,7 +40,7 @@ pub(super) enum Wanted {
 pub(super) struct Draft {
     trail: Arc<Trail>,
     pub(super) record: AuditRecord,
-    pub(super) wanted: Wanted,
+    pub(super) wanted: AuditMode,
     pub(super) outcome: Option<Outcome>,
     subjects: BTreeSet<String>,
     is_admitted: bool,
@@ -53,7 +53,7 @@ pub(super) struct Shared(Arc<Mutex<Draft>>);
 impl Shared {
     pub(super) fn new(
         trail: Arc<Trail>,
-        wanted: Wanted,
+        wanted: AuditMode,
         request: &str,
         extensions: &Extensions,
     ) -> Self {
@@ -94,7 +94,7 @@ impl Draft {
 impl Drop for Draft {
     fn drop(&mut self) {
         let is_routine = self.is_admitted && self.record.action.is_none();
-        if self.wanted == Wanted::Never || (self.wanted == Wanted::IfNoted && is_routine) {
+        if self.wanted == AuditMode::Never || (self.wanted == AuditMode::IfNoted && is_routine) {
             return;
         }
         let mut record = std::mem::take(&mut self.record);

@@ -11,7 +11,7 @@ use wire::certificates::STORE_PATH;
 use wire::members::BACKUP_PATH;
 use wire::routes::BALANCERS_PATH;
 
-use super::draft::{CURRENT, Draft, ENTRY, Shared, Wanted};
+use super::draft::{AuditMode, CURRENT, Draft, ENTRY, Shared};
 use super::{Note, Trail, mesos};
 use crate::auth::{CHECK_PATH, is_below_endpoint};
 use crate::web::query::Query;
@@ -26,7 +26,7 @@ pub(crate) async fn record(
     next: Next,
 ) -> Response {
     let wanted = wanted(request.method(), request.uri());
-    if wanted == Wanted::Never {
+    if wanted == AuditMode::Never {
         return next.run(request).await;
     }
     let line = request_line(request.method(), request.uri());
@@ -39,25 +39,29 @@ pub(crate) async fn record(
     if has_outcome { response } else { mesos::await_subscription(draft, response) }
 }
 
-fn wanted(method: &Method, uri: &Uri) -> Wanted {
+fn wanted(method: &Method, uri: &Uri) -> AuditMode {
     let path = uri.path();
     if method.is_safe() {
         // Compat: Mesos changes the log level with a GET.
         let sets_level = uri.query().is_some() && is_below_endpoint(path, "logging/toggle");
-        return if sets_level || path == BACKUP_PATH { Wanted::Always } else { Wanted::Never };
+        return if sets_level || path == BACKUP_PATH {
+            AuditMode::Always
+        } else {
+            AuditMode::Never
+        };
     }
     let is_report = *method == Method::PUT && path.starts_with(BALANCERS_PATH);
     if is_report || [CHECK_PATH, "/ui/api/v1/app/review"].contains(&path) {
-        return Wanted::Never;
+        return AuditMode::Never;
     }
     let is_dry_run =
         path.starts_with("/v2/groups") && Query::of(uri).bool("dryRun", false) == Ok(true);
     // A write to the certificate store is audited only if its handler adds a note, because load balancers also make
     // routine writes there for their ACME orders.
     if is_dry_run || path == STORE_PATH || is_below_endpoint(path, "api/v1") {
-        Wanted::IfNoted
+        AuditMode::IfNoted
     } else {
-        Wanted::Always
+        AuditMode::Always
     }
 }
 
@@ -76,7 +80,7 @@ fn record_response(draft: &mut Draft, response: &mut Response) {
     let is_redirected =
         matches!(status, StatusCode::TEMPORARY_REDIRECT | StatusCode::MISDIRECTED_REQUEST);
     if response.headers_mut().remove(ENTRY).is_some() || is_redirected {
-        draft.wanted = Wanted::Never;
+        draft.wanted = AuditMode::Never;
     }
     if draft.record.is_relayed {
         response.headers_mut().insert(ENTRY, draft.record.id.into());

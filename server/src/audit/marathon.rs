@@ -34,7 +34,7 @@ fn command_note(command: &Command) -> Note {
             [AppChange::Delete(_)] => "DELETE_APP",
             _ => "UPDATE_APPS",
         })
-        .about_all(it.changes.iter().map(AppChange::app)),
+        .with_subjects(it.changes.iter().map(AppChange::app)),
         Command::ChangeGroup(it) => Note::new(match it.change {
             GroupChange::Create(_) => "CREATE_GROUP",
             GroupChange::Update(_) => "UPDATE_GROUP",
@@ -42,29 +42,33 @@ fn command_note(command: &Command) -> Note {
             GroupChange::Delete => "DELETE_GROUP",
             GroupChange::Version(_) | GroupChange::Rollback(_) => "ROLL_BACK",
         })
-        .about(&it.id),
+        .with_subject(&it.id),
         Command::ControlDeployment { deployment, control, .. } => Note::new(match control {
             Control::Pause => "PAUSE_DEPLOYMENT",
             Control::Resume => "RESUME_DEPLOYMENT",
             Control::Promote => "PROMOTE_DEPLOYMENT",
         })
-        .about(deployment),
+        .with_subject(deployment),
         Command::CancelDeployment { deployment, .. } => {
-            Note::new("CANCEL_DEPLOYMENT").about(deployment)
+            Note::new("CANCEL_DEPLOYMENT").with_subject(deployment)
         }
         Command::KillTasks(it) => match &it.tasks {
-            TaskSelection::OfApp { app, .. } => Note::new("KILL_TASKS").about(app),
-            TaskSelection::One { app, task } => Note::new("KILL_TASKS").about(app).about(task),
-            TaskSelection::Named(tasks) => Note::new("KILL_TASKS").about_all(tasks),
+            TaskSelection::OfApp { app, .. } => Note::new("KILL_TASKS").with_subject(app),
+            TaskSelection::One { app, task } => {
+                Note::new("KILL_TASKS").with_subject(app).with_subject(task)
+            }
+            TaskSelection::Named(tasks) => Note::new("KILL_TASKS").with_subjects(tasks),
         },
-        Command::SetStrategy { app, .. } => Note::new("SET_STRATEGY").about(app),
-        Command::ResetDelay { app, .. } => Note::new("RESET_DELAY").about(app),
+        Command::SetStrategy { app, .. } => Note::new("SET_STRATEGY").with_subject(app),
+        Command::ResetDelay { app, .. } => Note::new("RESET_DELAY").with_subject(app),
         Command::PutDocument(it) => {
             let verb = if it.value.is_some() { "SET" } else { "REMOVE" };
             match it.key.collection {
-                Collection::Secrets => Note::new(format!("{verb}_SECRET")).about(&it.key.name),
+                Collection::Secrets => {
+                    Note::new(format!("{verb}_SECRET")).with_subject(&it.key.name)
+                }
                 Collection::Certificates => {
-                    Note::new(format!("{verb}_CERTIFICATE")).about(&it.key.name)
+                    Note::new(format!("{verb}_CERTIFICATE")).with_subject(&it.key.name)
                 }
                 // Omit the webhook's name: it is a URL, any part of which may be secret.
                 Collection::Subscriptions => Note::new(format!("{verb}_WEBHOOK")),
@@ -82,5 +86,5 @@ fn change_note(reply: &Reply, state: &Snapshot) -> Option<Note> {
     };
     let change = state.changes.get(&started.version)?;
     let note = Note { change: Some(change.version.to_rfc3339_millis()), ..Note::default() };
-    Some(note.about_all(change.apps.keys()))
+    Some(note.with_subjects(change.apps.keys()))
 }

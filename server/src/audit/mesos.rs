@@ -19,7 +19,7 @@ pub(crate) fn scheduler_call(call: &scheduler::Call) {
     if matches!(call.r#type(), Type::Subscribe | Type::Teardown | Type::UpdateFramework) {
         let id = call.framework_id.iter().map(|id| &id.value);
         let name = call.subscribe.iter().map(|it| &it.framework_info.name);
-        note(Note::new(call.r#type().as_str_name()).about_all(id).about_all(name));
+        note(Note::new(call.r#type().as_str_name()).with_subjects(id).with_subjects(name));
     }
 }
 
@@ -40,7 +40,7 @@ pub(crate) fn operator_call(call: &master::Call) {
         Type::MarkAgentGone => call.mark_agent_gone.as_ref().map(|it| &it.agent_id.value),
         _ => None,
     };
-    note(Note::new(name).about_all(subject));
+    note(Note::new(name).with_subjects(subject));
 }
 
 /// Keeps the audit entry open until the first event: a rejected subscription gets status 200 and then an ERROR event.
@@ -52,7 +52,9 @@ pub(super) fn await_subscription(draft: Shared, response: Response) -> Response 
             && let Some(event) = first_event(media, chunk)
         {
             let note = match event.subscribed {
-                Some(it) => Note::default().about(it.framework_id.value).ended(Outcome::Done),
+                Some(it) => {
+                    Note::default().with_subject(it.framework_id.value).ended(Outcome::Done)
+                }
                 None => Note::default().ended(Outcome::Refused),
             };
             draft.edit(|draft| draft.add(note));

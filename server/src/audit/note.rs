@@ -23,11 +23,14 @@ impl Note {
     }
 
     /// Adds an app, agent, role or anything else that the request concerns.
-    pub(crate) fn about(self, subject: impl ToString) -> Self {
-        self.about_all([subject])
+    pub(crate) fn with_subject(self, subject: impl ToString) -> Self {
+        self.with_subjects([subject])
     }
 
-    pub(crate) fn about_all(mut self, subjects: impl IntoIterator<Item = impl ToString>) -> Self {
+    pub(crate) fn with_subjects(
+        mut self,
+        subjects: impl IntoIterator<Item = impl ToString>,
+    ) -> Self {
         self.subjects.extend(subjects.into_iter().map(|subject| subject.to_string()));
         self
     }

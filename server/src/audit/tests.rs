@@ -106,8 +106,8 @@ async fn a_forwarded_request_has_one_entry_even_if_its_client_hangs_up() {
         if uri.path() == "/slow" {
             pending::<()>().await;
         }
-        tokio::spawn(carry(async { note(Note::default().about("/a")) })).await.unwrap();
-        Extension(Note::default().about("/b"))
+        tokio::spawn(carry(async { note(Note::default().with_subject("/a")) })).await.unwrap();
+        Extension(Note::default().with_subject("/b"))
     }));
     let follower =
         recorder.without_accounts(Router::new().fallback_service(leader.layer(Extension(Relayed))));

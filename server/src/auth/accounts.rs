@@ -20,7 +20,7 @@ use super::gate::Denied;
 use super::passwords::Passwords;
 use super::records::{Basis, Checked, PREFIX, Records, Writes};
 use super::throttle::Throttle;
-use super::{Credential, Credentials, Failure, Hidden, Identity, failure};
+use super::{Credential, Credentials, Failure, Identity, Redacted, failure};
 use crate::clock::Clock;
 use crate::cluster_secret::ClusterSecret;
 use crate::durable;
@@ -84,7 +84,7 @@ impl Accounts {
         while self.records().key.is_none() {
             // This fails on all masters but the leader.
             let _ = self
-                .change(election, |records| Ok(records.set_missing_key(Hidden::random())))
+                .change(election, |records| Ok(records.set_missing_key(Redacted::random())))
                 .await;
             tokio::select! {
                 Ok(()) = leader.changed() => {}
@@ -95,7 +95,7 @@ impl Accounts {
 
     async fn save_token(&self, work_dir: PathBuf) {
         self.until(|records| records.key.is_some()).await;
-        let Some(Hidden(token)) = self.operator_token() else { return };
+        let Some(Redacted(token)) = self.operator_token() else { return };
         let path = work_dir.join(OPERATOR_TOKEN_FILE);
         let _ = tokio::task::spawn_blocking(move || {
             if let Err(error) = durable::replace(&path, token.as_bytes(), durable::PRIVATE) {
@@ -119,18 +119,18 @@ impl Accounts {
 
     /// Signs with both the stored signing key and the cluster secret. Neither would be safe alone: the key is included
     /// in backups, and every agent knows the secret.
-    pub(super) fn sign(&self, text: &str) -> Option<Hidden> {
+    pub(super) fn sign(&self, text: &str) -> Option<Redacted> {
         let key = self.records().key.clone()?;
-        Some(Hidden(
+        Some(Redacted(
             self.0.masters_key.sign(&[b"accounts", key.0.as_bytes(), text.as_bytes()]).to_string(),
         ))
     }
 
-    pub(super) fn is_signed(&self, text: &str, signature: &Hidden) -> bool {
+    pub(super) fn is_signed(&self, text: &str, signature: &Redacted) -> bool {
         self.sign(text).is_some_and(|expected| expected.is(signature))
     }
 
-    pub(super) fn operator_token(&self) -> Option<Hidden> {
+    pub(super) fn operator_token(&self) -> Option<Redacted> {
         self.sign("operator")
     }
 
@@ -154,7 +154,7 @@ impl Accounts {
             Presented::Password(given) => {
                 self.0.throttle.attempt(client, given, Clock.now())?;
                 let basis = self.check_password(given, principals).await?;
-                self.0.throttle.forgive(client, given);
+                self.0.throttle.refund(client, given);
                 basis
             }
         };

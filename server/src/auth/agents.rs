@@ -23,7 +23,7 @@ use tracing::error;
 use super::credentials::Presented;
 use super::gate::{self, Admitted, Denied};
 use super::throttle::Throttle;
-use super::{Accounts, Credentials, Hidden, Identity, Role};
+use super::{Accounts, Credentials, Identity, Redacted, Role};
 use crate::clock::Clock;
 use crate::durable;
 use crate::tls;
@@ -42,7 +42,7 @@ const TICKET_MS: i64 = 30_000;
 pub(crate) struct Notice {
     has_accounts: bool,
     /// A token that the agent must present when it asks the master to verify a caller's credentials.
-    pass: Hidden,
+    pass: Redacted,
 }
 
 impl Notice {
@@ -84,7 +84,7 @@ impl Notices {
 }
 
 #[derive(Clone, Serialize, Deserialize)]
-struct Question {
+struct IdentityQuery {
     presented: Presented,
     client: IpAddr,
     /// Method, path and query of the request.
@@ -105,18 +105,17 @@ pub(crate) fn check_route(accounts: Accounts, locks_reads: bool) -> Router {
 
 async fn answer(
     State((accounts, locks_reads)): State<(Accounts, bool)>,
-    Json((pass, question)): Json<(Hidden, Question)>,
+    Json((pass, query)): Json<(Redacted, IdentityQuery)>,
 ) -> Json<Verdict> {
     if !accounts.is_signed("agent", &pass) {
         return Json(Verdict::Denied(Denied::Unavailable));
     }
     // A ticket shows that the master's console is reading on a user's behalf. Accept it only if the master
     // authenticates reads; otherwise anyone could use that console to bypass an agent's authentication.
-    if (locks_reads || accounts.records().has_accounts()) && has_ticket(&accounts, &question) {
+    if (locks_reads || accounts.records().has_accounts()) && has_ticket(&accounts, &query) {
         return Json(Verdict::Cluster);
     }
-    let outcome =
-        accounts.check(&question.presented, &Credentials::default(), question.client).await;
+    let outcome = accounts.check(&query.presented, &Credentials::default(), query.client).await;
     Json(match outcome {
         Ok((Identity::User { name, role }, _)) => Verdict::User { name, role },
         Ok((Identity::Cluster, _)) => Verdict::Cluster,
@@ -133,13 +132,13 @@ pub(super) fn ticket(accounts: &Accounts, uri: &Uri) -> Option<String> {
     Some(format!("{expiry}.{}", signature.0))
 }
 
-fn has_ticket(accounts: &Accounts, question: &Question) -> bool {
-    let Presented::Token(token) = &question.presented else { return false };
+fn has_ticket(accounts: &Accounts, query: &IdentityQuery) -> bool {
+    let Presented::Token(token) = &query.presented else { return false };
     let Some((expiry, signature)) = token.0.split_once('.') else { return false };
     expiry.parse::<i64>().is_ok_and(|expiry| Clock.wall().as_millis() < expiry)
         && accounts.is_signed(
-            &format!("ticket {expiry} {}", question.request),
-            &Hidden(signature.to_owned()),
+            &format!("ticket {expiry} {}", query.request),
+            &Redacted(signature.to_owned()),
         )
 }
 
@@ -157,7 +156,7 @@ struct Shared {
     marker: PathBuf,
     has_accounts: watch::Sender<bool>,
     /// The address of the master that sent the last notice, and the token from that notice.
-    master: ArcSwapOption<(String, Hidden)>,
+    master: ArcSwapOption<(String, Redacted)>,
     throttle: Throttle,
 }
 
@@ -180,7 +179,7 @@ impl MasterCheck {
         let _ = tokio::task::spawn_blocking(move || {
             let outcome = match (has_accounts, marker.exists()) {
                 (true, false) => durable::replace(&marker, b"", durable::PRIVATE).map(drop),
-                (false, true) => durable::remove_if_there(&marker),
+                (false, true) => durable::remove_if_exists(&marker),
                 _ => Ok(()),
             };
             if let Err(error) = outcome {
@@ -191,7 +190,7 @@ impl MasterCheck {
     }
 
     /// Waits for the first notice since the agent started.
-    pub(crate) async fn until_known(&self) {
+    pub(crate) async fn wait_for_first_notice(&self) {
         let _ = self.0.has_accounts.subscribe().wait_for(|_| self.0.master.load().is_some()).await;
     }
 
@@ -199,7 +198,7 @@ impl MasterCheck {
         *self.0.has_accounts.borrow()
     }
 
-    pub(super) async fn until_accounts(&self, exist: bool) {
+    pub(super) async fn wait_for_accounts(&self, exist: bool) {
         let _ = self.0.has_accounts.subscribe().wait_for(|current| *current == exist).await;
     }
 
@@ -210,21 +209,21 @@ impl MasterCheck {
         head: &Parts,
     ) -> Result<Admitted, Denied> {
         let client = gate::client(head);
-        let question =
-            Question { presented, client, request: request_line(&head.method, &head.uri) };
-        let identity = if let Presented::Password(given) = &question.presented {
+        let query =
+            IdentityQuery { presented, client, request: request_line(&head.method, &head.uri) };
+        let identity = if let Presented::Password(given) = &query.presented {
             self.0.throttle.attempt(client, given, Clock.now())?;
             let identity = if principals.contains(given) {
                 Identity::Principal(given.principal.clone())
             } else if self.has_accounts() {
-                self.ask(&question).await?
+                self.ask(&query).await?
             } else {
                 return Err(Denied::Wrong);
             };
-            self.0.throttle.forgive(client, given);
+            self.0.throttle.refund(client, given);
             identity
         } else {
-            self.ask(&question).await?
+            self.ask(&query).await?
         };
         if !matches!(identity, Identity::User { .. }) {
             return Ok((identity, std::future::pending().boxed()));
@@ -233,7 +232,7 @@ impl MasterCheck {
         let revoked = async move {
             sleep(RECHECK).await;
             while this
-                .ask(&question)
+                .ask(&query)
                 .await
                 .map_or_else(|denied| denied != Denied::Wrong, |current| current == admitted)
             {
@@ -243,11 +242,11 @@ impl MasterCheck {
         Ok((identity, revoked.boxed()))
     }
 
-    async fn ask(&self, question: &Question) -> Result<Identity, Denied> {
+    async fn ask(&self, query: &IdentityQuery) -> Result<Identity, Denied> {
         let verdict = async {
             let master = self.0.master.load_full()?;
             let (address, pass) = &*master;
-            let json = serde_json::to_vec(&(pass, question)).ok()?;
+            let json = serde_json::to_vec(&(pass, query)).ok()?;
             let stream = tls::connect(address).await.ok()?;
             let (_, body) =
                 client::call(stream, Method::POST, CHECK_PATH, json.into()).await.ok()?;

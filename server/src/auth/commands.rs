@@ -6,7 +6,7 @@ use anyhow::{Result, ensure};
 use http::Method;
 use wire::console::escape;
 
-use super::Hidden;
+use super::Redacted;
 use super::users::{NewPassword, NewRole, NewToken, NewUser, PATH, User, Users};
 use crate::cli::Client;
 use crate::flags::UserCommand;
@@ -60,14 +60,14 @@ pub(crate) async fn run(client: &Client, command: UserCommand) -> Result<String>
     }
 }
 
-fn read_password(prompt: &str) -> Result<Hidden> {
+fn read_password(prompt: &str) -> Result<Redacted> {
     if !stdin().is_terminal() {
-        return Ok(Hidden(stdin().lines().next().transpose()?.unwrap_or_default()));
+        return Ok(Redacted(stdin().lines().next().transpose()?.unwrap_or_default()));
     }
-    Ok(Hidden(rpassword::prompt_password(prompt)?))
+    Ok(Redacted(rpassword::prompt_password(prompt)?))
 }
 
-fn new_password(name: &str) -> Result<Hidden> {
+fn new_password(name: &str) -> Result<Redacted> {
     let password = read_password(&format!("New password for {name}: "))?;
     if stdin().is_terminal() {
         ensure!(password.is(&read_password("Repeat it: ")?), "the passwords differ");

@@ -12,15 +12,15 @@ use subtle::ConstantTimeEq as _;
 
 /// A password or token, which `Debug` does not show.
 #[derive(Clone, Default, Serialize, Deserialize)]
-pub(crate) struct Hidden(pub(crate) String);
+pub(crate) struct Redacted(pub(crate) String);
 
-impl fmt::Debug for Hidden {
+impl fmt::Debug for Redacted {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("***")
     }
 }
 
-impl Hidden {
+impl Redacted {
     pub(super) fn random() -> Self {
         Self(URL_SAFE_NO_PAD.encode(rand::random::<[u8; 32]>()))
     }
@@ -40,7 +40,7 @@ impl Hidden {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Credential {
     pub(crate) principal: String,
-    pub(crate) secret: Hidden,
+    pub(crate) secret: Redacted,
 }
 
 impl Credential {
@@ -56,7 +56,7 @@ impl Credential {
     }
 
     pub(super) fn new(name: &str, password: &str) -> Self {
-        Self { principal: name.to_owned(), secret: Hidden(password.to_owned()) }
+        Self { principal: name.to_owned(), secret: Redacted(password.to_owned()) }
     }
 
     fn is_usable(&self) -> bool {
@@ -93,8 +93,8 @@ impl Credentials {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) enum Presented {
     Password(Credential),
-    Token(Hidden),
-    Session(Hidden),
+    Token(Redacted),
+    Session(Redacted),
 }
 
 impl Presented {
@@ -103,7 +103,7 @@ impl Presented {
         let (scheme, value) = headers.get(AUTHORIZATION)?.to_str().ok()?.split_once([' ', '='])?;
         match scheme.to_ascii_lowercase().as_str() {
             // Compat: clients of DC/OS send `token=…`.
-            "bearer" | "token" => Some(Self::Token(Hidden(value.trim().to_owned()))),
+            "bearer" | "token" => Some(Self::Token(Redacted(value.trim().to_owned()))),
             "basic" => {
                 let pair = String::from_utf8(STANDARD.decode(value.trim()).ok()?).ok()?;
                 let (name, password) = pair.split_once(':')?;

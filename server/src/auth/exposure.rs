@@ -27,7 +27,7 @@ impl Exposure {
 
     /// If any of these ports is open to everybody, returns the command that makes them all require credentials. The
     /// command must be run on a master.
-    pub(crate) fn cure(&self) -> Option<&str> {
+    pub(crate) fn lock_command(&self) -> Option<&str> {
         self.gates.iter().any(|gate| gate.is_open()).then_some(&self.command)
     }
 }

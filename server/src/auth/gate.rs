@@ -92,12 +92,12 @@ impl Gate {
     }
 
     /// Waits until at least one account exists or, if `exist` is false, until none does.
-    pub(crate) async fn until_accounts(&self, exist: bool) {
+    pub(crate) async fn wait_for_accounts(&self, exist: bool) {
         match &self.source {
             Source::Replica(accounts) => {
                 accounts.until(|records| records.has_accounts() == exist).await
             }
-            Source::Master(master) => master.until_accounts(exist).await,
+            Source::Master(master) => master.wait_for_accounts(exist).await,
         }
     }
 
@@ -130,7 +130,7 @@ impl Gate {
             return outcome;
         }
         let gate = Arc::clone(self);
-        Ok((Identity::Anonymous, async move { gate.until_accounts(true).await }.boxed()))
+        Ok((Identity::Anonymous, async move { gate.wait_for_accounts(true).await }.boxed()))
     }
 
     fn refuse(&self, denied: Denied, realm: Realm, head: &Parts) -> Response {
@@ -146,10 +146,10 @@ impl Gate {
             let is_console = head.uri.path() == "/" || head.uri.path().starts_with("/ui");
             let accepted = head.headers.get(ACCEPT).and_then(|kinds| kinds.to_str().ok());
             if is_console && accepted.is_some_and(|kinds| kinds.contains("text/html")) {
-                return sessions::ask_to_sign_in(head);
+                return sessions::redirect_to_sign_in(head);
             }
             // A `WWW-Authenticate` challenge would make the browser open its own password dialog over the console.
-            if crate::web::is_from_own_page(&head.headers) {
+            if crate::web::is_same_origin(&head.headers) {
                 return response;
             }
         }

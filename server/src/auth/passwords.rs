@@ -12,7 +12,7 @@ use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
 use super::gate::Denied;
-use super::{Credential, Failure, Hidden, failure};
+use super::{Credential, Failure, Redacted, failure};
 
 /// Maximum number of concurrent hash computations. Each uses 19 MiB of memory.
 const THREADS: usize = 2;
@@ -33,7 +33,7 @@ impl Passwords {
     }
 
     /// Hashes a new password.
-    pub(super) async fn hash(&self, password: Hidden) -> Result<Hidden, Failure> {
+    pub(super) async fn hash(&self, password: Redacted) -> Result<Redacted, Failure> {
         if !(8..=256).contains(&password.0.chars().count()) {
             return Err(failure(
                 StatusCode::UNPROCESSABLE_ENTITY,
@@ -48,9 +48,9 @@ impl Passwords {
     pub(super) async fn verify(
         &self,
         given: &Credential,
-        hash: Option<Hidden>,
+        hash: Option<Redacted>,
     ) -> Result<bool, Denied> {
-        let cache_key = Hidden(serde_json::json!([given, hash]).to_string()).digest();
+        let cache_key = Redacted(serde_json::json!([given, hash]).to_string()).digest();
         if let Some(verdict) = lock(&self.verdicts).get(&cache_key).copied() {
             return Ok(verdict);
         }
@@ -90,12 +90,12 @@ fn lock(verdicts: &Mutex<Verdicts>) -> MutexGuard<'_, Verdicts> {
     verdicts.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-fn hashed(password: &Hidden) -> Option<Hidden> {
+fn hashed(password: &Redacted) -> Option<Redacted> {
     let hash: PasswordHash = Argon2::default().hash_password(password.0.as_bytes()).ok()?;
-    Some(Hidden(hash.to_string()))
+    Some(Redacted(hash.to_string()))
 }
 
-fn matches(password: &Hidden, hash: Option<&Hidden>) -> bool {
+fn matches(password: &Redacted, hash: Option<&Redacted>) -> bool {
     let Some(hash) = hash.and_then(|hash| PasswordHash::new(&hash.0).ok()) else {
         std::hint::black_box(hashed(password));
         return false;

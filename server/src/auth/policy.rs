@@ -88,15 +88,15 @@ impl Caller {
     }
 
     /// Whether the action is allowed on every object, so that a list needs no filtering.
-    pub(crate) fn may_always(&self, action: Action) -> bool {
+    pub(crate) fn may_on_all(&self, action: Action) -> bool {
         self.check(action, None).is_ok()
             && self.applicable_acls().is_none_or(|acls| acls.allows_all(action, self.name()))
     }
 
     /// Checks an action whose object is not known, so it must be allowed on every object.
-    pub(crate) fn check_always(&self, action: Action) -> Result<(), Forbidden> {
+    pub(crate) fn check_on_all(&self, action: Action) -> Result<(), Forbidden> {
         self.check(action, None)?;
-        if self.may_always(action) { Ok(()) } else { Err(Forbidden::ByAcls(action)) }
+        if self.may_on_all(action) { Ok(()) } else { Err(Forbidden::ByAcls(action)) }
     }
 
     /// Rejects viewers and deployers, without consulting the ACLs.

@@ -10,7 +10,7 @@ use model::RecordWrite;
 use serde::{Deserialize, Serialize};
 use tracing::error;
 
-use super::{Failure, Hidden, Identity, Role, failure};
+use super::{Failure, Identity, Redacted, Role, failure};
 
 pub(super) const PREFIX: &str = "/accounts";
 pub(super) const SESSION_SECONDS: i64 = 12 * 60 * 60;
@@ -23,7 +23,7 @@ pub(super) type Writes = Result<Vec<RecordWrite>, Failure>;
 /// A stored record. Never change an existing variant, or records that are already stored become unreadable.
 #[derive(Serialize, Deserialize)]
 enum Record {
-    Key(Hidden),
+    Key(Redacted),
     User(Account),
     Session(SignIn),
 }
@@ -39,7 +39,7 @@ impl Record {
 pub(super) struct Account {
     pub(super) role: Role,
     /// The argon2 hash of the password.
-    pub(super) hash: Hidden,
+    pub(super) hash: Redacted,
     /// The digest of each token, by its label.
     pub(super) tokens: BTreeMap<String, String>,
 }
@@ -55,7 +55,7 @@ struct SignIn {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct Checked {
     pub(super) name: String,
-    pub(super) hash: Hidden,
+    pub(super) hash: Redacted,
 }
 
 /// How a caller was authenticated, in a form that is cheap to revalidate.
@@ -75,7 +75,7 @@ pub(super) enum Basis {
 pub(super) struct Records {
     /// The zxid at which the records were read.
     pub(super) revision: u64,
-    pub(super) key: Option<Hidden>,
+    pub(super) key: Option<Redacted>,
     pub(super) users: BTreeMap<String, Account>,
     sessions: BTreeMap<String, SignIn>,
     /// The owner of each token, by its digest.
@@ -141,11 +141,11 @@ impl Records {
         now_ms < session.expires_ms && self.is_current(&session.password)
     }
 
-    pub(super) fn set_missing_key(&self, key: Hidden) -> Vec<RecordWrite> {
+    pub(super) fn set_missing_key(&self, key: Redacted) -> Vec<RecordWrite> {
         if self.key.is_some() { Vec::new() } else { vec![Record::Key(key).at("key")] }
     }
 
-    pub(super) fn add(&self, name: &str, role: Role, hash: Hidden) -> Writes {
+    pub(super) fn add(&self, name: &str, role: Role, hash: Redacted) -> Writes {
         check_name(name)?;
         if self.users.contains_key(name) {
             return conflict(format!("the user `{name}` already exists"));
@@ -183,11 +183,11 @@ impl Records {
         self.users.iter().any(|(other, account)| other != name && account.role == Role::Operator)
     }
 
-    pub(super) fn set_password(&self, name: &str, hash: Hidden) -> Writes {
+    pub(super) fn set_password(&self, name: &str, hash: Redacted) -> Writes {
         Ok(store(name, Account { hash, ..self.account(name)? }))
     }
 
-    pub(super) fn add_token(&self, name: &str, label: &str, token: &Hidden) -> Writes {
+    pub(super) fn add_token(&self, name: &str, label: &str, token: &Redacted) -> Writes {
         check_name(label)?;
         let mut account = self.account(name)?;
         if account.tokens.insert(label.to_owned(), token.digest()).is_some() {
@@ -214,7 +214,7 @@ impl Records {
     pub(super) fn sign_in(
         &self,
         password: Checked,
-        cookie: &Hidden,
+        cookie: &Redacted,
         now_ms: i64,
     ) -> Vec<RecordWrite> {
         let (mut live, ended): (Vec<_>, Vec<_>) =

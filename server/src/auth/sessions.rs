@@ -20,13 +20,13 @@ use super::credentials::Presented;
 use super::gate::{Denied, client};
 use super::realms::Realm;
 use super::records::{Basis, SESSION_SECONDS};
-use super::{Accounts, Caller, Credential, Credentials, Failure, Hidden, Identity, failure};
+use super::{Accounts, Caller, Credential, Credentials, Failure, Identity, Redacted, failure};
 use crate::audit::{self, Note};
 use crate::clock::Clock;
 use crate::web::listen::Encrypted;
 use crate::web::query::Query;
 use crate::web::relay::Relayed;
-use crate::web::{self, is_from_own_page};
+use crate::web::{self, is_same_origin};
 
 pub(super) const PAGE: &str = app::session::SIGN_IN_PAGE;
 pub(super) const SIGN_IN: &str = "/ui/do/sign-in";
@@ -80,7 +80,7 @@ async fn sign_in(
     );
     // Audit the name only if it is a known user: an unknown name may be a password typed into the wrong field.
     let known = accounts.records().users.contains_key(&given.principal).then_some(&given.principal);
-    audit::note(Note::new("SIGN_IN").about_all(known));
+    audit::note(Note::new("SIGN_IN").with_subjects(known));
     let password = match accounts
         .check(&Presented::Password(given), &Credentials::default(), client(&head))
         .await
@@ -93,7 +93,7 @@ async fn sign_in(
         Err(Denied::Throttled) => return Ok(back_to_form("throttled")),
         Err(Denied::Unavailable) => return Ok(back_to_form("unavailable")),
     };
-    let (cookie, now_ms) = (Hidden::random(), Clock.wall().as_millis());
+    let (cookie, now_ms) = (Redacted::random(), Clock.wall().as_millis());
     let stored =
         accounts.change(election, |records| Ok(records.sign_in(password, &cookie, now_ms))).await;
     let Ok(stored) = stored else { return Ok(back_to_form("unavailable")) };
@@ -126,7 +126,7 @@ fn set_cookie(value: &str, seconds: i64) -> String {
 }
 
 /// Redirects a browser to the sign-in page, which later redirects back to the requested page.
-pub(super) fn ask_to_sign_in(head: &Parts) -> Response {
+pub(super) fn redirect_to_sign_in(head: &Parts) -> Response {
     let requested = head.uri.path_and_query().filter(|_| head.method.is_safe());
     let next = requested.map_or(HOME, |requested| requested.as_str());
     let problem = if head.method.is_safe() { "" } else { "&problem=unsaved" };
@@ -134,23 +134,23 @@ pub(super) fn ask_to_sign_in(head: &Parts) -> Response {
 }
 
 /// The session cookie, if it may be used to authenticate this request.
-pub(super) fn cookie(head: &Parts, realm: Realm) -> Option<Hidden> {
+pub(super) fn cookie(head: &Parts, realm: Realm) -> Option<Redacted> {
     let cookie = sent_cookie(&head.headers)?;
     let is_hidden_read = head.method.is_safe()
         && realm != Realm::Write
         && !head.headers.contains_key(ORIGIN)
         && Query::of(&head.uri).get("jsonp").is_none();
-    (is_hidden_read || is_from_own_page(&head.headers)).then_some(cookie)
+    (is_hidden_read || is_same_origin(&head.headers)).then_some(cookie)
 }
 
-fn sent_cookie(headers: &HeaderMap) -> Option<Hidden> {
+fn sent_cookie(headers: &HeaderMap) -> Option<Redacted> {
     // Parse bytes, because cookies set by other programs on this host may not be valid text.
     let mut pairs = headers
         .get_all(COOKIE)
         .into_iter()
         .flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
     let value = pairs.find_map(|pair| pair.trim_ascii().strip_prefix(COOKIE_PREFIX.as_bytes()))?;
-    Some(Hidden(String::from_utf8_lossy(value).into_owned()))
+    Some(Redacted(String::from_utf8_lossy(value).into_owned()))
 }
 
 /// The properties of a request that determine which session-related security headers its response needs.

@@ -160,11 +160,14 @@ async fn any_open_port_counts_as_exposed_until_the_first_account_exists() {
         (address.parse().unwrap(), Arc::new(gate))
     };
     let local = Exposure::new(&[port("0.0.0.0:5050", true), port("127.0.0.1:8080", false)], false);
-    assert_eq!(local.cure(), None);
+    assert_eq!(local.lock_command(), None);
     let open = Exposure::new(&[port("10.0.0.1:5050", true), port("0.0.0.0:8080", false)], false);
-    assert_eq!(open.cure(), Some("ekiden user add admin --role operator --master=10.0.0.1:5050"));
+    assert_eq!(
+        open.lock_command(),
+        Some("ekiden user add admin --role operator --master=10.0.0.1:5050")
+    );
     master.add("ann", "operator").await;
-    assert_eq!(open.cure(), None);
+    assert_eq!(open.lock_command(), None);
 }
 
 #[tokio::test]
@@ -244,7 +247,8 @@ async fn a_session_ends_on_expiry_sign_out_password_change_or_user_removal() {
         let cookie = master.sign_in().await;
         let headers = [("cookie", cookie.as_str())];
         assert_eq!(master.send(&NOBODY, "GET /state", &headers, "").await.status(), 200);
-        let session = Basis::Session(Hidden(cookie.split_once('=').unwrap().1.to_owned()).digest());
+        let session =
+            Basis::Session(Redacted(cookie.split_once('=').unwrap().1.to_owned()).digest());
         let later = Clock.wall().as_millis() + SESSION_SECONDS * 1_000;
         assert_eq!(master.accounts.records().identity(&session, later), None);
         master

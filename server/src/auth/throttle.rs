@@ -62,7 +62,7 @@ impl Throttle {
     }
 
     /// Removes a successful password attempt from the client's count.
-    pub(super) fn forgive(&self, client: IpAddr, given: &Credential) {
+    pub(super) fn refund(&self, client: IpAddr, given: &Credential) {
         let guess = self.guess(given);
         let mut all = self.guesses.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(guesses) = all.get_mut(&network(client)) {

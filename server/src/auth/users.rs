@@ -19,7 +19,9 @@ use super::gate::{Denied, client};
 use super::policy::Action;
 use super::records::{Account, Basis, Checked, Records, Writes};
 use super::sessions::Server;
-use super::{Accounts, Caller, Credential, Credentials, Failure, Hidden, Identity, Role, failure};
+use super::{
+    Accounts, Caller, Credential, Credentials, Failure, Identity, Redacted, Role, failure,
+};
 use crate::audit::{self, Note};
 use crate::web::query::Query;
 
@@ -54,7 +56,7 @@ impl User {
 #[serde(deny_unknown_fields)]
 pub(super) struct NewUser {
     pub(super) name: String,
-    pub(super) password: Hidden,
+    pub(super) password: Redacted,
     pub(super) role: String,
     #[serde(default)]
     pub(super) groups: Vec<String>,
@@ -63,9 +65,9 @@ pub(super) struct NewUser {
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct NewPassword {
-    pub(super) password: Hidden,
+    pub(super) password: Redacted,
     /// Required when users change their own password.
-    pub(super) old_password: Option<Hidden>,
+    pub(super) old_password: Option<Redacted>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -78,7 +80,7 @@ pub(super) struct NewRole {
 
 #[derive(Serialize, Deserialize)]
 pub(super) struct NewToken {
-    pub(super) token: Hidden,
+    pub(super) token: Redacted,
 }
 
 type Done = Result<(StatusCode, Stored), Failure>;
@@ -136,7 +138,7 @@ async fn add(
     let NewUser { name, password, role, groups } = body?.0;
     let role = parse_role(&role, &groups)
         .map_err(|message| failure(StatusCode::UNPROCESSABLE_ENTITY, message))?;
-    audit::note(Note::new("ADD_USER").about(format!("{name} ({role})")));
+    audit::note(Note::new("ADD_USER").with_subject(format!("{name} ({role})")));
     let hash = accounts.passwords().hash(password).await?;
     let stored =
         change(&accounts, election, &caller, |records| records.add(&name, role, hash)).await?;
@@ -190,7 +192,7 @@ async fn remove(
     Path(name): Path<String>,
     uri: Uri,
 ) -> Done {
-    audit::note(Note::new("REMOVE_USER").about(&name));
+    audit::note(Note::new("REMOVE_USER").with_subject(&name));
     let may_open = Query::of(&uri).get("open_cluster") == Some("true");
     let stored =
         change(&accounts, election, &caller, |records| records.remove(&name, may_open)).await?;
@@ -204,7 +206,7 @@ async fn set_password(
     head: Parts,
     body: Result<Json<NewPassword>, JsonRejection>,
 ) -> Done {
-    audit::note(Note::new("SET_PASSWORD").about(&name));
+    audit::note(Note::new("SET_PASSWORD").with_subject(&name));
     let NewPassword { password, old_password } = body?.0;
     let old = match old_password {
         Some(secret) => {
@@ -250,7 +252,7 @@ async fn set_role(
     let NewRole { role, groups } = body?.0;
     let role = parse_role(&role, &groups)
         .map_err(|message| failure(StatusCode::UNPROCESSABLE_ENTITY, message))?;
-    audit::note(Note::new("SET_ROLE").about(format!("{name} ({role})")));
+    audit::note(Note::new("SET_ROLE").with_subject(format!("{name} ({role})")));
     let stored =
         change(&accounts, election, &caller, |records| records.set_role(&name, role)).await?;
     Ok((StatusCode::NO_CONTENT, stored))
@@ -261,9 +263,9 @@ async fn add_token(
     Extension(caller): Extension<Caller>,
     Path((name, label)): Path<(String, String)>,
 ) -> Result<Response, Failure> {
-    audit::note(Note::new("ADD_TOKEN").about(&name));
+    audit::note(Note::new("ADD_TOKEN").with_subject(&name));
     // The prefix lets secret scanners recognise a leaked token.
-    let token = Hidden(format!("ekiden_{}", Hidden::random().0));
+    let token = Redacted(format!("ekiden_{}", Redacted::random().0));
     let stored =
         change(&accounts, election, &caller, |records| records.add_token(&name, &label, &token))
             .await?;
@@ -275,7 +277,7 @@ async fn revoke_token(
     Extension(caller): Extension<Caller>,
     Path((name, label)): Path<(String, String)>,
 ) -> Done {
-    audit::note(Note::new("REVOKE_TOKEN").about(&name));
+    audit::note(Note::new("REVOKE_TOKEN").with_subject(&name));
     let stored =
         change(&accounts, election, &caller, |records| records.revoke_token(&name, &label)).await?;
     Ok((StatusCode::NO_CONTENT, stored))

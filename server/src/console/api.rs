@@ -16,8 +16,8 @@ use wire::console::{
     TaskScope, ZnodeQuery, query_pairs,
 };
 
+use super::etag;
 use super::files::{Download, DownloadRequest, MAX_READ};
-use super::unchanged;
 
 /// Converts a backend result into a JSON response or an error response.
 fn reply<T: Serialize>(result: Result<T, ConsoleError>) -> Response {
@@ -117,7 +117,7 @@ pub(super) fn cluster_routes() -> Router {
                 reply(backend.frameworks(list(query.as_deref(), "")).await)
             }),
         )
-        .layer(middleware::from_fn(unchanged::tag))
+        .layer(middleware::from_fn(etag::tag))
 }
 
 /// Endpoints that the application console reads.
@@ -157,7 +157,7 @@ pub(super) fn apps_routes() -> Router {
         .route("/app", get(app))
         .route("/deployments", get(deployments))
         .route("/changes", get(changes))
-        .layer(middleware::from_fn(unchanged::tag))
+        .layer(middleware::from_fn(etag::tag))
         .route("/app/review", post(review))
 }
 
@@ -231,11 +231,11 @@ fn search_query(agent: String, query: Option<&str>) -> Result<SearchQuery, Conso
         "" => 0,
         text => text.parse().map_err(|_| refused("offset", "a number of bytes", text))?,
     };
-    let is_back = match value(query, "back").as_str() {
+    let is_backward = match value(query, "back").as_str() {
         "" | "false" => false,
         "true" => true,
         text => return Err(refused("back", "true or false", text)),
     };
     let (path, text) = (value(query, "path"), value(query, "text"));
-    Ok(SearchQuery { agent, path, text, offset, is_back })
+    Ok(SearchQuery { agent, path, text, offset, is_backward })
 }

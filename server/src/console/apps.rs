@@ -23,7 +23,7 @@ mod waits;
 
 use std::sync::Arc;
 
-use app::backend::{Answer, LogPlace};
+use app::backend::{BackendFuture, LogLocation};
 use app::{AppsBackend, ConsoleError, FilesBackend};
 use axum::response::Response;
 use coordination::NoSpace;
@@ -33,8 +33,8 @@ use model::{AppId, Instant, TaskId};
 use store::{History, PageQuery, TaskFilter, TaskRecord};
 use wire::console::{
     AppDetail, AppList, AppPart, AppQuery, AppRow, AppsQuery, ChangeList, ChangesQuery,
-    DeploymentList, DeploymentsQuery, FileEntry, FilePart, Folder, Found, ListQuery, MOST_FOUND,
-    PartQuery, Places, Review, SandboxPath, SearchQuery, TaskDetail, TroubleKind,
+    DeploymentList, DeploymentsQuery, FileEntry, FilePart, FindResults, Folder, Found, ListQuery,
+    MAX_RESULTS, PartQuery, Review, SandboxPath, SearchQuery, TaskDetail, TroubleKind,
 };
 use wire::marathon::ErrorBody;
 
@@ -148,7 +148,7 @@ impl AppsConsole {
             let failure = app.and_then(|app| app.last_failure.as_ref());
             let trouble = row.trouble.as_mut().filter(|it| it.kind == TroubleKind::Failed);
             let Some((trouble, failure)) = trouble.zip(failure) else { continue };
-            if let Some(place) = logs::place_of_failure(snapshot, failure) {
+            if let Some(place) = logs::location_of_failure(snapshot, failure) {
                 places.push(place);
                 troubles.push(trouble);
             }
@@ -186,7 +186,7 @@ impl AppsConsole {
                 (None, None) => return None,
             },
         };
-        if let Some(place) = failure.and_then(|it| logs::place_of_failure(snapshot, it)) {
+        if let Some(place) = failure.and_then(|it| logs::location_of_failure(snapshot, it)) {
             detail.output = self.output.of(&self.files, &[place]).await.pop().flatten();
         }
         Some(detail)
@@ -194,20 +194,20 @@ impl AppsConsole {
 }
 
 impl AppsBackend for AppsConsole {
-    fn find(&self, text: String) -> Answer<'_, Places> {
+    fn find(&self, text: String) -> BackendFuture<'_, FindResults> {
         Box::pin(async move {
             let (snapshot, now) = self.state()?;
-            let by_name = ListQuery { q: text.clone(), size: MOST_FOUND, ..ListQuery::default() };
+            let by_name = ListQuery { q: text.clone(), size: MAX_RESULTS, ..ListQuery::default() };
             let query = AppsQuery { list: by_name, ..AppsQuery::default() };
             let found = list::apps(&snapshot, now, &query).page.rows;
             let apps = found.into_iter().map(|app| app.id).collect();
             // Without a leading Mesos master, the search finds applications but no agents.
             let agents = self.files.agents_named(&text).await.unwrap_or_default();
-            Ok(Places { apps, agents })
+            Ok(FindResults { apps, agents })
         })
     }
 
-    fn apps(&self, query: AppsQuery) -> Answer<'_, AppList> {
+    fn apps(&self, query: AppsQuery) -> BackendFuture<'_, AppList> {
         let (disk_full, log_problem) = super::storage_problem(self.marathon.no_space());
         Box::pin(async move {
             let (snapshot, now) = self.state()?;
@@ -222,7 +222,7 @@ impl AppsBackend for AppsConsole {
         })
     }
 
-    fn app(&self, query: AppQuery) -> Answer<'_, Option<AppDetail>> {
+    fn app(&self, query: AppQuery) -> BackendFuture<'_, Option<AppDetail>> {
         Box::pin(async move {
             let (snapshot, now) = self.state()?;
             let Ok(id) = AppId::parse(&query.id) else { return Ok(None) };
@@ -243,7 +243,7 @@ impl AppsBackend for AppsConsole {
         })
     }
 
-    fn deployments(&self, query: DeploymentsQuery) -> Answer<'_, DeploymentList> {
+    fn deployments(&self, query: DeploymentsQuery) -> BackendFuture<'_, DeploymentList> {
         Box::pin(async move {
             let (snapshot, now) = self.state()?;
             let mut list = deployments::running(&snapshot, now, &query);
@@ -256,7 +256,7 @@ impl AppsBackend for AppsConsole {
         })
     }
 
-    fn changes(&self, query: ChangesQuery) -> Answer<'_, ChangeList> {
+    fn changes(&self, query: ChangesQuery) -> BackendFuture<'_, ChangeList> {
         Box::pin(async move { records::changes(&self.state()?.0, &query) })
     }
 
@@ -265,7 +265,7 @@ impl AppsBackend for AppsConsole {
         id: String,
         update: Vec<u8>,
         is_whole: bool,
-    ) -> Answer<'_, Result<Review, (u16, ErrorBody)>> {
+    ) -> BackendFuture<'_, Result<Review, (u16, ErrorBody)>> {
         let settings = self.marathon.settings();
         Box::pin(async move {
             let (snapshot, _) = self.state()?;
@@ -273,7 +273,7 @@ impl AppsBackend for AppsConsole {
         })
     }
 
-    fn log_place(&self, task: String) -> Answer<'_, LogPlace> {
+    fn log_location(&self, task: String) -> BackendFuture<'_, LogLocation> {
         Box::pin(async move {
             let (snapshot, _) = self.state()?;
             let id = TaskId::new(task.as_str());
@@ -281,7 +281,7 @@ impl AppsBackend for AppsConsole {
                 return Ok(place);
             }
             let record = self.ended_task_record(&snapshot, &id).await;
-            let place = record.map(|record| LogPlace {
+            let place = record.map(|record| LogLocation {
                 agent: record.agent_id,
                 framework: record.framework_id,
                 executor: record.executor_id,
@@ -292,25 +292,25 @@ impl AppsBackend for AppsConsole {
 }
 
 impl Download for AppsConsole {
-    fn download(&self, request: DownloadRequest) -> Answer<'_, Response> {
+    fn download(&self, request: DownloadRequest) -> BackendFuture<'_, Response> {
         self.files_if(self.may_read(&request.path), |files| files.download(request))
     }
 }
 
 impl FilesBackend for AppsConsole {
-    fn browse(&self, agent: String, path: String) -> Answer<'_, Vec<FileEntry>> {
+    fn browse(&self, agent: String, path: String) -> BackendFuture<'_, Vec<FileEntry>> {
         self.files_if(self.may_read(&path), |files| files.browse(agent, path))
     }
 
-    fn folder(&self, agent: String, path: String, query: ListQuery) -> Answer<'_, Folder> {
+    fn folder(&self, agent: String, path: String, query: ListQuery) -> BackendFuture<'_, Folder> {
         self.files_if(self.may_read(&path), |files| files.folder(agent, path, query))
     }
 
-    fn read(&self, query: PartQuery) -> Answer<'_, FilePart> {
+    fn read(&self, query: PartQuery) -> BackendFuture<'_, FilePart> {
         self.files_if(self.may_read(&query.path), |files| files.read(query))
     }
 
-    fn search(&self, query: SearchQuery) -> Answer<'_, Found> {
+    fn search(&self, query: SearchQuery) -> BackendFuture<'_, Found> {
         self.files_if(self.may_read(&query.path), |files| files.search(query))
     }
 
@@ -319,7 +319,7 @@ impl FilesBackend for AppsConsole {
         agent: String,
         framework: String,
         executor: String,
-    ) -> Answer<'_, SandboxPath> {
+    ) -> BackendFuture<'_, SandboxPath> {
         self.files_if(self.may_open(&framework, &executor), |files| {
             files.sandbox(agent, framework, executor)
         })

@@ -4,7 +4,7 @@
 //! nothing to show.
 
 mod access;
-mod places;
+mod find;
 mod rows;
 mod switches;
 #[cfg(test)]
@@ -12,14 +12,14 @@ pub(crate) mod tests;
 
 use std::sync::Arc;
 
-use app::backend::Answer;
+use app::backend::BackendFuture;
 use app::{ClusterBackend, ConsoleError, FilesBackend};
 use master_core::Snapshot;
 use model::AgentId;
 use tokio::sync::watch;
 use wire::console::{
-    AgentDetail, AgentRow, FileEntry, FilePart, Folder, Found, Frameworks, Home, ListQuery,
-    MaintenancePlan, Overview, Page, PartQuery, Places, RoleList, SandboxPath, SearchQuery,
+    AgentDetail, AgentRow, FileEntry, FilePart, FindResults, Folder, Found, Frameworks, Home,
+    ListQuery, MaintenancePlan, Overview, Page, PartQuery, RoleList, SandboxPath, SearchQuery,
     TaskRow, TaskScope, Topic, ZnodeLookup, ZnodeQuery,
 };
 
@@ -30,7 +30,7 @@ use super::files::{AgentHttp, Download, DownloadRequest};
 use super::lists::page_of;
 use crate::auth::policy::Action;
 use crate::auth::{Caller, Exposure, Login};
-use crate::history::Earlier;
+use crate::history::EarlierTasks;
 
 /// Snapshots that the master publishes; `None` while this process does not lead.
 pub(crate) type Published = watch::Receiver<Option<Arc<Snapshot>>>;
@@ -66,15 +66,15 @@ pub(crate) struct ClusterConsole {
     caller: Caller,
     published: Published,
     facts: ProcessFacts,
-    past: Option<Past>,
+    history_view: Option<HistoryView>,
     http: AgentHttp,
 }
 
 /// The part of the history that the console shows.
 #[derive(Debug, Clone)]
-pub(crate) struct Past {
+pub(crate) struct HistoryView {
     /// Tasks that ended before the current master was elected.
-    pub(crate) earlier: Earlier,
+    pub(crate) earlier: EarlierTasks,
     /// State of the history store.
     pub(crate) status: watch::Receiver<store::Status>,
 }
@@ -83,24 +83,27 @@ impl ClusterConsole {
     /// Creates a console over the snapshots in `published`.
     pub(crate) fn new(published: Published, facts: ProcessFacts) -> Self {
         let http = AgentHttp::new().with_login(facts.login.clone());
-        Self { caller: Caller::default(), published, facts, past: None, http }
+        Self { caller: Caller::default(), published, facts, history_view: None, http }
     }
 
     /// Adds the history, so that the console also shows tasks from before this master was elected.
-    pub(crate) fn with_past(self, past: Past) -> Self {
-        Self { past: Some(past), ..self }
+    pub(crate) fn with_history_view(self, history_view: HistoryView) -> Self {
+        Self { history_view: Some(history_view), ..self }
     }
 
     fn overview_of(&self, snapshot: &Snapshot) -> Overview {
-        let problem = self.past.as_ref().and_then(|past| past.status.borrow().problem.clone());
+        let problem = self
+            .history_view
+            .as_ref()
+            .and_then(|history_view| history_view.status.borrow().problem.clone());
         Overview { history_problem: problem, ..rows::overview(snapshot, &self.facts) }
     }
 
     /// Tasks that have ended, under this master and under earlier ones.
     fn completed(&self, snapshot: &Snapshot) -> Vec<TaskRow> {
         let mut tasks = rows::tasks(snapshot, TaskScope::Completed);
-        if let Some(past) = &self.past {
-            let earlier = Arc::clone(&past.earlier.borrow());
+        if let Some(history_view) = &self.history_view {
+            let earlier = Arc::clone(&history_view.earlier.borrow());
             let earlier = rows::earlier(snapshot, &earlier, &tasks).into_iter();
             tasks.extend(earlier.filter(|task| self.caller.may_see_recorded_task(&task.id)));
         }
@@ -114,7 +117,10 @@ impl ClusterConsole {
         }
     }
 
-    fn read<T>(&self, build: impl FnOnce(&Snapshot) -> Result<T, ConsoleError>) -> Answer<'_, T>
+    fn read<T>(
+        &self,
+        build: impl FnOnce(&Snapshot) -> Result<T, ConsoleError>,
+    ) -> BackendFuture<'_, T>
     where
         T: Send + 'static,
     {
@@ -163,23 +169,23 @@ impl ForCaller for ClusterConsole {
 }
 
 impl FilesBackend for ClusterConsole {
-    fn browse(&self, agent: String, path: String) -> Answer<'_, Vec<FileEntry>> {
+    fn browse(&self, agent: String, path: String) -> BackendFuture<'_, Vec<FileEntry>> {
         Box::pin(async move { self.http.browse(&self.files_of(&agent, &path)?, &path).await })
     }
 
-    fn folder(&self, agent: String, path: String, query: ListQuery) -> Answer<'_, Folder> {
+    fn folder(&self, agent: String, path: String, query: ListQuery) -> BackendFuture<'_, Folder> {
         Box::pin(
             async move { self.http.folder(&self.files_of(&agent, &path)?, &path, &query).await },
         )
     }
 
-    fn read(&self, query: PartQuery) -> Answer<'_, FilePart> {
+    fn read(&self, query: PartQuery) -> BackendFuture<'_, FilePart> {
         Box::pin(
             async move { self.http.read(&self.files_of(&query.agent, &query.path)?, &query).await },
         )
     }
 
-    fn search(&self, query: SearchQuery) -> Answer<'_, Found> {
+    fn search(&self, query: SearchQuery) -> BackendFuture<'_, Found> {
         Box::pin(async move {
             self.http.search(&self.files_of(&query.agent, &query.path)?, &query).await
         })
@@ -190,7 +196,7 @@ impl FilesBackend for ClusterConsole {
         agent: String,
         framework: String,
         executor: String,
-    ) -> Answer<'_, SandboxPath> {
+    ) -> BackendFuture<'_, SandboxPath> {
         self.read(|snapshot| {
             snapshot.agents.get(&AgentId::from(agent.as_str())).ok_or_else(|| no_agent(&agent))?;
             // Agents serve every sandbox under this short path as well as under its full path.
@@ -202,7 +208,7 @@ impl FilesBackend for ClusterConsole {
 }
 
 impl Download for ClusterConsole {
-    fn download(&self, request: DownloadRequest) -> Answer<'_, axum::response::Response> {
+    fn download(&self, request: DownloadRequest) -> BackendFuture<'_, axum::response::Response> {
         Box::pin(async move {
             self.http.download(&self.files_of(&request.agent, &request.path)?, &request).await
         })
@@ -210,11 +216,11 @@ impl Download for ClusterConsole {
 }
 
 impl ClusterBackend for ClusterConsole {
-    fn find(&self, text: String) -> Answer<'_, Places> {
-        self.read(|snapshot| Ok(places::places(snapshot, &text)))
+    fn find(&self, text: String) -> BackendFuture<'_, FindResults> {
+        self.read(|snapshot| Ok(find::places(snapshot, &text)))
     }
 
-    fn overview(&self) -> Answer<'_, Overview> {
+    fn overview(&self) -> BackendFuture<'_, Overview> {
         self.read(|snapshot| Ok(self.overview_of(snapshot)))
     }
 
@@ -223,7 +229,7 @@ impl ClusterBackend for ClusterConsole {
         active: ListQuery,
         unreachable: ListQuery,
         completed: ListQuery,
-    ) -> Answer<'_, Home> {
+    ) -> BackendFuture<'_, Home> {
         self.read(|snapshot| {
             Ok(Home {
                 overview: self.overview_of(snapshot),
@@ -237,34 +243,34 @@ impl ClusterBackend for ClusterConsole {
         })
     }
 
-    fn tasks(&self, scope: TaskScope, query: ListQuery) -> Answer<'_, Page<TaskRow>> {
+    fn tasks(&self, scope: TaskScope, query: ListQuery) -> BackendFuture<'_, Page<TaskRow>> {
         self.read(|snapshot| Ok(page_of(self.tasks_of(snapshot, scope), &ordered(scope, query))))
     }
 
-    fn agents(&self, query: ListQuery) -> Answer<'_, Page<AgentRow>> {
+    fn agents(&self, query: ListQuery) -> BackendFuture<'_, Page<AgentRow>> {
         self.read(|snapshot| Ok(page_of(rows::agents(snapshot), &query)))
     }
 
-    fn agent(&self, id: String) -> Answer<'_, AgentDetail> {
+    fn agent(&self, id: String) -> BackendFuture<'_, AgentDetail> {
         self.read(|snapshot| rows::agent(snapshot, &self.facts, &id).ok_or_else(|| no_agent(&id)))
     }
 
-    fn maintenance(&self, filter: String) -> Answer<'_, MaintenancePlan> {
+    fn maintenance(&self, filter: String) -> BackendFuture<'_, MaintenancePlan> {
         self.read(|snapshot| Ok(switches::maintenance(snapshot, &filter)))
     }
 
-    fn roles(&self) -> Answer<'_, RoleList> {
+    fn roles(&self) -> BackendFuture<'_, RoleList> {
         self.read(|snapshot| Ok(switches::roles(snapshot)))
     }
 
-    fn znode(&self, query: ZnodeQuery) -> Answer<'_, ZnodeLookup> {
+    fn znode(&self, query: ZnodeQuery) -> BackendFuture<'_, ZnodeLookup> {
         Box::pin(async move {
             self.caller.check(Action::Administer, None).map_err(access::refusal)?;
             super::zookeeper::answer(self.facts.masters.as_ref(), query).await
         })
     }
 
-    fn frameworks(&self, query: ListQuery) -> Answer<'_, Frameworks> {
+    fn frameworks(&self, query: ListQuery) -> BackendFuture<'_, Frameworks> {
         self.read(|snapshot| {
             let (active, inactive) =
                 rows::frameworks(snapshot).into_iter().partition(|row| row.active);
@@ -288,11 +294,11 @@ pub(crate) async fn mark_changes(mut published: Published, feed: ChangeFeed) {
 }
 
 /// Marks the task topic whenever the history shown by the console changes, until the history is closed.
-pub(crate) async fn mark_past(mut past: Past, feed: ChangeFeed) {
+pub(crate) async fn mark_history_changes(mut history_view: HistoryView, feed: ChangeFeed) {
     loop {
         let changed = tokio::select! {
-            changed = past.earlier.changed() => changed,
-            changed = past.status.changed() => changed,
+            changed = history_view.earlier.changed() => changed,
+            changed = history_view.status.changed() => changed,
         };
         if changed.is_err() {
             return;

@@ -28,7 +28,7 @@ const RECONNECT: Duration = Duration::from_secs(1);
 
 /// Change counters, one for each topic.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct Marks {
+pub(crate) struct ChangeCounters {
     /// Increases with every change. It starts at the current time in milliseconds, so it also increases across
     /// restarts. Otherwise a reconnecting browser's revision from before the restart could equal the current one, and
     /// the browser would not be told to reload.
@@ -38,16 +38,17 @@ pub(crate) struct Marks {
 
 /// Write side of the feed, which marks topics as changed.
 #[derive(Debug, Clone)]
-pub(crate) struct ChangeFeed(watch::Sender<Marks>);
+pub(crate) struct ChangeFeed(watch::Sender<ChangeCounters>);
 
 /// Read side of the feed, one clone per stream; cheap to clone.
-pub(crate) type Changes = watch::Receiver<Marks>;
+pub(crate) type Changes = watch::Receiver<ChangeCounters>;
 
 impl ChangeFeed {
     /// Creates a feed with nothing marked, and its read side.
     pub(crate) fn new() -> (Self, Changes) {
         let revision = u64::try_from(Clock.wall().as_millis()).unwrap_or_default();
-        let (sender, receiver) = watch::channel(Marks { revision, ..Marks::default() });
+        let (sender, receiver) =
+            watch::channel(ChangeCounters { revision, ..ChangeCounters::default() });
         (Self(sender), receiver)
     }
 
@@ -86,7 +87,7 @@ pub(super) fn routes(changes: Changes, stop: CancellationToken) -> Router {
 /// Position of one stream in the feed.
 struct Reader {
     changes: Changes,
-    seen: Marks,
+    seen: ChangeCounters,
     pending: Vec<Event>,
     stop: CancellationToken,
 }

@@ -12,7 +12,7 @@ pub(crate) mod folder;
 use std::time::Duration;
 
 use app::ConsoleError;
-use app::backend::Answer;
+use app::backend::BackendFuture;
 use axum::body::Body;
 use axum::http::header::{
     ACCEPT_RANGES, CONTENT_DISPOSITION, CONTENT_LENGTH, CONTENT_RANGE, CONTENT_TYPE, HeaderName,
@@ -73,7 +73,7 @@ impl DownloadRequest {
 /// Serves file downloads. Separate from the backend traits, because the `app` crate has no HTTP response type.
 pub(crate) trait Download: Send + Sync + 'static {
     /// Returns the file as a response.
-    fn download(&self, request: DownloadRequest) -> Answer<'_, Response>;
+    fn download(&self, request: DownloadRequest) -> BackendFuture<'_, Response>;
 }
 
 /// HTTP client for the sandboxes of agents.
@@ -180,8 +180,8 @@ impl AgentHttp {
         query: &SearchQuery,
     ) -> Result<Found, ConsoleError> {
         let (path, text) = (escape(&query.path), escape(&query.text));
-        let (offset, is_back) = (query.offset, query.is_back);
-        let parameters = format!("path={path}&text={text}&offset={offset}&back={is_back}");
+        let (offset, is_backward) = (query.offset, query.is_backward);
+        let parameters = format!("path={path}&text={text}&offset={offset}&back={is_backward}");
         self.json(&format!("{base}/search?{parameters}")).await
     }
 

@@ -197,7 +197,7 @@ pub(super) async fn post(
             .await;
     }
     audit::note(
-        Note::default().about_all(fields.app().ok().filter(|id| id == fields.get("subject"))),
+        Note::default().with_subjects(fields.app().ok().filter(|id| id == fields.get("subject"))),
     );
     if let Some(master) = site.config.master.clone() {
         return Box::pin(switches::post(&master, site, boot, head, &action, &fields)).await;

@@ -49,7 +49,7 @@ pub(super) fn boot(site: &Site, headers: &HeaderMap) -> Boot {
         form_token: site.config.form_token.to_string(),
         refused: None,
         user: None,
-        lock_command: site.config.exposure.cure().map(str::to_owned),
+        lock_command: site.config.exposure.lock_command().map(str::to_owned),
     }
 }
 

@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use app::backend::Answer;
+use app::backend::BackendFuture;
 use app::{ClusterBackend, ConsoleError, FilesBackend};
 use axum::response::IntoResponse;
 use wire::console::{
-    AgentCounts, AgentDetail, AgentPlace, AgentRow, AgentState, Amount, ClusterResources,
-    FileEntry, FilePart, Folder, Found, FrameworkRow, Frameworks, Home, ListQuery, MaintenancePlan,
-    Overview, Page, PartQuery, Places, RoleList, SandboxPath, SearchQuery, TaskCounts, TaskRow,
-    TaskScope, ZnodeLookup, ZnodeQuery,
+    AgentCounts, AgentDetail, AgentMatch, AgentRow, AgentState, Amount, ClusterResources,
+    FileEntry, FilePart, FindResults, Folder, Found, FrameworkRow, Frameworks, Home, ListQuery,
+    MaintenancePlan, Overview, Page, PartQuery, RoleList, SandboxPath, SearchQuery, TaskCounts,
+    TaskRow, TaskScope, ZnodeLookup, ZnodeQuery,
 };
 
 use super::files::{Download, DownloadRequest, folder};
@@ -27,7 +27,7 @@ pub(crate) struct SampleCluster {
     pub(crate) is_slow: bool,
 }
 
-fn ready<'a, T: Send + 'a>(answer: Result<T, ConsoleError>) -> Answer<'a, T> {
+fn ready<'a, T: Send + 'a>(answer: Result<T, ConsoleError>) -> BackendFuture<'a, T> {
     // Yield once, because the real backends are never ready on the first poll.
     Box::pin(async move {
         tokio::task::yield_now().await;
@@ -187,7 +187,7 @@ pub(crate) fn stdout() -> String {
 }
 
 impl FilesBackend for SampleCluster {
-    fn browse(&self, _agent: String, path: String) -> Answer<'_, Vec<FileEntry>> {
+    fn browse(&self, _agent: String, path: String) -> BackendFuture<'_, Vec<FileEntry>> {
         ready(if path == "/sandbox" {
             let size = stdout().len() as u64;
             Ok(vec![
@@ -200,11 +200,11 @@ impl FilesBackend for SampleCluster {
         })
     }
 
-    fn folder(&self, agent: String, path: String, query: ListQuery) -> Answer<'_, Folder> {
+    fn folder(&self, agent: String, path: String, query: ListQuery) -> BackendFuture<'_, Folder> {
         Box::pin(async move { Ok(folder::page(self.browse(agent, path).await?, &query)) })
     }
 
-    fn read(&self, query: PartQuery) -> Answer<'_, FilePart> {
+    fn read(&self, query: PartQuery) -> BackendFuture<'_, FilePart> {
         let text = if query.path.ends_with("stdout") { stdout() } else { String::new() };
         let length = usize::try_from(query.length).unwrap_or(usize::MAX).min(text.len());
         let start = usize::try_from(query.offset).unwrap_or(text.len() - length).min(text.len());
@@ -212,10 +212,10 @@ impl FilesBackend for SampleCluster {
         ready(Ok(FilePart::of(start as u64, bytes, text.len() as u64)))
     }
 
-    fn search(&self, query: SearchQuery) -> Answer<'_, Found> {
+    fn search(&self, query: SearchQuery) -> BackendFuture<'_, Found> {
         let text = stdout();
         let offset = usize::try_from(query.offset).unwrap_or(text.len()).min(text.len());
-        let found = if query.is_back {
+        let found = if query.is_backward {
             text[..offset].rfind(&query.text)
         } else {
             text[offset..].find(&query.text).map(|at| offset + at)
@@ -229,7 +229,7 @@ impl FilesBackend for SampleCluster {
         agent: String,
         _framework: String,
         _executor: String,
-    ) -> Answer<'_, SandboxPath> {
+    ) -> BackendFuture<'_, SandboxPath> {
         ready(if agents().iter().any(|row| row.id == agent) {
             Ok(SandboxPath { path: "/sandbox".to_owned() })
         } else {
@@ -239,13 +239,13 @@ impl FilesBackend for SampleCluster {
 }
 
 impl ClusterBackend for SampleCluster {
-    fn find(&self, text: String) -> Answer<'_, Places> {
+    fn find(&self, text: String) -> BackendFuture<'_, FindResults> {
         let agents = agents().into_iter().filter(|agent| agent.host.contains(&text));
-        let agents = agents.map(|agent| AgentPlace { id: agent.id, host: agent.host }).collect();
-        ready(Ok(Places { agents, ..Places::default() }))
+        let agents = agents.map(|agent| AgentMatch { id: agent.id, host: agent.host }).collect();
+        ready(Ok(FindResults { agents, ..FindResults::default() }))
     }
 
-    fn overview(&self) -> Answer<'_, Overview> {
+    fn overview(&self) -> BackendFuture<'_, Overview> {
         ready(Ok(facts()))
     }
 
@@ -254,7 +254,7 @@ impl ClusterBackend for SampleCluster {
         active_query: ListQuery,
         unreachable: ListQuery,
         completed_query: ListQuery,
-    ) -> Answer<'_, Home> {
+    ) -> BackendFuture<'_, Home> {
         if self.is_slow {
             return Box::pin(std::future::pending());
         }
@@ -266,7 +266,7 @@ impl ClusterBackend for SampleCluster {
         }))
     }
 
-    fn tasks(&self, scope: TaskScope, query: ListQuery) -> Answer<'_, Page<TaskRow>> {
+    fn tasks(&self, scope: TaskScope, query: ListQuery) -> BackendFuture<'_, Page<TaskRow>> {
         let rows = match scope {
             TaskScope::Active => active(),
             TaskScope::Unreachable => Vec::new(),
@@ -275,11 +275,11 @@ impl ClusterBackend for SampleCluster {
         ready(Ok(page_of(rows, &query)))
     }
 
-    fn agents(&self, query: ListQuery) -> Answer<'_, Page<AgentRow>> {
+    fn agents(&self, query: ListQuery) -> BackendFuture<'_, Page<AgentRow>> {
         ready(Ok(page_of(agents(), &query)))
     }
 
-    fn agent(&self, id: String) -> Answer<'_, AgentDetail> {
+    fn agent(&self, id: String) -> BackendFuture<'_, AgentDetail> {
         let found = agents().into_iter().find(|row| row.id == id);
         ready(found.ok_or_else(|| ConsoleError::NotFound { what: format!("agent `{id}`") }).map(
             |agent| AgentDetail {
@@ -298,25 +298,25 @@ impl ClusterBackend for SampleCluster {
         ))
     }
 
-    fn maintenance(&self, _filter: String) -> Answer<'_, MaintenancePlan> {
+    fn maintenance(&self, _filter: String) -> BackendFuture<'_, MaintenancePlan> {
         ready(Ok(MaintenancePlan::default()))
     }
 
-    fn roles(&self) -> Answer<'_, RoleList> {
+    fn roles(&self) -> BackendFuture<'_, RoleList> {
         ready(Ok(RoleList::default()))
     }
 
-    fn znode(&self, query: ZnodeQuery) -> Answer<'_, ZnodeLookup> {
+    fn znode(&self, query: ZnodeQuery) -> BackendFuture<'_, ZnodeLookup> {
         ready(Ok(zookeeper::look_up(&zookeeper::tests::sample(), &query)))
     }
 
-    fn frameworks(&self, query: ListQuery) -> Answer<'_, Frameworks> {
+    fn frameworks(&self, query: ListQuery) -> BackendFuture<'_, Frameworks> {
         ready(Ok(Frameworks { active: page_of(vec![marathon()], &query), ..Frameworks::default() }))
     }
 }
 
 impl Download for SampleCluster {
-    fn download(&self, _request: DownloadRequest) -> Answer<'_, axum::response::Response> {
+    fn download(&self, _request: DownloadRequest) -> BackendFuture<'_, axum::response::Response> {
         ready(Ok(stdout().into_response()))
     }
 }

@@ -74,8 +74,8 @@ async fn query_resolver(
 fn code_of(reply: &[u8], request: &Message) -> Option<ResponseCode> {
     let mut decoder = BinDecoder::new(reply);
     let header = Header::read(&mut decoder).ok()?;
-    let is_answer = header.message_type == MessageType::Response
+    let is_engine_response = header.message_type == MessageType::Response
         && header.id == request.id
         && request.queries == [Query::read(&mut decoder).ok()?];
-    is_answer.then_some(header.response_code)
+    is_engine_response.then_some(header.response_code)
 }

@@ -12,7 +12,7 @@ use model::{Attributes, Resources};
 use wire::mesos::v1::DomainInfo;
 
 use super::declare::flags;
-use super::value::{FromText, List, Written, json};
+use super::value::{FromText, List, WithText, json};
 use super::{
     FlagBytes, FlagContainerDns, FlagDuration, FlagImageGc, Isolation, MasterAddress, MesosLevel,
 };
@@ -46,7 +46,7 @@ flags! {
         // Compat: on by default in Mesos, whose clients then need a DNS server that knows every machine.
         hostname_lookup: bool = "false";
         /// Rules for what each principal may do, as JSON or the path of a file.
-        acls: Option<Written<Acls>>;
+        acls: Option<WithText<Acls>>;
         /// Requires credentials for reading and for changes, even if there are no accounts.
         authenticate_http_readonly: bool = "false";
         /// Requires credentials for changes and for the operator API, even if there are no accounts.
@@ -66,18 +66,18 @@ flags! {
         work_dir: PathBuf = "/var/lib/ekiden/agent";
         /// Resources to offer, such as `cpus:4;cpus(web):2;mem:8192;ports:[31000-32000]`, a JSON array of resources, or
         /// the path of a file that contains one. Resources that are not listed are detected.
-        resources: Written<Resources> = "";
+        resources: WithText<Resources> = "";
         /// Attributes of this machine, such as `rack:a;zone:west`.
-        attributes: Written<Attributes> = "";
+        attributes: WithText<Attributes> = "";
         /// Region and zone of this machine, as JSON or the path of a JSON file: `{"fault_domain": {"region": {"name":
         /// "eu"}, "zone": {"name": "rack1"}}}`.
-        domain: Option<Written<DomainInfo>>;
+        domain: Option<WithText<DomainInfo>>;
         /// Which changes to resources and attributes are allowed when a registered agent restarts: none (`equal`),
         /// additions only (`additive`), or any (`any`). The agent keeps its id and its tasks.
         // Compat: the default in Mesos is `equal`, and the only remedy there was to empty the work directory.
-        reconfiguration_policy: Written<Policy> = "any";
+        reconfiguration_policy: WithText<Policy> = "any";
         /// Containerizers to use: `docker` for Docker containers, `mesos` for commands without a container.
-        containerizers: Written<Containerizers> = "docker,mesos";
+        containerizers: WithText<Containerizers> = "docker,mesos";
         /// Isolators for commands. If the agent runs as root, commands always get cgroups for `cpus`, `mem` and the
         /// number of processes. Other isolators are unavailable: they cause a warning, or prevent startup if they would
         /// restrict privileges.
@@ -90,7 +90,7 @@ flags! {
         max_processes_per_task: u64 = "4096";
         /// Environment variables for every command, as a JSON object such as `{"LANG": "C.UTF-8"}` or the path of a
         /// file that contains one.
-        executor_environment_variables: Option<Written<EnvironmentVariables>> => secret();
+        executor_environment_variables: Option<WithText<EnvironmentVariables>> => secret();
         /// How long the Docker Engine may take to create or start a container before the launch fails, not counting
         /// image pulls.
         executor_registration_timeout: FlagDuration = "1mins";
@@ -109,7 +109,7 @@ flags! {
         frameworks_home: Option<PathBuf>;
         /// Credentials for registries: the text of a Docker `config.json`, or the path of such a file. Credentials in a
         /// task's sandbox take precedence; those of the user that the agent runs as are used last.
-        docker_config: Option<Written<DockerConfigFile>> => secret();
+        docker_config: Option<WithText<DockerConfigFile>> => secret();
         /// File with the cluster secret, the same 32 bytes as on the master; required if the master is on another
         /// machine.
         cluster_secret_file: Option<PathBuf> => variables(&["EKIDEN_CLUSTER_SECRET_FILE"]);
@@ -121,7 +121,7 @@ flags! {
         /// specifies a time. Containers that belong to no task get exactly this long.
         docker_stop_timeout: FlagDuration = "0ns";
         /// Path of the sandbox inside a Docker container.
-        sandbox_directory: Written<ContainerPath> = "/mnt/mesos/sandbox";
+        sandbox_directory: WithText<ContainerPath> = "/mnt/mesos/sandbox";
         /// DNS settings for Docker containers, per network, listed before the task's own settings. Takes a JSON object
         /// such as `{"docker": [{"network_mode": "BRIDGE", "dns": {"nameservers": ["10.0.0.2"], "search": ["corp"],
         /// "options": ["ndots:2"]}}]}`, or the path of a file that contains one. Modes are `HOST`, `BRIDGE` and `USER`,

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use super::value::{FlagValue, FromText, Written, json};
+use super::value::{FlagValue, FromText, WithText, json};
 use super::{AgentFlags, MarathonFlags, MasterFlags, file};
-use crate::auth::{Acls, Credential, Credentials, Hidden, Login, Rules, Service};
+use crate::auth::{Acls, Credential, Credentials, Login, Redacted, Rules, Service};
 
 impl FlagValue for Credentials {
     fn parse(text: &str) -> Result<Self, String> {
@@ -28,7 +28,7 @@ impl FlagValue for Credential {
     }
 }
 
-impl FlagValue for Hidden {
+impl FlagValue for Redacted {
     fn parse(text: &str) -> Result<Self, String> {
         Ok(Self(text.to_owned()))
     }
@@ -44,7 +44,7 @@ impl FromText for Acls {
     }
 }
 
-fn shared(acls: Option<&Written<Acls>>) -> Option<Arc<Acls>> {
+fn shared(acls: Option<&WithText<Acls>>) -> Option<Arc<Acls>> {
     acls.map(|acls| Arc::new(acls.value.clone()))
 }
 

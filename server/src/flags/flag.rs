@@ -99,7 +99,7 @@ impl Flag {
         Self { is_free_text: true, ..self }
     }
 
-    pub(super) fn is_called(&self, name: &str) -> bool {
+    pub(super) fn has_name(&self, name: &str) -> bool {
         self.name == name || self.aliases.contains(&name)
     }
 
@@ -132,11 +132,11 @@ impl Group {
 
     /// Looks up a flag by name. Also returns whether `name` is the negated form, such as `no-quiet`.
     pub(super) fn find(&self, name: &str) -> Option<(&'static Flag, bool)> {
-        if let Some(flag) = self.flags().find(|flag| flag.is_called(name)) {
+        if let Some(flag) = self.flags().find(|flag| flag.has_name(name)) {
             return Some((flag, false));
         }
         let rest = self.negations.iter().find_map(|negation| name.strip_prefix(negation))?;
-        Some((self.flags().find(|flag| flag.is_switch && flag.is_called(rest))?, true))
+        Some((self.flags().find(|flag| flag.is_switch && flag.has_name(rest))?, true))
     }
 }
 

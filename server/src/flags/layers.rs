@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
+use super::address::split_credentials;
 use super::flag::{Flag, Group, Program, State};
-use super::place::split_credentials;
 use super::value::FlagValue;
-use super::{file, packaged, words};
+use super::{command_line, file, packaged};
 
 /// Name of the flag that replaces `/` as the root directory for configuration files.
 pub(super) const ROOT_FLAG: &str = "config_root";
@@ -98,7 +98,7 @@ impl Layers {
             problems: Vec::new(),
             warnings: Vec::new(),
         };
-        let args = words::read(program, &sources.args, &mut layers.problems);
+        let args = command_line::read(program, &sources.args, &mut layers.problems);
         let root_flag = args.iter().find(|arg| arg.flag.name == ROOT_FLAG).map(|arg| &arg.text);
         let variable = ROOT_VARIABLES.iter().find_map(|wanted| {
             let mut variables = sources.variables.iter();
@@ -168,7 +168,7 @@ impl Layers {
         (name, value): (&str, &str),
     ) {
         let text = match (flag.is_switch, value) {
-            (true, value) => switched(is_negated, value),
+            (true, value) => switch_value(is_negated, value),
             // An empty variable counts as unset: start scripts often leave variables empty.
             (false, "") => return,
             (false, value) => value.to_owned(),
@@ -202,7 +202,7 @@ impl Layers {
     }
 
     /// Log lines that list the effective values: one line per source, and one for the defaults.
-    pub(crate) fn in_force(&self) -> Vec<String> {
+    pub(crate) fn effective_values(&self) -> Vec<String> {
         let mut lines: BTreeMap<String, String> = BTreeMap::new();
         let mut defaults = String::new();
         for (at, group) in self.program.groups.iter().enumerate() {
@@ -232,7 +232,7 @@ impl Layers {
 }
 
 /// Normalises a switch value from a variable or file. `is_negated` is set for a negated name, which inverts the value.
-pub(super) fn switched(is_negated: bool, value: &str) -> String {
+pub(super) fn switch_value(is_negated: bool, value: &str) -> String {
     match value {
         "" | "true" | "1" => (!is_negated).to_string(),
         "false" | "0" => is_negated.to_string(),

@@ -29,12 +29,12 @@ flags! {
     /// Flags of the load balancer.
     pub(crate) struct LbFlags {
         /// URLs of Marathon on any of the masters, separated by commas.
-        marathon: Several<String> = "http://127.0.0.1:8080";
+        marathon: CommaSeparated<String> = "http://127.0.0.1:8080";
         /// Serves the apps whose label `HAPROXY_GROUP` names one of these groups, separated by commas; `*` serves all
         /// apps.
-        group: Several<String> = "external";
+        group: CommaSeparated<String> = "external";
         /// Addresses to listen on, separated by commas; `0.0.0.0` is every IPv4 address, and `::` every address.
-        ip: Several<IpAddr> = "127.0.0.1";
+        ip: CommaSeparated<IpAddr> = "127.0.0.1";
         /// Port of the virtual hosts.
         http_port: u16 = "80";
         /// HTTPS port of the virtual hosts; open only if there is a certificate.
@@ -50,7 +50,7 @@ flags! {
         /// Honours labels that contain HAProxy configuration. Anybody who can post an app then controls HAProxy.
         allow_raw_labels: bool = "false";
         /// PEM files, each with a certificate chain and its key, separated by commas.
-        ssl_certs: Several<PathBuf> = "";
+        ssl_certs: CommaSeparated<PathBuf> = "";
         /// Directory URL of the ACME certificate authority that issues certificates for the virtual hosts.
         acme_directory: Option<String>;
         /// Contact address for the ACME account.
@@ -72,9 +72,9 @@ flags! {
 
 /// Values of any flag type, separated by commas.
 #[derive(Debug, Clone)]
-pub(crate) struct Several<T>(pub(crate) Vec<T>);
+pub(crate) struct CommaSeparated<T>(pub(crate) Vec<T>);
 
-impl<T: FlagValue> FlagValue for Several<T> {
+impl<T: FlagValue> FlagValue for CommaSeparated<T> {
     const IS_PATH: bool = T::IS_PATH;
 
     fn parse(text: &str) -> Result<Self, String> {

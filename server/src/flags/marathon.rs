@@ -1,6 +1,6 @@
 //! Flags of Marathon. Times are in milliseconds, as in the original, unless the text says otherwise.
 
-mod alone;
+mod standalone;
 mod unsupported;
 
 use std::net::IpAddr;
@@ -13,11 +13,11 @@ use marathon_core::{OLD_APP_FORM, Settings};
 use super::declare::flags;
 use super::value::{FlagValue, List};
 use super::{MarathonLevel, MasterAddress, ZkUrl};
-use crate::auth::{Credential, Hidden};
+use crate::auth::{Credential, Redacted};
 use crate::marathon::{CallbackUrl, MarathonConfig, WebhookConfig};
 use crate::web::AllowedOrigin;
 
-pub(crate) use alone::ProcessFlags;
+pub(crate) use standalone::ProcessFlags;
 pub(super) use unsupported::UNSUPPORTED;
 
 flags! {
@@ -66,7 +66,7 @@ flags! {
         /// The principal for `--mesos_authentication`.
         mesos_authentication_principal: Option<String>;
         /// The password for `--mesos_authentication`.
-        mesos_authentication_secret: Option<Hidden> => secret(), free_text();
+        mesos_authentication_secret: Option<Redacted> => secret(), free_text();
         /// A file with the password for `--mesos_authentication`.
         mesos_authentication_secret_file: Option<PathBuf>;
         /// User that runs the commands of apps that do not specify one.

@@ -14,7 +14,7 @@ use model::Role;
 use self::allocation::Rate;
 use super::declare::flags;
 use super::services::Services;
-use super::value::{List, Written};
+use super::value::{List, WithText};
 use super::{FlagBytes, FlagDuration, MesosLevel, ZkUrl};
 use crate::auth::{Acls, Credentials};
 use crate::history::Bounds;
@@ -65,7 +65,7 @@ flags! {
         /// trip between them.
         election_timeout: FlagDuration = "400ms";
         /// Rules for what each principal may do, as JSON or the path of a file.
-        acls: Option<Written<Acls>>;
+        acls: Option<WithText<Acls>>;
         /// Requires credentials for reading and for changes, even if there are no accounts.
         authenticate_http_readonly: bool = "false";
         /// Requires credentials for changes and for the operator API, even if there are no accounts.
@@ -101,7 +101,7 @@ flags! {
         // Compat: at least 10 minutes in the original.
         agent_reregister_timeout: FlagDuration = "1mins" => aliases(&["slave_reregister_timeout"]);
         /// Limits how fast silent agents are marked unreachable, such as `1/10mins`. There is no limit by default.
-        agent_removal_rate_limit: Option<Written<Rate>> => aliases(&["slave_removal_rate_limit"]);
+        agent_removal_rate_limit: Option<WithText<Rate>> => aliases(&["slave_removal_rate_limit"]);
         /// How long Marathon may take to move its instances off a draining agent before the master kills them.
         drain_timeout: FlagDuration = "10mins";
         /// How long to remember agents that are gone or unreachable.
@@ -117,13 +117,13 @@ flags! {
         /// Maximum number of unreachable tasks to remember for each framework.
         max_unreachable_tasks_per_framework: usize = "1000";
         /// Minimum resources that an offer must contain; alternatives are separated by `|`.
-        min_allocatable_resources: Written<MinimumAllocatable> = "cpus:0.01|mem:32";
+        min_allocatable_resources: WithText<MinimumAllocatable> = "cpus:0.01|mem:32";
         /// How long a framework may leave an offer unanswered before it is rescinded. There is no limit by default.
         offer_timeout: Option<FlagDuration>;
         /// The only roles besides `*` that frameworks may use, separated by commas. By default any role is allowed.
-        roles: Option<Written<BTreeSet<Role>>>;
+        roles: Option<WithText<BTreeSet<Role>>>;
         /// Weights of roles, such as `web=2,batch=0.5`. They apply until an operator first changes a weight.
-        weights: Option<Written<BTreeMap<Role, Weight>>>;
+        weights: Option<WithText<BTreeMap<Role, Weight>>>;
         /// Includes the calls, events, offers and tasks of each framework in the metrics.
         publish_per_framework_metrics: bool = "true";
         /// Allows frameworks to run tasks as root.

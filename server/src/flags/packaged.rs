@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 
 use super::file;
 use super::flag::Flag;
-use super::layers::{Layers, Origin, ROOT_FLAG, switched};
+use super::layers::{Layers, Origin, ROOT_FLAG, switch_value};
 
 /// Suffixes of files that package managers and editors leave behind.
 const LEFTOVERS: [&str; 9] = [
@@ -92,7 +92,7 @@ fn read_entry(layers: &mut Layers, at: usize, path: &Path) {
     };
     let text = match (flag.is_switch, is_switch) {
         (true, true) => (!is_negated).to_string(),
-        (true, false) => switched(is_negated, &text),
+        (true, false) => switch_value(is_negated, &text),
         (false, true) => {
             let problem = format!(
                 "{}: `{name}` needs a value; write it into a file named `{name}`",

@@ -2,7 +2,7 @@
 //!
 //! Error messages never include a setting's value, because it may be a password.
 
-use super::layers::{TASK_PREFIX, switched};
+use super::layers::{TASK_PREFIX, switch_value};
 use super::{AGENT, Group, Layers, MARATHON, MASTER, Program, file, zookeeper};
 
 /// An environment variable counts as a security setting if a word in its name starts with one of these prefixes.
@@ -107,7 +107,7 @@ fn is_unknown(program: &Program, name: &str) -> bool {
 fn contradictions(program: &Program, variables: &[(String, String)]) -> Vec<String> {
     let find = |wanted: &&str| {
         let (name, value) = variables.iter().find(|(name, _)| name == wanted)?;
-        Some((name, switched(false, value) == "true"))
+        Some((name, switch_value(false, value) == "true"))
     };
     let switches = program.groups.iter().flat_map(Group::flags).filter(|flag| flag.is_switch);
     switches

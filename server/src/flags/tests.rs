@@ -189,7 +189,7 @@ fn arguments_override_the_environment_which_overrides_files() {
     assert_eq!(flags.cluster.as_deref(), Some("from an argument"));
     assert_eq!((flags.port, flags.max_completed_frameworks), (5252, 7));
     let read = master(&start(&["--cluster=from an argument"]).sources()).unwrap();
-    let logged = read.in_force.join("\n");
+    let logged = read.effective_values.join("\n");
     for part in [
         "flags from files: `7` in ",
         "flags from the command line: `--cluster=from an argument`",
@@ -348,7 +348,7 @@ fn secrets_are_neither_logged_nor_shown() {
     let start = Start::with(&["--master=zk://user:password@127.0.0.1/mesos", "--docker_config"]);
     let start = Start { args: [start.args, vec![config.to_owned()]].concat(), ..start };
     let read = agent(&start.sources()).unwrap();
-    let logged = format!("{:?} {:?}", read.in_force, read.flags.shown());
+    let logged = format!("{:?} {:?}", read.effective_values, read.flags.shown());
     assert!(logged.contains("zk://user:***@127.0.0.1/mesos"), "{logged}");
     assert!(!logged.contains("c2VjcmV0") && !logged.contains("password"), "{logged}");
 }
@@ -356,7 +356,7 @@ fn secrets_are_neither_logged_nor_shown() {
 #[test]
 fn a_password_that_contains_an_at_sign_is_fully_masked() {
     let start = Start::with(&["--master=zk://user:p@ss@127.0.0.1/mesos"]);
-    let logged = format!("{:?}", agent(&start.sources()).unwrap().in_force);
+    let logged = format!("{:?}", agent(&start.sources()).unwrap().effective_values);
     assert!(logged.contains("zk://user:***@127.0.0.1/mesos"), "{logged}");
     assert!(!logged.contains("ss@"), "{logged}");
 }

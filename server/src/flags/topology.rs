@@ -20,7 +20,7 @@ pub(crate) struct Topology {
     pub(crate) myid: Option<u8>,
     /// Set if `--zk` might name an external ZooKeeper rather than the masters. This is decided later, once this
     /// machine's address is known.
-    pub(crate) meeting: Option<PeerDiscovery>,
+    pub(crate) peer_discovery: Option<PeerDiscovery>,
 }
 
 /// Settings for the case that the masters have to find each other through ZooKeeper.
@@ -57,7 +57,7 @@ impl Topology {
             observers: files.observers.clone(),
             is_numbered,
             myid: flags.myid.or(files.myid),
-            meeting: None,
+            peer_discovery: None,
         };
         let problem = topology.problem(flags.quorum);
         // If `myid` is set, `--zk` is always taken as the list of masters, even if none of the listed addresses belongs
@@ -68,7 +68,7 @@ impl Topology {
             && topology.myid.is_none()
         {
             return Self {
-                meeting: Some(PeerDiscovery { founders: 2 * quorum - 1, problem }),
+                peer_discovery: Some(PeerDiscovery { founders: 2 * quorum - 1, problem }),
                 ..topology
             };
         }

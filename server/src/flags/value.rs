@@ -175,24 +175,24 @@ impl<T: FromStr<Err = String> + fmt::Display> FlagValue for List<T> {
 
 /// A parsed value together with its original text, which is used for display.
 #[derive(Clone)]
-pub(crate) struct Written<T> {
+pub(crate) struct WithText<T> {
     text: String,
     pub(crate) value: T,
 }
 
-impl<T> fmt::Debug for Written<T> {
+impl<T> fmt::Debug for WithText<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.text)
     }
 }
 
-/// Types that [`Written`] can hold.
+/// Types that [`WithText`] can hold.
 pub(crate) trait FromText: Sized {
     /// Parses a value; the error says what was expected.
     fn from_text(text: &str) -> Result<Self, String>;
 }
 
-impl<T: FromText> FlagValue for Written<T> {
+impl<T: FromText> FlagValue for WithText<T> {
     fn parse(text: &str) -> Result<Self, String> {
         Ok(Self { text: text.to_owned(), value: T::from_text(text)? })
     }

@@ -21,7 +21,7 @@ const MAX_EARLIER_TASKS: u32 = 1_000;
 const OPEN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Tasks that ended before the current master was elected, newest first.
-pub(crate) type Earlier = watch::Receiver<Arc<Vec<TaskRow>>>;
+pub(crate) type EarlierTasks = watch::Receiver<Arc<Vec<TaskRow>>>;
 
 /// Records the tasks in `published` as they end, until the master stops publishing. Sends the tasks that were recorded
 /// in earlier leadership terms to `earlier`.

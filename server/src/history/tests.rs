@@ -21,7 +21,7 @@ use wire::mesos::v1::scheduler::{Call, call};
 
 use super::*;
 use crate::console::cluster::tests::{apply, description, frame, master_of, status};
-use crate::console::cluster::{ClusterConsole, Past, ProcessFacts, Published};
+use crate::console::cluster::{ClusterConsole, HistoryView, ProcessFacts, Published};
 
 mod deployments;
 
@@ -74,8 +74,11 @@ impl Process {
                 () = follow => {}
             }
         });
-        let past = Past { earlier, status: self.history.status() };
-        (ClusterConsole::new(published, ProcessFacts::default()).with_past(past), publish)
+        let history_view = HistoryView { earlier, status: self.history.status() };
+        (
+            ClusterConsole::new(published, ProcessFacts::default()).with_history_view(history_view),
+            publish,
+        )
     }
 }
 

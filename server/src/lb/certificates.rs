@@ -5,9 +5,9 @@
 //! of them answer ACME challenges.
 
 mod acme;
+mod certificate_file;
 mod folder;
 mod follower;
-mod own_file;
 mod policy;
 mod store;
 

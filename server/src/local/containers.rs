@@ -22,7 +22,7 @@ fn engine(socket: &Path) -> Docker {
 }
 
 /// Checks that a Docker Engine answers, and returns a user-facing error if not.
-pub(super) async fn engine_answers(socket: &Path) -> Result<(), String> {
+pub(super) async fn check_engine(socket: &Path) -> Result<(), String> {
     let docker = engine(socket);
     docker.probe().await.map(|_| ()).map_err(|error| {
         format!(

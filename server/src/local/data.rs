@@ -39,7 +39,7 @@ impl DataFolder {
             )
         })?;
         let cluster = Self::cluster_id(&path)?;
-        ClusterSecret::read_or_make(&path.join(SECRET))?;
+        ClusterSecret::read_or_create(&path.join(SECRET))?;
         Ok(Self { path, cluster, _lock: lock })
     }
 

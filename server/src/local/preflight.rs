@@ -20,7 +20,7 @@ use crate::web::{client, listen};
 const POLL: Duration = Duration::from_millis(50);
 
 /// Fails if an address that a node needs is in use.
-pub(super) async fn ports_are_free(plans: &[Plan]) -> anyhow::Result<()> {
+pub(super) async fn check_ports_free(plans: &[Plan]) -> anyhow::Result<()> {
     for plan in plans {
         for socket in plan.sockets() {
             let hint = if socket.port() < 1024 { " without --high_ports" } else { "" };

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use marathon_core::health::ProbeOrder;
+use marathon_core::health::ProbeRequest;
 use marathon_core::{Effect, Snapshot};
 use tokio::sync::{mpsc, watch};
 use tracing::debug;
@@ -23,7 +23,7 @@ pub(super) struct EffectHandlers {
     /// The committed snapshot that corresponds to the effects being released.
     pub(super) stored: watch::Receiver<Arc<Snapshot>>,
     pub(super) calls: Calls,
-    pub(super) probes: mpsc::UnboundedSender<ProbeOrder>,
+    pub(super) probes: mpsc::UnboundedSender<ProbeRequest>,
 }
 
 impl driver::EffectHandlers for EffectHandlers {
@@ -38,8 +38,8 @@ impl driver::EffectHandlers for EffectHandlers {
                 self.events.publish_from(*event, &self.stored.borrow());
             }
             Effect::Call(call) => self.calls.push(call),
-            Effect::Probe(order) => {
-                if self.probes.send(*order).is_err() {
+            Effect::Probe(request) => {
+                if self.probes.send(*request).is_err() {
                     debug!("dropped a request to the prober, which has stopped");
                 }
             }

@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use futures_util::{Stream, StreamExt as _};
-use marathon_core::health::{Answer, Outcome, ProbeId, ProbeOrder, Question};
+use marathon_core::health::{Outcome, ProbeAction, ProbeId, ProbeRequest, ProbeResponse};
 use marathon_core::run_spec::Scheme;
 use marathon_core::{Command, Marathon};
 use tokio::net::TcpStream;
@@ -15,19 +15,19 @@ use tokio::sync::mpsc;
 use tokio_stream::wrappers::UnboundedReceiverStream;
 
 use crate::driver;
-use crate::probe::HttpQuestion;
+use crate::probe::HttpRequest;
 
 /// How much of a response body is kept for the readiness results, in bytes.
 const BODY_LIMIT: usize = 16 * 1_024;
 
 /// Runs probes until the driver ends; `max_concurrent` is `--max_concurrent_marathon_health_checks`.
 pub(super) async fn run(
-    orders: mpsc::UnboundedReceiver<ProbeOrder>,
+    requests: mpsc::UnboundedReceiver<ProbeRequest>,
     max_concurrent: usize,
     core: driver::Handle<Marathon>,
 ) {
-    let mut answers = std::pin::pin!(answers(orders, max_concurrent));
-    while let Some((probe, outcome)) = answers.next().await {
+    let mut outcomes = std::pin::pin!(outcomes(requests, max_concurrent));
+    while let Some((probe, outcome)) = outcomes.next().await {
         if core.send(Command::Probed { probe, outcome }).await.is_err() {
             return;
         }
@@ -35,48 +35,51 @@ pub(super) async fn run(
 }
 
 /// Results of the probes, in the order in which they arrive.
-fn answers(
-    orders: mpsc::UnboundedReceiver<ProbeOrder>,
+fn outcomes(
+    requests: mpsc::UnboundedReceiver<ProbeRequest>,
     max_concurrent: usize,
 ) -> impl Stream<Item = (ProbeId, Outcome)> {
-    UnboundedReceiverStream::new(orders).map(run_probe).buffer_unordered(max_concurrent)
+    UnboundedReceiverStream::new(requests).map(run_probe).buffer_unordered(max_concurrent)
 }
 
-async fn run_probe(order: ProbeOrder) -> (ProbeId, Outcome) {
-    let outcome = tokio::time::timeout(order.timeout, send_probe(&order)).await;
-    (order.id, outcome.unwrap_or_else(|_elapsed| Outcome::Failed(timeout_message(order.timeout))))
+async fn run_probe(request: ProbeRequest) -> (ProbeId, Outcome) {
+    let outcome = tokio::time::timeout(request.timeout, send_probe(&request)).await;
+    (
+        request.id,
+        outcome.unwrap_or_else(|_elapsed| Outcome::Failed(timeout_message(request.timeout))),
+    )
 }
 
 fn timeout_message(timeout: Duration) -> String {
     format!("no answer within {} s", timeout.as_secs_f64())
 }
 
-async fn send_probe(order: &ProbeOrder) -> Outcome {
-    let stream = match TcpStream::connect((order.host.as_str(), order.port)).await {
+async fn send_probe(request: &ProbeRequest) -> Outcome {
+    let stream = match TcpStream::connect((request.host.as_str(), request.port)).await {
         Ok(stream) => stream,
         Err(error) => {
             return Outcome::Failed(format!(
                 "no connection to {}:{}: {error}",
-                order.host, order.port
+                request.host, request.port
             ));
         }
     };
-    let Question::Http { scheme, path, wants_body } = &order.question else {
+    let ProbeAction::Http { scheme, path, wants_body } = &request.action else {
         return Outcome::Connected;
     };
-    let question = HttpQuestion {
+    let http_request = HttpRequest {
         is_tls: *scheme == Scheme::Https,
-        host: &order.host,
-        port: order.port,
+        host: &request.host,
+        port: request.port,
         path,
         body_limit: if *wants_body { BODY_LIMIT } else { 0 },
     };
-    match question.ask(stream).await {
-        Ok(answer) => Outcome::Answered(Answer {
-            status: answer.status,
-            reason: answer.reason,
-            content_type: answer.content_type,
-            body: answer.body,
+    match http_request.send(stream).await {
+        Ok(response) => Outcome::Responded(ProbeResponse {
+            status: response.status,
+            reason: response.reason,
+            content_type: response.content_type,
+            body: response.body,
         }),
         Err(error) => Outcome::Failed(error.to_string()),
     }

@@ -206,7 +206,7 @@ async fn read(
         }
         // Pause reading events while many calls are queued. This cannot deadlock: sending calls waits only for the
         // first event (SUBSCRIBED), which has already been handled at this point.
-        backlog.wait_until_short().await;
+        backlog.wait_for_room().await;
     }
 }
 

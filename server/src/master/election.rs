@@ -11,9 +11,9 @@ use tokio_util::sync::CancellationToken;
 use tracing::{debug, error, info};
 
 use super::Shared;
+use super::effects::EffectRunner;
 use super::leading::Leading;
 use super::meters::{FETCH, TimedJournal, TimedMaster};
-use super::ports::MasterPorts;
 use crate::driver::{self, Ended, Fenced, Journal};
 use crate::leader;
 
@@ -97,11 +97,11 @@ pub(crate) async fn serve<J: Journal>(
     let (handle, inbox) = driver::channel(&master, INBOX, journal.lease());
     let term = CancelOnDrop(shared.stop.child_token());
     let leading = Leading::new(handle, shared.tracker.clone(), term.0.clone());
-    let ports = MasterPorts::new(Arc::clone(&leading));
+    let runner = EffectRunner::new(Arc::clone(&leading));
     shared.leading.store(Some(Arc::clone(&leading)));
     let (clock, storage) = (shared.clock, shared.storage.clone());
     let mut driver =
-        driver::start((master, effects), inbox, ports, journal, move || clock.read(), &term.0);
+        driver::start((master, effects), inbox, runner, journal, move || clock.read(), &term.0);
     tokio::select! {
         ended = driver.ended() => match ended {
             Ended::Stopped => info!("the master is stopping"),

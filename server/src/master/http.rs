@@ -5,7 +5,6 @@
 //! path is ignored. `/` and `/ui` belong to the console.
 
 mod access;
-mod answer;
 mod classic;
 mod directory;
 mod files;
@@ -14,6 +13,7 @@ mod link;
 mod metrics;
 mod operator;
 mod paths;
+mod responses;
 mod scheduler;
 mod stream;
 mod switches;
@@ -63,7 +63,7 @@ pub(crate) fn router(shared: Arc<Shared>, extra_routes: Router) -> Router {
 
 /// Whether this process is elected, but has not loaded its records yet.
 pub(super) fn is_recovering(shared: &Shared) -> bool {
-    matches!(answer::leader(shared), answer::Leader::Recovering)
+    matches!(responses::leader(shared), responses::Leader::Recovering)
 }
 
 impl StoringApi for Arc<Shared> {
@@ -87,13 +87,13 @@ impl StoringApi for Arc<Shared> {
     }
 
     fn error(status: StatusCode, message: String) -> Response {
-        answer::text(status, message)
+        responses::text(status, message)
     }
 }
 
 async fn dispatch(State(shared): Server, request: Request) -> Response {
     let Some(endpoint) = paths::endpoint(request.uri().path()) else {
-        return answer::unknown(request.uri().path());
+        return responses::unknown(request.uri().path());
     };
     if endpoint.depends_on_leader() {
         shared.settled().await;

@@ -63,7 +63,7 @@ impl Leading {
     }
 
     /// Sends a command in the background, for callers that must not block.
-    pub(crate) fn send_soon(self: &Arc<Self>, command: Command) {
+    pub(crate) fn send_in_background(self: &Arc<Self>, command: Command) {
         let leading = Arc::clone(self);
         self.tracker.spawn(async move {
             // Sending fails only after leadership has ended, when the command no longer matters.

@@ -19,7 +19,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::time::{Instant, timeout_at};
 use tracing::{debug, warn};
 use wire::link::agent_frame::Body;
-use wire::link::{AgentFrame, Disjointed, Joiner, MAX_FRAME, MasterFrame};
+use wire::link::{AgentFrame, JoinError, Joiner, MAX_FRAME, MasterFrame};
 use wire::recordio;
 
 use super::leading::Leading;
@@ -104,7 +104,7 @@ enum LinkError {
     #[error("the agent sent a frame that cannot be decoded")]
     Frame(#[from] prost::DecodeError),
     #[error("the agent interleaved the parts of different multi-part messages")]
-    Parts(#[from] Disjointed),
+    Parts(#[from] JoinError),
     #[error("the agent did not send its first frame in time")]
     Silent,
 }

@@ -54,16 +54,16 @@ impl Shared {
 pub(crate) fn note(switch: &Switch) -> Note {
     match switch {
         Switch::UpdateWeights(weights) => {
-            weights.iter().map(|it| it.role()).fold(Note::new("UPDATE_WEIGHTS"), Note::about)
+            weights.iter().map(|it| it.role()).fold(Note::new("UPDATE_WEIGHTS"), Note::with_subject)
         }
-        Switch::MarkGone(agent) => Note::new("MARK_AGENT_GONE").about(agent),
-        Switch::Deactivate(agent) => Note::new("DEACTIVATE_AGENT").about(agent),
-        Switch::Reactivate(agent) => Note::new("REACTIVATE_AGENT").about(agent),
+        Switch::MarkGone(agent) => Note::new("MARK_AGENT_GONE").with_subject(agent),
+        Switch::Deactivate(agent) => Note::new("DEACTIVATE_AGENT").with_subject(agent),
+        Switch::Reactivate(agent) => Note::new("REACTIVATE_AGENT").with_subject(agent),
         Switch::Drain(agent, config) if config.mark_gone == Some(true) => {
-            Note::new("DRAIN_AGENT with mark_gone").about(agent)
+            Note::new("DRAIN_AGENT with mark_gone").with_subject(agent)
         }
-        Switch::Drain(agent, _) => Note::new("DRAIN_AGENT").about(agent),
-        Switch::CancelDrain(agent) => Note::new("CANCEL_DRAIN").about(agent),
+        Switch::Drain(agent, _) => Note::new("DRAIN_AGENT").with_subject(agent),
+        Switch::CancelDrain(agent) => Note::new("CANCEL_DRAIN").with_subject(agent),
         Switch::UpdateSchedule(schedule) => {
             let machines = schedule.windows.iter().flat_map(|window| &window.machine_ids);
             note_machines("UPDATE_MAINTENANCE_SCHEDULE", machines)
@@ -77,7 +77,7 @@ pub(crate) fn note(switch: &Switch) -> Note {
 
 fn note_machines<'a>(action: &str, machines: impl IntoIterator<Item = &'a MachineId>) -> Note {
     let names = machines.into_iter().map(|it| it.hostname.as_deref().unwrap_or(it.ip()));
-    names.fold(Note::new(action), Note::about)
+    names.fold(Note::new(action), Note::with_subject)
 }
 
 fn check(caller: &Caller, switch: &Switch) -> Result<(), Forbidden> {

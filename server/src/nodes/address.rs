@@ -23,7 +23,7 @@ pub(super) struct AddressFlags<'a> {
     /// Other host names in the flags that may refer to this machine.
     pub(super) other_names: Vec<&'a str>,
     /// `--hostname_lookup`.
-    pub(super) looks_up_name: bool,
+    pub(super) hostname_lookup: bool,
 }
 
 /// The addresses and the name of a node.
@@ -77,7 +77,7 @@ impl Address {
         let by_own_name = || system.own_name().and_then(|name| resolve(&name));
         let own = named.or_else(by_own_name).unwrap_or(LOOPBACK);
         let ip = flags.advertised.unwrap_or(own);
-        let looked_up = || system.name_of(ip).filter(|_| flags.looks_up_name);
+        let looked_up = || system.name_of(ip).filter(|_| flags.hostname_lookup);
         let hostname = flags.hostname.map(str::to_owned).or_else(looked_up);
         Self { listen, own, ip, hostname: hostname.unwrap_or_else(|| ip.to_string()) }
     }
@@ -243,7 +243,8 @@ mod tests {
 
     #[test]
     fn hostname_lookup_resolves_the_address_to_a_name() {
-        let flags = AddressFlags { ip: Some(OWN), looks_up_name: true, ..AddressFlags::default() };
+        let flags =
+            AddressFlags { ip: Some(OWN), hostname_lookup: true, ..AddressFlags::default() };
         assert_eq!(chosen(&flags), (OWN, OWN, "master-1.example".to_owned()));
     }
 

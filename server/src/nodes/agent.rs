@@ -53,7 +53,7 @@ fn agent_address(flags: &AgentFlags) -> anyhow::Result<Address> {
         advertised: flags.advertise_ip,
         hostname: flags.hostname.as_deref(),
         other_names: Vec::new(),
-        looks_up_name: flags.hostname_lookup,
+        hostname_lookup: flags.hostname_lookup,
     };
     let address = Address::choose(&address_flags, &ThisMachine);
     let admitted = agent::admitted_ip(&flags.work_dir);
@@ -89,7 +89,7 @@ fn agent_config(
         reconfiguration: flags.reconfiguration_policy.value,
         engine: flags.containerizers.value.engine,
         commands: agent::Commands {
-            are_run: flags.containerizers.value.runs_commands,
+            is_enabled: flags.containerizers.value.runs_commands,
             switch_user: flags.switch_user,
             max_processes: Some(flags.max_processes_per_task).filter(|max| *max > 0),
             environment: flags
@@ -100,14 +100,14 @@ fn agent_config(
         },
         docker_socket: flags.docker_socket.clone(),
         engine_timeout: flags.executor_registration_timeout.0,
-        fetching: agent::Fetching {
+        fetching: agent::FetchConfig {
             cache_dir: flags.fetcher_cache_dir.clone(),
             cache_size: flags.fetcher_cache_size.0,
             stall_timeout: flags.fetcher_stall_timeout.0,
             frameworks_home: flags.frameworks_home.clone(),
             size_limit: flags.fetcher_size_limit.0,
         },
-        bounds_cpu: flags.cgroups_enable_cfs,
+        limits_cpu: flags.cgroups_enable_cfs,
         credentials: credentials(flags),
         output_limits: flags.output_limits(),
         remove_delay: flags.docker_remove_delay.0,
@@ -138,7 +138,7 @@ pub(crate) async fn agent(flags: AgentFlags) -> anyhow::Result<()> {
     let gate = Arc::new(Gate { rules: flags.rules(), source: Source::Master(callers.clone()) });
     let warning = warn_when_open(address, Arc::clone(&gate));
     process.spawn(async move {
-        callers.until_known().await;
+        callers.wait_for_first_notice().await;
         warning.await;
     });
     let hosts = flags.allowed_hosts.0;
@@ -151,5 +151,8 @@ pub(crate) async fn agent(flags: AgentFlags) -> anyhow::Result<()> {
     let service =
         agent::start(config, Clock, process.tracker.clone(), process.stop.clone()).await?;
     let outcome = process.serve(vec![(listener, Site::new(service.router, access))]).await;
-    service.dismissed.get().map_or(outcome, |dismissed| Err(dismissed.clone().into()))
+    service
+        .shutdown_reason
+        .get()
+        .map_or(outcome, |shutdown_reason| Err(shutdown_reason.clone().into()))
 }

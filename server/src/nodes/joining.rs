@@ -72,7 +72,7 @@ pub(super) fn secret(
                 "agents on other machines need a copy of {} (--cluster_secret_file)",
                 path.display()
             );
-            ClusterSecret::read_or_make(&path)?
+            ClusterSecret::read_or_create(&path)?
         }
     };
     Ok(Some(Arc::new(secret)))
@@ -101,7 +101,7 @@ pub(super) fn config(
         masters: masters
             .map(|(number, server)| (NodeId((*number).into()), server.to_string()))
             .collect(),
-        may_found: !flags.join,
+        may_found_cluster: !flags.join,
         is_observer: topology.observers.iter().any(|number| u64::from(*number) == position.node.0),
         reap_interval: settings
             .zookeeper

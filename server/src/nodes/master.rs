@@ -10,7 +10,7 @@ use tracing::warn;
 use super::address::{self, Address, AddressFlags, System as _, ThisMachine};
 use super::parts::{self, ConsolePorts, Parts};
 use super::position::Position;
-use super::{Process, client_port, joining, meeting, warn_if_loopback_only};
+use super::{Process, client_port, joining, peer_discovery, warn_if_loopback_only};
 use crate::auth::Rules;
 use crate::flags::{MasterNode, Server};
 use crate::marathon::MarathonConfig;
@@ -24,7 +24,7 @@ pub(crate) async fn master(mut settings: MasterNode) -> anyhow::Result<()> {
     let mut ports = bind(&settings, &address, &config).await?;
     let (report, waiting_for) = watch::channel(None);
     tokio::select! {
-        outcome = meeting::meet(&mut settings, &address, report) => outcome?,
+        outcome = peer_discovery::discover_peers(&mut settings, &address, report) => outcome?,
         stopped = joining::serve_while_waiting(waiting_for, &ports, follow_stdin) => return stopped,
     }
     warn_of_another_master(&settings);
@@ -44,7 +44,7 @@ pub(crate) async fn master(mut settings: MasterNode) -> anyhow::Result<()> {
     };
 
     let is_alone = !topology.has_several() && !flags.join;
-    let seal = super::sealing::seal(secret.as_deref(), &flags.work_dir, is_alone);
+    let seal = super::encryption_key::seal(secret.as_deref(), &flags.work_dir, is_alone);
     let config = MarathonConfig { seal, ..config };
     let process = Process::new(follow_stdin);
     if let Some((limits, place)) = client_port {
@@ -102,7 +102,7 @@ fn choose_address(settings: &MasterNode) -> anyhow::Result<Address> {
         advertised: mesos.advertise_ip,
         hostname: mesos.hostname.as_deref(),
         other_names: other_names.map(String::as_str).collect(),
-        looks_up_name: mesos.hostname_lookup,
+        hostname_lookup: mesos.hostname_lookup,
     };
     let address = Address::choose(&flags, &ThisMachine);
     warn_if_loopback_only(&address, &flags);

@@ -19,7 +19,7 @@ use crate::build_info::{Build, MESOS_VERSION};
 use crate::clock::Clock;
 use crate::cluster_secret::ClusterSecret;
 use crate::console::apps::{AppsConsole, MasterFiles};
-use crate::console::cluster::{ClusterConsole, Past, ProcessFacts};
+use crate::console::cluster::{ClusterConsole, HistoryView, ProcessFacts};
 use crate::console::{self, ChangeFeed, Changes, ConsoleConfig};
 use crate::discovery::ZooKeeper;
 use crate::flags::{self, MasterFlags, ZkUrl};
@@ -166,10 +166,11 @@ impl<'a> Parts<'a> {
             master::start(node.session(), members, config, Clock, tracker, stop, extra_routes);
         let published = service.handle.subscribe();
         let (feed, changes) = self.change_feed();
-        let past = self.record_tasks(&published, &feed);
+        let history_view = self.record_tasks(&published, &feed);
         process.spawn(console::zookeeper::mark_changes(node.cluster(), feed.clone()));
         process.spawn(console::cluster::mark_changes(published.clone(), feed));
-        let backend = Arc::new(ClusterConsole::new(published.clone(), facts).with_past(past));
+        let backend =
+            Arc::new(ClusterConsole::new(published.clone(), facts).with_history_view(history_view));
         let pages = ConsoleConfig { master: Some(service.handle.clone()), ..self.consoles(None) };
         let console = console::cluster_router(backend, changes, pages);
         let is_ready = move || published.borrow().is_some();
@@ -184,7 +185,11 @@ impl<'a> Parts<'a> {
     }
 
     /// Records finished tasks in the history, and provides the console with the tasks recorded by earlier leaders.
-    fn record_tasks(&self, published: &console::cluster::Published, feed: &ChangeFeed) -> Past {
+    fn record_tasks(
+        &self,
+        published: &console::cluster::Published,
+        feed: &ChangeFeed,
+    ) -> HistoryView {
         let (publish, earlier) = watch::channel(Arc::default());
         self.process.spawn(history::follow_tasks(
             published.clone(),
@@ -192,9 +197,10 @@ impl<'a> Parts<'a> {
             publish,
             Clock,
         ));
-        let past = Past { earlier, status: self.history.status() };
-        self.process.spawn(console::cluster::mark_past(past.clone(), feed.clone()));
-        past
+        let history_view = HistoryView { earlier, status: self.history.status() };
+        self.process
+            .spawn(console::cluster::mark_history_changes(history_view.clone(), feed.clone()));
+        history_view
     }
 
     /// Marathon and the application console: everything on 8080. The leader is announced in `zk`.

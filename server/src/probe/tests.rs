@@ -31,11 +31,11 @@ impl Served {
                     let read = stream.read(&mut request).await.unwrap();
                     let request = String::from_utf8_lossy(&request[..read]).into_owned();
                     let path = request.split(' ').nth(1).unwrap_or_default().to_owned();
-                    let answer = format!(
+                    let response = format!(
                         "HTTP/1.1 {status} X\r\nContent-Type: text/plain; charset=utf-8\r\nLocation: /there\r\nContent-Length: {}\r\n\r\n{path}",
                         path.len()
                     );
-                    stream.write_all(answer.as_bytes()).await.unwrap();
+                    stream.write_all(response.as_bytes()).await.unwrap();
                 });
             }
         });
@@ -69,25 +69,25 @@ impl Closed {
     }
 }
 
-async fn ask(port: u16, path: &str, body_limit: usize) -> Result<HttpAnswer, Error> {
+async fn send(port: u16, path: &str, body_limit: usize) -> Result<HttpResponse, Error> {
     let stream = TcpStream::connect(("127.0.0.1", port)).await.unwrap();
-    HttpQuestion { is_tls: false, host: "127.0.0.1", port, path, body_limit }.ask(stream).await
+    HttpRequest { is_tls: false, host: "127.0.0.1", port, path, body_limit }.send(stream).await
 }
 
 #[tokio::test]
 async fn a_response_is_read_with_its_status_and_its_body_up_to_the_limit() {
     let server = Served::start(503).await;
-    let answer = ask(server.port, "/ready?full", 6).await.unwrap();
-    assert_eq!((answer.status, answer.reason.as_str()), (503, "Service Unavailable"));
-    assert_eq!((answer.content_type.as_str(), answer.body.as_str()), ("text/plain", "/ready"));
+    let response = send(server.port, "/ready?full", 6).await.unwrap();
+    assert_eq!((response.status, response.reason.as_str()), (503, "Service Unavailable"));
+    assert_eq!((response.content_type.as_str(), response.body.as_str()), ("text/plain", "/ready"));
     server.set(302);
-    let answer = ask(server.port, "/", 0).await.unwrap();
-    assert_eq!((answer.status, answer.body.as_str()), (302, ""));
-    assert_eq!(answer.location.as_deref(), Some("/there"));
+    let response = send(server.port, "/", 0).await.unwrap();
+    assert_eq!((response.status, response.body.as_str()), (302, ""));
+    assert_eq!(response.location.as_deref(), Some("/there"));
 }
 
 /// Starts a server that sends these pieces in separate writes, and returns its port.
-pub(crate) async fn piecemeal(pieces: &'static [&'static str]) -> u16 {
+pub(crate) async fn serve_in_pieces(pieces: &'static [&'static str]) -> u16 {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
     tokio::spawn(async move {
@@ -104,7 +104,7 @@ pub(crate) async fn piecemeal(pieces: &'static [&'static str]) -> u16 {
 }
 
 /// Informational (1xx) responses before the final one.
-pub(crate) const INFORMED: [&str; 3] = [
+pub(crate) const INFORMATIONAL: [&str; 3] = [
     "HTTP/1.1 100 Continue\r\n\r\n",
     "HTTP/1.1 103 Early Hints\r\nLink: </style.css>; rel=preload\r\n\r\n",
     "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Length: 4\r\n\r\nwell",
@@ -112,14 +112,14 @@ pub(crate) const INFORMED: [&str; 3] = [
 
 #[tokio::test]
 async fn informational_responses_are_skipped_and_a_final_response_is_required() {
-    let port = piecemeal(&INFORMED).await;
-    let answer = ask(port, "/", 10).await.unwrap();
-    assert_eq!((answer.status, answer.body.as_str()), (200, "well"));
+    let port = serve_in_pieces(&INFORMATIONAL).await;
+    let response = send(port, "/", 10).await.unwrap();
+    assert_eq!((response.status, response.body.as_str()), (200, "well"));
     // The server closes the connection after sending only 1xx responses.
-    for pieces in [&INFORMED[..1], &INFORMED[..2]] {
+    for pieces in [&INFORMATIONAL[..1], &INFORMATIONAL[..2]] {
         let pieces: &'static [&'static str] = pieces.to_vec().leak();
-        let port = piecemeal(pieces).await;
-        assert!(matches!(ask(port, "/", 10).await, Err(Error::Http(_))), "{pieces:?}");
+        let port = serve_in_pieces(pieces).await;
+        assert!(matches!(send(port, "/", 10).await, Err(Error::Http(_))), "{pieces:?}");
     }
 }
 
@@ -128,7 +128,7 @@ async fn a_connection_closed_without_a_response_is_an_error() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
     let silent = tokio::spawn(async move { drop(listener.accept().await) });
-    assert!(matches!(ask(port, "/", 0).await, Err(Error::Http(_))));
+    assert!(matches!(send(port, "/", 0).await, Err(Error::Http(_))));
     silent.await.unwrap();
 }
 
@@ -136,12 +136,12 @@ async fn a_connection_closed_without_a_response_is_an_error() {
 async fn an_https_probe_of_a_server_without_tls_fails() {
     let server = Served::start(200).await;
     let stream = TcpStream::connect(("127.0.0.1", server.port)).await.unwrap();
-    let question = HttpQuestion {
+    let request = HttpRequest {
         is_tls: true,
         host: "127.0.0.1",
         port: server.port,
         path: "/",
         body_limit: 0,
     };
-    assert!(matches!(question.ask(stream).await, Err(Error::Tls(_))));
+    assert!(matches!(request.send(stream).await, Err(Error::Tls(_))));
 }

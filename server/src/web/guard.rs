@@ -205,7 +205,7 @@ impl Access {
 }
 
 /// Whether the browser reports that the requesting page has the same host and port as the request's target.
-pub(crate) fn is_from_own_page(headers: &HeaderMap) -> bool {
+pub(crate) fn is_same_origin(headers: &HeaderMap) -> bool {
     if let Some(site) = text(headers, &SEC_FETCH_SITE) {
         return site == "same-origin";
     }

@@ -24,7 +24,7 @@ struct Running {
 fn settings(folder: &Path) -> Settings {
     let mut settings = Settings::new(folder.join("history.sqlite"), std::sync::Arc::new(|| 1_000));
     settings.busy_timeout = std::time::Duration::from_millis(50);
-    settings.tend_every = std::time::Duration::from_millis(20);
+    settings.maintenance_interval = std::time::Duration::from_millis(20);
     settings
 }
 

@@ -43,7 +43,7 @@ pub struct Settings {
     /// How long a statement waits for a lock held by another connection.
     pub busy_timeout: Duration,
     /// How often the file is checked and pruned while nothing is recorded.
-    pub tend_every: Duration,
+    pub maintenance_interval: Duration,
     /// The wall clock, in milliseconds since the Unix epoch.
     pub now_ms: Arc<dyn Fn() -> i64 + Send + Sync>,
 }
@@ -57,7 +57,7 @@ impl Settings {
             max_bytes: 256 << 20,
             queue: 4_096,
             busy_timeout: Duration::from_secs(5),
-            tend_every: Duration::from_secs(5),
+            maintenance_interval: Duration::from_secs(5),
             now_ms,
         }
     }
@@ -222,7 +222,7 @@ impl Writer {
     /// Stores records until `stop` resolves, then flushes the queue and closes the file.
     pub async fn run(mut self, stop: impl Future<Output = ()> + Send) {
         let mut stop = pin!(stop);
-        let mut ticker = tokio::time::interval(self.settings.tend_every);
+        let mut ticker = tokio::time::interval(self.settings.maintenance_interval);
         ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut batch = Vec::new();
         loop {

@@ -18,12 +18,12 @@ use crate::{
 };
 
 mod control;
-mod needs;
 mod notices;
+mod requirements;
 mod tree;
 mod version;
 
-use needs::Needs;
+use requirements::Requirements;
 use tree::Tree;
 
 /// Empty configuration folders to create, because git does not store empty folders.
@@ -125,11 +125,11 @@ pub fn pack(
 ) -> Result<Packed> {
     let program =
         fs::canonicalize(program).map_err(|error| Failure::file("find", program, &error))?;
-    let needs = Needs::of(&program)?;
+    let requirements = Requirements::of(&program)?;
     fs::create_dir_all(out).map_err(|error| Failure::file("create", out, &error))?;
     let tree = Tree::new(&out.join(format!("tree.{}", std::process::id())))?;
     fill(&tree, workspace, &program)?;
-    let architecture = needs.architecture;
+    let architecture = requirements.architecture;
     let archive = out.join(format!("ekiden-{version}-linux-{architecture}.tar.gz"));
     tree.archive(&archive, compression)?;
     if !exists("dpkg-deb") {
@@ -138,7 +138,7 @@ pub fn pack(
     let package = out.join(format!("ekiden_{version}_{architecture}.deb"));
     let files = tree.files()?;
     tree.add_folder(&workspace.root().join("server/packaging/debian"), "DEBIAN")?;
-    tree.write("DEBIAN/control", &control::text(version, &needs, tree::kibibytes(&files)))?;
+    tree.write("DEBIAN/control", &control::text(version, &requirements, tree::kibibytes(&files)))?;
     tree.write("DEBIAN/conffiles", &control::conffiles(&files))?;
     let mut build = Command::new("dpkg-deb");
     if compression == Compression::Fast {

@@ -136,7 +136,7 @@ impl Deadlines {
 
     /// Counts the time-out of the former raft leader's session from `last_heard`, the time at which this node last
     /// heard from that leader. After an election, the resulting deadline has usually passed already.
-    pub fn outvoted(&mut self, session: SessionId, last_heard: Instant) {
+    pub fn leader_replaced(&mut self, session: SessionId, last_heard: Instant) {
         if let Some(deadline) = self.by_session.get_mut(&session) {
             deadline.at = deadline.at.min(last_heard + self.timing.session_timeout());
         }

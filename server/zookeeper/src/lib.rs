@@ -44,7 +44,7 @@ pub use change::{Change, ChangeKind, Namespace};
 pub use election::{Election, Leader};
 pub use entry::{CLIENTS_FORMAT, Chunk, Command, Entry, NEWEST_FORMAT, Outcome, Refusal, Write};
 pub use error::ErrorCode;
-pub use machine::{Piece, RestoreError, Restoring, StateMachine, Stored, StoredNode};
+pub use machine::{Piece, RestoreError, Restorer, StateMachine, Stored, StoredNode};
 pub use operation::{CreateMode, Operation, OperationResult};
 pub use ownership::belongs_to_platform;
 pub use path::{name, parent, validate};

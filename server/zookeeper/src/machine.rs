@@ -19,7 +19,7 @@ mod clients;
 mod stored;
 
 pub(crate) use clients::MAX_SESSIONS;
-pub use stored::{Piece, RestoreError, Restoring, Stored, StoredNode};
+pub use stored::{Piece, RestoreError, Restorer, Stored, StoredNode};
 
 /// The replicated state. A clone is an O(1) snapshot.
 ///

@@ -77,7 +77,7 @@ impl Records {
     }
 
     /// Restores a stored record.
-    pub(crate) fn put_back(&mut self, path: Arc<str>, record: Record) {
+    pub(crate) fn restore(&mut self, path: Arc<str>, record: Record) {
         self.by_path.insert(path, record);
     }
 

@@ -10,13 +10,13 @@
 mod connection;
 mod delivery;
 mod expiry;
+mod four_letter_words;
 mod reads;
 mod requests;
 mod settings;
 mod statistics;
 #[cfg(test)]
 mod tests;
-mod words;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::IpAddr;
@@ -28,9 +28,9 @@ use model::Instant;
 use self::connection::Connection;
 pub use self::connection::{Arrival, Next};
 pub use self::expiry::{Expiry, REPORT_INTERVAL};
+pub use self::four_letter_words::{Facts, Host, Mode, WORDS};
 pub use self::settings::Settings;
 use self::statistics::Statistics;
-pub use self::words::{Facts, Host, Mode, WORDS};
 use crate::batch::{Action, Group};
 use crate::watches::Watches;
 use crate::{Batch, ConnectionId, NodeId, SessionId, StateMachine};
@@ -253,7 +253,7 @@ impl Server {
     }
 
     /// Takes the sessions to report to the raft leader as alive; `None` if there is no need for a report.
-    pub fn take_heard(&mut self) -> Option<Vec<SessionId>> {
+    pub fn take_active_sessions(&mut self) -> Option<Vec<SessionId>> {
         let heard = std::mem::take(&mut self.shared.heard);
         (!heard.is_empty() || !self.by_session.is_empty()).then(|| heard.into_iter().collect())
     }

@@ -121,7 +121,7 @@ impl Tree {
     }
 
     /// Restores a node without touching its parent's counters. Returns false if the parent is missing.
-    pub(crate) fn put_back(&mut self, path: Arc<str>, node: Znode) -> bool {
+    pub(crate) fn restore(&mut self, path: Arc<str>, node: Znode) -> bool {
         let list = |parent: &mut Znode| parent.children.insert(name(&path).into());
         let has_parent = parent(&path).is_none_or(|parent| self.update(parent, list).is_some());
         if has_parent {

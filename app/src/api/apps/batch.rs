@@ -150,7 +150,7 @@ impl Batch {
 
     /// The URL to open after success. After creating or destroying a group, this is the app list of its parent.
     /// Otherwise it is the app list that `list` describes.
-    pub fn afterwards(&self, list: AppsQuery) -> String {
+    pub fn success_url(&self, list: AppsQuery) -> String {
         let folder = |id: &str| AppsQuery {
             group: (id != "/").then(|| id.to_owned()),
             ..AppsQuery::default()

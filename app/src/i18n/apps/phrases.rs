@@ -6,7 +6,7 @@ use super::timeline::TimelineWords;
 use crate::api::apps::Control;
 use crate::boot::Lang;
 use crate::format;
-use crate::pages::apps::Help;
+use crate::pages::apps::Suggestion;
 
 /// Formats running versus desired instances: "1 of 2". Surplus instances are shown separately: "3 of 3 +2".
 pub fn of_instances(lang: Lang, running: u32, wanted: u32) -> String {
@@ -55,7 +55,7 @@ pub fn totals(lang: Lang, cpus: &str, mem: &str, running: u64, wanted: u64) -> S
 }
 
 /// "Check: exit code 3", the latest result of an app's check.
-pub fn check_found(lang: Lang, found: CheckRow) -> String {
+pub fn check_result(lang: Lang, found: CheckRow) -> String {
     match (lang, found) {
         (Lang::En, CheckRow::Command(Some(code))) => format!("Check: exit code {code}"),
         (Lang::En, CheckRow::Http(Some(status))) => format!("Check: HTTP status {status}"),
@@ -327,49 +327,49 @@ pub fn offered(lang: Lang, amount: &str) -> String {
 }
 
 /// Returns the title and explanation of a suggested fix for an app that is waiting for offers.
-pub(crate) fn help(lang: Lang, help: &Help) -> (String, String) {
+pub(crate) fn help(lang: Lang, help: &Suggestion) -> (String, String) {
     let (title, text) = match (lang, help) {
-        (Lang::En, Help::ScaleTo(1)) => (
+        (Lang::En, Suggestion::ScaleTo(1)) => (
             "Scale to 1 instance".to_owned(),
             "Matches the number of running instances. Nothing restarts.".to_owned(),
         ),
-        (Lang::En, Help::ScaleTo(n)) => (
+        (Lang::En, Suggestion::ScaleTo(n)) => (
             format!("Scale to {n} instances"),
             "Matches the number of running instances. Nothing restarts.".to_owned(),
         ),
-        (Lang::ZhCn, Help::ScaleTo(n)) => {
+        (Lang::ZhCn, Suggestion::ScaleTo(n)) => {
             (format!("扩缩容到 {n} 个实例"), "与正在运行的数量一致，不会重启任何实例。".to_owned())
         }
-        (_, Help::AskForLess { resource, requested, largest_offer }) => {
+        (_, Suggestion::AskForLess { resource, requested, largest_offer }) => {
             ask_for_less(lang, resource, *requested, *largest_offer)
         }
-        (Lang::En, Help::AnyPort) => (
+        (Lang::En, Suggestion::AnyPort) => (
             "Use host port 0".to_owned(),
             "The agent then gives each instance a free port. Instances restart.".to_owned(),
         ),
-        (Lang::ZhCn, Help::AnyPort) => {
+        (Lang::ZhCn, Suggestion::AnyPort) => {
             ("使用主机端口 0".to_owned(), "Agent 会为每个实例分配空闲端口。实例会重启。".to_owned())
         }
-        (Lang::En, Help::Constraint(all)) => {
+        (Lang::En, Suggestion::Constraint(all)) => {
             (format!("Loosen {}", all.join(", ")), "Instances restart.".to_owned())
         }
-        (Lang::ZhCn, Help::Constraint(all)) => {
+        (Lang::ZhCn, Suggestion::Constraint(all)) => {
             (format!("放宽约束 {}", all.join("，")), "实例会重启。".to_owned())
         }
-        (Lang::En, Help::AddAgent) => (
+        (Lang::En, Suggestion::AddAgent) => (
             "Add an agent".to_owned(),
             "Its first offer is used right away. You don't need to do anything else.".to_owned(),
         ),
-        (Lang::ZhCn, Help::AddAgent) => (
+        (Lang::ZhCn, Suggestion::AddAgent) => (
             "添加 Agent".to_owned(),
             "它的第一个 Offer 会立即被使用，此处无需任何操作。".to_owned(),
         ),
-        (Lang::En, Help::LastFailure) => (
+        (Lang::En, Suggestion::LastFailure) => (
             "Read the last task failure".to_owned(),
             "Instances fail after starting. The retry delay grows until an instance stays running."
                 .to_owned(),
         ),
-        (Lang::ZhCn, Help::LastFailure) => (
+        (Lang::ZhCn, Suggestion::LastFailure) => (
             "查看最近的任务失败".to_owned(),
             "实例启动后失败。在有实例稳定运行之前，重试间隔会不断延长。".to_owned(),
         ),
@@ -441,7 +441,7 @@ pub fn progress(lang: Lang, done: u32, steps: u32) -> String {
 }
 
 /// "Step 2 of 3, 50% done", for screen readers.
-pub fn leg(lang: Lang, step: u32, steps: u32, percent: u32) -> String {
+pub fn progress_label(lang: Lang, step: u32, steps: u32, percent: u32) -> String {
     match lang {
         Lang::En => format!("Step {step} of {steps}, {percent}% done"),
         Lang::ZhCn => format!("第 {step} 步，共 {steps} 步，完成 {percent}%"),

@@ -14,7 +14,7 @@ use action::{Action, last_part};
 use preview::{Preview, allows};
 
 use super::modal::Modal;
-use super::place;
+use super::urls;
 use crate::api::apps::batch::parent_of;
 use crate::api::apps::{Change, Outcome, Refusal, curl, send};
 use crate::boot::{Boot, Lang};
@@ -32,7 +32,7 @@ pub(super) fn announce(lang: Lang, toasts: Toasts, notification: &Done, outcome:
     let link = outcome
         .deployment
         .as_ref()
-        .map(|id| (place::deployment(id), phrases::deployment(lang, place::short(id))));
+        .map(|id| (urls::deployment(id), phrases::deployment(lang, urls::short(id))));
     toasts.show(phrases::done(lang, notification), link);
 }
 
@@ -127,7 +127,7 @@ fn ActionDialog(
             leptos::task::spawn_local(async move {
                 let notification = done(&change);
                 let folder = match &change {
-                    Change::Destroy { app } => Some(place::group(parent_of(app))),
+                    Change::Destroy { app } => Some(urls::group(parent_of(app))),
                     _ => None,
                 };
                 let result = send(change, force).await;

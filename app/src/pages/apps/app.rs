@@ -12,15 +12,15 @@ use super::deployments::Waits;
 use super::instances::{Instances, TaskPage};
 use super::modal::Modal;
 use super::new::EditApp;
-use super::place::{self, AppPlace, Tab};
 use super::state::{AppState, Headline};
 use super::strategy::StrategyTab;
 use super::timeline::TimelineTab;
+use super::urls::{self, AppRoute, Tab};
 use crate::api;
 use crate::api::apps::Change;
 use crate::boot::Boot;
 use crate::components::{
-    Crumb, Crumbs, HealthBar, Icon, Legs, PageTitle, Toasts, segment_label, segments,
+    Crumb, Crumbs, HealthBar, Icon, PageTitle, StepBar, Toasts, segment_label, segments,
 };
 use crate::i18n::AppWords;
 use crate::i18n::apps::phrases;
@@ -35,7 +35,7 @@ pub fn AppPage() -> impl IntoView {
     let location = use_location();
     // While the user navigates away, the URL no longer names an app, so keep the last query.
     let query = Memo::new(move |last: Option<&AppQuery>| {
-        let place = location.pathname.with(|path| AppPlace::from_path(path));
+        let place = location.pathname.with(|path| AppRoute::from_path(path));
         let query = place.map(|place| location.search.with(|search| place.into_query(search)));
         query.or_else(|| last.cloned()).unwrap_or_default()
     });
@@ -88,8 +88,8 @@ fn Gone(id: Memo<String>) -> impl IntoView {
 
 /// Breadcrumbs of an app: links to its groups, followed by `last`.
 pub(super) fn crumbs(id: &str, last: Vec<Crumb>) -> impl IntoView + use<> {
-    let above = place::groups_above(id).into_iter();
-    let above = above.map(|(name, group)| Crumb::link(name, place::group(group)));
+    let above = urls::groups_above(id).into_iter();
+    let above = above.map(|(name, group)| Crumb::link(name, urls::group(group)));
     let all = [Crumb::link(AppWords::here().applications, "/ui/apps")];
     view! { <Crumbs steps=all.into_iter().chain(above).chain(last).collect()/> }
 }
@@ -245,11 +245,11 @@ fn CurrentDeployment(detail: Memo<AppDetail>) -> impl IntoView {
     });
     move || {
         exists.get().then(|| {
-            let text = move || row.with(|row| phrases::deployment(lang, place::short(&row.id)));
+            let text = move || row.with(|row| phrases::deployment(lang, urls::short(&row.id)));
             view! {
                 <section class="panel strip-dep" data-testid="app-deployment">
-                    <a href=move || row.with(|row| place::deployment(&row.id))>{text}</a>
-                    <Legs deployment=row/>
+                    <a href=move || row.with(|row| urls::deployment(&row.id))>{text}</a>
+                    <StepBar deployment=row/>
                     <Waits row=row/>
                 </section>
             }
@@ -272,7 +272,7 @@ fn Tabs(detail: Memo<AppDetail>, id: Memo<String>, query: Memo<AppQuery>) -> imp
         })
     });
     let aria_current = move |tab: Tab| move || (active.get() == tab).then_some("page");
-    let href = move |tab: Tab| move || id.with(|id| place::tab(id, tab));
+    let href = move |tab: Tab| move || id.with(|id| urls::tab(id, tab));
     view! {
         <nav class="tabs" aria-label=words.applications>
             <a href=href(Tab::Instances) aria-current=aria_current(Tab::Instances) data-noscroll="" data-testid="tab-instances">

@@ -1,14 +1,14 @@
 //! Pages for change records. `/ui/changes?scope=<id>` lists the changes to an app, a group or all apps.
 //! `/ui/changes/<version>` shows a single change.
 
-mod one;
+mod detail;
 
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
 use wire::console::{ChangeList, ChangesQuery, Side, TimelineEntry, Topic, query_pairs, unescape};
 
-use super::place;
 use super::timeline::Entries;
+use super::urls;
 use crate::api;
 use crate::components::{Crumb, Crumbs, PageTitle};
 use crate::i18n::apps::timeline::TimelineWords;
@@ -27,7 +27,7 @@ pub fn ChangesPage() -> impl IntoView {
 #[component]
 pub fn ChangePage() -> impl IntoView {
     let page_query = query(true);
-    live_page(page_query, TOPICS, api::apps::changes, move |live| one::page(live, page_query))
+    live_page(page_query, TOPICS, api::apps::changes, move |live| detail::page(live, page_query))
 }
 
 /// Parses the page's query from the URL. While the user navigates away, the last query is kept.
@@ -87,7 +87,7 @@ fn ScopeForm(scope: Memo<String>) -> impl IntoView {
 /// The root, the groups above `scope`, and `scope` itself.
 fn enclosing(scope: &str) -> Vec<&str> {
     let mut ids = vec!["/"];
-    ids.extend(place::groups_above(scope).into_iter().map(|(_, id)| id));
+    ids.extend(urls::groups_above(scope).into_iter().map(|(_, id)| id));
     ids.extend((scope != "/").then_some(scope));
     ids
 }
@@ -96,7 +96,7 @@ fn enclosing(scope: &str) -> Vec<&str> {
 fn crumbs(scope: &str, version: Option<&str>) -> AnyView {
     let links = enclosing(scope).into_iter().map(|id| {
         let name = id.rsplit('/').next().filter(|name| !name.is_empty());
-        Crumb::link(name.unwrap_or(TimelineWords::here().changes), place::changes(id))
+        Crumb::link(name.unwrap_or(TimelineWords::here().changes), urls::changes(id))
     });
     let mut steps: Vec<Crumb> = links.chain(version.map(Crumb::here)).collect();
     if let Some(last) = steps.last_mut() {

@@ -5,8 +5,8 @@ use wire::console::AppDetail;
 use wire::marathon::QueueItem;
 
 use super::modal::Modal;
-use super::place;
-use super::waiting::{Cause, Help, blocking, cause, helps, offered};
+use super::urls;
+use super::waiting::{Cause, Suggestion, blocking, cause, offered, suggestions};
 use crate::boot::Boot;
 use crate::components::{Icon, TimeAgo, Tone};
 use crate::format;
@@ -188,24 +188,24 @@ fn WhatHelps(item: Memo<QueueItem>, detail: Memo<AppDetail>) -> impl IntoView {
     let lang = Boot::here().lang;
     let modal = Modal::here();
     let running = Memo::new(move |_| detail.with(|detail| detail.row.tally.running));
-    let found = Memo::new(move |_| item.with(|item| helps(item, running.get())));
+    let found = Memo::new(move |_| item.with(|item| suggestions(item, running.get())));
     let list = move || {
-        let helps = found.get().into_iter().enumerate().map(|(index, help)| {
+        let suggestions = found.get().into_iter().enumerate().map(|(index, help)| {
             let (title, text) = phrases::help(lang, &help);
             let button = match &help {
-                Help::ScaleTo(instances) => {
+                Suggestion::ScaleTo(instances) => {
                     Some((format!("{}&instances={instances}", modal.href("scale", "")), words.scale_app))
                 }
-                Help::AskForLess { .. } | Help::AnyPort | Help::Constraint(_) => {
+                Suggestion::AskForLess { .. } | Suggestion::AnyPort | Suggestion::Constraint(_) => {
                     Some((modal.href("edit", ""), FormWords::here().edit))
                 }
-                Help::AddAgent | Help::LastFailure => None,
+                Suggestion::AddAgent | Suggestion::LastFailure => None,
             };
             let button = button.filter(|_| viewer::may_deploy_any());
             let button = button.map(|(href, label)| view! { <a class="btn" href=href data-noscroll="">{label}</a> });
             view! { <li><span class="k">{index + 1}</span><div>{title}<p>{text}</p></div>{button}</li> }
         });
-        helps.collect_view()
+        suggestions.collect_view()
     };
     move || {
         (!found.with(Vec::is_empty)).then(|| {
@@ -254,7 +254,7 @@ fn Failure(detail: Memo<AppDetail>) -> impl IntoView {
         None => view! { <p class="panel-body muted">{words.no_failure}</p> }.into_any(),
         Some(failure) => {
             let log = |file: &'static str| {
-                let url = place::view(&failure.task_id, file);
+                let url = urls::view(&failure.task_id, file);
                 view! { <a href=url rel="external">{file}</a>" " }
             };
             let logs = view! { {log("stderr")}{log("stdout")} };

@@ -15,7 +15,7 @@ use ended::{EndedPage, EndedTable};
 use running::Running;
 
 use super::actions::{ActionDialogs, Facts};
-use super::place;
+use super::urls;
 use crate::api;
 use crate::boot::Boot;
 use crate::components::{Crumb, Crumbs, PageTitle};
@@ -105,8 +105,8 @@ fn SingleDeployment(
 ) -> impl IntoView {
     let words = DeploymentWords::here();
     let lang = Boot::here().lang;
-    let title = deployments::title(lang, place::short(&id));
-    let steps = vec![Crumb::link(words.title, PATH), Crumb::here(place::short(&id))];
+    let title = deployments::title(lang, urls::short(&id));
+    let steps = vec![Crumb::link(words.title, PATH), Crumb::here(urls::short(&id))];
     let ended = live.pick(|list| list.ended.first().cloned());
     // Use a memo so that progress updates do not recreate the buttons, which would lose the keyboard focus.
     let is_running = Memo::new(move |_| !rows.with(Vec::is_empty));

@@ -3,19 +3,19 @@
 //!
 //! The same component creates and edits apps. It sends a single request to Marathon's public API.
 
-mod aside;
 mod draft;
 mod editing;
-mod finding;
+mod no_script;
 mod outcome;
-mod unscripted;
+mod rejection;
+mod summary_panel;
 
 use leptos::prelude::*;
 use wire::console::Review;
 use wire::marathon::App;
 
 use super::actions::announce;
-use super::form::{AppForm, Issue, Sheet};
+use super::form::{AppForm, FormState, Issue};
 use super::new::text;
 use super::review::ReviewPanel;
 use crate::api::apps::{Change, Outcome, curl};
@@ -25,11 +25,11 @@ use crate::i18n::apps::phrases::Done;
 use crate::i18n::definition::phrases;
 use crate::i18n::{AppWords, FormWords};
 use crate::json;
-use aside::Aside;
 use draft::Draft;
 use editing::{Editing, ExistingApp};
+use no_script::NoScriptFallback;
 use outcome::{Discard, Problems};
-use unscripted::Unscripted;
+use summary_panel::SummaryPanel;
 
 /// An existing app.
 #[derive(Debug, Clone)]
@@ -119,7 +119,7 @@ pub(super) fn Editor(
         event.prevent_default();
         editing.submit(words, on_sent);
     };
-    let sheet = Sheet {
+    let form_state = FormState {
         form: draft.form,
         flagged: draft.flagged,
         issues: Memo::new(move |_| editing.issues(lang)),
@@ -133,10 +133,10 @@ pub(super) fn Editor(
             };
             panel.into_any()
         } else if draft.is_json.get() {
-            view! { <JsonMode draft=draft issues=sheet.issues/> }.into_any()
+            view! { <JsonMode draft=draft issues=form_state.issues/> }.into_any()
         } else {
             let is_running = purpose != Purpose::Create;
-            view! { <AppForm sheet=sheet definition=draft.definition is_running=is_running/> }
+            view! { <AppForm form_state=form_state definition=draft.definition is_running=is_running/> }
                 .into_any()
         }
     };
@@ -151,8 +151,8 @@ pub(super) fn Editor(
     view! {
         <Dialog title=purpose.title(words).to_owned() size="wide" on_close=request_close head=switch>
             <form class="dialog-form" method="post" action="/ui/do/create" novalidate on:submit=submit>
-                <Problems editing=editing issues=sheet.issues/>
-                <Unscripted is_new=purpose == Purpose::Create definition=draft.definition command=command/>
+                <Problems editing=editing issues=form_state.issues/>
+                <NoScriptFallback is_new=purpose == Purpose::Create definition=draft.definition command=command/>
                 <div class="fill" class:scripted=takes_input>{body}</div>
                 <Discard is_asking=is_asking leave=leave/>
                 <Foot editing=editing purpose=purpose command=command cancel=request_close/>
@@ -253,5 +253,10 @@ fn JsonMode(draft: Draft, issues: Memo<Vec<Issue>>) -> impl IntoView {
         };
         view! { <button type="button" class="btn quiet sm" on:click=format>{words.format_json}</button> }
     };
-    view! { <div class="cols json"><JsonEditor text=text notes=notes tools=tools/><Aside definition=definition/></div> }
+    view! {
+        <div class="cols json">
+            <JsonEditor text=text notes=notes tools=tools/>
+            <SummaryPanel definition=definition/>
+        </div>
+    }
 }

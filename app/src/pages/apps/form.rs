@@ -28,7 +28,7 @@ pub(super) struct Issue {
 
 /// The state of the form while it is being filled in.
 #[derive(Clone, Copy)]
-pub(super) struct Sheet {
+pub(super) struct FormState {
     /// The current values.
     pub(super) form: RwSignal<Form>,
     /// Fields whose errors are shown.
@@ -37,7 +37,7 @@ pub(super) struct Sheet {
     pub(super) issues: Memo<Vec<Issue>>,
 }
 
-impl Sheet {
+impl FormState {
     /// Sets a field's value. If this fixes an error, the field counts as untouched again, so that no new error appears
     /// while the user is still typing.
     fn put(self, place: Place, text: String) {
@@ -140,8 +140,8 @@ fn sections(words: &FormWords) -> [Section; 9] {
                 (Field::Roles, 4),
                 (Field::User, 4),
                 (Field::Executor, 4),
-                (Field::MinimumHealth, 6),
-                (Field::MaximumOver, 6),
+                (Field::MinimumHealthCapacity, 6),
+                (Field::MaximumOverCapacity, 6),
             ],
             &[List::Fetch],
         ),
@@ -151,7 +151,7 @@ fn sections(words: &FormWords) -> [Section; 9] {
 /// The form, with links to its sections on the left and the JSON on the right.
 #[component]
 pub(super) fn AppForm(
-    sheet: Sheet,
+    form_state: FormState,
     /// The JSON definition that the form's current values produce.
     definition: Memo<String>,
     /// Whether the app exists, in which case its id cannot be changed.
@@ -163,9 +163,12 @@ pub(super) fn AppForm(
             let is_read_only = is_running && *field == Field::Id;
             let has_focus = *field == if is_running { Field::Cpus } else { Field::Id };
             let place = Place::Field(*field);
-            view! { <Input sheet=sheet place=place width=*width is_read_only=is_read_only has_focus=has_focus/> }
+            view! {
+                <Input form_state=form_state place=place width=*width is_read_only=is_read_only has_focus=has_focus/>
+            }
         });
-        let lists = section.lists.iter().map(|list| view! { <Rows sheet=sheet list=*list/> });
+        let lists =
+            section.lists.iter().map(|list| view! { <Rows form_state=form_state list=*list/> });
         view! {
             <fieldset class="form-sec" id=format!("section-{}", section.name) data-testid=format!("form-section-{}", section.name)>
                 <legend class="sr">{section.title}</legend>
@@ -177,7 +180,7 @@ pub(super) fn AppForm(
     };
     view! {
         <div class="cols edit">
-            <Sections sheet=sheet/>
+            <Sections form_state=form_state/>
             <div class="form">
                 {sections(words).map(section).into_iter().collect_view()}
                 <p class="fitline"><Icon name="info"/>{words.json_only}</p>
@@ -189,8 +192,8 @@ pub(super) fn AppForm(
 
 /// Links to the sections, each with a row count and a marker if it has errors.
 #[component]
-fn Sections(sheet: Sheet) -> impl IntoView {
-    let Sheet { form, issues, .. } = sheet;
+fn Sections(form_state: FormState) -> impl IntoView {
+    let FormState { form, issues, .. } = form_state;
     let words = FormWords::here();
     let link = move |section: Section| {
         let (name, title, lists) = (section.name, section.title, section.lists);
@@ -243,7 +246,7 @@ mod tests {
     fn render(definition: &str) -> String {
         Owner::new().with(|| {
             provide_context(Boot::sample(ConsoleKind::Apps));
-            let sheet = Sheet {
+            let form_state = FormState {
                 form: RwSignal::new(
                     Form::read(definition).expect("the definition must be a JSON object"),
                 ),
@@ -252,7 +255,8 @@ mod tests {
             };
             let definition = definition.to_owned();
             let definition = Memo::new(move |_| definition.clone());
-            view! { <AppForm sheet=sheet definition=definition is_running=false/> }.to_html()
+            view! { <AppForm form_state=form_state definition=definition is_running=false/> }
+                .to_html()
         })
     }
 

@@ -11,7 +11,7 @@ use leptos_router::hooks::{use_location, use_navigate};
 use wire::console::{AppDetail, InstanceRow, escape};
 
 use super::modal::Modal;
-use super::place;
+use super::urls;
 use crate::boot::Boot;
 use crate::components::{CopyButton, Find, Health, Icon, ListLinks, Pager, SortHead, TimeAgo};
 use crate::format;
@@ -170,8 +170,8 @@ fn Cells(
     let log = move |file: &'static str| {
         view! {
             <span class="logs nowrap">
-                <a href=move || task.with(|task| place::download(task, file)) rel="external"><Icon name="download"/>{file}</a>
-                <a href=move || task.with(|task| place::view(task, file)) rel="external" title=words.view_log aria-label=format!("{} {file}", words.view_log)>
+                <a href=move || task.with(|task| urls::download(task, file)) rel="external"><Icon name="download"/>{file}</a>
+                <a href=move || task.with(|task| urls::view(task, file)) rel="external" title=words.view_log aria-label=format!("{} {file}", words.view_log)>
                     <Icon name="logs"/>
                 </a>
             </span>
@@ -179,7 +179,7 @@ fn Cells(
     };
     let check = move || {
         let result = row.with(|row| row.check)?;
-        let text = phrases::check_found(lang, result);
+        let text = phrases::check_result(lang, result);
         Some(view! { <span class="sub" title=words.check_hint data-testid="check">{text}</span> })
     };
     let health_failure = Memo::new(move |_| row.with(|row| row.sick.clone()));
@@ -204,7 +204,7 @@ fn Cells(
             };
         });
     };
-    let page = move || task.with(|task| detail.with(|detail| place::task(&detail.row.id, task)));
+    let page = move || task.with(|task| detail.with(|detail| urls::task(&detail.row.id, task)));
     view! {
         <td class="pick">
             <ForDeployers><input type="checkbox" name="task" value=task aria-label=instance_words.select data-testid="select" prop:checked=is_chosen on:change=choose/></ForDeployers>

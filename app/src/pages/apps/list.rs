@@ -21,10 +21,10 @@ use table::Table;
 use super::actions::{ActionDialogs, BatchDialogs, Facts};
 use super::modal::Modal;
 use super::new::NewApp;
-use super::place;
+use super::urls;
 use crate::api;
 use crate::boot::Boot;
-use crate::components::{Crumb, Crumbs, Find, Icon, ListLinks, Masters, OpenNotice, PageTitle};
+use crate::components::{Crumb, Crumbs, Find, Icon, ListLinks, Masters, NoAuthNotice, PageTitle};
 use crate::i18n::AppWords;
 use crate::i18n::apps::phrases;
 use crate::live::{Live, live_page};
@@ -122,7 +122,7 @@ fn list(live: Live<AppList>) -> impl IntoView {
         <PageTitle text=words.applications/>
         {notice}
         {log_warning}
-        <OpenNotice/>
+        <NoAuthNotice/>
         <div class="shell">
             <Facets live=live/>
             <main class="main" id="main">
@@ -173,8 +173,8 @@ fn Dialogs(live: Live<AppList>, rows: Memo<Vec<AppRow>>, selection: Selection) -
 
 /// Breadcrumbs for a group. Only its ancestors are links.
 fn crumbs(words: &AppWords, group: &str) -> AnyView {
-    let ancestors = place::groups_above(group);
-    let ancestors = ancestors.into_iter().map(|(name, id)| Crumb::link(name, place::group(id)));
+    let ancestors = urls::groups_above(group);
+    let ancestors = ancestors.into_iter().map(|(name, id)| Crumb::link(name, urls::group(id)));
     let here = Crumb::here(group.rsplit('/').next().unwrap_or_default());
     let all = [Crumb::link(words.applications, "/ui/apps")];
     view! { <Crumbs steps=all.into_iter().chain(ancestors).chain([here]).collect()/> }.into_any()

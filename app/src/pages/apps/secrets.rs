@@ -9,7 +9,7 @@ use wire::secrets::{List, Summary};
 
 use self::dialog::SecretDialogs;
 use super::modal::Modal;
-use super::place;
+use super::urls;
 use crate::api::apps::batch::parent_of;
 use crate::api::secrets::{self, DELETE, SET};
 use crate::components::{CopyButton, Find, Icon, ListLinks, PageTitle, Pager, TimeAgo};
@@ -114,7 +114,7 @@ fn cells(row: Memo<Summary>) -> AnyView {
             return view! { <span class="muted">{words.unused}</span> }.into_any();
         }
         let link = |app: String| {
-            let href = place::app(&app);
+            let href = urls::app(&app);
             view! { <a href=href>{app}</a>" " }
         };
         apps.into_iter().map(link).collect_view().into_any()

@@ -4,7 +4,7 @@ use leptos::prelude::*;
 use leptos_router::hooks::use_location;
 use wire::console::{AppRow, AppStatus, Trouble};
 
-use super::place::{self, Tab};
+use super::urls::{self, Tab};
 use crate::boot::{Boot, Now};
 use crate::components::{Icon, Status, TimeAgo, app_status_label, tone_of_app};
 use crate::i18n::apps::{instances, phrases};
@@ -33,7 +33,7 @@ pub(super) fn AppState(
     let lang = Boot::here().lang;
     let status = Memo::new(move |_| row.with(|row| row.status));
     let path = use_location().pathname;
-    let href = move || row.with(|row| place::tab(&row.id, explaining_tab(row.status)));
+    let href = move || row.with(|row| urls::tab(&row.id, explaining_tab(row.status)));
     let step = Memo::new(move |_| row.with(|row| row.step));
     let note = move || match status.get() {
         // Omit the link if the user is already on the page that explains the status.
@@ -128,13 +128,13 @@ pub(super) fn Headline(row: Memo<AppRow>) -> impl IntoView {
     let lang = Boot::here().lang;
     let trouble = current_trouble(row);
     let shown = move |trouble: Trouble| {
-        let href = row.with(|row| place::task(&row.id, &trouble.task));
+        let href = row.with(|row| urls::task(&row.id, &trouble.task));
         let attempt = instances::attempt(lang, trouble.attempt).map(|text| format!("{text} · "));
         let output = trouble.output.clone().map(|text| {
             view! { <pre class="code" aria-label=words.last_lines data-testid="output">{text}</pre> }
         });
         let log = |file: &'static str| {
-            view! { <a href=place::view(&trouble.task, file) rel="external">{file}</a> }
+            view! { <a href=urls::view(&trouble.task, file) rel="external">{file}</a> }
         };
         view! {
             <section class="banner danger trouble" data-testid="trouble">

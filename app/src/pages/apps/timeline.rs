@@ -3,7 +3,7 @@
 use leptos::prelude::*;
 use wire::console::{AppDetail, ChangeRow, ChangeState, FailureRow, TimelineEntry};
 
-use super::place;
+use super::urls;
 use crate::boot::{Boot, Lang};
 use crate::components::{Status, TimeAgo, Tone, tone_of_task};
 use crate::format;
@@ -82,7 +82,7 @@ pub(super) fn summary(row: &ChangeRow) -> AnyView {
 
 pub(super) fn deployment_link(id: &str) -> AnyView {
     let (href, text) =
-        (place::deployment(id), deployments::title(Boot::here().lang, place::short(id)));
+        (urls::deployment(id), deployments::title(Boot::here().lang, urls::short(id)));
     view! { <a href=href data-testid="deployment-link">{text}</a> }.into_any()
 }
 
@@ -95,7 +95,7 @@ pub(super) fn named_line(id: &str, text: String) -> AnyView {
 fn change(scope: &str, row: &ChangeRow) -> AnyView {
     let lang = Boot::here().lang;
     let (href, title) =
-        (place::change(&row.version, scope), timeline::operation(lang, row.operation));
+        (urls::change(&row.version, scope), timeline::operation(lang, row.operation));
     let apps = row.apps.iter().map(|app| named_line(&app.app, deployments::change(lang, app)));
     let groups = row.groups.iter().map(|group| named_line(&group.id, timeline::group(lang, group)));
     let lines: Vec<AnyView> = apps.chain(groups).collect();
@@ -120,12 +120,12 @@ fn failure(app: &str, row: FailureRow) -> AnyView {
     let has_failed = matches!(state.as_str(), "FAILED" | "ERROR" | "KILLED" | "FINISHED");
     let title = if has_failed { words.instance_failed } else { words.instance_lost };
     let logs = ["stderr", "stdout"].into_iter().map(|file| {
-        let href = place::view(&row.task, file);
+        let href = urls::view(&row.task, file);
         // The server redirects these URLs, so the client-side router must not intercept them.
         view! { <a href=href rel="external" data-testid=file>{file}</a> }
     });
     let logs = logs.collect_view();
-    let (at, href) = (Some(row.at_ms), place::task(app, &row.task));
+    let (at, href) = (Some(row.at_ms), urls::task(app, &row.task));
     let message = named_line(&row.host, row.message);
     view! {
         <li data-testid="failure">
@@ -141,7 +141,7 @@ fn failure(app: &str, row: FailureRow) -> AnyView {
 
 fn moved(app: &str, task: &str, host: &str, at_ms: u64) -> AnyView {
     let words = TimelineWords::here();
-    let (at, href) = (Some(at_ms), place::task(app, task));
+    let (at, href) = (Some(at_ms), urls::task(app, task));
     let reason = named_line(host, words.agent_vacated.to_owned());
     view! {
         <li data-testid="move">

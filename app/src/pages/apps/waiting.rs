@@ -18,7 +18,7 @@ pub(super) enum Cause {
 
 /// A suggestion for the user.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) enum Help {
+pub(crate) enum Suggestion {
     /// Scale down to the number of instances that are already running.
     ScaleTo(u32),
     /// Request less of a resource, because no offer had enough.
@@ -73,17 +73,17 @@ pub(super) fn offered(offer: &UnusedOfferDetails, resource: &str) -> f64 {
 }
 
 /// Suggests ways to get the waiting instances launched, smallest change first.
-pub(super) fn helps(item: &QueueItem, running: u32) -> Vec<Help> {
+pub(super) fn suggestions(item: &QueueItem, running: u32) -> Vec<Suggestion> {
     let reason = match cause(item) {
-        Cause::BackOff(_) => return vec![Help::LastFailure],
-        Cause::NoOffer | Cause::Mixed => return vec![Help::AddAgent],
+        Cause::BackOff(_) => return vec![Suggestion::LastFailure],
+        Cause::NoOffer | Cause::Mixed => return vec![Suggestion::AddAgent],
         Cause::Stage(reason) => reason,
     };
     let ask_for_less = |resource: &'static str, requested: f64| {
         let offers = item.last_unused_offers.iter().flatten();
         let largest_offer =
             offers.map(|unused| offered(&unused.offer, resource)).fold(0.0, f64::max);
-        (largest_offer < requested).then_some(Help::AskForLess {
+        (largest_offer < requested).then_some(Suggestion::AskForLess {
             resource,
             requested,
             largest_offer,
@@ -93,14 +93,14 @@ pub(super) fn helps(item: &QueueItem, running: u32) -> Vec<Help> {
         "InsufficientCpus" => ask_for_less("cpus", item.app.cpus),
         "InsufficientMemory" => ask_for_less("mem", item.app.mem),
         "InsufficientDisk" => ask_for_less("disk", item.app.disk),
-        "InsufficientPorts" => Some(Help::AnyPort),
-        "UnfulfilledConstraint" => Some(Help::Constraint(constraints(item))),
+        "InsufficientPorts" => Some(Suggestion::AnyPort),
+        "UnfulfilledConstraint" => Some(Suggestion::Constraint(constraints(item))),
         _ => None,
     };
     // Suggest scaling down to the running instances only if some are running but not all. If none are, that would
     // suspend the app. If all are, the waiting instance is an extra one for an upgrade, so scaling would not help.
-    let fewer = (1..item.app.instances).contains(&running).then_some(Help::ScaleTo(running));
-    fewer.into_iter().chain(specific).chain([Help::AddAgent]).collect()
+    let fewer = (1..item.app.instances).contains(&running).then_some(Suggestion::ScaleTo(running));
+    fewer.into_iter().chain(specific).chain([Suggestion::AddAgent]).collect()
 }
 
 #[cfg(test)]
@@ -140,7 +140,7 @@ mod tests {
         waiting.delay.overdue = false;
         waiting.delay.time_left_seconds = 7;
         assert_eq!(cause(&waiting), Cause::BackOff(7));
-        assert_eq!(helps(&waiting, 1), [Help::LastFailure]);
+        assert_eq!(suggestions(&waiting, 1), [Suggestion::LastFailure]);
         assert_eq!(cause(&item(Vec::new())), Cause::NoOffer);
         let mixed = [step("UnfulfilledConstraint", 1, 2), step("InsufficientPorts", 0, 1)];
         assert_eq!(cause(&item(mixed.to_vec())), Cause::Mixed);
@@ -163,17 +163,17 @@ mod tests {
         };
         waiting.last_unused_offers = Some(vec![offer(1.0), offer(2.0)]);
         assert_eq!(
-            helps(&waiting, 0),
+            suggestions(&waiting, 0),
             [
-                Help::AskForLess { resource: "cpus", requested: 64.0, largest_offer: 2.5 },
-                Help::AddAgent
+                Suggestion::AskForLess { resource: "cpus", requested: 64.0, largest_offer: 2.5 },
+                Suggestion::AddAgent
             ]
         );
         waiting.app.instances = 4;
-        assert_eq!(helps(&waiting, 3)[0], Help::ScaleTo(3));
-        let all = helps(&waiting, 4);
+        assert_eq!(suggestions(&waiting, 3)[0], Suggestion::ScaleTo(3));
+        let all = suggestions(&waiting, 4);
         assert!(
-            !all.contains(&Help::ScaleTo(4)),
+            !all.contains(&Suggestion::ScaleTo(4)),
             "scaling does not help if only an upgrade's extra instance is waiting: {all:?}"
         );
     }
@@ -184,8 +184,8 @@ mod tests {
         waiting.app.constraints =
             vec![vec!["hostname".to_owned(), "UNIQUE".to_owned(), String::new()]];
         assert_eq!(
-            helps(&waiting, 0),
-            [Help::Constraint(vec!["hostname:UNIQUE".to_owned()]), Help::AddAgent]
+            suggestions(&waiting, 0),
+            [Suggestion::Constraint(vec!["hostname:UNIQUE".to_owned()]), Suggestion::AddAgent]
         );
     }
 }

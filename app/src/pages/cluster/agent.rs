@@ -127,8 +127,8 @@ fn AgentResources(live: Live<AgentDetail>) -> impl IntoView {
                     </tr>
                 </thead>
                 <tbody>
-                    {line(words.cpus, |amount| amount.cpus, format::fine)}
-                    {line(words.gpus, |amount| amount.gpus, format::fine)}
+                    {line(words.cpus, |amount| amount.cpus, format::precise)}
+                    {line(words.gpus, |amount| amount.gpus, format::precise)}
                     {line(words.memory, |amount| amount.mem, format::mebibytes)}
                     {line(words.disk, |amount| amount.disk, format::mebibytes)}
                 </tbody>

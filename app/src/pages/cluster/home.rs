@@ -8,7 +8,7 @@ use super::tasks::TaskTable;
 use crate::api;
 use crate::api::cluster::HomeQuery;
 use crate::boot::Boot;
-use crate::components::{CopyButton, Icon, Masters, OpenNotice, PageTitle, TimeAgo};
+use crate::components::{CopyButton, Icon, Masters, NoAuthNotice, PageTitle, TimeAgo};
 use crate::format;
 use crate::i18n::{ClusterWords, ShellWords, phrases};
 use crate::live::{Live, live_page};
@@ -76,7 +76,7 @@ fn Notices(facts: Memo<Overview>) -> impl IntoView {
     };
     let log_warning =
         move || facts.with(|facts| log_warning(facts.disk_full, facts.log_problem.clone()));
-    view! { {no_leader}{log_warning}<OpenNotice/>{no_history} }
+    view! { {no_leader}{log_warning}<NoAuthNotice/>{no_history} }
 }
 
 /// Warns that the master cannot append to the replicated log, for example because the disk is full.
@@ -200,8 +200,8 @@ fn ResourceTable(facts: Memo<Overview>) -> impl IntoView {
         view! {
             <tr>
                 <th scope="row">{label}</th>
-                <td>{cell(|amount| format::fine(amount.cpus))}</td>
-                <td>{cell(|amount| format::fine(amount.gpus))}</td>
+                <td>{cell(|amount| format::precise(amount.cpus))}</td>
+                <td>{cell(|amount| format::precise(amount.gpus))}</td>
                 <td>{cell(|amount| format::mebibytes(amount.mem))}</td>
                 <td>{cell(|amount| format::mebibytes(amount.disk))}</td>
             </tr>

@@ -21,7 +21,7 @@ pub(super) enum Step {
 /// A search in progress.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct FileScan {
-    is_back: bool,
+    is_backward: bool,
     from: u64,
     at: u64,
     size: u64,
@@ -29,10 +29,10 @@ pub(super) struct FileScan {
 }
 
 impl FileScan {
-    /// Searches for matches at or after `from`, or before `from` if `is_back` is set. `size` is the file's size.
-    pub(super) fn new(from: u64, is_back: bool, size: u64) -> Self {
+    /// Searches for matches at or after `from`, or before `from` if `is_backward` is set. `size` is the file's size.
+    pub(super) fn new(from: u64, is_backward: bool, size: u64) -> Self {
         let from = from.min(size);
-        Self { is_back, from, at: from, size, has_wrapped: false }
+        Self { is_backward, from, at: from, size, has_wrapped: false }
     }
 
     /// Offset where the next request starts.
@@ -41,8 +41,8 @@ impl FileScan {
     }
 
     /// Whether the search goes towards the start of the file.
-    pub(super) fn is_back(&self) -> bool {
-        self.is_back
+    pub(super) fn is_backward(&self) -> bool {
+        self.is_backward
     }
 
     /// Whether the search has wrapped around.
@@ -52,7 +52,7 @@ impl FileScan {
 
     /// Percentage of the file that has been searched.
     pub(super) fn percent(&self) -> u8 {
-        let done = match (self.is_back, self.has_wrapped) {
+        let done = match (self.is_backward, self.has_wrapped) {
             (false, false) => self.at - self.from,
             (false, true) => self.size - self.from + self.at,
             (true, false) => self.from - self.at,
@@ -79,7 +79,7 @@ impl FileScan {
         // Do not continue past the size that the file had when the search began. Otherwise the search would never end
         // on a file that grows faster than it is searched.
         let makes_progress = |next: &u64| {
-            if self.is_back { *next < self.at } else { *next > self.at && *next < self.size }
+            if self.is_backward { *next < self.at } else { *next > self.at && *next < self.size }
         };
         match response.next.filter(makes_progress) {
             Some(next) if self.has_wrapped && self.is_past(next) => Step::Nothing,
@@ -93,11 +93,11 @@ impl FileScan {
 
     /// Whether `offset`, reached after wrapping around, has already been searched.
     fn is_past(&self, offset: u64) -> bool {
-        if self.is_back { offset < self.from } else { offset >= self.from }
+        if self.is_backward { offset < self.from } else { offset >= self.from }
     }
 
     fn wrap_around(&mut self) -> Step {
-        let other_end = if self.is_back { self.size } else { 0 };
+        let other_end = if self.is_backward { self.size } else { 0 };
         if self.has_wrapped || other_end == self.from {
             return Step::Nothing;
         }
@@ -117,7 +117,7 @@ mod tests {
         loop {
             let at = scan.at();
             requests.push(at);
-            let (found, next) = if scan.is_back() {
+            let (found, next) = if scan.is_backward() {
                 let begin = at.saturating_sub(piece);
                 let found = matches.iter().copied().rfind(|offset| (begin..at).contains(offset));
                 (found, (begin > 0).then_some(begin))
@@ -138,7 +138,7 @@ mod tests {
     #[test]
     fn the_nearest_match_is_found_in_both_directions_with_wraparound() {
         let matches = [10, 40, 90];
-        for (from, is_back, expected) in [
+        for (from, is_backward, expected) in [
             (0, false, 10),
             (11, false, 40),
             (90, false, 90),
@@ -149,8 +149,8 @@ mod tests {
             (0, true, 90),
         ] {
             for piece in [1, 7, 1_000] {
-                let (_, step) = run(FileScan::new(from, is_back, 100), &matches, 100, piece);
-                assert_eq!(step, Step::Found(expected), "{from} {is_back} {piece}");
+                let (_, step) = run(FileScan::new(from, is_backward, 100), &matches, 100, piece);
+                assert_eq!(step, Step::Found(expected), "{from} {is_backward} {piece}");
             }
         }
     }
@@ -167,8 +167,8 @@ mod tests {
         assert_eq!((requests, step), (vec![50, 80, 0, 30], Step::Nothing));
         let (requests, step) = run(FileScan::new(50, true, 100), &[], 100, 30);
         assert_eq!((requests, step), (vec![50, 20, 100, 70], Step::Nothing));
-        for (from, is_back) in [(0, false), (100, true)] {
-            assert_eq!(run(FileScan::new(from, is_back, 100), &[], 100, 1_000).0, [from]);
+        for (from, is_backward) in [(0, false), (100, true)] {
+            assert_eq!(run(FileScan::new(from, is_backward, 100), &[], 100, 1_000).0, [from]);
         }
         assert_eq!(run(FileScan::new(0, false, 0), &[], 0, 10), (vec![0], Step::Nothing));
     }
@@ -203,11 +203,11 @@ mod tests {
         let mut scan = FileScan::new(50, false, 100);
         assert_eq!(scan.take(Found { found: Some(7), next: None, size: 99 }), Step::FileReplaced);
         // A response that makes no progress.
-        for is_back in [false, true] {
-            let mut scan = FileScan::new(50, is_back, 100);
+        for is_backward in [false, true] {
+            let mut scan = FileScan::new(50, is_backward, 100);
             let stuck = Found { found: None, next: Some(50), size: 100 };
             let steps: Vec<_> = (0..3).map(|_| scan.take(stuck)).collect();
-            assert_eq!((steps[0], steps[2]), (Step::Continue, Step::Nothing), "{is_back}");
+            assert_eq!((steps[0], steps[2]), (Step::Continue, Step::Nothing), "{is_backward}");
         }
         // A file that grows as fast as it is searched.
         let (mut scan, mut size) = (FileScan::new(50, false, 100), 100);

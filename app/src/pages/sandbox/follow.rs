@@ -28,7 +28,7 @@ const EDGE_PIXELS: i32 = 24;
 
 /// An open file that is loaded incrementally.
 #[derive(Debug, Clone)]
-pub(super) struct Followed {
+pub(super) struct FollowedFile {
     agent: String,
     path: String,
     pub(super) log: RwSignal<Log>,
@@ -47,7 +47,7 @@ pub(super) struct Followed {
     generation: StoredValue<u32>,
 }
 
-impl Followed {
+impl FollowedFile {
     /// Initialises the state from the part of the file that was loaded with the page.
     pub(super) fn new(query: Memo<SandboxQuery>, opened: &Opened) -> Self {
         let is_at_end = query.with_untracked(|query| query.offset.is_none());
@@ -114,12 +114,12 @@ impl Followed {
     }
 
     /// Loads the part before the first loaded line or after the last one, unless such a request is already in flight.
-    fn page(&self, is_back: bool) {
+    fn page(&self, is_backward: bool) {
         let (start, end) = self.log.with_untracked(|log| (log.start, log.end));
-        if self.is_paging.get_untracked() || (is_back && start == 0) {
+        if self.is_paging.get_untracked() || (is_backward && start == 0) {
             return;
         }
-        let query = if is_back {
+        let query = if is_backward {
             let before = start.saturating_sub(WINDOW);
             let offset = i64::try_from(before).unwrap_or(i64::MAX);
             self.part(offset, start - before, 0)
@@ -133,7 +133,7 @@ impl Followed {
             file.has_failed.try_set(part.is_err());
             if let Ok(part) = part {
                 file.bytes.try_set(part.size);
-                if is_back {
+                if is_backward {
                     file.nudge_from_top();
                     file.log.try_update(|log| log.prepend(&part));
                 } else {
@@ -148,9 +148,9 @@ impl Followed {
     /// line. Otherwise a forward search starts at the first visible line, and a backward search at the last.
     ///
     /// A forward search finds lines that start at or after the returned offset; a backward search finds earlier lines.
-    pub(super) fn bound(&self, at: Option<u64>, is_back: bool) -> u64 {
+    pub(super) fn bound(&self, at: Option<u64>, is_backward: bool) -> u64 {
         let visible = view::visible_range(self.lines);
-        self.log.with_untracked(|log| bound(log, at, visible, is_back))
+        self.log.with_untracked(|log| bound(log, at, visible, is_backward))
     }
 
     /// Scrolls to a loaded line.
@@ -254,7 +254,7 @@ impl Followed {
 }
 
 /// Polls the file for new data while follow mode is on. Does nothing on the server, which never runs effects.
-pub(super) fn follow_file(file: &Followed) {
+pub(super) fn follow_file(file: &FollowedFile) {
     let file = file.clone();
     Effect::new(move |_| {
         if file.follow.get() {
@@ -268,9 +268,9 @@ pub(super) fn follow_file(file: &Followed) {
 }
 
 /// Reads the next part of the file in a loop, with pauses, until follow mode is turned off or the page is closed.
-fn poll(file: Followed, generation: u32, is_jump: bool) {
+fn poll(file: FollowedFile, generation: u32, is_jump: bool) {
     leptos::task::spawn_local(async move {
-        let is_current = |file: &Followed| {
+        let is_current = |file: &FollowedFile| {
             file.follow.try_get_untracked() == Some(true)
                 && file.generation.try_get_value() == Some(generation)
         };
@@ -310,15 +310,15 @@ fn is_visible() -> bool {
     true
 }
 
-/// See [`Followed::bound`]. `visible` contains the offsets of the first and the last visible line.
-fn bound(log: &Log, at: Option<u64>, visible: Option<(u64, u64)>, is_back: bool) -> u64 {
+/// See [`FollowedFile::bound`]. `visible` contains the offsets of the first and the last visible line.
+fn bound(log: &Log, at: Option<u64>, visible: Option<(u64, u64)>, is_backward: bool) -> u64 {
     let (first, last) = visible.unwrap_or((log.start, log.end));
     let at = at.filter(|at| visible.is_none() || (first..=last).contains(at));
     let next_line_after = |offset: u64| {
         let next = log.lines.partition_point(|line| line.offset <= offset);
         log.lines.get(next).map_or(log.end, |line| line.offset)
     };
-    match (at, is_back) {
+    match (at, is_backward) {
         (Some(at), true) => at,
         (Some(at), false) => next_line_after(at),
         (None, true) => next_line_after(last),
@@ -335,7 +335,7 @@ mod tests {
         let part = FilePart { offset: 0, data: "a\nb\nc\nd\ne".to_owned(), size: 9 };
         let log = Log::of(&part);
         let visible = Some((2, 6));
-        for (at, visible, is_back, expected) in [
+        for (at, visible, is_backward, expected) in [
             (None, visible, false, 2),
             (None, visible, true, 8),
             (Some(4), visible, false, 6),
@@ -351,7 +351,11 @@ mod tests {
             (None, None, true, 9),
             (Some(4), None, true, 4),
         ] {
-            assert_eq!(bound(&log, at, visible, is_back), expected, "{at:?} {visible:?} {is_back}");
+            assert_eq!(
+                bound(&log, at, visible, is_backward),
+                expected,
+                "{at:?} {visible:?} {is_backward}"
+            );
         }
     }
 }

@@ -7,7 +7,7 @@ use wire::console::SearchQuery;
 
 use super::ansi::hits;
 use super::file_scan::{FileScan, Step};
-use super::follow::Followed;
+use super::follow::FollowedFile;
 use super::log::Log;
 use crate::backend::ConsoleError;
 use crate::boot::Boot;
@@ -31,7 +31,7 @@ enum State {
     /// In progress. Holds the percentage searched.
     Scanning(u8),
     /// A match was found after wrapping around.
-    Wrapped { is_back: bool },
+    Wrapped { is_backward: bool },
     /// The whole file has no match.
     Nothing,
     /// The file was replaced during the search.
@@ -124,7 +124,7 @@ impl Search {
     }
 
     /// Sets the search text and selects the closest match above the scroll position that the user had before typing.
-    fn set(self, file: &Followed, needle: String) {
+    fn set(self, file: &FollowedFile, needle: String) {
         self.cancel();
         self.at.set(None);
         let is_empty = needle.is_empty();
@@ -149,24 +149,24 @@ impl Search {
     }
 
     /// Selects the next or the previous match.
-    fn step(self, file: &Followed, is_back: bool) {
+    fn step(self, file: &FollowedFile, is_backward: bool) {
         if self.needle.with_untracked(String::is_empty) {
             return;
         }
         self.cancel();
         self.origin.set_value(None);
-        let bound = file.bound(self.at.get_untracked(), is_back);
-        if !self.step_loaded(file, bound, is_back) {
-            self.scan(file.clone(), bound, is_back);
+        let bound = file.bound(self.at.get_untracked(), is_backward);
+        if !self.step_loaded(file, bound, is_backward) {
+            self.scan(file.clone(), bound, is_backward);
         }
     }
 
     /// Selects the closest match in the loaded lines. Returns whether there is one.
-    fn step_loaded(self, file: &Followed, bound: u64, is_back: bool) -> bool {
+    fn step_loaded(self, file: &FollowedFile, bound: u64, is_backward: bool) -> bool {
         if !file.log.with_untracked(|log| is_loaded(log, bound)) {
             return false;
         }
-        let next = self.found.with_untracked(|found| nearest(found, bound, is_back));
+        let next = self.found.with_untracked(|found| nearest(found, bound, is_backward));
         if let Some(offset) = next {
             self.at.set(next);
             file.bring_into_view(offset);
@@ -175,14 +175,14 @@ impl Search {
     }
 
     /// Searches the file beyond the loaded lines.
-    fn scan(self, file: Followed, bound: u64, is_back: bool) {
+    fn scan(self, file: FollowedFile, bound: u64, is_backward: bool) {
         self.generation.update_value(|generation| *generation = generation.wrapping_add(1));
         let generation = self.generation.get_value();
         let (from, size) = file.log.with_untracked(|log| {
             let size = file.bytes.get_untracked().max(log.end);
-            (beyond(log, bound, is_back), size)
+            (beyond(log, bound, is_backward), size)
         });
-        let mut scan = FileScan::new(from, is_back, size);
+        let mut scan = FileScan::new(from, is_backward, size);
         self.state.set(State::Scanning(0));
         leptos::task::spawn_local(async move {
             let is_current = || self.generation.try_get_value() == Some(generation);
@@ -193,7 +193,7 @@ impl Search {
                     path,
                     text,
                     offset: scan.at(),
-                    is_back,
+                    is_backward,
                 });
                 let response = response.await;
                 if !is_current() {
@@ -231,7 +231,7 @@ impl Search {
     /// search has been cancelled or replaced in the meantime.
     async fn select_match(
         self,
-        file: &Followed,
+        file: &FollowedFile,
         byte: u64,
         scan: &FileScan,
         is_current: impl Fn() -> bool,
@@ -251,15 +251,15 @@ impl Search {
         let Some(offset) = line() else { return Some(State::FileReplaced) };
         self.at.set(Some(offset));
         file.bring_into_view(offset);
-        let wrapped = State::Wrapped { is_back: scan.is_back() };
+        let wrapped = State::Wrapped { is_backward: scan.is_backward() };
         Some(if scan.has_wrapped() { wrapped } else { State::Idle })
     }
 }
 
-/// The first offset at or after `bound`, or the last one before it if `is_back` is set.
-fn nearest(found: &[u64], bound: u64, is_back: bool) -> Option<u64> {
+/// The first offset at or after `bound`, or the last one before it if `is_backward` is set.
+fn nearest(found: &[u64], bound: u64, is_backward: bool) -> Option<u64> {
     let at = found.partition_point(|offset| *offset < bound);
-    if is_back { found.get(at.checked_sub(1)?).copied() } else { found.get(at).copied() }
+    if is_backward { found.get(at.checked_sub(1)?).copied() } else { found.get(at).copied() }
 }
 
 /// Whether an offset is within the loaded lines or at their edge.
@@ -268,8 +268,8 @@ fn is_loaded(log: &Log, offset: u64) -> bool {
 }
 
 /// Where to continue the search beyond the loaded lines, starting at `bound`.
-fn beyond(log: &Log, bound: u64, is_back: bool) -> u64 {
-    match is_back {
+fn beyond(log: &Log, bound: u64, is_backward: bool) -> u64 {
+    match is_backward {
         _ if !is_loaded(log, bound) => bound,
         true => log.start,
         // Search the last loaded line again if it is incomplete, because a match may extend beyond the loaded part.
@@ -279,7 +279,7 @@ fn beyond(log: &Log, bound: u64, is_back: bool) -> u64 {
 
 /// The search field with its two arrow buttons.
 #[component]
-pub(super) fn SearchBox(search: Search, file: Followed) -> impl IntoView {
+pub(super) fn SearchBox(search: Search, file: FollowedFile) -> impl IntoView {
     let words = ClusterWords::here();
     let (log, bytes) = (file.log, file.bytes);
     let is_whole = Memo::new(move |_| log.with(|log| log.start == 0 && log.end >= bytes.get()));
@@ -288,10 +288,10 @@ pub(super) fn SearchBox(search: Search, file: Followed) -> impl IntoView {
     let is_disabled = move || search.needle.with(String::is_empty);
     let file = StoredValue::new(file);
     // Jumping to a match stops the viewer from following the end of the file.
-    let step = move |is_back: bool| {
+    let step = move |is_backward: bool| {
         file.with_value(|file| {
             file.follow.set(false);
-            search.step(file, is_back);
+            search.step(file, is_backward);
         });
     };
     let set = move |needle: String| file.with_value(|file| search.set(file, needle));
@@ -350,8 +350,8 @@ pub(super) fn SearchState(search: Search) -> impl IntoView {
         search.state.with(|state| match state {
             State::Idle => String::new(),
             State::Scanning(percent) => phrases::searching(lang, *percent),
-            State::Wrapped { is_back: true } => words.from_the_end.to_owned(),
-            State::Wrapped { is_back: false } => words.from_the_beginning.to_owned(),
+            State::Wrapped { is_backward: true } => words.from_the_end.to_owned(),
+            State::Wrapped { is_backward: false } => words.from_the_beginning.to_owned(),
             State::Nothing => words.no_match_in_file.to_owned(),
             State::FileReplaced => words.file_replaced.to_owned(),
             State::Failed(error) => phrases::search_failed(lang, &reason(error)),
@@ -388,7 +388,7 @@ mod tests {
     #[test]
     fn nearest_finds_the_closest_match_in_the_search_direction() {
         let found = [10, 20, 30];
-        for (bound, is_back, expected) in [
+        for (bound, is_backward, expected) in [
             (0, false, Some(10)),
             (10, false, Some(10)),
             (11, false, Some(20)),
@@ -397,7 +397,7 @@ mod tests {
             (30, true, Some(20)),
             (10, true, None),
         ] {
-            assert_eq!(nearest(&found, bound, is_back), expected, "{bound} {is_back}");
+            assert_eq!(nearest(&found, bound, is_backward), expected, "{bound} {is_backward}");
         }
         assert_eq!(nearest(&[], 5, true), None);
     }
@@ -422,7 +422,7 @@ mod tests {
         let part =
             wire::console::FilePart { offset: 100, data: "\nwhole\nopen".to_owned(), size: 900 };
         let log = Log::of(&part);
-        for (bound, is_back, expected) in [
+        for (bound, is_backward, expected) in [
             // The incomplete last line is searched again, because a match may extend beyond the loaded part.
             (101, false, 107),
             (107, false, 107),
@@ -433,7 +433,7 @@ mod tests {
             (50, true, 50),
             (500, true, 500),
         ] {
-            assert_eq!(beyond(&log, bound, is_back), expected, "{bound} {is_back}");
+            assert_eq!(beyond(&log, bound, is_backward), expected, "{bound} {is_backward}");
         }
     }
 }

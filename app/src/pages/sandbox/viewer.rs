@@ -5,7 +5,7 @@ use leptos::{ev, prelude::*};
 use super::ansi::pieces;
 use super::file_address;
 use super::files::size;
-use super::follow::{Followed, follow_file};
+use super::follow::{FollowedFile, follow_file};
 use super::log::Line;
 use super::search::{Search, SearchBox, SearchState};
 use super::view::anchor;
@@ -24,7 +24,7 @@ pub(super) fn Viewer(
     /// The part of the file that was loaded with the page.
     opened: Opened,
 ) -> impl IntoView {
-    let file = Followed::new(query, &opened);
+    let file = FollowedFile::new(query, &opened);
     let wrap = RwSignal::new(true);
     let search = Search::new(file.log);
     follow_file(&file);
@@ -43,7 +43,7 @@ fn Bar(
     query: Memo<SandboxQuery>,
     streams: Memo<Vec<String>>,
     path: String,
-    file: Followed,
+    file: FollowedFile,
     wrap: RwSignal<bool>,
     search: Search,
 ) -> impl IntoView {
@@ -86,7 +86,7 @@ fn Bar(
 }
 
 #[component]
-fn Lines(file: Followed, wrap: RwSignal<bool>, search: Search) -> impl IntoView {
+fn Lines(file: FollowedFile, wrap: RwSignal<bool>, search: Search) -> impl IntoView {
     let words = ClusterWords::here();
     let (log, follow, lines) = (file.log, file.follow, file.lines);
     let all = move || log.with(|log| log.lines.clone());
@@ -169,10 +169,10 @@ fn Lines(file: Followed, wrap: RwSignal<bool>, search: Search) -> impl IntoView 
 }
 
 #[component]
-fn Foot(query: Memo<SandboxQuery>, file: Followed) -> impl IntoView {
+fn Foot(query: Memo<SandboxQuery>, file: FollowedFile) -> impl IntoView {
     let words = ClusterWords::here();
     let jump_file = file.clone();
-    let Followed { log, follow, has_failed, bytes, .. } = file;
+    let FollowedFile { log, follow, has_failed, bytes, .. } = file;
     let base = query.with_untracked(|query| {
         file_address(&query.agent, &query.path, query.file.as_deref().unwrap_or_default())
     });

@@ -45,10 +45,10 @@ pub struct SearchQuery {
     pub path: String,
     /// The search text; see [`super::search`] for the rules.
     pub text: String,
-    /// Finds matches that start at or after this offset, or before it if `is_back` is set.
+    /// Finds matches that start at or after this offset, or before it if `is_backward` is set.
     pub offset: u64,
     /// Whether to search towards the start of the file.
-    pub is_back: bool,
+    pub is_backward: bool,
 }
 
 /// Result of a search request. If `found` and `next` are both `None`, there are no more matches in the search

@@ -3,20 +3,20 @@
 use serde::{Deserialize, Serialize};
 
 /// Maximum number of results of each kind.
-pub const MOST_FOUND: u32 = 6;
+pub const MAX_RESULTS: u32 = 6;
 
 /// The search results.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Places {
+pub struct FindResults {
     /// Absolute ids of apps.
     pub apps: Vec<String>,
     /// Agents.
-    pub agents: Vec<AgentPlace>,
+    pub agents: Vec<AgentMatch>,
 }
 
 /// An agent in the search results.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct AgentPlace {
+pub struct AgentMatch {
     /// Id assigned by the master.
     pub id: String,
     /// Host name, from `--hostname`.

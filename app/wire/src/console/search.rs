@@ -13,7 +13,7 @@ use super::files::{Found, SUBSTITUTE};
 /// Maximum length of the search text in bytes.
 pub const MAX_TEXT: usize = 512;
 /// Number of bytes to search at a time.
-pub const PIECE: u64 = 1 << 20;
+pub const CHUNK_BYTES: u64 = 1 << 20;
 /// Extra bytes to read before each chunk, to recognise an escape sequence that starts in the previous chunk.
 const LOOKBEHIND: u64 = MAX_ESCAPE as u64;
 /// Extra bytes to read after each chunk, to find a match that runs past the end of the chunk. This is far more than the
@@ -22,7 +22,7 @@ const LOOKAHEAD: u64 = 32 << 10;
 
 /// The reason why a search string is rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum BadText {
+pub enum InvalidSearchText {
     /// The text is empty.
     #[error("the search text is empty")]
     Empty,
@@ -45,23 +45,23 @@ pub struct Needle {
 
 impl Needle {
     /// Validates and prepares a search text.
-    pub fn of(text: &str) -> Result<Self, BadText> {
+    pub fn of(text: &str) -> Result<Self, InvalidSearchText> {
         if text.is_empty() {
-            return Err(BadText::Empty);
+            return Err(InvalidSearchText::Empty);
         }
         if text.len() > MAX_TEXT {
-            return Err(BadText::Long);
+            return Err(InvalidSearchText::Long);
         }
         if text.chars().any(|c| c.is_control() && c != '\t') {
-            return Err(BadText::Control);
+            return Err(InvalidSearchText::Control);
         }
         let bytes = text.to_ascii_lowercase().into_bytes();
         let borders = borders(&bytes);
         Ok(Self { bytes, borders })
     }
 
-    /// Finds the first match in `window` that starts within `starts`, or the last if `is_back` is set.
-    fn find(&self, window: &[u8], starts: &Range<usize>, is_back: bool) -> Option<usize> {
+    /// Finds the first match in `window` that starts within `starts`, or the last if `is_backward` is set.
+    fn find(&self, window: &[u8], starts: &Range<usize>, is_backward: bool) -> Option<usize> {
         let mut found = None;
         let mut escapes = Escapes::default();
         // Positions of the bytes of the current partial match.
@@ -86,7 +86,7 @@ impl Needle {
                         let start = partial[0];
                         if starts.contains(&start) {
                             found = Some(start);
-                            if !is_back {
+                            if !is_backward {
                                 return found;
                             }
                         }
@@ -173,10 +173,10 @@ fn shown(escapes: &mut Escapes, byte: u8, next: Option<&u8>) -> Shown {
 #[derive(Debug, Clone)]
 pub struct Search {
     pub needle: Needle,
-    /// Finds matches that start at or after this offset, or before it if `is_back` is set.
+    /// Finds matches that start at or after this offset, or before it if `is_backward` is set.
     pub offset: u64,
     /// Whether to search towards the start of the file.
-    pub is_back: bool,
+    pub is_backward: bool,
 }
 
 impl Search {
@@ -191,7 +191,7 @@ impl Search {
         mut read: impl FnMut(u64, &mut [u8]) -> Result<usize, E>,
         should_continue: impl FnMut(u64) -> bool,
     ) -> Result<Found, E> {
-        self.in_pieces(PIECE, size, &mut read, should_continue)
+        self.in_pieces(CHUNK_BYTES, size, &mut read, should_continue)
     }
 
     fn in_pieces<E>(
@@ -205,7 +205,7 @@ impl Search {
         let (mut at, mut searched) = (self.offset.min(size), 0);
         let mut buffer = Vec::new();
         loop {
-            let piece = if self.is_back {
+            let piece = if self.is_backward {
                 at.saturating_sub(length)..at
             } else {
                 at..at.saturating_add(length).min(size)
@@ -219,16 +219,16 @@ impl Search {
             let bytes_read = read(begin, &mut buffer)?;
             let starts = index(begin, piece.start)..index(begin, piece.end);
             let window = &buffer[..bytes_read.min(buffer.len())];
-            if let Some(start) = self.needle.find(window, &starts, self.is_back) {
+            if let Some(start) = self.needle.find(window, &starts, self.is_backward) {
                 return Ok(Found { found: Some(begin + start as u64), ..nothing });
             }
-            if !self.is_back && bytes_read < starts.end {
+            if !self.is_backward && bytes_read < starts.end {
                 // The file was truncated in the meantime, so this is its new end.
                 return Ok(Found { size: begin + bytes_read as u64, ..nothing });
             }
             searched += piece.end - piece.start;
-            at = if self.is_back { piece.start } else { piece.end };
-            let is_done = if self.is_back { at == 0 } else { at >= size };
+            at = if self.is_backward { piece.start } else { piece.end };
+            let is_done = if self.is_backward { at == 0 } else { at >= size };
             if !is_done && !should_continue(searched) {
                 return Ok(Found { next: Some(at), ..nothing });
             }

@@ -70,7 +70,7 @@ fn split_into_parts(reregister: Reregister) -> Vec<ReregisterPart> {
 
 /// The parts do not form a valid re-registration. The connection is unusable after this error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
-pub enum Disjointed {
+pub enum JoinError {
     /// Another message arrived between two parts.
     #[error("another message arrived between the parts of a re-registration")]
     Interrupted,
@@ -102,8 +102,8 @@ impl Joiner {
     ///
     /// # Errors
     ///
-    /// Returns [`Disjointed`] if parts are missing, mixed up, or too large in total.
-    pub fn take(&mut self, frame: AgentFrame) -> Result<Option<AgentFrame>, Disjointed> {
+    /// Returns [`JoinError`] if parts are missing, mixed up, or too large in total.
+    pub fn take(&mut self, frame: AgentFrame) -> Result<Option<AgentFrame>, JoinError> {
         let (epoch, link) = (frame.epoch, frame.link);
         match (frame.body, self.partial.take()) {
             (Some(agent_frame::Body::ReregisterPart(next)), partial) => {
@@ -114,7 +114,7 @@ impl Joiner {
                     Some(partial) => partial.with(epoch, link, part, bytes)?,
                 };
                 if partial.bytes > MAX_TOTAL_BYTES {
-                    return Err(Disjointed::TooLong);
+                    return Err(JoinError::TooLong);
                 }
                 if !is_last {
                     self.partial = Some(partial);
@@ -124,7 +124,7 @@ impl Joiner {
                 Ok(Some(AgentFrame { epoch, link, body }))
             }
             (body, None) => Ok(Some(AgentFrame { epoch, link, body })),
-            (_, Some(_)) => Err(Disjointed::Interrupted),
+            (_, Some(_)) => Err(JoinError::Interrupted),
         }
     }
 }
@@ -136,9 +136,9 @@ impl Partial {
         link: u64,
         part: Reregister,
         bytes: usize,
-    ) -> Result<Self, Disjointed> {
+    ) -> Result<Self, JoinError> {
         if (self.epoch, self.link, &self.reregister.agent_id) != (epoch, link, &part.agent_id) {
-            return Err(Disjointed::Mixed);
+            return Err(JoinError::Mixed);
         }
         self.reregister.tasks.extend(part.tasks);
         self.reregister.frameworks.extend(part.frameworks);

@@ -3,7 +3,7 @@
 use proptest::prelude::*;
 use prost::Message;
 use wire::link::{
-    AgentFrame, Disjointed, HeldTask, Joiner, MAX_FRAME, MasterFrame, Pong, Reregister, RunTask,
+    AgentFrame, HeldTask, JoinError, Joiner, MAX_FRAME, MasterFrame, Pong, Reregister, RunTask,
     agent_frame, master_frame, split,
 };
 use wire::mesos::v1::{AgentId, FrameworkInfo, Task, TaskId, TaskInfo};
@@ -90,15 +90,15 @@ fn interrupted_or_mismatched_parts_are_rejected() {
         body: Some(agent_frame::Body::Pong(Pong { sequence: 1 })),
         ..parts[0].clone()
     };
-    assert_eq!(joined(&[&parts[0], &pong]), Err(Disjointed::Interrupted));
-    assert_eq!(joined(&[&parts[0], &reregistration(&[], &[])]), Err(Disjointed::Interrupted));
+    assert_eq!(joined(&[&parts[0], &pong]), Err(JoinError::Interrupted));
+    assert_eq!(joined(&[&parts[0], &reregistration(&[], &[])]), Err(JoinError::Interrupted));
     let from_another_link = AgentFrame { link: 3, ..parts[1].clone() };
-    assert_eq!(joined(&[&parts[0], &from_another_link]), Err(Disjointed::Mixed));
+    assert_eq!(joined(&[&parts[0], &from_another_link]), Err(JoinError::Mixed));
     let mut from_another_agent = parts[1].clone();
     if let Some(agent_frame::Body::ReregisterPart(part)) = &mut from_another_agent.body {
         part.part.agent_id.value = "S1".into();
     }
-    assert_eq!(joined(&[&parts[0], &from_another_agent]), Err(Disjointed::Mixed));
+    assert_eq!(joined(&[&parts[0], &from_another_agent]), Err(JoinError::Mixed));
 }
 
 proptest! {

@@ -40,7 +40,7 @@ pub(crate) async fn launches() -> Result<Vec<Row>> {
     client::request(&authority, "DELETE", "/v2/apps/bench", "").await?;
     events.deployed().await?;
     let stop_rate = per_second(COMMANDS, start);
-    commands::nothing_is_left(cluster.data()).await?;
+    commands::wait_for_cleanup(cluster.data()).await?;
     Ok(vec![
         Row {
             what: format!("{COMMANDS} commands started, POST to all TASK_RUNNING"),

@@ -23,7 +23,7 @@ impl Engine {
     }
 
     /// The machine's own Docker Engine.
-    pub(crate) fn of_this_machine() -> Self {
+    pub(crate) fn local() -> Self {
         Self::new(Path::new("/var/run/docker.sock"))
     }
 

@@ -8,7 +8,7 @@ use serde_json::json;
 use tokio::time::Instant;
 
 use crate::client::{self, Events};
-use crate::{Row, floor, machine, median};
+use crate::{Row, disk_latency, machine, median};
 
 /// Pairs of an instance count and the number of launches to measure at that count.
 const NO_OP: [(usize, usize); 4] = [(1, 15), (10, 9), (100, 7), (1_000, 5)];
@@ -25,14 +25,14 @@ pub(crate) fn authority(cluster: &Cluster) -> Result<String> {
 
 /// Returns the milliseconds from the POST of an app until all its tasks are reported as running, then destroys the app.
 async fn launch(cluster: &Cluster, instances: usize) -> Result<f64> {
-    let (took, mut events) = launch_and_leave(cluster, instances).await?;
+    let (took, mut events) = launch_and_keep(cluster, instances).await?;
     client::request(&authority(cluster)?, "DELETE", "/v2/apps/bench", "").await?;
     events.deployed().await?;
     Ok(took)
 }
 
 /// Like [`launch`], but leaves the app deployed and also returns the event stream.
-pub(crate) async fn launch_and_leave(cluster: &Cluster, instances: usize) -> Result<(f64, Events)> {
+pub(crate) async fn launch_and_keep(cluster: &Cluster, instances: usize) -> Result<(f64, Events)> {
     let authority = authority(cluster)?;
     let mut events = Events::subscribe(&authority).await?;
     let app = json!({
@@ -55,7 +55,7 @@ pub(crate) async fn launch_and_leave(cluster: &Cluster, instances: usize) -> Res
 pub(crate) async fn no_op_launches() -> Result<Vec<Row>> {
     let cluster = Cluster::start_with(1, &["--containerizers=noop"]).await?;
     let mut rows = machine::memory(&cluster)?;
-    let disk = floor::fdatasync(cluster.data())?;
+    let disk = disk_latency::fdatasync(cluster.data())?;
     for (instances, rounds) in NO_OP {
         let mut samples = Vec::new();
         for _ in 0..rounds {
@@ -74,7 +74,7 @@ pub(crate) async fn no_op_launches() -> Result<Vec<Row>> {
 /// re-registered.
 pub(crate) async fn agent_restart() -> Result<Vec<Row>> {
     let cluster = Cluster::start(1).await?;
-    launch_and_leave(&cluster, RUNNING_CONTAINERS).await?;
+    launch_and_keep(&cluster, RUNNING_CONTAINERS).await?;
     let mut samples = Vec::new();
     for _ in 0..RESTARTS {
         cluster.kill_process("agent-1").await?;

@@ -7,20 +7,20 @@
 
 mod client;
 mod commands;
+mod disk_latency;
 mod engine;
 mod failover;
 mod fleet;
-mod floor;
+mod generated_data;
 mod groups;
 mod journeys;
 mod log_tail;
-mod losses;
+mod lost_containers;
 mod machine;
 mod reregister;
 mod restarts;
 mod starts;
 mod state;
-mod stored;
 mod swarm;
 mod upgrade;
 mod zookeeper;
@@ -101,7 +101,7 @@ impl Journey {
             Self::Docker => starts::rows().await,
             Self::Agent => journeys::agent_restart().await,
             Self::LogTail => log_tail::latency().await,
-            Self::Losses => losses::replacements().await,
+            Self::Losses => lost_containers::replacements().await,
             Self::Swarm(max_containers) => swarm::comparison(max_containers).await,
             Self::Commands => commands::launches().await,
             Self::Master => restarts::master().await,

@@ -9,7 +9,7 @@ use serde_json::Value;
 use tokio::net::TcpStream;
 use tokio::time::Instant;
 
-use crate::{Row, client, median, stored};
+use crate::{Row, client, generated_data, median};
 
 const APPS: u32 = 10_000;
 const ROUNDS: usize = 5;
@@ -21,10 +21,10 @@ pub(crate) async fn master() -> Result<Vec<Row>> {
     let empty = rounds(&Nodes::prepare()?, 0).await?;
     let nodes = Nodes::prepare()?;
     let folder = nodes.work_dir("master");
-    stored::write(&folder, APPS).await.context("could not store the apps")?;
+    generated_data::write(&folder, APPS).await.context("could not store the apps")?;
     let disk = folder_size(&folder)? >> 20;
     let full = rounds(&nodes, APPS).await?;
-    let instances = APPS * stored::INSTANCES;
+    let instances = APPS * generated_data::INSTANCES;
     Ok(vec![Row {
         what: format!(
             "master with {APPS} apps and {instances} instances stored ({disk} MiB on disk) started, \
@@ -65,10 +65,10 @@ async fn check_ready(nodes: &Nodes, apps: u32) -> Result<()> {
     get(&nodes.mesos("/slaves")).await?;
     get(&nodes.marathon("/v2/deployments")).await?;
     if let Some(last) = apps.checked_sub(1) {
-        let path = format!("/v2/apps/{}?embed=app.counts", stored::name(last));
+        let path = format!("/v2/apps/{}?embed=app.counts", generated_data::name(last));
         let response: Value = serde_json::from_str(&get(&nodes.marathon(&path)).await?)?;
         let running = &response["app"]["tasksRunning"];
-        ensure!(*running == stored::INSTANCES, "{running} instances are running");
+        ensure!(*running == generated_data::INSTANCES, "{running} instances are running");
     }
     Ok(())
 }

@@ -38,7 +38,7 @@ enum Network {
 
 /// Measures each network with each number of containers.
 pub(crate) async fn rows() -> Result<Vec<Row>> {
-    let engine = Engine::of_this_machine();
+    let engine = Engine::local();
     let cluster = Cluster::start_with(1, &["--containerizers=docker"]).await?;
     let mut rows = Vec::new();
     for network in [Network::Host, Network::Bridge] {

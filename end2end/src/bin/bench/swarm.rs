@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use end2end::cluster::Cluster;
-use end2end::own_engine::OwnEngine;
+use end2end::private_engine::PrivateEngine;
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
@@ -62,17 +62,20 @@ enum Side<'a> {
 ///
 /// `max_containers` limits the number of containers and runs a single round, to check that the benchmark works.
 pub(crate) async fn comparison(max_containers: Option<usize>) -> Result<Vec<Row>> {
-    let own_engine = OwnEngine::start(&[], "docker.io/busybox").await?;
-    own_engine.docker(&["swarm", "init", "--advertise-addr", "127.0.0.1"]).await?;
-    let outcome = compare(&own_engine, max_containers).await;
-    own_engine.docker(&["swarm", "leave", "--force"]).await?;
+    let private_engine = PrivateEngine::start(&[], "docker.io/busybox").await?;
+    private_engine.docker(&["swarm", "init", "--advertise-addr", "127.0.0.1"]).await?;
+    let outcome = compare(&private_engine, max_containers).await;
+    private_engine.docker(&["swarm", "leave", "--force"]).await?;
     outcome
 }
 
-async fn compare(own_engine: &OwnEngine, max_containers: Option<usize>) -> Result<Vec<Row>> {
-    let engine = Engine::new(&own_engine.socket());
+async fn compare(
+    private_engine: &PrivateEngine,
+    max_containers: Option<usize>,
+) -> Result<Vec<Row>> {
+    let engine = Engine::new(&private_engine.socket());
     let mut cluster = Cluster::prepare(1, &["--containerizers=docker"])?;
-    cluster.set("MESOS_DOCKER_SOCKET", &own_engine.socket().display().to_string());
+    cluster.set("MESOS_DOCKER_SOCKET", &private_engine.socket().display().to_string());
     cluster.run().await?;
     let sides = [Side::Ours(&cluster), Side::Swarm(&engine), Side::Plain(&engine)];
     let mut rows = Vec::new();

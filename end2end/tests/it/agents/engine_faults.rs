@@ -7,7 +7,7 @@ use end2end::{
     cluster::Cluster,
     containers::docker,
     curl::{delete, get},
-    engine_proxy::{EngineProxy, Where},
+    engine_proxy::{EngineProxy, HoldPoint},
     waiting::until,
 };
 
@@ -150,8 +150,8 @@ async fn an_abandoned_start_call_leaves_no_container_behind() -> Result<()> {
     };
 
     // The engine starts the container after the agent has given up, but before the agent removes it.
-    let mut start = proxy.hold("POST", "/start", Where::BeforeEngine);
-    let mut removal = proxy.hold("DELETE", "/containers/mesos-", Where::BeforeEngine);
+    let mut start = proxy.hold("POST", "/start", HoldPoint::BeforeEngine);
+    let mut removal = proxy.hold("DELETE", "/containers/mesos-", HoldPoint::BeforeEngine);
     post(&cluster, "early").await?;
     start.reached().await?;
     start.hang_up();
@@ -177,7 +177,7 @@ async fn an_abandoned_start_call_leaves_no_container_behind() -> Result<()> {
     running_task(&cluster, "early").await?;
 
     // The engine receives the start call only after the container has been removed.
-    let mut start = proxy.hold("POST", "/start", Where::BeforeEngine);
+    let mut start = proxy.hold("POST", "/start", HoldPoint::BeforeEngine);
     post(&cluster, "late").await?;
     start.reached().await?;
     start.hang_up();

@@ -4,18 +4,20 @@
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use end2end::{cluster::Cluster, containers::Container, own_engine::OwnEngine, waiting::until};
+use end2end::{
+    cluster::Cluster, containers::Container, private_engine::PrivateEngine, waiting::until,
+};
 
 use super::*;
 
 const IMAGE: &str = "docker.io/busybox";
 
-async fn cluster_on(engine: &OwnEngine) -> Result<Cluster> {
+async fn cluster_on(engine: &PrivateEngine) -> Result<Cluster> {
     Cluster::start_with(1, &[&format!("--docker_socket={}", engine.socket().display())]).await
 }
 
 /// The running containers of an app on this engine.
-async fn running(engine: &OwnEngine, id: &str) -> Result<Vec<Container>> {
+async fn running(engine: &PrivateEngine, id: &str) -> Result<Vec<Container>> {
     let belongs_to_app = |container: &Container| {
         let task = container.label("ekiden.task");
         container.state() == "running" && task.split_once('.').is_some_and(|(app, _)| app == id)
@@ -24,7 +26,7 @@ async fn running(engine: &OwnEngine, id: &str) -> Result<Vec<Container>> {
 }
 
 /// Waits until the app has one task and one running container that belongs to it; returns the task id.
-async fn runs_once(cluster: &Cluster, engine: &OwnEngine, id: &str) -> Result<String> {
+async fn runs_once(cluster: &Cluster, engine: &PrivateEngine, id: &str) -> Result<String> {
     until("the app runs in one container", Duration::from_secs(60), async || {
         let task = running_task(cluster, id).await?;
         let running = running(engine, id).await?;
@@ -40,7 +42,7 @@ async fn runs_once(cluster: &Cluster, engine: &OwnEngine, id: &str) -> Result<St
 
 #[tokio::test]
 async fn tasks_survive_an_engine_restart_with_live_restore() -> Result<()> {
-    let mut engine = OwnEngine::start(&["--live-restore"], IMAGE).await?;
+    let mut engine = PrivateEngine::start(&["--live-restore"], IMAGE).await?;
     let cluster = cluster_on(&engine).await?;
     post(&cluster, "lives").await?;
     let task = runs_once(&cluster, &engine, "lives").await?;
@@ -73,7 +75,7 @@ async fn tasks_survive_an_engine_restart_with_live_restore() -> Result<()> {
 
 #[tokio::test]
 async fn containers_that_die_with_the_engine_are_reported_and_replaced_once() -> Result<()> {
-    let mut engine = OwnEngine::start(&[], IMAGE).await?;
+    let mut engine = PrivateEngine::start(&[], IMAGE).await?;
     let cluster = cluster_on(&engine).await?;
     post(&cluster, "dies").await?;
     let mut task = runs_once(&cluster, &engine, "dies").await?;

@@ -6,7 +6,7 @@ use anyhow::{Context, Result, ensure};
 use end2end::{
     cluster::Cluster,
     curl::{delete, send},
-    engine_proxy::{EngineProxy, Held, Where},
+    engine_proxy::{EngineProxy, Held, HoldPoint},
     waiting::until,
 };
 
@@ -51,16 +51,16 @@ async fn a_task_starts_exactly_once_if_the_agent_dies_at_any_launch_step() -> Re
     let cluster = cluster_behind(&proxy, 1).await?;
     let steps = [
         // This step must come first, because its rule would also catch calls about the containers of earlier steps.
-        ("describing", "GET", "/containers/mesos-", Where::BeforeEngine, Fate::Lost),
-        ("looking", "GET", "/images/", Where::BeforeEngine, Fate::Lost),
-        ("creating-lost", "POST", "/containers/create", Where::BeforeEngine, Fate::Lost),
-        ("creating-done", "POST", "/containers/create", Where::BeforeEngine, Fate::Done),
-        ("creating-late", "POST", "/containers/create", Where::BeforeEngine, Fate::Late),
-        ("created", "POST", "/containers/create", Where::AfterEngine, Fate::Done),
-        ("starting-lost", "POST", "/start", Where::BeforeEngine, Fate::Lost),
-        ("starting-done", "POST", "/start", Where::BeforeEngine, Fate::Done),
-        ("starting-late", "POST", "/start", Where::BeforeEngine, Fate::Late),
-        ("started", "POST", "/start", Where::AfterEngine, Fate::Done),
+        ("describing", "GET", "/containers/mesos-", HoldPoint::BeforeEngine, Fate::Lost),
+        ("looking", "GET", "/images/", HoldPoint::BeforeEngine, Fate::Lost),
+        ("creating-lost", "POST", "/containers/create", HoldPoint::BeforeEngine, Fate::Lost),
+        ("creating-done", "POST", "/containers/create", HoldPoint::BeforeEngine, Fate::Done),
+        ("creating-late", "POST", "/containers/create", HoldPoint::BeforeEngine, Fate::Late),
+        ("created", "POST", "/containers/create", HoldPoint::AfterEngine, Fate::Done),
+        ("starting-lost", "POST", "/start", HoldPoint::BeforeEngine, Fate::Lost),
+        ("starting-done", "POST", "/start", HoldPoint::BeforeEngine, Fate::Done),
+        ("starting-late", "POST", "/start", HoldPoint::BeforeEngine, Fate::Late),
+        ("started", "POST", "/start", HoldPoint::AfterEngine, Fate::Done),
     ];
     for (id, method, path, place, fate) in steps {
         let held = proxy.hold(method, path, place);
@@ -88,9 +88,9 @@ async fn a_container_stays_stopped_if_the_agent_dies_at_any_stop_step() -> Resul
     let proxy = EngineProxy::start()?;
     let cluster = cluster_behind(&proxy, 1).await?;
     let steps = [
-        ("stopping-lost", Where::BeforeEngine, Fate::Lost),
-        ("stopping-done", Where::BeforeEngine, Fate::Done),
-        ("stopped", Where::AfterEngine, Fate::Done),
+        ("stopping-lost", HoldPoint::BeforeEngine, Fate::Lost),
+        ("stopping-done", HoldPoint::BeforeEngine, Fate::Done),
+        ("stopped", HoldPoint::AfterEngine, Fate::Done),
     ];
     for (id, place, fate) in steps {
         post(&cluster, id).await?;
@@ -116,7 +116,7 @@ async fn a_container_stays_stopped_if_the_agent_dies_at_any_stop_step() -> Resul
 async fn a_launch_cancelled_while_the_agent_is_down_leaves_nothing_running() -> Result<()> {
     let proxy = EngineProxy::start()?;
     let cluster = cluster_behind(&proxy, 1).await?;
-    let mut held = proxy.hold("POST", "/containers/create", Where::BeforeEngine);
+    let mut held = proxy.hold("POST", "/containers/create", HoldPoint::BeforeEngine);
     post(&cluster, "unwanted").await?;
     held.reached().await?;
     cluster.kill_process("agent-1").await?;

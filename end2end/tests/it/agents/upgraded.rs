@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, process::Stdio, time::Duration};
 
 use anyhow::{Context, Result, ensure};
 use end2end::{
-    builds::{EARLIER_EXECUTOR, Installed},
+    builds::{Installed, OLD_EXECUTOR},
     cluster::Cluster,
     commands,
     curl::{delete, send},
@@ -166,7 +166,7 @@ async fn upgrade_agent(end: End) -> Result<()> {
         agent_binary(&cluster)? == installed.path().display().to_string(),
         "the agent runs a different binary"
     );
-    ensure!(programs(&cluster)? == [EARLIER_EXECUTOR], "{:?}", programs(&cluster)?);
+    ensure!(programs(&cluster)? == [OLD_EXECUTOR], "{:?}", programs(&cluster)?);
 
     let overrides = json!({
         "taskKillGracePeriodSeconds": 30,
@@ -194,7 +194,7 @@ async fn upgrade_agent(end: End) -> Result<()> {
     let kept: BTreeSet<u32> = executors(&cluster).difference(&exiting_executors).copied().collect();
     ensure!(kept.len() == 3, "{kept:?}");
     for pid in &kept {
-        ensure!(binary_of(*pid)?.ends_with(EARLIER_EXECUTOR), "{}", binary_of(*pid)?);
+        ensure!(binary_of(*pid)?.ends_with(OLD_EXECUTOR), "{}", binary_of(*pid)?);
     }
     let docker_apps = ["boxed", "late-boxed"];
     let mut before = Vec::new();
@@ -253,11 +253,11 @@ async fn upgrade_agent(end: End) -> Result<()> {
     let new: Vec<u32> = all.difference(&kept).copied().collect();
     ensure!(new.len() == 1 && all.is_superset(&kept), "{all:?}, before {kept:?}");
     let [program] = programs(&cluster)?.try_into().map_err(|all| anyhow::anyhow!("{all:?}"))?;
-    ensure!(program != EARLIER_EXECUTOR, "the later build uses the executor of the earlier build");
+    ensure!(program != OLD_EXECUTOR, "the later build uses the executor of the earlier build");
     ensure!(binary_of(new[0])?.ends_with(&program), "{}", binary_of(new[0])?);
     for pid in &kept {
         let file = binary_of(*pid)?;
-        ensure!(file.ends_with(&format!("{EARLIER_EXECUTOR} (deleted)")), "{file}");
+        ensure!(file.ends_with(&format!("{OLD_EXECUTOR} (deleted)")), "{file}");
     }
     // A task that still runs under the old executor has its health checks run by the new binary.
     let check_log = sandboxes(&cluster, "agent-1", "counts").remove(0).join("asked");
@@ -329,7 +329,7 @@ async fn destroy_all_apps(cluster: &Cluster, events: &Events, tasks: [&String; 5
     }
     delete(&cluster.marathon("/v2/apps/ends")).await?.expect(200)?;
     cluster.idle().await?;
-    commands::nothing_is_left(cluster.data()).await?;
+    commands::wait_for_cleanup(cluster.data()).await?;
     let folder = cluster.data().display().to_string();
     let sockets = fs::read_to_string("/proc/net/unix")?;
     let leftover = sockets.lines().find(|it| it.contains(&folder) && !it.ends_with("control.sock"));

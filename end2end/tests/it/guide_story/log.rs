@@ -24,7 +24,7 @@ impl Log<'_> {
     }
 
     /// Lists, reads and downloads the file on the agent's port 5051, as the guide's scripts do.
-    pub(super) async fn at_the_agent(&self) -> Result<()> {
+    pub(super) async fn check_on_agent(&self) -> Result<()> {
         let host = self.task["host"].as_str().context("no host")?;
         let agent = format!("http://{host}:5051");
         let state = get(&format!("{agent}/state")).await?.expect(200)?;
@@ -47,7 +47,7 @@ impl Log<'_> {
         .await
     }
 
-    pub(super) async fn in_the_application_console(
+    pub(super) async fn check_in_application_console(
         &self,
         browser: &Browser,
         app: &str,
@@ -66,7 +66,7 @@ impl Log<'_> {
         Ok(())
     }
 
-    pub(super) async fn in_the_cluster_console(&self, browser: &Browser) -> Result<()> {
+    pub(super) async fn check_in_cluster_console(&self, browser: &Browser) -> Result<()> {
         browser.go(&cluster_console("/")).await?;
         let sandbox = format!("{} {}", row(self.id()?), hook("sandbox-link"));
         browser.click(&format!("{} {sandbox}", hook("table-active-tasks"))).await?;

@@ -18,7 +18,7 @@ async fn a_folder_of_twenty_thousand_files_is_read_in_pages() -> Result<()> {
     let folder = format!("{}/folder?path={}", sandbox.bases()[2], sandbox.folder.display());
     let listed = get(&folder).await?.expect(200)?;
     ensure!(listed["page"]["rows"].as_array().is_some_and(|rows| rows.len() == 50), "{listed}");
-    Browser::run("many-files", Reader::ENGLISH, async |browser| {
+    Browser::run("many-files", BrowserProfile::ENGLISH, async |browser| {
         for console in [sandbox.cluster.master(""), sandbox.cluster.marathon("")] {
             let folder = sandbox.folder.display();
             let page = format!("{console}/ui/agents/{}/browse?path={folder}", sandbox.agent);

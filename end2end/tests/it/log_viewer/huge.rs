@@ -10,7 +10,7 @@ use std::{
 
 use anyhow::{Context as _, Result, ensure};
 use end2end::{
-    browser::{Browser, Reader, hook},
+    browser::{Browser, BrowserProfile, hook},
     curl::curl,
 };
 use tokio::process::Command;
@@ -33,7 +33,7 @@ async fn viewing_a_ten_gibibyte_log_uses_bounded_memory() -> Result<()> {
     huge_log(&sandbox)?;
     sandbox.append("small.log", b"a line\n")?;
     let page = |name| sandbox.page(&sandbox.cluster.marathon(""), name);
-    Browser::run("log-huge", Reader::ENGLISH, async |browser| {
+    Browser::run("log-huge", BrowserProfile::ENGLISH, async |browser| {
         browser.go(&page("small.log")).await?;
         shows(browser, "a line").await?;
         let before = sandbox.memory()?;
@@ -103,7 +103,7 @@ async fn a_match_is_found_wherever_it_is_in_a_huge_file() -> Result<()> {
     huge_log(&sandbox)?;
     let offsets = write_far_matches(&sandbox)?;
     let page = |name| sandbox.page(&sandbox.cluster.marathon(""), name);
-    Browser::run("log-search", Reader::ENGLISH, async |browser| {
+    Browser::run("log-search", BrowserProfile::ENGLISH, async |browser| {
         browser.go(&page("huge.log")).await?;
         shows(browser, "最后一行 the last line").await?;
         let before = sandbox.memory()?;

@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use end2end::browser::{Browser, Reader, hook, row};
+use end2end::browser::{Browser, BrowserProfile, hook, row};
 use end2end::hosts_file::HostsFile;
 use thirtyfour::Key;
 
@@ -25,7 +25,7 @@ async fn a_followers_console_stays_live_and_keeps_form_input_during_a_failover()
     let status = |app| format!("{} {}", row(app), hook("app-status"));
     let ip = address(follower, 8080).parse::<SocketAddr>()?.ip();
     let hosts = HostsFile::new(&[(name(follower).as_str(), ip)])?;
-    Browser::run_with_hosts("failover", Reader::ENGLISH, Some(&hosts), async |browser| {
+    Browser::run_with_hosts("failover", BrowserProfile::ENGLISH, Some(&hosts), async |browser| {
         browser.go(&format!("http://{}:8080/ui/apps", name(follower))).await?;
         browser.attribute(&hook("live-dot"), "class", "live", TIMEOUT).await?;
         browser.attribute(&status("/web"), "data-status", "deploying", TIMEOUT).await?;
@@ -46,7 +46,7 @@ async fn a_followers_console_stays_live_and_keeps_form_input_during_a_failover()
             .text(&hook("masters"), |text| text.contains("2 / 3") && text.contains("Unreachable"))
             .await?;
         browser.keep_screenshot("failover").await?;
-        browser.still_marked().await
+        browser.ensure_not_reloaded().await
     })
     .await?;
     a_phone_shows_the_loss_of_the_mesos_leader(&mut cluster).await
@@ -56,7 +56,7 @@ async fn a_phone_shows_the_loss_of_the_mesos_leader(cluster: &mut Ensemble) -> R
     let leader = cluster.heal().await?.mesos;
     Browser::run(
         "failover-on-a-phone",
-        Reader { window: (390, 844), ..Reader::CHINESE_DARK },
+        BrowserProfile { window: (390, 844), ..BrowserProfile::CHINESE_DARK },
         async |browser| {
             browser.go(&format!("http://{}/", address(next(leader), 5050))).await?;
             browser.attribute(&hook("live-dot"), "class", "live", TIMEOUT).await?;
@@ -68,7 +68,7 @@ async fn a_phone_shows_the_loss_of_the_mesos_leader(cluster: &mut Ensemble) -> R
             let width = browser.script("return document.documentElement.scrollWidth").await?;
             ensure!(width == 390, "the page is {width} pixels wide");
             browser.keep_screenshot("failover-on-a-phone").await?;
-            browser.still_marked().await
+            browser.ensure_not_reloaded().await
         },
     )
     .await

@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use end2end::curl;
 use end2end::waiting::until;
-use end2end::zookeeper::{Kind, Options, Servers, TIMEOUT, four_letters};
+use end2end::zookeeper::{Kind, Options, Servers, TIMEOUT, four_letter_word};
 use tokio::time::Instant;
 
 use super::raw_client::{CLOSED, RawClient, Session};
@@ -120,7 +120,7 @@ async fn an_observer_is_listed_and_serves_but_does_not_vote() -> Result<()> {
     servers.kill((leader + 2) % 3).await?;
     client.expect("setData /a four", CLOSED).await?;
     until("the observer stops serving", TIMEOUT, async || {
-        let reply = four_letters(servers.address(3), "srvr").await?;
+        let reply = four_letter_word(servers.address(3), "srvr").await?;
         ensure!(reply.contains("not currently serving requests"), "{reply}");
         Ok(())
     })

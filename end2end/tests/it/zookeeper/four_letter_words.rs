@@ -1,7 +1,7 @@
 //! Responses to ZooKeeper's four-letter commands must have the format that monitoring tools parse.
 
 use anyhow::{Result, ensure};
-use end2end::zookeeper::{Kind, Servers, TIMEOUT, four_letters};
+use end2end::zookeeper::{Kind, Servers, TIMEOUT, four_letter_word};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::timeout;
 
@@ -46,15 +46,16 @@ async fn four_letter_word_responses_have_the_same_format_as_apaches() -> Result<
         // Send a second `getData`, so that `cons` reports the same operation either way.
         client.expect("getData /e", "Ok").await?;
         for word in ["srvr", "stat", "cons", "dirs"] {
-            transcript.note(&format!("{word} => {:?}", shape(&four_letters(address, word).await?)));
+            transcript
+                .note(&format!("{word} => {:?}", shape(&four_letter_word(address, word).await?)));
         }
-        let metrics = shape(&four_letters(address, "mntr").await?);
+        let metrics = shape(&four_letter_word(address, "mntr").await?);
         for key in METRICS.split(' ') {
             let line = metrics.iter().find(|line| line.starts_with(&format!("zk_{key}\t")));
             transcript.note(&format!("mntr {key} => {line:?}"));
         }
         for (word, prefixes) in PREFIXES {
-            let response = four_letters(address, word).await?;
+            let response = four_letter_word(address, word).await?;
             for prefix in prefixes.split('|') {
                 let found = response.split_inclusive('\n').any(|line| line.starts_with(prefix));
                 transcript.note(&format!("{word} has {prefix:?} => {found}"));
@@ -62,7 +63,7 @@ async fn four_letter_word_responses_have_the_same_format_as_apaches() -> Result<
         }
         let id = format!("{:#x}", client.session.id);
         for word in ["ruok", "isro", "gtmk", "wchs", "wchc", "wchp", "srst", "crst"] {
-            let response = four_letters(address, word).await?.replace(&id, "<session>");
+            let response = four_letter_word(address, word).await?.replace(&id, "<session>");
             transcript.note(&format!("{word} => {response:?}"));
         }
         Ok(())
@@ -73,9 +74,9 @@ async fn four_letter_word_responses_have_the_same_format_as_apaches() -> Result<
 #[tokio::test]
 async fn the_whitelist_is_honoured_and_netcat_gets_its_answer() -> Result<()> {
     let servers = Servers::start(Kind::Ekiden, 1, &["4lw.commands.whitelist=ruok, mntr"]).await?;
-    let refused = four_letters(servers.address(0), "dump").await?;
+    let refused = four_letter_word(servers.address(0), "dump").await?;
     assert_eq!(refused, "dump is not executed because it is not in the whitelist.\n");
-    ensure!(four_letters(servers.address(0), "mntr").await?.contains("zk_version"));
+    ensure!(four_letter_word(servers.address(0), "mntr").await?.contains("zk_version"));
 
     // `echo ruok | nc` adds a newline and closes its half of the connection.
     let mut stream = RawClient::open(servers.address(0)).await?.stream;

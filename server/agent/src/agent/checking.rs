@@ -95,10 +95,10 @@ impl Agent {
         };
         self.checks.probes_started += 1;
         let number = self.checks.probes_started;
-        let (question, timeout) = (check.plan.question.clone(), check.plan.timeout);
+        let (action, timeout) = (check.plan.action.clone(), check.plan.timeout);
         (check.pending_probe, check.due) = (Some(number), None);
         let (task, container) = (key.clone(), container.clone());
-        let probe = Probe { task, container, name, kind, number, question, timeout };
+        let probe = Probe { task, container, name, kind, number, action, timeout };
         vec![Effect::Probe(Box::new(probe))]
     }
 
@@ -151,7 +151,7 @@ impl Agent {
         };
         let change = still_running(Reason::TaskHealthCheckStatusUpdated);
         match verdict {
-            Verdict::Silence => Vec::new(),
+            Verdict::NoChange => Vec::new(),
             Verdict::Healthy => {
                 self.update_status(now, key, StatusChange { healthy: Some(true), ..change })
             }
@@ -176,7 +176,7 @@ impl Agent {
         plan: &Plan,
         outcome: &Outcome,
     ) -> Vec<Effect> {
-        let status = outcome.status(&plan.question);
+        let status = outcome.status(&plan.action);
         let last_reported =
             self.tasks.get(key).and_then(|task| last_reported(task, |status| status.check_status));
         if last_reported.as_ref() == Some(&status) {

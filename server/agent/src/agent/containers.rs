@@ -38,7 +38,7 @@ impl Agent {
         let is_auto_removed = is_auto_removed(&task.info);
         let has_secrets = task.info.has_secrets();
         let change = terminal_change(exit, task.kill.is_some(), &task.info);
-        let change = if task.is_out_of_time { change.out_of_time() } else { change };
+        let change = if task.is_timed_out { change.timed_out() } else { change };
         let change = StatusChange { healthy: self.end_checks(key), ..change };
         let mut effects = self.update_status(now, key, change);
         match exit {
@@ -74,8 +74,8 @@ impl Agent {
         }
         effects.extend(self.tidy_up(now, &found));
         let timer = match kind {
-            Kind::Docker => Timer::LookAgain,
-            Kind::Process => Timer::LookForProcesses,
+            Kind::Docker => Timer::RescanContainers,
+            Kind::Process => Timer::RescanProcesses,
         };
         effects.push(Effect::ArmTimer { at: now + RELIST_INTERVAL, timer });
         effects
@@ -198,7 +198,7 @@ impl Agent {
             // The removal delay counts from the container's exit, not from when this agent process found the container.
             let ended = task.and_then(|task| task.ended_at());
             effects.extend(match (ended, state) {
-                (None, FoundState::Exited) => self.query_end_then_remove(now, name),
+                (None, FoundState::Exited) => self.query_exit_time_then_remove(now, name),
                 (Some(_), _) | (None, FoundState::Running | FoundState::Created) => {
                     self.remove_later(now, name.clone(), ended)
                 }

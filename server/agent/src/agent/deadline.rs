@@ -32,7 +32,7 @@ impl Agent {
     ) -> Vec<Effect> {
         match self.current_task_mut(key, container) {
             Some(task) if task.phase == Phase::Running && task.kill.is_none() => {
-                task.is_out_of_time = true;
+                task.is_timed_out = true;
             }
             Some(_) | None => return Vec::new(),
         }

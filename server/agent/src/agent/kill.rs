@@ -47,7 +47,7 @@ impl Agent {
 
     /// Grace period for a health check kill, or for a kill request that does not specify one.
     pub(super) fn kill_grace(&self, task: &Task) -> Duration {
-        task.own_grace().unwrap_or_else(|| self.settings.kill_grace_of(task.kind()))
+        task.requested_grace().unwrap_or_else(|| self.settings.kill_grace_of(task.kind()))
     }
 
     /// Grace period of a task that is shut down with its framework or with the agent.
@@ -55,7 +55,7 @@ impl Agent {
     /// Compat: a task with a kill policy gets exactly the policy's grace period, whether it is a Docker task or a
     /// command task. Mesos adds two seconds to that period, but reserves them for the executor's own shutdown.
     fn shutdown_grace(&self, task: &Task) -> Duration {
-        task.own_grace().unwrap_or_else(|| self.settings.shutdown_grace_of(task.kind()))
+        task.requested_grace().unwrap_or_else(|| self.settings.shutdown_grace_of(task.kind()))
     }
 
     /// Kills all live tasks that `wanted` selects, each with its own grace period.
@@ -111,7 +111,7 @@ impl Agent {
             grace,
         };
         // Compat: no TASK_KILLING when the time limit is reached, because nobody requested that kill.
-        let skips_update = task.state == TaskState::Killing || task.is_out_of_time;
+        let skips_update = task.state == TaskState::Killing || task.is_timed_out;
         let mut effects = Vec::new();
         if !skips_update && self.has_capability(&key.framework, Capability::TaskKillingState) {
             effects.extend(self.update_status(
@@ -134,14 +134,14 @@ impl Agent {
         match self.current_task_mut(key, container) {
             Some(task) if task.phase != Phase::Ended => {
                 tracing::warn!(task.id = %key.task, "could not stop task {key}, will retry: {message}");
-                let timer = Timer::StopAgain(key.clone(), container.clone());
+                let timer = Timer::RetryStop(key.clone(), container.clone());
                 vec![Effect::ArmTimer { at: now + STOP_RETRY_DELAY, timer }]
             }
             Some(_) | None => Vec::new(),
         }
     }
 
-    pub(super) fn stop_again(
+    pub(super) fn retry_stop(
         &mut self,
         now: Instant,
         key: &TaskKey,
@@ -219,7 +219,7 @@ impl Agent {
             let name = task.container_name.clone();
             effects.push(Effect::Stop { task: None, name, grace: self.shutdown_grace(task) });
         }
-        self.forget_everything();
+        self.reset_state();
         effects
     }
 
@@ -240,15 +240,19 @@ impl Agent {
     }
 
     /// Like `remove_later`, but first asks the engine when the container ended.
-    pub(super) fn query_end_then_remove(&mut self, now: Instant, name: &str) -> Option<Effect> {
+    pub(super) fn query_exit_time_then_remove(
+        &mut self,
+        now: Instant,
+        name: &str,
+    ) -> Option<Effect> {
         if Kind::of_name(name) == Kind::Process {
             return self.remove_later(now, name.to_owned(), None);
         }
-        self.removals.insert(name.to_owned()).then(|| Effect::FindEnd(name.to_owned()))
+        self.removals.insert(name.to_owned()).then(|| Effect::FindExitTime(name.to_owned()))
     }
 
     /// Schedules the removal once the engine has replied with the container's end time, which may be unknown.
-    pub(super) fn end_found(
+    pub(super) fn exit_time_found(
         &self,
         now: Instant,
         name: String,

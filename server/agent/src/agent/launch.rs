@@ -138,10 +138,10 @@ impl Agent {
             statuses: Vec::new(),
             updates: UpdateStream::default(),
             kill: None,
-            is_out_of_time: false,
+            is_timed_out: false,
             is_recovering: false,
             is_from_earlier_boot: false,
-            may_exist: false,
+            container_may_exist: false,
             launch_failure: None,
         }
     }
@@ -174,7 +174,7 @@ impl Agent {
             sandbox: &task.sandbox,
             sandbox_mount: &self.settings.sandbox_mount,
             labels: &labels,
-            bounds_cpu: self.settings.bounds_cpu,
+            limits_cpu: self.settings.limits_cpu,
             dns: &self.settings.container_dns,
         };
         let spec = docker_task::container_spec(&info, context)?;
@@ -275,7 +275,7 @@ impl Agent {
             Some(task) if task.phase == Phase::Pulling => {
                 task.phase = Phase::Starting;
                 // From now on the container may exist in the engine, even if the launch is being cancelled.
-                task.may_exist = true;
+                task.container_may_exist = true;
                 match task.kill {
                     None => self.update_status(
                         now,
@@ -335,15 +335,15 @@ impl Agent {
         if task.phase == Phase::Ended {
             return Vec::new();
         }
-        let (may_exist, name, is_killed) =
-            (task.may_exist, task.container_name.clone(), task.kill.is_some());
-        if may_exist && !matches!(failure, LaunchFailure::NoAnswer(_)) {
+        let (container_may_exist, name, is_killed) =
+            (task.container_may_exist, task.container_name.clone(), task.kill.is_some());
+        if container_may_exist && !matches!(failure, LaunchFailure::NoResponse(_)) {
             // A slow engine could still act on a start request, even one sent before the agent restarted. Remove the
             // container before reporting that the task has ended, so that the container cannot start after that report.
             task.is_recovering = false;
             task.launch_failure = match failure {
                 LaunchFailure::Failed(message) => Some(message),
-                LaunchFailure::Cancelled | LaunchFailure::NoAnswer(_) => None,
+                LaunchFailure::Cancelled | LaunchFailure::NoResponse(_) => None,
             };
             let (task, container) = (key.clone(), container.clone());
             return vec![Effect::Discard { task, container, name }];
@@ -354,7 +354,7 @@ impl Agent {
                 Reason::TaskKilledDuringLaunch,
                 "Killed before delivery to the executor",
             ),
-            LaunchFailure::Failed(message) | LaunchFailure::NoAnswer(message) => {
+            LaunchFailure::Failed(message) | LaunchFailure::NoResponse(message) => {
                 let (state, reason) = if is_killed {
                     (TaskState::Killed, Reason::TaskKilledDuringLaunch)
                 } else {
@@ -368,7 +368,7 @@ impl Agent {
             }
         };
         let mut effects = self.update_status(now, key, change);
-        if may_exist {
+        if container_may_exist {
             // The engine has not answered and may still start the container. The failure was reported without waiting,
             // because the engine may stay unresponsive for a long time. Remove the container as soon as the engine
             // responds, so that a delayed start request fails. If the agent restarts first, it sees from the reason in
@@ -389,7 +389,7 @@ impl Agent {
     ) -> Vec<Effect> {
         match self.current_task_mut(key, container).and_then(|task| task.launch_failure.take()) {
             Some(message) => {
-                self.launch_failed(now, key, container, LaunchFailure::NoAnswer(message))
+                self.launch_failed(now, key, container, LaunchFailure::NoResponse(message))
             }
             None => Vec::new(),
         }
@@ -406,7 +406,7 @@ impl Agent {
         let Some(task) = self.current_task_mut(key, container) else {
             return Vec::new();
         };
-        task.may_exist = false;
+        task.container_may_exist = false;
         let failure =
             task.launch_failure.take().map_or(LaunchFailure::Cancelled, LaunchFailure::Failed);
         self.launch_failed(now, key, container, failure)

@@ -76,7 +76,7 @@ impl Agent {
         for key in live {
             if let Some(task) = agent.task_mut(&key) {
                 task.is_recovering = true;
-                task.may_exist = true;
+                task.container_may_exist = true;
             }
         }
         Ok(agent)
@@ -134,7 +134,7 @@ impl Agent {
         entries.into_iter().map(Record::V1).collect()
     }
 
-    pub(super) fn forget_everything(&mut self) {
+    pub(super) fn reset_state(&mut self) {
         self.id = None;
         self.frameworks.clear();
         self.tasks.clear();
@@ -172,11 +172,11 @@ impl Agent {
             }
             Entry::OutOfTime { framework, task } => {
                 if let Some(task) = self.task_mut(&TaskKey { framework, task }) {
-                    task.is_out_of_time = true;
+                    task.is_timed_out = true;
                 }
             }
             Entry::FrameworkEnded { framework } => self.forget_updates(&framework),
-            Entry::Left => self.forget_everything(),
+            Entry::Left => self.reset_state(),
             Entry::Booted { boot } => self.replay_booted(boot),
         }
         Ok(())
@@ -263,7 +263,7 @@ fn checkpoint_of(task: &Task) -> Vec<Entry> {
         });
     }
     entries.extend(task.updates.iter().map(|status| Entry::updated(key, status)));
-    if task.is_out_of_time {
+    if task.is_timed_out {
         entries.push(Entry::OutOfTime { framework: key.framework.clone(), task: key.task.clone() });
     }
     if let Some(grace) = task.kill {

@@ -4,8 +4,8 @@
 mod checking;
 mod commands;
 mod crashing;
-mod ending;
 mod harness;
+mod time_limits;
 
 mod launching;
 mod linking;

@@ -6,7 +6,7 @@ use super::*;
 
 fn plan(grace: u64, max_failures: u32) -> Plan {
     Plan {
-        question: Question::Tcp { port: 80, is_v6: false },
+        action: ProbeAction::Tcp { port: 80, is_v6: false },
         delay: Duration::ZERO,
         interval: Duration::from_secs(1),
         timeout: None,
@@ -23,7 +23,7 @@ fn verdicts(plan: &Plan, last_reported: Option<bool>, results: &[(u64, bool)]) -
         let verdict =
             if *good { count.success() } else { count.failure(plan, Duration::from_secs(*second)) };
         match verdict {
-            Verdict::Silence => '.',
+            Verdict::NoChange => '.',
             Verdict::Healthy => 'h',
             Verdict::Unhealthy { kills: false } => 'u',
             Verdict::Unhealthy { kills: true } => 'k',
@@ -97,7 +97,7 @@ fn a_health_check_is_parsed_with_the_mesos_defaults() {
     };
     let plan = Plan::of_health(&check).unwrap();
     let path = "/".to_owned();
-    assert_eq!(plan.question, Question::Http { is_tls: false, port: 80, path, is_v6: false });
+    assert_eq!(plan.action, ProbeAction::Http { is_tls: false, port: 80, path, is_v6: false });
     let seconds = |time: Duration| time.as_secs();
     assert_eq!((seconds(plan.delay), seconds(plan.interval)), (15, 10));
     assert_eq!((plan.timeout.map(seconds), seconds(plan.grace)), (Some(20), 10));
@@ -129,8 +129,8 @@ fn commands_are_run_by_a_shell_or_directly() {
             ..Default::default()
         };
         match super::command(Some(&command)).unwrap() {
-            Question::Command { line, .. } => line,
-            other @ (Question::Http { .. } | Question::Tcp { .. }) => panic!("{other:?}"),
+            ProbeAction::Command { line, .. } => line,
+            other @ (ProbeAction::Http { .. } | ProbeAction::Tcp { .. }) => panic!("{other:?}"),
         }
     };
     assert_eq!(line(None, "test -f /ok", &[]), ["/bin/sh", "-c", "test -f /ok"]);
@@ -201,23 +201,23 @@ fn fields_that_mesos_ignores_are_accepted_and_listed_as_ignored() {
 
 #[test]
 fn a_report_only_check_reports_its_result_or_leaves_it_unset() {
-    let json = |outcome: Outcome, question: &Question| {
-        serde_json::to_value(outcome.status(question)).unwrap()
+    let json = |outcome: Outcome, action: &ProbeAction| {
+        serde_json::to_value(outcome.status(action)).unwrap()
     };
-    let command = Question::Command { line: Vec::new(), environment: Vec::new() };
-    let http = Question::Http { is_tls: false, port: 1, path: "/".to_owned(), is_v6: false };
-    let tcp = Question::Tcp { port: 1, is_v6: false };
+    let command = ProbeAction::Command { line: Vec::new(), environment: Vec::new() };
+    let http = ProbeAction::Http { is_tls: false, port: 1, path: "/".to_owned(), is_v6: false };
+    let tcp = ProbeAction::Tcp { port: 1, is_v6: false };
     let failed = || Outcome::Failed("x".to_owned());
-    for (outcome, question, expected) in [
+    for (outcome, action, expected) in [
         (Outcome::Exited(3), &command, r#"{"type":"COMMAND","command":{"exit_code":3}}"#),
         (failed(), &command, r#"{"type":"COMMAND","command":{}}"#),
-        (Outcome::Answered(503), &http, r#"{"type":"HTTP","http":{"status_code":503}}"#),
+        (Outcome::Responded(503), &http, r#"{"type":"HTTP","http":{"status_code":503}}"#),
         (failed(), &http, r#"{"type":"HTTP","http":{}}"#),
         (Outcome::Connected, &tcp, r#"{"type":"TCP","tcp":{"succeeded":true}}"#),
         (failed(), &tcp, r#"{"type":"TCP","tcp":{"succeeded":false}}"#),
     ] {
         let expected: serde_json::Value = serde_json::from_str(expected).unwrap();
-        assert_eq!(json(outcome, question), expected);
+        assert_eq!(json(outcome, action), expected);
     }
 }
 
@@ -233,7 +233,7 @@ fn http_statuses_from_200_to_399_are_healthy() {
         (400, false),
         (503, false),
     ] {
-        let result = Outcome::Answered(status).health_result().unwrap();
+        let result = Outcome::Responded(status).health_result().unwrap();
         let wanted = format!("Unexpected HTTP response code: {status}");
         assert_eq!(result, if is_good { Ok(()) } else { Err(wanted) }, "{status}");
     }

@@ -22,7 +22,7 @@ pub(super) struct Limits {
 }
 
 /// Computes a task's limits. An infinite value means unlimited.
-pub(super) fn of(task: &TaskInfo, bounds_cpu: bool) -> Limits {
+pub(super) fn of(task: &TaskInfo, limits_cpu: bool) -> Limits {
     let limit =
         |name: &str| task.limits.get(name).map(|scalar| Scalar::from_f64(scalar.value).ok());
     let cpus = scalar(task, "cpus");
@@ -37,7 +37,7 @@ pub(super) fn of(task: &TaskInfo, bounds_cpu: bool) -> Limits {
     Limits {
         cpu_shares: (cpus.thousandths() * 1_024 / 1_000).max(2),
         cpu_quota: match limit("cpus") {
-            None => bounds_cpu.then(|| quota(cpus)),
+            None => limits_cpu.then(|| quota(cpus)),
             Some(limit) => limit.map(quota),
         },
         memory_bytes,

@@ -2,18 +2,18 @@
 //!
 //! Mesos passes each parameter to `docker run` as `--key=value`. Here the parameters are applied after the task's own
 //! settings, so they take precedence, as they would on the command line. If `net` or `network` is given more than once,
-//! the first value wins. Keys are the long option names without the leading dashes. [`known`] lists how each option of
-//! `docker run` is handled; any other key is rejected as unknown.
+//! the first value wins. Keys are the long option names without the leading dashes. [`option_lists`] lists how each
+//! option of `docker run` is handled; any other key is rejected as unknown.
 
 mod grammar;
-mod known;
 mod mount;
+mod option_lists;
 mod ports;
 
 use wire::mesos::v1::{Parameter, TaskInfo};
 
-pub use self::known::SUPPORTED;
-use self::known::{PARTLY_SUPPORTED, REFUSED, WITHOUT_EFFECT};
+pub use self::option_lists::SUPPORTED;
+use self::option_lists::{IGNORED, PARTLY_SUPPORTED, REFUSED};
 use super::{LaunchContext, Refusal};
 use crate::container::{ContainerSpec, Network};
 use crate::engine_options::EngineOptions;
@@ -41,7 +41,7 @@ pub(super) fn apply(
             || network_option(spec, context, key, value)?
             || file(spec, key, value)?
             || special(spec, key, value)?;
-        if !is_applied && !WITHOUT_EFFECT.contains(&key.as_str()) {
+        if !is_applied && !IGNORED.contains(&key.as_str()) {
             refuse(key, value)?;
         }
     }
@@ -228,11 +228,11 @@ fn switch(spec: &mut ContainerSpec, key: &str, value: &str) -> Result<bool, Refu
         "privileged" => spec.privileged = is_on()?,
         "init" => options.has_init = Some(is_on()?),
         "read-only" => options.is_read_only = Some(is_on()?),
-        "oom-kill-disable" => options.survives_out_of_memory = Some(is_on()?),
+        "oom-kill-disable" => options.oom_kill_disable = Some(is_on()?),
         "tty" => options.has_terminal = is_on()?,
         "interactive" => options.has_stdin = is_on()?,
         "publish-all" => options.publishes_all = Some(is_on()?),
-        "no-healthcheck" => options.health.is_off = is_on()?,
+        "no-healthcheck" => options.health.is_disabled = is_on()?,
         // The agent removes the container itself: see [`is_auto_removed`].
         "rm" => {
             is_on()?;

@@ -13,7 +13,7 @@ pub(super) fn context() -> LaunchContext<'static> {
         sandbox: "/var/lib/sandbox",
         sandbox_mount: "/mnt/mesos/sandbox",
         labels: &[("ekiden.task", "nginx.1")],
-        bounds_cpu: false,
+        limits_cpu: false,
         dns: &[],
     }
 }
@@ -160,7 +160,7 @@ fn limits_become_hard_limits_and_requests_become_reservations() {
     task.limits = [("mem".to_owned(), infinite), ("cpus".to_owned(), infinite)].into();
     assert_eq!(numbers(&task), (None, 0, Some(32)));
     task.limits.clear();
-    let bounded = container_spec(&task, LaunchContext { bounds_cpu: true, ..context() }).unwrap();
+    let bounded = container_spec(&task, LaunchContext { limits_cpu: true, ..context() }).unwrap();
     assert_eq!(bounded.cpu_quota, Some(20_000));
 }
 

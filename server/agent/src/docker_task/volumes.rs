@@ -7,14 +7,14 @@ use wire::mesos::v1::volume::{Mode, source};
 use wire::mesos::v1::{ContainerInfo, Volume};
 
 use super::{LaunchContext, Refusal, unsupported};
-use crate::container::BoundVolume;
+use crate::container::VolumeMount;
 
 /// Returns the task's volumes and the volume driver that they specify, if any.
 pub(super) fn bound(
     container: &ContainerInfo,
     docker: &DockerInfo,
     context: LaunchContext<'_>,
-) -> Result<(Vec<BoundVolume>, Option<String>), Refusal> {
+) -> Result<(Vec<VolumeMount>, Option<String>), Refusal> {
     let mut driver = docker.volume_driver.clone().filter(|name| !name.is_empty());
     let mut bound = Vec::with_capacity(container.volumes.len());
     for volume in &container.volumes {
@@ -39,7 +39,7 @@ pub(super) fn bound(
             (None, None) => return invalid("Host path or volume source is required"),
         };
         let target = resolve(&volume.container_path, context.sandbox_mount)?;
-        bound.push(BoundVolume { source, target, is_writable: volume.mode == Mode::Rw as i32 });
+        bound.push(VolumeMount { source, target, is_writable: volume.mode == Mode::Rw as i32 });
     }
     Ok((bound, driver))
 }

@@ -58,7 +58,7 @@ fn a_shell_command_runs_in_a_shell_with_the_executors_allowance() {
 
 #[test]
 fn a_cpu_quota_is_set_if_the_agent_enforces_one() {
-    let bound = Settings { bounds_cpu: true, ..settings() };
+    let bound = Settings { limits_cpu: true, ..settings() };
     assert_eq!(spec_with(&shell_task("t"), &bound).unwrap().cpu_quota, Some(20_000));
 }
 
@@ -248,7 +248,7 @@ fn limits_cap_a_command_and_must_not_be_below_its_requests() {
     );
     let unlimited = limited(&[("cpus", f64::INFINITY), ("mem", f64::INFINITY)]);
     assert_eq!(bounds(&unlimited), (None, None, mib(42)));
-    let settings = Settings { bounds_cpu: true, ..settings() };
+    let settings = Settings { limits_cpu: true, ..settings() };
     assert_eq!(
         spec_with(&unlimited, &settings).unwrap().cpu_quota,
         None,
@@ -264,7 +264,7 @@ fn limits_cap_a_command_and_must_not_be_below_its_requests() {
 fn the_process_limit_is_set_and_reported_when_it_is_hit() {
     assert_eq!(spec(&shell_task("t")).max_processes, Some(Settings::MAX_PROCESSES));
     let end = Box::new(ProcessExit::Exited(2));
-    let change = ending(&ProcessExit::ShortOfProcesses { end, limit: 64, refused: 3 }, false);
+    let change = ending(&ProcessExit::OutOfProcesses { end, limit: 64, refused: 3 }, false);
     assert_eq!(change.state, TaskState::Failed);
     let message = change.message.unwrap();
     assert!(

@@ -8,15 +8,15 @@ use wire::mesos::v1::volume::Mode;
 use wire::mesos::v1::{ContainerInfo, Volume};
 
 use super::unsupported;
-use crate::container::BoundVolume;
+use crate::container::VolumeMount;
 use crate::docker_task::Refusal;
 
 /// The volumes of a command; relative paths are relative to its sandbox.
-pub(super) fn bound(container: Option<&ContainerInfo>) -> Result<Vec<BoundVolume>, Refusal> {
+pub(super) fn bound(container: Option<&ContainerInfo>) -> Result<Vec<VolumeMount>, Refusal> {
     container.into_iter().flat_map(|container| &container.volumes).map(volume).collect()
 }
 
-fn volume(volume: &Volume) -> Result<BoundVolume, Refusal> {
+fn volume(volume: &Volume) -> Result<VolumeMount, Refusal> {
     let target = path(&volume.container_path)?;
     if volume.source.is_some() || volume.image.is_some() {
         let text = "volumes with a `source` or an `image` are not supported for commands yet";
@@ -31,7 +31,7 @@ fn volume(volume: &Volume) -> Result<BoundVolume, Refusal> {
             "Both host_path '{source}' and container_path '{target}' of a volume are relative"
         ));
     }
-    Ok(BoundVolume { source, target, is_writable: volume.mode == Mode::Rw as i32 })
+    Ok(VolumeMount { source, target, is_writable: volume.mode == Mode::Rw as i32 })
 }
 
 fn path(text: &str) -> Result<String, Refusal> {
@@ -52,7 +52,7 @@ mod tests {
         source: Option<&str>,
         target: &str,
         mode: Mode,
-    ) -> Result<Vec<BoundVolume>, Refusal> {
+    ) -> Result<Vec<VolumeMount>, Refusal> {
         let volume = Volume {
             mode: mode as i32,
             container_path: target.to_owned(),
@@ -67,9 +67,9 @@ mod tests {
         assert_eq!(bound(None), Ok(Vec::new()));
         let text = str::to_owned;
         let expected =
-            BoundVolume { source: text("/srv"), target: text("data/x"), is_writable: false };
+            VolumeMount { source: text("/srv"), target: text("data/x"), is_writable: false };
         assert_eq!(bind_one(Some("/srv"), "data/x", Mode::Ro), Ok(vec![expected]));
-        let expected = BoundVolume { source: text("own"), target: text("/opt"), is_writable: true };
+        let expected = VolumeMount { source: text("own"), target: text("/opt"), is_writable: true };
         assert_eq!(bind_one(Some("own"), "/opt", Mode::Rw), Ok(vec![expected]));
     }
 

@@ -130,7 +130,7 @@ fn health_config(options: &EngineOptions) -> Option<HealthConfig> {
     let command = health.command.as_ref();
     let test = command.map(|command| vec!["CMD-SHELL".to_owned(), command.clone()]);
     Some(HealthConfig {
-        test: if health.is_off { Some(vec!["NONE".to_owned()]) } else { test },
+        test: if health.is_disabled { Some(vec!["NONE".to_owned()]) } else { test },
         interval: health.interval,
         timeout: health.timeout,
         retries: health.retries,

@@ -15,7 +15,7 @@ const CONTAINERD_CONFIG: &str = "/etc/containerd/config.toml";
 
 /// An image that the engine has.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct HeldImage {
+pub struct LocalImage {
     /// The engine's id for the image, `sha256:…`.
     pub id: String,
     /// Names of the form `name:tag`. Empty if the image was pulled by digest, or if newer images have taken over
@@ -30,7 +30,7 @@ pub enum Removal {
     Removed,
     /// The image is still used by a container (running or not) or by another image, or is still tagged with another
     /// name.
-    Needed,
+    InUse,
 }
 
 impl Docker {
@@ -53,7 +53,7 @@ impl Docker {
     ///
     /// # Errors
     /// When the engine does not answer.
-    pub async fn image(&self, reference: &str) -> Result<Option<HeldImage>, Error> {
+    pub async fn image(&self, reference: &str) -> Result<Option<LocalImage>, Error> {
         let operation = format!("look up image `{reference}`");
         let found = self
             .call(&operation, self.config.call_timeout, async |client| {
@@ -62,7 +62,7 @@ impl Docker {
             .await;
         match found {
             Ok(image) => {
-                Ok(image.id.map(|id| HeldImage { id, tags: image.repo_tags.unwrap_or_default() }))
+                Ok(image.id.map(|id| LocalImage { id, tags: image.repo_tags.unwrap_or_default() }))
             }
             Err(Error::Refused { status: 404, .. }) => Ok(None),
             Err(other) => Err(other),
@@ -83,7 +83,7 @@ impl Docker {
             .await;
         match removed {
             Ok(_) | Err(Error::Refused { status: 404, .. }) => Ok(Removal::Removed),
-            Err(Error::Refused { status: 409, .. }) => Ok(Removal::Needed),
+            Err(Error::Refused { status: 409, .. }) => Ok(Removal::InUse),
             Err(other) => Err(other),
         }
     }

@@ -20,7 +20,7 @@ use crate::usage::Location;
 pub(super) struct OutputState {
     pub(super) has_ended: bool,
     pub(super) has_terminal: bool,
-    pub(super) log: log::Kept,
+    pub(super) log: log::LogCoverage,
 }
 
 /// Details of a created container that are needed to start it.

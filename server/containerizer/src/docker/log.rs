@@ -21,11 +21,11 @@ const NO_LIMIT: &str = "1000000t";
 /// The engine splits longer lines into log entries of this size, possibly in the middle of a character.
 ///
 /// Source: moby/moby: daemon/logger/copier.go (`defaultBufSize`).
-pub(super) const LONGEST_ENTRY: usize = 16 << 10;
+pub(super) const MAX_ENTRY_BYTES: usize = 16 << 10;
 
 /// How much of a container's output is in its log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Kept {
+pub(super) enum LogCoverage {
     /// The log holds all output, byte for byte.
     Bytes,
     /// The log holds all output, but invalid UTF-8 has been replaced.
@@ -48,14 +48,16 @@ pub(super) fn config(options: &EngineOptions, default: &str) -> HostConfigLogCon
 }
 
 /// How much of the output a log with this configuration keeps.
-pub(super) fn kept(driver: &str, options: &BTreeMap<String, String>) -> Kept {
+pub(super) fn kept(driver: &str, options: &BTreeMap<String, String>) -> LogCoverage {
     let has_option =
         |name: &str, wanted: &str| options.get(name).is_some_and(|value| value == wanted);
     match driver {
-        _ if !has_option("max-size", NO_LIMIT) || has_option("mode", "non-blocking") => Kept::Part,
-        BINARY_DRIVER => Kept::Bytes,
-        TEXT_DRIVER => Kept::Text,
-        _ => Kept::Part,
+        _ if !has_option("max-size", NO_LIMIT) || has_option("mode", "non-blocking") => {
+            LogCoverage::Part
+        }
+        BINARY_DRIVER => LogCoverage::Bytes,
+        TEXT_DRIVER => LogCoverage::Text,
+        _ => LogCoverage::Part,
     }
 }
 
@@ -64,12 +66,12 @@ pub(super) fn kept(driver: &str, options: &BTreeMap<String, String>) -> Kept {
 /// Source: moby/moby: daemon/logger/jsonfilelog/jsonlog/jsonlogbytes.go.
 pub(super) fn extra_bytes(output: impl Read) -> io::Result<u64> {
     let mut output = BufReader::new(output);
-    let (mut replaced, mut entry) = (0, Vec::with_capacity(LONGEST_ENTRY));
+    let (mut replaced, mut entry) = (0, Vec::with_capacity(MAX_ENTRY_BYTES));
     loop {
         entry.clear();
-        output.by_ref().take(LONGEST_ENTRY as u64).read_until(b'\n', &mut entry)?;
+        output.by_ref().take(MAX_ENTRY_BYTES as u64).read_until(b'\n', &mut entry)?;
         replaced += entry.utf8_chunks().map(|chunk| chunk.invalid().len() as u64).sum::<u64>();
-        if entry.len() < LONGEST_ENTRY && !entry.ends_with(b"\n") {
+        if entry.len() < MAX_ENTRY_BYTES && !entry.ends_with(b"\n") {
             // The last character may be incomplete because its remaining bytes have not arrived yet. Do not count it as
             // invalid, because the log will contain the whole character.
             let last = entry.utf8_chunks().last().map_or(&[][..], |chunk| chunk.invalid());
@@ -84,7 +86,7 @@ pub(super) fn extra_bytes(output: impl Read) -> io::Result<u64> {
 mod tests {
     use super::*;
 
-    fn of(driver: Option<&str>, options: &[(&str, &str)]) -> (String, Kept) {
+    fn of(driver: Option<&str>, options: &[(&str, &str)]) -> (String, LogCoverage) {
         let pairs = options.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned()));
         let options = EngineOptions {
             log_driver: driver.map(str::to_owned),
@@ -100,12 +102,15 @@ mod tests {
     #[test]
     fn a_local_log_is_complete_unless_the_task_limits_it() {
         let expected = |driver: &str, kept| (driver.to_owned(), kept);
-        assert_eq!(of(None, &[]), expected("journald", Kept::Part));
-        assert_eq!(of(Some("json-file"), &[("labels", "team")]), expected("json-file", Kept::Text));
-        assert_eq!(of(Some("local"), &[]), expected("local", Kept::Bytes));
-        assert_eq!(of(Some("local"), &[("max-size", "1m")]), expected("local", Kept::Part));
-        assert_eq!(of(Some("json-file"), &[("mode", "non-blocking")]).1, Kept::Part);
-        assert_eq!(of(Some("none"), &[]), expected("none", Kept::Part));
+        assert_eq!(of(None, &[]), expected("journald", LogCoverage::Part));
+        assert_eq!(
+            of(Some("json-file"), &[("labels", "team")]),
+            expected("json-file", LogCoverage::Text)
+        );
+        assert_eq!(of(Some("local"), &[]), expected("local", LogCoverage::Bytes));
+        assert_eq!(of(Some("local"), &[("max-size", "1m")]), expected("local", LogCoverage::Part));
+        assert_eq!(of(Some("json-file"), &[("mode", "non-blocking")]).1, LogCoverage::Part);
+        assert_eq!(of(Some("none"), &[]), expected("none", LogCoverage::Part));
     }
 
     #[test]

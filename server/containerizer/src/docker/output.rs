@@ -19,7 +19,7 @@ use tokio::time::Instant;
 
 use super::frames::{Frames, Piece};
 use super::live::Live;
-use super::log::{self, Kept, LONGEST_ENTRY};
+use super::log::{self, LogCoverage, MAX_ENTRY_BYTES};
 use super::rotation::{OutputFile, OutputLimit};
 use super::{Backoff, Docker, chain, exchange, unknown_container};
 use crate::Error;
@@ -80,7 +80,7 @@ impl Docker {
     /// copied.
     async fn catch_up(&self, name: &str, sandbox: &Path) -> Result<bool, Error> {
         let output_state = self.output_state(name).await?;
-        if output_state.log != Kept::Part {
+        if output_state.log != LogCoverage::Part {
             let mut copy = Copies::open(self, name, sandbox).await?;
             let is_text = copy.skip_copied(output_state.log).await?;
             // Follow the log only if the output is text, because a text log corrupts binary output. For binary output,
@@ -167,7 +167,7 @@ impl<'a> Copies<'a> {
     }
 
     /// Skips the start of the log, which the files already contain. Returns whether the skipped output was all text.
-    async fn skip_copied(&mut self, log: Kept) -> Result<bool, Error> {
+    async fn skip_copied(&mut self, log: LogCoverage) -> Result<bool, Error> {
         Ok(self.stdout.skip_copied(log).await? & self.stderr.skip_copied(log).await?)
     }
 
@@ -248,12 +248,12 @@ impl<'a> Copy<'a> {
         })
     }
 
-    async fn skip_copied(&mut self, log: Kept) -> Result<bool, Error> {
+    async fn skip_copied(&mut self, log: LogCoverage) -> Result<bool, Error> {
         let extra_bytes = match log {
-            Kept::Text => {
+            LogCoverage::Text => {
                 self.file.read(log::extra_bytes).await.map_err(|source| self.failed(source))?
             }
-            Kept::Bytes | Kept::Part => 0,
+            LogCoverage::Bytes | LogCoverage::Part => 0,
         };
         self.skip = self.file.position() + extra_bytes;
         Ok(extra_bytes == 0)
@@ -279,7 +279,7 @@ impl<'a> Copy<'a> {
         }
         self.take(entry);
         self.lacks_newline =
-            !has_terminal && entry.len() < LONGEST_ENTRY && !entry.ends_with(b"\n");
+            !has_terminal && entry.len() < MAX_ENTRY_BYTES && !entry.ends_with(b"\n");
     }
 
     async fn write(&mut self) -> Result<(), Error> {
@@ -308,7 +308,7 @@ mod tests {
     async fn read(sandbox: &Path, frames: Vec<Result<Bytes, Error>>) -> Result<Read, Error> {
         let docker = Docker::new(DockerConfig::default());
         let mut copy = Copies::open(&docker, "x", sandbox).await.unwrap();
-        copy.skip_copied(Kept::Text).await.unwrap();
+        copy.skip_copied(LogCoverage::Text).await.unwrap();
         copy.read_log(iter(frames), false).await
     }
 
@@ -332,11 +332,11 @@ mod tests {
     #[tokio::test]
     async fn the_newline_that_old_engines_omit_is_restored() {
         let folder = TempDir::new().unwrap();
-        let long = vec![b'a'; LONGEST_ENTRY];
+        let long = vec![b'a'; MAX_ENTRY_BYTES];
         let frames =
             vec![frame(1, &long), frame(1, b"end"), frame(1, b"next\n"), frame(1, b"last")];
         assert!(matches!(read(folder.path(), frames).await, Ok(Read::Complete)));
         let written = std::fs::read(folder.path().join("stdout")).unwrap();
-        assert_eq!(&written[LONGEST_ENTRY..], b"end\nnext\nlast");
+        assert_eq!(&written[MAX_ENTRY_BYTES..], b"end\nnext\nlast");
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 
-use crate::Pulled;
+use crate::PullOutcome;
 
 /// The status that the engine sends after downloading a new image. If it never appears, the image was up to date.
 const NEW_IMAGE: &str = "Status: Downloaded newer image";
@@ -86,8 +86,8 @@ impl Progress {
     }
 
     /// The outcome of the pull, once it has finished.
-    pub(super) fn outcome(&self) -> Pulled {
-        if self.is_new { Pulled::Image } else { Pulled::Nothing }
+    pub(super) fn outcome(&self) -> PullOutcome {
+        if self.is_new { PullOutcome::Image } else { PullOutcome::Nothing }
     }
 
     /// A one-line summary of the pull's progress.
@@ -128,10 +128,10 @@ mod tests {
         );
         progress.update(&serde_json::from_str(r#"{"status":"Pull complete","id":"a"}"#).unwrap());
         assert!(progress.text("nginx").contains("2 of 3 layers, 4.5 MiB of 5.0 MiB"));
-        assert_eq!(progress.outcome(), Pulled::Nothing);
+        assert_eq!(progress.outcome(), PullOutcome::Nothing);
         let last = r#"{"status":"Status: Downloaded newer image for nginx:latest"}"#;
         progress.update(&serde_json::from_str(last).unwrap());
-        assert_eq!(progress.outcome(), Pulled::Image);
+        assert_eq!(progress.outcome(), PullOutcome::Image);
     }
 
     #[test]

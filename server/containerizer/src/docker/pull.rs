@@ -14,13 +14,13 @@ use super::credentials;
 use super::exchange::{encoded, error_message, request};
 use super::progress::{Progress, Step};
 use super::{Docker, chain};
-use crate::{Error, Pull, Pulled};
+use crate::{Error, Pull, PullOutcome};
 
 impl Docker {
-    pub(super) async fn pull_image(&self, pull: &Pull<'_>) -> Result<Pulled, Error> {
+    pub(super) async fn pull_image(&self, pull: &Pull<'_>) -> Result<PullOutcome, Error> {
         let image = pull.image;
         if !pull.force && self.has_image(image).await? {
-            return Ok(Pulled::Nothing);
+            return Ok(PullOutcome::Nothing);
         }
         tracing::info!(image, "pulling image `{image}`");
         let failed = |message: String| Error::Pull { image: image.to_owned(), message };
@@ -39,7 +39,7 @@ impl Docker {
         &self,
         pull: &Pull<'_>,
         credentials: Option<String>,
-    ) -> Result<Pulled, Error> {
+    ) -> Result<PullOutcome, Error> {
         let image = pull.image;
         let failed = |message: String| Error::Pull { image: image.to_owned(), message };
         let operation = format!("pull image `{image}`");
@@ -89,7 +89,7 @@ async fn follow(
     pull: &Pull<'_>,
     stall_timeout: Duration,
     response: http::Response<Incoming>,
-) -> Result<Pulled, Error> {
+) -> Result<PullOutcome, Error> {
     let failed = |message: String| Error::Pull { image: pull.image.to_owned(), message };
     let (is_success, mut body) = (response.status().is_success(), response.into_body());
     let (mut progress, mut received) = (Progress::default(), Vec::new());

@@ -128,7 +128,7 @@ impl Docker {
         }
         match self.attach(name, created.has_terminal).await {
             Ok(live) => self.keep_live(name, live),
-            Err(error) if error.is_answer() => {
+            Err(error) if error.is_engine_response() => {
                 tracing::debug!(container.name = %name, "could not attach to `{name}`, its output will be read from its log: {error}");
             }
             Err(error) => return Err(error),

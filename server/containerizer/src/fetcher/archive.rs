@@ -47,7 +47,7 @@ pub(super) enum Compression {
 
 /// An archive and where to unpack it.
 #[derive(Debug)]
-pub(super) struct Unpacking {
+pub(super) struct UnpackJob {
     /// The archive.
     pub(super) file: PathBuf,
     /// The archive's name in the sandbox.
@@ -77,7 +77,7 @@ impl Archive {
     }
 
     /// Unpacks the whole archive; blocks.
-    pub(super) fn unpack(self, from: &Unpacking) -> Result<(), FetchError> {
+    pub(super) fn unpack(self, from: &UnpackJob) -> Result<(), FetchError> {
         let file = File::open(&from.file).map_err(|error| from.archive_error(error))?;
         let file = BufReader::with_capacity(CHUNK_SIZE, file);
         match self {
@@ -91,7 +91,7 @@ impl Archive {
     }
 }
 
-impl Unpacking {
+impl UnpackJob {
     fn tar(&self, reader: impl Read) -> Result<(), FetchError> {
         let mut archive = tar::Archive::new(reader);
         let mut restricted_folders = Vec::new();

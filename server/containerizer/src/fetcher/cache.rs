@@ -18,8 +18,8 @@ use sha2::{Digest, Sha256};
 
 use super::budget::{Budget, Meter};
 use super::download::{self, failed};
+use super::partial_file::{self, PartialFile};
 use super::source::Source;
-use super::unfinished::{self, Unfinished};
 use super::{FetchError, Owner};
 
 /// The cache folder and its contents.
@@ -113,7 +113,7 @@ impl Cache {
             return Ok(Some(cached));
         }
         let pending = self.fetch(&name, source, limit, client).await?;
-        Ok(pending.and_then(Unfinished::finish).map(|(path, reservation)| {
+        Ok(pending.and_then(PartialFile::finish).map(|(path, reservation)| {
             // Tasks that were waiting for the lock will find the file cached.
             self.contents().keep(name, path, reservation)
         }))
@@ -126,11 +126,12 @@ impl Cache {
         source: &Source,
         limit: u64,
         client: &reqwest::Client,
-    ) -> Result<Option<Unfinished<Reservation>>, FetchError> {
+    ) -> Result<Option<PartialFile<Reservation>>, FetchError> {
         let path = self.folder.join(self.contents().file_name(name));
         let (file_path, reservation) =
             (path.clone(), Reservation { used: Arc::clone(&self.used), bytes: 0 });
-        let created = tokio::task::spawn_blocking(move || Unfinished::make(file_path, reservation));
+        let created =
+            tokio::task::spawn_blocking(move || PartialFile::make(file_path, reservation));
         let created = created.await.map_err(io::Error::other).flatten();
         let (file, pending) = created.map_err(failed("create", &path, source))?;
         let mut file = tokio::fs::File::from_std(file);
@@ -169,7 +170,7 @@ impl Cache {
             };
             // The removal continues even if this future is dropped, and releases the space at its end.
             let removal = tokio::task::spawn_blocking(move || {
-                unfinished::remove(&path, reservation);
+                partial_file::remove(&path, reservation);
                 drop(removal_guard);
             });
             if removal.await.is_err() {
@@ -197,7 +198,7 @@ impl Cache {
 /// A file that is being fetched, with its reserved space.
 struct PendingFile<'a> {
     cache: &'a Cache,
-    file: Unfinished<Reservation>,
+    file: PartialFile<Reservation>,
     written: u64,
     /// How much the task may still fetch.
     budget: Budget,
@@ -208,14 +209,14 @@ struct PendingFile<'a> {
 impl PendingFile<'_> {
     /// Makes sure that `size` bytes are reserved for the file.
     async fn grow(&mut self, size: u64, source: &Source) -> Result<(), FetchError> {
-        let reserved = self.file.held_mut().map_or(0, |reservation| reservation.bytes);
+        let reserved = self.file.value_mut().map_or(0, |reservation| reservation.bytes);
         let missing = size.saturating_sub(reserved);
         if missing > 0 && !self.cache.reserve(missing).await {
             self.is_out_of_space = true;
             let limit = self.cache.capacity;
             return Err(FetchError::TooLarge { uri: source.display_uri(), limit });
         }
-        if let Some(reservation) = self.file.held_mut() {
+        if let Some(reservation) = self.file.value_mut() {
             reservation.bytes += missing;
         }
         Ok(())
@@ -223,7 +224,7 @@ impl PendingFile<'_> {
 
     /// Releases the space that was reserved but not needed.
     fn settle(&mut self, size: u64) {
-        if let Some(reservation) = self.file.held_mut() {
+        if let Some(reservation) = self.file.value_mut() {
             self.cache.used.fetch_sub(reservation.bytes.saturating_sub(size), Ordering::Relaxed);
             reservation.bytes = reservation.bytes.min(size);
         }

@@ -1,8 +1,8 @@
 //! Fetches good and bad files from a test web server and from this machine.
 
-mod again;
 mod archives;
 mod caching;
+mod repeated;
 mod tls;
 mod web;
 

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 
 use agent_core::container::{FoundState, ProcessExit};
 use executor::{
-    Ending, Identity, Malformed, OutOfProcesses, Spec, Status, TaskExit, boot_id, file,
+    ExitReport, Identity, Malformed, OutOfProcesses, Spec, Status, TaskExit, boot_id, file,
 };
 use rustix::fs::OFlags;
 use rustix::process::{Pid, Signal, kill_process};
@@ -99,11 +99,11 @@ impl TaskFolder {
 
     fn exit(&self) -> io::Result<Option<ProcessExit>> {
         let Some(bytes) = self.read(file::EXIT)? else { return Ok(None) };
-        let Some(ending) = self.ok_or_warn(file::EXIT, Ending::from_bytes(&bytes)) else {
+        let Some(exit_report) = self.ok_or_warn(file::EXIT, ExitReport::from_bytes(&bytes)) else {
             return Ok(Some(ProcessExit::Unknown));
         };
-        let Ending { how, out_of_memory, out_of_processes } = ending;
-        let exit = match (out_of_memory, how) {
+        let ExitReport { exit, out_of_memory, out_of_processes } = exit_report;
+        let exit = match (out_of_memory, exit) {
             (Some(memory), TaskExit::Exited(_) | TaskExit::Signaled(_)) => {
                 ProcessExit::OutOfMemory {
                     limit: memory.limit,
@@ -118,7 +118,7 @@ impl TaskFolder {
         Ok(Some(match (out_of_processes, exit) {
             (Some(shortage), end @ (ProcessExit::Exited(_) | ProcessExit::Signaled(_))) => {
                 let OutOfProcesses { limit, refused } = shortage;
-                ProcessExit::ShortOfProcesses { end: Box::new(end), limit, refused }
+                ProcessExit::OutOfProcesses { end: Box::new(end), limit, refused }
             }
             (_, exit) => exit,
         }))
@@ -169,7 +169,7 @@ impl TaskFolder {
         };
         match control {
             Ok(mut control) => {
-                control.write_all(executor::stop_order(grace_ms).as_bytes())?;
+                control.write_all(executor::stop_request(grace_ms).as_bytes())?;
                 Ok(true)
             }
             Err(error) if is_not_listening(&error) => Ok(false),

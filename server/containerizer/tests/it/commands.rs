@@ -198,7 +198,7 @@ async fn a_command_leads_a_session_and_a_process_group_of_its_own() {
     world.process.remove(NAME).await.unwrap();
 }
 
-/// Does nothing on cgroups v2; the tests in `unified` cover that case.
+/// Does nothing on cgroups v2; the tests in `cgroup_v2` cover that case.
 #[tokio::test]
 async fn cpu_shares_and_quota_are_set_in_cgroup_v1() {
     let mounts = std::fs::read_to_string("/proc/self/mounts").unwrap();

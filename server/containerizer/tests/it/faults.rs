@@ -5,9 +5,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use agent_core::container::{Exit, Network};
-use containerizer::{Containerizer, Error, Inside, Pull};
+use containerizer::{Containerizer, Error, Pull, TaskAccess};
 
-use crate::played::{Answer, MockEngine, TIMEOUT, json};
+use crate::mock_engine::{MockEngine, MockResponse, TIMEOUT, json};
 
 fn spec() -> agent_core::container::ContainerSpec {
     agent_core::container::ContainerSpec {
@@ -36,7 +36,7 @@ fn spec() -> agent_core::container::ContainerSpec {
 
 #[tokio::test]
 async fn every_call_to_a_silent_engine_times_out_and_names_the_operation() {
-    let engine = MockEngine::with_versions("", |_, _| Answer::Silence);
+    let engine = MockEngine::with_versions("", |_, _| MockResponse::Hang);
     let short = Duration::from_secs(1);
     let docker = engine.docker_with_timeouts(short, short);
     let spec = spec();
@@ -65,7 +65,7 @@ async fn a_stalled_pull_times_out() {
             return json("404 Not Found", r#"{"message":"No such image: busybox:latest"}"#);
         }
         let progress = "{\"status\":\"Pulling from library/busybox\"}\r\n";
-        Answer::KeepOpen(format!(
+        MockResponse::KeepOpen(format!(
             "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nTransfer-Encoding: chunked\r\n\r\n{:x}\r\n{progress}\r\n",
             progress.len()
         ))
@@ -103,14 +103,14 @@ async fn a_pull_reports_progress_and_fails_with_the_registrys_message() {
 #[tokio::test]
 async fn wait_survives_disconnects_and_malformed_responses() {
     let engine = MockEngine::start(|line, number| match number {
-        0..4 => Answer::Disconnect,
+        0..4 => MockResponse::Disconnect,
         4 => json("500 Internal Server Error", r#"{"message":"the daemon is shutting down"}"#),
         5 => json("200 OK", "[1, 2"),
         6 if line.contains("/json") => json("200 OK", r#"{"State":{"Status":"running"}}"#),
         _ if line.contains("/json") => {
             json("200 OK", r#"{"State":{"Status":"exited","ExitCode":5}}"#)
         }
-        _ => Answer::Disconnect,
+        _ => MockResponse::Disconnect,
     });
     let exit = tokio::time::timeout(TIMEOUT, engine.docker().wait("mesos-S0.x")).await;
     assert_eq!(exit.unwrap(), Exit::Exited { status: 5, out_of_memory: false });
@@ -199,7 +199,7 @@ async fn an_incompatible_engine_is_reported_with_both_version_ranges() {
         (r#"{"ApiVersion":"2.4","MinAPIVersion":"2.0"}"#, "2.0 to 2.4"),
         (r#"{"ApiVersion":"1.29","MinAPIVersion":"1.12"}"#, "1.12 to 1.29"),
     ] {
-        let engine = MockEngine::with_versions(versions, |_, _| Answer::Disconnect);
+        let engine = MockEngine::with_versions(versions, |_, _| MockResponse::Disconnect);
         let error = engine.docker().inspect("x").await.unwrap_err().to_string();
         let expected_text =
             format!("it supports API versions {range}, but this agent supports 1.30 to 1.53");
@@ -211,7 +211,7 @@ async fn an_incompatible_engine_is_reported_with_both_version_ranges() {
 async fn an_exec_is_polled_until_the_engine_has_its_exit_code() {
     let engine = MockEngine::start(|line, number| match line {
         _ if line.contains("/containers/x/exec") => json("201 Created", r#"{"Id":"e"}"#),
-        _ if line.contains("/exec/e/start") => Answer::Respond(
+        _ if line.contains("/exec/e/start") => MockResponse::Respond(
             "HTTP/1.1 101 UPGRADED\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\n".to_owned(),
         ),
         _ if number < 5 => json("200 OK", r#"{"ID":"e","Running":true,"ExitCode":null}"#),
@@ -223,7 +223,7 @@ async fn an_exec_is_polled_until_the_engine_has_its_exit_code() {
 }
 
 /// Starts a container with this many published ports. The engine reacts to the start request with `answer`.
-async fn start_with_ports(ports: u32, answer: fn() -> Answer) -> Result<(), Error> {
+async fn start_with_ports(ports: u32, answer: fn() -> MockResponse) -> Result<(), Error> {
     let bindings: Vec<String> =
         (0..ports).map(|port| format!(r#""{port}/tcp":[{{"HostPort":"0"}}]"#)).collect();
     let description = format!(
@@ -242,12 +242,12 @@ async fn start_with_ports(ports: u32, answer: fn() -> Answer) -> Result<(), Erro
 
 #[tokio::test]
 async fn the_start_timeout_grows_with_the_number_of_published_ports() {
-    fn late() -> Answer {
+    fn late() -> MockResponse {
         let done = "HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n";
-        Answer::Delayed(Duration::from_secs(8), done.to_owned())
+        MockResponse::Delayed(Duration::from_secs(8), done.to_owned())
     }
     let (one, forty) =
-        tokio::join!(start_with_ports(1, || Answer::Silence), start_with_ports(40, late));
+        tokio::join!(start_with_ports(1, || MockResponse::Hang), start_with_ports(40, late));
     let error = one.unwrap_err().to_string();
     assert!(error.contains("did not answer within 7 s (start container `x`)"), "{error}");
     forty.expect("a start with forty ports may take longer than one with a single port");
@@ -265,7 +265,7 @@ fn frame(stream: char, text: &str) -> String {
 async fn copying_continues_with_live_output_after_a_damaged_log_entry() {
     let mut has_exited = false;
     let engine = MockEngine::start(move |line, _| match line {
-        _ if line.contains("/logs") => Answer::Respond(format!(
+        _ if line.contains("/logs") => MockResponse::Respond(format!(
             "HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n{}{}",
             frame('\x01', "first\n"),
             frame('\x03', "Error grabbing logs: unexpected EOF\n"),
@@ -273,7 +273,11 @@ async fn copying_continues_with_live_output_after_a_damaged_log_entry() {
         _ if line.contains("/attach") => {
             has_exited = true;
             let head = "HTTP/1.1 101 UPGRADED\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\n";
-            Answer::Respond(format!("{head}{}{}", frame('\x01', "last\n"), frame('\x02', "no\n")))
+            MockResponse::Respond(format!(
+                "{head}{}{}",
+                frame('\x01', "last\n"),
+                frame('\x02', "no\n")
+            ))
         }
         _ => {
             let status = if has_exited { "exited" } else { "running" };

@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use agent_core::container::Exit;
-use containerizer::{Containerizer, Docker, Inside};
+use containerizer::{Containerizer, Docker, TaskAccess};
 use tokio::sync::Notify;
 
 use crate::engine::{Fixture, docker};
-use crate::played::{Answer, MockEngine, TIMEOUT, json};
+use crate::mock_engine::{MockEngine, MockResponse, TIMEOUT, json};
 
 /// Runs a shell script in the container, and cancels the call when `until` resolves.
 async fn exec_until(client: &Docker, name: &str, script: &str, until: impl Future<Output = ()>) {
@@ -102,7 +102,7 @@ async fn an_exec_that_starts_only_after_its_cancellation_is_killed() {
         0 => json("201 Created", r#"{"Id":"e"}"#),
         1 => {
             notifier.notify_one();
-            Answer::Silence
+            MockResponse::Hang
         }
         2 => json("200 OK", r#"{"Running":false,"Pid":0}"#),
         _ => json("200 OK", &running),

@@ -9,7 +9,7 @@ use agent_core::container::{Exit, Protocol, PublishedPort};
 use containerizer::{Containerizer, Docker, DockerConfig, Error, Pull};
 
 use crate::engine::{Fixture, docker};
-use crate::played::TIMEOUT;
+use crate::mock_engine::TIMEOUT;
 
 #[tokio::test]
 async fn a_container_runs_to_its_end_and_stays_in_the_engine() {

@@ -3,16 +3,16 @@
 //! Each Docker test builds its own image from Debian's static busybox, and always removes the image and its
 //! containers at the end.
 
-mod beside;
+#[cfg(target_arch = "x86_64")]
+mod cgroup_v2;
 mod commands;
 mod engine;
+mod extra_commands;
 mod faults;
 mod hung;
 mod launch;
+mod mock_engine;
 mod options;
 mod output;
-mod played;
 mod recovery;
-#[cfg(target_arch = "x86_64")]
-mod unified;
 mod volumes;

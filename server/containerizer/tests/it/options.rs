@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use wire::mesos::v1::TaskInfo;
 
 use crate::engine::{Fixture, LABEL, docker};
-use crate::played::{MockEngine, TIMEOUT, json as json_answer};
+use crate::mock_engine::{MockEngine, TIMEOUT, json as json_answer};
 
 /// Translates a task with this `container` and `command` into a container.
 fn spec(fixture: &Fixture, name: &str, container: Value, command: &Value) -> ContainerSpec {
@@ -37,7 +37,7 @@ fn spec(fixture: &Fixture, name: &str, container: Value, command: &Value) -> Con
         sandbox: &sandbox,
         sandbox_mount: "/mnt/mesos/sandbox",
         labels: &labels,
-        bounds_cpu: true,
+        limits_cpu: true,
         dns: &[],
     };
     docker_task::container_spec(&task, context).unwrap()

@@ -2,17 +2,17 @@
 
 use std::fs;
 
-use agent_core::container::{BoundVolume, Exit, ProcessExit};
-use containerizer::{Containerizer, Inside};
+use agent_core::container::{Exit, ProcessExit, VolumeMount};
+use containerizer::{Containerizer, TaskAccess};
 
 use crate::commands::{NAME, World};
 
-fn volume(source: impl Into<String>, target: impl Into<String>, is_writable: bool) -> BoundVolume {
-    BoundVolume { source: source.into(), target: target.into(), is_writable }
+fn volume(source: impl Into<String>, target: impl Into<String>, is_writable: bool) -> VolumeMount {
+    VolumeMount { source: source.into(), target: target.into(), is_writable }
 }
 
 /// Runs a script until it ends, and returns its exit.
-async fn run(world: &World, script: &str, volumes: Vec<BoundVolume>) -> Exit {
+async fn run(world: &World, script: &str, volumes: Vec<VolumeMount>) -> Exit {
     let mut spec = world.spec(script);
     spec.volumes = volumes;
     world.process.create_process(&spec).await.expect("the command must be created");

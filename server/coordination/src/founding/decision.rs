@@ -23,7 +23,7 @@ pub(super) enum Decision {
     Conflict(String),
 }
 
-pub(super) fn decide(own: &Newcomer, may_found: bool, answers: &Answers) -> Decision {
+pub(super) fn decide(own: &Newcomer, may_found_cluster: bool, answers: &Answers) -> Decision {
     let members = answers.iter().filter(|(_, answer)| matches!(answer, Ok(Status::Member { .. })));
     let members: Vec<_> = members.map(|(node, _)| *node).collect();
     if !members.is_empty() {
@@ -33,10 +33,12 @@ pub(super) fn decide(own: &Newcomer, may_found: bool, answers: &Answers) -> Deci
     for (node, answer) in answers {
         let address = &own.masters[node];
         match answer {
-            Ok(Status::Empty(other)) if may_found => match config_conflict(own, *node, other) {
-                Some(reason) => return Decision::Conflict(reason),
-                None => drop(pledges.insert(*node, other.pledge)),
-            },
+            Ok(Status::Empty(other)) if may_found_cluster => {
+                match config_conflict(own, *node, other) {
+                    Some(reason) => return Decision::Conflict(reason),
+                    None => drop(pledges.insert(*node, other.pledge)),
+                }
+            }
             // The handshake was rejected, so we cannot rule out that this peer already belongs to a cluster.
             Err(CallError::Network(error)) if error.kind() == ErrorKind::PermissionDenied => {
                 return Decision::Conflict(format!(
@@ -46,7 +48,7 @@ pub(super) fn decide(own: &Newcomer, may_found: bool, answers: &Answers) -> Deci
             Ok(_) | Err(_) => {}
         }
     }
-    if !may_found {
+    if !may_found_cluster {
         return Decision::Wait(format!(
             "waiting for a member of the cluster to answer: {}; to found a new cluster, start without --join",
             format_masters(&own.masters)

@@ -53,7 +53,7 @@ pub(crate) trait Disk: Clone + Send + 'static {
     fn sync(&mut self, file: &File) -> io::Result<()>;
 
     /// Called after each write group is synced and before it is acknowledged.
-    fn group_is_durable(&mut self) {}
+    fn on_group_durable(&mut self) {}
 
     /// Ends the process with an error message. After a failed write or `fdatasync` nobody knows what is on
     /// the disk, so nothing more may be acknowledged.
@@ -140,7 +140,7 @@ impl Disk for FileDisk {
         file.sync_data()
     }
 
-    fn group_is_durable(&mut self) {
+    fn on_group_durable(&mut self) {
         if let Some(left) = &mut self.exits_after {
             *left = left.saturating_sub(1);
             if *left == 0 {

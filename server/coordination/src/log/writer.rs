@@ -275,7 +275,7 @@ impl<D: Disk> Writer<D> {
         let written =
             retry_on_full_disk(&mut self.disk, write, |error| report_full(&self.space, error));
         self.or_halt(written)?;
-        self.disk.group_is_durable();
+        self.disk.on_group_durable();
         self.note_acknowledged(self.sequence)?;
         self.update_index();
         self.sequence += 1;

@@ -42,7 +42,10 @@ impl Replica {
 
     /// Fails if a configured master may belong to a different cluster. A node that is its cluster's only voter needs
     /// nobody else for a quorum, so without this check it would start serving alongside that other cluster.
-    pub(crate) async fn check_for_rivals(&self, network: &dyn Network) -> Result<(), String> {
+    pub(crate) async fn check_for_other_cluster(
+        &self,
+        network: &dyn Network,
+    ) -> Result<(), String> {
         let masters = &self.config.masters;
         for (listed, answer) in peer::survey(network, masters, self.config.timing).await {
             let address = &masters[&listed];

@@ -115,7 +115,7 @@ impl Replica {
         let best = others.filter_map(|id| Some((lag(&metrics, id)?, id))).min();
         let Some((_, successor)) = best else { return Ok(()) };
         info!("handing the raft leadership over to master {}", node_of(successor));
-        self.give_up_leading();
+        self.stop_granting();
         self.raft.trigger().transfer_leader(successor).await?;
         let taken_over = async {
             loop {

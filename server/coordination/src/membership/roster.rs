@@ -62,7 +62,7 @@ enum Stage {
 pub(crate) enum NotAdmitted {
     NotInvited,
     /// The master joined earlier but has lost its data, so it may have forgotten votes and acknowledged writes.
-    LostItsData,
+    DataLost,
 }
 
 impl Seat {
@@ -147,7 +147,7 @@ impl Roster {
         let joined = Stage::Joined { folder: Some(folder) };
         match seat.stage {
             Stage::Removed | Stage::Observing { .. } => Err(NotAdmitted::NotInvited),
-            Stage::Joined { .. } if seat.stage != joined => Err(NotAdmitted::LostItsData),
+            Stage::Joined { .. } if seat.stage != joined => Err(NotAdmitted::DataLost),
             Stage::Joined { .. } | Stage::Invited => {
                 seat.stage = joined;
                 Ok(raft_id(node, seat.incarnation))
@@ -284,8 +284,8 @@ mod tests {
     fn a_wiped_master_rejoins_only_after_replacement_and_gets_a_new_id() {
         let (mut roster, members) = cluster();
         assert_eq!(roster.admit(NodeId(3), 30), Ok(3));
-        assert_eq!(roster.admit(NodeId(3), 31), Err(NotAdmitted::LostItsData));
-        assert_eq!(roster.admit(NodeId(1), 10), Err(NotAdmitted::LostItsData));
+        assert_eq!(roster.admit(NodeId(3), 31), Err(NotAdmitted::DataLost));
+        assert_eq!(roster.admit(NodeId(1), 10), Err(NotAdmitted::DataLost));
         assert_eq!(roster.admit(NodeId(4), 40), Err(NotAdmitted::NotInvited));
         roster.change(&MemberChange::Replace(NodeId(3), None), &members).unwrap();
         assert_eq!(roster.admit(NodeId(3), 31), Ok(259));

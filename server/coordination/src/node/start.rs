@@ -190,7 +190,7 @@ async fn finish_founding(replica: &Replica, is_new: bool) -> Result<(), StartErr
     let voters =
         raft.with_raft_state(|state| state.membership_state.effective().voter_ids().count());
     if voters.await.map_err(failed)? == 1 {
-        replica.check_for_rivals(network).await.map_err(StartError::Refused)?;
+        replica.check_for_other_cluster(network).await.map_err(StartError::Refused)?;
     }
     let invite = |roster: &mut Roster| *roster = Roster::founding(config.node, &config.masters);
     while is_new && replica.edit_roster(invite).await.is_err() {
@@ -235,7 +235,7 @@ fn start_tasks(replica: Arc<Replica>) -> Node {
     });
     spawn_with_raft(&replica, membership::reconcile);
     spawn_with_raft(&replica, membership::discover);
-    spawn_with_raft(&replica, clients::upkeep);
+    spawn_with_raft(&replica, clients::housekeeping);
     let (published, storage) = (Arc::clone(published), log.storage());
     let session =
         Session { session_lease, proposer, published, storage, runtime: Handle::current() };

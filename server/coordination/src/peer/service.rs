@@ -143,7 +143,7 @@ impl Replica {
             AppendEntriesResponse::PartialSuccess(last) => Appended::UpTo(last),
             AppendEntriesResponse::Conflict => Appended::Conflict,
         };
-        self.heard_leader();
+        self.note_leader_contact();
         Ok(appended)
     }
 
@@ -175,7 +175,7 @@ impl Replica {
         to: RaftId,
         last: Option<LogId>,
     ) -> Result<(), Unavailable> {
-        self.heard_leader();
+        self.note_leader_contact();
         Ok(self.raft.handle_transfer_leader(TransferLeaderRequest::new(vote, to, last)).await??)
     }
 

@@ -14,7 +14,7 @@ use std::path::Path;
 
 use openraft::type_config::alias::{LogIdOf, StoredMembershipOf};
 use serde::{Deserialize, Serialize};
-use zookeeper_core::{Restoring, Stored};
+use zookeeper_core::{Restorer, Stored};
 
 use crate::log::{LogError, Seed};
 use crate::raft::{Image, TypeConfig};
@@ -110,7 +110,7 @@ pub(crate) fn read(path: &Path, cluster: u64, input: impl Read) -> Result<Image,
         Some((&POSITION, body)) => reader.decode(body)?,
         _ => return Err(reader.damaged("the first frame has no log position")),
     };
-    let mut restoring = Restoring::default();
+    let mut restoring = Restorer::default();
     let mut count: u64 = 0;
     loop {
         let payload = reader.frame()?;

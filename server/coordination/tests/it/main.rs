@@ -6,11 +6,11 @@ mod election;
 mod kill;
 mod large;
 mod lease;
+mod old_data_folders;
 mod pause;
 mod restart;
 mod session;
 mod snapshot;
-mod written;
 
 use coordination::{Config, Node, NodeId};
 use model::Timestamp;

@@ -28,12 +28,12 @@ pub(crate) struct Planned {
     /// The affected groups, before and after the edit. Empty only if the edit changes nothing.
     pub(crate) groups: OrdMap<PathId, Transition<Group>>,
     pub(crate) kind: Kind,
-    pub(crate) inherited: OrdMap<AppId, Unfinished>,
+    pub(crate) inherited: OrdMap<AppId, InheritedUpgrade>,
 }
 
 /// An unfinished upgrade that a deployment inherits from the deployment it supersedes.
 #[derive(Debug, Clone)]
-pub(crate) struct Unfinished {
+pub(crate) struct InheritedUpgrade {
     /// The definition that the upgrade started from.
     original: Option<Arc<VersionedRunSpec>>,
     /// The stage that the upgrade had reached. The new deployment restarts this stage.
@@ -102,7 +102,7 @@ impl Edit {
         state: &Snapshot,
         intents: &[Intent],
         draft: &Draft,
-    ) -> OrdMap<AppId, Unfinished> {
+    ) -> OrdMap<AppId, InheritedUpgrade> {
         let locks = intents.iter().filter_map(|intent| state.locks.get(&intent.app));
         let replaced: BTreeSet<_> = locks.chain(self.reverts.iter().map(|(id, _)| id)).collect();
         let mut unfinished = OrdMap::new();
@@ -120,8 +120,10 @@ impl Edit {
                     let staged = deployment.staged.get(app).filter(|_| target.spec.instances() > 0);
                     let staged =
                         staged.and_then(|it| StagedUpgrade::at(it.strategy.clone(), it.index));
-                    unfinished
-                        .insert(app.clone(), Unfinished { original: original.clone(), staged });
+                    unfinished.insert(
+                        app.clone(),
+                        InheritedUpgrade { original: original.clone(), staged },
+                    );
                 }
             }
         }

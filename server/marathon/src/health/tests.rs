@@ -28,7 +28,7 @@ fn verdicts(check: &HealthCheck, results: &[(u64, bool)]) -> String {
     for (second, good) in results {
         let uptime = Some(Duration::from_secs(*second));
         let judgement = health.judge(check, uptime, finding(*good), at(*second));
-        verdicts.push(match (good, judgement.has_failed, judgement.gives_up) {
+        verdicts.push(match (good, judgement.has_failed, judgement.should_kill) {
             (true, false, false) => 'g',
             (false, false, false) => '.',
             (false, true, false) => 'f',
@@ -68,7 +68,7 @@ fn a_task_is_killed_once_it_exceeds_max_consecutive_failures() {
 fn failures_are_ignored_while_the_task_is_not_running() {
     let judgement = Health::default().judge(&check(0, 1), None, finding(false), at(1));
     assert_eq!(judgement.health, Health::default());
-    assert!(!judgement.has_failed && !judgement.gives_up);
+    assert!(!judgement.has_failed && !judgement.should_kill);
 }
 
 #[test]
@@ -93,19 +93,19 @@ fn times_and_causes_are_kept() {
 
 #[test]
 fn http_statuses_from_200_to_399_are_healthy() {
-    let answer = |status, reason: &str| {
+    let response = |status, reason: &str| {
         let (reason, content_type, body) = (reason.to_owned(), String::new(), String::new());
-        Outcome::Answered(Answer { status, reason, content_type, body })
+        Outcome::Responded(ProbeResponse { status, reason, content_type, body })
     };
     let bad = |text: &str| Finding::Bad(text.to_owned());
     for (outcome, ignores, expected) in [
-        (answer(200, "OK"), false, Finding::Good),
-        (answer(302, "Found"), false, Finding::Good),
-        (answer(399, ""), false, Finding::Good),
-        (answer(400, "Bad Request"), false, bad("400 Bad Request")),
-        (answer(199, ""), false, bad("199")),
-        (answer(199, ""), true, Finding::Nothing),
-        (answer(200, "OK"), true, Finding::Good),
+        (response(200, "OK"), false, Finding::Good),
+        (response(302, "Found"), false, Finding::Good),
+        (response(399, ""), false, Finding::Good),
+        (response(400, "Bad Request"), false, bad("400 Bad Request")),
+        (response(199, ""), false, bad("199")),
+        (response(199, ""), true, Finding::Nothing),
+        (response(200, "OK"), true, Finding::Good),
         (Outcome::Connected, false, Finding::Good),
         (Outcome::Failed("refused".to_owned()), true, bad("refused")),
     ] {

@@ -117,7 +117,7 @@ impl Marathon {
 
     /// Stores a new or changed instance and publishes an event if its condition or goal has changed.
     pub(super) fn put(&mut self, mut instance: Instance, write: Write) {
-        instance.checks.has_served |= instance.is_ready();
+        instance.checks.was_ever_ready |= instance.is_ready();
         let instance = Arc::new(instance);
         let instances = self.state.instances.entry(instance.app.clone()).or_default();
         let old = instances.insert(instance.id.clone(), Arc::clone(&instance));
@@ -221,7 +221,7 @@ impl Marathon {
 
     /// Decommissions `instances`, up to the limit for one command. The reconciler selects the remaining ones again in a
     /// later run.
-    pub(super) fn decommission_some(&mut self, app: &AppId, instances: &[InstanceId]) {
+    pub(super) fn decommission_batch(&mut self, app: &AppId, instances: &[InstanceId]) {
         let count = self.pending.allow_decommissions(app, instances.len());
         if count > 0 {
             self.write_successors(app);

@@ -1,6 +1,6 @@
 //! Kills tasks. A kill is sent once the instance's goal is stored, and is repeated until the task has ended.
 
-mod orders;
+mod pending;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use crate::effect::{Call, Refusal, Reply};
 use crate::instance::{Condition, Goal, Instance, Task};
 use crate::timers::Timer;
 
-pub(super) use orders::Orders;
+pub(super) use pending::PendingKills;
 
 impl Marathon {
     /// Kills `task` once the load balancers have drained it.
@@ -77,10 +77,8 @@ impl Marathon {
         };
         let limit = self.settings.max_kills_per_request;
         if selected.len() > limit {
-            return self.refuse(
-                kill.request,
-                Refusal::TooManyKills { count: selected.len(), most: limit },
-            );
+            return self
+                .refuse(kill.request, Refusal::TooManyKills { count: selected.len(), limit });
         }
         match kill.after {
             AfterKill::Relaunch => {

@@ -20,7 +20,7 @@ impl Marathon {
         self.state.clock = WallClock::new(self.now, wall);
         self.review_vacating();
         let all = self.state.instances.values().flat_map(|instances| instances.values());
-        let ahead: Vec<_> = all.filter(|it| it.is_ahead_of(wall)).cloned().collect();
+        let ahead: Vec<_> = all.filter(|it| it.has_timestamp_after(wall)).cloned().collect();
         for instance in ahead {
             let mut instance = (*instance).clone();
             instance.clamp_timestamps_to(wall);

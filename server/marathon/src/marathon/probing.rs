@@ -20,7 +20,7 @@ use crate::effect::Effect;
 use crate::endpoint;
 use crate::events;
 use crate::health::{
-    Answer, CheckId, Finding, Health, Outcome, ProbeId, ProbeOrder, Question, Readiness,
+    CheckId, Finding, Health, Outcome, ProbeAction, ProbeId, ProbeRequest, ProbeResponse, Readiness,
 };
 use crate::instance::{Condition, Goal, Instance};
 use crate::run_spec::{HealthCheck, Probe, Prober, ReadinessCheck, RunSpec};
@@ -138,9 +138,9 @@ impl Marathon {
         let probe_id = self.probes.register(id, check, &task.id, self.now);
         match local_check.endpoint(&definition.spec, task) {
             Some((host, port)) => {
-                let (question, timeout) = (local_check.question(), local_check.timeout());
-                let order = ProbeOrder { id: probe_id, question, host, port, timeout };
-                self.effects.push(Effect::Probe(Box::new(order)));
+                let (action, timeout) = (local_check.action(), local_check.timeout());
+                let request = ProbeRequest { id: probe_id, action, host, port, timeout };
+                self.effects.push(Effect::Probe(Box::new(request)));
             }
             None => self.probed(probe_id, Outcome::Failed("Invalid port index".to_owned())),
         }
@@ -193,7 +193,7 @@ impl Marathon {
             self.publish(events::failed_health_check(&instance, check, wall));
         }
         let health = judgement.health;
-        if judgement.gives_up && !self.is_being_killed(&instance) {
+        if judgement.should_kill && !self.is_being_killed(&instance) {
             self.kill_unhealthy(&instance, &health);
         }
         if judgement.was_alive != health.is_alive {
@@ -249,7 +249,7 @@ impl Marathon {
             was_alive: previous.is_alive,
             health: judgement.health,
             has_failed: judgement.has_failed,
-            gives_up: judgement.gives_up,
+            should_kill: judgement.should_kill,
         })
     }
 
@@ -296,22 +296,22 @@ impl Marathon {
         check: &ReadinessCheck,
         outcome: Outcome,
     ) {
-        let answer = match outcome {
-            Outcome::Answered(answer) => answer,
+        let response = match outcome {
+            Outcome::Responded(response) => response,
             Outcome::Connected => return,
             // Compat: the message matches the original Marathon's.
-            Outcome::Failed(cause) => Answer {
+            Outcome::Failed(cause) => ProbeResponse {
                 status: 504,
                 reason: "Gateway Timeout".to_owned(),
                 content_type: "text/plain".to_owned(),
                 body: format!("Marathon could not query the task: {cause}"),
             },
         };
-        let is_ready = check.ready_statuses.contains(&answer.status);
+        let is_ready = check.ready_statuses.contains(&response.status);
         instance.checks.readiness = Some(Readiness {
             name: check.name.clone(),
             is_ready,
-            last_answer: check.preserve_last_response.then_some(answer),
+            last_response: check.preserve_last_response.then_some(response),
         });
         if is_ready {
             self.timers.disarm(&Timer::Probe(instance.id.clone(), CheckId::Readiness));
@@ -325,7 +325,7 @@ struct AppliedResult {
     was_alive: bool,
     health: Health,
     has_failed: bool,
-    gives_up: bool,
+    should_kill: bool,
 }
 
 /// A check that Marathon itself runs.
@@ -359,7 +359,7 @@ impl<'a> LocalCheck<'a> {
         }
     }
 
-    fn question(&self) -> Question {
+    fn action(&self) -> ProbeAction {
         let path = |given: Option<&str>| {
             let given = given.unwrap_or("/");
             if given.starts_with('/') { given.to_owned() } else { format!("/{given}") }
@@ -368,11 +368,11 @@ impl<'a> LocalCheck<'a> {
             Self::Health(check) => match &check.probe {
                 Probe::Http { scheme, path: given, .. } => {
                     let path = path(given.as_deref());
-                    Question::Http { scheme: *scheme, path, wants_body: false }
+                    ProbeAction::Http { scheme: *scheme, path, wants_body: false }
                 }
-                Probe::Tcp { .. } | Probe::Command(_) => Question::Tcp,
+                Probe::Tcp { .. } | Probe::Command(_) => ProbeAction::Tcp,
             },
-            Self::Readiness(check) => Question::Http {
+            Self::Readiness(check) => ProbeAction::Http {
                 scheme: check.scheme,
                 path: path(Some(&check.path)),
                 wants_body: check.preserve_last_response,

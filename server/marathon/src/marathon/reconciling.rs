@@ -110,7 +110,7 @@ impl Marathon {
         old: Option<&VersionedRunSpec>,
         new: Option<&VersionedRunSpec>,
     ) {
-        self.decommission_some(app, &next.decommission);
+        self.decommission_batch(app, &next.decommission);
         for (definition, count) in [(old, next.schedule_old), (new, next.schedule)] {
             let Some(definition) = definition else { continue };
             for _ in 0..count {

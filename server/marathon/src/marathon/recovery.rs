@@ -240,7 +240,7 @@ impl Marathon {
     }
 
     fn restore_instance(&mut self, mut instance: Instance) {
-        let is_ahead = instance.is_ahead_of(self.wall());
+        let is_ahead = instance.has_timestamp_after(self.wall());
         instance.clamp_timestamps_to(self.wall());
         if let Some(definition) = self.state.definition_of(&instance) {
             instance.checks = Checks::of(&definition.spec);

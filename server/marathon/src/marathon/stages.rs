@@ -6,7 +6,7 @@ use model::{AppId, TaskState};
 use super::Marathon;
 use crate::change::{Kind, Outcome};
 use crate::deployment::{Deployment, DeploymentPlan, Intent};
-use crate::edit::{Edit, Unfinished};
+use crate::edit::{Edit, InheritedUpgrade};
 use crate::effect::Refusal;
 use crate::identity::DeploymentId;
 use crate::instance::{Condition, Goal};
@@ -41,7 +41,7 @@ impl Marathon {
         &mut self,
         plan: &DeploymentPlan,
         kind: Kind,
-        inherited: &OrdMap<AppId, Unfinished>,
+        inherited: &OrdMap<AppId, InheritedUpgrade>,
     ) -> OrdMap<AppId, StagedUpgrade> {
         let staged = plan.intents.iter().filter_map(|intent| {
             let upgrade = match inherited.get(&intent.app) {
@@ -130,7 +130,8 @@ impl Marathon {
             .filter(|it| it.version == target.version && it.goal == Goal::Running);
         new.find_map(|instance| {
             let host = instance.host()?;
-            let became_unhealthy = instance.checks.has_served && instance.healthy == Some(false);
+            let became_unhealthy =
+                instance.checks.was_ever_ready && instance.healthy == Some(false);
             if instance.condition == Condition::Finished {
                 Some(format!("exited on {host}"))
             } else {

@@ -217,7 +217,7 @@ fn record_progress(task: &mut Task, update: &StatusUpdate) -> bool {
 /// Records the result of the app's `check` (not a health check) for the task. Returns whether the result is new.
 fn record_check(checks: &mut Checks, update: &StatusUpdate) -> bool {
     let Some(result) = update.check else { return false };
-    checks.found.replace(result) != Some(result)
+    checks.check_result.replace(result) != Some(result)
 }
 
 /// Whether the update reports the result of a check that Mesos runs.

@@ -8,7 +8,7 @@ use model::{AgentId, AppId, FrameworkId, Instant, RequestId, TaskId};
 use wire::marathon::Event;
 
 use super::Marathon;
-use super::kills::Orders;
+use super::kills::PendingKills;
 use crate::command::StatusUpdate;
 use crate::effect::{Call, Refusal, Reply};
 use crate::events;
@@ -95,7 +95,7 @@ impl Marathon {
                 None => {}
             }
         }
-        self.kills = Orders::default();
+        self.kills = PendingKills::default();
     }
 
     /// Revives offers when instances are waiting to be launched, at most once per `min_revive_interval`. Suppresses

@@ -1,16 +1,18 @@
 //! Scenario tests that run the whole Marathon core against a simulated Mesos master.
 
 mod backing_off;
+mod change_history;
 mod changing;
 mod checking;
 mod conditions;
 mod creating;
 mod documents;
 mod draining;
+mod event_payloads;
 mod failing;
+mod failover;
 mod forcing;
 mod grouping;
-mod handing_over;
 mod histories;
 mod large;
 mod offering;
@@ -18,12 +20,10 @@ mod operator;
 mod properties;
 mod rebalancing;
 mod recovering;
-mod remembering;
 mod restarting;
 mod routing;
 mod scaling;
 mod staging;
-mod telling;
 mod traffic;
 mod upgrading;
 mod vacating;

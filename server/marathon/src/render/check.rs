@@ -3,7 +3,7 @@
 use wire::marathon;
 
 use crate::health;
-use crate::run_spec::{Check, CheckPort, ExecCommand, Question};
+use crate::run_spec::{Check, CheckAction, CheckPort, ExecCommand};
 
 /// The check as shown in responses.
 pub(super) fn check(check: &Check) -> marathon::Check {
@@ -13,21 +13,21 @@ pub(super) fn check(check: &Check) -> marathon::Check {
         delay_seconds: check.delay.as_secs(),
         ..marathon::Check::default()
     };
-    let (port, port_index) = match check.question.port() {
+    let (port, port_index) = match check.action.port() {
         Some(CheckPort::Number(number)) => (Some(number), None),
         Some(CheckPort::Index(index)) => (None, Some(index)),
         None => (None, None),
     };
-    match &check.question {
-        Question::Http { path, .. } => {
+    match &check.action {
+        CheckAction::Http { path, .. } => {
             let (path, scheme) = (path.clone(), "HTTP".to_owned());
             let http = Some(marathon::HttpCheck { port, port_index, path, scheme });
             marathon::Check { http, ..base }
         }
-        Question::Tcp { .. } => {
+        CheckAction::Tcp { .. } => {
             marathon::Check { tcp: Some(marathon::TcpCheck { port, port_index }), ..base }
         }
-        Question::Exec(command) => {
+        CheckAction::Exec(command) => {
             let command = match command {
                 ExecCommand::Shell(shell) => {
                     marathon::ExecCommand { shell: Some(shell.clone()), argv: None }

@@ -19,7 +19,7 @@ pub fn definition(spec: &RunSpec) -> App {
     let (cmd, args) = match spec.command() {
         Command::Shell(shell) => (Some(shell.clone()), Vec::new()),
         Command::Arguments(arguments) => (None, arguments.clone()),
-        Command::OfImage => (None, Vec::new()),
+        Command::ImageDefault => (None, Vec::new()),
     };
     let roles = spec.accepted_resource_roles();
     let strategy = spec.upgrade_strategy();

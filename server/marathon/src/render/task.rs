@@ -20,7 +20,7 @@ pub fn task(instance: &Instance) -> Option<Task> {
     let state = instance.task_state().map_or("TASK_STAGING", model::TaskState::name);
     Some(Task {
         app_id: instance.app.to_string(),
-        check_result: instance.checks.found.map(super::check::check_result),
+        check_result: instance.checks.check_result.map(super::check::check_result),
         health_check_results: health_check_results(instance),
         host: task.host.to_string(),
         id: task.id.to_string(),
@@ -60,7 +60,7 @@ fn health_check_results(instance: &Instance) -> Vec<HealthCheckResult> {
 pub fn readiness_results(snapshot: &Snapshot, app: &model::AppId) -> Vec<ReadinessCheckResult> {
     let result = |instance: &Instance| {
         let readiness = instance.checks.readiness.as_ref()?;
-        let response = readiness.last_answer.as_ref();
+        let response = readiness.last_response.as_ref();
         Some(ReadinessCheckResult {
             name: readiness.name.clone(),
             task_id: instance.task.as_ref()?.id.to_string(),

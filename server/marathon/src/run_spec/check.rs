@@ -11,7 +11,7 @@ use super::CheckPort;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Check {
     /// What to probe.
-    pub question: Question,
+    pub action: CheckAction,
     /// Time between two probes.
     pub interval: Duration,
     /// Time-out of a probe; zero = none.
@@ -22,7 +22,7 @@ pub struct Check {
 
 /// What a general check probes.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Question {
+pub enum CheckAction {
     /// Sends an HTTP request, without TLS, and reports the status.
     Http {
         /// The path to request; `/` when absent.
@@ -48,7 +48,7 @@ pub enum ExecCommand {
     Argv(Vec<String>),
 }
 
-impl Question {
+impl CheckAction {
     /// The port to probe; `None` for a command.
     pub fn port(&self) -> Option<CheckPort> {
         match self {

@@ -38,7 +38,7 @@ pub(super) fn check_arguments(spec: &RunSpec, errors: &mut Violations) {
                 check(&format!("/args({index})"), argument.len());
             }
         }
-        Command::OfImage => {}
+        Command::ImageDefault => {}
     }
     for (name, value) in spec.env() {
         check(&format!("/env/{name}"), name.len() + "=".len() + value.len());

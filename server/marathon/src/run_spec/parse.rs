@@ -10,7 +10,7 @@ mod health;
 mod networking;
 mod resource_limits;
 mod secrets;
-mod unbuilt;
+mod unsupported;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -75,7 +75,7 @@ fn assemble(posted: &PostedApp, errors: &mut Violations) -> RunSpec {
     let container = container::parse(posted, errors);
     let role = Role::new(posted.role.as_deref().unwrap_or("*"));
     errors.forbid(role.as_str() != "*", "/role", format!("got {role}, expected one of: *"));
-    unbuilt::check(posted, errors);
+    unsupported::check(posted, errors);
     let networking = networking::parse(posted, errors);
     let names = environment::declared(&networking).into_iter().map(|(_, name)| name);
     let ports = health::Ports { count: names.len(), names: names.flatten().collect() };
@@ -114,7 +114,7 @@ fn assemble(posted: &PostedApp, errors: &mut Violations) -> RunSpec {
         container,
     };
     let is_host_network = matches!(spec.networking, Networking::Host { .. });
-    let error = unbuilt::text("a bridge or container network without a Docker container");
+    let error = unsupported::text("a bridge or container network without a Docker container");
     errors.forbid(!is_docker && !is_host_network, "/networks", error);
     check_single_instance(&spec, errors);
     spec
@@ -170,7 +170,7 @@ fn command_of(posted: &PostedApp, errors: &mut Violations) -> Command {
     errors.forbid(is_invalid, "/", error);
     match &posted.cmd {
         Some(shell) => Command::Shell(shell.clone()),
-        None if args.is_empty() => Command::OfImage,
+        None if args.is_empty() => Command::ImageDefault,
         None => Command::Arguments(args),
     }
 }

@@ -3,20 +3,20 @@
 mod catalogue;
 mod check;
 mod docker;
-mod explained;
+mod explanations;
 mod exported;
 mod fetch;
 mod groups;
 mod guide;
 mod health;
 mod json_schema;
+mod letter_case;
 mod limits;
 mod mesos;
 mod properties;
 mod resource_limits;
 mod secrets;
 mod updates;
-mod words;
 
 use serde_json::{Value, json};
 

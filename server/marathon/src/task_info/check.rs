@@ -5,12 +5,12 @@ use wire::mesos::v1::check_info::{Command, Http, Tcp, Type};
 
 use crate::endpoint;
 use crate::instance::Task;
-use crate::run_spec::{ExecCommand, Question, RunSpec};
+use crate::run_spec::{CheckAction, ExecCommand, RunSpec};
 
 /// Builds the task's `CheckInfo`; `None` if the app has no `check`.
 pub(super) fn of_task(spec: &RunSpec, task: &Task) -> Option<v1::CheckInfo> {
     let check = spec.check()?;
-    let port = check.question.port();
+    let port = check.action.port();
     let port = port.and_then(|port| endpoint::local_port(spec, task, port)).map(u32::from);
     let mut info = v1::CheckInfo {
         delay_seconds: Some(check.delay.as_secs_f64()),
@@ -18,16 +18,16 @@ pub(super) fn of_task(spec: &RunSpec, task: &Task) -> Option<v1::CheckInfo> {
         timeout_seconds: Some(check.timeout.as_secs_f64()),
         ..v1::CheckInfo::default()
     };
-    match &check.question {
-        Question::Http { path, .. } => {
+    match &check.action {
+        CheckAction::Http { path, .. } => {
             info.r#type = Some(Type::Http.into());
             info.http = Some(Http { port: port?, path: path.clone() });
         }
-        Question::Tcp { .. } => {
+        CheckAction::Tcp { .. } => {
             info.r#type = Some(Type::Tcp.into());
             info.tcp = Some(Tcp { port: port? });
         }
-        Question::Exec(exec) => {
+        CheckAction::Exec(exec) => {
             info.r#type = Some(Type::Command.into());
             info.command = Some(Command { command: command(exec) });
         }

@@ -188,5 +188,5 @@ fn calls_on_a_stream_of_the_earlier_leader_are_refused() {
     assert_eq!(refusal(&effects), crate::Refusal::NotSubscribed);
     cluster.resubscribe();
     let effects = cluster.call_as(old, "m-0000", call());
-    assert!(matches!(refusal(&effects), crate::Refusal::OtherStream { .. }));
+    assert!(matches!(refusal(&effects), crate::Refusal::WrongStream { .. }));
 }

@@ -42,7 +42,7 @@ pub struct InverseOfferAnswer {
 
 /// Tracks the inverse offers sent to frameworks for agents that will be unavailable.
 #[derive(Debug, Default)]
-pub(crate) struct Notices {
+pub(crate) struct InverseOfferNotices {
     /// Maintenance windows of registered agents.
     pub(crate) windows: BTreeMap<AgentId, Unavailability>,
     pub(crate) offers: OrdMap<OfferId, Arc<InverseOffer>>,
@@ -180,7 +180,7 @@ impl Master {
         if let Some(notice) = notices.and_then(|notices| notices.get_mut(&offer.framework)) {
             notice.state = State::FilteredUntil(end);
         }
-        self.arm(end, Timer::InverseFilterEnd { agent: offer.agent.clone() });
+        self.arm(end, Timer::InverseFilterExpires { agent: offer.agent.clone() });
     }
 
     /// Clears a framework's inverse offer filters.

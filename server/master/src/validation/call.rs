@@ -10,7 +10,7 @@ pub enum InvalidCall {
     Missing(&'static str),
     /// The call contains two different framework ids.
     #[error("'framework_id' differs from '{0}.framework_info.id'")]
-    OtherId(&'static str),
+    IdMismatch(&'static str),
     /// The uuid of an update is not a valid 16-byte UUID.
     #[error("Not a valid UUID")]
     Uuid,
@@ -52,7 +52,7 @@ fn check_ids(
     field: &'static str,
 ) -> Result<(), InvalidCall> {
     let inner = info.id.as_ref().filter(|id| !id.value.is_empty());
-    if inner == id { Ok(()) } else { Err(InvalidCall::OtherId(field)) }
+    if inner == id { Ok(()) } else { Err(InvalidCall::IdMismatch(field)) }
 }
 
 fn check_payload(call: &Call) -> Result<(), InvalidCall> {

@@ -40,7 +40,7 @@ pub enum InvalidTask {
     NoResources,
     /// The task uses more than the offers have left.
     #[error("Task uses more resources {requested} than available {available}")]
-    TooMuch {
+    InsufficientResources {
         /// Resources that the task asks for.
         requested: Resources,
         /// Resources remaining in the offers.
@@ -113,7 +113,7 @@ pub fn task(
     }
     check_limits(info, &requested)?;
     if !available.contains(&requested) {
-        return Err(InvalidTask::TooMuch { requested, available: available.clone() });
+        return Err(InvalidTask::InsufficientResources { requested, available: available.clone() });
     }
     Ok(requested)
 }

@@ -50,7 +50,7 @@ pub enum InvalidResource {
     },
     /// Two entries of the same name that cannot be added.
     #[error("resource `{0}` is listed twice with amounts that cannot be added")]
-    Twice(String),
+    Duplicate(String),
 }
 
 /// Why a reservation was rejected. The message is worded to follow the resource's name.
@@ -61,7 +61,7 @@ pub enum InvalidReservation {
     Role(#[from] InvalidRole),
     /// The role is `*`, which stands for all roles.
     #[error("cannot be reserved for `*`, which means all roles; leave the reservation out")]
-    Everybody,
+    WildcardRole,
     /// A dynamic reservation, which frameworks and operators make while an agent runs.
     #[error("has a dynamic reservation, which is not supported yet")]
     Dynamic,
@@ -75,7 +75,7 @@ pub enum InvalidReservation {
     #[error(
         "has the role `{role}` but is reserved for `{reserved_for}`; set either `role` or `reservations`"
     )]
-    Two {
+    ConflictingRoles {
         /// The role in the older field `role`.
         role: String,
         /// The role in the newer list `reservations`.
@@ -115,7 +115,7 @@ pub(crate) fn total<'a>(
     let mut sum = Resources::new();
     for raw in list {
         let raw = raw?;
-        let twice = || InvalidResource::Twice(raw.name.to_owned());
+        let twice = || InvalidResource::Duplicate(raw.name.to_owned());
         sum = sum.checked_add(&validate(&raw)?).ok_or_else(twice)?;
     }
     Ok(sum)
@@ -165,10 +165,12 @@ fn reserved_for(
         [Reservation::Static(_), _, ..] => return Err(InvalidReservation::Refined),
     };
     match (role, by_list) {
-        (Some(role), Some(reserved)) if role != reserved.as_str() => Err(InvalidReservation::Two {
-            role: role.to_owned(),
-            reserved_for: reserved.to_string(),
-        }),
+        (Some(role), Some(reserved)) if role != reserved.as_str() => {
+            Err(InvalidReservation::ConflictingRoles {
+                role: role.to_owned(),
+                reserved_for: reserved.to_string(),
+            })
+        }
         (Some(role), None) => reservable(role).map(Some),
         (_, by_list) => Ok(by_list),
     }
@@ -177,7 +179,7 @@ fn reserved_for(
 /// Parses a role that resources can be reserved for.
 pub(super) fn reservable(role: &str) -> Result<Role, InvalidReservation> {
     match Role::checked(role)? {
-        role if role == Role::any() => Err(InvalidReservation::Everybody),
+        role if role == Role::any() => Err(InvalidReservation::WildcardRole),
         role => Ok(role),
     }
 }

@@ -142,7 +142,7 @@ fn amounts_can_be_split_by_reservation_or_merged() {
     let reserved = all.by_reservation();
     assert_eq!(reserved[&Role::from("web")], resources("cpus(web):2;ports(web):[6-9]"));
     assert_eq!(reserved.len(), 2);
-    assert_eq!(all.together(), resources("cpus:6;ports:[1-9];x:{a}"));
+    assert_eq!(all.without_reservations(), resources("cpus:6;ports:[1-9];x:{a}"));
 }
 
 #[test]

@@ -38,7 +38,7 @@ pub enum MalformedResources {
     },
     /// Two entries of the same name that cannot be added.
     #[error("resource `{0}` is listed twice with amounts that cannot be added")]
-    Twice(String),
+    Duplicate(String),
     /// JSON that is not a list of resources.
     #[error("the JSON is not an array of resources: {0}")]
     Json(String),
@@ -82,7 +82,7 @@ impl Resources {
             };
             sum = sum
                 .checked_add(&entry)
-                .ok_or_else(|| MalformedResources::Twice(name.to_owned()))?;
+                .ok_or_else(|| MalformedResources::Duplicate(name.to_owned()))?;
         }
         Ok(sum)
     }

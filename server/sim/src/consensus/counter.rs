@@ -3,11 +3,11 @@
 use coordination::{Election, Loaded};
 use model::{Epoch, RecordWrite};
 
+use crate::candidacy::{Candidacy, Change};
 use crate::invariants::fences::Fences;
 use crate::invariants::{reads, writes};
 use crate::masters::Masters;
 use crate::random::Random;
-use crate::seat::{Change, Seat};
 use crate::trace::Trace;
 use crate::{Bug, Violation};
 
@@ -22,7 +22,7 @@ pub(super) struct Counter {
     /// Each value is padded to this many bytes.
     pub(super) width: usize,
     election: Election,
-    hosts: Vec<(Seat, Option<Leading>)>,
+    hosts: Vec<(Candidacy, Option<Leading>)>,
     fences: Fences,
     bug: Option<Bug>,
 }
@@ -49,7 +49,7 @@ impl Counter {
 
     pub(super) fn resign(&mut self, host: usize) {
         if self.hosts[host].1.take().is_some() {
-            self.hosts[host].0 = Seat::Out;
+            self.hosts[host].0 = Candidacy::Out;
         }
     }
 
@@ -68,8 +68,8 @@ impl Counter {
                 }
                 self.apply(host, change)?;
             }
-            let (seat, Some(leading)) = &mut self.hosts[host] else { continue };
-            if seat.holds_lease() || self.bug == Some(Bug::LeaseNotChecked) {
+            let (candidacy, Some(leading)) = &mut self.hosts[host] else { continue };
+            if candidacy.holds_lease() || self.bug == Some(Bug::LeaseNotChecked) {
                 reads::check(leading.proposed, self.acknowledged)?;
             }
             // Write even if the lease has expired, to test that fencing alone stops a deposed leader's writes.
@@ -80,8 +80,8 @@ impl Counter {
                 leading.proposed += 1;
                 let path = format!("/{:?}/{}", self.election, leading.proposed % RING);
                 let value = leading.proposed.to_string() + &" ".repeat(self.width);
-                seat.propose(masters, host, vec![RecordWrite::put(path, value)], unfenced);
-                if self.bug == Some(Bug::ReleaseBeforeDurable) && seat.holds_lease() {
+                candidacy.propose(masters, host, vec![RecordWrite::put(path, value)], unfenced);
+                if self.bug == Some(Bug::ReleaseBeforeDurable) && candidacy.holds_lease() {
                     self.acknowledged = leading.proposed;
                 }
             }

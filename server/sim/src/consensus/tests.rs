@@ -300,7 +300,7 @@ fn a_leader_that_cannot_write_its_log_still_learns_of_its_successor() -> Outcome
     let mut scenario = three_masters(12);
     scenario.converge()?;
     let leader = scenario.masters.winner(Election::Mesos).unwrap();
-    let host = crate::seat::host_of(&leader).unwrap();
+    let host = crate::candidacy::host_of(&leader).unwrap();
     let seen = scenario.masters.session(host).unwrap().election(Election::Mesos);
     scenario.masters.hosts[host].disk_stalled_until = scenario.masters.now + FOREVER;
     scenario.run_until("the old leader knows its successor", |_| {

@@ -40,7 +40,7 @@ impl World {
             return Err(format!("deployment {id} is not finished"));
         }
         // A kill that did not reach a disconnected agent is sent again after a while.
-        let kills = marathon.kills_under_way();
+        let kills = marathon.kills_in_progress();
         if kills > 0 {
             return Err(format!("{kills} tasks have been told to stop but are still running"));
         }

@@ -10,7 +10,7 @@ use agent_core::container::{ContainerSpec, Exit, FoundContainer, FoundState, Ins
 use model::TaskId;
 
 use super::hanging::{Hang, NO_CALLER};
-use super::jobs::{EngineAnswer, EngineCall, JobId};
+use super::jobs::{EngineCall, EngineReply, JobId};
 use crate::bug::Bug;
 use crate::event::{AgentEvent, EngineEvent, Event};
 use crate::world::World;
@@ -88,7 +88,7 @@ impl World {
         match what {
             EngineEvent::Call { incarnation, job, call } => {
                 if self.machines[machine].engine.is_down {
-                    let failed = EngineAnswer::Silent("the engine does not answer");
+                    let failed = EngineReply::Silent("the engine does not answer");
                     return self.answer_job(machine, incarnation, job, failed);
                 }
                 if self.holds_call(machine, incarnation, job, &call) {
@@ -99,10 +99,10 @@ impl World {
                 }
             }
             EngineEvent::TimedOut { number } => self.time_out_call(machine, number),
-            EngineEvent::Exit { name, run, status, by_itself } => {
-                if !(by_itself && self.faults.is_over) {
+            EngineEvent::Exit { name, run, status, is_spontaneous } => {
+                if !(is_spontaneous && self.faults.is_over) {
                     self.container_exits(machine, &name, run, status);
-                    if by_itself && self.options.bug == Some(Bug::EngineRestarts) {
+                    if is_spontaneous && self.options.bug == Some(Bug::EngineRestarts) {
                         self.start(machine, &name, false);
                     }
                 }
@@ -116,33 +116,33 @@ impl World {
         incarnation: u64,
         job: JobId,
         call: EngineCall,
-    ) -> Option<EngineAnswer> {
+    ) -> Option<EngineReply> {
         let engine = &mut self.machines[machine].engine;
         Some(match call {
             EngineCall::Pull => {
                 if self.faults.is_over || !self.random.percent(2) {
-                    EngineAnswer::Done
+                    EngineReply::Done
                 } else {
-                    EngineAnswer::Failed("no such image".to_owned())
+                    EngineReply::Failed("no such image".to_owned())
                 }
             }
             EngineCall::Create(spec) => {
                 self.create(machine, *spec);
-                EngineAnswer::Done
+                EngineReply::Done
             }
             EngineCall::Start(name) => self.start(machine, &name, job == NO_CALLER),
             EngineCall::Inspect(name) => match engine.containers.get(&name) {
-                Some(_) => EngineAnswer::Inspected(Inspection {
+                Some(_) => EngineReply::Inspected(Inspection {
                     json: "[]".to_owned(),
                     addresses: vec!["172.17.0.2".to_owned()],
                 }),
-                None => EngineAnswer::Unknown,
+                None => EngineReply::Unknown,
             },
             EngineCall::Stop { name, grace } => {
                 return self.stop_container(machine, incarnation, job, name, grace);
             }
             EngineCall::Wait(name) => match engine.exit_of(&name) {
-                Some(exit) => EngineAnswer::Ended(exit),
+                Some(exit) => EngineReply::Ended(exit),
                 None => {
                     engine.waiters.push(Waiter { name, incarnation, job, wants_exit: true });
                     return None;
@@ -150,9 +150,9 @@ impl World {
             },
             EngineCall::Remove(name) => {
                 self.remove_container(machine, &name);
-                EngineAnswer::Done
+                EngineReply::Done
             }
-            EngineCall::List => EngineAnswer::Listed(
+            EngineCall::List => EngineReply::Listed(
                 engine
                     .containers
                     .values()
@@ -182,15 +182,15 @@ impl World {
 
     /// Starts a container. If the caller has timed out (`has_timed_out`), the task may already have been reported as
     /// failed. That is not a violation, because a call to remove the container is then queued behind this one.
-    fn start(&mut self, machine: usize, name: &str, has_timed_out: bool) -> EngineAnswer {
+    fn start(&mut self, machine: usize, name: &str, has_timed_out: bool) -> EngineReply {
         let Some(container) = self.machines[machine].engine.containers.get_mut(name) else {
-            return EngineAnswer::Unknown;
+            return EngineReply::Unknown;
         };
         // The real agent inspects a container first, and does not start it if it has already exited. The simulation
         // performs the inspection and the start as one atomic step.
         let starts_only_once = self.options.bug != Some(Bug::EngineRestarts);
         if container.is_running() || (starts_only_once && container.state == FoundState::Exited) {
-            return EngineAnswer::Done;
+            return EngineReply::Done;
         }
         container.state = FoundState::Running;
         container.run += 1;
@@ -208,7 +208,7 @@ impl World {
             let status = if self.random.percent(50) { 0 } else { 1 };
             self.exit_later(machine, name, run, lifetime, (status, true));
         }
-        EngineAnswer::Done
+        EngineReply::Done
     }
 
     fn exit_later(
@@ -217,10 +217,10 @@ impl World {
         name: &str,
         run: u64,
         after: Duration,
-        (status, by_itself): (i64, bool),
+        (status, is_spontaneous): (i64, bool),
     ) {
         let boot = self.machines[machine].boot;
-        let what = EngineEvent::Exit { name: name.to_owned(), run, status, by_itself };
+        let what = EngineEvent::Exit { name: name.to_owned(), run, status, is_spontaneous };
         self.schedule(self.now + after, Event::Engine { machine, boot, what });
     }
 
@@ -231,10 +231,10 @@ impl World {
         job: JobId,
         name: String,
         grace: Duration,
-    ) -> Option<EngineAnswer> {
+    ) -> Option<EngineReply> {
         let run = match self.machines[machine].engine.containers.get(&name) {
             Some(container) if container.is_running() => container.run,
-            Some(_) | None => return Some(EngineAnswer::Done),
+            Some(_) | None => return Some(EngineReply::Done),
         };
         let grace_millis = u64::try_from(grace.as_millis()).unwrap_or(0);
         let (after, status) = match self.random.below(4) {
@@ -282,7 +282,7 @@ impl World {
         engine.waiters = others;
         for Waiter { incarnation, job, wants_exit, .. } in ended {
             let answer =
-                if wants_exit { EngineAnswer::Ended(exit.clone()) } else { EngineAnswer::Done };
+                if wants_exit { EngineReply::Ended(exit.clone()) } else { EngineReply::Done };
             self.answer_job(machine, incarnation, job, answer);
         }
     }
@@ -292,7 +292,7 @@ impl World {
         machine: usize,
         incarnation: u64,
         job: JobId,
-        answer: EngineAnswer,
+        answer: EngineReply,
     ) {
         if self.holds_answer(machine, incarnation, job, &answer) {
             return;

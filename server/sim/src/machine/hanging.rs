@@ -10,7 +10,7 @@ use crate::event::{AgentEvent, EngineEvent, Event};
 use crate::world::World;
 
 use super::engine::Engine;
-use super::jobs::{EngineAnswer, EngineCall, JobId};
+use super::jobs::{EngineCall, EngineReply, JobId};
 
 /// How long a caller waits for an answer.
 ///
@@ -27,7 +27,7 @@ pub(crate) struct Hang {
     /// How the engine hangs; `None` while it responds.
     kind: Option<Kind>,
     calls: Vec<Held<EngineCall>>,
-    answers: Vec<Held<EngineAnswer>>,
+    answers: Vec<Held<EngineReply>>,
     last_number: u64,
 }
 
@@ -109,7 +109,7 @@ impl World {
         machine: usize,
         incarnation: u64,
         job: JobId,
-        answer: &EngineAnswer,
+        answer: &EngineReply,
     ) -> bool {
         if self.machines[machine].engine.hang.kind != Some(Kind::Answers) {
             return false;
@@ -118,7 +118,7 @@ impl World {
         hang.last_number += 1;
         let number = hang.last_number;
         hang.answers.push(Held { number, incarnation, job, what: answer.clone() });
-        if !matches!(answer, EngineAnswer::Ended(_)) {
+        if !matches!(answer, EngineReply::Ended(_)) {
             self.schedule_call_timeout(machine, number);
         }
         true
@@ -139,7 +139,7 @@ impl World {
         let mut held = calls.chain(answers.map(|held| (held.incarnation, &mut held.job)));
         let Some((incarnation, job)) = held.next() else { return };
         let job = std::mem::replace(job, NO_CALLER);
-        let failed = EngineAnswer::Silent("the engine did not answer in time");
+        let failed = EngineReply::Silent("the engine did not answer in time");
         let what = AgentEvent::Engine(job, failed);
         self.schedule(self.now, Event::Agent { machine, incarnation, what });
     }

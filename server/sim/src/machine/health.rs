@@ -1,7 +1,7 @@
 //! Task health. An unhealthy container no longer answers health checks, and stays unhealthy until replaced.
 
 use agent_core::check::{Outcome, Probe};
-use marathon_core::health::{self, ProbeOrder};
+use marathon_core::health::{self, ProbeRequest};
 
 use super::engine::Container;
 use crate::world::World;
@@ -22,18 +22,18 @@ impl World {
     /// Answers a health check made by the agent.
     pub(crate) fn answer_agent(&self, machine: usize, probe: &Probe) -> Outcome {
         match self.machines[machine].engine.containers.get(&probe.name) {
-            Some(container) if container.answers() => Outcome::Answered(200),
+            Some(container) if container.answers() => Outcome::Responded(200),
             Some(_) => Outcome::Failed("no answer".to_owned()),
-            None => Outcome::NotAsked("no such container".to_owned()),
+            None => Outcome::NotRun("no such container".to_owned()),
         }
     }
 
     /// Answers a health check that Marathon makes at an address.
-    pub(crate) fn answer_marathon(&self, order: &ProbeOrder) -> health::Outcome {
+    pub(crate) fn answer_marathon(&self, request: &ProbeRequest) -> health::Outcome {
         let machines = self.machines.iter().enumerate();
-        let mut targets = machines.filter(|(number, _)| order.host == format!("host{number}"));
+        let mut targets = machines.filter(|(number, _)| request.host == format!("host{number}"));
         let publishes = |container: &&Container| {
-            container.spec.ports.iter().any(|port| port.host_port == order.port)
+            container.spec.ports.iter().any(|port| port.host_port == request.port)
         };
         let answers = targets.any(|(_, machine)| {
             let mut containers = machine.engine.containers.values();

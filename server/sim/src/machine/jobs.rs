@@ -45,7 +45,7 @@ impl EngineCall {
 
 /// The engine's answer.
 #[derive(Debug, Clone)]
-pub(crate) enum EngineAnswer {
+pub(crate) enum EngineReply {
     Done,
     Inspected(Inspection),
     Ended(Exit),
@@ -149,7 +149,7 @@ impl World {
         }
     }
 
-    pub(crate) fn engine_answered(&mut self, machine: usize, id: JobId, answer: EngineAnswer) {
+    pub(crate) fn engine_answered(&mut self, machine: usize, id: JobId, answer: EngineReply) {
         let Some(agent) = &mut self.machines[machine].agent else { return };
         let Some(job) = agent.jobs.remove(&id) else { return };
         match job {
@@ -157,14 +157,14 @@ impl World {
                 self.advance_launch(machine, id, launch, stage, is_cancelled, answer);
             }
             Job::Describe(watched) => match answer {
-                EngineAnswer::Inspected(inspection) => {
+                EngineReply::Inspected(inspection) => {
                     let Watched { task, container, .. } = watched;
                     self.enqueue_for_agent(
                         machine,
                         Command::ContainerLaunched(task, container, inspection),
                     );
                 }
-                EngineAnswer::Unknown => {
+                EngineReply::Unknown => {
                     let Watched { task, container, .. } = watched;
                     let ended = Command::ContainerEnded(task, container, Exit::Vanished);
                     self.enqueue_for_agent(machine, ended);
@@ -172,7 +172,7 @@ impl World {
                 _ => self.try_again(machine, id, Job::Describe(watched)),
             },
             Job::Watch(watched) => match answer {
-                EngineAnswer::Ended(exit) => {
+                EngineReply::Ended(exit) => {
                     let ended = Command::ContainerEnded(watched.task, watched.container, exit);
                     self.enqueue_for_agent(machine, ended);
                 }
@@ -181,27 +181,27 @@ impl World {
             // The core retries a failed stop only for a container that belongs to a task. For any other container, the
             // job retries by itself.
             Job::Stop { task, name, grace } => match (answer, task) {
-                (EngineAnswer::Failed(reason), Some((task, container))) => {
+                (EngineReply::Failed(reason), Some((task, container))) => {
                     self.enqueue_for_agent(machine, Command::StopFailed(task, container, reason));
                 }
-                (EngineAnswer::Silent(reason), Some((task, container))) => {
+                (EngineReply::Silent(reason), Some((task, container))) => {
                     self.enqueue_for_agent(
                         machine,
                         Command::StopFailed(task, container, reason.to_owned()),
                     );
                 }
-                (EngineAnswer::Failed(_) | EngineAnswer::Silent(_), None) => {
+                (EngineReply::Failed(_) | EngineReply::Silent(_), None) => {
                     self.try_again(machine, id, Job::Stop { task: None, name, grace });
                 }
                 _ => {}
             },
             Job::Remove(name) => {
-                if matches!(answer, EngineAnswer::Failed(_) | EngineAnswer::Silent(_)) {
+                if matches!(answer, EngineReply::Failed(_) | EngineReply::Silent(_)) {
                     self.try_again(machine, id, Job::Remove(name));
                 }
             }
             Job::Discard { task, container, name } => {
-                if matches!(answer, EngineAnswer::Failed(_) | EngineAnswer::Silent(_)) {
+                if matches!(answer, EngineReply::Failed(_) | EngineReply::Silent(_)) {
                     let delayed = Command::DiscardDelayed(task.clone(), container.clone());
                     self.enqueue_for_agent(machine, delayed);
                     self.try_again(machine, id, Job::Discard { task, container, name });
@@ -210,7 +210,7 @@ impl World {
                 }
             }
             Job::Find => match answer {
-                EngineAnswer::Listed(found) => {
+                EngineReply::Listed(found) => {
                     self.enqueue_for_agent(machine, Command::ContainersFound(found));
                 }
                 _ => self.try_again(machine, id, Job::Find),
@@ -234,28 +234,28 @@ impl World {
         launch: Box<Launch>,
         stage: Stage,
         is_cancelled: bool,
-        answer: EngineAnswer,
+        answer: EngineReply,
     ) {
         let (task, container) = (launch.task.clone(), launch.container.clone());
         let failed = |reason| Command::LaunchFailed(task.clone(), container.clone(), reason);
         let next = match (stage, answer) {
             // The container is already running, so the launch must not fail just because the engine does not answer
             // now.
-            (Stage::Inspect, EngineAnswer::Failed(_) | EngineAnswer::Silent(_)) => {
+            (Stage::Inspect, EngineReply::Failed(_) | EngineReply::Silent(_)) => {
                 return self.try_again(machine, id, Job::Launch { launch, stage, is_cancelled });
             }
-            (_, EngineAnswer::Failed(reason)) => {
+            (_, EngineReply::Failed(reason)) => {
                 return self.enqueue_for_agent(machine, failed(LaunchFailure::Failed(reason)));
             }
-            (_, EngineAnswer::Silent(reason)) => {
-                let reason = LaunchFailure::NoAnswer(reason.to_owned());
+            (_, EngineReply::Silent(reason)) => {
+                let reason = LaunchFailure::NoResponse(reason.to_owned());
                 return self.enqueue_for_agent(machine, failed(reason));
             }
-            (_, EngineAnswer::Unknown) => {
+            (_, EngineReply::Unknown) => {
                 let reason = LaunchFailure::Failed("no such container".to_owned());
                 return self.enqueue_for_agent(machine, failed(reason));
             }
-            (Stage::Inspect, EngineAnswer::Inspected(inspection)) => {
+            (Stage::Inspect, EngineReply::Inspected(inspection)) => {
                 let launched = Command::ContainerLaunched(task, container, inspection);
                 return self.enqueue_for_agent(machine, launched);
             }

@@ -25,8 +25,8 @@ pub(crate) struct LeadingMarathon {
 }
 
 impl LeadingMarathon {
-    pub(crate) fn kills_under_way(&self) -> usize {
-        self.driver.pipeline.core().kills_under_way()
+    pub(crate) fn kills_in_progress(&self) -> usize {
+        self.driver.pipeline.core().kills_in_progress()
     }
 }
 
@@ -52,7 +52,7 @@ impl World {
             scheduler: Scheduler::default(),
             published,
         });
-        if self.nodes[node].seat(Election::Marathon).holds_lease() {
+        if self.nodes[node].candidacy(Election::Marathon).holds_lease() {
             self.check_apps(node);
         }
         self.enqueue_for_marathon(node, Command::WallClockRead(self.wall()));

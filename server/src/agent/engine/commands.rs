@@ -7,7 +7,7 @@ use containerizer::Containerizer as _;
 use tokio_util::sync::CancellationToken;
 use tracing::debug;
 
-use super::fetching::Fetching;
+use super::fetching::FetchJob;
 use super::{Containers, RETRY, secret_files};
 
 impl Containers {
@@ -56,8 +56,8 @@ impl Containers {
             self.failed_in(&launch.task, &spec.sandbox, error.to_string())
         };
         // The executor will later make the task's user the owner of the sandbox.
-        super::make_sandbox(&spec.sandbox, None).await?;
-        let fetching = Fetching {
+        super::create_sandbox(&spec.sandbox, None).await?;
+        let fetching = FetchJob {
             task: &launch.task,
             container: &launch.container,
             items: &launch.fetch,

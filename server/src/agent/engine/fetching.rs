@@ -13,7 +13,7 @@ use super::{Containers, PROGRESS_INTERVAL};
 use crate::agent::work_dir;
 
 /// What to fetch for which task, and where to put it.
-pub(super) struct Fetching<'a> {
+pub(super) struct FetchJob<'a> {
     pub(super) task: &'a TaskKey,
     pub(super) container: &'a ContainerId,
     pub(super) items: &'a [FetchItem],
@@ -26,10 +26,10 @@ impl Containers {
     /// Fetches all files, unless the launch is cancelled first. A fetch delays only its own task.
     pub(super) async fn fetch(
         &self,
-        fetching: Fetching<'_>,
+        fetching: FetchJob<'_>,
         cancel: &CancellationToken,
     ) -> Result<(), LaunchFailure> {
-        let Fetching { task, container, items, sandbox, user } = fetching;
+        let FetchJob { task, container, items, sandbox, user } = fetching;
         if items.is_empty() {
             return Ok(());
         }

@@ -1,12 +1,12 @@
 //! `/files/browse`, `/files/list`, `/files/read`, `/files/search` and `/files/download`. They serve sandboxes and the
 //! agent's log, and no other files of this machine.
 //!
-//! `place` validates and opens paths; all reads use the handles it returns.
+//! `sandbox_file` validates and opens paths; all reads use the handles it returns.
 
 mod download;
 mod listing;
 pub(super) mod names;
-mod place;
+mod sandbox_file;
 mod search;
 
 use std::collections::BTreeMap;
@@ -23,7 +23,7 @@ use wire::mesos::v0::FileChunk;
 use wire::mesos::v1::agent::response::ListFiles;
 
 use self::listing::PageRequest;
-use self::place::Place;
+use self::sandbox_file::SandboxFile;
 use super::{Api, Query, json};
 use crate::operator::transport::Rejection;
 
@@ -97,7 +97,9 @@ fn refused(path: &str, error: &std::io::Error) -> Refusal {
 }
 
 pub(crate) async fn browse(api: &impl Source, query: &Query) -> Response {
-    match blocking(api, path_in(query), |path, place| listing::entries(path, &place)).await {
+    match blocking(api, path_in(query), |path, sandbox_file| listing::entries(path, &sandbox_file))
+        .await
+    {
         Ok(entries) => json(query, &entries),
         Err(refusal) => refusal.into_response(),
     }
@@ -120,8 +122,10 @@ pub(super) async fn list(api: &Api, query: &Query, text: &str) -> Response {
         if let Some(limit) = count("limit")? {
             request.list.size = u32::try_from(limit).unwrap_or(u32::MAX);
         }
-        blocking(api, path_in(query), move |path, place| listing::page(path, &place, &request))
-            .await
+        blocking(api, path_in(query), move |path, sandbox_file| {
+            listing::page(path, &sandbox_file, &request)
+        })
+        .await
     };
     match page.await {
         Ok(page) => json(query, &page),
@@ -162,7 +166,8 @@ pub(crate) async fn download_now(
 
 /// LIST_FILES.
 pub(crate) async fn list_v1(api: &impl Source, path: &str) -> Result<ListFiles, Refusal> {
-    let file_infos = blocking(api, path, |path, place| listing::infos(path, &place)).await?;
+    let file_infos =
+        blocking(api, path, |path, sandbox_file| listing::infos(path, &sandbox_file)).await?;
     Ok(ListFiles { file_infos })
 }
 
@@ -184,19 +189,21 @@ fn log_file(api: &Api) -> Option<String> {
 async fn blocking<T: Send + 'static>(
     api: &impl Source,
     path: &str,
-    work: impl FnOnce(&str, Place) -> Result<T, Refusal> + Send + 'static,
+    work: impl FnOnce(&str, SandboxFile) -> Result<T, Refusal> + Send + 'static,
 ) -> Result<T, Refusal> {
     if path.is_empty() {
         return Err(Refusal::Invalid("Expecting 'path=value' in query.".to_owned()));
     }
     let (file, sandboxes, path) = (api.file(path), api.sandboxes(), path.to_owned());
     let done = tokio::task::spawn_blocking(move || {
-        let place = match (file, sandboxes) {
-            (Some(file), _) => Place::of_file(Path::new(&file), &path)?,
-            (None, Some((work_dir, agent))) => Place::find(&work_dir, agent.as_deref(), &path)?,
+        let sandbox_file = match (file, sandboxes) {
+            (Some(file), _) => SandboxFile::of_file(Path::new(&file), &path)?,
+            (None, Some((work_dir, agent))) => {
+                SandboxFile::find(&work_dir, agent.as_deref(), &path)?
+            }
             (None, None) => return Err(Refusal::NotFound(path)),
         };
-        work(&path, place)
+        work(&path, sandbox_file)
     });
     done.await.map_err(|error| Refusal::Broken(error.to_string()))?
 }
@@ -260,9 +267,11 @@ async fn open(
     path: &str,
     directory_error: &'static str,
 ) -> Result<(File, u64), Refusal> {
-    let found = blocking(api, path, move |path, place| {
-        let metadata =
-            place.open_for_metadata(path)?.metadata().map_err(|error| refused(path, &error))?;
+    let found = blocking(api, path, move |path, sandbox_file| {
+        let metadata = sandbox_file
+            .open_for_metadata(path)?
+            .metadata()
+            .map_err(|error| refused(path, &error))?;
         if metadata.is_dir() {
             return Err(Refusal::Invalid(directory_error.to_owned()));
         }
@@ -271,7 +280,7 @@ async fn open(
         if !metadata.is_file() {
             return Err(not_regular());
         }
-        let file = place.open(path)?;
+        let file = sandbox_file.open(path)?;
         let metadata = file.metadata().map_err(|error| refused(path, &error))?;
         if metadata.is_file() { Ok((file, metadata.len())) } else { Err(not_regular()) }
     });

@@ -33,7 +33,7 @@ pub(super) fn state(api: &Api, caller: &Caller, snapshot: &Snapshot) -> AgentSta
     let total = resources_from_v1(&info.resources).unwrap_or_default();
     let allocated = sum(live_tasks(snapshot).map(resources_of));
     let flags =
-        if caller.may_always(Action::ViewFlags) { shared.flags.clone() } else { BTreeMap::new() };
+        if caller.may_on_all(Action::ViewFlags) { shared.flags.clone() } else { BTreeMap::new() };
     AgentState {
         version: Build::this().classic(),
         start_time: shared.started.as_secs_f64(),
@@ -327,7 +327,7 @@ pub(super) fn sum(all: impl Iterator<Item = Resources>) -> Resources {
 
 fn summary_of(resources: &Resources) -> ResourceSummary {
     let mut summary = ResourceSummary::default();
-    for (name, _, quantity) in resources.together().iter() {
+    for (name, _, quantity) in resources.without_reservations().iter() {
         match (name, quantity) {
             ("cpus", Quantity::Scalar(amount)) => summary.cpus = amount.to_f64(),
             ("mem", Quantity::Scalar(amount)) => summary.mem = amount.to_f64(),

@@ -4,22 +4,22 @@ use containerizer::NoOp;
 use model::ContainerId;
 
 use super::*;
-use crate::probe::tests::{Closed, INFORMED, Served, piecemeal, tls};
+use crate::probe::tests::{Closed, INFORMATIONAL, Served, serve_in_pieces, tls};
 
-fn probe(question: Question, timeout: Option<Duration>) -> Probe {
+fn probe(action: ProbeAction, timeout: Option<Duration>) -> Probe {
     Probe {
         task: TaskKey { framework: "F".into(), task: "t".into() },
         container: ContainerId::new("c"),
         name: "mesos-S0.c".to_owned(),
         kind: CheckKind::Health,
         number: 3,
-        question,
+        action,
         timeout,
     }
 }
 
-fn http(port: u16) -> Question {
-    Question::Http { is_tls: false, port, path: "/health".to_owned(), is_v6: false }
+fn http(port: u16) -> ProbeAction {
+    ProbeAction::Http { is_tls: false, port, path: "/health".to_owned(), is_v6: false }
 }
 
 #[tokio::test]
@@ -28,18 +28,18 @@ async fn host_network_tasks_are_probed_on_loopback_and_outcomes_are_reported() {
     let (inbox, mut commands) = mpsc::channel(4);
     let (tracker, stop) = (TaskTracker::new(), CancellationToken::new());
     let prober = Prober::new(Arc::new(NoOp::new()), inbox, tracker, stop);
-    for (status, question, expected) in [
-        (200, http(server.port), Outcome::Answered(200)),
-        (503, http(server.port), Outcome::Answered(503)),
-        (503, Question::Tcp { port: server.port, is_v6: false }, Outcome::Connected),
+    for (status, action, expected) in [
+        (200, http(server.port), Outcome::Responded(200)),
+        (503, http(server.port), Outcome::Responded(503)),
+        (503, ProbeAction::Tcp { port: server.port, is_v6: false }, Outcome::Connected),
         (
             200,
-            Question::Command { line: vec!["true".to_owned()], environment: Vec::new() },
+            ProbeAction::Command { line: vec!["true".to_owned()], environment: Vec::new() },
             Outcome::Exited(0),
         ),
     ] {
         server.set(status);
-        prober.submit(probe(question, Some(Duration::from_secs(20))));
+        prober.submit(probe(action, Some(Duration::from_secs(20))));
         match commands.recv().await.unwrap() {
             Command::Probed { number, outcome, .. } => assert_eq!((number, outcome), (3, expected)),
             other => panic!("{other:?}"),
@@ -62,17 +62,17 @@ async fn redirects_to_other_hosts_or_without_a_location_are_final_responses() {
         ("HTTP/1.1 300 X\r\nContent-Length: 0\r\n\r\n", 300),
         ("HTTP/1.1 304 X\r\n\r\n", 304),
     ] {
-        let port = piecemeal(vec![head].leak()).await;
+        let port = serve_in_pieces(vec![head].leak()).await;
         let outcome = run_probe(&NoOp::new(), &probe(http(port), None)).await;
-        assert_eq!(outcome, Outcome::Answered(status));
+        assert_eq!(outcome, Outcome::Responded(status));
     }
 }
 
 #[tokio::test]
 async fn informational_responses_are_skipped() {
-    let port = piecemeal(&INFORMED).await;
+    let port = serve_in_pieces(&INFORMATIONAL).await;
     let outcome = run_probe(&NoOp::new(), &probe(http(port), None)).await;
-    assert_eq!(outcome, Outcome::Answered(200));
+    assert_eq!(outcome, Outcome::Responded(200));
 }
 
 #[tokio::test]
@@ -108,13 +108,13 @@ async fn tls_and_ipv6_probes_use_loopback_and_do_not_verify_certificates() {
     for (ip, is_v6) in [("127.0.0.1", false), ("::1", true)] {
         let closed = served_in_one_family(is_v6).await;
         let port = closed.port;
-        let https = Question::Http { is_tls: true, port, path: "/".to_owned(), is_v6 };
+        let https = ProbeAction::Http { is_tls: true, port, path: "/".to_owned(), is_v6 };
         let outcome = run_probe(&NoOp::new(), &probe(https, None)).await;
-        assert_eq!(outcome, Outcome::Answered(204), "{ip}");
-        let outcome = run_probe(&NoOp::new(), &probe(Question::Tcp { port, is_v6 }, None)).await;
+        assert_eq!(outcome, Outcome::Responded(204), "{ip}");
+        let outcome = run_probe(&NoOp::new(), &probe(ProbeAction::Tcp { port, is_v6 }, None)).await;
         assert_eq!(outcome, Outcome::Connected, "{ip}");
         // The same port in the other address family.
-        let tcp = Question::Tcp { port, is_v6: !is_v6 };
+        let tcp = ProbeAction::Tcp { port, is_v6: !is_v6 };
         let outcome = run_probe(&NoOp::new(), &probe(tcp, None)).await;
         assert!(matches!(outcome, Outcome::Failed(_)), "{ip}: {outcome:?}");
     }
@@ -124,7 +124,7 @@ async fn tls_and_ipv6_probes_use_loopback_and_do_not_verify_certificates() {
 #[derive(Debug)]
 struct Hanging;
 
-impl Inside for Hanging {
+impl TaskAccess for Hanging {
     fn run<'a>(
         &'a self,
         _name: &'a str,
@@ -140,10 +140,10 @@ impl Inside for Hanging {
 }
 
 /// A prober with few permits, which are held only for a moment.
-fn prober(inside: impl Inside) -> (Prober, mpsc::Receiver<Command>) {
+fn prober(task_access: impl TaskAccess) -> (Prober, mpsc::Receiver<Command>) {
     let (inbox, commands) = mpsc::channel(64);
     let (tracker, stop) = (TaskTracker::new(), CancellationToken::new());
-    let prober = Prober::new(Arc::new(inside), inbox, tracker, stop);
+    let prober = Prober::new(Arc::new(task_access), inbox, tracker, stop);
     let semaphore = || Arc::new(Semaphore::new(PERMITS));
     let permit_hold_time = Duration::from_millis(50);
     (
@@ -163,8 +163,8 @@ async fn next(commands: &mut mpsc::Receiver<Command>) -> (u64, Outcome) {
     }
 }
 
-fn command(program: &str) -> Question {
-    Question::Command { line: vec![program.to_owned()], environment: Vec::new() }
+fn command(program: &str) -> ProbeAction {
+    ProbeAction::Command { line: vec![program.to_owned()], environment: Vec::new() }
 }
 
 #[tokio::test]
@@ -181,7 +181,7 @@ async fn unresponsive_servers_time_out_without_delaying_other_probes() {
     }
     // Those probes have no time limit and never end, so this one runs only if they give up their permits.
     prober.submit(Probe { number: 100, ..probe(http(server.port), None) });
-    assert_eq!(next(&mut commands).await, (100, Outcome::Answered(200)));
+    assert_eq!(next(&mut commands).await, (100, Outcome::Responded(200)));
     // A time limit still applies after the probe has given up its permit.
     for (_, port) in &silent {
         prober.submit(probe(http(*port), Some(Duration::from_millis(200))));
@@ -210,6 +210,6 @@ async fn hung_commands_do_not_block_other_checks() {
 async fn a_probe_that_panics_still_reports_an_outcome() {
     let (prober, mut commands) = prober(Hanging);
     prober.submit(probe(command("fault"), None));
-    let broken = Outcome::NotAsked("the check failed with an internal error".to_owned());
+    let broken = Outcome::NotRun("the check failed with an internal error".to_owned());
     assert_eq!(next(&mut commands).await, (3, broken));
 }

@@ -19,7 +19,7 @@ pub(crate) struct Sandbox<'a> {
 impl Caller {
     /// Whether the action is allowed on every task.
     pub(crate) fn may_on_all_tasks(&self, action: Action) -> bool {
-        !matches!(self.role(), Some(Role::Deployer { .. })) && self.may_always(action)
+        !matches!(self.role(), Some(Role::Deployer { .. })) && self.may_on_all(action)
     }
 
     /// Checks an action on a task that runs as `user`. If the user is not known, the ACLs must allow every user.
@@ -37,13 +37,13 @@ impl Caller {
         }
         match user {
             Some(_) => self.check(action, user),
-            None => self.check_always(action),
+            None => self.check_on_all(action),
         }
     }
 
     /// Whether the caller may see a task from the history, which does not record the OS user that the task ran as.
     pub(crate) fn may_see_recorded_task(&self, task: &str) -> bool {
-        self.may_always(Action::ViewFramework)
+        self.may_on_all(Action::ViewFramework)
             && self.check_task(Action::ViewTask, task, None).is_ok()
     }
 

@@ -37,7 +37,7 @@ fn the_first_matching_rule_decides() {
         let allowed =
             ["root", "www", "guest"].map(|name| caller.check(Action::RunTask, Some(name)).is_ok());
         assert_eq!(allowed, expected, "{:?}", caller.identity);
-        assert_eq!(caller.may_always(Action::RunTask), expected == [true; 3]);
+        assert_eq!(caller.may_on_all(Action::RunTask), expected == [true; 3]);
     }
 }
 

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use app::ConsoleError;
-use app::backend::Answer;
+use app::backend::BackendFuture;
 use model::TaskId;
 
 use super::{AppsConsole, MasterFiles};
@@ -53,8 +53,8 @@ impl AppsConsole {
     pub(super) fn files_if<'a, T: 'a>(
         &'a self,
         is_allowed: bool,
-        request: impl FnOnce(&'a MasterFiles) -> Answer<'a, T>,
-    ) -> Answer<'a, T> {
+        request: impl FnOnce(&'a MasterFiles) -> BackendFuture<'a, T>,
+    ) -> BackendFuture<'a, T> {
         if is_allowed {
             return request(&self.files);
         }

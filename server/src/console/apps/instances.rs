@@ -71,7 +71,7 @@ fn instance_row(snapshot: &Snapshot, instance: &Instance) -> Option<InstanceRow>
         condition: instance.condition.name().to_owned(),
         draining: snapshot.draining.contains(&task.id),
         healthy: instance.healthy,
-        check: instance.checks.found.map(check_row),
+        check: instance.checks.check_result.map(check_row),
         version: instance.version.to_rfc3339_millis(),
         version_ms: millis(instance.version),
         staged_ms: millis(task.staged_at),

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use app::backend::LogPlace;
+use app::backend::LogLocation;
 use app::{AppsBackend, ConsoleError};
 use axum::Router;
 use axum::extract::{Extension, Path};
@@ -18,9 +18,9 @@ use crate::console::api::refusal;
 type Backend = Extension<Arc<dyn AppsBackend>>;
 
 /// Where a task runs or ran, if its instance still exists.
-pub(super) fn place(snapshot: &Snapshot, task: &TaskId) -> Option<LogPlace> {
+pub(super) fn place(snapshot: &Snapshot, task: &TaskId) -> Option<LogLocation> {
     let instance = snapshot.instance_of_task(task)?;
-    Some(LogPlace {
+    Some(LogLocation {
         agent: instance.agent()?.to_string(),
         framework: snapshot.framework.as_ref()?.to_string(),
         // A task without a custom executor runs in an executor named after the task.
@@ -29,8 +29,11 @@ pub(super) fn place(snapshot: &Snapshot, task: &TaskId) -> Option<LogPlace> {
 }
 
 /// Where a failed task ran.
-pub(super) fn place_of_failure(snapshot: &Snapshot, failure: &TaskFailure) -> Option<LogPlace> {
-    Some(LogPlace {
+pub(super) fn location_of_failure(
+    snapshot: &Snapshot,
+    failure: &TaskFailure,
+) -> Option<LogLocation> {
+    Some(LogLocation {
         agent: failure.agent.as_ref()?.to_string(),
         framework: snapshot.framework.as_ref()?.to_string(),
         executor: failure.task.to_string(),
@@ -82,7 +85,7 @@ async fn redirect(
 }
 
 async fn find(backend: &dyn AppsBackend, task: String) -> Result<(String, String), ConsoleError> {
-    let LogPlace { agent, framework, executor } = backend.log_place(task).await?;
+    let LogLocation { agent, framework, executor } = backend.log_location(task).await?;
     let found = backend.sandbox(agent.clone(), framework, executor).await?;
     Ok((agent, found.path))
 }

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use app::ConsoleError;
-use app::backend::LogPlace;
+use app::backend::LogLocation;
 use futures_util::future::join_all;
 use wire::console::PartQuery;
 use wire::console::escapes::{Escapes, Role};
@@ -40,7 +40,11 @@ pub(super) struct LastLines(Arc<Mutex<VecDeque<(String, Lines)>>>);
 
 impl LastLines {
     /// Last lines of each of `tasks`, in the same order. Entries are keyed by executor id, which equals the task id.
-    pub(super) async fn of(&self, files: &MasterFiles, tasks: &[LogPlace]) -> Vec<Option<String>> {
+    pub(super) async fn of(
+        &self,
+        files: &MasterFiles,
+        tasks: &[LogLocation],
+    ) -> Vec<Option<String>> {
         let unread = tasks.iter().filter(|task| self.cached(&task.executor).is_none());
         let reading = unread.map(|task| {
             self.store(&task.executor, Some(Lines::Pending));
@@ -53,7 +57,7 @@ impl LastLines {
         });
         let reading: Vec<_> = reading.collect();
         let _ = tokio::time::timeout(READ_TIMEOUT, join_all(reading)).await;
-        let lines = |task: &LogPlace| match self.cached(&task.executor) {
+        let lines = |task: &LogLocation| match self.cached(&task.executor) {
             Some(Lines::Read(lines)) => lines,
             Some(Lines::Pending) | None => None,
         };
@@ -78,7 +82,10 @@ impl LastLines {
 }
 
 /// Last lines of `stderr`, or of `stdout` if `stderr` has none.
-async fn read_tail(files: &MasterFiles, task: &LogPlace) -> Result<Option<String>, ConsoleError> {
+async fn read_tail(
+    files: &MasterFiles,
+    task: &LogLocation,
+) -> Result<Option<String>, ConsoleError> {
     let (agent, framework) = (task.agent.clone(), task.framework.clone());
     let folder = files.sandbox(agent.clone(), framework, task.executor.clone()).await?.path;
     for file in ["stderr", "stdout"] {

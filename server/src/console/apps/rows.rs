@@ -97,7 +97,7 @@ pub(super) fn command(spec: &RunSpec) -> Option<Cow<'_, str>> {
     match spec.command() {
         Command::Shell(shell) => Some(shell.into()),
         Command::Arguments(args) => Some(args.join(" ").into()),
-        Command::OfImage => None,
+        Command::ImageDefault => None,
     }
 }
 

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use app::ConsoleError;
-use app::backend::Answer;
+use app::backend::BackendFuture;
 use axum::response::Response;
 use wire::console::{
-    AgentPlace, FileEntry, FilePart, Folder, Found, ListQuery, PartQuery, Places, SandboxPath,
+    AgentMatch, FileEntry, FilePart, FindResults, Folder, Found, ListQuery, PartQuery, SandboxPath,
     SearchQuery, escape,
 };
 
@@ -58,7 +58,7 @@ impl MasterFiles {
     }
 
     /// Entries of a folder on an agent.
-    pub(super) fn browse(&self, agent: String, path: String) -> Answer<'_, Vec<FileEntry>> {
+    pub(super) fn browse(&self, agent: String, path: String) -> BackendFuture<'_, Vec<FileEntry>> {
         Box::pin(async move { self.client.browse(&self.files(&agent)?, &path).await })
     }
 
@@ -68,7 +68,7 @@ impl MasterFiles {
         agent: String,
         path: String,
         query: ListQuery,
-    ) -> Answer<'_, Folder> {
+    ) -> BackendFuture<'_, Folder> {
         Box::pin(async move {
             let (files, path, query) = (self.files(&agent)?, escape(&path), query.to_query(""));
             self.client.json(&format!("{files}/folder?path={path}&{query}")).await
@@ -76,23 +76,23 @@ impl MasterFiles {
     }
 
     /// Agents whose names contain `text`.
-    pub(super) async fn agents_named(&self, text: &str) -> Result<Vec<AgentPlace>, ConsoleError> {
+    pub(super) async fn agents_named(&self, text: &str) -> Result<Vec<AgentMatch>, ConsoleError> {
         let url = format!("{}/find?q={}", self.master()?, escape(text));
-        Ok(self.client.json::<Places>(&url).await?.agents)
+        Ok(self.client.json::<FindResults>(&url).await?.agents)
     }
 
     /// Part of a file on an agent.
-    pub(super) fn read(&self, query: PartQuery) -> Answer<'_, FilePart> {
+    pub(super) fn read(&self, query: PartQuery) -> BackendFuture<'_, FilePart> {
         Box::pin(async move { self.client.read(&self.files(&query.agent)?, &query).await })
     }
 
     /// Nearest match in a file on an agent, or the offset at which to continue.
-    pub(super) fn search(&self, query: SearchQuery) -> Answer<'_, Found> {
+    pub(super) fn search(&self, query: SearchQuery) -> BackendFuture<'_, Found> {
         Box::pin(async move { self.client.search(&self.files(&query.agent)?, &query).await })
     }
 
     /// Downloads a file from an agent, whole or in part.
-    pub(super) fn download(&self, request: DownloadRequest) -> Answer<'_, Response> {
+    pub(super) fn download(&self, request: DownloadRequest) -> BackendFuture<'_, Response> {
         Box::pin(async move { self.client.download(&self.files(&request.agent)?, &request).await })
     }
 
@@ -102,7 +102,7 @@ impl MasterFiles {
         agent: String,
         framework: String,
         executor: String,
-    ) -> Answer<'_, SandboxPath> {
+    ) -> BackendFuture<'_, SandboxPath> {
         Box::pin(async move {
             let (framework, executor) = (escape(&framework), escape(&executor));
             let query = format!("/sandbox?framework={framework}&executor={executor}");

@@ -15,7 +15,7 @@ pub(super) fn visible(caller: &Caller, snapshot: &Arc<Snapshot>) -> Arc<Snapshot
     let mut shown = crate::master::visible(caller, snapshot);
     // Pages show the maintenance schedule and status together, so check both permissions.
     let actions = [Action::GetMaintenanceSchedule, Action::GetMaintenanceStatus];
-    if !actions.into_iter().all(|action| caller.may_always(action)) {
+    if !actions.into_iter().all(|action| caller.may_on_all(action)) {
         Arc::make_mut(&mut shown).switches.maintenance = Arc::default();
     }
     shown

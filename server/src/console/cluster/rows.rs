@@ -83,7 +83,7 @@ pub(super) fn overview(snapshot: &Snapshot, facts: &ProcessFacts) -> Overview {
             offered,
             idle: total.minus(allocated).minus(offered),
         },
-        open_without_credentials: facts.exposure.cure().is_some(),
+        open_without_credentials: facts.exposure.lock_command().is_some(),
         history_problem: None,
         masters: crate::console::masters(facts.masters.as_ref()),
         disk_full,

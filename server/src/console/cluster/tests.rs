@@ -5,7 +5,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use master_core::{Command, Config, LinkId, Master, StreamId};
 use model::{Epoch, Instant, Resources, Timestamp};
-use wire::console::{AgentPlace, AgentState};
+use wire::console::{AgentMatch, AgentState};
 use wire::link::{self, AgentDescription, AgentFrame, agent_frame};
 use wire::mesos::v1::scheduler::call;
 use wire::mesos::v1::{self as pb};
@@ -219,8 +219,8 @@ fn completed_tasks_are_sorted_by_end_time_by_default() {
 async fn agents_and_apps_are_found_by_a_part_of_their_names() {
     let (console, _publish) = console(Some(&master()));
     let found = console.find("ODE1".to_owned()).await.unwrap();
-    assert_eq!(found.agents, [AgentPlace { id: "m-S1".to_owned(), host: "node1".to_owned() }]);
-    assert_eq!(console.find(String::new()).await.unwrap(), Places::default());
+    assert_eq!(found.agents, [AgentMatch { id: "m-S1".to_owned(), host: "node1".to_owned() }]);
+    assert_eq!(console.find(String::new()).await.unwrap(), FindResults::default());
 }
 
 #[tokio::test]

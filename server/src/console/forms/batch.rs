@@ -28,7 +28,7 @@ pub(super) async fn run(
         report.record(subject, submit(marathon.clone(), &change, is_forced, head).await);
     }
     let Some(refusal) = report.refusals().next() else {
-        return Ok(batch.afterwards(AppsQuery::from_query(fields.get("list"))));
+        return Ok(batch.success_url(AppsQuery::from_query(fields.get("list"))));
     };
     let status = StatusCode::from_u16(refusal.status).unwrap_or(StatusCode::BAD_GATEWAY);
     let remaining = fields.0.iter().filter(|(key, id)| key != "subject" || report.is_due(id));

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use app::api::secrets::{self, SET, SecretsBackend};
-use app::backend::Answer;
+use app::backend::BackendFuture;
 use app::boot::Refused;
 use app::{ConsoleError, Lang};
 use axum::Router;
@@ -57,7 +57,7 @@ struct Listing {
 }
 
 impl SecretsBackend for Listing {
-    fn list(&self) -> Answer<'_, List> {
+    fn list(&self) -> BackendFuture<'_, List> {
         Box::pin(async move {
             let body =
                 exchange(self.marathon.clone(), "GET", PATH.to_owned(), None, &self.head).await?;

@@ -86,14 +86,14 @@ fn outcome(program: &Program, start: &Start) -> Result<(Vec<String>, Vec<String>
     };
     if program.name == AGENT.name {
         let read = agent(&start.sources()).map_err(problems)?;
-        return Ok((read.in_force, read.warnings));
+        return Ok((read.effective_values, read.warnings));
     }
     if program.name == MARATHON.name {
         let read = marathon(&start.sources()).map_err(problems)?;
-        return Ok((read.in_force, read.warnings));
+        return Ok((read.effective_values, read.warnings));
     }
     let read = master(&start.sources()).map_err(problems)?;
-    Ok((read.in_force, read.warnings))
+    Ok((read.effective_values, read.warnings))
 }
 
 /// Returns one start per source of the flag (command line, variable, file), each with the label that the log uses.
@@ -140,9 +140,12 @@ fn supported_flags_take_effect_from_every_source() {
             return;
         }
         for (start, label) in from_each_source(program, group, flag, sample(flag)) {
-            let (in_force, warnings) = outcome(program, &start)
+            let (effective_values, warnings) = outcome(program, &start)
                 .unwrap_or_else(|problems| panic!("{label} does not start: {problems:?}"));
-            assert!(in_force.iter().any(|line| line.contains(&label)), "{label}: {in_force:#?}");
+            assert!(
+                effective_values.iter().any(|line| line.contains(&label)),
+                "{label}: {effective_values:#?}"
+            );
             assert!(warnings.is_empty(), "{label}: {warnings:?}");
         }
     });

@@ -64,11 +64,11 @@ impl ClientOptions {
         if min > max {
             problems.push(format!("zoo.cfg: `minSessionTimeout` is {min:?}, but `maxSessionTimeout` is only {max:?}; correct one of them"));
         }
-        if self.settings.max_packet_bytes > Settings::LARGEST_PACKET {
-            self.settings.max_packet_bytes = Settings::LARGEST_PACKET;
+        if self.settings.max_packet_bytes > Settings::MAX_PACKET_LIMIT {
+            self.settings.max_packet_bytes = Settings::MAX_PACKET_LIMIT;
             warnings.push(format!(
                 "zoo.cfg: `jute.maxbuffer` is lowered to its maximum, {}",
-                Settings::LARGEST_PACKET
+                Settings::MAX_PACKET_LIMIT
             ));
         }
     }

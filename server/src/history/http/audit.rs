@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use app::ConsoleError;
 use app::api::audit::AuditBackend;
-use app::backend::Answer;
+use app::backend::BackendFuture;
 use axum::extract::{RawQuery, State};
 use axum::http::{Extensions, StatusCode};
 use axum::response::{IntoResponse as _, Response};
@@ -55,7 +55,7 @@ impl Reader {
 }
 
 impl AuditBackend for Reader {
-    fn entries(&self, query: String) -> Answer<'_, HistoryPage<Entry>> {
+    fn entries(&self, query: String) -> BackendFuture<'_, HistoryPage<Entry>> {
         Box::pin(async move { self.read(Some(query)).await.map_err(console_error) })
     }
 }

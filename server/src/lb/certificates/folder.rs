@@ -66,7 +66,7 @@ impl Folder {
             paths.push(path);
         }
         self.last_used
-            .retain(|path, used| now < *used + GRACE || durable::remove_if_there(path).is_err());
+            .retain(|path, used| now < *used + GRACE || durable::remove_if_exists(path).is_err());
         Ok(paths)
     }
 }

@@ -13,8 +13,8 @@ use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 use wire::certificates::{Record, State};
 
+use super::certificate_file::CertificateFile;
 use super::folder::Folder;
-use super::own_file::OwnFile;
 use super::store::Store;
 use super::{Config, policy};
 use crate::certificate::names;
@@ -28,7 +28,7 @@ const PAUSE: Duration = Duration::from_millis(100);
 /// The task that reads, shares and writes certificates.
 #[derive(Debug)]
 pub(super) struct Follower {
-    own: Vec<OwnFile>,
+    own: Vec<CertificateFile>,
     store: Option<Store>,
     folder: Folder,
     /// Version tag of the shared state that is cached on disk.
@@ -43,7 +43,7 @@ impl Follower {
     pub(super) async fn load(config: &Config, store: Option<Store>) -> Result<Self> {
         let mut own = Vec::new();
         for path in &config.files {
-            own.push(OwnFile::load(path).await?);
+            own.push(CertificateFile::load(path).await?);
         }
         let folder = Folder::open(&config.folder, Clock.now()).await;
         let folder = folder.with_context(|| format!("cannot open {}", config.folder.display()))?;
@@ -117,7 +117,7 @@ impl Follower {
     }
 }
 
-async fn share(own: &mut [OwnFile], store: &Store, state: &mut Arc<State>) -> Result<()> {
+async fn share(own: &mut [CertificateFile], store: &Store, state: &mut Arc<State>) -> Result<()> {
     for file in own {
         let name = names::of_file(&file.certificate);
         let stored = state.certificates.get(&name);

@@ -67,7 +67,7 @@ impl Filter {
         let spec = &app.definition.spec;
         let cmd = match spec.command() {
             Command::Shell(shell) => shell.to_lowercase(),
-            Command::Arguments(_) | Command::OfImage => String::new(),
+            Command::Arguments(_) | Command::ImageDefault => String::new(),
         };
         self.cmd.as_ref().is_none_or(|part| cmd.contains(part))
             && self.id.as_ref().is_none_or(|part| spec.id().as_str().contains(part))

@@ -25,13 +25,13 @@ pub(super) use cluster::Cluster;
 
 /// A response.
 #[derive(Debug)]
-pub(super) struct Answer {
+pub(super) struct TestResponse {
     pub(super) status: StatusCode,
     pub(super) headers: HeaderMap,
     pub(super) text: String,
 }
 
-impl Answer {
+impl TestResponse {
     /// The body as JSON.
     #[track_caller]
     pub(super) fn json(&self) -> Value {
@@ -50,7 +50,12 @@ impl Answer {
 }
 
 /// Sends a request; a body is sent as JSON.
-pub(super) async fn send(router: &Router, method: &str, path: &str, body: Option<Value>) -> Answer {
+pub(super) async fn send(
+    router: &Router,
+    method: &str,
+    path: &str,
+    body: Option<Value>,
+) -> TestResponse {
     let request = Request::builder().method(method).uri(path).header("host", "10.0.0.1:8080");
     let request = match body {
         Some(body) => {
@@ -61,15 +66,15 @@ pub(super) async fn send(router: &Router, method: &str, path: &str, body: Option
     raw(router, request.unwrap()).await
 }
 
-pub(super) async fn raw(router: &Router, request: Request<Body>) -> Answer {
+pub(super) async fn raw(router: &Router, request: Request<Body>) -> TestResponse {
     let response = router.clone().oneshot(request).await.unwrap();
     let (parts, body) = response.into_parts();
     let bytes = to_bytes(body, usize::MAX).await.unwrap();
     let text = String::from_utf8(bytes.to_vec()).unwrap();
-    Answer { status: parts.status, headers: parts.headers, text }
+    TestResponse { status: parts.status, headers: parts.headers, text }
 }
 
-pub(super) async fn get(router: &Router, path: &str) -> Answer {
+pub(super) async fn get(router: &Router, path: &str) -> TestResponse {
     send(router, "GET", path, None).await
 }
 

@@ -65,7 +65,7 @@ impl Outgoing {
 
 impl Backlog {
     /// Waits until fewer than `BACKLOG_LIMIT` calls are waiting.
-    pub(super) async fn wait_until_short(&mut self) {
+    pub(super) async fn wait_for_room(&mut self) {
         // If the other end is gone, nothing is waiting.
         let _ = self.0.wait_for(|waiting| *waiting < BACKLOG_LIMIT).await;
     }
@@ -88,7 +88,7 @@ mod tests {
             // The most recently taken call counts as waiting until the next one is requested.
             let waiting = 50_001_usize.saturating_sub(taken.max(1));
             let is_short =
-                tokio::task::unconstrained(backlog.wait_until_short()).now_or_never().is_some();
+                tokio::task::unconstrained(backlog.wait_for_room()).now_or_never().is_some();
             assert_eq!(is_short, waiting < BACKLOG_LIMIT, "{waiting} calls are waiting");
             assert!(outgoing.next().await.is_some());
         }

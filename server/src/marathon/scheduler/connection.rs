@@ -35,7 +35,7 @@ pub(super) enum ConnectionError {
     #[error("the master cannot be reached: {}", tls::with_causes(.0))]
     Unreachable(#[source] hyper_util::client::legacy::Error),
     #[error("the master did not answer within {} s", ANSWER_TIMEOUT.as_secs())]
-    NoAnswer,
+    NoResponse,
     #[error("the master answered {status}: {message}")]
     Status { status: StatusCode, message: String },
     #[error("the master redirects to the leader: {0}")]
@@ -124,7 +124,7 @@ impl Connection {
         let request = self.login.sign(request);
         match tokio::time::timeout(ANSWER_TIMEOUT, self.client.request(request)).await {
             Ok(answer) => answer.map_err(ConnectionError::Unreachable),
-            Err(_) => Err(ConnectionError::NoAnswer),
+            Err(_) => Err(ConnectionError::NoResponse),
         }
     }
 }

@@ -157,6 +157,6 @@ pub(super) fn check_teardown(
         Some(known) => caller.check(Action::TeardownFramework, known.info.principal.as_deref()),
         // The snapshot lags behind the core, so the framework may exist even though it is not listed. Its principal is
         // unknown, so require permission to tear down any framework.
-        None => caller.check_always(Action::TeardownFramework),
+        None => caller.check_on_all(Action::TeardownFramework),
     }
 }

@@ -12,8 +12,8 @@ use percent_encoding::percent_decode_str;
 
 use super::super::Shared;
 use super::super::state_cache::Document;
-use super::answer::{self, Leader, Query};
 use super::paths::Classic;
+use super::responses::{self, Leader, Query};
 use super::{files, metrics, visible};
 use crate::auth::Caller;
 use crate::build_info::MESOS_VERSION;
@@ -30,10 +30,10 @@ pub(super) async fn answer(shared: &Arc<Shared>, endpoint: Classic, request: &Pa
     let caller = Caller::of(&request.extensions);
     match endpoint {
         Classic::Health => StatusCode::OK.into_response(),
-        Classic::Version => answer::json(&query, &shared.config.build.classic()),
+        Classic::Version => responses::json(&query, &shared.config.build.classic()),
         Classic::Flags => {
             let flags = wire::mesos::v0::Flags { flags: shared.config.flags.clone() };
-            answer::json(&query, &flags)
+            responses::json(&query, &flags)
         }
         Classic::Metrics => {
             blocking(shared, move |shared| metrics::snapshot(shared, &caller, &query)).await
@@ -44,7 +44,7 @@ pub(super) async fn answer(shared: &Arc<Shared>, endpoint: Classic, request: &Pa
             })
             .await
         }
-        Classic::System => answer::json(&query, &system::stats()),
+        Classic::System => responses::json(&query, &system::stats()),
         Classic::Logging => logging::toggle(&query),
         Classic::Help => {
             let path = percent_decode_str(uri.path()).decode_utf8_lossy();
@@ -78,7 +78,7 @@ pub(super) async fn answer(shared: &Arc<Shared>, endpoint: Classic, request: &Pa
             }
             None => {
                 let path = uri.path_and_query().map_or(uri.path(), |path| path.as_str());
-                answer::not_leading(shared, path)
+                responses::not_leading(shared, path)
             }
         },
     }
@@ -87,12 +87,12 @@ pub(super) async fn answer(shared: &Arc<Shared>, endpoint: Classic, request: &Pa
 fn wrong_method(endpoint: Classic, method: &Method) -> Option<Response> {
     match (endpoint, method.as_str()) {
         (_, "GET" | "HEAD") | (Classic::Logging, "POST") => None,
-        (Classic::Logging, _) => Some(answer::method_not_allowed("GET, POST", method)),
+        (Classic::Logging, _) => Some(responses::method_not_allowed("GET, POST", method)),
         (Classic::Quota, "POST" | "DELETE") => {
             let problem = "Quotas are not supported. Use weights or static reservations instead.";
-            Some(answer::text(StatusCode::NOT_IMPLEMENTED, problem))
+            Some(responses::text(StatusCode::NOT_IMPLEMENTED, problem))
         }
-        _ => Some(answer::method_not_allowed("GET", method)),
+        _ => Some(responses::method_not_allowed("GET", method)),
     }
 }
 
@@ -103,22 +103,22 @@ async fn blocking(
 ) -> Response {
     let shared = Arc::clone(shared);
     tokio::task::spawn_blocking(move || build(&shared)).await.unwrap_or_else(|_| {
-        answer::text(StatusCode::INTERNAL_SERVER_ERROR, "failed to build the response")
+        responses::text(StatusCode::INTERNAL_SERVER_ERROR, "failed to build the response")
     })
 }
 
 fn redirect(shared: &Shared) -> Response {
     if shared.leading().is_some() {
         let (host, port) = (&shared.config.hostname, shared.config.port);
-        return answer::redirect(&format!("//{host}:{port}"));
+        return responses::redirect(&format!("//{host}:{port}"));
     }
-    match answer::leader(shared) {
-        Leader::Elsewhere(authority) => answer::redirect(&format!("//{authority}")),
+    match responses::leader(shared) {
+        Leader::Elsewhere(authority) => responses::redirect(&format!("//{authority}")),
         Leader::Recovering => {
             let (host, port) = (&shared.config.hostname, shared.config.port);
-            answer::redirect(&format!("//{host}:{port}"))
+            responses::redirect(&format!("//{host}:{port}"))
         }
-        Leader::None => answer::text(StatusCode::SERVICE_UNAVAILABLE, "No leader elected"),
+        Leader::None => responses::text(StatusCode::SERVICE_UNAVAILABLE, "No leader elected"),
     }
 }
 
@@ -137,22 +137,22 @@ fn leader_response(
     query: &Query,
 ) -> Response {
     match endpoint {
-        Classic::State => answer::json(query, &view::state(snapshot, &facts(shared))),
+        Classic::State => responses::json(query, &view::state(snapshot, &facts(shared))),
         Classic::StateSummary => {
-            answer::json(query, &view::state_summary(snapshot, &facts(shared)))
+            responses::json(query, &view::state_summary(snapshot, &facts(shared)))
         }
-        Classic::Slaves => answer::json(query, &view::slaves(snapshot, query.get("slave_id"))),
+        Classic::Slaves => responses::json(query, &view::slaves(snapshot, query.get("slave_id"))),
         Classic::Frameworks => {
-            answer::json(query, &view::frameworks(snapshot, query.get("framework_id")))
+            responses::json(query, &view::frameworks(snapshot, query.get("framework_id")))
         }
         Classic::Tasks => match task_query(query) {
-            Ok(filter) => answer::json(query, &view::tasks(snapshot, &filter)),
-            Err(problem) => answer::text(StatusCode::BAD_REQUEST, problem),
+            Ok(filter) => responses::json(query, &view::tasks(snapshot, &filter)),
+            Err(problem) => responses::text(StatusCode::BAD_REQUEST, problem),
         },
-        Classic::Roles => answer::json(query, &view::roles(snapshot)),
-        Classic::Registry => answer::json(query, &view::registry(snapshot)),
+        Classic::Roles => responses::json(query, &view::roles(snapshot)),
+        Classic::Registry => responses::json(query, &view::registry(snapshot)),
         // No role can have a quota, and Mesos leaves out empty lists.
-        Classic::Quota => answer::json(query, &serde_json::json!({})),
+        Classic::Quota => responses::json(query, &serde_json::json!({})),
         Classic::Flags
         | Classic::Prometheus
         | Classic::System
@@ -162,7 +162,7 @@ fn leader_response(
         | Classic::Health
         | Classic::Version
         | Classic::Redirect
-        | Classic::Metrics => answer::unknown("/"),
+        | Classic::Metrics => responses::unknown("/"),
     }
 }
 

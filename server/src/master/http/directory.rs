@@ -15,7 +15,7 @@ use futures_util::stream::unfold;
 use master_core::{Snapshot, view};
 
 use super::super::Shared;
-use super::{answer, visible};
+use super::{responses, visible};
 use crate::auth::Caller;
 
 /// Interval between lines. A line without changes is a heartbeat, which shows that this master is still the leader.
@@ -24,7 +24,7 @@ const INTERVAL: Duration = Duration::from_millis(500);
 pub(super) async fn stream(State(shared): State<Arc<Shared>>, extensions: Extensions) -> Response {
     shared.settled().await;
     if shared.leading().is_none() {
-        return answer::not_leading(&shared, wire::directory::PATH);
+        return responses::not_leading(&shared, wire::directory::PATH);
     }
     let caller = Caller::of(&extensions);
     let lines = unfold((shared, caller, None), |(shared, caller, previous)| async move {

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use axum::http::HeaderMap;
 use axum::response::{IntoResponse as _, Response};
 
-use super::answer::{Query, json};
 use super::paths::Files;
+use super::responses::{Query, json};
 use crate::agent::files::{self, Source};
 use crate::master::MasterConfig;
 

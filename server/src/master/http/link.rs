@@ -17,7 +17,7 @@ use tokio::io::{AsyncRead, AsyncReadExt as _};
 use tracing::{debug, warn};
 
 use super::super::{Shared, links};
-use super::answer;
+use super::responses;
 use crate::auth::{Notices, WANTS_NOTICES};
 use crate::cluster_secret::{ClusterSecret, Nonce, Nonces, PROOF_BYTES, Proof, Side};
 
@@ -28,11 +28,11 @@ const PROOF_TIMEOUT: Duration = Duration::from_secs(10);
 pub(super) async fn open(State(shared): State<Arc<Shared>>, mut request: Request) -> Response {
     shared.settled().await;
     let Some(leading) = shared.leading() else {
-        return answer::not_leading(&shared, wire::link::PATH);
+        return responses::not_leading(&shared, wire::link::PATH);
     };
     if !asks_for_link(request.headers()) {
         let message = format!("Expecting 'Upgrade: {}'", wire::link::PROTOCOL);
-        let mut response = answer::text(StatusCode::UPGRADE_REQUIRED, message);
+        let mut response = responses::text(StatusCode::UPGRADE_REQUIRED, message);
         add_upgrade_headers(response.headers_mut());
         return response;
     }
@@ -42,7 +42,7 @@ pub(super) async fn open(State(shared): State<Arc<Shared>>, mut request: Request
         Ok(challenge) => challenge,
         Err(reason) => {
             warn!("refused an agent link from {peer:?}: {reason}");
-            return answer::text(StatusCode::FORBIDDEN, reason);
+            return responses::text(StatusCode::FORBIDDEN, reason);
         }
     };
     let mut response = Response::new(Body::empty());
@@ -149,7 +149,7 @@ mod tests {
 
     fn secret() -> Arc<ClusterSecret> {
         let folder = tempfile::tempdir().unwrap();
-        Arc::new(ClusterSecret::read_or_make(&folder.path().join("secret")).unwrap())
+        Arc::new(ClusterSecret::read_or_create(&folder.path().join("secret")).unwrap())
     }
 
     fn challenge_for(

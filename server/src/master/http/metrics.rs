@@ -8,7 +8,7 @@ use axum::response::Response;
 use master_core::view;
 
 use super::super::Shared;
-use super::answer::{self, Query};
+use super::responses::{self, Query};
 use super::visible;
 use crate::auth::Caller;
 use crate::flags::FlagDuration;
@@ -20,9 +20,9 @@ pub(super) fn snapshot(shared: &Shared, caller: &Caller, query: &Query) -> Respo
         && timeout.parse::<FlagDuration>().is_err()
     {
         let problem = format!("Failed to parse 'timeout={timeout}' in query: Invalid duration");
-        return answer::text(StatusCode::BAD_REQUEST, problem);
+        return responses::text(StatusCode::BAD_REQUEST, problem);
     }
-    answer::json(query, &all(shared, caller))
+    responses::json(query, &all(shared, caller))
 }
 
 /// The metrics that the caller may see. This scans every task, so call it from a thread that may block.

@@ -16,7 +16,7 @@ use model::RequestId;
 use wire::mesos::v1::master::call::Type;
 use wire::mesos::v1::master::{Call, response};
 
-use super::{access, answer, scheduler, switches};
+use super::{access, responses, scheduler, switches};
 use crate::agent::files;
 use crate::auth::Caller;
 use crate::master::Shared;
@@ -29,7 +29,7 @@ pub(super) async fn call(shared: Arc<Shared>, request: Request) -> Response {
     let Some(leading) = shared.leading() else {
         let uri = request.uri();
         let path = uri.path_and_query().map_or(uri.path(), |path| path.as_str());
-        return answer::not_leading(&shared, path);
+        return responses::not_leading(&shared, path);
     };
     Box::pin(serve(shared, leading, request)).await.into_response()
 }
@@ -53,7 +53,7 @@ async fn serve(
     let media = Media::accepted(&head.headers).ok_or_else(Rejection::not_acceptable)?;
     // Leadership may have been lost while the body was being read, in which case our state is stale.
     if !leading.handle.lease().is_held() {
-        return Ok(answer::not_leading(&shared, head.uri.path()));
+        return Ok(responses::not_leading(&shared, head.uri.path()));
     }
     let caller = Caller::of(&head.extensions);
     if let Some(switch) = changes::take_switch(&mut call)? {
@@ -116,10 +116,10 @@ fn required<T>(field: Option<T>, name: &str) -> Result<T, Rejection> {
 async fn change(leading: &Leading, command: impl FnOnce(RequestId) -> Command) -> Response {
     match leading.call(command).await {
         Ok(Reply::Refused(refusal)) => {
-            answer::text(scheduler::status(&refusal), refusal.to_string())
+            responses::text(scheduler::status(&refusal), refusal.to_string())
         }
         Ok(_) => StatusCode::OK.into_response(),
-        Err(busy) => answer::unavailable(busy),
+        Err(busy) => responses::unavailable(busy),
     }
 }
 

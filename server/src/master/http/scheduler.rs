@@ -19,7 +19,7 @@ use wire::mesos::v1::scheduler::{self, Call, Event, call, event};
 
 use super::super::Shared;
 use super::super::leading::Leading;
-use super::answer;
+use super::responses;
 use super::stream::{self, Encoder};
 use crate::auth::Caller;
 use crate::master::streams::{Queues, Streams};
@@ -36,7 +36,7 @@ pub(super) async fn call(shared: Arc<Shared>, request: Request) -> Response {
     let Some(leading) = shared.leading() else {
         let uri = request.uri();
         let path = uri.path_and_query().map_or(uri.path(), |path| path.as_str());
-        return answer::not_leading(&shared, path);
+        return responses::not_leading(&shared, path);
     };
     let (parts, body) = request.into_parts();
     let mut call: Call = match transport::read_call(&parts, body, MAX_CALL).await {
@@ -46,13 +46,13 @@ pub(super) async fn call(shared: Arc<Shared>, request: Request) -> Response {
     crate::audit::mesos::scheduler_call(&call);
     if let Err(problem) = validation::call(&call) {
         let problem = format!("Failed to validate scheduler::Call: {problem}");
-        return answer::text(StatusCode::BAD_REQUEST, problem);
+        return responses::text(StatusCode::BAD_REQUEST, problem);
     }
     let caller = Caller::of(&parts.extensions);
     if let Some(name) = caller.name()
         && let Err(problem) = principal::bind(&mut call, name, &leading.snapshot())
     {
-        return answer::text(StatusCode::BAD_REQUEST, problem);
+        return responses::text(StatusCode::BAD_REQUEST, problem);
     }
     if let Err(message) = acls::check_roles(&caller, &call)
         .and_then(|()| acls::check_takeover(&caller, &call, &leading.snapshot()))
@@ -63,7 +63,7 @@ pub(super) async fn call(shared: Arc<Shared>, request: Request) -> Response {
         return subscribe(leading, &parts.headers, call).await;
     }
     if call.r#type() == call::Type::Unknown {
-        return answer::text(StatusCode::NOT_IMPLEMENTED, "");
+        return responses::text(StatusCode::NOT_IMPLEMENTED, "");
     }
     let Some(accepted) = Media::accepted(&parts.headers)
         .or_else(|| (call.r#type() != call::Type::ReconcileOperations).then_some(Media::Json))
@@ -84,8 +84,8 @@ pub(super) async fn call(shared: Arc<Shared>, request: Request) -> Response {
                 operation_statuses,
             }),
         }),
-        Ok(Reply::Refused(refusal)) => answer::text(status(&refusal), refusal.to_string()),
-        Err(busy) => answer::unavailable(busy),
+        Ok(Reply::Refused(refusal)) => responses::text(status(&refusal), refusal.to_string()),
+        Err(busy) => responses::unavailable(busy),
     }
 }
 
@@ -101,7 +101,7 @@ pub(super) fn is_stored(headers: &HeaderMap, body: &Bytes) -> bool {
 /// Compat: Mesos answers an unauthorized SUBSCRIBE with a stream containing one ERROR event, and other calls with 403.
 fn not_authorized(kind: call::Type, headers: &HeaderMap, message: String) -> Response {
     let Some(media) = Media::accepted(headers).filter(|_| kind == call::Type::Subscribe) else {
-        return answer::text(StatusCode::FORBIDDEN, message);
+        return responses::text(StatusCode::FORBIDDEN, message);
     };
     let (r#type, error) = (Some(event::Type::Error.into()), Some(event::Error { message }));
     let mut record = BytesMut::new();
@@ -122,7 +122,7 @@ async fn subscribe(leading: Arc<Leading>, headers: &HeaderMap, call: Call) -> Re
     };
     if headers.contains_key(STREAM_ID) {
         let problem = "Subscribe calls should not include the 'Mesos-Stream-Id' header";
-        return answer::text(StatusCode::BAD_REQUEST, problem);
+        return responses::text(StatusCode::BAD_REQUEST, problem);
     }
     let subscribe = Box::new(call.subscribe.unwrap_or_default());
     let command = |stream| Command::Subscribe { stream, subscribe };
@@ -133,7 +133,7 @@ async fn subscribe(leading: Arc<Leading>, headers: &HeaderMap, call: Call) -> Re
             }
             response
         }
-        Err(busy) => answer::unavailable(busy),
+        Err(busy) => responses::unavailable(busy),
     }
 }
 
@@ -173,7 +173,7 @@ pub(super) fn status(refusal: &Refusal) -> StatusCode {
         Refusal::FrameworkUnknown
         | Refusal::Switch(_)
         | Refusal::NoStream
-        | Refusal::OtherStream { .. }
+        | Refusal::WrongStream { .. }
         | Refusal::Invalid(_)
         | Refusal::NoSuchFramework => StatusCode::BAD_REQUEST,
         Refusal::NotSubscribed => StatusCode::FORBIDDEN,

@@ -50,7 +50,7 @@ struct OpenStream<E: Encoder> {
 impl<E: Encoder> Drop for OpenStream<E> {
     fn drop(&mut self) {
         self.leading.streams.close(&self.id);
-        self.leading.send_soon(Command::StreamClosed { stream: self.id.clone() });
+        self.leading.send_in_background(Command::StreamClosed { stream: self.id.clone() });
     }
 }
 

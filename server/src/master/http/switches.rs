@@ -13,8 +13,8 @@ use serde_json::from_slice;
 use wire::mesos::v1::maintenance::Schedule;
 use wire::mesos::v1::master::call::ReactivateAgent;
 
-use super::answer::{self, Query};
 use super::paths::Control;
+use super::responses::{self, Query};
 use crate::auth::Caller;
 use crate::master::Shared;
 use crate::master::switches::{AgentList, note};
@@ -31,7 +31,7 @@ pub(super) async fn serve(shared: Arc<Shared>, endpoint: Control, request: Reque
     let (head, body) = request.into_parts();
     let Some(leading) = shared.leading() else {
         let path = head.uri.path_and_query().map_or(head.uri.path(), |path| path.as_str());
-        return answer::not_leading(&shared, path);
+        return responses::not_leading(&shared, path);
     };
     let caller = Caller::of(&head.extensions);
     let method = head.method.as_str();
@@ -40,20 +40,20 @@ pub(super) async fn serve(shared: Arc<Shared>, endpoint: Control, request: Reque
         let (snapshot, query) = (leading.snapshot(), Query::of(&head.uri));
         let build = move || read(&super::visible(&caller, &snapshot), &query);
         return tokio::task::spawn_blocking(build).await.unwrap_or_else(|_| {
-            answer::text(StatusCode::INTERNAL_SERVER_ERROR, "failed to build the response")
+            responses::text(StatusCode::INTERNAL_SERVER_ERROR, "failed to build the response")
         });
     }
     let Some(parse) = parser(endpoint, method) else {
-        return answer::method_not_allowed(methods(endpoint), &head.method);
+        return responses::method_not_allowed(methods(endpoint), &head.method);
     };
     let switch = match full_disk::read_once(&head, body, MAX_BODY).await {
         Ok(body) => parse(&body),
-        Err(error) => return answer::text(error.status(), error.to_string()),
+        Err(error) => return responses::text(error.status(), error.to_string()),
     };
     match switch {
         Ok(switch) => operate(&shared, &caller, switch).await,
         Err(error) => {
-            answer::text(StatusCode::BAD_REQUEST, format!("Failed to parse the body: {error}"))
+            responses::text(StatusCode::BAD_REQUEST, format!("Failed to parse the body: {error}"))
         }
     }
 }
@@ -63,7 +63,7 @@ pub(super) async fn operate(shared: &Shared, caller: &Caller, switch: Switch) ->
     let note = Extension(note(&switch));
     match shared.operate(caller, switch).await {
         Ok(()) => (note, StatusCode::OK).into_response(),
-        Err(failure) => (note, answer::text(failure.status, failure.message)).into_response(),
+        Err(failure) => (note, responses::text(failure.status, failure.message)).into_response(),
     }
 }
 
@@ -82,12 +82,12 @@ const fn methods(endpoint: Control) -> &'static str {
 
 fn reader(endpoint: Control) -> Option<Read> {
     let read: Read = match endpoint {
-        Control::Weights => |state, query| answer::json(query, &state.switches.weight_infos()),
+        Control::Weights => |state, query| responses::json(query, &state.switches.weight_infos()),
         Control::Schedule => {
-            |state, query| answer::json(query, state.switches.maintenance.schedule())
+            |state, query| responses::json(query, state.switches.maintenance.schedule())
         }
-        Control::Status => |state, query| answer::json(query, &state.maintenance_status()),
-        Control::Agents => |state, query| answer::json(query, &AgentList::of(state)),
+        Control::Status => |state, query| responses::json(query, &state.maintenance_status()),
+        Control::Agents => |state, query| responses::json(query, &AgentList::of(state)),
         _ => return None,
     };
     Some(read)

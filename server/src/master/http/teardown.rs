@@ -9,7 +9,7 @@ use master_core::{Command, Reply};
 
 use super::super::Shared;
 use super::access;
-use super::answer::{self, Query};
+use super::responses::{self, Query};
 use crate::auth::Caller;
 use crate::web;
 
@@ -21,29 +21,31 @@ pub(super) async fn teardown(shared: Arc<Shared>, request: Request) -> Response 
     let Some(leading) = shared.leading() else {
         let uri = request.uri();
         let path = uri.path_and_query().map_or(uri.path(), |path| path.as_str());
-        return answer::not_leading(&shared, path);
+        return responses::not_leading(&shared, path);
     };
     if request.method() != Method::POST {
-        return answer::method_not_allowed("POST", request.method());
+        return responses::method_not_allowed("POST", request.method());
     }
     let caller = Caller::of(request.extensions());
     let body = match web::read(request.into_body(), MAX_BODY).await {
         Ok(body) => body,
-        Err(error) => return answer::text(error.status(), error.to_string()),
+        Err(error) => return responses::text(error.status(), error.to_string()),
     };
     let form = Query::parse(&String::from_utf8_lossy(&body));
     let Some(framework) = form.get("frameworkId") else {
         let problem = "Missing 'frameworkId' query parameter in the request body";
-        return answer::text(StatusCode::BAD_REQUEST, problem);
+        return responses::text(StatusCode::BAD_REQUEST, problem);
     };
-    crate::audit::note(crate::audit::Note::new("TEARDOWN").about(framework));
+    crate::audit::note(crate::audit::Note::new("TEARDOWN").with_subject(framework));
     if let Err(forbidden) = access::check_teardown(&caller, framework, &leading.snapshot()) {
-        return answer::text(StatusCode::FORBIDDEN, forbidden.to_string());
+        return responses::text(StatusCode::FORBIDDEN, forbidden.to_string());
     }
     let framework = framework.into();
     match leading.call(|request| Command::Teardown { request, framework }).await {
         Ok(Reply::Accepted | Reply::Done | Reply::Operations(_)) => StatusCode::OK.into_response(),
-        Ok(Reply::Refused(refusal)) => answer::text(StatusCode::BAD_REQUEST, refusal.to_string()),
-        Err(busy) => answer::unavailable(busy),
+        Ok(Reply::Refused(refusal)) => {
+            responses::text(StatusCode::BAD_REQUEST, refusal.to_string())
+        }
+        Err(busy) => responses::unavailable(busy),
     }
 }

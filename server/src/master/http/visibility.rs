@@ -15,17 +15,17 @@ use crate::auth::policy::Action;
 /// Filtering scans every task, so call this from a thread that may block.
 pub(crate) fn visible(caller: &Caller, snapshot: &Arc<Snapshot>) -> Arc<Snapshot> {
     let mut shown = Arc::clone(snapshot);
-    if !caller.may_always(Action::ViewFramework) {
+    if !caller.may_on_all(Action::ViewFramework) {
         Arc::make_mut(&mut shown).retain_frameworks(|info| sees_framework(caller, info));
     }
     if !caller.may_on_all_tasks(Action::ViewTask) {
         Arc::make_mut(&mut shown).retain_tasks(|info, task| sees_task(caller, info, task));
     }
-    if !caller.may_always(Action::ViewRole) {
+    if !caller.may_on_all(Action::ViewRole) {
         Arc::make_mut(&mut shown)
             .retain_roles(|role| caller.check(Action::ViewRole, Some(role)).is_ok());
     }
-    if !caller.may_always(Action::ViewFlags) {
+    if !caller.may_on_all(Action::ViewFlags) {
         Arc::make_mut(&mut shown).hides_flags = true;
     }
     shown

@@ -11,7 +11,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpListener;
 use tokio_rustls::TlsAcceptor;
 
-use crate::probe::HttpQuestion;
+use crate::probe::HttpRequest;
 
 /// Created for this test, and used nowhere else.
 const CERTIFICATE: &str = "\
@@ -61,8 +61,8 @@ pub(crate) async fn serve(ip: &str) -> u16 {
             let host = if ip.is_ipv6() { format!("[{ip}]:{port}") } else { format!("{ip}:{port}") };
             let is_right = request.to_lowercase().contains(&format!("host: {host}\r\n"));
             let status = if is_right { 204 } else { 400 };
-            let answer = format!("HTTP/1.1 {status} X\r\nContent-Length: 0\r\n\r\n");
-            stream.write_all(answer.as_bytes()).await.unwrap();
+            let response = format!("HTTP/1.1 {status} X\r\nContent-Length: 0\r\n\r\n");
+            stream.write_all(response.as_bytes()).await.unwrap();
             stream.shutdown().await.unwrap();
         }
     });
@@ -74,7 +74,7 @@ async fn an_https_probe_accepts_an_invalid_certificate() {
     for host in ["127.0.0.1", "::1"] {
         let port = serve(host).await;
         let stream = tokio::net::TcpStream::connect((host, port)).await.unwrap();
-        let question = HttpQuestion { is_tls: true, host, port, path: "/", body_limit: 0 };
-        assert_eq!(question.ask(stream).await.unwrap().status, 204, "{host}");
+        let request = HttpRequest { is_tls: true, host, port, path: "/", body_limit: 0 };
+        assert_eq!(request.send(stream).await.unwrap().status, 204, "{host}");
     }
 }

@@ -1,10 +1,10 @@
 //! The fields of the Debian package.
 
-use super::needs::Needs;
+use super::requirements::Requirements;
 
 /// The file `control`.
-pub(super) fn text(version: &str, needs: &Needs, installed_kibibytes: u64) -> String {
-    let Needs { architecture, packages } = needs;
+pub(super) fn text(version: &str, requirements: &Requirements, installed_kibibytes: u64) -> String {
+    let Requirements { architecture, packages } = requirements;
     format!(
         "\
 Package: ekiden
@@ -49,8 +49,9 @@ mod tests {
 
     #[test]
     fn the_fields_are_one_paragraph() {
-        let needs = Needs { architecture: "arm64", packages: "libc6 (>= 2.34)".to_owned() };
-        let text = text("0.1.0+412.g7e6eab5", &needs, 40_000);
+        let requirements =
+            Requirements { architecture: "arm64", packages: "libc6 (>= 2.34)".to_owned() };
+        let text = text("0.1.0+412.g7e6eab5", &requirements, 40_000);
         assert!(text.contains("\nVersion: 0.1.0+412.g7e6eab5\nArchitecture: arm64\n"), "{text}");
         assert!(text.contains("\nDepends: libc6 (>= 2.34)\n"), "{text}");
         assert!(text.lines().all(|line| !line.is_empty() && line.len() <= 80), "{text}");

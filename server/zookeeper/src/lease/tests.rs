@@ -70,7 +70,7 @@ fn a_pending_close_is_not_proposed_again_until_it_times_out() {
 fn the_former_leaders_session_is_timed_from_its_last_message() {
     let mut deadlines = Deadlines::default();
     deadlines.observe([SESSION, OTHER], at(590));
-    deadlines.outvoted(SESSION, at(10));
+    deadlines.leader_replaced(SESSION, at(10));
     assert_eq!(deadlines.due(at(609)).count(), 0);
     assert_eq!(deadlines.due(at(610)).collect::<Vec<_>>(), [SESSION]);
 }

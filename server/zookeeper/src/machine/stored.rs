@@ -164,7 +164,7 @@ impl From<StoredNode> for Znode {
 }
 
 impl StateMachine {
-    /// The pieces of this state, in the order that [`Restoring`] expects.
+    /// The pieces of this state, in the order that [`Restorer`] expects.
     pub fn pieces(&self) -> impl Iterator<Item = Stored> {
         // Destructure exhaustively, so that a new field causes a compile error until it is handled here.
         let Self { client, platform, sessions, client_sessions, batches, zxid, time, report: _ } =
@@ -207,12 +207,12 @@ pub enum RestoreError {
 
 /// Rebuilds a state from its pieces.
 #[derive(Debug, Default)]
-pub struct Restoring {
+pub struct Restorer {
     machine: StateMachine,
     has_clock: bool,
 }
 
-impl Restoring {
+impl Restorer {
     /// Adds the next piece.
     ///
     /// # Errors
@@ -230,11 +230,11 @@ impl Restoring {
             Piece::Session { id, session } => {
                 self.machine.sessions.insert(id, session);
             }
-            Piece::Node { path, node } => self.put_back(path, node.into())?,
+            Piece::Node { path, node } => self.restore(path, node.into())?,
             Piece::ExtendedNode { path, node, is_null, acl, aversion, lifetime } => {
                 let node = Znode::from(node);
                 let data = node.data.filter(|_| !is_null);
-                self.put_back(path, Znode { data, acl, aversion, lifetime, ..node })?;
+                self.restore(path, Znode { data, acl, aversion, lifetime, ..node })?;
             }
             Piece::ClientSession(id, session) => {
                 self.machine.client_sessions.insert(id, session);
@@ -243,14 +243,14 @@ impl Restoring {
                 self.machine.batches.insert(node, number);
             }
             Piece::Record { path, value, czxid, mzxid } => {
-                self.machine.platform.put_back(path, Record { value, czxid, mzxid });
+                self.machine.platform.restore(path, Record { value, czxid, mzxid });
             }
         }
         Ok(())
     }
 
-    fn put_back(&mut self, path: Arc<str>, node: Znode) -> Result<(), RestoreError> {
-        match self.machine.client.put_back(Arc::clone(&path), node) {
+    fn restore(&mut self, path: Arc<str>, node: Znode) -> Result<(), RestoreError> {
+        match self.machine.client.restore(Arc::clone(&path), node) {
             true => Ok(()),
             false => Err(RestoreError::Orphan { path }),
         }

@@ -142,7 +142,7 @@ impl Reading<'_> {
         }
         let path = if read.path.is_empty() { "/" } else { &*read.path };
         let node = self.tree.shown(path).ok_or(ErrorCode::NoNode)?;
-        self.cost += self.tree.cost_of_showing(path) + node.acl.cost();
+        self.cost += self.tree.client_view_cost(path) + node.acl.cost();
         let may = |needed| node.acl.allows(self.identity, needed);
         match read.opcode {
             opcode::EXISTS => &mut *writer,

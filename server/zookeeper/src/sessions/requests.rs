@@ -21,7 +21,7 @@ const OUTPUT_BYTES: usize = 256 << 10;
 const READ_AHEAD_BYTES: usize = 32 << 20;
 const MAX_HANDSHAKE_BYTES: usize = 1_024;
 /// Maximum size of a decoded write. Expanding the ACL scheme `auth` can make it larger than its packet.
-const MAX_WRITE_BYTES: usize = Settings::LARGEST_PACKET + (512 << 10);
+const MAX_WRITE_BYTES: usize = Settings::MAX_PACKET_LIMIT + (512 << 10);
 
 impl Connection {
     pub(super) fn step(&mut self, shared: &mut Shared, now: Instant) -> Next {

@@ -46,7 +46,7 @@ impl Default for Settings {
 
 impl Settings {
     /// The highest allowed value of `max_packet_bytes`. A request must fit into one log entry.
-    pub const LARGEST_PACKET: usize = 3 << 20;
+    pub const MAX_PACKET_LIMIT: usize = 3 << 20;
 
     /// The shortest and the longest session time-out.
     pub fn timeouts(&self) -> (Duration, Duration) {

@@ -26,10 +26,10 @@ impl Tree {
         let empty = Znode { data: Some(Bytes::new()), ..Znode::default() };
         for path in ["/zookeeper", QUOTAS, "/mesos", "/mesos/log_replicas"] {
             if self.get(path).is_none() {
-                self.put_back(path.into(), empty.clone());
+                self.restore(path.into(), empty.clone());
             }
         }
-        self.put_back(
+        self.restore(
             CONFIG_NODE.into(),
             Znode { acl: Acl::world(Permissions::READ), aversion: -1, ..empty },
         );
@@ -71,7 +71,7 @@ impl Tree {
     }
 
     /// An upper bound of the number of nodes that [`Self::shown`] visits.
-    pub(crate) fn cost_of_showing(&self, path: &str) -> usize {
+    pub(crate) fn client_view_cost(&self, path: &str) -> usize {
         if path.starts_with(QUOTAS) { self.len() } else { 1 }
     }
 

@@ -65,7 +65,7 @@ fn a_retry_skips_successes_and_forces_only_blocked_requests() {
 
 #[test]
 fn list_filters_are_kept_unless_a_group_was_created_or_destroyed() {
-    let after = |dialog| batch(dialog).afterwards(AppsQuery::from_query("group=/shop&label=a:b"));
+    let after = |dialog| batch(dialog).success_url(AppsQuery::from_query("group=/shop&label=a:b"));
     assert_eq!(after("restart-apps&app=/shop/a"), "/ui/apps?group=/shop&label=a:b");
     assert_eq!(after("new-group"), "/ui/apps?group=/shop");
     assert_eq!(after("destroy-group"), "/ui/apps");

@@ -50,7 +50,7 @@ pub(in crate::pages::apps) fn BatchDialogs(
         if requested.get_untracked().as_ref() == Some(&batch) {
             let options =
                 NavigateOptions { replace: true, scroll: false, ..NavigateOptions::default() };
-            navigate(&batch.afterwards(list.get_untracked()), options);
+            navigate(&batch.success_url(list.get_untracked()), options);
         }
     });
     move || {

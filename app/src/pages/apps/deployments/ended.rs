@@ -6,8 +6,8 @@ use leptos::prelude::*;
 use leptos_router::hooks::use_location;
 use wire::console::{AppChange, DeploymentList, EndedDeployment};
 
-use super::super::place;
 use super::super::timeline::{named_line, state_label};
+use super::super::urls;
 use super::PATH;
 use crate::boot::{Boot, Lang};
 use crate::components::{Status, TimeAgo, Tone};
@@ -104,17 +104,17 @@ fn Cells(row: Memo<EndedDeployment>) -> impl IntoView {
             only.map_or_else(|| actions(&row), |change| deployments::change(lang, change));
         let full = changes.clone();
         let name = match &row.apps[..] {
-            [app] => view! { <a class="name" href=place::app(app)>{app.clone()}</a> }.into_any(),
+            [app] => view! { <a class="name" href=urls::app(app)>{app.clone()}</a> }.into_any(),
             apps => deployments::names(lang, apps).into_any(),
         };
-        let page = place::deployment(&row.id);
+        let page = urls::deployment(&row.id);
         view! {
             <td class="head" data-testid="cell-apps">{name}</td>
             <td data-l=words.changes data-testid="cell-changes"><span class="changes" title=full>{changes}</span></td>
             <td data-l=words.result data-testid="cell-result" title=row.reason.clone()><Status tone=tone word=word.to_owned()/></td>
             <td data-l=words.took class="nowrap" data-testid="cell-took">{took(lang, &row)}</td>
             <td data-l=words.ended class="nowrap" data-testid="cell-ended"><TimeAgo at=Some(row.ended_ms.unwrap_or(row.started_ms))/></td>
-            <td data-l=words.id class="mono" data-testid="cell-id"><a href=page title=row.id.clone()>{place::short(&row.id).to_owned()}</a></td>
+            <td data-l=words.id class="mono" data-testid="cell-id"><a href=page title=row.id.clone()>{urls::short(&row.id).to_owned()}</a></td>
         }
     }
 }
@@ -148,7 +148,7 @@ pub(super) fn EndedPage(deployment: EndedDeployment) -> impl IntoView {
     let rest = deployment.apps.len().saturating_sub(changes.len());
     let changes = changes.into_iter().map(|change| {
         let description = deployments::change(lang, &change);
-        view! { <li><a class="name" href=place::app(&change.app)>{change.app.clone()}</a>" "{description}</li> }
+        view! { <li><a class="name" href=urls::app(&change.app)>{change.app.clone()}</a>" "{description}</li> }
     });
     view! {
         <section class="panel" data-testid="ended-deployment">
@@ -181,7 +181,7 @@ pub(super) fn EndedPage(deployment: EndedDeployment) -> impl IntoView {
 fn change_link(deployment: &EndedDeployment) -> Option<AnyView> {
     let (version, _) = deployment.change.as_ref()?;
     let scope = if let [app] = &deployment.apps[..] { app.as_str() } else { "/" };
-    let (href, text) = (place::change(version, scope), TimelineWords::here().open_change);
+    let (href, text) = (urls::change(version, scope), TimelineWords::here().open_change);
     Some(view! { <p><a href=href data-testid="open-change">{text}</a></p> }.into_any())
 }
 

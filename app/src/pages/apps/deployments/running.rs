@@ -4,10 +4,10 @@ use leptos::prelude::*;
 use wire::console::{ActionRow, ChangeKind, DeploymentRow};
 
 use super::super::modal::Modal;
-use super::super::place;
+use super::super::urls;
 use super::controls::{Controls, Waits};
 use crate::boot::Boot;
-use crate::components::{CopyButton, Icon, Leg, Legs, TimeAgo, legs};
+use crate::components::{CopyButton, Icon, StepBar, StepState, TimeAgo, step_states};
 use crate::i18n::AppWords;
 use crate::i18n::apps::{deployments, phrases};
 use crate::viewer;
@@ -39,7 +39,7 @@ fn Deployment(row: Memo<DeploymentRow>) -> impl IntoView {
         let links = apps
             .get()
             .into_iter()
-            .map(|app| view! { <a class="app" href=place::app(&app)>{app.clone()}</a>" " });
+            .map(|app| view! { <a class="app" href=urls::app(&app)>{app.clone()}</a>" " });
         links.collect_view()
     };
     let actions = Memo::new(move |_| row.with(current_actions));
@@ -54,7 +54,7 @@ fn Deployment(row: Memo<DeploymentRow>) -> impl IntoView {
         let stuck = stuck.get();
         (!stuck.is_empty()).then(|| {
             let links = stuck.into_iter().map(|app| {
-                let href = place::tab(&app, place::Tab::Debug);
+                let href = urls::tab(&app, urls::Tab::Debug);
                 view! { <p><b>{app}</b>" · "<a href=href>{words.why_waiting}</a></p> }
             });
             view! { <div class="banner warn"><Icon name="clock"/><div class="grow">{links.collect_view()}</div></div> }
@@ -80,7 +80,7 @@ fn Deployment(row: Memo<DeploymentRow>) -> impl IntoView {
             {apps}
             {badges}
             <span class="kid dim" title=id data-testid="cell-id">
-                <a href=move || id.with(|id| place::deployment(id))>{move || id.with(|id| place::short(id).to_owned())}</a>
+                <a href=move || id.with(|id| urls::deployment(id))>{move || id.with(|id| urls::short(id).to_owned())}</a>
                 <CopyButton text=id/>
             </span>
             <span class="grow"></span>
@@ -95,7 +95,7 @@ fn Deployment(row: Memo<DeploymentRow>) -> impl IntoView {
             }.into_any())}
         </div>
         {changes}
-        <Legs deployment=row/>
+        <StepBar deployment=row/>
         <Steps row=row/>
         <Waits row=row/>
         {stuck}
@@ -120,28 +120,30 @@ fn Steps(row: Memo<DeploymentRow>) -> impl IntoView {
     };
     let steps = move || {
         let row = row.get();
-        let legs = legs(&row);
-        let steps = row.steps.iter().zip(legs).map(|(actions, leg)| {
+        let step_states = step_states(&row);
+        let steps = row.steps.iter().zip(step_states).map(|(actions, step_state)| {
             let mut names: Vec<&str> =
                 actions.iter().map(|action| action.action.as_str()).collect();
             names.dedup();
             let name = names.join(", ");
-            let head = match leg {
-                Leg::Done => {
+            let head = match step_state {
+                StepState::Done => {
                     view! { <span class="t is-ok"><Icon name="ok"/>{name}</span> }.into_any()
                 }
-                Leg::Current(_) | Leg::Stuck(_) => {
+                StepState::Current(_) | StepState::Stuck(_) => {
                     view! { <span class="t"><span class="sash">{name}</span></span> }.into_any()
                 }
-                Leg::Ahead => {
+                StepState::Ahead => {
                     view! { <span class="t muted"><Icon name="dash"/>{name}</span> }.into_any()
                 }
             };
-            let is_current = matches!(leg, Leg::Current(_) | Leg::Stuck(_));
-            let lines = match leg {
-                Leg::Done => view! { <span class="d">{words.step_done}</span> }.into_any(),
-                Leg::Ahead => view! { <span class="d muted">{words.step_next}</span> }.into_any(),
-                Leg::Current(_) | Leg::Stuck(_) => {
+            let is_current = matches!(step_state, StepState::Current(_) | StepState::Stuck(_));
+            let lines = match step_state {
+                StepState::Done => view! { <span class="d">{words.step_done}</span> }.into_any(),
+                StepState::Ahead => {
+                    view! { <span class="d muted">{words.step_next}</span> }.into_any()
+                }
+                StepState::Current(_) | StepState::Stuck(_) => {
                     actions.iter().map(line).collect_view().into_any()
                 }
             };

@@ -54,8 +54,8 @@ impl Draft {
     }
 
     /// The definition with common copy-and-paste mistakes fixed; `None` if it is still not valid JSON.
-    pub(super) fn mended(self) -> Option<String> {
-        self.definition.with(|definition| json_text::mend(definition))
+    pub(super) fn repaired(self) -> Option<String> {
+        self.definition.with(|definition| json_text::repair(definition))
     }
 
     /// Switches JSON mode on or off.
@@ -156,8 +156,8 @@ mod tests {
             assert!(!draft.is_broken(), "a byte order mark is not an error");
             draft.text.set("{\"id\": \"x\", # the name\n}".to_owned());
             assert!(draft.is_broken());
-            let mended = draft.mended().unwrap();
-            draft.text.set(mended);
+            let repaired = draft.repaired().unwrap();
+            draft.text.set(repaired);
             assert!(!draft.is_broken());
         });
     }

@@ -4,7 +4,7 @@ use leptos::prelude::*;
 use wire::console::Review;
 
 use super::draft::Draft;
-use super::finding::Refused;
+use super::rejection::Refused;
 use crate::api::apps::{Change, Outcome, Refusal, review, send};
 use crate::boot::Lang;
 use crate::components::focus_on;

@@ -52,9 +52,9 @@ pub(super) fn Problems(editing: Editing, issues: Memo<Vec<Issue>>) -> impl IntoV
 fn SyntaxError(draft: Draft, mistake: Mistake) -> impl IntoView {
     let words = FormWords::here();
     let lang = Boot::here().lang;
-    let fix_button = untrack(|| draft.mended()).map(|mended| {
+    let fix_button = untrack(|| draft.repaired()).map(|repaired| {
         let clean = move |_| {
-            draft.text.set(mended.clone());
+            draft.text.set(repaired.clone());
             focus_on("[data-testid=json-editor]");
         };
         view! { <button type="button" class="btn sm" data-testid="btn-cure" on:click=clean>{words.clean_up}</button> }

@@ -2,7 +2,7 @@
 
 use leptos::prelude::*;
 
-use super::Sheet;
+use super::FormState;
 use crate::components::Icon;
 use crate::definition::{Field, Kind, Place};
 use crate::i18n::FormWords;
@@ -12,7 +12,7 @@ use crate::i18n::FormWords;
 /// The element is created once and then updated in place. Recreating it while the user types would lose the focus.
 #[component]
 pub(super) fn Input(
-    sheet: Sheet,
+    form_state: FormState,
     place: Place,
     /// Width on the form's 12-column grid.
     width: u8,
@@ -23,13 +23,13 @@ pub(super) fn Input(
     #[prop(optional)]
     has_focus: bool,
 ) -> impl IntoView {
-    let is_shown = Memo::new(move |_| sheet.form.with(|form| form.is_shown(place)));
-    let is_secret = sheet.form.with_untracked(|form| form.is_read_only(place));
+    let is_shown = Memo::new(move |_| form_state.form.with(|form| form.is_shown(place)));
+    let is_secret = form_state.form.with_untracked(|form| form.is_read_only(place));
     let style = format!("--c:{width}");
     move || {
         is_shown.get().then(|| {
             let is_read_only = is_read_only || is_secret;
-            let control = Control { sheet, place, is_read_only, is_secret, has_focus };
+            let control = Control { form_state, place, is_read_only, is_secret, has_focus };
             if place.kind() == Kind::Flag {
                 return view! { <div style=style.clone()><Flag control=control/></div> }.into_any();
             }
@@ -42,7 +42,7 @@ pub(super) fn Input(
 /// Data that every kind of field needs.
 #[derive(Clone, Copy)]
 struct Control {
-    sheet: Sheet,
+    form_state: FormState,
     place: Place,
     is_read_only: bool,
     /// Whether the value refers to a secret.
@@ -52,15 +52,15 @@ struct Control {
 
 impl Control {
     fn value(self) -> Memo<String> {
-        Memo::new(move |_| self.sheet.form.with(|form| form.text(self.place).to_owned()))
+        Memo::new(move |_| self.form_state.form.with(|form| form.text(self.place).to_owned()))
     }
 
     fn put(self, text: String) {
-        self.sheet.put(self.place, text);
+        self.form_state.put(self.place, text);
     }
 
     fn leave(self) {
-        self.sheet.leave(self.place);
+        self.form_state.leave(self.place);
     }
 
     /// The `data-testid`, such as `field-cpus` or `field-dockerPortMappings.0.hostPort`, where 0 is the row's current
@@ -69,7 +69,7 @@ impl Control {
         match self.place {
             Place::Field(field) => format!("field-{}", field.name()),
             Place::Cell(list, key, column) => {
-                let rows = self.sheet.form.with(|form| form.keys(list));
+                let rows = self.form_state.form.with(|form| form.keys(list));
                 let row = rows.iter().position(|row| *row == key).unwrap_or(0);
                 format!("field-{}.{row}.{}", list.name(), list.columns()[column].name)
             }
@@ -104,7 +104,7 @@ fn Labelled(control: Control) -> impl IntoView {
     let id = place.id();
     let note = format!("{id}-note");
     let problem = Memo::new(move |_| {
-        control.sheet.issues.with(|issues| {
+        control.form_state.issues.with(|issues| {
             issues.iter().find(|issue| issue.place == Some(place)).map(|issue| issue.text.clone())
         })
     });

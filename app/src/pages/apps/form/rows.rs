@@ -2,7 +2,7 @@
 
 use leptos::prelude::*;
 
-use super::Sheet;
+use super::FormState;
 use super::input::Input;
 use crate::components::{Icon, focus_on};
 use crate::definition::{List, Place};
@@ -23,8 +23,8 @@ fn widths(list: List) -> &'static [u8] {
 
 /// Renders the list if it applies to the selected network mode.
 #[component]
-pub(super) fn Rows(sheet: Sheet, list: List) -> impl IntoView {
-    let form = sheet.form;
+pub(super) fn Rows(form_state: FormState, list: List) -> impl IntoView {
+    let form = form_state.form;
     let words = FormWords::here();
     let is_visible = Memo::new(move |_| form.with(|form| form.has(list)));
     let keys = Memo::new(move |_| form.with(|form| form.keys(list)));
@@ -38,7 +38,7 @@ pub(super) fn Rows(sheet: Sheet, list: List) -> impl IntoView {
     let row = move |key: u32| {
         let fields = widths(list).iter().enumerate().map(|(column, width)| {
             let place = Place::Cell(list, key, column);
-            view! { <Input sheet=sheet place=place width=*width/> }
+            view! { <Input form_state=form_state place=place width=*width/> }
         });
         let remove = move |_| {
             form.update(|form| form.take(list, key));

@@ -7,7 +7,7 @@ use wire::marathon::HealthCheckResult;
 use super::super::actions::ActionDialogs;
 use super::super::app::{crumbs, facts_of};
 use super::super::modal::Modal;
-use super::super::place;
+use super::super::urls;
 use super::endpoints;
 use crate::boot::Boot;
 use crate::components::{Crumb, Health, Icon, PageTitle, TaskStatus, TimeAgo};
@@ -30,7 +30,7 @@ pub(in crate::pages::apps) fn TaskPage(detail: Memo<AppDetail>) -> impl IntoView
         app.with(|app| {
             let app_name = app.rsplit('/').next().unwrap_or_default();
             let task = name.with(|name| format::short_task(name));
-            crumbs(app, vec![Crumb::link(app_name, place::app(app)), Crumb::here(task)])
+            crumbs(app, vec![Crumb::link(app_name, urls::app(app)), Crumb::here(task)])
         })
     };
     let task = Memo::new(move |_| detail.with(|detail| detail.task.clone()));
@@ -55,7 +55,7 @@ fn UnknownTask(app: Memo<String>, name: Memo<String>) -> impl IntoView {
             <h1>{words.task_unknown}</h1>
             <p><code>{name}</code></p>
             <p>{words.task_unknown_text}</p>
-            <a class="btn" href=move || app.with(|app| place::app(app))>{words.back_to_app}</a>
+            <a class="btn" href=move || app.with(|app| urls::app(app))>{words.back_to_app}</a>
         </section>
     }
 }
@@ -86,7 +86,7 @@ fn TaskView(app: Memo<String>, task: TaskDetail) -> impl IntoView {
         (is_live && viewer::may_deploy_any()).then(|| view! { <a class="btn danger" href=href data-noscroll="" data-testid=testid>{label}</a> })
     };
     let log = |file: &'static str| {
-        view! { <a class="btn" href=place::view(&id, file) rel="external"><Icon name="logs"/>{file}</a> }
+        view! { <a class="btn" href=urls::view(&id, file) rel="external"><Icon name="logs"/>{file}</a> }
     };
     let time = |at: Option<u64>| {
         at.filter(|at| *at > 0).map(|at| {
@@ -105,7 +105,7 @@ fn TaskView(app: Memo<String>, task: TaskDetail) -> impl IntoView {
             <span class="grow"></span>
             {log("stderr")}
             {log("stdout")}
-            <a class="btn" href=place::sandbox(&id) rel="external" data-testid="sandbox-link"><Icon name="box"/>{words.sandbox}</a>
+            <a class="btn" href=urls::sandbox(&id) rel="external" data-testid="sandbox-link"><Icon name="box"/>{words.sandbox}</a>
             {kill("kill", words.kill, "btn-kill")}
             {kill("kill-scale", words.kill_and_scale, "btn-kill-scale")}
         </div>
@@ -153,7 +153,7 @@ fn EarlierFailure(app: Memo<String>, failure: Option<Trouble>) -> impl IntoView 
     let words = InstanceWords::here();
     let lang = Boot::here().lang;
     failure.map(|failure| {
-        let page = app.with(|app| place::task(app, &failure.task));
+        let page = app.with(|app| urls::task(app, &failure.task));
         view! {
             <section class="banner warn" data-testid="earlier-failure">
                 <Icon name="warn"/>

@@ -4,7 +4,7 @@ use leptos::prelude::*;
 use wire::console::GroupRow;
 
 use super::super::modal::Modal;
-use super::super::place;
+use super::super::urls;
 use super::{current_query, menu_id};
 use crate::api::apps::batch::Operation;
 use crate::boot::Boot;
@@ -103,11 +103,11 @@ pub(super) fn NoRows(folder: Memo<Option<GroupRow>>) -> impl IntoView {
     let query = current_query();
     move || {
         let (title, text, link) = match folder.get() {
-            None => (folder_words.gone, words.gone_text, Some((place::group("/"), words.show_all))),
+            None => (folder_words.gone, words.gone_text, Some((urls::group("/"), words.show_all))),
             Some(folder) if query.get().is_filtered() => {
                 let label =
                     if folder.id == "/" { words.show_all } else { folder_words.clear_filters };
-                (words.none_found, words.none_found_text, Some((place::group(&folder.id), label)))
+                (words.none_found, words.none_found_text, Some((urls::group(&folder.id), label)))
             }
             Some(_) if !viewer::may_deploy_any() => (folder_words.empty, "", None),
             Some(_) => (folder_words.empty, folder_words.empty_text, None),

@@ -4,8 +4,8 @@ use leptos::prelude::*;
 use wire::console::{AppList, AppRow, GroupRow, Tally};
 
 use super::super::modal::Modal;
-use super::super::place;
 use super::super::state::{AppState, Cause};
+use super::super::urls;
 use super::folder::{GroupMenu, NoRows};
 use super::selection::{BulkBar, Checkbox, Selection};
 use super::{current_query, list_url, menu_id};
@@ -145,7 +145,7 @@ fn Cells(row: Memo<AppRow>, id_prefix: Memo<String>, selection: Selection) -> im
             <span class="nm">
                 <ForDeployers><Checkbox id=id selection=selection/></ForDeployers>
                 <span>
-                    <a class="name" href=move || id.with(|id| place::app(id)) title=id>{name}</a>
+                    <a class="name" href=move || id.with(|id| urls::app(id)) title=id>{name}</a>
                     {labels}
                     <Cause row=row usual=image_or_command/>
                 </span>
@@ -176,8 +176,7 @@ fn GroupCells(row: Memo<GroupRow>) -> impl IntoView {
     let alarm = Memo::new(move |_| row.with(|row| row.alarm));
     let alarm = move || {
         alarm.get().map(|(status, count)| {
-            let href =
-                row.with(|row| format!("{}&status={}", place::group(&row.id), status.name()));
+            let href = row.with(|row| format!("{}&status={}", urls::group(&row.id), status.name()));
             let word = format!("{} {count}", app_status_label(status));
             view! { <a class="state" href=href><Status tone=tone_of_app(status) word=word/></a> }
         })
@@ -188,7 +187,7 @@ fn GroupCells(row: Memo<GroupRow>) -> impl IntoView {
             <span class="nm">
                 <Icon name="group"/>
                 <span>
-                    <a class="name" href=move || row.with(|row| place::group(&row.id))>{name}</a>
+                    <a class="name" href=move || row.with(|row| urls::group(&row.id))>{name}</a>
                     <span class="sub">{move || phrases::apps_in_groups(lang, row.with(|row| row.apps), 0)}</span>
                 </span>
             </span>

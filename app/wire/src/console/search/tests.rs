@@ -38,12 +38,12 @@ fn search(
     file: &[u8],
     text: &str,
     offset: u64,
-    is_back: bool,
+    is_backward: bool,
     piece: u64,
     pieces: u64,
 ) -> Vec<Found> {
     let needle = Needle::of(text).unwrap();
-    let mut search = Search { needle, offset, is_back };
+    let mut search = Search { needle, offset, is_backward };
     let mut read = |at: u64, buffer: &mut [u8]| {
         let rest = &file[usize::try_from(at).unwrap().min(file.len())..];
         let length = rest.len().min(buffer.len());
@@ -56,13 +56,13 @@ fn search(
             .in_pieces(piece, file.len() as u64, &mut read, |searched| searched < piece * pieces);
         responses.push(found);
         let Some(next) = found.next else { return responses };
-        assert!(if is_back { next < search.offset } else { next > search.offset }, "{next}");
+        assert!(if is_backward { next < search.offset } else { next > search.offset }, "{next}");
         search.offset = next;
     }
 }
 
-fn first(file: &[u8], text: &str, offset: u64, is_back: bool) -> Option<u64> {
-    search(file, text, offset, is_back, 7, 2).last().unwrap().found
+fn first(file: &[u8], text: &str, offset: u64, is_backward: bool) -> Option<u64> {
+    search(file, text, offset, is_backward, 7, 2).last().unwrap().found
 }
 
 #[test]
@@ -92,9 +92,9 @@ fn invisible_bytes_are_skipped_and_matches_do_not_span_lines() {
 
 #[test]
 fn search_text_that_is_empty_too_long_or_multi_line_is_rejected() {
-    assert_eq!(Needle::of(""), Err(BadText::Empty));
-    assert_eq!(Needle::of("a\nb"), Err(BadText::Control));
-    assert_eq!(Needle::of(&"字".repeat(171)), Err(BadText::Long));
+    assert_eq!(Needle::of(""), Err(InvalidSearchText::Empty));
+    assert_eq!(Needle::of("a\nb"), Err(InvalidSearchText::Control));
+    assert_eq!(Needle::of(&"字".repeat(171)), Err(InvalidSearchText::Long));
     assert!(Needle::of("a\tb 字").is_ok());
 }
 
@@ -104,9 +104,9 @@ fn a_match_is_found_across_any_piece_boundary() {
     for before in 0..20 {
         let file = format!("{}{word}{}", "n".repeat(before), ".".repeat(9));
         for piece in 1..30 {
-            for is_back in [false, true] {
-                let from = if is_back { file.len() as u64 } else { 0 };
-                let responses = search(file.as_bytes(), word, from, is_back, piece, 1);
+            for is_backward in [false, true] {
+                let from = if is_backward { file.len() as u64 } else { 0 };
+                let responses = search(file.as_bytes(), word, from, is_backward, piece, 1);
                 assert_eq!(responses.last().unwrap().found, Some(before as u64), "{file} {piece}");
             }
         }
@@ -128,7 +128,7 @@ fn each_response_has_the_offset_to_resume_from() {
 
 #[test]
 fn a_search_stops_at_the_new_end_of_a_truncated_file() {
-    let search = Search { needle: Needle::of("x").unwrap(), offset: 0, is_back: false };
+    let search = Search { needle: Needle::of("x").unwrap(), offset: 0, is_backward: false };
     let read = |at: u64, buffer: &mut [u8]| {
         let length = usize::try_from(25_u64.saturating_sub(at)).unwrap().min(buffer.len());
         buffer[..length].fill(b'.');
@@ -137,7 +137,7 @@ fn a_search_stops_at_the_new_end_of_a_truncated_file() {
     let mut reader = read;
     let Ok(found) = search.in_pieces(10, 1 << 40, &mut reader, |_| true);
     assert_eq!(found, Found { found: None, next: None, size: 25 });
-    let back = Search { offset: 1_000, is_back: true, ..search };
+    let back = Search { offset: 1_000, is_backward: true, ..search };
     let Ok(found) = back.in_pieces(10, 1_000, &mut reader, |_| true);
     assert_eq!((found.found, found.next), (None, None));
 }

@@ -11,7 +11,7 @@ use super::packets;
 /// How long a server may be silent before the run fails.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(30);
 /// The longest session time-out that a server grants by default.
-pub(super) const LONGEST_TIMEOUT_MS: i32 = 40_000;
+pub(super) const MAX_TIMEOUT_MS: i32 = 40_000;
 
 /// Size of the length prefix of every packet. The offsets below include the prefix.
 pub(super) const PREFIX: usize = 4;

@@ -13,7 +13,7 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::io::retry_on_intr;
 use tokio::time::Instant;
 
-use super::connection::{BODY, Connection, ERROR, LONGEST_TIMEOUT_MS, PREFIX, TIMEOUT, XID, int};
+use super::connection::{BODY, Connection, ERROR, MAX_TIMEOUT_MS, PREFIX, TIMEOUT, XID, int};
 use super::packets::{self, Mode};
 use super::usage;
 
@@ -91,8 +91,7 @@ impl Generator {
     pub(super) fn connect(servers: &[SocketAddr]) -> Result<Self> {
         let mut generator = Self(Vec::new());
         for session in 0..SESSIONS {
-            let connection =
-                Connection::open(servers[session % servers.len()], LONGEST_TIMEOUT_MS)?;
+            let connection = Connection::open(servers[session % servers.len()], MAX_TIMEOUT_MS)?;
             connection.call(&packets::create(&root(session), Mode::Persistent))?;
             generator.0.push(connection);
         }

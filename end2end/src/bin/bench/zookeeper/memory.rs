@@ -11,7 +11,7 @@ use serde_json::json;
 use tokio::task::{JoinHandle, spawn_blocking};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::connection::{BODY, Connection, EPOCH, LONGEST_TIMEOUT_MS, TIMEOUT, int};
+use super::connection::{BODY, Connection, EPOCH, MAX_TIMEOUT_MS, TIMEOUT, int};
 use super::generator::{Generator, INITIAL_NODES, Load, Operation};
 use super::{Goal, packets, verdict, with_servers};
 use crate::machine;
@@ -117,7 +117,7 @@ async fn write_app(server: SocketAddr, version: usize) -> Result<()> {
 /// Returns the raft epoch and the names of the Mesos and Marathon election znodes. Comparing two results reveals any
 /// election in between, even if the same master won again.
 fn leaders(server: SocketAddr) -> Result<[(i32, Vec<u8>); 2]> {
-    let connection = Connection::open(server, LONGEST_TIMEOUT_MS)?;
+    let connection = Connection::open(server, MAX_TIMEOUT_MS)?;
     let list = |path: &str| {
         let reply = connection.call(&packets::children(path));
         reply

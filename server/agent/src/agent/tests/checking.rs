@@ -6,7 +6,7 @@ use wire::mesos::v1;
 use wire::mesos::v1::task_status::Reason;
 
 use super::harness::{Harness, key, launch, state_of, update, updates};
-use crate::check::{CheckKind, Outcome, Probe, Question};
+use crate::check::{CheckKind, Outcome, Probe, ProbeAction};
 use crate::container::{FoundContainer, FoundState};
 use crate::fixtures::{marathon, nginx_task};
 use crate::{Command, Effect, Launch};
@@ -70,10 +70,10 @@ fn a_task_is_probed_on_schedule_and_its_health_is_reported() {
     assert_eq!(probe(&pass(&mut harness, 14)), None);
     let first = probe(&pass(&mut harness, 1)).unwrap();
     let path = "/health".to_owned();
-    assert_eq!(first.question, Question::Http { is_tls: false, port: 80, path, is_v6: false });
+    assert_eq!(first.action, ProbeAction::Http { is_tls: false, port: 80, path, is_v6: false });
     assert_eq!((&first.container, first.kind), (&container, CheckKind::Health));
     assert_eq!(first.name, format!("mesos-S5.{container}"));
-    let reported = update(&answer(&mut harness, &first, Outcome::Answered(200))).status;
+    let reported = update(&answer(&mut harness, &first, Outcome::Responded(200))).status;
     assert_eq!((reported.state(), reported.healthy), (v1::TaskState::TaskRunning, Some(true)));
     assert_eq!(reported.reason(), Reason::TaskHealthCheckStatusUpdated);
     let network = &reported.container_status.unwrap().network_infos[0];
@@ -82,7 +82,7 @@ fn a_task_is_probed_on_schedule_and_its_health_is_reported() {
     // The next probe starts after the interval. The first probe's stale timer has no effect.
     let second = probe(&pass(&mut harness, 10)).unwrap();
     assert!(
-        updates(&answer(&mut harness, &second, Outcome::Answered(302))).is_empty(),
+        updates(&answer(&mut harness, &second, Outcome::Responded(302))).is_empty(),
         "already reported"
     );
     assert_eq!(probe(&pass(&mut harness, 9)), None);
@@ -95,7 +95,7 @@ fn every_counted_failure_is_reported_and_the_last_one_kills_the_task() {
     let mut failures = Vec::new();
     let mut probed = probe(&pass(&mut harness, 15)).unwrap();
     for _ in 0..2 {
-        failures = answer(&mut harness, &probed, Outcome::Answered(503));
+        failures = answer(&mut harness, &probed, Outcome::Responded(503));
         let reported = update(&failures).status;
         assert_eq!((reported.state(), reported.healthy), (v1::TaskState::TaskRunning, Some(false)));
         assert_eq!(reported.message(), "Unexpected HTTP response code: 503");
@@ -166,10 +166,10 @@ fn a_probe_result_from_an_earlier_launch_is_ignored() {
     harness.ended("t", &container, 0);
     harness.acknowledge_head("t");
     run_again(&mut harness, checked("t"));
-    assert!(answer(&mut harness, &late, Outcome::Answered(503)).is_empty());
+    assert!(answer(&mut harness, &late, Outcome::Responded(503)).is_empty());
     let first = probe(&pass(&mut harness, 15)).unwrap();
-    assert!(answer(&mut harness, &late, Outcome::Answered(503)).is_empty());
-    answer(&mut harness, &first, Outcome::Answered(200));
+    assert!(answer(&mut harness, &late, Outcome::Responded(503)).is_empty());
+    answer(&mut harness, &first, Outcome::Responded(200));
     let snapshot = harness.agent.snapshot();
     assert_eq!(snapshot.tasks[&key("t")].statuses.last().unwrap().healthy, Some(true));
 }
@@ -180,7 +180,7 @@ fn a_task_that_exits_is_no_longer_probed() {
     let pending = probe(&pass(&mut harness, 15)).unwrap();
     let ended = harness.ended("t", &container, 0);
     assert_eq!(update(&ended).status.healthy, None);
-    assert!(answer(&mut harness, &pending, Outcome::Answered(200)).is_empty());
+    assert!(answer(&mut harness, &pending, Outcome::Responded(200)).is_empty());
     assert_eq!(probe(&pass(&mut harness, 60)), None);
 }
 
@@ -188,7 +188,7 @@ fn a_task_that_exits_is_no_longer_probed() {
 fn a_restarted_agent_resumes_checks_from_the_last_reported_result() {
     let (mut harness, container) = running(checked("t"));
     let first = probe(&pass(&mut harness, 15)).unwrap();
-    answer(&mut harness, &first, Outcome::Answered(200));
+    answer(&mut harness, &first, Outcome::Responded(200));
     harness.acknowledge_head("t");
     harness.restart();
     harness.apply(Command::ContainersFound(vec![FoundContainer {
@@ -199,11 +199,11 @@ fn a_restarted_agent_resumes_checks_from_the_last_reported_result() {
     harness.reconnect();
     let second = probe(&pass(&mut harness, 15)).unwrap();
     assert!(
-        updates(&answer(&mut harness, &second, Outcome::Answered(200))).is_empty(),
+        updates(&answer(&mut harness, &second, Outcome::Responded(200))).is_empty(),
         "already reported as healthy"
     );
     let third = probe(&pass(&mut harness, 10)).unwrap();
-    let reported = update(&answer(&mut harness, &third, Outcome::Answered(500)));
+    let reported = update(&answer(&mut harness, &third, Outcome::Responded(500)));
     assert_eq!((state_of(&reported), reported.status.healthy), (TaskState::Running, Some(false)));
 }
 

@@ -320,8 +320,8 @@ impl World {
                     self.live().jobs.push_back(Job::Discard(task, container, name));
                 }
                 Effect::FindContainers => self.live().jobs.push_back(Job::Find(Kind::Docker)),
-                Effect::FindEnd(name) => {
-                    self.live().reports.push_back(Command::EndFound(name, None));
+                Effect::FindExitTime(name) => {
+                    self.live().reports.push_back(Command::ExitTimeFound(name, None));
                 }
                 Effect::FindProcesses => self.live().jobs.push_back(Job::Find(Kind::Process)),
                 Effect::ArmTimer { at, timer } => self.live().timers.push((at, timer)),

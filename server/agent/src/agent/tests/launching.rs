@@ -428,7 +428,7 @@ fn an_unanswered_start_fails_the_task_and_then_removes_the_container() {
     let mut harness = Harness::admitted();
     let launch = launch(&harness.run("nginx.1"));
     harness.apply(Command::ImageReady(launch.task.clone(), launch.container.clone()));
-    let failure = LaunchFailure::NoAnswer("no answer within 60 s".to_owned());
+    let failure = LaunchFailure::NoResponse("no answer within 60 s".to_owned());
     let effects =
         harness.apply(Command::LaunchFailed(launch.task, launch.container.clone(), failure));
     let name = format!("mesos-S5.{}", launch.container);

@@ -188,7 +188,7 @@ fn a_compacted_journal_restores_the_same_state() {
     assert_eq!(after.id, before.id);
     for (key, task) in &before.tasks {
         let mut restored = crate::Task::clone(&after.tasks[key]);
-        (restored.is_recovering, restored.may_exist) = (false, task.may_exist);
+        (restored.is_recovering, restored.container_may_exist) = (false, task.container_may_exist);
         // Compare the pending updates, but not the stream's send count, which is per link and does not survive a
         // restart.
         let pending: Vec<_> = task.updates.iter().collect();
@@ -358,7 +358,7 @@ fn leftovers_of_a_failed_launch_are_removed_right_after_a_restart() {
         harness.ended("ran", &ran, 0);
         let lost = launch(&harness.run("nginx.1"));
         harness.apply(Command::ImageReady(lost.task.clone(), lost.container.clone()));
-        let failure = crate::LaunchFailure::NoAnswer("no answer within 60 s".to_owned());
+        let failure = crate::LaunchFailure::NoResponse("no answer within 60 s".to_owned());
         harness.apply(Command::LaunchFailed(lost.task, lost.container.clone(), failure));
         harness.restart();
         let list = vec![found(&lost.container, state), found(&ran, FoundState::Exited)];

@@ -36,7 +36,7 @@ fn every_docker_run_option_is_in_exactly_one_list() {
     let refused = REFUSED.iter().map(|(key, _)| *key);
     let supported = SUPPORTED.iter().copied();
     let mut listed: Vec<&str> =
-        supported.chain(WITHOUT_EFFECT).chain(partly_supported).chain(refused).collect();
+        supported.chain(IGNORED).chain(partly_supported).chain(refused).collect();
     listed.sort_unstable();
     assert_eq!(listed, DOCKER_RUN_OPTIONS.split_whitespace().collect::<Vec<_>>());
     for key in SUPPORTED {
@@ -50,7 +50,7 @@ fn every_docker_run_option_is_in_exactly_one_list() {
 #[test]
 fn ignored_and_partly_supported_options_do_not_change_the_spec() {
     let plain = with(&[]).unwrap();
-    for key in WITHOUT_EFFECT {
+    for key in IGNORED {
         assert_eq!(with(&[(key, "true")]).unwrap(), plain, "--{key}");
     }
     for (key, accepted, reason) in PARTLY_SUPPORTED {

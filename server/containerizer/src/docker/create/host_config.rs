@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use agent_core::container::{BoundVolume, ContainerSpec};
+use agent_core::container::{ContainerSpec, VolumeMount};
 use agent_core::engine_options::{self, DeviceRate, EngineOptions, Gpus, MountKind};
 use bollard::models::{
     DeviceMapping, DeviceRequest, HostConfig, Mount, MountBindOptions, MountImageOptions,
@@ -77,7 +77,7 @@ fn limits(spec: &ContainerSpec, rest: HostConfig) -> HostConfig {
         memory_reservation: spec.memory_reservation_bytes,
         memory_swap: options.memory_swap_bytes,
         memory_swappiness: options.memory_swappiness,
-        oom_kill_disable: options.survives_out_of_memory,
+        oom_kill_disable: options.oom_kill_disable,
         oom_score_adj: options.oom_score_adjustment,
         pids_limit: options.pids_limit,
         shm_size: options.shm_bytes,
@@ -144,7 +144,7 @@ fn pairs(map: &std::collections::BTreeMap<String, String>) -> Option<HashMap<Str
 
 /// Whether a volume can be written as `source:target:mode`. That form is preferred, because it is the only one for
 /// which the engine creates a missing folder on the host.
-fn is_bind(volume: &BoundVolume) -> bool {
+fn is_bind(volume: &VolumeMount) -> bool {
     !volume.source.contains(':') && !volume.target.contains(':')
 }
 
@@ -160,13 +160,13 @@ fn binds(spec: &ContainerSpec) -> Vec<String> {
 /// Builds the mounts: the sandbox, volumes that cannot be written as `source:target:mode`, and the task's `mount`
 /// parameters.
 fn mounts(spec: &ContainerSpec) -> Vec<Mount> {
-    let sandbox = BoundVolume {
+    let sandbox = VolumeMount {
         source: spec.sandbox.clone(),
         target: spec.sandbox_mount.clone(),
         is_writable: true,
     };
     let others = spec.volumes.iter().filter(|volume| !is_bind(volume)).cloned();
-    let mount = |volume: BoundVolume| Mount {
+    let mount = |volume: VolumeMount| Mount {
         typ: Some(if volume.source.starts_with('/') { MountType::BIND } else { MountType::VOLUME }),
         target: Some(volume.target),
         source: Some(volume.source),
@@ -191,7 +191,7 @@ fn requested_mount(mount: &engine_options::Mount) -> Mount {
     };
     let has_driver = mount.driver.is_some() || !mount.driver_options.is_empty();
     let volume = || MountVolumeOptions {
-        no_copy: mount.is_not_copied.then_some(true),
+        no_copy: mount.no_copy.then_some(true),
         labels: pairs(&mount.labels),
         driver_config: has_driver.then(driver),
         subpath: mount.subpath.clone(),

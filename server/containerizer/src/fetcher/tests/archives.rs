@@ -279,16 +279,17 @@ async fn dropping_the_future_cancels_unpacking() {
     let fixture = Fixture::new();
     let source = Source::File(fixture.file("a", b"x"));
     let budget = Budget::of(10);
-    let place = Place::prepare(&path_item(Path::new("/a")), &source, &fixture.sandbox()).await;
-    let place = place.unwrap();
-    let unpacking = place.unpack(Archive::Gzip, Path::new("/nowhere"), &budget);
+    let destination =
+        Destination::prepare(&path_item(Path::new("/a")), &source, &fixture.sandbox()).await;
+    let destination = destination.unwrap();
+    let unpacking = destination.unpack(Archive::Gzip, Path::new("/nowhere"), &budget);
     drop(unpacking); // Never polled, so nothing has started and the budget is untouched.
     assert!(budget.take(1, &source).is_ok());
     // Opening a pipe blocks until it has a writer, so the unpacking cannot end before it is dropped.
     let pipe = fixture.folder.path().join("pipe");
     mkfifoat(CWD, &pipe, Mode::RUSR | Mode::WUSR).unwrap();
     let tar = Archive::by_name("a.tar").unwrap();
-    let mut unpacking = Box::pin(place.unpack(tar, &pipe, &budget));
+    let mut unpacking = Box::pin(destination.unpack(tar, &pipe, &budget));
     assert!(futures_util::poll!(&mut unpacking).is_pending());
     drop(unpacking);
     let taken = budget.take(1, &source);

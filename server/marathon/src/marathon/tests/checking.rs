@@ -9,7 +9,7 @@ use wire::marathon::Event;
 use super::world::{World, app, id, update, world};
 use crate::Command;
 use crate::command::{AfterKill, AppChange, StatusUpdate, TaskSelection};
-use crate::health::{Answer, CheckResult, Outcome, ProbeOrder, Question};
+use crate::health::{CheckResult, Outcome, ProbeAction, ProbeRequest, ProbeResponse};
 use crate::instance::Condition;
 use crate::render;
 use crate::run_spec::Scheme;
@@ -17,7 +17,7 @@ use crate::run_spec::Scheme;
 fn status(status: u16) -> Outcome {
     let reason = if status == 503 { "Service Unavailable" } else { "" };
     let (reason, content_type) = (reason.to_owned(), "text/plain".to_owned());
-    Outcome::Answered(Answer { status, reason, content_type, body: "body".to_owned() })
+    Outcome::Responded(ProbeResponse { status, reason, content_type, body: "body".to_owned() })
 }
 
 fn checked(more: Value) -> Value {
@@ -54,20 +54,20 @@ fn an_instance_is_probed_at_its_host_port_and_is_healthy_once_it_responds() {
     world.advance(seconds(4));
     assert!(world.probes.is_empty(), "not before min(interval, 5 s)");
     world.advance(seconds(1));
-    let order = world.probes.pop().unwrap();
+    let request = world.probes.pop().unwrap();
     let instance = &world.instances("/a")[0];
     let task = instance.task.as_ref().unwrap();
-    assert_eq!((order.host.as_str(), order.port), (&*task.host, task.ports[0]));
+    assert_eq!((request.host.as_str(), request.port), (&*task.host, task.ports[0]));
     let path = "/health".to_owned();
-    assert_eq!(order.question, Question::Http { scheme: Scheme::Http, path, wants_body: false });
-    assert_eq!(order.timeout, seconds(20));
+    assert_eq!(request.action, ProbeAction::Http { scheme: Scheme::Http, path, wants_body: false });
+    assert_eq!(request.timeout, seconds(20));
     assert_eq!(
         (world.deployments().len(), counts(&world)),
         (1, (0, 0)),
         "the deployment waits for the health check"
     );
     world.take_events();
-    world.send(Command::Probed { probe: order.id, outcome: status(200) });
+    world.send(Command::Probed { probe: request.id, outcome: status(200) });
     assert_eq!((world.deployments().len(), counts(&world)), (0, (1, 0)));
     assert_eq!(
         world.take_events(),
@@ -205,8 +205,8 @@ fn each_health_check_has_its_own_result() {
     world.create(app("/a", 1, two)).unwrap();
     world.settle();
     world.advance(seconds(5));
-    let probe_of = |world: &World, http: bool| -> ProbeOrder {
-        let is_http = |order: &&ProbeOrder| (order.question != Question::Tcp) == http;
+    let probe_of = |world: &World, http: bool| -> ProbeRequest {
+        let is_http = |request: &&ProbeRequest| (request.action != ProbeAction::Tcp) == http;
         world.probes.iter().find(is_http).unwrap().clone()
     };
     let (http, tcp) = (probe_of(&world, true), probe_of(&world, false));

@@ -186,7 +186,7 @@ fn a_request_with_too_many_kills_is_refused_and_changes_nothing() {
         world.written.clear();
         let all = TaskSelection::OfApp { app: id("/a"), host: None };
         let Reply::Refused(refusal) = world.kill(all, after) else { panic!("{after:?}") };
-        assert_eq!(refusal, Refusal::TooManyKills { count: 9, most: 8 });
+        assert_eq!(refusal, Refusal::TooManyKills { count: 9, limit: 8 });
         assert!(world.written.is_empty() && world.live_tasks().len() == 9);
     }
 }

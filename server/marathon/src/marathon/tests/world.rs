@@ -18,7 +18,7 @@ use wire::marathon::Event;
 use crate::command::{AfterKill, AppChange, ChangeApps, KillTasks, StatusUpdate, TaskSelection};
 use crate::deployment::Deployment;
 use crate::effect::{Call, Deploying, Effect, Launch, Refusal, Reply};
-use crate::health::{Answer, Outcome, ProbeOrder};
+use crate::health::{Outcome, ProbeRequest, ProbeResponse};
 use crate::instance::{Condition, Instance};
 use crate::offer::{Offer, Unavailability};
 use crate::records::DamagedRecord;
@@ -56,7 +56,7 @@ pub(super) struct World {
     /// The result returned for every probe. If `None`, probes are queued in `probes` instead.
     pub(super) probe_result: Option<Outcome>,
     /// Probes without a result.
-    pub(super) probes: Vec<ProbeOrder>,
+    pub(super) probes: Vec<ProbeRequest>,
     /// The number of effects performed so far; every durable write counts as one.
     pub(super) performed: usize,
     /// The process crashes after this many effects; the remaining ones are lost.
@@ -165,7 +165,7 @@ pub(super) fn world_with(agents: &[&str], settings: Settings) -> World {
 
 pub(super) fn healthy() -> Outcome {
     let (content_type, body) = (String::new(), String::new());
-    Outcome::Answered(Answer { status: 200, reason: "OK".to_owned(), content_type, body })
+    Outcome::Responded(ProbeResponse { status: 200, reason: "OK".to_owned(), content_type, body })
 }
 
 fn start(now: Instant, seed: u128, settings: &Settings) -> Start {
@@ -237,7 +237,7 @@ impl World {
             }
             Effect::Publish(event) => self.events.push((**event).clone()),
             Effect::WakeAt(at) => self.wakes_at = Some(*at),
-            Effect::Probe(order) => self.probes.push((**order).clone()),
+            Effect::Probe(probe_request) => self.probes.push((**probe_request).clone()),
             Effect::Call(call) => {
                 self.calls.push(call.clone());
                 self.handle_call(call.clone());
@@ -373,8 +373,8 @@ impl World {
 
     fn answer_probes(&mut self) -> bool {
         let Some(outcome) = self.probe_result.clone() else { return false };
-        let Some(order) = self.probes.pop() else { return false };
-        self.send(Command::Probed { probe: order.id, outcome });
+        let Some(probe_request) = self.probes.pop() else { return false };
+        self.send(Command::Probed { probe: probe_request.id, outcome });
         true
     }
 

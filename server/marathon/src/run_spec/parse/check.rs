@@ -5,8 +5,8 @@ use std::time::Duration;
 use wire::marathon::{self, PostedApp, PostedCheck};
 
 use super::health::Ports;
-use super::unbuilt;
-use crate::run_spec::check::{Check, ExecCommand, Question};
+use super::unsupported;
+use crate::run_spec::check::{Check, CheckAction, ExecCommand};
 use crate::run_spec::{CheckPort, Scheme, Violations};
 
 const PATH: &str = "/check";
@@ -20,33 +20,33 @@ pub(super) fn parse(
 ) -> Option<Check> {
     let given = posted.check.as_ref()?;
     errors.forbid(is_docker, "/", "AppDefinition must not use 'checks' if using docker");
-    let question = question(given, ports, errors)?;
+    let action = action(given, ports, errors)?;
     Some(Check {
-        question,
+        action,
         interval: seconds(given.interval_seconds, 60),
         timeout: seconds(given.timeout_seconds, 20),
         delay: seconds(given.delay_seconds, 15),
     })
 }
 
-fn question(given: &PostedCheck, ports: &Ports<'_>, errors: &mut Violations) -> Option<Question> {
+fn action(given: &PostedCheck, ports: &Ports<'_>, errors: &mut Violations) -> Option<CheckAction> {
     match (&given.http, &given.tcp, &given.exec) {
         (Some(http), None, None) => {
             // Compat: HTTPS is refused, because a Mesos `CheckInfo` has no field for the scheme. The original also
             // fails on HTTPS.
             let is_https = Scheme::from_protocol(http.scheme.as_deref()) == Scheme::Https;
-            errors.forbid(is_https, format!("{PATH}/http/scheme"), unbuilt::text("HTTPS"));
+            errors.forbid(is_https, format!("{PATH}/http/scheme"), unsupported::text("HTTPS"));
             let port = port(http.port, http.port_index, ports, errors);
-            Some(Question::Http { path: http.path.clone(), port })
+            Some(CheckAction::Http { path: http.path.clone(), port })
         }
         (None, Some(tcp), None) => {
-            Some(Question::Tcp { port: port(tcp.port, tcp.port_index, ports, errors) })
+            Some(CheckAction::Tcp { port: port(tcp.port, tcp.port_index, ports, errors) })
         }
         (None, None, Some(exec)) => {
             let command = exec.command.as_ref().and_then(command);
             let error = "must be either a shell command or an argv that names a program";
             errors.forbid(command.is_none(), format!("{PATH}/exec/command"), error);
-            command.map(Question::Exec)
+            command.map(CheckAction::Exec)
         }
         _ => {
             errors.add(PATH, "must be exactly one of http, tcp and exec");

@@ -4,7 +4,7 @@ use std::path::{Component, Path};
 
 use wire::marathon::{PostedApp, PostedContainer, PostedVolume};
 
-use super::{docker, unbuilt};
+use super::{docker, unsupported};
 use crate::run_spec::{Container, Violations, Volume};
 
 /// A container without a type has type DOCKER.
@@ -40,7 +40,7 @@ pub(super) fn parse(posted: &PostedApp, errors: &mut Violations) -> Option<Conta
 /// Refuses image settings in a MESOS container. They would have no effect, because the agent's built-in containerizer
 /// only runs commands.
 fn check_no_image(container: &PostedContainer, errors: &mut Violations) {
-    let error = unbuilt::text("an image in the MESOS containerizer");
+    let error = unsupported::text("an image in the MESOS containerizer");
     errors.forbid(has_image(container), "/container/type", error);
     let Some(docker) = &container.docker else { return };
     let has_parameters = docker.parameters.as_ref().is_some_and(|given| !given.is_empty());
@@ -74,8 +74,8 @@ fn volumes(container: &PostedContainer, errors: &mut Violations) -> Vec<Volume> 
 fn volume(index: usize, given: &PostedVolume, errors: &mut Violations) -> Option<Volume> {
     let path = format!("/container/volumes({index})");
     for (is_requested, error) in [
-        (given.persistent.is_some(), unbuilt::text("a persistent volume")),
-        (given.external.is_some(), unbuilt::text("an external volume")),
+        (given.persistent.is_some(), unsupported::text("a persistent volume")),
+        (given.external.is_some(), unsupported::text("an external volume")),
     ] {
         if is_requested {
             errors.add(path, error);

@@ -3,7 +3,7 @@
 use serde_json::Value;
 use wire::marathon::PostedApp;
 
-use super::{is_blank, quantity, unbuilt};
+use super::{is_blank, quantity, unsupported};
 use crate::run_spec::resource_limits::{Limit, ResourceLimits};
 use crate::run_spec::{Message, Violations};
 
@@ -22,7 +22,7 @@ pub(super) fn parse(posted: &PostedApp, errors: &mut Violations) -> Option<Resou
             "mem" => (&mut limits.mem, quantity(posted.mem, 128.0)),
             _ => {
                 let what = format!("a limit of {}", name.escape_debug());
-                errors.add("/resourceLimits", unbuilt::text(&what));
+                errors.add("/resourceLimits", unsupported::text(&what));
                 continue;
             }
         };

@@ -156,7 +156,7 @@ fn the_old_ports_field_adds_mappings_to_a_bridge_app() {
 
 #[test]
 fn cmd_args_and_the_image_default_are_distinguished() {
-    assert_eq!(spec(&nginx()).command(), &Command::OfImage);
+    assert_eq!(spec(&nginx()).command(), &Command::ImageDefault);
     let shell = spec(&with(nginx(), json!({"cmd": "sleep 1"})));
     assert_eq!(shell.command(), &Command::Shell("sleep 1".to_owned()));
     let args = spec(&with(nginx(), json!({"args": ["-g", "x"]})));

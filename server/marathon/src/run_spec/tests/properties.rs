@@ -29,7 +29,7 @@ fn constraint() -> impl Strategy<Value = Value> {
 }
 
 fn check() -> impl Strategy<Value = Value> {
-    let question = prop_oneof![
+    let action = prop_oneof![
         (1..=65_535_u16, option::of("/[a-z?=]{0,6}"))
             .prop_map(|(port, path)| json!({"http": {"port": port, "path": path}})),
         (0..2_u8).prop_map(|index| json!({"http": {"portIndex": index}})),
@@ -37,7 +37,7 @@ fn check() -> impl Strategy<Value = Value> {
         "[ -~]{1,9}".prop_map(|line| json!({"exec": {"command": {"shell": line}}})),
         vec("[ -~]{1,9}", 1..3).prop_map(|argv| json!({"exec": {"command": {"argv": argv}}})),
     ];
-    (question, 1..900_u32, 0..900_u32, 0..900_u32).prop_map(|(mut check, interval, timeout, delay)| {
+    (action, 1..900_u32, 0..900_u32, 0..900_u32).prop_map(|(mut check, interval, timeout, delay)| {
         let times = json!({"intervalSeconds": interval, "timeoutSeconds": timeout, "delaySeconds": delay});
         let Value::Object(times) = times else { unreachable!() };
         check.as_object_mut().unwrap().extend(times);

@@ -11,7 +11,7 @@ use wire::console::{Direction, ListQuery, Page};
 use wire::mesos::v0::FileEntry;
 use wire::mesos::v1::{FileInfo, TimeInfo};
 
-use super::place::Place;
+use super::sandbox_file::SandboxFile;
 use super::{Refusal, names, refused};
 
 /// Maximum number of entries that `/files/browse` lists. Larger folders can be read page by page.
@@ -20,9 +20,9 @@ const MAX_ENTRIES: usize = 50_000;
 /// Maximum number of entries in a folder for paginated listing.
 const MAX_NAMES: usize = 1_000_000;
 
-/// The entries of a folder, sorted by path; empty if `place` is not a folder.
-pub(super) fn entries(path: &str, place: &Place) -> Result<Vec<FileEntry>, Refusal> {
-    let Some(folder) = Folder::open(path, place)? else { return Ok(Vec::new()) };
+/// The entries of a folder, sorted by path; empty if `sandbox_file` is not a folder.
+pub(super) fn entries(path: &str, sandbox_file: &SandboxFile) -> Result<Vec<FileEntry>, Refusal> {
+    let Some(folder) = Folder::open(path, sandbox_file)? else { return Ok(Vec::new()) };
     let names = folder.names(MAX_ENTRIES)?;
     let mut entries: Vec<_> = names.iter().filter_map(|raw| folder.entry(&raw.name)).collect();
     entries.sort_by(|a, b| a.path.cmp(&b.path));
@@ -30,8 +30,8 @@ pub(super) fn entries(path: &str, place: &Place) -> Result<Vec<FileEntry>, Refus
 }
 
 /// Like [`entries`], in the format of the operator API.
-pub(super) fn infos(path: &str, place: &Place) -> Result<Vec<FileInfo>, Refusal> {
-    let Some(folder) = Folder::open(path, place)? else { return Ok(Vec::new()) };
+pub(super) fn infos(path: &str, sandbox_file: &SandboxFile) -> Result<Vec<FileInfo>, Refusal> {
+    let Some(folder) = Folder::open(path, sandbox_file)? else { return Ok(Vec::new()) };
     let mut names = folder.names(MAX_ENTRIES)?;
     names.sort_by(|a, b| a.name.cmp(&b.name));
     let found = names.iter().filter_map(|raw| folder.inspect(&raw.name));
@@ -58,10 +58,10 @@ pub(super) struct PageRequest {
 /// One page of a folder, subfolders first. Reads metadata only for that page, unless sorting needs it for every entry.
 pub(super) fn page(
     path: &str,
-    place: &Place,
+    sandbox_file: &SandboxFile,
     request: &PageRequest,
 ) -> Result<Page<FileEntry>, Refusal> {
-    let Some(folder) = Folder::open(path, place)? else { return Ok(Page::default()) };
+    let Some(folder) = Folder::open(path, sandbox_file)? else { return Ok(Page::default()) };
     let mut names = folder.names(MAX_NAMES)?;
     let total = names.len() as u64;
     let filter = request.list.q.to_lowercase();
@@ -108,7 +108,7 @@ fn is_folder(entry: &FileEntry) -> bool {
 /// An open folder.
 struct Folder<'a> {
     path: &'a str,
-    place: &'a Place,
+    sandbox_file: &'a SandboxFile,
     folder: fs::File,
     names: Names,
 }
@@ -126,14 +126,21 @@ impl RawEntry {
 }
 
 impl<'a> Folder<'a> {
-    /// Opens the folder; `None` if `place` is not a folder.
-    fn open(path: &'a str, place: &'a Place) -> Result<Option<Self>, Refusal> {
-        let found =
-            place.open_for_metadata(path)?.metadata().map_err(|error| refused(path, &error))?;
+    /// Opens the folder; `None` if `sandbox_file` is not a folder.
+    fn open(path: &'a str, sandbox_file: &'a SandboxFile) -> Result<Option<Self>, Refusal> {
+        let found = sandbox_file
+            .open_for_metadata(path)?
+            .metadata()
+            .map_err(|error| refused(path, &error))?;
         if !found.is_dir() {
             return Ok(None);
         }
-        Ok(Some(Self { path, place, folder: place.open(path)?, names: Names::read() }))
+        Ok(Some(Self {
+            path,
+            sandbox_file,
+            folder: sandbox_file.open(path)?,
+            names: Names::read(),
+        }))
     }
 
     fn names(&self, max: usize) -> Result<Vec<RawEntry>, Refusal> {
@@ -174,8 +181,9 @@ impl<'a> Folder<'a> {
         let handle = openat(&self.folder, name, flags, Mode::empty()).ok()?;
         let metadata = fs::File::from(handle).metadata().ok()?;
         // Compat: Mesos follows every link. Here a link that is broken or leads out of the sandbox is listed as a link.
-        let target =
-            || self.place.entry(Path::new(name))?.open_for_metadata("").ok()?.metadata().ok();
+        let target = || {
+            self.sandbox_file.entry(Path::new(name))?.open_for_metadata("").ok()?.metadata().ok()
+        };
         let followed = metadata.is_symlink().then(target).flatten();
         let full = format!("{}/{}", self.path.trim_end_matches('/'), names::shown(name.as_bytes()));
         Some((full, followed.unwrap_or(metadata)))

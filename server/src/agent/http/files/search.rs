@@ -51,7 +51,7 @@ fn parse_search(query: &Query) -> Result<Search, Refusal> {
     let offset = number(query, "offset")?.unwrap_or(0);
     let offset = u64::try_from(offset)
         .map_err(|_| Refusal::Invalid(format!("Negative offset provided: {offset}.")))?;
-    let is_back = match query.get("back") {
+    let is_backward = match query.get("back") {
         None | Some("false") => false,
         Some("true") => true,
         Some(other) => {
@@ -59,7 +59,7 @@ fn parse_search(query: &Query) -> Result<Search, Refusal> {
             return Err(Refusal::Invalid(problem));
         }
     };
-    Ok(Search { needle, offset, is_back })
+    Ok(Search { needle, offset, is_backward })
 }
 
 /// Reads until the buffer is full or the file ends.
@@ -87,8 +87,8 @@ mod tests {
         let parse = |text: &str| parse_search(&Query::parse(text));
         let search = parse("text=%E6%97%A5+x&offset=7&back=true").unwrap();
         assert_eq!((search.needle, search.offset), (Needle::of("日 x").unwrap(), 7));
-        assert!(search.is_back);
-        assert!(!parse("text=x").unwrap().is_back);
+        assert!(search.is_backward);
+        assert!(!parse("text=x").unwrap().is_backward);
         for (query, problem) in [
             ("", "Cannot search: the search text is empty."),
             ("text=x&offset=-1", "Negative offset provided: -1."),

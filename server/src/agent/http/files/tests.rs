@@ -27,7 +27,8 @@ fn work_dir() -> (TempDir, PathBuf, PathBuf) {
 }
 
 fn found(root: &Path, path: &str) -> Result<PathBuf, Refusal> {
-    Place::find(root, Some("S0"), path).map(|place| place.sandbox.join(place.relative))
+    SandboxFile::find(root, Some("S0"), path)
+        .map(|sandbox_file| sandbox_file.sandbox.join(sandbox_file.relative))
 }
 
 #[test]
@@ -77,8 +78,8 @@ fn paths_outside_any_sandbox_are_not_found() {
 }
 
 /// Resolves a path that starts with the sandbox's real name.
-fn place(root: &Path, path: &Path) -> Place {
-    Place::find(root, Some("S0"), &path.display().to_string()).unwrap()
+fn sandbox_file(root: &Path, path: &Path) -> SandboxFile {
+    SandboxFile::find(root, Some("S0"), &path.display().to_string()).unwrap()
 }
 
 #[test]
@@ -86,7 +87,7 @@ fn a_listing_is_sorted_and_follows_links_that_stay_inside() {
     let (_folder, root, sandbox) = work_dir();
     symlink("logs", sandbox.join("logs-link")).unwrap();
     symlink("nowhere", sandbox.join("lost")).unwrap();
-    let entries_of = |path: &Path| entries("/x/", &place(&root, path)).unwrap();
+    let entries_of = |path: &Path| entries("/x/", &sandbox_file(&root, path)).unwrap();
     let found = entries_of(&sandbox);
     let names: Vec<_> = found.iter().map(|entry| (entry.path.as_str(), &entry.mode[..1])).collect();
     assert_eq!(
@@ -115,10 +116,10 @@ fn a_large_folder_is_paginated_filtered_and_sorted() {
         fs::write(many.join(format!("{number:03}.log")), vec![b'x'; 200 - number]).unwrap();
     }
     fs::create_dir(many.join("sub")).unwrap();
-    let place = place(&root, &many);
+    let sandbox_file = sandbox_file(&root, &many);
     let list_page = |query: &str, offset| {
         let request = PageRequest { list: ListQuery::from_query(query, ""), offset };
-        let page = page("/x", &place, &request)?;
+        let page = page("/x", &sandbox_file, &request)?;
         let names: Vec<String> = page.rows.iter().map(|row| row.path.clone()).collect();
         Ok::<_, Refusal>((names, page.total, page.matching, page.page))
     };
@@ -152,7 +153,7 @@ fn non_utf8_names_are_listed_and_resolved() {
         fs::write(folder.join("app.log"), text).unwrap();
     }
     let folder = format!("{}/logs", sandbox.display());
-    let listed = entries(&folder, &place(&root, &sandbox.join("logs"))).unwrap();
+    let listed = entries(&folder, &sandbox_file(&root, &sandbox.join("logs"))).unwrap();
     let texts = listed.iter().map(|entry| {
         fs::read_to_string(found(&root, &format!("{}/app.log", entry.path)).unwrap()).unwrap()
     });
@@ -163,8 +164,10 @@ fn non_utf8_names_are_listed_and_resolved() {
 fn a_symlink_inserted_after_resolving_a_path_is_not_followed() {
     let (_folder, root, sandbox) = work_dir();
     fs::write(sandbox.join("logs/app.log"), "mine").unwrap();
-    let (file, folder) =
-        (place(&root, &sandbox.join("stdout")), place(&root, &sandbox.join("logs/app.log")));
+    let (file, folder) = (
+        sandbox_file(&root, &sandbox.join("stdout")),
+        sandbox_file(&root, &sandbox.join("logs/app.log")),
+    );
     fs::remove_file(sandbox.join("stdout")).unwrap();
     symlink(root.join("secret"), sandbox.join("stdout")).unwrap();
     fs::rename(sandbox.join("logs"), sandbox.join("moved")).unwrap();

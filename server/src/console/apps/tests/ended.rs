@@ -112,7 +112,7 @@ async fn a_killed_task_and_its_sandbox_are_found_in_the_history() {
     };
     let (history, stop) = history(folder.path(), vec![Record::Task(Box::new(record))]).await;
     let console = core.console().with_history(history);
-    let place = console.log_place(task.to_owned()).await.unwrap();
+    let place = console.log_location(task.to_owned()).await.unwrap();
     assert_eq!(place.agent, "S7");
     let router = router_for(console);
     let page = get(router, &format!("/ui/apps/web/-/tasks/{task}"), &[]).await;

@@ -6,12 +6,12 @@ use axum::http::Request;
 use serde_json::json;
 use wire::certificates::{Condition, Order, PATH, Record, STORE_PATH, Sealed, State, Write};
 
-use super::{Answer, Cluster, get, raw, send};
+use super::{Cluster, TestResponse, get, raw, send};
 use crate::certificate::fixtures::{seal, self_signed};
 use crate::certificate::seal::Purpose;
 use crate::marathon::http::Backend as _;
 
-async fn upload(router: &Router, name: &str, text: &str) -> Answer {
+async fn upload(router: &Router, name: &str, text: &str) -> TestResponse {
     let request = Request::put(format!("{PATH}/{name}")).body(Body::from(text.to_owned()));
     raw(router, request.unwrap()).await
 }

@@ -10,7 +10,7 @@ use tokio_util::sync::CancellationToken;
 use super::{Cluster, get, nginx, raw, send};
 
 /// The deployment id, which must appear in both the response header and the body.
-fn deployment(answer: &super::Answer) -> String {
+fn deployment(answer: &super::TestResponse) -> String {
     let id = answer.header("marathon-deployment-id").to_owned();
     assert_eq!(id.len(), 36, "{answer:?}");
     assert_eq!(answer.json()["deploymentId"], id);

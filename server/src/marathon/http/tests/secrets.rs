@@ -7,14 +7,14 @@ use serde_json::{Value, json};
 use wire::mesos::v1::{self, Secret};
 use wire::secrets::{MAX_BYTES, PATH};
 
-use super::{Answer, Cluster, accepted, get, raw, send};
+use super::{Cluster, TestResponse, accepted, get, raw, send};
 use crate::certificate::fixtures::seal;
 use crate::marathon::http::Backend as _;
 use crate::marathon::secrets::fill_in;
 
 const DB: &str = "/ekiden/v1/secrets/team/db";
 
-async fn set(router: &Router, path: &str, value: &str) -> Answer {
+async fn set(router: &Router, path: &str, value: &str) -> TestResponse {
     raw(router, Request::put(path).body(Body::from(value.to_owned())).unwrap()).await
 }
 

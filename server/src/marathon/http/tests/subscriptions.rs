@@ -7,7 +7,7 @@ use futures_util::FutureExt as _;
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
-use super::{Answer, Cluster, get, send};
+use super::{Cluster, TestResponse, get, send};
 use crate::marathon::MarathonConfig;
 use crate::marathon::http::Backend as _;
 
@@ -20,7 +20,7 @@ fn enabled() -> (Arc<Cluster>, Router) {
     Cluster::configured(config, true, CancellationToken::new())
 }
 
-async fn send_callback(api: &Router, method: &str, url: &str) -> Answer {
+async fn send_callback(api: &Router, method: &str, url: &str) -> TestResponse {
     send(api, method, &format!("/v2/eventSubscriptions?callbackUrl={url}"), None).await
 }
 

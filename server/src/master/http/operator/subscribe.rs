@@ -8,7 +8,7 @@ use master_core::{Change, Command, view};
 use wire::mesos::v1::master::{Event, event};
 
 use crate::auth::Caller;
-use crate::master::http::answer;
+use crate::master::http::responses;
 use crate::master::http::stream::{self, Encoder};
 use crate::master::http::visibility::visible_change;
 use crate::master::leading::Leading;
@@ -21,7 +21,7 @@ pub(super) async fn subscribe(leading: Arc<Leading>, caller: Caller, media: Medi
     match stream::open(leading, Subscriber { caller, media }, command).await {
         // The header stops nginx and similar proxies from buffering the stream.
         Ok((_, response)) => ([("x-accel-buffering", "no")], response).into_response(),
-        Err(busy) => answer::unavailable(busy),
+        Err(busy) => responses::unavailable(busy),
     }
 }
 

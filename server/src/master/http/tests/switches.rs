@@ -165,7 +165,10 @@ async fn a_drain_is_noted_for_the_audit_trail_and_can_be_cancelled() {
     let cluster = cluster().await;
     let _connections = run_task(&cluster).await;
     let response = change_as(&cluster, Caller::default(), "/api/v1", &sample("DRAIN_AGENT")).await;
-    assert_eq!(response.extensions().get::<Note>(), Some(&Note::new("DRAIN_AGENT").about("m-S0")));
+    assert_eq!(
+        response.extensions().get::<Note>(),
+        Some(&Note::new("DRAIN_AGENT").with_subject("m-S0"))
+    );
     let drain =
         cluster.shared.leading().unwrap().snapshot().switches.drain(&"m-S0".into()).unwrap();
     assert_eq!(drain.max_grace_period.unwrap().nanoseconds, 30_000_000_005);

@@ -1,7 +1,7 @@
 //! A restored state equals the original and behaves the same from then on.
 
 use super::*;
-use crate::{Chunk, Piece, RestoreError, Restoring, Stored};
+use crate::{Chunk, Piece, RestoreError, Restorer, Stored};
 
 /// Writes a platform record or stages a chunk, neither of which [`step`] does.
 fn extra() -> impl Strategy<Value = Command> {
@@ -17,7 +17,7 @@ fn extra() -> impl Strategy<Value = Command> {
 }
 
 fn restored(machine: &StateMachine) -> Result<StateMachine, RestoreError> {
-    let mut restoring = Restoring::default();
+    let mut restoring = Restorer::default();
     for piece in machine.pieces() {
         restoring.take(piece)?;
     }
@@ -54,12 +54,12 @@ fn pieces_out_of_order_are_refused() {
     fixture.created(ONE, "/a", CreateMode::Persistent);
     fixture.created(ONE, "/a/b", CreateMode::Ephemeral);
     let pieces: Vec<_> = fixture.machine.pieces().collect();
-    assert_eq!(Restoring::default().take(pieces[1].clone()), Err(RestoreError::Clock));
-    assert_eq!(Restoring::default().finish().unwrap_err(), RestoreError::Clock);
-    let mut twice = Restoring::default();
+    assert_eq!(Restorer::default().take(pieces[1].clone()), Err(RestoreError::Clock));
+    assert_eq!(Restorer::default().finish().unwrap_err(), RestoreError::Clock);
+    let mut twice = Restorer::default();
     twice.take(pieces[0].clone()).unwrap();
     assert_eq!(twice.take(pieces[0].clone()), Err(RestoreError::Clock));
-    let mut orphan = Restoring::default();
+    let mut orphan = Restorer::default();
     let without = |piece: &&Stored| {
         let Stored::V1(piece) = piece;
         !matches!(piece, Piece::Node { path, .. } if &**path == "/a")

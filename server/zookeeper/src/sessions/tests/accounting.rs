@@ -1,10 +1,10 @@
 //! Verifies the counters of the tree and the server by recomputing them.
 
 use super::*;
-use crate::{Restoring, name, parent, validate};
+use crate::{Restorer, name, parent, validate};
 
 pub(super) fn restored(machine: &StateMachine) -> StateMachine {
-    let mut restoring = Restoring::default();
+    let mut restoring = Restorer::default();
     machine.pieces().try_for_each(|piece| restoring.take(piece)).unwrap();
     restoring.finish().unwrap()
 }

@@ -43,7 +43,7 @@ fn a_wrong_password_neither_disturbs_the_session_nor_keeps_it_alive() {
     let (owner, hello) = cluster.open(0);
     let (other, reply) = cluster.greet(0, Hello { password: [1; 16], ..hello }, 0);
     assert!(reply == Some(Hello::EXPIRED) && cluster.is_closed(other));
-    assert_eq!(cluster.servers[0].take_heard(), Some(vec![]));
+    assert_eq!(cluster.servers[0].take_active_sessions(), Some(vec![]));
     cluster.ok(owner, &[create("/e", EPHEMERAL)]);
 }
 
@@ -68,9 +68,9 @@ fn a_silent_session_expires_and_a_new_leader_grants_a_full_timeout() {
     assert_eq!(successor.due(&cluster.machine, at(19_000)), []);
 
     cluster.ok(active, &[watch(opcode::EXISTS, "/e")]);
-    let lost = cluster.servers[0].take_heard().unwrap();
+    let lost = cluster.servers[0].take_active_sessions().unwrap();
     cluster.servers[0].report_failed(lost);
-    for session in cluster.servers[0].take_heard().unwrap() {
+    for session in cluster.servers[0].take_active_sessions().unwrap() {
         expiry.heard(session, at(5_000));
     }
     assert_eq!(expiry.due(&cluster.machine, at(10_000) + REPORT_INTERVAL), []);

@@ -1,0 +1,190 @@
+//! URLs of the application console.
+
+use wire::console::{AppPart, AppQuery, ListQuery, escape, unescape};
+
+/// A tab of an app's page.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) enum Tab {
+    /// The app's instances.
+    #[default]
+    Instances,
+    /// The app's upgrade, rebalancing and drain settings.
+    Strategy,
+    /// The history of changes to the app and of its failed or lost instances.
+    Timeline,
+    /// The definition and earlier versions.
+    Configuration,
+    /// Why the app is waiting, what changed, and what failed.
+    Debug,
+}
+
+impl Tab {
+    fn name(self) -> &'static str {
+        match self {
+            Self::Instances => "instances",
+            Self::Strategy => "strategy",
+            Self::Timeline => "timeline",
+            Self::Configuration => "configuration",
+            Self::Debug => "debug",
+        }
+    }
+}
+
+/// An app and the tab or task being shown. In URLs, `/-/` follows the app id; this is unambiguous because `-` is not a
+/// valid id segment.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(super) struct AppRoute {
+    /// Absolute id of the app.
+    pub(super) id: String,
+    pub(super) tab: Tab,
+    /// The task id, on a task's page.
+    pub(super) task: Option<String>,
+}
+
+impl AppRoute {
+    /// Parses paths such as `/ui/apps/prod/web/-/debug` and `/ui/apps/prod/web/-/tasks/<task>`.
+    pub(super) fn from_path(path: &str) -> Option<Self> {
+        let rest = path.strip_prefix("/ui/apps")?.trim_end_matches('/');
+        let (id, suffix) = rest.split_once("/-/").unwrap_or((rest, ""));
+        let tab = match suffix {
+            "strategy" => Tab::Strategy,
+            "timeline" => Tab::Timeline,
+            "configuration" => Tab::Configuration,
+            "debug" => Tab::Debug,
+            _ => Tab::Instances,
+        };
+        let task = suffix.strip_prefix("tasks/").map(unescape);
+        (!id.is_empty()).then(|| Self { id: id.to_owned(), tab, task })
+    }
+
+    /// The query for the page's data. `search` holds the instance list's sort order and page number.
+    pub(super) fn into_query(self, search: &str) -> AppQuery {
+        let part = match (self.task, self.tab) {
+            (Some(task), _) => AppPart::Task(task),
+            (None, Tab::Instances) => AppPart::Instances,
+            (None, Tab::Strategy) => AppPart::Strategy,
+            (None, Tab::Timeline) => AppPart::Timeline,
+            (None, Tab::Configuration) => AppPart::Configuration,
+            (None, Tab::Debug) => AppPart::Debug,
+        };
+        let instances = if part == AppPart::Instances {
+            ListQuery::from_query(search.trim_start_matches('?'), "")
+        } else {
+            ListQuery::default()
+        };
+        AppQuery { id: self.id, part, instances }
+    }
+}
+
+/// URL of a task's page.
+pub(super) fn task(app: &str, task: &str) -> String {
+    format!("{}/-/tasks/{}", self::app(app), escape(task))
+}
+
+/// URL of a group's app list. For the root group, this is the list of all apps.
+pub(super) fn group(id: &str) -> String {
+    if id.is_empty() || id == "/" { "/ui/apps".to_owned() } else { format!("/ui/apps?group={id}") }
+}
+
+/// URL of a deployment's page.
+pub(super) fn deployment(id: &str) -> String {
+    format!("/ui/deployments/{}", escape(id))
+}
+
+/// URL of the change history for an app or a group.
+pub(super) fn changes(scope: &str) -> String {
+    format!("/ui/changes?scope={}", escape(scope))
+}
+
+/// URL of a change's detail page, filtered to the app or group `scope`.
+pub(super) fn change(version: &str, scope: &str) -> String {
+    format!("/ui/changes/{version}?scope={}", escape(scope))
+}
+
+/// Name and id of each ancestor group of an id, outermost first.
+pub(super) fn groups_above(id: &str) -> Vec<(&str, &str)> {
+    let ends = id.match_indices('/').skip(1).map(|(end, _)| &id[..end]);
+    ends.map(|group| (group.rsplit('/').next().unwrap_or(group), group)).collect()
+}
+
+/// URL of an app's page.
+pub(super) fn app(id: &str) -> String {
+    format!("/ui/apps{id}")
+}
+
+/// URL of a tab of an app's page.
+pub(super) fn tab(id: &str, tab: Tab) -> String {
+    match tab {
+        Tab::Instances => app(id),
+        Tab::Timeline | Tab::Configuration | Tab::Strategy | Tab::Debug => {
+            format!("{}/-/{}", app(id), tab.name())
+        }
+    }
+}
+
+/// URL that shows a file in a task's sandbox.
+pub(super) fn view(task: &str, file: &str) -> String {
+    format!("/ui/tasks/{}/files/{file}", escape(task))
+}
+
+/// URL that downloads a file from a task's sandbox.
+pub(super) fn download(task: &str, file: &str) -> String {
+    format!("/ui/tasks/{}/download/{file}", escape(task))
+}
+
+/// URL of a task's sandbox.
+pub(super) fn sandbox(task: &str) -> String {
+    format!("/ui/tasks/{}/sandbox", escape(task))
+}
+
+/// The first segment of a UUID.
+pub(super) fn short(id: &str) -> &str {
+    id.split('-').next().unwrap_or(id)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_app_id_and_tab_are_parsed_from_the_path() {
+        for (path, id, expected_tab) in [
+            ("/ui/apps/nginx", "/nginx", Tab::Instances),
+            ("/ui/apps/prod/web/", "/prod/web", Tab::Instances),
+            ("/ui/apps/prod/web/-/configuration", "/prod/web", Tab::Configuration),
+            ("/ui/apps/a-b/-/debug", "/a-b", Tab::Debug),
+        ] {
+            let place = AppRoute { id: id.to_owned(), tab: expected_tab, task: None };
+            assert_eq!(AppRoute::from_path(path), Some(place), "{path}");
+        }
+        assert_eq!(AppRoute::from_path("/ui/apps/"), None);
+        assert_eq!(AppRoute::from_path("/ui/deployments"), None);
+        assert_eq!(tab("/prod/web", Tab::Debug), "/ui/apps/prod/web/-/debug");
+    }
+
+    #[test]
+    fn task_urls_are_nested_under_their_app_and_round_trip() {
+        let id = "prod_web.instance-f1a121be._app.2";
+        let place = AppRoute::from_path(&task("/prod/web", id)).unwrap();
+        assert_eq!((place.id.as_str(), place.task.as_deref()), ("/prod/web", Some(id)));
+        assert_eq!(place.into_query("?page=2").part, AppPart::Task(id.to_owned()));
+    }
+
+    #[test]
+    fn only_the_instances_tab_is_paginated() {
+        let query_for =
+            |path: &str| AppRoute::from_path(path).unwrap().into_query("?page=2&modal=scale");
+        assert_eq!(query_for("/ui/apps/a").instances.page, 2);
+        assert_eq!(query_for("/ui/apps/a/-/debug").instances, ListQuery::default());
+    }
+
+    #[test]
+    fn ancestor_groups_are_listed_and_link_to_their_app_lists() {
+        assert_eq!(groups_above("/prod/web/nginx"), [("prod", "/prod"), ("web", "/prod/web")]);
+        assert_eq!(groups_above("/nginx"), []);
+        assert_eq!(
+            (group("/"), group("/prod")),
+            ("/ui/apps".to_owned(), "/ui/apps?group=/prod".to_owned())
+        );
+    }
+}

@@ -1,0 +1,72 @@
+//! Gives checks access to running tasks: runs a command in a task's container, or locates the task's network.
+//!
+//! The default methods suit tasks that share everything with the agent; engines that isolate tasks override them.
+//! [`TaskAccessByKind`] forwards each call to the engine that runs the container.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use agent_core::container::Kind;
+use futures_util::future::BoxFuture;
+
+use crate::Error;
+
+/// The network of a task.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct TaskNetwork {
+    /// The task's own network namespace; `None` if it uses the host's network.
+    pub namespace: Option<PathBuf>,
+    /// Addresses at which the host can reach the task.
+    pub addresses: Vec<String>,
+}
+
+/// Access to the running containers of an engine.
+pub trait TaskAccess: std::fmt::Debug + Send + Sync + 'static {
+    /// Runs a command in the container and returns its exit code.
+    fn run<'a>(
+        &'a self,
+        name: &'a str,
+        line: &'a [String],
+        environment: &'a [(String, String)],
+    ) -> BoxFuture<'a, Result<i64, Error>>;
+
+    /// The network in which the container runs.
+    fn network<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<TaskNetwork, Error>> {
+        let _ = name;
+        Box::pin(std::future::ready(Ok(TaskNetwork::default())))
+    }
+}
+
+/// Combines several engines, routing each call by the container's name.
+#[derive(Debug, Clone, Default)]
+pub struct TaskAccessByKind {
+    /// Runs containers from images.
+    pub docker: Option<Arc<dyn TaskAccess>>,
+    /// Runs commands without an image.
+    pub process: Option<Arc<dyn TaskAccess>>,
+}
+
+impl TaskAccessByKind {
+    fn engine_for(&self, name: &str) -> Result<&dyn TaskAccess, Error> {
+        let engine = match Kind::of_name(name) {
+            Kind::Docker => self.docker.as_deref(),
+            Kind::Process => self.process.as_deref(),
+        };
+        engine.ok_or_else(|| Error::UnknownContainer { name: name.to_owned() })
+    }
+}
+
+impl TaskAccess for TaskAccessByKind {
+    fn run<'a>(
+        &'a self,
+        name: &'a str,
+        line: &'a [String],
+        environment: &'a [(String, String)],
+    ) -> BoxFuture<'a, Result<i64, Error>> {
+        Box::pin(async move { self.engine_for(name)?.run(name, line, environment).await })
+    }
+
+    fn network<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<TaskNetwork, Error>> {
+        Box::pin(async move { self.engine_for(name)?.network(name).await })
+    }
+}

@@ -1,0 +1,104 @@
+//! Runs a check command alongside a task. The command and all its descendants are killed when the agent stops waiting
+//! for the result or the task ends.
+//!
+//! This process runs outside the task's cgroups, and adopts the orphans of the command as the task's own executor does.
+
+use std::io::{self, Write as _};
+use std::os::fd::OwnedFd;
+use std::path::Path;
+use std::process::{Command, ExitCode, Stdio};
+use std::{fs, fs::File};
+
+use executor::{CheckCommand, ExitReport, Identity, TaskExit, file};
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use rustix::process::{Pid, PidfdFlags, Signal, getpid, pidfd_open, set_child_subreaper, setsid};
+use rustix::stdio::stdin;
+
+use crate::reaper::{Event, Reaper};
+use crate::{enter, tree};
+
+/// Delay between rounds of SIGKILL. Also the interval for checking that the task's executor is alive, if there is no
+/// pidfd to poll.
+const PAUSE: Timespec = Timespec { tv_sec: 0, tv_nsec: 20_000_000 };
+
+/// Runs the check command once, and writes how it ended to standard output.
+pub(crate) fn run(folder: &Path) -> ExitCode {
+    let exit = run_check(folder).unwrap_or_else(TaskExit::Failed);
+    let exit_report = ExitReport::from(exit);
+    // The write fails if the agent has stopped waiting and closed the pipe.
+    match io::stdout().write_all(&exit_report.to_bytes()) {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(_) => ExitCode::FAILURE,
+    }
+}
+
+fn run_check(folder: &Path) -> Result<TaskExit, String> {
+    let failed = |what: &'static str| move |error: io::Error| format!("could not {what}: {error}");
+    std::env::set_current_dir(folder).map_err(failed("enter the folder of the task"))?;
+    // Bypass the buffer of `stdin()`: it would read ahead, and data in the buffer is invisible to later users of the
+    // descriptor.
+    let request_pipe = rustix::io::fcntl_dupfd_cloexec(stdin(), 3).map_err(io::Error::from);
+    let mut request_pipe = File::from(request_pipe.map_err(failed("duplicate standard input"))?);
+    let check_command =
+        CheckCommand::read(&mut request_pipe).map_err(failed("read the check command"))?;
+    let claim =
+        fs::read(file::CLAIM).map_err(failed("read the identity of the task's executor"))?;
+    let executor = Identity::from_bytes(&claim).map_err(|error| error.to_string())?;
+    setsid().map_err(|error| format!("could not create a session: {error}"))?;
+    set_child_subreaper(Some(getpid()))
+        .map_err(|error| format!("could not become the reaper of orphaned processes: {error}"))?;
+
+    let (report, reporter) = io::pipe().map_err(failed("create a pipe"))?;
+    let mut command = Command::new("/proc/self/exe")
+        .args(["enter-beside", "."])
+        .stdin(Stdio::piped())
+        .stdout(Stdio::from(OwnedFd::from(reporter)))
+        .stderr(Stdio::null())
+        .env_clear()
+        .spawn()
+        .map_err(failed("start a process"))?;
+    if let Some(mut pipe) = command.stdin.take() {
+        // Ignore write errors: if the process has already exited, it has written the reason to the `report` pipe.
+        let _ = pipe.write_all(&check_command.to_bytes());
+    }
+    let first = enter::wait_for_program(&command, report)?;
+    let reaper = Reaper::start(first).map_err(failed("start a thread"))?;
+    Ok(watch(reaper, &request_pipe, &executor))
+}
+
+/// Waits for the command to end, and makes sure that none of its processes is left.
+fn watch(mut reaper: Reaper, request_pipe: &File, executor: &Identity) -> TaskExit {
+    let executor_pid = i32::try_from(executor.pid).ok().and_then(Pid::from_raw);
+    let handle = executor_pid.and_then(|pid| pidfd_open(pid, PidfdFlags::empty()).ok());
+    let mut ended = None;
+    // The pidfd could refer to another process that has reused the pid. If the executor is still alive now, after the
+    // pidfd was opened, then the pidfd refers to the executor.
+    let mut must_kill = !executor.is_alive();
+    loop {
+        if must_kill {
+            tree::signal(Signal::KILL);
+        }
+        let mut watched = vec![PollFd::new(&reaper, PollFlags::IN)];
+        if !must_kill {
+            // The agent writes nothing more to this pipe, so it becomes readable only when closed.
+            watched.push(PollFd::new(request_pipe, PollFlags::IN));
+            watched.extend(handle.as_ref().map(|handle| PollFd::new(handle, PollFlags::IN)));
+        }
+        let limit = (must_kill || handle.is_none()).then_some(&PAUSE);
+        if poll(&mut watched, limit).is_err() {
+            continue; // Interrupted.
+        }
+        let ready: Vec<bool> = watched.iter().map(|it| !it.revents().is_empty()).collect();
+        must_kill |= ready.iter().skip(1).any(|ready| *ready);
+        must_kill |= handle.is_none() && !executor.is_alive();
+        if ready[0] {
+            match reaper.next_event() {
+                Event::Exited(status) => ended = Some(TaskExit::Exited(status)),
+                Event::Signaled(signal) => ended = Some(TaskExit::Signaled(signal)),
+                Event::NoChildren => return ended.unwrap_or(TaskExit::Exited(-1)),
+            }
+            // Processes that the command leaves behind are killed.
+            must_kill = true;
+        }
+    }
+}

@@ -1,0 +1,69 @@
+//! Carries out the agent's effects without blocking the driver.
+//!
+//! Frames go to the link's queue, and container work runs in separate tasks.
+
+use std::sync::{Arc, OnceLock};
+
+use agent_core::Effect;
+use tokio_util::sync::CancellationToken;
+use tracing::info;
+
+use super::ShutDownByMaster;
+use super::engine::Containers;
+use super::link::Link;
+use super::prober::Prober;
+
+/// Holds the components that carry out the core's effects.
+pub(super) struct EffectRunner {
+    link: Link,
+    containers: Containers,
+    prober: Prober,
+    /// Name and value of the label that identifies this work directory's containers in the engine.
+    label: (&'static str, String),
+    shutdown_reason: Arc<OnceLock<ShutDownByMaster>>,
+    stop: CancellationToken,
+}
+
+impl EffectRunner {
+    pub(super) fn new(
+        link: Link,
+        containers: Containers,
+        prober: Prober,
+        label: (&'static str, String),
+        shutdown_reason: Arc<OnceLock<ShutDownByMaster>>,
+        stop: CancellationToken,
+    ) -> Self {
+        Self { link, containers, prober, label, shutdown_reason, stop }
+    }
+
+    /// Carries out an effect, or hands it to the component responsible.
+    pub(super) fn release(&mut self, effect: Effect) {
+        match effect {
+            // The pipeline has already handled these effects.
+            Effect::Journal(_) | Effect::ArmTimer { .. } => {}
+            Effect::Send(connection, frame) => self.link.send(connection, frame),
+            Effect::CloseLink { connection, reason, retry_after } => {
+                info!("closing the link to the master: {reason}");
+                self.link.close(connection, retry_after);
+            }
+            Effect::Launch(launch) => self.containers.launch(*launch),
+            Effect::LaunchProcess(launch) => self.containers.launch_process(*launch),
+            Effect::CancelLaunch(container) => self.containers.cancel(&container),
+            Effect::Describe(watched) => self.containers.describe(watched),
+            Effect::Watch(watched) => self.containers.watch(watched),
+            Effect::Probe(probe) => self.prober.submit(*probe),
+            Effect::Stop { task, name, grace } => self.containers.stop(task, name, grace),
+            Effect::Remove(name) => self.containers.remove(name),
+            Effect::Discard { task, container, name } => {
+                self.containers.discard(task, container, name);
+            }
+            Effect::FindContainers => self.containers.find(self.label.0, self.label.1.clone()),
+            Effect::FindExitTime(name) => self.containers.find_exit_time(name),
+            Effect::FindProcesses => self.containers.find_processes(),
+            Effect::Exit(message) => {
+                self.shutdown_reason.get_or_init(|| ShutDownByMaster(message));
+                self.stop.cancel();
+            }
+        }
+    }
+}

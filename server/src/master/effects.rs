@@ -1,0 +1,58 @@
+//! Performs the core's effects without blocking.
+
+use std::sync::Arc;
+
+use master_core::{Command, Effect};
+use prost::Message as _;
+
+use super::leading::Leading;
+use super::streams::Sent;
+use crate::driver::EffectHandlers;
+
+/// Performs the core's effects during one leadership term.
+pub(crate) struct EffectRunner {
+    leading: Arc<Leading>,
+}
+
+impl EffectRunner {
+    pub(crate) fn new(leading: Arc<Leading>) -> Self {
+        Self { leading }
+    }
+}
+
+impl EffectHandlers for EffectRunner {
+    type Effect = Effect;
+
+    fn release(&mut self, effect: Effect) {
+        let leading = &self.leading;
+        match effect {
+            Effect::Reply { to, reply } => leading.replies.deliver(to, reply),
+            Effect::SendEvent { stream, event } => {
+                // A queue returns `Overrun` only once, so later events for the same stream or link do not notify the
+                // core again. If a stream or link ends for another reason, the code that serves it notifies the core.
+                let size = event.encoded_len();
+                if leading.streams.frameworks.send(&stream, event, size) == Sent::Overrun {
+                    leading.send_in_background(Command::StreamClosed { stream });
+                }
+            }
+            Effect::Publish { streams, change } => {
+                let (queues, size) = (&leading.streams.operators, change.size());
+                for stream in streams.iter() {
+                    if queues.send(stream, Arc::clone(&change), size) == Sent::Overrun {
+                        leading
+                            .send_in_background(Command::StreamClosed { stream: stream.clone() });
+                    }
+                }
+            }
+            Effect::CloseStream { stream } => leading.streams.close(&stream),
+            Effect::SendFrame { link, frame } => {
+                if leading.links.send(link, frame) == Sent::Overrun {
+                    leading.send_in_background(Command::LinkClosed { link });
+                }
+            }
+            Effect::CloseLink { link } => leading.links.close(link),
+            // The pipeline has already handled these effects.
+            Effect::Persist(_) | Effect::ArmTimer { .. } => {}
+        }
+    }
+}

@@ -1,0 +1,61 @@
+//! Chooses the key with which Marathon encrypts secrets and private keys.
+//!
+//! The key is derived from the cluster secret. A master that listens only on loopback needs no cluster secret for
+//! authentication, but creates one anyway for encryption. If it later listens on the network, it uses the same secret,
+//! so its stored data remains readable.
+
+use std::path::Path;
+
+use tracing::warn;
+
+use crate::certificate::seal::Seal;
+use crate::cluster_secret::ClusterSecret;
+
+/// Derives the encryption key from `secret`, or else from the secret file in `work_dir`. A missing file is created only
+/// if `is_alone`, because multiple masters would each generate a different secret.
+pub(super) fn seal(
+    secret: Option<&ClusterSecret>,
+    work_dir: &Path,
+    is_alone: bool,
+) -> Option<Seal> {
+    let path = work_dir.join("cluster_secret");
+    if let Some(secret) = secret {
+        if ClusterSecret::read(&path).is_ok_and(|own| own.bytes() != secret.bytes()) {
+            warn!(
+                "--cluster_secret_file differs from {}; any secrets and certificates that were stored before the flag was set can only be decrypted with that file",
+                path.display()
+            );
+        }
+        return Some(Seal::new(secret));
+    }
+    let own =
+        if is_alone { ClusterSecret::read_or_create(&path) } else { ClusterSecret::read(&path) };
+    match own {
+        Ok(own) => Some(Seal::new(&own)),
+        // Only warn, because a master must be able to start on a full disk.
+        Err(error) => {
+            warn!("secrets and certificates are unavailable: {:#}", anyhow::Error::from(error));
+            None
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::certificate::seal::Purpose;
+
+    #[test]
+    fn data_encrypted_by_a_single_master_stays_readable_when_the_cluster_grows() {
+        let (folder, purpose) = (tempfile::tempdir().unwrap(), Purpose::Secret("/db"));
+        assert!(seal(None, folder.path(), false).is_none());
+        let sealed = seal(None, folder.path(), true).unwrap().close(purpose, &7);
+        let on_network = ClusterSecret::read(&folder.path().join("cluster_secret")).unwrap();
+        for secret in [None, Some(&on_network)] {
+            assert_eq!(
+                seal(secret, folder.path(), false).unwrap().open::<u8>(purpose, &sealed),
+                Some(7)
+            );
+        }
+    }
+}
