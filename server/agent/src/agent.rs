@@ -1,9 +1,11 @@
 //! The agent's state and [`Agent::apply`], the only way to change it.
 //!
-//! Invariants: a task is journalled before its container is created, and a status update is journalled before it is
-//! sent. An update is kept until it is acknowledged. A container is started at most once. Frames are sent only on the
-//! newest link (connection to a master) and, except for the registration request, only while the agent is registered on
-//! that link.
+//! Invariants:
+//! * A task is journalled before its container is created.
+//! * A status update is journalled before it is sent, and is kept until it is acknowledged.
+//! * A container is started at most once.
+//! * Frames are sent only on the newest link (connection to a master).
+//! * Except for the registration request, frames are sent only while the agent is registered on that link.
 
 mod checking;
 mod containers;
@@ -53,7 +55,7 @@ pub struct Agent {
     tasks: OrdMap<TaskKey, Arc<Task>>,
     /// Ended tasks whose updates are all acknowledged, oldest first.
     completed: BTreeMap<FrameworkId, VecDeque<TaskId>>,
-    /// Frameworks that have been shut down, oldest first: status updates of their tasks are no longer sent.
+    /// Frameworks that have been shut down, oldest first. The agent no longer sends status updates for their tasks.
     ended_frameworks: Vec<FrameworkId>,
     checks: checking::Checks,
     /// Ended containers whose removal is already scheduled.
@@ -110,7 +112,7 @@ impl Agent {
     /// Applies one command at `now` and returns the effects that the driver must carry out. `wall` is the wall-clock
     /// time, used for timestamps and for durations that span a restart.
     ///
-    /// Deterministic: equal state, times and command give equal state and effects.
+    /// This method is deterministic: the same state, times and command always produce the same new state and effects.
     pub fn apply(&mut self, now: Instant, wall: Timestamp, command: Command) -> Vec<Effect> {
         self.wall = wall;
         let mut effects = self.dispatch(now, command);

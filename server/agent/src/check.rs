@@ -38,7 +38,7 @@ pub struct Probe {
     pub timeout: Option<Duration>,
 }
 
-/// The action of a probe: a command in the task's container, or an HTTP or TCP request in its network.
+/// The action of a probe: a command in the task's container, or an HTTP or TCP request in the container's network.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ProbeAction {
     /// Runs a command. The result is its exit code.
@@ -281,7 +281,7 @@ pub(crate) enum Verdict {
 }
 
 impl HealthCount {
-    /// Creates the counter from the last reported health, `reported`, which is `None` for a task that has just started.
+    /// Creates the counter from the last reported health. `reported` is `None` for a task that has just started.
     ///
     /// The count is lost when the agent restarts. If the task was last reported unhealthy, the count resumes at 1.
     pub(crate) fn resumed(reported: Option<bool>) -> Self {
@@ -297,8 +297,8 @@ impl HealthCount {
 
     /// Counts a failure; `elapsed` is the time since the checks began.
     ///
-    /// Source: apache/mesos: src/checks/health_checker.cpp (`HealthCheckerProcess::failure`): failures are ignored
-    /// only before the first success, up to and including the last moment of the grace period.
+    /// Source: apache/mesos: src/checks/health_checker.cpp (`HealthCheckerProcess::failure`): a failure is ignored only
+    /// if no probe has succeeded yet and the grace period (including its last moment) is not over.
     pub(crate) fn failure(&mut self, plan: &Plan, elapsed: Duration) -> Verdict {
         if self.is_initial && !plan.grace.is_zero() && elapsed <= plan.grace {
             return Verdict::NoChange;

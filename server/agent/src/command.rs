@@ -1,5 +1,5 @@
-//! Commands: the inputs to the agent's state machine. They are events from the master connection, the container engine
-//! and timers.
+//! Commands: the inputs to the agent's state machine. They are events from the connection to the master, from the
+//! container engine, and from timers.
 
 use model::{ContainerId, Timestamp};
 use wire::link::MasterFrame;
@@ -31,7 +31,7 @@ pub enum Command {
     LaunchFailed(TaskKey, ContainerId, LaunchFailure),
     /// The task's container has ended.
     ContainerEnded(TaskKey, ContainerId, Exit),
-    /// The container of a failed or cancelled launch is gone from the engine, which can no longer start it.
+    /// The container of a failed or cancelled launch has been removed, so the engine can no longer start it.
     ContainerDiscarded(TaskKey, ContainerId),
     /// The container of a failed or cancelled launch could not be removed yet because the engine is unresponsive.
     DiscardDelayed(TaskKey, ContainerId),
@@ -50,7 +50,7 @@ pub enum Command {
     },
     /// The containers that the engine holds for this agent.
     ContainersFound(Vec<FoundContainer>),
-    /// The containers of this agent's command tasks (tasks without an image) that were found on the machine.
+    /// The containers found on the machine that belong to this agent's command tasks (tasks without an image).
     ProcessesFound(Vec<FoundContainer>),
     /// The exit time of the named container; `None` if the engine does not know it.
     ExitTimeFound(String, Option<Timestamp>),
@@ -94,8 +94,8 @@ impl Command {
 pub enum LaunchFailure {
     /// The launch was cancelled before the container was started.
     Cancelled,
-    /// The engine, the file system, a file server or the agent itself returned an error. A partly created container is
-    /// removed before the failure is reported, unless the engine is unresponsive.
+    /// The engine, the file system, a file server or the agent itself returned an error. Unless the engine is
+    /// unresponsive, the agent removes a partly created container before it reports the failure.
     Failed(String),
     /// The engine did not answer, and may still carry out the request.
     NoResponse(String),
@@ -110,7 +110,7 @@ pub enum Timer {
     AwaitAdmission(ConnectionId),
     /// Timeout for the master's next ping.
     AwaitPing(ConnectionId),
-    /// Timeout for the engine's container listing, which delays registration on this connection.
+    /// Timeout for the engine's container listing. Registration on this connection waits for that listing.
     AwaitRecovery(ConnectionId),
     /// List the engine's containers and compare them with the tasks.
     RescanContainers,

@@ -1,7 +1,7 @@
 //! Types that describe containers: their specifications, their state when found after a restart, and their exits.
 //!
-//! The agent's state machine builds the specifications from a `TaskInfo`, and the containerizers run them. They hold
-//! only validated values, so any [`ContainerSpec`] can be passed to an engine.
+//! The agent's state machine builds the specifications from a `TaskInfo`, and the containerizers run them. A
+//! specification holds only validated values, so any [`ContainerSpec`] can be passed to an engine.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -19,7 +19,7 @@ pub struct ContainerSpec {
     pub force_pull: bool,
     /// Replaces the image's entry point.
     pub entrypoint: Option<Vec<String>>,
-    /// Overrides the image's command, unless the list is empty.
+    /// Overrides the image's command. An empty list leaves that command unchanged.
     pub arguments: Vec<String>,
     /// Environment variables in the order given. If a name is repeated, the last value wins.
     pub environment: Vec<(String, String)>,
@@ -96,7 +96,8 @@ pub struct ProcessSpec {
     pub cpu_quota: Option<u64>,
     /// Memory limit in bytes; `None` means no limit.
     pub memory_bytes: Option<u64>,
-    /// Soft memory limit in bytes: what the command keeps under memory pressure. Set only if below the hard limit.
+    /// Soft memory limit in bytes: what the command keeps under memory pressure. Set only if it is below the hard
+    /// limit.
     pub memory_reservation_bytes: Option<u64>,
     /// Maximum number of processes and threads; `None` means no limit.
     pub max_processes: Option<u64>,
@@ -116,7 +117,7 @@ impl fmt::Debug for ProcessSpec {
     }
 }
 
-/// A resource limit of each process; `None` means unlimited.
+/// A per-process resource limit (rlimit); `None` means unlimited.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ProcessLimit {
     /// Name of the limit as in Mesos, without `RLMT_`: `NOFILE`, `CORE` …
@@ -163,7 +164,7 @@ pub enum Network {
     Bridge,
     /// Loopback only.
     None,
-    /// The engine's network with this name, or `container:` followed by the name of another container.
+    /// The name of a network in the engine, or `container:` followed by the name of another container.
     Named(String),
 }
 
@@ -195,7 +196,8 @@ impl Network {
 /// A container port that is published on the host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PublishedPort {
-    /// Host address to bind. Each agent uses its own, so that several agents on one machine can publish the same port.
+    /// Host address to bind. Each agent uses its own address, so that several agents on one machine can publish the
+    /// same port.
     pub host_ip: String,
     /// Port on the host; 0 lets the engine choose one.
     pub host_port: u16,
@@ -252,7 +254,7 @@ pub struct Inspection {
 pub enum Exit {
     /// Its main process ended.
     Exited {
-        /// Exit status, 128 + signal number when a signal ended the process.
+        /// Exit status. If a signal ended the process, this is 128 + the signal number.
         status: i64,
         /// Whether the kernel killed the process for exceeding the container's memory limit.
         out_of_memory: bool,

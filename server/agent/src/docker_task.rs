@@ -1,7 +1,8 @@
 //! Converts a `TaskInfo` into a container specification, or rejects it with a reason.
 //!
-//! A field that could change how the task runs is either applied or named in the rejection; none is silently ignored.
-//! Pass-through data (labels, discovery info, data for schedulers) stays in the `TaskInfo`.
+//! A field that could change how the task runs is never silently ignored: either it is applied, or the task is rejected
+//! with a reason that names the field. Pass-through data (labels, discovery info, data for schedulers) stays in the
+//! `TaskInfo`.
 //!
 //! Source: apache/mesos: src/docker/docker.cpp (`Docker::RunOptions::create`).
 
@@ -35,7 +36,8 @@ pub enum Refusal {
     Options(String),
 }
 
-/// Launch inputs that come from the agent, not the task: the container's name and paths, and the agent's settings.
+/// Launch inputs that come from the agent rather than from the task: the container's name and paths, and the agent's
+/// settings.
 #[derive(Debug, Clone, Copy)]
 pub struct LaunchContext<'a> {
     /// Name of the container in the engine.
@@ -91,8 +93,8 @@ pub fn container_spec(
         privileged: docker.privileged.unwrap_or(false),
         volumes,
         options: EngineOptions { volume_driver, ..EngineOptions::default() },
-        // Compat: `command.user` only sets the owner of the sandbox. The container's process runs as the user set by
-        // the image or by the `user` parameter.
+        // Compat: `command.user` determines only who owns the sandbox. The container's process runs as the user that
+        // the image or the `user` parameter specifies.
         sandbox_owner: task.command.as_ref().and_then(|command| command.user.clone()),
         sandbox: context.sandbox.to_owned(),
         sandbox_mount: context.sandbox_mount.to_owned(),

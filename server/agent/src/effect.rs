@@ -38,7 +38,7 @@ pub enum Effect {
     LaunchProcess(Box<Launch<ProcessSpec>>),
     /// Cancel the launch if the container has not been started yet; the answer is `LaunchFailed`.
     CancelLaunch(ContainerId),
-    /// Inspect a container that was found running and report it as launched.
+    /// Inspect a container that was found running, and report it as launched.
     Describe(Watched),
     /// Copy the container's output to its sandbox, wait for the container to end, and report its exit.
     Watch(Watched),
@@ -56,8 +56,8 @@ pub enum Effect {
     },
     /// Remove an ended container.
     Remove(String),
-    /// Remove the container of a failed or cancelled launch, whatever its state, and report the removal. Until it is
-    /// removed, the engine could still start it because of a request sent before the agent restarted.
+    /// Remove the container of a failed or cancelled launch, whatever its state, and report the removal. Until the
+    /// container is removed, the engine could still act on a start request sent before the agent restarted.
     Discard {
         /// The task.
         task: TaskKey,

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-/// Options for the engine; absent and empty ones are not sent.
+/// Options for the engine. An option that is absent or empty is not sent.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct EngineOptions {
     /// `--user`: user, and group, of the main process.
@@ -48,7 +48,7 @@ pub struct EngineOptions {
     pub cpuset_cpus: Option<String>,
     /// `--cpuset-mems`.
     pub cpuset_mems: Option<String>,
-    /// `--volume-driver`, or the driver that the task's volumes name.
+    /// `--volume-driver`, or the driver that is specified in the task's volumes.
     pub volume_driver: Option<String>,
     /// `--log-driver`.
     pub log_driver: Option<String>,
@@ -64,8 +64,8 @@ pub struct EngineOptions {
     pub added_capabilities: Vec<String>,
     /// `--cap-drop`.
     pub dropped_capabilities: Vec<String>,
-    /// `--security-opt`. Any `seccomp=` value other than `unconfined` or `builtin` is the path of a profile on the
-    /// host.
+    /// `--security-opt`. A `seccomp=` value is the path of a profile on the host, unless the value is `unconfined` or
+    /// `builtin`.
     pub security_options: Vec<String>,
     /// `--group-add`.
     pub groups: Vec<String>,

@@ -15,7 +15,7 @@ pub struct FetchItem {
     pub extract: bool,
     /// Whether to use the agent's fetcher cache for this file.
     pub cache: bool,
-    /// The destination, relative to the sandbox; the last part of the URI if absent.
+    /// The destination, relative to the sandbox. Defaults to the last part of the URI.
     pub output_file: Option<String>,
 }
 

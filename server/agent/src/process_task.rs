@@ -1,8 +1,8 @@
 //! Converts a `TaskInfo` without an image into a process specification, or rejects it with a reason. Also converts the
 //! command's exit into a status update.
 //!
-//! As with Docker tasks, a field that could change how the task runs is either applied or named in the rejection; none
-//! is silently ignored.
+//! As with Docker tasks, a field that could change how the task runs is never silently ignored: either it is applied,
+//! or the task is rejected with a reason that names the field.
 //!
 //! The environment, limits and messages match those of the Mesos command executor and the Mesos containerizer.
 
@@ -40,7 +40,8 @@ const MIN_CPU_QUOTA: u64 = 1_000;
 /// Source: apache/mesos: 3rdparty/stout/include/stout/os/posix/… (`host_default_path`).
 const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
-/// Launch inputs that come from the agent, not the task: the container's name and sandbox, and the agent's settings.
+/// Launch inputs that come from the agent rather than from the task: the container's name and sandbox, and the agent's
+/// settings.
 #[derive(Debug, Clone, Copy)]
 pub struct LaunchContext<'a> {
     /// Name of the container.
@@ -151,7 +152,7 @@ fn program(command: &CommandInfo) -> Result<(String, Vec<String>), Refusal> {
     let Some(program) = value else {
         return unsupported("the command has no program (`value`)");
     };
-    // The first argument is `argv[0]`; without any arguments it is the program itself.
+    // The first argument is `argv[0]`. If there are no arguments, `argv[0]` is the program itself.
     let arguments = match command.arguments.as_slice() {
         [] => vec![program.clone()],
         given => given.to_vec(),
@@ -165,8 +166,8 @@ fn user(command: &CommandInfo, context: LaunchContext<'_>) -> Option<String> {
     user.filter(|user| context.settings.switches_user && !user.is_empty())
 }
 
-/// Builds the environment. As in Mesos, variables are set in this order, and later ones override earlier ones: the
-/// agent's, the executor's, the task's own, and the containerizer's.
+/// Builds the environment. As in Mesos, the agent's variables are set first, then the executor's, the task's own, and
+/// the containerizer's. Later variables override earlier ones.
 fn environment(
     task: &TaskInfo,
     command: &CommandInfo,
@@ -191,7 +192,7 @@ fn environment(
     }
     set("LIBPROCESS_PORT", "0");
     set("MESOS_FRAMEWORK_ID", context.key.framework.as_str());
-    // Compat: as in Mesos, the executor of a command has the task's id.
+    // Compat: as in Mesos, a command's executor has the same id as the task.
     set("MESOS_EXECUTOR_ID", context.key.task.as_str());
     set("MESOS_DIRECTORY", context.sandbox);
     set("MESOS_SLAVE_ID", context.agent);
@@ -437,7 +438,7 @@ pub(crate) fn signal_name(signal: i32) -> String {
     let index = usize::try_from(signal - 1).ok();
     match index.and_then(|index| NAMES.get(index)) {
         Some(name) => (*name).to_owned(),
-        // Real-time signals begin at 34; the C library reserves the two before them for itself.
+        // Real-time signals begin at 34; the C library reserves 32 and 33 for itself.
         None if (34..=64).contains(&signal) => format!("Real-time signal {}", signal - 34),
         None => format!("Unknown signal {signal}"),
     }

@@ -26,7 +26,8 @@ pub enum Entry {
         /// The agent's id from now on.
         agent: AgentId,
     },
-    /// The agent has accepted a master with this leadership epoch, and now rejects masters with a lower epoch.
+    /// The agent has accepted a master whose leadership epoch is this value, and now rejects masters that have a lower
+    /// epoch.
     Follows {
         /// Epoch of the master.
         epoch: Epoch,
@@ -136,8 +137,8 @@ impl Record {
         postcard::from_bytes(bytes).map_err(|error| UnreadableRecord(error.to_string()))
     }
 
-    /// Whether the record must be synced to disk to survive a power failure. Task and update records are not synced: a
-    /// power failure also terminates the containers, so it leaves no running task to recover from those records.
+    /// Whether the record must be synced to disk so that it survives a power failure. Task records and update records
+    /// are not synced: a power failure also terminates the containers, so there would be no running task to recover.
     #[must_use]
     pub fn is_synced(&self) -> bool {
         let Record::V1(entry) = self;

@@ -13,7 +13,7 @@ use wire::mesos::v1::{Secret, TaskInfo};
 
 use crate::docker_task::Refusal;
 
-/// The folder of secret files in the work directory. It has a subfolder named after each container.
+/// The folder in the work directory that holds secret files. Each container has a subfolder, named after the container.
 pub const FOLDER: &str = "secrets";
 
 /// A file to write before a container is created.
@@ -79,8 +79,8 @@ fn data(secret: Option<&Secret>, what: &str) -> Result<Bytes, Refusal> {
     }
 }
 
-/// Removes the task's secret environment variables from its container's inspect output; `None` if the output cannot be
-/// parsed.
+/// Redacts a container's inspect output by removing the task's secret environment variables. Returns `None` if the
+/// output cannot be parsed.
 pub(crate) fn redact_inspection(task: &TaskInfo, json: String) -> Option<String> {
     let prefixes: Vec<_> = task.secret_variables().map(|name| format!("{name}=")).collect();
     if prefixes.is_empty() {

@@ -13,7 +13,7 @@ use crate::network_dns::NetworkDns;
 pub struct Settings {
     /// How the agent describes itself to the master; the id is filled in later.
     pub description: AgentDescription,
-    /// Address on which ports are published, and which is reported for containers without an address of their own.
+    /// Address on which ports are published. It is also reported for containers that have no address of their own.
     pub ip: String,
     /// Absolute path of the work directory.
     pub work_dir: String,
@@ -35,14 +35,14 @@ pub struct Settings {
     pub max_processes: Option<u64>,
     /// Environment variables of every command; the command's own variables take precedence.
     pub executor_environment: Vec<(String, String)>,
-    /// Name servers of Docker containers by network, in addition to those that a task specifies.
+    /// Name servers for Docker containers, per network. They are added to the name servers that a task specifies.
     pub container_dns: Vec<NetworkDns>,
     /// Path of the sandbox inside a container.
     pub sandbox_mount: String,
     /// The executor shutdown grace period: the time between the stop signal and the forced kill, unless the kill
     /// request or the task specifies a different grace period.
     pub kill_grace: Duration,
-    /// Minimum grace period of Docker containers, and the grace period of containers that belong to no task.
+    /// Minimum grace period of Docker containers. Also used as the grace period of containers that belong to no task.
     pub docker_stop_timeout: Duration,
     /// How long an ended container is kept in the engine.
     pub remove_delay: Duration,
@@ -62,7 +62,7 @@ impl Settings {
     /// Default of [`Settings::sandbox_mount`].
     pub const SANDBOX_MOUNT: &'static str = "/mnt/mesos/sandbox";
 
-    /// Default grace period of a task that is killed, unless the kill request or the task specifies one.
+    /// Grace period for killing a task when neither the kill request nor the task specifies one.
     ///
     /// Compat: as in Mesos, a command task gets three seconds, regardless of the agent's flags.
     pub(crate) fn kill_grace_of(&self, kind: Kind) -> Duration {

@@ -29,7 +29,7 @@ pub struct Snapshot {
     pub frameworks: OrdMap<FrameworkId, Arc<v1::FrameworkInfo>>,
     /// Live tasks and the most recently ended ones.
     pub tasks: OrdMap<TaskKey, Arc<Task>>,
-    /// Number of tasks that ended in each state since the process started.
+    /// Number of tasks that have ended since the process started, by terminal state.
     pub ended: BTreeMap<TaskState, u64>,
     /// Number of containers that could not be launched since the process started.
     pub launch_failures: u64,

@@ -58,18 +58,18 @@ pub struct Task {
     pub phase: Phase,
     /// The latest state.
     pub state: TaskState,
-    /// The task's status history, without `data`. Of consecutive updates with the same state, only the latest is kept.
+    /// The task's status history, without `data`. If consecutive updates have the same state, only the latest is kept.
     pub statuses: Vec<v1::TaskStatus>,
     /// The updates that are not acknowledged yet.
     pub updates: UpdateStream,
     /// The grace period, if the task is being killed.
     pub kill: Option<Duration>,
-    /// Whether it is being killed for reaching its time limit.
+    /// Whether the task is being killed for reaching its time limit.
     pub is_timed_out: bool,
     /// Whether the agent has restarted and is still waiting for the engine to report the container's state.
     pub is_recovering: bool,
     /// Whether the machine has rebooted since the task was accepted. If so, the task must not be started again: the
-    /// tail of the journal may be lost, including a record that the task has ended.
+    /// tail of the journal may be lost, and it may have recorded the end of the task.
     pub is_from_earlier_boot: bool,
     /// Whether the engine may hold a container for the task.
     pub container_may_exist: bool,
@@ -201,8 +201,8 @@ pub(crate) struct StatusChange {
     pub(crate) reason: Option<v1::task_status::Reason>,
     pub(crate) message: Option<String>,
     pub(crate) data: Option<Bytes>,
-    /// The container's IP addresses. If empty, the previous update's addresses are reused, or the agent's address if
-    /// there is no previous update.
+    /// The container's IP addresses. If this is empty, the previous update's addresses are reused. If there is no
+    /// previous update either, the agent's address is used.
     pub(crate) addresses: Vec<String>,
     /// The resources whose limit the task exceeded.
     pub(crate) limitation: Option<v1::TaskResourceLimitation>,
@@ -248,7 +248,7 @@ impl StatusChange {
         }
     }
 
-    /// Converts the update into a failure that reports that the task reached its time limit.
+    /// Turns the update into a failure report, which says that the task reached its time limit.
     pub(crate) fn timed_out(self) -> Self {
         Self {
             state: TaskState::Failed,

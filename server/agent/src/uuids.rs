@@ -1,7 +1,7 @@
 //! Generates the UUIDs of containers and status updates.
 //!
-//! The driver seeds the generator with true randomness once per process. From there on it is deterministic: equal seeds
-//! generate equal UUIDs, so the state machine remains a function of its commands.
+//! Once per process, the driver seeds the generator with true randomness. After that, the generator is deterministic:
+//! equal seeds generate equal UUIDs, so the state machine remains a function of its commands.
 
 use std::fmt::Write as _;
 

@@ -1,9 +1,9 @@
 //! Runs the health checks and the report-only checks (`TaskInfo.check`) of running tasks.
 //!
-//! A check starts once its task is running and stops when the task ends or is being killed. Only the status updates
-//! that result from checks are journalled, so after a restart the agent resumes from the last reported result. Every
-//! probe (one execution of a check) eventually returns a result, and the next probe is scheduled only then. So each
-//! check has at most one outstanding probe, even if probes are queued for a long time.
+//! A check starts once its task is running, and stops when the task ends or is being killed. Of a check's state, only
+//! the resulting status updates are journalled, so after a restart the agent resumes from the last reported result.
+//! Every probe (one execution of a check) eventually returns a result, and only then is the next probe scheduled. So
+//! each check has at most one outstanding probe, even if probes are queued for a long time.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -35,7 +35,7 @@ struct Check {
     count: HealthCount,
     /// Sequence number of the probe whose result is pending, if any.
     pending_probe: Option<u64>,
-    /// When the next probe is due; `None` while one is outstanding.
+    /// When the next probe is due; `None` while a probe is outstanding.
     due: Option<Instant>,
 }
 
@@ -186,7 +186,7 @@ impl Agent {
         self.update_status(now, key, StatusChange { check_status: Some(status), ..change })
     }
 
-    /// Adds the last reported check results to an update of a running task.
+    /// Adds the last reported check results to a running task's status update.
     pub(super) fn repeat_checks(&self, key: &TaskKey, change: StatusChange) -> StatusChange {
         let Some(task) = self.tasks.get(key).filter(|_| change.state == TaskState::Running) else {
             return change;

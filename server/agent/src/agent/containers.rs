@@ -166,8 +166,11 @@ impl Agent {
         }
     }
 
-    /// Stops running containers that have no live task, and schedules the removal of exited containers. Containers that
-    /// were never started, leftovers of failed launches, and containers of tasks with `--rm` are removed immediately.
+    /// Stops running containers that have no live task, and schedules the removal of exited containers. These
+    /// containers are removed immediately instead:
+    /// - containers that were never started
+    /// - leftovers of failed launches
+    /// - containers of tasks with `--rm`
     fn tidy_up(&mut self, now: Instant, found: &BTreeMap<String, FoundState>) -> Vec<Effect> {
         let tasks_by_name: BTreeMap<String, Arc<Task>> = self
             .tasks
@@ -208,8 +211,8 @@ impl Agent {
     }
 }
 
-/// Whether to remove the container as soon as it ends: true for tasks with `--rm`, and for tasks with secrets, because
-/// the engine stores secret variables until the container is removed.
+/// Whether to remove the container as soon as it ends. True for tasks with `--rm`. Also true for tasks with secrets,
+/// because the engine stores secret variables until the container is removed.
 fn is_auto_removed(task: &v1::TaskInfo) -> bool {
     task.has_secrets() || docker_task::is_auto_removed(task)
 }
@@ -217,7 +220,8 @@ fn is_auto_removed(task: &v1::TaskInfo) -> bool {
 /// Builds the terminal status update for a task whose container has ended.
 fn terminal_change(exit: &Exit, is_killed: bool, info: &v1::TaskInfo) -> StatusChange {
     match exit {
-        // Compat: for Docker tasks, Mesos does not report a memory limit reason, only an ordinary exit with status 137.
+        // Compat: when a Docker task runs out of memory, Mesos reports only an ordinary exit with status 137, without a
+        // reason that names the memory limit.
         Exit::Exited { status, out_of_memory: true } if *status != 0 && !is_killed => {
             let message = format!(
                 "Container exited with status {status}: it needed more memory than its limit"

@@ -45,7 +45,7 @@ impl Agent {
         self.end_task(now, &key, grace)
     }
 
-    /// Grace period for a health check kill, or for a kill request that does not specify one.
+    /// Grace period for a kill after failed health checks, or for a kill request that specifies no grace period.
     pub(super) fn kill_grace(&self, task: &Task) -> Duration {
         task.requested_grace().unwrap_or_else(|| self.settings.kill_grace_of(task.kind()))
     }
@@ -87,7 +87,7 @@ impl Agent {
             grace_ms: u64::try_from(grace.as_millis()).unwrap_or(u64::MAX),
         })];
         match phase {
-            // The container's state is not known yet. `containers_found` resumes the kill once it is.
+            // The container's state is not known yet. Once it is known, `containers_found` resumes the kill.
             _ if is_recovering => {}
             Phase::Pulling | Phase::Starting => effects.push(Effect::CancelLaunch(container)),
             Phase::Running => effects.extend(self.stop_running(now, key)),
@@ -223,8 +223,8 @@ impl Agent {
         effects
     }
 
-    /// Schedules a container for removal once the configured delay since its exit has passed. Does nothing if the
-    /// removal is already scheduled. `ended` is the exit time in seconds since the Unix epoch.
+    /// Schedules a container's removal for the configured delay after its exit. Does nothing if the removal is already
+    /// scheduled. `ended` is the exit time in seconds since the Unix epoch.
     pub(super) fn remove_later(
         &mut self,
         now: Instant,

@@ -146,8 +146,8 @@ impl Agent {
         }
     }
 
-    /// Returns the effect that launches a task's container from scratch. `info` includes the secret values, which
-    /// `task` does not store.
+    /// Returns the effect that launches a task's container from scratch. Unlike `task`, `info` includes the secret
+    /// values.
     pub(super) fn launch_effect(&self, task: &Task, mut info: TaskInfo) -> Result<Effect, Refusal> {
         check::validate(&task.info).map_err(Refusal::Unsupported)?;
         let folder =
@@ -187,7 +187,7 @@ impl Agent {
         })))
     }
 
-    /// Returns the effect that launches a task without a container image.
+    /// Returns the launch effect for a task that has no container image.
     fn process_launch_effect(
         &self,
         task: &Task,
@@ -369,10 +369,10 @@ impl Agent {
         };
         let mut effects = self.update_status(now, key, change);
         if container_may_exist {
-            // The engine has not answered and may still start the container. The failure was reported without waiting,
+            // The engine has not answered and may still start the container. The failure has already been reported,
             // because the engine may stay unresponsive for a long time. Remove the container as soon as the engine
-            // responds, so that a delayed start request fails. If the agent restarts first, it sees from the reason in
-            // the journalled status update that the launch failed, and requests the removal again.
+            // responds, so that a delayed start request fails. If the agent restarts before then, it requests the
+            // removal again, because the reason in the journalled status update shows that the launch failed.
             effects.push(Effect::Remove(name));
         }
         effects.extend(self.exit_if_empty());

@@ -1,5 +1,5 @@
-//! The link (the agent's connection to the master): registration, pings, and rejecting masters with an outdated
-//! leadership epoch.
+//! The link (the agent's connection to the master). Handles registration and pings, and rejects masters whose
+//! leadership epoch is outdated.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,7 +20,7 @@ use crate::task::Task;
 /// How long the master may take to answer a registration, including the time it needs to persist the registration.
 const ADMISSION_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// Added to the registration timeout for each task that the agent reports, because the master has to process them all.
+/// Extra registration timeout per reported task, because the master has to process every task that the agent reports.
 const ADMISSION_TIME_PER_TASK: Duration = Duration::from_millis(2);
 
 /// How long a restarted agent delays its registration while it waits for the engine to list the existing containers.
@@ -364,8 +364,8 @@ impl Agent {
 }
 
 fn held(task: &Task, agent: &AgentId) -> HeldTask {
-    // Omit `data`, which holds kilobytes of `docker inspect` output. The master still receives it when the updates
-    // themselves are sent, starting with each task's oldest pending update right after registration.
+    // Omit `data`, which holds kilobytes of `docker inspect` output. The master still receives `data` when the updates
+    // themselves are sent. That starts right after registration, with each task's oldest pending update.
     let slim = |status: &v1::TaskStatus| v1::TaskStatus { data: None, ..status.clone() };
     HeldTask {
         task: task.to_v1(agent),

@@ -195,7 +195,8 @@ impl Agent {
     }
 
     /// Replays a change of the boot ID by marking all live tasks as belonging to an earlier boot. They must not be
-    /// started again: a power failure may have lost the last journal records, including a record that a task has ended.
+    /// started again: a power failure may have lost the last journal records, and one of those may have recorded the
+    /// end of a task.
     fn replay_booted(&mut self, boot: String) {
         if self.boot.as_ref() == Some(&boot) {
             return;

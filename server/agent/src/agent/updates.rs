@@ -31,9 +31,9 @@ impl Agent {
             return Vec::new();
         };
         let container = task.container.to_string();
-        // Compat: Mesos reports the container's IP address only with TASK_RUNNING, and the agent's address in all later
-        // updates. Ekiden repeats the container's address, because clients still need it while the task is being
-        // killed.
+        // Compat: Mesos reports the container's IP address only in the TASK_RUNNING update; all later updates carry the
+        // agent's address. Ekiden repeats the container's address, because clients still need it while the task is
+        // being killed.
         let addresses =
             if change.addresses.is_empty() { task.addresses() } else { change.addresses };
         let change = self.repeat_checks(key, StatusChange { addresses, ..change });
@@ -209,7 +209,8 @@ impl Agent {
         }
     }
 
-    /// Trims the list of shut-down frameworks to its limit, oldest first. Frameworks with live tasks here are kept.
+    /// Trims the list of shut-down frameworks to its limit, dropping the oldest first. Keeps frameworks that have live
+    /// tasks on this agent.
     pub(super) fn forget_frameworks(&mut self) {
         let busy: BTreeSet<FrameworkId> = self
             .tasks

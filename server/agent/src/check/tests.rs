@@ -15,8 +15,11 @@ fn plan(grace: u64, max_failures: u32) -> Plan {
     }
 }
 
-/// Feeds results `(second, good)` and returns the verdicts: `.` nothing to report, `h` healthy, `u` unhealthy, `k`
-/// unhealthy and the task is killed.
+/// Feeds in `(second, good)` results and returns one character per verdict:
+/// - `.`: nothing to report
+/// - `h`: healthy
+/// - `u`: unhealthy
+/// - `k`: unhealthy, and the task is killed
 fn verdicts(plan: &Plan, last_reported: Option<bool>, results: &[(u64, bool)]) -> String {
     let mut count = HealthCount::resumed(last_reported);
     let verdicts = results.iter().map(|(second, good)| {

@@ -309,7 +309,8 @@ fn network_option(
     Ok(true)
 }
 
-/// Applies an option that refers to a host file or device, including environment files and label files.
+/// Applies an option that refers to a file or device on the host. This includes the options for environment files and
+/// label files.
 fn file(spec: &mut ContainerSpec, key: &str, value: &str) -> Result<bool, Refusal> {
     let bad_value = |reason: &str| invalid(key, value, reason);
     let sandbox = spec.sandbox.as_str();

@@ -73,7 +73,8 @@ fn host_path(
     if is_relative && has_driver { Ok(path.to_owned()) } else { resolve(path, context.sandbox) }
 }
 
-/// Name and driver of an engine volume; `None` for a source of another type, which is skipped as in Mesos.
+/// Returns the name and driver of an engine volume, or `None` if the source has another type. As in Mesos, such a
+/// source is skipped.
 fn named(
     source: &wire::mesos::v1::volume::Source,
 ) -> Result<Option<(String, Option<String>)>, Refusal> {

@@ -286,7 +286,7 @@ impl World {
         self.release(effects)
     }
 
-    /// As in the driver: writes the records first, then carries out everything else.
+    /// As in the driver: writes the records before it carries out any other effect.
     fn release(&mut self, effects: Vec<Effect>) -> Result<(), Crashed> {
         let (records, others): (Vec<_>, Vec<_>) =
             effects.into_iter().partition(|effect| matches!(effect, Effect::Journal(_)));
@@ -371,8 +371,8 @@ impl World {
         }
     }
 
-    /// Checks that a task reported as running has either a running container or an exit event that the agent has not
-    /// handled yet.
+    /// Checks that if a task is reported as running, either its container is running or the agent has not yet handled
+    /// its exit event.
     fn is_report_accurate(&self, state: i32, task: &str) -> bool {
         let runs = |name: &String| self.engine.containers.get(name) == Some(&State::Running);
         state != TaskState::Running.number()

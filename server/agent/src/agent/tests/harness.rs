@@ -77,7 +77,7 @@ impl Harness {
         self.agent.start()
     }
 
-    /// Simulates a reboot: truncates the journal to its first `records` records, restarts the agent, and compacts the
+    /// Simulates a reboot: truncates the journal so that `records` records remain, restarts the agent, and compacts the
     /// journal as on every start.
     pub(super) fn boot(&mut self, boot: &str, records: usize) {
         self.settings.description.boot_id = Some(boot.to_owned());
@@ -123,7 +123,7 @@ impl Harness {
         self.apply(Command::FrameArrived(ConnectionId(self.connection), Box::new(frame)))
     }
 
-    /// Opens a new link and re-registers, letting the wait for the engine time out if necessary.
+    /// Opens a new link and re-registers. If the agent is waiting for the engine, lets that wait time out.
     pub(super) fn reconnect(&mut self) -> (Reregister, Vec<Effect>) {
         let mut opened = self.open();
         if frames(&opened).is_empty() {
@@ -245,7 +245,7 @@ pub(super) fn launch(effects: &[Effect]) -> Launch {
     launch.unwrap_or_else(|| panic!("no launch in {effects:?}"))
 }
 
-/// Extracts the bodies of the sent frames from the effects.
+/// Extracts the frames that the effects send, and returns their bodies.
 pub(super) fn frames(effects: &[Effect]) -> Vec<agent_frame::Body> {
     let body = |effect: &Effect| match effect {
         Effect::Send(_, frame) => AgentFrame::clone(frame).body,

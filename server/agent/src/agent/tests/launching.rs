@@ -364,7 +364,7 @@ fn an_exited_container_is_removed_after_the_delay() {
 fn a_cancelled_launch_is_reported_only_after_its_container_is_removed() {
     let mut harness = Harness::admitted();
     let launch = launch(&harness.run("nginx.1"));
-    // The kill arrives before the image-ready report, so container creation may already be under way.
+    // The kill arrives before `ImageReady`, so container creation may already be under way.
     harness.kill("nginx.1", None);
     harness.apply(Command::ImageReady(launch.task.clone(), launch.container.clone()));
     let (task, container) = (launch.task, launch.container);
@@ -453,7 +453,8 @@ fn launch_and_shut_down(harness: &mut Harness, framework: &str) {
 #[test]
 fn shut_down_frameworks_are_forgotten_oldest_first_regardless_of_id() {
     let mut harness = Harness::admitted();
-    // Framework ids start with the issuing master's random id, so their sort order says nothing about their age.
+    // Framework ids start with the random id of the master that issued them, so their sort order says nothing about
+    // their age.
     launch_and_shut_down(&mut harness, "f00d-0000");
     for number in 0..49 {
         launch_and_shut_down(&mut harness, &format!("beef-{number:04}"));

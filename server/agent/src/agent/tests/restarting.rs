@@ -117,7 +117,7 @@ fn a_kill_during_recovery_is_deferred_until_containers_are_listed() {
     assert_eq!(harness.state("b"), TaskState::Killed);
 }
 
-/// Searches the effects for the container whose launch is discarded.
+/// Returns the container of the first `Discard` effect.
 fn discarded(effects: &[Effect]) -> Option<&model::ContainerId> {
     effects.iter().find_map(|effect| match effect {
         Effect::Discard { container, .. } => Some(container),
@@ -206,8 +206,8 @@ fn a_launch_interrupted_by_a_power_loss_is_not_resumed() {
         harness.reconnect();
         let lost = launch(&harness.run("nginx.1"));
         let kept = harness.journal.len();
-        // The task's terminal update is sent and acknowledged, but a power failure then loses these records from the
-        // journal.
+        // The task's terminal update is sent and acknowledged, but a power failure then loses the journal records of
+        // both steps.
         harness.kill("nginx.1", None);
         harness.apply(Command::LaunchFailed(
             lost.task,
@@ -227,7 +227,7 @@ fn a_launch_interrupted_by_a_power_loss_is_not_resumed() {
         };
         harness.apply(Command::ContainerDiscarded(task.clone(), container.clone()));
         assert_eq!(harness.state("nginx.1"), TaskState::Failed);
-        // A task accepted after the reboot is launched again if only the agent process restarts.
+        // A task accepted after the reboot is launched again if the agent process restarts without another reboot.
         harness.reconnect();
         let accepted = launch(&harness.run("nginx.2"));
         harness.boot("second", usize::MAX);
@@ -294,7 +294,7 @@ fn an_unresponsive_engine_delays_registration_by_only_five_seconds() {
         reregistration(&harness.open()).is_some(),
         "the next master does not have to wait again"
     );
-    // The agent still processes the engine's container listing when it arrives late.
+    // Even if the engine's container listing arrives late, the agent processes it.
     let effects = harness.apply(Command::ContainersFound(Vec::new()));
     assert!(effects.iter().any(|e| matches!(e, Effect::Journal(_))));
     assert_eq!(harness.state("nginx.1"), TaskState::Failed);

@@ -167,7 +167,7 @@ fn the_time_limit_does_not_apply_to_a_task_that_is_being_killed() {
     assert_eq!(last_status(&harness).state(), v1::TaskState::TaskKilled);
 }
 
-/// Restarts the agent and reports the task's container to it as being in `state`.
+/// Restarts the agent and tells it that the task's container is in `state`.
 fn restart(harness: &mut Harness, container: &ContainerId, state: FoundState) -> Vec<Effect> {
     harness.restart();
     let (name, labels) = (format!("mesos-S5.{container}"), Default::default());

@@ -4,8 +4,8 @@
 
 use crate::engine_options::{Device, DeviceRate, Gpus, Ulimit};
 
-/// Parses a size as `docker run` does: a number with the unit `b`, `k`, `m`, `g` or `t`, each 1024 times the previous
-/// one.
+/// Parses a size as `docker run` does: a number with the unit `b`, `k`, `m`, `g` or `t`. Each unit is 1024 times the
+/// previous one.
 pub(super) fn bytes(text: &str) -> Option<i64> {
     let lower = text.trim().to_ascii_lowercase();
     let digits = lower.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(lower.len());

@@ -103,19 +103,19 @@ pub const SUPPORTED: &[&str] = &[
     "log-opt",
 ];
 
-/// Options that are accepted but ignored, because they would have no effect on the container in `docker run` either.
-/// They control the terminal behaviour of the `docker` command, or the kernel memory limit, which Linux no longer
-/// supports.
+/// Options that are accepted but ignored, because even in `docker run` they have no effect on the container. They
+/// control either the terminal behaviour of the `docker` command or the kernel memory limit. Linux no longer supports
+/// that limit.
 pub(super) const IGNORED: [&str; 6] =
     ["attach", "detach", "detach-keys", "sig-proxy", "quiet", "kernel-memory"];
 
-/// Partly supported options, with the supported values and the reason for the restriction.
+/// Partly supported options. Each entry lists the supported values and the reason for the restriction.
 pub(super) const PARTLY_SUPPORTED: [(&str, &[&str], &str); 2] = [
     ("isolation", &["default"], "other modes exist only on Windows"),
     ("disable-content-trust", &["true", "1", "t", "T"], "image signatures are not verified"),
 ];
 
-/// Options that would interfere with the agent or have no meaning on Linux, and the reasons.
+/// Options that would interfere with the agent or that have no meaning on Linux. Each entry gives the reason.
 pub(super) const REFUSED: [(&str, &str); 7] = [
     ("name", "the agent chooses the name and recognizes the container by it"),
     ("cidfile", "the container's name is in MESOS_CONTAINER_NAME"),

@@ -6,8 +6,8 @@ use crate::container::{Protocol, PublishedPort};
 
 const GRAMMAR: &str = "expected [[ADDRESS:]PORT:]PORT[/PROTOCOL], with ranges of the same length";
 
-/// Parses the ports to publish. Without an address they are published on `address`; without a host port the engine
-/// chooses one.
+/// Parses the ports to publish. If the value names no address, they are published on `address`. If it names no host
+/// port, the engine chooses one.
 pub(super) fn published(value: &str, address: &str) -> Result<Vec<PublishedPort>, &'static str> {
     let (ports, protocol) = value.rsplit_once('/').unwrap_or((value, "tcp"));
     let protocol = Protocol::from_name(protocol).ok_or("the protocol must be tcp or udp")?;

@@ -1,4 +1,4 @@
-//! Tests every `docker run` option: either its effect or its rejection message.
+//! Tests every `docker run` option by checking either its effect or its rejection message.
 
 use super::*;
 use crate::docker_task::tests::{context, docker};
