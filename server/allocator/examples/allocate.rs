@@ -1,7 +1,7 @@
 //! Measures how long a full allocation takes and what single events cost.
 //!
-//! Usage: `allocate [AGENTS] [FRAMEWORKS] [ROLES]`. Prints one line per measurement. The lines for single events
-//! are averages over many events, including the allocation cycle that follows each.
+//! Usage: `allocate [AGENTS] [FRAMEWORKS] [ROLES]`. Prints one line per measurement. The cost of a single event is an
+//! average over many events, and includes the allocation cycle that follows the event.
 #![expect(
     clippy::disallowed_methods,
     clippy::print_stdout,

@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 
 use model::{AgentId, FrameworkId, Resources, Role};
 
-/// A framework paired with one of its roles. Resources are allocated to these pairs. This crate calls such a pair a
-/// "share", which is distinct from the dominant share of DRF.
+/// A framework paired with one of its roles. Resources are allocated to such pairs. This crate calls the pair a
+/// "share"; the term does not mean the dominant share of DRF.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Share {
     /// The framework.
@@ -69,8 +69,8 @@ impl Account {
         self.recompute_free();
     }
 
-    /// Marks `resources` as held by `share`. Returns false, and changes nothing, if the share already holds one of the
-    /// ports or set items.
+    /// Marks `resources` as held by `share`. Returns false, and changes nothing, if the share already holds any of the
+    /// ports or set items in `resources`.
     pub(crate) fn hold(&mut self, share: ShareSlot, resources: &Resources) -> bool {
         let held = match self.held.get(&share) {
             Some(held) => held.checked_add(resources),

@@ -1,13 +1,13 @@
 //! The state that the allocator keeps between cycles.
 //!
-//! Agents with enough free resources for an offer wait in a queue. An agent that gains free resources moves to the
-//! back. For each share (a framework and role pair), the allocator remembers the queue position of the last agent that
-//! it has considered for that share, and continues from there in the next cycle. A cycle therefore does not repeat the
-//! work of earlier cycles, and the cost of an event does not depend on the number of agents and frameworks.
+//! Agents that have enough free resources for an offer wait in a queue. An agent that gains free resources moves to the
+//! back. For each share (a framework and role pair), the allocator remembers how far along the queue it has got, and
+//! continues from that position in the next cycle. A cycle therefore does not repeat the work of earlier cycles, and
+//! the cost of an event does not depend on the number of agents and frameworks.
 //!
-//! **Invariant:** between cycles, a share that wants offers and has not filled its batch (see `Settings::batch`) is in
-//! exactly one of two groups: [`Race::Level`] if all agents up to queue position `level` have been considered for it,
-//! and `lagging` otherwise. All other shares are in neither group.
+//! **Invariant:** between cycles, a share is in exactly one of two groups if it wants offers and has not filled its
+//! batch (see `Settings::batch`). It is in [`Race::Level`] if all agents up to queue position `level` have been
+//! considered for it, and in `lagging` otherwise. All other shares are in neither group.
 
 mod cycle;
 mod minimums;
@@ -28,10 +28,10 @@ use crate::weights::Weight;
 /// Settings that an operator can change.
 #[derive(Debug, Clone)]
 pub struct Settings {
-    /// The minimum free resources that an agent must have to be offered.
+    /// The minimum free resources that an agent needs before it can be offered.
     pub minimum: MinimumAllocatable,
-    /// Batch size: the maximum number of agents offered to a framework in one role. After that, the framework gets more
-    /// only when it answers an offer or `interval` has passed.
+    /// Batch size: the maximum number of agents offered to a framework in one role. Once the batch is full, the
+    /// framework gets further offers only when it answers an offer or when `interval` has passed.
     ///
     /// This prevents a large cluster from being offered to one framework all at once.
     pub batch: usize,
@@ -45,7 +45,7 @@ impl Default for Settings {
     }
 }
 
-/// An allocation to one framework in one role: all free resources on one agent that the role may use.
+/// An allocation to one framework in one role. It covers all of one agent's free resources that the role may use.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Grant {
     /// The framework and role that get the resources.
@@ -69,7 +69,7 @@ struct Holder {
     share: Share,
     /// The framework's demand in this role; `None` while the framework is unknown or does not have the role.
     demand: Option<Demand>,
-    /// The number of agents on which the share holds something.
+    /// The number of agents where the share holds resources.
     holdings: usize,
 }
 
@@ -81,7 +81,8 @@ struct Demand {
     takes_gpus: bool,
     /// How many grants of the current batch have not been answered.
     open: usize,
-    /// When the next batch of offers starts, even if earlier offers are unanswered. Set once the current batch is full.
+    /// When the next batch of offers starts, even if earlier offers are unanswered. This is set as soon as the current
+    /// batch is full.
     next_batch: Option<Instant>,
     /// The queue position of the last agent considered for this share. Not updated while the share is in
     /// [`Race::Level`].
@@ -196,8 +197,8 @@ impl Allocator {
 
     /// Adds a framework, or changes its roles. A new framework is inactive until it is activated.
     ///
-    /// `suppressed` are the roles in which the framework wants no offers for now. Filters in roles that it no
-    /// longer has are dropped.
+    /// `suppressed` are the roles in which the framework wants no offers for now. If the framework loses a role, its
+    /// filters in that role are dropped.
     pub fn set_framework(
         &mut self,
         id: FrameworkId,
@@ -254,7 +255,7 @@ impl Allocator {
         }
     }
 
-    /// Records resources that are already in use, such as those of tasks that an agent reports when it registers.
+    /// Records resources that are already in use, for example by the tasks that a registering agent reports.
     ///
     /// Returns false, and changes nothing, when the agent is unknown or the share already holds one of the ports.
     pub fn hold(&mut self, share: &Share, agent: &AgentId, resources: &Resources) -> bool {
@@ -272,8 +273,8 @@ impl Allocator {
         is_held
     }
 
-    /// Frees resources that `share` holds. If `refuse` is given, they are not offered to the framework again for that
-    /// duration.
+    /// Frees resources that `share` holds. If `refuse` is given, the resources are not offered to the framework again
+    /// for that duration.
     ///
     /// Returns false, and changes nothing, when the share does not hold the resources.
     pub fn release(
@@ -404,8 +405,8 @@ impl Allocator {
         self.count_holding(share, false, false);
     }
 
-    /// Updates the number of agents on which a share holds something, and removes the share when it neither holds
-    /// nor wants anything.
+    /// Updates the count of agents where a share holds resources. Removes the share once it neither holds nor wants
+    /// anything.
     fn count_holding(&mut self, share: ShareSlot, had: bool, has: bool) {
         let Some(holder) = self.holders.get_mut(share.0) else { return };
         match (had, has) {
@@ -433,7 +434,7 @@ impl Allocator {
         self.tree.set_total(total);
     }
 
-    /// Moves an agent to the back of the queue if it has enough free resources for an offer, so that it is considered
+    /// If an agent has enough free resources for an offer, moves it to the back of the queue, so that it is considered
     /// again for every share.
     fn enqueue(&mut self, agent: AgentSlot) {
         let Some(account) = self.agents.get_mut(agent.0) else { return };
@@ -467,7 +468,7 @@ impl Allocator {
         self.regroup(share);
     }
 
-    /// Stops considering the share for grants, after saving its position in the agent queue in `seen`.
+    /// Saves the share's queue position in `seen`, then stops considering the share for grants.
     fn stop_competing(&mut self, share: ShareSlot) {
         let was_level = self.tree.detach(Race::Level, share);
         let level = self.level;

@@ -1,7 +1,7 @@
 //! Offer filters: which share refused which resources of which agent, and until when.
 //!
-//! **Invariant:** `expiries` holds exactly the expiry times of the filters in `by_share`, and `by_agent` holds the
-//! same pairs of share and agent, indexed by agent.
+//! **Invariant:** `expiries` holds exactly the expiry times of the filters in `by_share`. `by_agent` holds the same
+//! (share, agent) pairs as `by_share`, but indexed by agent.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -16,7 +16,7 @@ pub const DEFAULT_REFUSAL: Duration = Duration::from_secs(5);
 /// The longest time that a refusal can last.
 pub const MAX_REFUSAL: Duration = Duration::from_secs(365 * 24 * 3_600);
 
-/// Converts `refuse_seconds` as Mesos does: more than 365 days become 365 days; a negative number or NaN becomes
+/// Converts `refuse_seconds` as Mesos does: the duration is capped at 365 days, and a negative number or NaN becomes
 /// the default.
 pub fn refusal(seconds: Option<f64>) -> Duration {
     match seconds {
@@ -60,8 +60,8 @@ impl Filters {
             keep
         });
         filters.push(Filter { refused, until });
-        // Dropping a filter also removed its entry from `expiries`, which a remaining filter with the same expiry time
-        // may still need. So reinsert the entries of all remaining filters.
+        // Dropping a filter also removed its entry from `expiries`. A remaining filter may still need that entry if it
+        // has the same expiry time, so reinsert the entries of all remaining filters.
         self.expiries.extend(filters.iter().map(|filter| (filter.until, share, agent)));
         self.by_agent.entry(agent).or_default().insert(share);
     }

@@ -1,10 +1,10 @@
 //! Decides who gets the next offer: hierarchical dominant resource fairness, offer filters and suppression.
 //!
-//! [`Allocator`] tracks the free resources of every agent, what each framework holds, and which offers frameworks do
-//! not want. Resources are allocated to pairs of a framework and a role, which this crate calls "shares".
-//! [`Allocator::allocate`] grants all free resources of an agent to the eligible pair with the lowest dominant share.
-//! Callers use ids; internally, agents and pairs are integer indices, and the pairs are kept sorted as resources are
-//! granted and released.
+//! [`Allocator`] tracks the free resources of every agent, the resources that each framework holds, and the offers that
+//! frameworks do not want. Resources are allocated to (framework, role) pairs, which this crate calls "shares".
+//! [`Allocator::allocate`] grants all free resources of an agent to the eligible pair that has the lowest dominant
+//! share. Callers use ids; internally, agents and pairs are integer indices. The pairs are kept sorted whenever
+//! resources are granted or released.
 //!
 //! **Invariant:** for every agent, the free resources plus those held by all frameworks equal its total. The exception
 //! is an agent that reported more tasks than it has resources for: nothing on it counts as free.

@@ -1,4 +1,4 @@
-//! The minimum free resources that an agent must have to be offered.
+//! The minimum free resources that an agent needs before it can be offered.
 
 use model::{Quantity, Resources};
 

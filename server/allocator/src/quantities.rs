@@ -45,7 +45,7 @@ impl From<&Resources> for Quantities {
 pub(crate) struct DominantShare(u64);
 
 impl DominantShare {
-    /// The largest ratio of `held` to `total` across all resources, divided by the weight.
+    /// Takes the largest ratio of `held` to `total` across all resources, and divides it by the weight.
     ///
     /// Resources with a total of zero are ignored. `weight` is in thousandths.
     #[expect(
@@ -59,7 +59,7 @@ impl DominantShare {
                 largest = largest.max(held as f64 / total as f64);
             }
         }
-        // The bit patterns of non-negative floating-point numbers sort like the numbers.
+        // Non-negative floating-point numbers have the same order as their bit patterns.
         Self((largest * 1_000.0 / weight.max(1) as f64).to_bits())
     }
 }

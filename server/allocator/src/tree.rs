@@ -1,13 +1,13 @@
 //! The order in which shares (framework and role pairs) are served: hierarchical dominant resource fairness.
 //!
 //! Roles form a tree, with `/` between parent and child. Siblings are sorted by dominant share divided by weight; on a
-//! tie, the sibling with fewer grants comes first. The frameworks that are directly in a role form a separate branch,
-//! which is a sibling of that role's sub-roles.
+//! tie, the sibling with fewer grants comes first. Frameworks that belong directly to a role form a branch of their
+//! own, as a sibling of that role's sub-roles.
 //!
-//! **Invariant:** a branch's amounts are the sums over all shares below it, whether or not they currently compete for
-//! offers. A branch belongs to a `Race` (a group of competing shares) if and only if a share below it does. An update
-//! costs O(depth × log n). Only a change to the cluster's total resources requires a full re-sort, which happens at
-//! most once per cycle.
+//! **Invariant:** a branch's amounts are the sums over all shares below it, whether or not those shares currently
+//! compete for offers. A branch belongs to a `Race` (a group of competing shares) if and only if some share below the
+//! branch belongs to that race. An update costs O(depth × log n). A full re-sort is needed only when the cluster's
+//! total resources change, and happens at most once per cycle.
 //!
 //! Source: apache/mesos: src/master/allocator/mesos/sorter/drf/sorter.cpp.
 
@@ -241,7 +241,8 @@ impl Tree {
         }
     }
 
-    /// Walks down the tree in order of dominant share, and returns the first share in the race that `wanted` accepts.
+    /// Walks down the tree in order of dominant share, and returns the first share that is in the race and is accepted
+    /// by `wanted`.
     pub(crate) fn first(
         &self,
         race: Race,

@@ -1,6 +1,6 @@
 //! The weights of roles.
 
-/// The weight of a role: a role of weight 2 is entitled to twice as much as a sibling of weight 1, the default.
+/// The weight of a role; the default is 1. A role of weight 2 is entitled to twice as much as a sibling of weight 1.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Weight(u64);
 

@@ -11,14 +11,14 @@ impl Allocator {
     /// Drops expired filters, then allocates every agent for which there is an eligible share (framework and role
     /// pair).
     ///
-    /// Each agent goes to the eligible pair with the lowest dominant share. That pair gets all of the agent's free
-    /// resources except those reserved for other roles, which then go to the roles they are reserved for. The returned
-    /// grants are already recorded as held.
+    /// Each agent goes to the eligible pair that has the lowest dominant share. That pair gets all of the agent's free
+    /// resources, except those reserved for other roles. Those reserved resources then go to their own roles. The
+    /// returned grants are already recorded as held.
     pub fn allocate(&mut self, now: Instant) -> Vec<Grant> {
         self.allocate_where(now, |_, _| true)
     }
 
-    /// Like [`Self::allocate`], but grants an agent to a share only if `eligible` returns true for the two.
+    /// Like [`Self::allocate`], but grants an agent to a share only if `eligible(share, agent)` returns true.
     ///
     /// An unchanged agent is not considered twice for the same share. If the result of `eligible` changes, call
     /// [`Self::set_framework`] for the affected share or [`Self::update_agent`] for the affected agent.
@@ -52,7 +52,7 @@ impl Allocator {
         }
     }
 
-    /// Considers, for each lagging share, the queued agents that have already been considered for the other shares.
+    /// Lets the lagging shares catch up, by trying them on the queued agents that the other shares have already seen.
     /// Continues until each lagging share has caught up or filled its batch.
     fn serve_lagging(&mut self, cycle: &mut Cycle<impl Fn(&Share, &AgentId) -> bool>) {
         let mut lagging = std::mem::take(&mut self.lagging).into_iter().peekable();
@@ -149,7 +149,7 @@ impl Allocator {
     ) -> bool {
         let Some(holder) = self.holders.get(share.0) else { return false };
         let Some(demand) = &holder.demand else { return false };
-        // Compat: only frameworks that declare that they use GPUs are offered agents with GPUs
+        // Compat: agents with GPUs are offered only to frameworks that have declared their use of GPUs
         // (--filter_gpu_resources).
         if !demand.takes_gpus && !account.total.gpus().is_zero() {
             return false;

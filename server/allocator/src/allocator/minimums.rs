@@ -17,7 +17,7 @@ impl Minimums {
     }
 
     /// Whether `free` might be large enough to offer. If any framework has its own minimum, this returns true for every
-    /// non-empty amount instead of comparing it with each framework's minimum, so that the check takes constant time.
+    /// non-empty amount. That keeps the check constant-time, unlike a comparison with each framework's minimum.
     pub(super) fn may_be_met(&self, general: &MinimumAllocatable, free: &Resources) -> bool {
         if self.0.is_empty() { general.is_met_by(free) } else { !free.is_empty() }
     }

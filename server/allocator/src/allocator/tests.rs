@@ -15,7 +15,8 @@ fn share(framework: &str, role: &str) -> Share {
     Share { framework: framework.into(), role: role.into() }
 }
 
-/// Agents with 4 CPUs and 1,000 MiB each; active frameworks in role `*`, or in `role` if given as `name@role`.
+/// Builds a cluster whose agents have 4 CPUs and 1,000 MiB each. All frameworks are active. A framework written as
+/// `name@role` has that role; the others have the role `*`.
 fn cluster(agents: &[&str], frameworks: &[&str]) -> Allocator {
     let mut allocator = Allocator::new(Settings::default());
     for agent in agents {
@@ -678,8 +679,9 @@ proptest! {
         }
     }
 
-    /// When every framework competes for every agent, each grant goes to the role or framework with the lowest dominant
-    /// share. Resources already held and earlier grants of the same round both count.
+    /// When every framework competes for every agent, each grant goes to the role or framework that has the lowest
+    /// dominant share. The dominant share includes both the resources already held and earlier grants in the same
+    /// round.
     #[test]
     fn each_grant_goes_to_the_lowest_dominant_share(steps in steps()) {
         let mut harness = Harness::new();

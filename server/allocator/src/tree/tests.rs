@@ -22,7 +22,7 @@ fn tree(roles: &[&str]) -> Tree {
     tree
 }
 
-/// Grants one CPU `count` times and returns who got each.
+/// Makes `count` grants of one CPU each, and returns the recipient of each grant.
 fn recipients(tree: &mut Tree, count: usize) -> Vec<usize> {
     let mut recipients = Vec::new();
     for _ in 0..count {
