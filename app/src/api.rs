@@ -1,7 +1,8 @@
 //! Data access for the pages. No other module sends requests.
 //!
-//! On the server, a request goes directly to the backend in the leptos context and is limited by the page's deadline.
-//! In the browser it goes to `/ui/api/v1/…` on the same origin. Callers use the same function in both cases.
+//! On the server, a request goes directly to the backend stored in the leptos context, and must finish by the page's
+//! deadline. In the browser, a request goes to `/ui/api/v1/…` on the same origin. Callers use the same function in both
+//! cases.
 
 pub mod apps;
 pub mod audit;
@@ -42,7 +43,7 @@ pub(crate) fn check_session() {
     });
 }
 
-/// Calls the backend in the leptos context, and gives up at the page's deadline.
+/// Calls the backend stored in the leptos context. Gives up at the page's deadline.
 #[cfg(not(feature = "hydrate"))]
 fn ask<B, T, F>(query: F) -> Pending<T>
 where

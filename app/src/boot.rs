@@ -130,14 +130,14 @@ pub struct Boot {
     pub deployments: u64,
     /// Whether the server has the WebAssembly bundle. Without it, pages reload themselves periodically.
     pub has_script: bool,
-    /// Token embedded in this page's forms so that the server can verify it issued them.
+    /// Token embedded in this page's forms, so that the server can verify that it issued them.
     pub form_token: String,
-    /// Why the form just submitted was rejected, if it was.
+    /// The reason for the rejection, if the user just submitted a form and it was rejected.
     pub refused: Option<Refused>,
     /// The signed-in user; `None` for a caller without an account.
     pub user: Option<User>,
-    /// The shell command that creates the first user account, after which users must sign in. Set only while remote
-    /// clients can change the cluster without signing in.
+    /// The shell command that creates the first user account. Once that account exists, users must sign in. This field
+    /// is set only while remote clients can change the cluster without signing in.
     pub lock_command: Option<String>,
 }
 
@@ -146,7 +146,7 @@ pub struct Boot {
 pub struct Refused {
     /// The server's message.
     pub message: String,
-    /// The submitted fields, present if the form can be resubmitted to force the change.
+    /// The submitted fields. Present if the form can be resubmitted to force the change.
     pub again: Option<Vec<(String, String)>>,
 }
 
@@ -215,7 +215,7 @@ mod browser {
         serde_json::from_str(&text).ok()
     }
 
-    /// Starts the browser's clock and the event stream after the initial render, and sets `<html data-hydrated>`.
+    /// After the initial render, starts the browser's clock and the event stream, and sets `<html data-hydrated>`.
     pub fn start_after_hydration(stream: Stream) {
         let now = Now::here();
         Effect::new(move |_| {

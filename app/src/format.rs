@@ -39,8 +39,8 @@ pub fn bar(part: f64, whole: f64) -> String {
     format!("{}%", decimals(value, 2))
 }
 
-/// Formats bytes for the cluster console in powers of 1024, labelled B, KB, MB, GB, TB and PB. GB and above get one
-/// decimal: "512 MB", "1.0 GB".
+/// Formats bytes for the cluster console. The units are B, KB, MB, GB, TB and PB, in powers of 1024. Values in GB or a
+/// larger unit get one decimal: "512 MB", "1.0 GB".
 pub fn bytes(value: f64) -> String {
     const UNITS: [&str; 6] = ["B", "KB", "MB", "GB", "TB", "PB"];
     let (value, step) = scaled(value, 1024.0, UNITS.len());
@@ -72,8 +72,8 @@ pub fn short_id(id: &str) -> String {
 /// Maximum length of a name within a task id before it is shortened for display.
 const MAX_TASK_NAME_CHARS: usize = 20;
 
-/// Shortens a task id to the parts that tell an app's tasks apart: the start of the UUID, the container name, and the
-/// attempt number if above 1. Example: "nginx.instance-f1a121be….2".
+/// Shortens a task id to the parts that distinguish the tasks of one app: the start of the UUID, the container name,
+/// and the attempt number (if above 1). Example: "nginx.instance-f1a121be….2".
 pub fn short_task(id: &str) -> String {
     let suffix = id.find(".instance-").map(|dot| dot + ".instance-".len()).or_else(|| {
         let dot = id.rfind('.')?;

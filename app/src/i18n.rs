@@ -1,8 +1,8 @@
 //! All UI strings, in both languages.
 //!
-//! Each string is defined once with its translations side by side, so a missing translation does not compile. Strings
-//! containing numbers or names are functions in [`phrases`], and are never assembled from fragments. API terms and JSON
-//! keys stay in English.
+//! Each string is defined once, with its translations side by side, so a missing translation is a compile error. A
+//! string that contains numbers or names is a function in [`phrases`], and is never assembled from fragments. API terms
+//! and JSON keys stay in English.
 
 pub mod account;
 pub mod apps;

@@ -1,8 +1,8 @@
 //! Data that is kept up to date while a page is open.
 //!
-//! The server loads a page's data for the initial render. After that, the browser reloads it whenever the page's query
-//! changes or the event stream reports a change in a topic that the page subscribes to. The old data stays visible
-//! during a reload, and remains if the reload fails.
+//! The server loads a page's data for the initial render. After that, the browser reloads the data in two cases: when
+//! the page's query changes, and when the event stream reports a change in one of the page's topics. The old data stays
+//! visible during a reload, and remains if the reload fails.
 
 #[cfg(feature = "hydrate")]
 mod browser;
@@ -27,7 +27,7 @@ const RETRY_DELAY: Duration = Duration::from_secs(2);
 /// Minimum time between two requests that are triggered by events. A busy cluster sends many events per second.
 const THROTTLE: Duration = Duration::from_secs(1);
 
-/// A page's data, plus the error from the last refresh if it failed.
+/// A page's data. If the last refresh failed, also holds its error.
 #[derive(Debug)]
 pub struct Live<T: Send + Sync + 'static> {
     data: RwSignal<Option<T>>,
@@ -89,8 +89,8 @@ impl<T: Send + Sync + 'static> Live<T> {
 
 /// Reloads the data, one request at a time.
 ///
-/// A change of query triggers a request immediately. So does an event, unless a request has just completed, in which
-/// case the reload is delayed briefly. This limits the load that an open page causes, however busy the cluster is.
+/// A change of query triggers a request immediately. An event normally does too, but if a request has just completed,
+/// the reload is delayed briefly. The delay limits the load that an open page causes, however busy the cluster is.
 struct Reloader<Q: Send + Sync + 'static, T: Send + Sync + 'static> {
     live: Live<T>,
     query: Memo<Q>,

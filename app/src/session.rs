@@ -1,7 +1,7 @@
 //! Handles a session that ends while a page is open.
 //!
-//! The browser is redirected to the sign-in page, and returns to the original page afterwards. A page with a form stays
-//! open instead, so that no input is lost, and asks the user to sign in from another tab.
+//! The browser is redirected to the sign-in page, and returns to the original page afterwards. A page that contains a
+//! form stays open instead, so that no input is lost. Such a page asks the user to sign in from another tab.
 
 #[cfg(feature = "hydrate")]
 pub(crate) use browser::{has_ended, observe};
@@ -34,10 +34,10 @@ mod browser {
         HAS_ENDED.with(|has_ended| has_ended.get())
     }
 
-    /// Updates the state of the session from a response. Returns whether the user has to sign in.
+    /// Uses a response to update the session's state. Returns whether the user has to sign in.
     pub(crate) fn observe(response: &web_sys::Response) -> bool {
-        // A 401 response to a console request has `WWW-Authenticate` only if the server has no user accounts. Nobody
-        // can sign in then, so such a response is not treated as an ended session.
+        // A 401 response to a console request includes `WWW-Authenticate` only if the server has no user accounts. In
+        // that case nobody can sign in, so the response is not taken to mean that the session has ended.
         let has_challenge = response.headers().has("WWW-Authenticate").unwrap_or(false);
         let is_ended = response.status() == 401 && !has_challenge;
         HAS_ENDED.with(|has_ended| {

@@ -31,7 +31,8 @@ pub fn Document(
     boot: Boot,
     /// Files to load.
     bundle: Bundle,
-    /// Whether browsers without JavaScript reload the page periodically. Must be off on pages that take typed input.
+    /// Whether the page reloads periodically in browsers without JavaScript. Must be off on pages where the user types
+    /// input.
     refreshes: bool,
     /// Whether to render the sign-in page instead of the app.
     is_sign_in: bool,

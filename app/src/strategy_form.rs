@@ -18,9 +18,9 @@ pub enum Field {
     Upgrade,
     /// The percentage of traffic that the new instances get in a canary step.
     Share(usize),
-    /// How long to wait at a canary step; empty to wait for manual promotion.
+    /// How long to wait at a canary step. If empty, the upgrade waits for manual promotion.
     StepWait(usize),
-    /// How long a blue/green upgrade waits before switching traffic; empty to wait for manual promotion.
+    /// How long a blue/green upgrade waits before switching traffic. If empty, the upgrade waits for manual promotion.
     SwitchWait,
     /// How long the old instances keep running after a blue/green upgrade switches traffic.
     Keep,
@@ -111,7 +111,7 @@ impl StrategyForm {
         form
     }
 
-    /// Builds the form from submitted name-value pairs; `None` if no pair is one of its fields.
+    /// Builds the form from submitted name-value pairs. Returns `None` if none of the names is a field of this form.
     pub fn from_pairs(pairs: &[(String, String)]) -> Option<Self> {
         let mut form = Self::default();
         for field in Field::all() {
@@ -152,7 +152,8 @@ impl StrategyForm {
         }
     }
 
-    /// Parses the form into a strategy, ignoring empty canary steps and the fields of unselected upgrade types.
+    /// Parses the form into a strategy. Ignores empty canary steps, and fields that belong to an upgrade type other
+    /// than the selected one.
     ///
     /// # Errors
     /// Returns an error for each invalid field.

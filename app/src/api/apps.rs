@@ -25,7 +25,8 @@ pub fn apps(mut query: AppsQuery) -> Pending<AppList> {
     super::ask::<dyn AppsBackend, _, _>(move |backend| backend.apps(query))
 }
 
-/// Loads one app. The result is `None` if it does not exist, because a page may be open while its app is destroyed.
+/// Loads one app, or returns `None` if it does not exist. That is not an error, because an app may be destroyed while
+/// its page is open.
 pub fn app(query: AppQuery) -> Pending<Option<AppDetail>> {
     #[cfg(feature = "hydrate")]
     return super::fetch::json(format!("/ui/api/v1/app?{}", query.to_query()));

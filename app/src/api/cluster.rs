@@ -172,7 +172,7 @@ pub fn roles() -> Pending<RoleList> {
     side::roles()
 }
 
-/// Submits the form that fired `event` without leaving the page.
+/// Submits a form without leaving the page. The form is the one that fired `event`.
 pub fn submit(event: &SubmitEvent, lang: Lang) -> Pending<()> {
     let (sent, reload) = (side::submit(event), SwitchWords::of(lang).reload);
     let refused = |message: &str| ConsoleError::Refused { message: message.to_owned() };

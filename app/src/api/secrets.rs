@@ -1,4 +1,4 @@
-//! Lists secrets, and converts input from the set and delete forms into change requests.
+//! Lists secrets, and builds change requests from the forms that set or delete a secret.
 
 use std::fmt;
 

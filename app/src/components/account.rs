@@ -1,4 +1,4 @@
-//! The menu of the signed-in user, and the notices for an ended session and for a cluster without accounts.
+//! The signed-in user's menu, and two notices: that the session has ended, and that the cluster has no accounts.
 
 use leptos::prelude::*;
 use wire::accounts::Role;
@@ -34,8 +34,8 @@ pub(super) fn AccountMenu() -> impl IntoView {
     })
 }
 
-/// A notice that the session has ended. Dialogs repeat it, because a modal dialog makes the copy on the page
-/// unreachable.
+/// A notice that the session has ended. Dialogs show it too, because the user cannot reach the page's own notice while
+/// a modal dialog is open.
 #[component]
 pub(super) fn SessionNotice() -> impl IntoView {
     let words = AccountWords::here();

@@ -1,4 +1,4 @@
-//! A dialog that is modal with JavaScript and inline without it.
+//! A dialog that is modal when JavaScript is available, and is shown inline otherwise.
 
 mod focus;
 mod unsaved;

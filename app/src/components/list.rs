@@ -65,7 +65,8 @@ fn is_list_param(key: &str, prefix: &str) -> bool {
     key.strip_prefix(prefix).is_some_and(|key| KEYS.contains(&key))
 }
 
-/// Returns the query string `search` with this list's parameters (those starting with `prefix`) replaced by `query`.
+/// Returns a copy of the query string `search` in which `query` replaces this list's parameters (those starting with
+/// `prefix`).
 fn replace_list_params(search: &str, prefix: &str, query: &ListQuery) -> String {
     let kept = search.split('&').filter(|part| {
         let key = part.split_once('=').map_or(*part, |(key, _)| key);
@@ -75,7 +76,8 @@ fn replace_list_params(search: &str, prefix: &str, query: &ListQuery) -> String 
     kept.chain((!own.is_empty()).then_some(own.as_str())).collect::<Vec<_>>().join("&")
 }
 
-/// The filter box. With JavaScript, it filters the list as the user types; otherwise it is submitted as a plain form.
+/// The filter box. If JavaScript is available, it filters the list as the user types; otherwise it is submitted as a
+/// plain form.
 #[component]
 pub fn Find(
     /// The list to filter.

@@ -1,4 +1,4 @@
-//! The panel that lists the cluster's masters in both consoles.
+//! The panel that lists the cluster's masters. Both consoles use it.
 
 use leptos::prelude::*;
 use wire::members::{Member, Role};

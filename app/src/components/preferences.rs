@@ -1,5 +1,5 @@
-//! Theme and language toggles. They are links that work without JavaScript; with JavaScript, the theme changes
-//! immediately.
+//! Theme and language toggles. They are links, so they work without JavaScript. If JavaScript is available, the theme
+//! changes immediately.
 
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
@@ -9,7 +9,7 @@ use crate::boot::{Boot, Theme};
 use crate::components::Icon;
 use crate::i18n::ShellWords;
 
-/// Path of the current page, to return to after changing the theme or language.
+/// Path of the current page. The user returns to it after changing the theme or language.
 fn current_url() -> Signal<String> {
     let location = use_location();
     Signal::derive(move || {

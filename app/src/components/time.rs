@@ -33,7 +33,7 @@ impl Times {
     }
 }
 
-/// Shows "4 minutes ago" or the exact time, or "-" if there is none.
+/// Shows a timestamp as "4 minutes ago" or as the exact time. Shows "-" if there is no timestamp.
 #[component]
 pub fn TimeAgo(#[prop(into)] at: Signal<Option<u64>>) -> impl IntoView {
     let lang = Boot::here().lang;

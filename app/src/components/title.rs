@@ -11,9 +11,9 @@ pub fn PageTitle(
     #[prop(into)]
     text: TextProp,
 ) -> impl IntoView {
-    // On the server, evaluate the text now. The title is written only after rendering and may come from an earlier
-    // render pass, so the signals that the text reads may have been disposed by then. Also escape the text, because the
-    // server writes it into the HTML verbatim and titles contain user-chosen names.
+    // On the server, evaluate the text now. The title is written only after rendering, and may come from an earlier
+    // render pass. By then, the signals used in the text may have been disposed. Also escape the text, because titles
+    // contain user-chosen names and the server writes them into the HTML verbatim.
     #[cfg(feature = "ssr")]
     let text =
         untrack(|| TextProp::from(text.get().as_str().replace('&', "&amp;").replace('<', "&lt;")));

@@ -1,4 +1,5 @@
-//! Notifications about the result of an action. They are shown in a corner and survive navigation to another page.
+//! Notifications about the result of an action. They are shown in a corner, and stay visible when the user navigates to
+//! another page.
 
 use std::time::Duration;
 

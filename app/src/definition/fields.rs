@@ -54,8 +54,8 @@ const fn at_least(min: f64) -> Kind {
 }
 
 impl Kind {
-    /// Formats a JSON value as field text. A missing value gives `default` for checkboxes and drop-down lists, and an
-    /// empty string for other fields.
+    /// Formats a JSON value as the text of a field. If the value is missing, returns `default` for checkboxes and
+    /// drop-down lists, and an empty string for other fields.
     pub(super) fn show(self, value: Option<&str>, default: &str) -> String {
         let Some(value) = value.filter(|value| *value != "null") else {
             let is_never_empty = matches!(self, Self::Flag | Self::Choice(_));
@@ -243,7 +243,7 @@ impl Field {
         }
     }
 
-    /// Marathon's default if the definition has no value.
+    /// The default that Marathon uses if the definition has no value for this field.
     pub fn default(self) -> &'static str {
         match self {
             Self::Cpus

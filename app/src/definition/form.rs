@@ -59,8 +59,8 @@ pub(super) struct Row {
 
 /// The current text of every field in the form.
 ///
-/// Rows that do not apply to the selected network mode are kept but left out of the definition. They reappear when the
-/// user switches back to the previous mode.
+/// Rows that do not apply to the selected network mode stay in the form, but are left out of the definition. They
+/// reappear when the user switches back to the previous mode.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Form {
     values: Vec<String>,
@@ -223,8 +223,8 @@ impl Form {
                 out = list.write(&out, now.as_deref()).unwrap_or(out);
             }
         }
-        // Write the secrets last. Rewriting the environment variables or volumes above drops those that refer to
-        // secrets, and this step adds them back.
+        // Write the secrets last. The code above rewrites the environment variables and volumes, which drops any that
+        // refer to secrets. This step adds them back.
         let out = secrets::write(out, read.list(List::Secrets), &self.included_rows(List::Secrets));
         let is_container_new = self.secret_files().len() != read.secret_files().len()
             || differs(Field::Image)

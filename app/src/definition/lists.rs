@@ -83,7 +83,7 @@ const FETCH: &[Column] = &[
 pub enum List {
     /// Options of `docker run`.
     Parameters,
-    /// Port mappings of containers with their own network.
+    /// Port mappings, for containers that have their own network.
     Mappings,
     /// Port definitions, for apps that use host networking.
     Definitions,
@@ -243,8 +243,8 @@ impl List {
             "path" => protocol.contains("HTTP"),
             "command" => protocol == "COMMAND",
             "portIndex" | "port" => protocol != "COMMAND",
-            // `delaySeconds` applies only to health checks that the agent runs. Ignoring 1xx responses applies only to
-            // those that Marathon runs.
+            // `delaySeconds` applies only to health checks that the agent runs. The option to ignore 1xx responses
+            // applies only to health checks that Marathon runs.
             "delaySeconds" => protocol == "COMMAND" || protocol.starts_with("MESOS_"),
             "ignoreHttp1xx" => matches!(protocol, "HTTP" | "HTTPS"),
             _ => true,
@@ -308,7 +308,7 @@ impl List {
         if self.is_map() { format!("{{{rows}}}") } else { format!("[{rows}]") }
     }
 
-    /// Returns the definition with this list set to `rows`, or with the list removed if `rows` is `None`.
+    /// Returns a copy of the definition in which this list is set to `rows`. If `rows` is `None`, the list is removed.
     pub(super) fn write(self, text: &str, rows: Option<&str>) -> Option<String> {
         let root = parse(text)?;
         let keys = self.keys_in(&root);

@@ -1,7 +1,7 @@
 //! The secrets section of the app form. Each row maps to two places in the JSON: a declaration in `secrets`, and the
 //! environment variable or volume that refers to that declaration by name.
 //!
-//! Editing never renames an existing declaration, and keeps declarations that nothing referred to before the edit.
+//! Editing never renames an existing declaration. A declaration that was already unused before the edit is kept.
 
 use serde_json::{Map, Value, json};
 
@@ -28,8 +28,8 @@ impl Declared {
         }
     }
 
-    /// Returns the path of the secret that `raw` refers to. `raw` is the JSON of an environment variable's value or of
-    /// a volume.
+    /// Returns the path of the secret that `raw` refers to. `raw` is the JSON of either a volume or an environment
+    /// variable's value.
     pub(super) fn source_of(&self, raw: &str) -> Option<&str> {
         self.0.get(&member(raw, "secret")?)?["source"].as_str()
     }
@@ -95,7 +95,7 @@ pub(super) fn file_flags(text: &str) -> Vec<bool> {
     entries(text, List::Volumes).iter().map(|(_, raw)| declared.source_of(raw).is_some()).collect()
 }
 
-/// Returns the definition with the secrets in `before` replaced by those in `rows`.
+/// Returns a copy of the definition in which the secrets in `rows` replace those in `before`.
 pub(super) fn write(mut text: String, before: &[Row], rows: &[&Row]) -> String {
     let old = Declared::read(&text);
     let mut new = Declared(old.0.clone());

@@ -24,7 +24,7 @@ const GUIDE: &str = r#"{
   }
 }"#;
 
-/// A definition that uses every section of the form, plus JSON members that have no form field.
+/// A definition that uses every section of the form, and also contains JSON members that have no form field.
 const FULL: &str = r#"{
   "id": "/prod/web", "unknown": {"a": [1, 2.50]},
   "cpus": 0.5, "mem": 64.0, "disk": 0.0, "instances": 2, "cmd": "run \"it\"",

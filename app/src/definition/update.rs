@@ -5,8 +5,8 @@ use serde_json::Value;
 use super::compare::is_same;
 use crate::json::{Node, parse, pretty, value_at};
 
-/// JSON members that are never sent: the id is already in the URL, and sending `version` would make Marathon roll back
-/// to that version.
+/// JSON members that are never sent. `id` is already in the URL. Sending `version` would make Marathon roll back to
+/// that version.
 const NOT_SENT: [&str; 2] = ["id", "version"];
 
 /// An app update.
@@ -14,8 +14,8 @@ const NOT_SENT: [&str; 2] = ["id", "version"];
 pub struct Update {
     /// The changed members as JSON, or the whole definition.
     pub body: String,
-    /// Whether the body replaces the whole definition. This is the only way to remove a member, because Marathon merges
-    /// a partial body into the existing definition.
+    /// Whether the body replaces the whole definition. A full replacement is the only way to remove a member, because
+    /// Marathon merges a partial body into the existing definition.
     pub is_whole: bool,
 }
 

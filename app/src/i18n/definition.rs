@@ -236,8 +236,8 @@ impl FormWords {
     }
 }
 
-/// Whether this is a health check's port number field, which needs help text to distinguish it from the adjacent port
-/// index field.
+/// Whether this is the port number field of a health check. That field needs help text to distinguish it from the port
+/// index field next to it.
 fn is_health_check_port(place: Place) -> bool {
     matches!(place, Place::Cell(List::Checks, _, column) if List::Checks.columns()[column].name == "port")
 }

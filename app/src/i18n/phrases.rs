@@ -1,4 +1,4 @@
-//! Strings that contain numbers or names, one function each.
+//! Strings that contain numbers or names. Each string has its own function.
 
 use crate::boot::Lang;
 

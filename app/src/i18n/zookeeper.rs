@@ -51,7 +51,7 @@ pub fn go_to(lang: Lang, path: &str) -> String {
     }
 }
 
-/// The note shown below a znode's data when it has been truncated.
+/// The note shown below a znode's data when that data has been truncated.
 pub fn truncated(lang: Lang, shown: u64, length: u64) -> String {
     let (shown, length) = (format::count(shown), format::count(length));
     match lang {

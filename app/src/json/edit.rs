@@ -5,8 +5,8 @@ use super::tree::{Kind, Node, parse};
 /// Maximum width of an array that is written on one line.
 const MAX_INLINE_WIDTH: usize = 60;
 
-/// Sets the value at `keys` to `value` (JSON) and creates missing objects on the way. `None` if `text` is not a JSON
-/// object.
+/// Sets the value at `keys` to `value`, which is JSON text. Creates any objects that are missing along the path.
+/// Returns `None` if `text` is not a JSON object.
 ///
 /// The new value is formatted as in [`pretty`]; the surrounding text does not change.
 pub fn set(text: &str, keys: &[&str], value: &str) -> Option<String> {

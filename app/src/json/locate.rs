@@ -50,8 +50,8 @@ fn follow(root: &Node, steps: &[Step<'_>]) -> (usize, usize) {
     (steps.len(), offset)
 }
 
-/// Line number, starting at 1, of the value at `path` or of the closest value that contains it. `None` if `text` is not
-/// valid JSON.
+/// The 1-based line number of the value at `path`. If that value is missing, uses the closest enclosing value. `None`
+/// if `text` is not valid JSON.
 pub fn line_of(text: &str, path: &str) -> Option<usize> {
     let root = parse(text)?;
     let direct = follow(&root, &steps(path));

@@ -1,9 +1,9 @@
-//! Opens the event stream in a browser. Browsers allow only six connections per server for all tabs together, so the
-//! tabs share one stream.
+//! Opens the event stream in a browser. The tabs share one stream, because browsers allow only six connections per
+//! server across all tabs.
 //!
-//! The tab that holds a Web Lock opens the stream and forwards events to the others over a `BroadcastChannel`. When
-//! that tab closes, another one gets the lock. Where the browser has no Web Locks API (plain HTTP from another
-//! machine), every tab has its own stream while it is visible.
+//! The tab that holds a Web Lock opens the stream and forwards events to the other tabs over a `BroadcastChannel`. When
+//! that tab closes, another tab gets the lock. The Web Locks API is not available over plain HTTP from another machine.
+//! Without that API, each tab has its own stream while the tab is visible.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -19,7 +19,7 @@ use wire::console::{RESYNC, Topic};
 use super::stream::{Stream, StreamState, reconnect_delay};
 
 const URL: &str = "/ui/api/v1/events";
-/// Name of the lock and the channel. Both are scoped to the origin, so each console has its own.
+/// Name of the lock and of the channel. Both are scoped to the origin, so each console has its own lock and channel.
 const NAME: &str = "ekiden-events";
 /// Control messages that tabs exchange in addition to topic names. `OPEN` and `BROKEN` match the names of the
 /// corresponding `EventSource` events.
@@ -110,8 +110,8 @@ impl Stream {
                 broadcast(&channel, name);
             });
             connection.open();
-            // The browser holds the lock until this promise resolves. It never does, so the lock is held until the tab
-            // closes.
+            // The browser holds the lock until this promise resolves. The promise never resolves, so the lock is held
+            // until the tab closes.
             Promise::new(&mut |_, _| {})
         });
         let request = Reflect::get(locks, &"request".into()).and_then(JsCast::dyn_into::<Function>);
@@ -134,8 +134,8 @@ fn broadcast(channel: &BroadcastChannel, name: &str) {
 
 /// An event stream that reconnects after any kind of failure.
 ///
-/// Browsers reconnect after a lost connection, but give up after a response other than 200, such as a proxy's 502
-/// during a restart (WHATWG HTML, "server-sent events"). In that case a new stream is opened here.
+/// Browsers reconnect after a lost connection. However, they give up after a response other than 200, such as a proxy's
+/// 502 during a restart (WHATWG HTML, "server-sent events"). In that case this type opens a new stream.
 struct Connection {
     on_event: Box<dyn Fn(&str)>,
     open: RefCell<Option<Open>>,

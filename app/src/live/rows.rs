@@ -1,4 +1,4 @@
-//! Table rows with one memo each, so that an update changes only the cells that differ.
+//! Table rows that each have their own memo, so that an update changes only the cells that differ.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -15,7 +15,7 @@ pub enum StreamState {
     Reconnecting,
 }
 
-/// Tracks the event stream with one change counter per topic.
+/// Tracks the event stream. Keeps one change counter per topic.
 #[derive(Debug, Clone, Copy)]
 pub struct Stream {
     /// Whether the stream is open.
@@ -25,7 +25,8 @@ pub struct Stream {
     visibility: StoredValue<Visibility>,
 }
 
-/// Tracks whether the page is visible. A hidden page does not reload on changes, and catches up when it is shown again.
+/// Tracks whether the page is visible. A hidden page does not reload when its data changes. It catches up when it is
+/// shown again.
 #[cfg(any(feature = "hydrate", test))]
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 struct Visibility {
@@ -57,7 +58,7 @@ pub(super) fn reconnect_delay(failures: u32) -> std::time::Duration {
 }
 
 impl Stream {
-    /// Provides a stream in the leptos context. It is not open yet.
+    /// Provides a stream in the leptos context. The stream is not open yet.
     pub fn provide() -> Self {
         let stream = Self {
             state: RwSignal::new(StreamState::default()),

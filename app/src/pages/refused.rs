@@ -1,5 +1,5 @@
-//! The page shown when the server rejects a form posted to `/ui/do/:action`. With JavaScript, the dialog shows the
-//! error instead.
+//! The page shown when the server rejects a form posted to `/ui/do/:action`. If JavaScript is available, the dialog
+//! shows the error instead.
 
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;

@@ -1,7 +1,7 @@
 //! The sandbox page of both consoles: `/ui/agents/:id/browse?path=&file=&offset=`.
 //!
-//! The folder is on the left, the open file on the right. With JavaScript, the page follows the file as it grows, like
-//! `tail -f`. Without JavaScript, it shows the end of the file, with links to older and newer parts.
+//! The folder is on the left and the open file is on the right. If JavaScript is available, the page follows the file
+//! as it grows, like `tail -f`. Otherwise it shows the end of the file, with links to older and newer parts.
 
 mod ansi;
 mod file_scan;
@@ -139,7 +139,7 @@ fn Head(query: Memo<SandboxQuery>) -> impl IntoView {
     }
 }
 
-/// The executor that a sandbox path belongs to; empty if the path contains none.
+/// The executor that a sandbox path belongs to; empty if the path names no executor.
 fn executor_of(path: &str) -> String {
     let mut parts = path.split('/').skip_while(|part| *part != "executors").skip(1);
     parts.next().unwrap_or_default().to_owned()

@@ -72,8 +72,8 @@ pub struct Batch {
 }
 
 impl Batch {
-    /// Parses a dialog's query string, such as `modal=restart-apps&app=/a&app=/b`. If a group operation names no group,
-    /// it applies to `folder`, the group being viewed.
+    /// Parses a dialog's query string, such as `modal=restart-apps&app=/a&app=/b`. If a group operation does not name a
+    /// group, it applies to `folder`, which is the group being viewed.
     pub fn from_query(query: &str, folder: &str) -> Option<Self> {
         let values = |name: &'static str| {
             query_pairs(query).filter(move |(key, _)| key == name).map(|(_, value)| value)
@@ -101,7 +101,7 @@ impl Batch {
         }
     }
 
-    /// Builds the change request for each target app or group from the text entered in the dialog.
+    /// Uses the text entered in the dialog to build one change request for each target app or group.
     ///
     /// # Errors
     ///
@@ -148,7 +148,7 @@ impl Batch {
         })
     }
 
-    /// The URL to open after success. After creating or destroying a group, this is the app list of its parent.
+    /// The URL to open after success. If a group was created or destroyed, this is the app list of the parent group.
     /// Otherwise it is the app list that `list` describes.
     pub fn success_url(&self, list: AppsQuery) -> String {
         let folder = |id: &str| AppsQuery {

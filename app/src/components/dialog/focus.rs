@@ -28,7 +28,7 @@ pub fn return_focus() {
 #[cfg(not(feature = "hydrate"))]
 pub fn return_focus() {}
 
-/// Focuses the first element that `css` selects, after the page has rendered the latest change.
+/// Waits until the page has rendered the latest change, then focuses the first element that `css` selects.
 #[cfg(feature = "hydrate")]
 pub fn focus_on(css: impl Into<String>) {
     use leptos::prelude::{document, set_timeout};

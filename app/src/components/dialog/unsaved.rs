@@ -5,8 +5,8 @@ use leptos::prelude::*;
 /// Calls `ask` when the user presses Back while the dialog has unsaved input. If the user reloads or closes the tab,
 /// the browser shows its own prompt. Returns a callback that closes the dialog without asking.
 ///
-/// A page cannot block the Back button, so an extra history entry with the same URL is pushed once there is unsaved
-/// input. Back then pops only that entry, and the dialog stays open.
+/// A page cannot block the Back button. So once there is unsaved input, this function pushes an extra history entry
+/// that has the same URL. Pressing Back then pops only that entry, and the dialog stays open.
 pub fn keep_unsaved(
     is_unsaved: Memo<bool>,
     ask: Callback<()>,

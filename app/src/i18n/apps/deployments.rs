@@ -80,7 +80,8 @@ fn field(field: &FieldChange) -> String {
     format!("{} {} → {}", field.path, value(&field.from), value(&field.to))
 }
 
-/// Explains what rolling back a deployment will do. Starts with a warning that any apps it created will be deleted.
+/// Explains what rolling back a deployment will do. If the deployment created apps, the text starts with a warning that
+/// they will be deleted.
 pub fn rollback_question(lang: Lang, apps: &[String], created: &[String]) -> String {
     let reverted: Vec<String> = apps.iter().filter(|app| !created.contains(app)).cloned().collect();
     let deletion_warning = (!created.is_empty()).then(|| {

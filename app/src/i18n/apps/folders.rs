@@ -71,7 +71,7 @@ pub fn accepted(lang: Lang, accepted: usize, total: usize) -> String {
     }
 }
 
-/// The error shown when no apps or too many apps are selected.
+/// The error shown when the selection is empty or contains too many apps.
 pub fn wrong_selection(lang: Lang, count: usize, max: usize) -> String {
     match lang {
         Lang::En => format!("{count} rows are selected. Select at least 1 and at most {max}."),
@@ -79,7 +79,7 @@ pub fn wrong_selection(lang: Lang, count: usize, max: usize) -> String {
     }
 }
 
-/// The error message for an invalid id, which lists the allowed characters.
+/// The error message for an invalid id. The message lists the allowed characters.
 pub fn invalid_id(lang: Lang, id: &str) -> String {
     match lang {
         Lang::En => format!(

@@ -84,8 +84,8 @@ pub fn balancers(lang: Lang, count: usize) -> String {
     }
 }
 
-/// Says that the service port is reachable only through a load balancer that serves one of the load balancer groups in
-/// `groups`.
+/// Says that the service port is reachable only through a load balancer, and that this load balancer must serve one of
+/// the load balancer groups in `groups`.
 pub fn needs_balancer(lang: Lang, groups: &str) -> String {
     match lang {
         Lang::En => format!("Needs an ekiden lb that serves the group “{groups}”."),

@@ -15,7 +15,7 @@ fn translate(lang: Lang, en: &str, zh: &str) -> String {
     .to_owned()
 }
 
-/// The validation message for a problem, which tells the user how to correct the value.
+/// The validation message for a problem. The message tells the user how to correct the value.
 pub fn problem(lang: Lang, problem: Problem) -> String {
     match problem {
         Problem::Missing => translate(lang, "Enter a value.", "请填写此项。"),

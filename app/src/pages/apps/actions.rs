@@ -173,7 +173,7 @@ fn ActionDialog(
     let label = move || if is_locked.get() { forced } else { title };
     let is_red = move || is_dangerous || is_locked.get();
     let url = format!("/ui/do/{}", Modal::here().value("modal").get_untracked());
-    // The submit button may be disabled only once JavaScript is running. Without JavaScript, nothing would enable it
+    // Never disable the submit button before JavaScript is running. Without JavaScript, nothing would enable the button
     // again, and the user could not submit the form.
     let has_script = RwSignal::new(false);
     Effect::new(move |_| has_script.set(true));

@@ -1,4 +1,4 @@
-//! The page of an app, `/ui/apps/<id>`, with its tabs and the pages of its tasks.
+//! The page of an app, `/ui/apps/<id>`, including its tabs. Also contains the pages of the app's tasks.
 
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
@@ -195,7 +195,7 @@ fn Head(detail: Memo<AppDetail>, id: Memo<String>) -> impl IntoView {
     }
 }
 
-/// The health bar with its numbers, and the app's labels and endpoints.
+/// The health bar and its instance counts, plus the app's labels and endpoints.
 #[component]
 fn Bar(detail: Memo<AppDetail>) -> impl IntoView {
     let tally = Memo::new(move |_| detail.with(|detail| detail.row.tally));

@@ -85,7 +85,7 @@ fn Sentence(item: Memo<QueueItem>, detail: Memo<AppDetail>) -> impl IntoView {
     }
 }
 
-/// Shows how many of the agents' latest offers failed each requirement.
+/// For each requirement, shows how many of the agents' latest offers were checked against it, and how many met it.
 #[component]
 fn Funnel(item: Memo<QueueItem>) -> impl IntoView {
     let words = AppWords::here();

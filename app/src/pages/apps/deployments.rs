@@ -1,5 +1,5 @@
-//! Deployments: `/ui/deployments` lists those in progress and those that have ended, `/ui/deployments/<id>` shows a
-//! single one.
+//! Pages for deployments. `/ui/deployments` lists both running and ended deployments. `/ui/deployments/<id>` shows a
+//! single deployment.
 
 mod controls;
 mod ended;
@@ -108,7 +108,7 @@ fn SingleDeployment(
     let title = deployments::title(lang, urls::short(&id));
     let steps = vec![Crumb::link(words.title, PATH), Crumb::here(urls::short(&id))];
     let ended = live.pick(|list| list.ended.first().cloned());
-    // Use a memo so that progress updates do not recreate the buttons, which would lose the keyboard focus.
+    // Use a memo so that progress updates do not recreate the buttons. Recreating them would lose the keyboard focus.
     let is_running = Memo::new(move |_| !rows.with(Vec::is_empty));
     let content = move || {
         if is_running.get() {

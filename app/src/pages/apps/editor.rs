@@ -36,7 +36,7 @@ use summary_panel::SummaryPanel;
 pub(super) struct Running {
     /// The definition when the dialog was opened.
     pub(super) now: App,
-    /// Set if the user is restoring an earlier version without editing it; holds that version.
+    /// The earlier version that the user is restoring. Set only if the user restores it without editing it.
     pub(super) applied: Option<App>,
     /// Number of running instances.
     pub(super) instances: u32,

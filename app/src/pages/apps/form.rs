@@ -92,7 +92,8 @@ impl Section {
     }
 }
 
-/// The form's sections: those of the original Marathon form in the same order, plus one for secrets.
+/// The form's sections. They match the sections of the original Marathon form, in the same order. There is one extra
+/// section, for secrets.
 fn sections(words: &FormWords) -> [Section; 9] {
     let section = |name, title, fields, lists| Section { name, title, fields, lists };
     [
@@ -190,7 +191,7 @@ pub(super) fn AppForm(
     }
 }
 
-/// Links to the sections, each with a row count and a marker if it has errors.
+/// Links to the sections. Each link shows the section's row count, and is marked if the section has errors.
 #[component]
 fn Sections(form_state: FormState) -> impl IntoView {
     let FormState { form, issues, .. } = form_state;

@@ -1,4 +1,4 @@
-//! The "Instances" tab of an app, with filtering, pagination and checkboxes for selecting instances to kill.
+//! The "Instances" tab of an app. It has a filter, pagination, and checkboxes that select the instances to kill.
 
 mod task;
 

@@ -56,8 +56,8 @@ fn list_url(query: &AppsQuery) -> String {
     if query.is_empty() { "/ui/apps".to_owned() } else { format!("/ui/apps?{query}") }
 }
 
-/// The HTML id and CSS anchor name of the menu for an app or group. Slashes and dots are not allowed in CSS names, so
-/// they are escaped by their character code, which keeps `/a.b` and `/a/b` apart.
+/// The HTML id and CSS anchor name of the menu for an app or group. CSS names cannot contain slashes or dots, so each
+/// is escaped with its character code. This gives `/a.b` and `/a/b` different names.
 fn menu_id(prefix: &str, id: &str) -> String {
     let mut name = prefix.to_owned();
     for character in id.chars() {

@@ -1,4 +1,4 @@
-//! The open dialog is encoded in the URL: `?modal=scale&app=/nginx`. As a result, dialogs can be opened by links,
+//! The URL specifies which dialog is open: `?modal=scale&app=/nginx`. As a result, dialogs can be opened by links,
 //! survive a reload, and work without JavaScript.
 
 use leptos::prelude::*;
@@ -10,7 +10,7 @@ use wire::console::{escape, query_pairs};
 const KEYS: [&str; 8] =
     ["modal", "app", "template", "version", "instances", "task", "subject", "secret"];
 
-/// Reads the open dialog from the page's URL, and builds URLs that open or close dialogs.
+/// Reads from the page's URL which dialog is open, and builds URLs that open or close dialogs.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Modal {
     path: Memo<String>,

@@ -29,7 +29,7 @@ pub(super) fn NewApp(
     }
 }
 
-/// Returns the template with its app id prefixed by `group`.
+/// Prefixes the template's app id with `group`, and returns the resulting definition.
 fn prefix_id_with_group(group: &str, template: &str) -> String {
     const ID: &str = "\"id\": \"";
     if is_id(group) {

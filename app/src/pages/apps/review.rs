@@ -81,8 +81,8 @@ pub(super) fn diff(before: &str, after: &str) -> AnyView {
     }.into_any()
 }
 
-/// Lists the tasks to be killed. Shows nothing if only some of the running tasks will be killed, because Marathon has
-/// not yet chosen which.
+/// Lists the tasks to be killed. If only some of the running tasks will be killed, shows nothing, because Marathon has
+/// not yet chosen those tasks.
 #[component]
 fn Ended(tasks: Vec<RunningTask>, count: u32) -> impl IntoView {
     let is_known = tasks.len() == count as usize;

@@ -84,7 +84,8 @@ fn Table(all: Memo<Vec<Summary>>) -> impl IntoView {
     .into_any()
 }
 
-/// Returns one page of secrets, matching the filter text against each secret's path and the apps that use it.
+/// Returns one page of secrets. The filter text is matched against each secret's path and against the apps that use the
+/// secret.
 fn page_of(all: &[Summary], query: &ListQuery) -> Page<Summary> {
     let needle = query.q.trim().to_lowercase();
     let contains_needle = |text: &String| text.to_lowercase().contains(&needle);

@@ -1,4 +1,4 @@
-//! The status of an app and its current problem, shown in the same way in the list and on the app's page.
+//! An app's status and current problem. They look the same in the app list and on the app's page.
 
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
@@ -121,7 +121,7 @@ pub(super) fn Cause(row: Memo<AppRow>, usual: ViewFn) -> impl IntoView {
     }
 }
 
-/// The current problem at the top of an app's page: message, number of attempts, time, and last lines of output.
+/// Shows the app's current problem at the top of its page: message, number of attempts, time, and last lines of output.
 #[component]
 pub(super) fn Headline(row: Memo<AppRow>) -> impl IntoView {
     let words = InstanceWords::here();

@@ -65,7 +65,7 @@ pub(super) fn state_label(lang: Lang, state: ChangeState) -> (Tone, &'static str
     }
 }
 
-/// The outcome, duration, client and deployment of a change, and the reason for an automatic rollback.
+/// The outcome, duration, client and deployment of a change. For an automatic rollback, also shows the reason.
 pub(super) fn summary(row: &ChangeRow) -> AnyView {
     let lang = Boot::here().lang;
     let (tone, word) = state_label(lang, row.state);

@@ -10,7 +10,7 @@ pub(super) enum Tab {
     Instances,
     /// The app's upgrade, rebalancing and drain settings.
     Strategy,
-    /// The history of changes to the app and of its failed or lost instances.
+    /// The app's history: changes to the app, and instances that failed or were lost.
     Timeline,
     /// The definition and earlier versions.
     Configuration,

@@ -10,7 +10,7 @@ pub(super) enum Cause {
     /// There has been no offer yet.
     NoOffer,
     /// No offer meets all requirements. The agents' latest offers are checked against the requirements in a fixed
-    /// order, and this holds the requirement that eliminated the last of them.
+    /// order. This variant holds the requirement that eliminated the last remaining offer.
     Stage(String),
     /// The agents' offers failed different requirements.
     Mixed,
@@ -40,7 +40,7 @@ pub(crate) enum Suggestion {
     LastFailure,
 }
 
-/// The first requirement that rejected every offer that had passed the earlier requirements.
+/// The first requirement that rejected all remaining offers, meaning those that had met the earlier requirements.
 pub(super) fn blocking(steps: &[RejectStep]) -> Option<&RejectStep> {
     steps.iter().find(|step| step.processed > 0 && step.declined == step.processed)
 }
@@ -97,8 +97,9 @@ pub(super) fn suggestions(item: &QueueItem, running: u32) -> Vec<Suggestion> {
         "UnfulfilledConstraint" => Some(Suggestion::Constraint(constraints(item))),
         _ => None,
     };
-    // Suggest scaling down to the running instances only if some are running but not all. If none are, that would
-    // suspend the app. If all are, the waiting instance is an extra one for an upgrade, so scaling would not help.
+    // Suggest scaling down to the number of running instances only if some, but not all, instances are running. If none
+    // are running, scaling down would suspend the app. If all are running, the waiting instance is an extra one for an
+    // upgrade, so scaling would not help.
     let fewer = (1..item.app.instances).contains(&running).then_some(Suggestion::ScaleTo(running));
     fewer.into_iter().chain(specific).chain([Suggestion::AddAgent]).collect()
 }

@@ -1,4 +1,5 @@
-//! An agent's drain and maintenance status and its operator actions, shown in the agent list and on the agent's page.
+//! An agent's drain status, its maintenance status, and the actions that an operator can take on it. They are shown in
+//! the agent list and on the agent's page.
 
 use std::collections::BTreeMap;
 
@@ -35,7 +36,7 @@ fn available_actions(agent: &AgentRow) -> Vec<Action> {
     available.map(|(action, _)| action).collect()
 }
 
-/// Links that open the dialogs for the agent's available actions, each with the CSS class `class`.
+/// Links that open the dialogs for the agent's available actions. Each link has the CSS class `class`.
 pub(super) fn action_links(agent: Memo<AgentRow>, class: &'static str) -> AnyView {
     let modal = Modal::here();
     let offered = Memo::new(move |_| {
@@ -78,7 +79,8 @@ pub(super) fn menu(agent: Memo<AgentRow>) -> Option<AnyView> {
     })
 }
 
-/// The progress of the agent's drain and its maintenance window, each in an element with the CSS class `class`.
+/// Shows the agent's drain progress and the agent's maintenance window. Each is in an element that has the CSS class
+/// `class`.
 pub(super) fn notes(agent: Memo<AgentRow>, class: &'static str) -> AnyView {
     let (lang, maintenance) = (Boot::here().lang, ShellWords::here().maintenance);
     let drain = move || {
@@ -137,7 +139,8 @@ fn drain_fields(detail: &AgentDetail) -> AnyView {
     .into_any()
 }
 
-/// Counts, per app or task name, the tasks that a drain would move (if `is_moved`) or kill.
+/// Counts the tasks that a drain would move (if `is_moved` is set) or kill (otherwise). The counts are grouped by app
+/// or task name.
 fn affected(detail: &AgentDetail, is_moved: bool, heading: String) -> Option<AnyView> {
     let mut counts: BTreeMap<String, u64> = BTreeMap::new();
     for task in &detail.tasks {

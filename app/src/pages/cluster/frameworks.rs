@@ -117,7 +117,7 @@ fn FrameworkCells(row: Memo<FrameworkRow>) -> impl IntoView {
     let words = ClusterWords::here();
     let id = Memo::new(move |_| row.with(|row| row.id.clone()));
     let text = move |pick: fn(&FrameworkRow) -> String| move || row.with(pick);
-    // Name and host link to the framework's own page. For Marathon, that is the application console.
+    // The name and the host both link to the framework's own page. For Marathon, that page is the application console.
     let url = Memo::new(move |_| row.with(web_ui_url));
     let linked = move |pick: fn(&FrameworkRow) -> String, class: &'static str| {
         move || {

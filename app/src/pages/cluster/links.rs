@@ -15,7 +15,7 @@ pub(super) fn agent(id: &str) -> String {
     format!("/ui/agents/{}", escape(id))
 }
 
-/// URL of a task's sandbox. The server looks up its path and redirects.
+/// URL of a task's sandbox. The server looks up the sandbox's path and redirects there.
 pub(super) fn sandbox(task: &TaskRow) -> String {
     format!(
         "/ui/agents/{}/frameworks/{}/executors/{}/tasks/{}/browse",

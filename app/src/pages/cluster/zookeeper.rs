@@ -1,7 +1,7 @@
 //! A read-only view of the ZooKeeper tree, one node at a time: `/ui/zookeeper?path=…`.
 //!
-//! The node's path is read from the raw query string. The router decodes its parameters twice, which would corrupt names
-//! that contain `%`.
+//! The node's path is read from the raw query string rather than from the router. The router decodes query parameters
+//! twice, which would corrupt names that contain `%`.
 
 mod children;
 mod data;

@@ -1,4 +1,5 @@
-//! Converts text with terminal escape sequences to styled text: colours are kept, the sequences are removed.
+//! Converts text that contains terminal escape sequences into styled text. The sequences are removed, but their colours
+//! are kept.
 //!
 //! Styles reset at the start of every line, even if the program did not reset them. Rendering and search both use
 //! `wire::console::escapes` to recognise sequences.
@@ -24,8 +25,8 @@ pub(super) struct Span {
     pub(super) style: Style,
 }
 
-/// Returns the visible text of a line and its styled parts in order. The line break, escape sequences and other control
-/// characters are removed.
+/// Returns a line's visible text, and a list of its styled parts in order. The line break, escape sequences and other
+/// control characters are removed.
 pub(super) fn read(raw: &str) -> (String, Vec<Span>) {
     let mut text = String::with_capacity(raw.len());
     let mut spans: Vec<Span> = Vec::new();
@@ -71,7 +72,8 @@ fn role(escapes: &mut Escapes, c: char) -> Role {
     role
 }
 
-/// Length in bytes of the incomplete escape sequence at the end of `text`, if any. A line must not be split inside it.
+/// Length in bytes of the incomplete escape sequence at the end of `text`, if any. A line must not be split inside such
+/// a sequence.
 pub(super) fn open_escape(text: &str) -> usize {
     let Some(begin) = text.rfind(ESCAPE) else { return 0 };
     let mut escapes = Escapes::default();

@@ -77,7 +77,7 @@ impl FileScan {
             };
         }
         // Do not continue past the size that the file had when the search began. Otherwise the search would never end
-        // on a file that grows faster than it is searched.
+        // if the file grew faster than it could be searched.
         let makes_progress = |next: &u64| {
             if self.is_backward { *next < self.at } else { *next > self.at && *next < self.size }
         };

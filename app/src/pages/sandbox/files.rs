@@ -136,7 +136,8 @@ fn modified(seconds: f64) -> u64 {
     (seconds.max(0.0) * 1000.0) as u64
 }
 
-/// Shows the current path. Only folders inside the sandbox are links, because its parent folders cannot be browsed.
+/// Shows the current path. Only folders inside the sandbox are links, because the folders above the sandbox cannot be
+/// browsed.
 #[component]
 fn FolderPath(query: Memo<SandboxQuery>) -> impl IntoView {
     let words = ClusterWords::here();

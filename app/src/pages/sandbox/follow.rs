@@ -1,5 +1,5 @@
-//! Loads more of an open file: newly appended data in follow mode (like `tail -f`), and older or newer parts when the
-//! user scrolls to them.
+//! Loads more of an open file. In follow mode (like `tail -f`), loads newly appended data. Also loads older or newer
+//! parts when the user scrolls to them.
 
 use std::time::Duration;
 
@@ -19,9 +19,9 @@ const LONG_POLL_SECONDS: u64 = 2;
 const BATCH_DELAY: Duration = Duration::from_millis(50);
 /// Pause after an empty response.
 const IDLE_DELAY: Duration = Duration::from_millis(100);
-/// Pause after an error, and while the page is hidden.
+/// How long to pause after an error, or while the page is hidden.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
-/// Scrolling counts as user-initiated for this long after an upward key, wheel or pointer event.
+/// Scrolling counts as user-initiated for this long after a key, wheel or pointer event that may scroll up.
 const USER_SCROLL_WINDOW: Duration = Duration::from_millis(700);
 /// More of the file is loaded when the user scrolls within this many pixels of the top or bottom.
 const EDGE_PIXELS: i32 = 24;
@@ -39,7 +39,8 @@ pub(super) struct FollowedFile {
     /// Whether the last read failed.
     pub(super) has_failed: RwSignal<bool>,
     is_paging: RwSignal<bool>,
-    /// Sequence numbers of the last started and the last completed auto-scroll to the end.
+    /// Two sequence numbers for auto-scrolls to the end: that of the last one started, and that of the last one
+    /// completed.
     auto_scrolls: StoredValue<(u32, u32)>,
     /// Whether the user is scrolling up.
     is_scrolling_up: StoredValue<bool>,
@@ -102,8 +103,8 @@ impl FollowedFile {
         }
     }
 
-    /// Records that the user has started to scroll up. This expires after [`USER_SCROLL_WINDOW`], in case no scroll
-    /// follows.
+    /// Records that the user has started to scroll up. The record expires after [`USER_SCROLL_WINDOW`], in case no
+    /// scroll event follows.
     pub(super) fn mark_scrolling_up(&self) {
         self.is_scrolling_up.set_value(true);
         let flag = self.is_scrolling_up;
@@ -113,7 +114,8 @@ impl FollowedFile {
         set_timeout(expire, USER_SCROLL_WINDOW);
     }
 
-    /// Loads the part before the first loaded line or after the last one, unless such a request is already in flight.
+    /// Loads the part of the file before the first loaded line or after the last loaded line. Does nothing if such a
+    /// request is already in flight.
     fn page(&self, is_backward: bool) {
         let (start, end) = self.log.with_untracked(|log| (log.start, log.end));
         if self.is_paging.get_untracked() || (is_backward && start == 0) {
@@ -193,8 +195,8 @@ impl FollowedFile {
         });
     }
 
-    /// Shows the last lines of the file and turns follow mode on. Scrolling to the end would normally turn it on, but a
-    /// file that was just replaced may still be empty, leaving nothing to scroll.
+    /// Shows the last lines of the file and turns follow mode on. Scrolling to the end would normally turn that mode
+    /// on. However, a file that was just replaced may still be empty, and then there is nothing to scroll.
     pub(super) fn show_end(&self, log: Log) {
         self.log.try_set(log);
         self.scroll_to_end();
@@ -223,15 +225,16 @@ impl FollowedFile {
             if let Some(lines) = lines.try_get_untracked().flatten() {
                 lines.set_scroll_top(lines.scroll_height());
             }
-            // The scroll event that this causes arrives at the start of the next frame, so mark the auto-scroll as
-            // completed only then.
+            // The resulting scroll event arrives at the start of the next frame. Wait until then to mark the
+            // auto-scroll as completed.
             request_animation_frame(move || {
                 auto_scrolls.try_update_value(|(_, completed)| *completed = sequence);
             });
         });
     }
 
-    /// Adds new data. Returns whether to jump to the end of the file, and the pause before the next request.
+    /// Adds new data. Returns two values: whether to jump to the end of the file, and how long to pause before the next
+    /// request.
     fn take(&self, part: &FilePart, is_jump: bool) -> (bool, Duration) {
         self.bytes.try_set(part.size);
         if is_jump {

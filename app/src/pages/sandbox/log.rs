@@ -53,7 +53,7 @@ pub(super) struct Line {
     pub(super) offset: u64,
     /// Line number, starting at 1, if the file was read from its start.
     pub(super) number: Option<u64>,
-    /// The visible text, without escape sequences and line break.
+    /// The visible text, which excludes escape sequences and the line break.
     pub(super) text: String,
     pub(super) spans: Vec<Span>,
     end: End,
@@ -112,7 +112,8 @@ impl Log {
         log
     }
 
-    /// Splits `part` into lines, keeping the line that contains offset `target` even if its start is missing.
+    /// Splits `part` into lines. Keeps the line that contains offset `target`, even if the start of that line is
+    /// missing.
     pub(super) fn around(part: &FilePart, target: u64) -> Self {
         let mut log = Self::lines_including(part, target);
         let at = log.lines.iter().rposition(|line| line.offset <= target).unwrap_or(0);
@@ -144,7 +145,7 @@ impl Log {
         self.lines.iter().rfind(|line| line.offset <= byte).filter(|_| is_here)
     }
 
-    /// The file offset where the complete lines end, which excludes an incomplete last line.
+    /// The file offset where the complete lines end. If the last line is incomplete, it does not count.
     pub(super) fn settled_end(&self) -> u64 {
         self.end - self.open.len() as u64
     }
@@ -174,8 +175,8 @@ impl Log {
         whole.data.truncate(distance);
         let mut before = Self::of(&whole);
         if before.lines.last().is_some_and(|line| line.end == End::Open) {
-            // The lines that are already loaded follow this one with no line break in between, so mark it as a long
-            // line that was split.
+            // No line break separates this line from the first line that was already loaded. So mark this line as a
+            // long line that was split.
             if let Some(last) = before.lines.last_mut() {
                 last.end = End::Cut;
             }
@@ -214,8 +215,8 @@ impl Log {
         }
     }
 
-    /// Picks where to split a line that exceeds the remaining `max_len` bytes, avoiding the middle of an escape sequence
-    /// if possible.
+    /// Chooses where to split a line that does not fit in the remaining `max_len` bytes. If possible, avoids splitting
+    /// inside an escape sequence.
     fn cut_before_escape(&self, text: &str, max_len: usize) -> usize {
         let piece = format!("{}{}", self.open, &text[..max_len]);
         let open = open_escape(&piece);
@@ -271,8 +272,8 @@ impl Log {
     pub(super) fn neighbours(&self, window: u64, size: u64) -> (Option<u64>, Option<u64>) {
         let before = (self.start > 0).then(|| self.start.saturating_sub(window));
         let open = self.lines.iter().skip(1).next_back().filter(|line| line.end != End::Whole);
-        // Start the next page one byte early, at the preceding line break. Otherwise its first line would be taken for
-        // a partial line and dropped.
+        // Start the next page one byte early, at the preceding line break. Otherwise the page's first line would be
+        // mistaken for a partial line and dropped.
         let after = open.map_or(self.end, |line| line.offset).saturating_sub(1);
         (before, (self.end < size).then_some(after))
     }

@@ -14,7 +14,7 @@ use crate::boot::Boot;
 use crate::components::{Icon, reason};
 use crate::i18n::{ClusterWords, phrases};
 
-/// Debounce delay between the last keystroke and searching the parts of the file that are not loaded.
+/// Debounce delay after the last keystroke. When it ends, the unloaded parts of the file are searched.
 const DEBOUNCE_DELAY: Duration = Duration::from_millis(300);
 /// Maximum length of the search text in UTF-16 units. The agent accepts up to 512 bytes, which is 170 three-byte (for
 /// example, Chinese) characters.
@@ -82,7 +82,7 @@ pub(super) struct Search {
     state: RwSignal<State>,
     /// Identifies the current search. Responses to a cancelled search are ignored.
     generation: StoredValue<u32>,
-    /// The user's position before typing, saved because the search scrolls the view as they type.
+    /// The user's position before they started typing. It is saved because the search scrolls the view as they type.
     origin: StoredValue<Option<u64>>,
 }
 
@@ -227,7 +227,7 @@ impl Search {
         });
     }
 
-    /// Selects the line that contains this offset, and loads the lines around it if necessary. Does nothing if this
+    /// Selects the line that contains this offset. If necessary, loads the surrounding lines. Does nothing if this
     /// search has been cancelled or replaced in the meantime.
     async fn select_match(
         self,

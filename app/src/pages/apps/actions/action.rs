@@ -38,7 +38,7 @@ pub(in crate::pages::apps) enum Action {
         /// Apps that the deployment created.
         created: Vec<String>,
     },
-    /// Roll back to the state just before or after the change with the given version.
+    /// Roll back to the state just before or just after the change that the given version identifies.
     Restore(Side, String),
     /// Kill tasks.
     Kill {
@@ -93,7 +93,7 @@ impl Action {
         }
     }
 
-    /// Label of the button that forces the action when a deployment blocks it.
+    /// Label of the button that forces the action when a deployment blocks that action.
     pub(super) fn forced(&self, lang: Lang) -> &'static str {
         let words = AppWords::of(lang);
         match self {

@@ -64,7 +64,7 @@ fn head(scope: &str, row: &ChangeRow) -> AnyView {
     .into_any()
 }
 
-/// Buttons that roll back `scope`, any of its ancestor groups, or everything.
+/// Rollback buttons for `scope`, for each of its ancestor groups, and for everything.
 fn rollbacks(scope: &str, version: &str) -> AnyView {
     let words = TimelineWords::here();
     let page = urls::change(version, scope);

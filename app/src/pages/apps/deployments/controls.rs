@@ -52,8 +52,8 @@ fn button(deployment: String, control: Signal<Control>) -> AnyView {
     .into_any()
 }
 
-/// Shows a deployment's status notes: whether it is paused, its upgrade stages, any draining instances, and the reason
-/// if it is an automatic rollback.
+/// Shows a deployment's status notes: whether it is paused, its upgrade stages, and any draining instances. For an
+/// automatic rollback, also shows the reason.
 #[component]
 pub(in crate::pages::apps) fn Waits(row: Memo<DeploymentRow>) -> impl IntoView {
     let words = TimelineWords::here();

@@ -12,7 +12,8 @@ use wire::json_text::{self, Mistake};
 /// A definition that is being edited.
 #[derive(Clone, Copy)]
 pub(super) struct Draft {
-    /// The JSON text. In JSON mode this is the user's input; in form mode it is the source the form was filled from.
+    /// The JSON text. In JSON mode this is the user's input. In form mode it is the JSON that was used to fill the
+    /// form.
     pub(super) text: RwSignal<String>,
     pub(super) form: RwSignal<Form>,
     /// Whether the dialog is in JSON mode.
@@ -23,8 +24,8 @@ pub(super) struct Draft {
     pub(super) mistake: Memo<Option<Mistake>>,
     /// Fields whose errors are shown.
     pub(super) flagged: RwSignal<Vec<Place>>,
-    /// Saved on entering JSON mode, so that switching back can restore the form: the JSON that the form was filled
-    /// from, and the JSON that it produced.
+    /// Two JSON texts: the one that was used to fill the form, and the one that the form produced. They are saved on
+    /// entering JSON mode, so that switching back can restore the form.
     form_snapshot: StoredValue<(String, String)>,
 }
 

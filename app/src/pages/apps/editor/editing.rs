@@ -1,4 +1,5 @@
-//! Submits the dialog: validates the definition, shows a review if the app already exists, and sends the request.
+//! Submits the dialog. Validates the definition first, then shows a review (only for an existing app), and finally
+//! sends the request.
 
 use leptos::prelude::*;
 use wire::console::Review;
@@ -66,7 +67,7 @@ impl Editing {
         })
     }
 
-    /// Whether a deployment blocked the last attempt, so that submitting again will force the change and cancel that
+    /// Whether a deployment blocked the last attempt. If so, submitting again forces the change and cancels that
     /// deployment.
     pub(super) fn is_locked(self) -> bool {
         let definition = self.draft.definition.get();
@@ -117,7 +118,7 @@ impl Editing {
         }
     }
 
-    /// Skips the editor and asks the server for the review (the preview of the change), when an earlier version is
+    /// Skips the editor and asks the server for the review (the preview of the change). Used when an earlier version is
     /// being restored. The browser cannot compute the review, because only Marathon knows which instances will restart.
     pub(super) fn review_immediately(self) {
         if let Some(Change::Apply { app, update }) = self.change() {

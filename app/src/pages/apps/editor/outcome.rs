@@ -47,7 +47,7 @@ pub(super) fn Problems(editing: Editing, issues: Memo<Vec<Issue>>) -> impl IntoV
     }
 }
 
-/// Explains a JSON syntax error, with a button that fixes it if possible.
+/// Explains a JSON syntax error. If the error can be fixed automatically, also shows a button that fixes it.
 #[component]
 fn SyntaxError(draft: Draft, mistake: Mistake) -> impl IntoView {
     let words = FormWords::here();

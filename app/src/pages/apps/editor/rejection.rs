@@ -23,7 +23,7 @@ impl Refused {
         Self { definition, refusal }
     }
 
-    /// Builds a rejection for an error at `path` that the console found without asking Marathon.
+    /// Builds a rejection for an error that the console found without asking Marathon. `path` is the error's location.
     pub(super) fn at(path: &str, error: &str) -> Refusal {
         let violation = Violation {
             path: path.to_owned(),

@@ -1,6 +1,6 @@
 //! The state of the strategy form.
 //!
-//! Invariant: changes to the stored strategy update the form only if it has no unsaved input.
+//! Invariant: when the stored strategy changes, the form is updated only if it has no unsaved input.
 
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
@@ -30,7 +30,7 @@ pub(super) struct Draft {
 
 impl Draft {
     pub(super) fn new(stored: Memo<Strategy>) -> Self {
-        // When the server rejects a form submitted without JavaScript, it passes the entered values back in the query
+        // If the server rejects a form that was submitted without JavaScript, the entered values come back in the query
         // string.
         let search = use_location().search.get_untracked();
         let pairs: Vec<_> = query_pairs(search.trim_start_matches('?')).collect();
@@ -42,7 +42,7 @@ impl Draft {
         let parsed = Memo::new(move |_| shown.with(StrategyForm::parse));
         let (saved, refusal) = (RwSignal::new(None), RwSignal::new(None));
         let draft = Self { stored, typed, shown, parsed, saved, shows_errors, refusal };
-        // Keep showing the values just saved until the page's data includes them. Otherwise the old values would
+        // Keep showing the newly saved values until the page's data includes them. Otherwise the old values would
         // briefly reappear.
         Effect::new(move |_| {
             let saved = draft.saved.get();

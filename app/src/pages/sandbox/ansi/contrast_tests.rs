@@ -16,7 +16,7 @@ fn tokens_of(property: &str) -> Vec<&'static str> {
 fn every_text_colour_is_readable_on_every_background_in_both_themes() {
     let (mut foregrounds, mut backgrounds) = (tokens_of("fg"), tokens_of("back"));
     assert_eq!((foregrounds.len(), backgrounds.len()), (7, 8), "{foregrounds:?} {backgrounds:?}");
-    // The default colours. Inverse video uses the same pairs the other way round.
+    // The default colours. Inverse video uses the same pairs, but swaps text and background.
     foregrounds.push("text");
     backgrounds.push("well");
     for foreground in &foregrounds {

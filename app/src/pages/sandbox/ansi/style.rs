@@ -1,8 +1,8 @@
 //! Applies ANSI SGR ("select graphic rendition") sequences to a line's style, using only colours that work in both
 //! themes.
 //!
-//! Each colour is mapped to the closest entry in a small palette: six hues and grey for text, plus black and white for
-//! backgrounds. The style sheet defines the palette so that all text is readable on every background.
+//! Each colour is mapped to the closest entry in a small palette. Text can have one of six hues, or grey. Backgrounds
+//! can also be black or white. The style sheet defines the palette so that all text is readable on every background.
 
 /// The style of a part of a line.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -120,7 +120,7 @@ impl Style {
     }
 }
 
-/// The value of a parameter. An empty one is 0, and a number that is too large is invalid.
+/// The value of a parameter. An empty parameter counts as 0. A number that is too large is invalid.
 fn number(text: &str) -> Option<u16> {
     if text.is_empty() { Some(0) } else { text.parse().ok() }
 }
@@ -152,7 +152,8 @@ fn from_rgb(parts: [&str; 3]) -> Option<Colour> {
     Some(nearest(red?, green?, blue?))
 }
 
-/// The palette colour for one of a terminal's 256 colours: 16 named colours, a 6×6×6 colour cube, and shades of grey.
+/// Maps one of a terminal's 256 colours to the palette. The 256 consist of 16 named colours, a 6×6×6 colour cube, and
+/// shades of grey.
 fn from_256(colour: u16) -> Option<Colour> {
     let level = |step: u8| if step == 0 { 0 } else { 55 + 40 * step };
     let colour = u8::try_from(colour).ok()?;

@@ -38,7 +38,7 @@ pub(super) fn Failures(state: State) -> impl IntoView {
     }
 }
 
-/// Lists the apps or the group that submitting the dialog will change, with a count of the affected apps.
+/// Lists the apps or the group that will change when the dialog is submitted, and shows the number of affected apps.
 #[component]
 pub(super) fn Subjects(state: State, group: Memo<Option<GroupRow>>) -> impl IntoView {
     let due = Memo::new(move |_| {
